@@ -317,8 +317,10 @@ fn the_first_messages_suffer_faults_like_all_others() {
             check_determinism: false,
             progress: false,
         };
-        let found = scenario.simulate(&scenario.small, Runner::Fast, &options).expect("it runs");
-        assert!(!found.violations.is_empty(), "{fault}: {found}");
+        for runner in [Runner::Fast, Runner::Madsim] {
+            let found = scenario.simulate(&scenario.small, runner, &options).expect("it runs");
+            assert!(!found.violations.is_empty(), "{fault}: {found}");
+        }
     }
 }
 

@@ -265,11 +265,10 @@ impl AnyScenario {
             .vacuous()
             .or_else(|| missing.first().map(|mark| uncovered(mark)))
             .or_else(|| idle.then(|| "no node and no client does anything".to_owned()))
+            .filter(|_| instance.expect == Expect::Holds)
             .or_else(|| found.exhausted.then(|| clocks_in_vain(instance)).flatten());
         let verdict = match (found.verdict, reason) {
-            (Verdict::Holds, Some(reason)) if instance.expect == Expect::Holds => {
-                Verdict::Vacuous { reason }
-            }
+            (Verdict::Holds, Some(reason)) => Verdict::Vacuous { reason },
             (verdict, _) => verdict,
         };
         let notes = verdict.violation().and_then(|_| clocks_in_vain(instance));

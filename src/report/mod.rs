@@ -254,7 +254,7 @@ pub struct SimulateReport {
 pub fn check_agrees(expect: Expect, verdict: &Verdict) -> Agreement {
     match (verdict, expect.violated()) {
         (Verdict::Incomplete { .. }, _) => Agreement::Undecided,
-        (Verdict::Vacuous { .. }, None) => Agreement::Undecided,
+        (Verdict::Vacuous { .. }, _) => Agreement::Undecided,
         (Verdict::Holds, None) => Agreement::AsExpected,
         (Verdict::Violated(found), Some(expected)) if found.property == expected => {
             Agreement::AsExpected
