@@ -225,7 +225,7 @@ pub struct Explore {
     /// Opens the last step of this seed's run of the large world
     #[arg(long)]
     pub seed: Option<u64>,
-    /// Changes a parameter, as in `--set clients=3`
+    /// Changes a setting, as in `--set clients=3`
     #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,
 }
@@ -261,7 +261,7 @@ pub struct Replay {
     /// Draws the trace as SVG into this file
     #[arg(long, value_name = "FILE")]
     pub svg: Option<PathBuf>,
-    /// Changes a parameter; needs `--seed`
+    /// Changes a setting; needs `--seed`
     #[arg(long, value_name = "KEY=VALUE", requires = "seed")]
     pub set: Vec<String>,
     /// Prints one JSON object

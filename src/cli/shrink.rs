@@ -119,7 +119,7 @@ fn in_words(scenario: &str, shrinking: &Shrinking) -> String {
         ("nodes", before.nodes as usize, after.nodes as usize),
     ];
     let pairs = pairs.map(|(what, before, after)| format!("{before} {what} to {after}"));
-    format!("{scenario}: {}; tried {tried}{gave_up}{shortest}", pairs.join(", "))
+    format!("{scenario}: {}; tried {tried} runs{gave_up}{shortest}", pairs.join(", "))
 }
 
 fn in_json(scenario: &str, shrinking: &Shrinking) -> serde_json::Value {

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::memory::Interleaving;
 use crate::search::shrinking::{Refute, Shrinking};
 use crate::search::{Constraint, FIRST, Limits, Machine, PreparedHistory, Seen};
-use crate::subject::{NONE, Subject};
+use crate::subject::{NONE, Subject, counted};
 use crate::verdict::{Core, Verdict, Witness};
 
 const ALGORITHM: &str = "search";
@@ -37,8 +37,8 @@ pub fn judge(subject: &dyn Subject, budget: u64) -> Verdict {
         steps += took;
         match found {
             Interleaving::Order(order) if part == NONE => {
-                let explanation =
-                    format!("An order of {} calls explains every response.", order.len());
+                let calls = counted(order.len(), "call", "calls");
+                let explanation = format!("An order of {calls} explains every response.");
                 let (algorithm, explanation) = (ALGORITHM.into(), explanation.into());
                 return Verdict::Holds(Witness { algorithm, explanation, order });
             }

@@ -11,7 +11,7 @@ use serde::ser::{Serialize, SerializeStruct, Serializer};
 use crate::model::{Model, model_named};
 use crate::report::profile::Profile;
 use crate::staleness::Amount;
-use crate::subject::Lines;
+use crate::subject::{Lines, counted};
 use crate::verdict::Verdict;
 
 /// The results for one history.
@@ -145,10 +145,6 @@ impl Display for CoreCall {
         }
         write!(f, "{}", Lines(self.line, self.return_line))
     }
-}
-
-fn counted(number: usize, one: &str, many: &str) -> String {
-    format!("{number} {}", if number == 1 { one } else { many })
 }
 
 impl Judgement {

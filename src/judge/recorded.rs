@@ -549,7 +549,10 @@ fn result<'a, 'b>(
             verdict = Verdict::NotApplicable(VACUOUS.to_owned());
         }
         Verdict::Holds(witness) if parts[0].key.is_some() => {
-            witness.explanation = format!("It holds for each of {} keys.", parts.len()).into();
+            witness.explanation = match parts.len() {
+                1 => "It holds for the only key.".into(),
+                keys => format!("It holds for each of {keys} keys.").into(),
+            };
         }
         _ => (),
     }

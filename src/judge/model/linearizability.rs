@@ -8,7 +8,7 @@ use super::definition::{Judge, Model, Need};
 use crate::calls::Calls;
 use crate::linearizable::origins;
 use crate::reason;
-use crate::subject::{Lines, Shown, Subject};
+use crate::subject::{Lines, Shown, Subject, counted};
 use crate::verdict::{Core, Stuck, Verdict};
 
 /// The model.
@@ -35,8 +35,8 @@ fn judge(calls: &Calls<'_>, budget: u64) -> Verdict {
                 open => format!("; {open} of unknown outcome may not have happened"),
             };
             witness.explanation = format!(
-                "An order of {ordered} calls explains every response and respects real time\
-                 {left_out}."
+                "An order of {} explains every response and respects real time{left_out}.",
+                counted(ordered, "call", "calls")
             )
             .into();
         }

@@ -36,7 +36,7 @@ fn explain(core: &Timed<'_>, k: u64) -> String {
                 between.filter_map(|(other, _)| Some(memory.name(other.write?))).collect();
             if let Some(last) = cluster.last.filter(|_| between.len() as u64 + 1 >= k) {
                 return format!(
-                    "Between {} and the write that it returned, there were {}.",
+                    "Between {} and the write that it returned came {}.",
                     memory.name(last),
                     between.join(", then "),
                 );

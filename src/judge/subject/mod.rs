@@ -312,3 +312,8 @@ impl<O: Object> States for TypedStates<'_, O> {
         self.states.bytes + O::OVERHEAD * self.states.values.len()
     }
 }
+
+/// A number with its noun: `1 call`, `2 calls`.
+pub fn counted(number: usize, one: &str, many: &str) -> String {
+    format!("{number} {}", if number == 1 { one } else { many })
+}
