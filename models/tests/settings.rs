@@ -3,7 +3,7 @@
 
 use std::process::Command;
 
-use models::exclusion::{lease_lock, lock_server};
+use models::locks::{lease_lock, lock_server};
 use models::replication::master_slave::{self, Mode};
 use seedbed::check::{CheckOptions, Verdict, check};
 use seedbed::report::case::Runner;

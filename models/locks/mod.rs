@@ -1,13 +1,15 @@
-//! Mutual exclusion: locks, with leases and without.
+//! Locks: mutual exclusion, with leases and without.
 
+pub mod kv_lock;
 pub mod lease_lock;
-mod lock_row;
+pub mod lock_row;
 pub mod lock_server;
-mod quorum_lock;
-mod session_lock;
-mod shared_session;
+pub mod quorum_lock;
+pub mod session_lock;
+pub mod shared_session;
 
 use seedbed::prelude::*;
+use seedbed::scenario::{AnyScenario, any};
 
 /// A lock without fencing grants for the n-th time.
 const GRANTS: Marker<u64> = Marker::new("grants");
@@ -31,8 +33,6 @@ fn only_newest_used<P: Protocol>(newest: &mut u64, event: &Event<'_, P>) -> Resu
     Ok(())
 }
 
-use seedbed::scenario::{AnyScenario, any};
-
 /// The scenarios of this folder's protocols.
 pub fn scenarios() -> Vec<AnyScenario> {
     [
@@ -42,6 +42,7 @@ pub fn scenarios() -> Vec<AnyScenario> {
         any(quorum_lock::scenarios()),
         any(session_lock::scenarios()),
         any(shared_session::scenarios()),
+        kv_lock::scenarios(),
     ]
     .concat()
 }
