@@ -22,9 +22,9 @@ use seedbed::scenario::{Interchange, Renaming};
 
 use super::synod::Ballot;
 
-type Data = u32;
-type Op = cas_register::Op<Data>;
-type Ret = cas_register::Ret<Data>;
+pub type Data = u32;
+pub type Op = cas_register::Op<Data>;
+pub type Ret = cas_register::Ret<Data>;
 
 /// What the variants do wrong.
 #[derive(Debug, PartialEq)]
@@ -52,18 +52,20 @@ const MAJORITY: usize = 2;
 #[derive(Clone, Debug, Default)]
 pub struct Config {
     /// How long a proposer waits for answers; `None` for ever.
-    timeout: Option<u32>,
+    pub timeout: Option<u32>,
 }
 
 /// A value, and the ballot in which it was accepted.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
 pub struct Vote {
     /// No vote has the lowest ballot.
-    ballot: Ballot,
-    data: Data,
+    pub ballot: Ballot,
+    pub data: Data,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Msg {
     /// A proposer asks for a promise: phase 1.
     Prepare(Ballot),
@@ -77,11 +79,13 @@ pub enum Msg {
 }
 
 /// The only timer: an answer is missing.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Timeout;
 
 /// What a node saves.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
 pub struct Saved {
     /// An acceptor's promise, or a proposer's last ballot.
     ballot: Ballot,

@@ -36,17 +36,17 @@ enum Bug {
 #[derive(Clone, Debug, Default)]
 pub struct Config {
     /// How long a candidate waits for higher nodes.
-    answer: u32,
+    pub answer: u32,
     /// How often the coordinator announces itself.
-    heartbeat: u32,
+    pub heartbeat: u32,
     /// How long a node waits for a coordinator.
-    silence: u32,
+    pub silence: u32,
 }
 
 /// A coordinator's term of office: who it is, and how often it was elected.
-type Term = (NodeId, u32);
+pub type Term = (NodeId, u32);
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Msg {
     /// The sender holds an election.
     Election,
@@ -56,7 +56,7 @@ pub enum Msg {
     Coordinator(u32),
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Timer {
     /// No higher node has answered.
     Alone,
@@ -67,7 +67,7 @@ pub enum Timer {
 }
 
 /// Asks for the coordinator and its term. The answer comes some time later.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct WhoLeads;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

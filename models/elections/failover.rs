@@ -46,19 +46,19 @@ enum Bug {
 #[derive(Clone, Debug, Default)]
 pub struct Config {
     /// How often heartbeats are sent.
-    heartbeat: u32,
+    pub heartbeat: u32,
     /// How long the leader counts on a node after it was heard.
-    lease: u32,
+    pub lease: u32,
     /// How long the leader must be silent before the standby asks for votes.
-    silence: u32,
+    pub silence: u32,
     /// Whether a witness that has voted for the standby ignores the old leader. Only nodes that
     /// pause make this necessary.
-    fenced: bool,
+    pub fenced: bool,
     /// How many messages of data the leader sends to each node when it is called.
-    data: u32,
+    pub data: u32,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Msg {
     Heartbeat,
     /// The sender is up. Unless the witnesses are buggy, it also hears the leader.
@@ -68,7 +68,7 @@ pub enum Msg {
     Data,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Timer {
     Heartbeat,
     /// A node was not heard for too long.
@@ -77,7 +77,7 @@ pub enum Timer {
 }
 
 /// Asks a node whether it hears the leader. The answer comes some time later.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct HearsLeader;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

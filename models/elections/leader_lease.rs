@@ -25,7 +25,7 @@ use seedbed::world::{Clocks, InFlight, PartitionKind};
 const STORE: NodeId = NodeId(0);
 
 /// The number of a write; 0 before the first.
-type Version = u32;
+pub type Version = u32;
 
 const LEADS: Marker<Version> = Marker::new("leads");
 const STEPS_DOWN: Marker<NodeId> = Marker::new("steps down");
@@ -44,20 +44,20 @@ enum Bug {
 #[derive(Clone, Debug, Default)]
 pub struct Config {
     /// How often the leader renews the record, and the others read it.
-    retry: u32,
+    pub retry: u32,
     /// How long a leader leads after its last write succeeded.
-    deadline: u32,
+    pub deadline: u32,
     /// How long the record must not have changed before another candidate takes over.
-    lease: u32,
+    pub lease: u32,
     /// The store accepts so many writes. After them nobody leads.
-    writes: u32,
+    pub writes: u32,
     /// Whether the links lose nothing, but may be late. Then a candidate waits for an answer before
     /// it sends the next request, and answers to old writes don't count.
-    reliable: bool,
+    pub reliable: bool,
 }
 
 /// Each answer of the store has the record's present version.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Msg {
     Read,
     Record(Version),
@@ -67,7 +67,7 @@ pub enum Msg {
     Refused(Version),
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Timer {
     Retry,
     /// The record has not changed for the duration of a lease.
@@ -82,7 +82,7 @@ pub enum Timer {
 }
 
 /// Asks a node whether it leads. The answer comes some time later.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Leads;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -33,15 +33,15 @@ enum Bug {
     AnswersOnce,
 }
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default)]
 pub struct Config {
     /// How long a candidate waits before it sends its number again.
-    patience: u32,
+    pub patience: u32,
     /// Whether every number goes round, as in LeLann's election.
-    every_number: bool,
+    pub every_number: bool,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Msg {
     /// This node stands for election.
     Candidate(NodeId),
@@ -51,13 +51,13 @@ pub enum Msg {
     Leader(NodeId),
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Timer {
     /// There is still no leader.
     Again,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct WhoLeads;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]

@@ -28,7 +28,7 @@ enum Bug {
     NoPreVote,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Msg {
     /// The sender leads.
     Heartbeat,
@@ -38,7 +38,7 @@ pub enum Msg {
     Vote,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Timer {
     Heartbeat,
     /// No leader was heard for too long.
@@ -47,7 +47,7 @@ pub enum Timer {
 }
 
 /// Asks a node whether it knows a leader. The answer comes some time later.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct HasLeader;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -18,7 +18,7 @@ use seedbed::prelude::*;
 use seedbed::scenario::{CALLS_RETURN, Clocks};
 
 /// The number of a term, from 1.
-type Term = u32;
+pub type Term = u32;
 
 const IS_ELECTED: Marker<Term> = Marker::new("is elected");
 
@@ -35,15 +35,15 @@ enum Bug {
     RefusesAgain,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub struct Config {
     /// The last term in which nodes stand for election.
-    terms: Term,
+    pub terms: Term,
     /// How long a candidate waits before it asks again; 0 if it begins a new term instead.
-    patience: u32,
+    pub patience: u32,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Msg {
     /// The sender stands for election in this term.
     RequestVote(Term),
@@ -52,17 +52,19 @@ pub enum Msg {
     Lead(Term),
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Timer {
     /// There is still no leader.
     AskAgain,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct WhoLeads;
 
 /// What a node saves.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
 pub struct Ballot {
     /// The latest term that the node knows.
     term: Term,

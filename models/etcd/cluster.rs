@@ -63,7 +63,7 @@ async fn ask<T: Value>(
 
 /// Single requests.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-struct Single;
+pub struct Single;
 
 impl Recipe for Single {
     type Service = Member;
@@ -82,7 +82,7 @@ impl Recipe for Single {
 
 /// Reads a key at one member, and then at the next one, at the same revision.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-struct Snapshot;
+pub struct Snapshot;
 
 impl Recipe for Snapshot {
     type Service = Member;
@@ -103,7 +103,7 @@ impl Recipe for Snapshot {
 
 /// Watches a key, each time at another member.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-struct Watcher {
+pub struct Watcher {
     /// The revision of the last event.
     last: Revision,
     /// How often the key was written up to then.
@@ -141,8 +141,8 @@ impl Recipe for Watcher {
 
 /// Gets a lease, and renews it every second.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-struct Holder {
-    renewals: u8,
+pub struct Holder {
+    pub renewals: u8,
 }
 
 impl Recipe for Holder {

@@ -28,7 +28,7 @@ use seedbed::prelude::*;
 use super::api::{
     CompareTarget, EventKind, KeyRange, KeyValue, Put, Range, Request, Response, Revision, Watch,
 };
-use super::barrier::never_returns;
+use super::barrier::hangs;
 use super::client::{Error, Etcd, Node, delete, exists, first_created, is, last_created};
 use super::server::{Config, Server, at_return, scenario};
 
@@ -232,17 +232,17 @@ fn calls_that_return() -> Vec<Scenario<Node>> {
         .calls_return()
         .covers(["cancels"]);
     vec![
-        never_returns(&reused, Bug::LeftWaiting)
+        hangs(&reused, Bug::LeftWaiting)
             .about("Leave waits for a client that has come back, and that one waits for company."),
-        never_returns(&reused, Bug::CountsLate)
+        hangs(&reused, Bug::CountsLate)
             .about("Enter counts the clients when the other one has left, and waits for ever.")
             .shows_bug("etcd-io/etcd#4425", "Enter watches from a revision that is too late."),
         reused,
-        never_returns(&refused, Bug::AbandonedKey)
+        hangs(&refused, Bug::AbandonedKey)
             .about("A client that is one too many leaves its key, and Leave waits for it for ever.")
             .shows_bug("etcd-io/etcd#14603", "Leave never ends with too many clients."),
         refused,
-        never_returns(&cancelled, Bug::AwaitsReady)
+        hangs(&cancelled, Bug::AwaitsReady)
             .about("The last client to come is cancelled, and nobody writes the key `ready`.")
             .shows_bug(RECIPE, "Only the last client writes `ready`."),
         cancelled,

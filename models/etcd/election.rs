@@ -39,8 +39,8 @@ pub(super) const FINDS_NO_KEY: &str = "finds no key";
 pub(super) const WITHDRAWS: &str = "withdraws";
 
 /// What may be wrong.
-#[derive(Debug, PartialEq)]
-pub(super) enum Bug {
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Bug {
     /// After the wait, a candidate does not look whether its key still exists.
     NoLastLook,
     /// A Resign that fails forgets the key, and the next one does nothing.
@@ -58,7 +58,7 @@ pub(super) enum Bug {
 
 /// What a client believes after its last operation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-enum Role {
+pub enum Role {
     #[default]
     Follower,
     /// It has just become the leader.
@@ -77,7 +77,7 @@ pub struct Election {
     pub value: String,
     /// Whether a watch may begin so late that the store has forgotten what it asks for. Then
     /// Campaign fails.
-    pub(super) starts_late: bool,
+    pub starts_late: bool,
     role: Role,
     /// When the client's key was created. Its age decides who is next.
     created: Option<Revision>,
@@ -247,9 +247,9 @@ pub async fn leader(etcd: &Etcd<'_>) -> Result<Option<KeyValue>, Error> {
 }
 
 const ONE_LEADER: &str = "one live leader";
-pub(super) const NO_PHANTOM: &str = "no phantom leader";
+pub const NO_PHANTOM: &str = "no phantom leader";
 const RESIGNED: &str = "a resigned leader's key is gone";
-pub(super) const KEEPS_KEY: &str = "a client with a session keeps its key";
+pub const KEEPS_KEY: &str = "a client with a session keeps its key";
 
 /// The corrected election while leases expire and while calls are cancelled, and etcd's bugs.
 pub fn scenarios() -> Vec<Scenario<Node>> {
@@ -302,7 +302,7 @@ fn one_leader(scenario: Scenario<Node>) -> Scenario<Node> {
 }
 
 /// Adds what holds if only the clients themselves delete their keys.
-pub(super) fn keeps_key(scenario: Scenario<Node>) -> Scenario<Node> {
+pub fn keeps_key(scenario: Scenario<Node>) -> Scenario<Node> {
     scenario.always(KEEPS_KEY, |system| {
         let mut removed = clients::<Election>(system)
             .filter(|(_, election, open)| election.role == Role::Removed && open.is_none());
@@ -310,8 +310,13 @@ pub(super) fn keeps_key(scenario: Scenario<Node>) -> Scenario<Node> {
     })
 }
 
+#[deprecated(note = "use `Scenario::breaks`, or `Scenario::with_bug`")]
+pub fn broken(twin: &Scenario<Node>, name: &str, bug: Bug) -> Scenario<Node> {
+    twin.variant(name).with_bug(bug)
+}
+
 /// Two clients of the corrected election.
-pub(super) fn world() -> Scenario<Node> {
+pub fn world() -> Scenario<Node> {
     scenario(Election::default(), Config::default())
         .small(|world| world.nodes(3).calls(3))
         .large(|world| world.nodes(4).clients(3).calls(12))

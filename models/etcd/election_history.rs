@@ -18,7 +18,7 @@ use seedbed::client::{AnyValue, last};
 use seedbed::prelude::*;
 use seedbed::scenario::Client;
 
-use super::barrier::never_returns;
+use super::barrier::hangs;
 use super::client::Node;
 use super::election::{
     Bug, CAMPAIGNS_AGAIN, Election, FINDS_NO_KEY, KEEPS_KEY, NO_PHANTOM, Op, WITHDRAWS, keeps_key,
@@ -51,7 +51,7 @@ pub fn scenarios() -> Vec<Scenario<Node>> {
         .covers([CAMPAIGNS_AGAIN]);
     vec![
         corrected.clone(),
-        never_returns(&corrected, Bug::LeavesKey)
+        hangs(&corrected, Bug::LeavesKey)
             .about("A Campaign fails and leaves its key: in the end, nobody leads.")
             .shows_bug("etcd-io/etcd#21128", "A failed Campaign does not resign."),
         corrected

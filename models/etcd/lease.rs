@@ -42,21 +42,21 @@ enum Bug {
 #[derive(Clone, Debug, Default)]
 pub struct Config {
     /// The time to live of a lease.
-    ttl: u32,
+    pub ttl: u32,
     /// How many times a session renews its lease.
-    renewals: u32,
+    pub renewals: u32,
     /// How many elections there are after the first, for each call of a client.
-    elections: u32,
+    pub elections: u32,
     /// How long a leader leads, at least and at most.
-    reign: (u32, u32),
+    pub reign: (u32, u32),
     /// How late a server may notice that it does not lead any more.
-    stuck: u32,
+    pub stuck: u32,
     /// How long a lease may last after the last request to renew it. 0: this is not measured.
-    bound: u32,
+    pub bound: u32,
 }
 
 /// A lease has the name of the call that asked for it.
-type LeaseId = CallId;
+pub type LeaseId = CallId;
 
 const LEADS: Marker<u32> = Marker::new("leads");
 const RENEWS: Marker<LeaseId> = Marker::new("renews");

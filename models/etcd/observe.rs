@@ -20,7 +20,7 @@ use seedbed::prelude::*;
 use seedbed::scenario::Client;
 
 use super::api::{EventKind, KeyRange, KeyValue, Put, Request, Revision, Watch};
-use super::barrier::never_returns;
+use super::barrier::hangs;
 use super::client::{Error, Etcd, Node, delete, first_created, get};
 use super::server::{Config, Server, scenario};
 
@@ -34,8 +34,8 @@ const READY: &str = "ready";
 const FOLLOWS: &str = "follows a new leader";
 
 /// What may be wrong.
-#[derive(Debug, PartialEq)]
-enum Bug {
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Bug {
     /// The observer watches from the present on, and not from the revision that it has read. It
     /// misses what happens between the two, and may follow a former leader for ever. TiKV's
     /// placement driver had the same bug (pull request 1317).
@@ -142,7 +142,7 @@ pub fn scenarios() -> Vec<Scenario<Node>> {
     let current = current();
     vec![
         current.clone(),
-        never_returns(&current, Bug::SkipsUpdates)
+        hangs(&current, Bug::SkipsUpdates)
             .about("The leader changes between the read and the watch: the observer misses it.")
             .shows_bug(
                 "etcd-io/etcd@4b4f5be74",
@@ -151,7 +151,7 @@ pub fn scenarios() -> Vec<Scenario<Node>> {
         current
             .breaks(Bug::PostsCandidates, IN_ORDER)
             .about("The observer takes each candidate for the leader."),
-        never_returns(&current, Bug::NoSlash)
+        hangs(&current, Bug::NoSlash)
             .about("After ResumeElection, the observer follows the leader of another election.")
             .shows_bug("etcd-io/etcd#10297", "ResumeElection forgets the slash."),
     ]

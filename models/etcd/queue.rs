@@ -26,7 +26,7 @@ use seedbed::judge::object::{pool, queue};
 use seedbed::prelude::*;
 
 use super::api::{CompareTarget, KeyRange, KeyValue, Put, Request, Response, Revision, Watch};
-use super::barrier::never_returns;
+use super::barrier::hangs;
 use super::client::{Error, Etcd, Node, delete, first_created, get, is};
 use super::server::{Config, Server, scenario};
 
@@ -49,9 +49,9 @@ enum Bug {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Queue {
     /// Whether the client has a key that is written with each item that it puts.
-    records_puts: bool,
+    pub records_puts: bool,
     /// Whether the client has a key that is written with each item that it takes.
-    records_takes: bool,
+    pub records_takes: bool,
     /// The number of calls of Enqueue. It makes the names of keys unique.
     enqueues: u16,
     /// When the last item was put, as far as the client knows.
@@ -182,7 +182,7 @@ impl Queue {
 
 /// Waits for the first key that is put from a revision on. There is none if the watch ends, because
 /// the store has forgotten that revision.
-pub(super) async fn next_put(
+pub async fn next_put(
     prefix: &str,
     from: Revision,
     etcd: &Etcd<'_>,
@@ -240,7 +240,7 @@ pub fn scenarios() -> Vec<Scenario<Node>> {
                 RECIPE,
                 "A queue takes the items of another one, whose name begins with its own.",
             ),
-        never_returns(&current, Bug::LateWatch)
+        hangs(&current, Bug::LateWatch)
             .about("An item is put before the watch of Dequeue begins, and Dequeue misses it."),
         compacted.clone(),
         compacted

@@ -26,7 +26,7 @@ use seedbed::prelude::*;
 use seedbed::scenario::Client;
 
 use super::api::{CompareTarget, KeyRange, Range, Request, Revision, Watch};
-use super::barrier::never_returns;
+use super::barrier::hangs;
 use super::client::{Error, Etcd, Node, delete, exists, is};
 use super::server::{Config, Question, Server, at_return, has_session, scenario};
 
@@ -177,13 +177,13 @@ pub fn scenarios() -> Vec<Scenario<Node>> {
             .breaks(Bug::ReadsPast, NO_SPIN)
             .about("A client reads the past, where a key is never deleted, again and again.")
             .shows_bug("etcd-io/etcd#6408", "RWMutex spins after the first unlock."),
-        never_returns(&released, Bug::AwaitsLater)
+        hangs(&released, Bug::AwaitsLater)
             .about(
                 "A reader waits for a writer that came later, and that one waits for the reader.",
             )
             .shows_bug("python-zk/kazoo#649", "A reader and a later writer wait for each other."),
         retried.clone(),
-        never_returns(&retried, Bug::AbandonedKey)
+        hangs(&retried, Bug::AbandonedKey)
             .about("A cancelled Lock leaves its key, and the next one waits for it for ever."),
     ]
 }

@@ -58,8 +58,8 @@ pub enum Isolation {
 }
 
 /// The bugs of etcd's transactions. The first two were corrected in 2017.
-#[derive(Debug, PartialEq)]
-enum Bug {
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Bug {
     /// The commit only asks whether a key was written after it was read. A deleted key has the
     /// revision 0, so it was not.
     UnseenDeletion,
@@ -71,6 +71,20 @@ enum Bug {
     /// sum of 0 to divide by.
     OldPrefetch,
     BlindWrite,
+}
+
+/// How transactions run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Options {
+    pub isolation: Isolation,
+    /// A bug of these transactions alone. A variant names its bug with [`Scenario::breaks`].
+    pub bug: Option<Bug>,
+}
+
+impl Options {
+    fn has(self, bug: Bug, etcd: &Etcd<'_>) -> bool {
+        self.bug == Some(bug) || etcd.has(bug)
+    }
 }
 
 /// A key as it was read.
@@ -86,11 +100,11 @@ struct Read {
 type ReadSet = BTreeMap<String, Read>;
 
 /// One attempt at a transaction.
-struct Stm<'a> {
+pub struct Stm<'a> {
     etcd: &'a Etcd<'a>,
-    isolation: Isolation,
+    options: Options,
     /// The number of failed attempts before this one.
-    failed: usize,
+    pub failed: usize,
     /// The revision of the first read, if the later ones use it, too.
     snapshot: Option<Revision>,
     reads: ReadSet,
@@ -102,17 +116,17 @@ struct Stm<'a> {
 
 /// Runs a transaction until it commits: etcd's `NewSTM`. If it returns an error, nothing is
 /// written. Also returns what its attempts read and wrote, for a judge.
-async fn transaction<T: Value>(
+pub async fn transaction<T: Value>(
     etcd: &Etcd<'_>,
-    isolation: Isolation,
+    options: Options,
     apply: impl AsyncFn(&mut Stm<'_>) -> Result<T, Error>,
 ) -> Result<(T, Vec<Transaction>), Error> {
     etcd.repeat((ReadSet::new(), Vec::new()), async |(prefetched, mut attempts)| {
         let (reads, writes) = (ReadSet::new(), BTreeMap::new());
         let again = prefetched.values().next().map(|read| read.at);
-        let snapshot = again.filter(|_| !etcd.has(Bug::OldPrefetch));
+        let snapshot = again.filter(|_| !options.has(Bug::OldPrefetch, etcd));
         let failed = attempts.len();
-        let mut stm = Stm { etcd, isolation, failed, snapshot, reads, writes, prefetched };
+        let mut stm = Stm { etcd, options, failed, snapshot, reads, writes, prefetched };
         let value = apply(&mut stm).await?;
         let committed = stm.commit().await?;
         // Without this, the state of a client that tries the same for ever would grow.
@@ -135,7 +149,7 @@ impl Stm<'_> {
     /// Returns the value that the transaction has written to one of these keys. If there is none,
     /// reads them all at once, and returns the value of the first. A key that does not exist has
     /// an empty value.
-    async fn get(&mut self, keys: &[&str]) -> Result<String, Error> {
+    pub async fn get(&mut self, keys: &[&str]) -> Result<String, Error> {
         match keys.iter().find_map(|key| self.writes.get(*key)) {
             Some(written) => Ok(written.clone().unwrap_or_default()),
             None => Ok(self.read(keys).await?.value),
@@ -143,15 +157,15 @@ impl Stm<'_> {
     }
 
     /// Returns the revision of the last write to a key; 0 if it does not exist.
-    async fn rev(&mut self, key: &str) -> Result<Revision, Error> {
+    pub async fn rev(&mut self, key: &str) -> Result<Revision, Error> {
         Ok(self.read(&[key]).await?.written)
     }
 
-    fn put(&mut self, key: &str, value: impl ToString) {
+    pub fn put(&mut self, key: &str, value: impl ToString) {
         self.writes.insert(key.to_owned(), Some(value.to_string()));
     }
 
-    fn del(&mut self, key: &str) {
+    pub fn del(&mut self, key: &str) {
         self.writes.insert(key.to_owned(), None);
     }
 
@@ -171,7 +185,7 @@ impl Stm<'_> {
         }
         let first = self.reads[keys[0]].clone();
         let has_snapshot = [Isolation::SerializableSnapshot, Isolation::Serializable];
-        if has_snapshot.contains(&self.isolation) {
+        if has_snapshot.contains(&self.options.isolation) {
             self.snapshot.get_or_insert(first.at);
         }
         Ok(first)
@@ -181,15 +195,16 @@ impl Stm<'_> {
     /// next attempt.
     async fn commit(&mut self) -> Result<Result<Revision, ReadSet>, Error> {
         let written: Vec<String> = self.writes.keys().cloned().collect();
-        let is_checked = self.isolation == Isolation::SerializableSnapshot && !written.is_empty();
-        if is_checked && !self.etcd.has(Bug::BlindWrite) {
+        let is_checked =
+            self.options.isolation == Isolation::SerializableSnapshot && !written.is_empty();
+        if is_checked && !self.options.has(Bug::BlindWrite, self.etcd) {
             self.read(&written.iter().map(|key| &**key).collect::<Vec<_>>()).await?;
         }
-        let mut compare = match self.isolation {
+        let mut compare = match self.options.isolation {
             Isolation::ReadCommitted => Vec::new(),
             _ => self.reads.iter().map(|(key, read)| self.is_current(key, read)).collect(),
         };
-        let by_key = self.etcd.has(Bug::KeyRevision);
+        let by_key = self.options.has(Bug::KeyRevision, self.etcd);
         let first = self.reads.values().map(|read| if by_key { read.written } else { read.at });
         if let Some(first) = first.min().filter(|_| is_checked) {
             compare.extend(written.iter().map(|key| written_before(key, first + 1)));
@@ -215,7 +230,7 @@ impl Stm<'_> {
 
     /// The comparison that holds if a key has not changed since it was read.
     fn is_current(&self, key: &str, read: &Read) -> Compare {
-        if read.written > 0 && self.etcd.has(Bug::UnseenDeletion) {
+        if read.written > 0 && self.options.has(Bug::UnseenDeletion, self.etcd) {
             written_before(key, read.written + 1)
         } else {
             is(key, CompareTarget::Mod(read.written))
@@ -225,7 +240,7 @@ impl Stm<'_> {
     /// What a judge has to know.
     fn record(&self, committed: Option<Revision>) -> Transaction {
         // If the commit has compared a missing key, then it was missing at the commit, too.
-        let compared = committed.filter(|_| self.isolation != Isolation::ReadCommitted);
+        let compared = committed.filter(|_| self.options.isolation != Isolation::ReadCommitted);
         let version = |read: &Read| match read.written {
             0 => compared.unwrap_or(read.at),
             written => written,
@@ -256,8 +271,8 @@ fn written_before(key: &str, revision: Revision) -> Compare {
 
 /// A bank whose accounts are keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-struct Bank {
-    isolation: Isolation,
+pub struct Bank {
+    pub options: Options,
 }
 
 /// The number of accounts.
@@ -288,7 +303,7 @@ impl Recipe for Bank {
 
     async fn run(&mut self, op: Op, server: &Connection<'_, Server>) -> Ret {
         let etcd = &Etcd::new(server);
-        let done = transaction(etcd, self.isolation, async |stm| match op {
+        let done = transaction(etcd, self.options, async |stm| match op {
             Op::Open => {
                 (0..ACCOUNTS).for_each(|number| stm.put(&account(number), 100));
                 Ok(())
@@ -401,7 +416,7 @@ pub fn scenarios() -> Vec<Scenario<Node>> {
     vec![
         repeatable
             .variant("read-committed")
-            .with(|config| config.recipe::<Bank>().isolation = Isolation::ReadCommitted)
+            .with(|config| config.recipe::<Bank>().options.isolation = Isolation::ReadCommitted)
             .violates(SUM)
             .about("The commit compares nothing: an update is lost, and the sum is wrong.")
             .shows_bug(RECIPE, "ReadCommitted loses updates."),
@@ -412,7 +427,7 @@ pub fn scenarios() -> Vec<Scenario<Node>> {
         repeatable,
         serializable
             .variant("read-skew")
-            .with(|config| config.recipe::<Bank>().isolation = Isolation::RepeatableReads)
+            .with(|config| config.recipe::<Bank>().options.isolation = Isolation::RepeatableReads)
             .violates(OPAQUE)
             .about(
                 "With RepeatableReads, an attempt sees half of what another transaction writes.",
@@ -438,7 +453,8 @@ pub fn scenarios() -> Vec<Scenario<Node>> {
 }
 
 fn world(isolation: Isolation) -> Scenario<Node> {
-    scenario(Bank { isolation }, Config { keeps_past: true, ..Config::default() })
+    let options = Options { isolation, bug: None };
+    scenario(Bank { options }, Config { keeps_past: true, ..Config::default() })
         .small(|world| world.nodes(3).clients(2).calls(3))
         .covers([RUNS_AGAIN])
         .deployable()

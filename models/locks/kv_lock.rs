@@ -11,12 +11,16 @@
 
 use std::marker::PhantomData;
 
+use serde::{Deserialize, Serialize};
+
 use seedbed::client::{self, AnyValue, Connection, Node, Recipe, Unanswered};
 use seedbed::judge::object::{Kv, kv};
 use seedbed::prelude::*;
 use seedbed::scenario::{AnyScenario, any};
 
-use crate::services::{MapService, OneServer, Replicated, persistent, replicated, rough};
+use crate::services::{
+    MapService, OneServer, Replicated, one_server, persistent, replicated, rough,
+};
 
 const KEY: &str = "lock";
 const FINDS_TAKEN: Marker<NodeId> = Marker::new("finds it taken");
@@ -30,7 +34,7 @@ enum Bug {
 
 /// The lock, as one client sees it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-struct KvLock<S> {
+pub struct KvLock<S> {
     /// The name that this client wrote last.
     name: String,
     holds: bool,
@@ -38,8 +42,8 @@ struct KvLock<S> {
 }
 
 /// The response is whether the client holds the lock.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-enum Op {
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum Op {
     Acquire,
     Release,
 }
@@ -88,7 +92,7 @@ const EXCLUSION: &str = "mutual exclusion";
 
 /// The recipe is correct over every service. Its bugs are shown over the smallest one.
 pub fn scenarios() -> Vec<AnyScenario> {
-    let over_server = locks::<OneServer<Kv>>(Kv)
+    let over_server = locks::<OneServer<Kv>>(one_server::Config::new(Kv))
         .named("kv-lock/over-server")
         .about("On one server; seeds also crash it, and lose and duplicate requests: holds.")
         .nodes(4)

@@ -53,13 +53,13 @@ enum Bug {
 #[derive(Clone, Debug)]
 pub struct Config {
     /// How long a lease lasts at the server, from the grant.
-    lease: u32,
+    pub lease: u32,
     /// How long a client waits for an answer, or believes to hold a lease, from its call.
-    belief: u32,
+    pub belief: u32,
 }
 
 /// The messages.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Msg {
     /// A client requests the lock.
     Ask(CallId),
@@ -78,7 +78,7 @@ pub enum Msg {
 }
 
 /// The timers.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Timer {
     /// The lease ends at the server. There is at most one live lease and one such timer.
     Expire,
@@ -87,7 +87,7 @@ pub enum Timer {
 }
 
 /// The operations.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Op {
     /// Requests the lock once. Does not wait until it is free.
     Acquire,
@@ -98,7 +98,7 @@ pub enum Op {
 }
 
 /// The responses.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Ret {
     /// The caller holds the lock, with this token.
     Granted(Token),

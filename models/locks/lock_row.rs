@@ -25,13 +25,13 @@ enum Bug {
     ClientTime,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Copy, Debug)]
 pub struct Config {
     /// For how long a client may use the lock.
-    lease: u32,
+    pub lease: u32,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Msg {
     /// A client requests the lock, and says when it was called.
     Ask(CallId, u32),
@@ -40,7 +40,7 @@ pub enum Msg {
 }
 
 /// The timers of a client.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Timer {
     /// It has a connection.
     Connected,
@@ -49,7 +49,7 @@ pub enum Timer {
 }
 
 /// The response is whether the client has the lock.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Op {
     /// Requests the lock once.
     Acquire,

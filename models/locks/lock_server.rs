@@ -36,18 +36,18 @@ enum Bug {
 }
 
 /// The durations.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default)]
 pub struct Config {
     /// How long a lease lasts at the server; 0 if the lock is held until it is released.
-    lease: u32,
+    pub lease: u32,
     /// How long a client believes to hold a lease, from its request.
-    belief: u32,
+    pub belief: u32,
     /// When clocks stop. The server grants no lease that would end later.
-    end: u32,
+    pub end: u32,
 }
 
 /// The messages.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Msg {
     /// A client requests the lock.
     Ask(CallId),
@@ -60,7 +60,7 @@ pub enum Msg {
 }
 
 /// The timers.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Timer {
     /// The lease ends at the server.
     Expire,
@@ -69,7 +69,7 @@ pub enum Timer {
 }
 
 /// The operations.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Op {
     /// Requests the lock once.
     Acquire,

@@ -40,13 +40,13 @@ enum Bug {
 #[derive(Clone, Debug, Default)]
 pub struct Config {
     /// How long a lease lasts at a server.
-    lease: u32,
+    pub lease: u32,
     /// How much earlier a client's validity ends.
-    margin: u32,
+    pub margin: u32,
 }
 
 /// Each message names the call that requests the lock.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Msg {
     Ask(CallId),
     Grant(CallId),
@@ -55,7 +55,7 @@ pub enum Msg {
     Release(CallId),
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Timer {
     /// The lease ends at a server.
     Expire,
@@ -64,7 +64,7 @@ pub enum Timer {
 }
 
 /// The response is whether the client believes to hold the lock.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Op {
     /// Requests the lock once.
     Acquire,

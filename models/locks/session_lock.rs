@@ -40,15 +40,15 @@ enum Bug {
 #[derive(Clone, Debug, Default)]
 pub struct Config {
     /// How often a session is renewed.
-    renewal: u32,
+    pub renewal: u32,
     /// How long a client counts on its session after it was confirmed.
-    patience: u32,
+    pub patience: u32,
     /// How long the server keeps a session that is not renewed.
-    session: u32,
+    pub session: u32,
 }
 
 /// Each message names the session by the call that opened it.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Msg {
     /// A client opens a session, and requests the lock.
     Ask(CallId),
@@ -63,7 +63,7 @@ pub enum Msg {
     Release(CallId),
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Timer {
     /// At the server: a session was not renewed.
     Expire(CallId),
@@ -74,7 +74,7 @@ pub enum Timer {
 }
 
 /// The response is whether the client holds the lock.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Op {
     /// Waits for the lock. A client that holds it enters it once more.
     Acquire,

@@ -26,10 +26,10 @@ enum Bug {
 }
 
 /// The number of a session.
-type Session = u16;
+pub type Session = u16;
 
 /// Each message names the call that it belongs to.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Msg {
     /// A node needs a session.
     Open(CallId),
@@ -42,7 +42,7 @@ pub enum Msg {
 }
 
 /// The response is whether the call had an effect.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Op {
     /// Waits for the lock.
     Acquire,

@@ -30,22 +30,22 @@ enum Bug {
 #[derive(Clone, Debug, Default)]
 pub struct Config {
     /// The time between two questions of a replica.
-    interval: u32,
+    pub interval: u32,
 }
 
 /// How many increments each replica has made.
-type Counts = BTreeMap<NodeId, u16>;
+pub type Counts = BTreeMap<NodeId, u16>;
 
 /// Increments of one replica. They are numbered from 1.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Increments {
     /// The last one before them.
-    after: u16,
+    pub after: u16,
     /// The last one of them.
-    last: u16,
+    pub last: u16,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Msg {
     /// The sender has counted these, and asks for what it misses.
     Pull(Counts),
@@ -54,11 +54,11 @@ pub enum Msg {
 }
 
 /// The timer: the replica asks a peer.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Gossip;
 
 /// The operation: adds one to the counter.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Increment;
 
 /// A replica.

@@ -33,19 +33,18 @@ enum Bug {
     NoTombstones,
 }
 
-/// The time between two pushes of a replica.
-const INTERVAL: u32 = 2;
-
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct Config {
+    /// The time between two pushes of a replica.
+    pub interval: u32,
     /// The assumed maximal difference between clocks.
-    uncertainty: u32,
+    pub uncertainty: u32,
     /// The time from which on the clock may have stopped. Timestamps are meaningless then, so nodes
     /// refuse writes.
-    end: u32,
+    pub end: u32,
 }
 
-type Key = u8;
+pub type Key = u8;
 
 /// The value of a tombstone: the key is deleted. No client writes it.
 const DELETED: u16 = 0;
@@ -54,21 +53,21 @@ const DELETED: u16 = 0;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Stamp {
     /// The time on the replica's clock.
-    time: u32,
+    pub time: u32,
     /// The replica where it was written.
-    replica: NodeId,
+    pub replica: NodeId,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Entry {
-    stamp: Stamp,
-    value: u16,
+    pub stamp: Stamp,
+    pub value: u16,
 }
 
 /// The contents of a replica.
-type Database = BTreeMap<Key, Entry>;
+pub type Database = BTreeMap<Key, Entry>;
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Msg {
     /// All entries of the sender.
     Push(Database),
@@ -76,7 +75,7 @@ pub enum Msg {
     Pull(Database),
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Timer {
     /// The replica pushes to a peer.
     Gossip,
@@ -84,7 +83,7 @@ pub enum Timer {
     Commit(CallId),
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Op {
     Write(Key, u16),
     /// Reads the local value.
@@ -92,7 +91,7 @@ pub enum Op {
     Delete(Key),
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Ret {
     /// The write or the deletion is complete.
     Written,
@@ -113,7 +112,7 @@ impl Protocol for Gossip {
     types!(Config = Config, Msg = Msg, Timer = Timer, Disk = Database, Op = Op, Ret = Ret);
 
     fn boot(ctx: &mut Context<Self>) -> Self {
-        ctx.arm(Timer::Gossip, INTERVAL);
+        ctx.arm(Timer::Gossip, ctx.config.interval);
         let database = ctx.disk().clone();
         Gossip { has_news: !database.is_empty(), database }
     }
@@ -130,7 +129,7 @@ impl Protocol for Gossip {
             Fired(Timer::Commit(call)) => ctx.reply(call, Ret::Written),
             Cancel(call) => ctx.disarm(Timer::Commit(call)),
             Fired(Timer::Gossip) => {
-                ctx.arm(Timer::Gossip, INTERVAL);
+                ctx.arm(Timer::Gossip, ctx.config.interval);
                 let news = std::mem::take(&mut self.has_news);
                 if news || !ctx.has(Bug::Rumors) {
                     let chosen = ctx.choose(ctx.others().count() as u32) as usize;
@@ -276,7 +275,7 @@ fn jumps(world: &Params) -> u32 {
 /// Clients alternate between writes and reads, and go from replica to replica. No small world has
 /// crashes: a crashed replica would be sent messages for ever.
 fn push_pull() -> Scenario<Gossip> {
-    Scenario::<Gossip>::new()
+    Scenario::<Gossip>::with_config(Config { interval: 2, uncertainty: 0, end: 0 })
         .named("gossip/push-pull")
         .about("the last writer wins: replicas agree when gossip stops")
         .nodes_min(2)

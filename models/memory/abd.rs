@@ -25,9 +25,9 @@ use serde::{Deserialize, Serialize};
 use seedbed::judge::object::{Register, register};
 use seedbed::prelude::*;
 
-type Data = u32;
-type Op = register::Op<Data>;
-type Ret = register::Ret<Data>;
+pub type Data = u32;
+pub type Op = register::Op<Data>;
+pub type Ret = register::Ret<Data>;
 
 /// What the variants do wrong.
 #[derive(Debug, PartialEq)]
@@ -40,12 +40,14 @@ const WRITES_BACK: Marker<Data> = Marker::new("a read writes back");
 const COMES_BACK: Marker<Data> = Marker::new("comes back with a value");
 const SAME_NUMBER: Marker<u32> = Marker::new("two writers take one number");
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct Config {
     /// How often a phase is retransmitted to nodes that have not answered; `None` until they have.
-    resends: Option<u32>,
-    /// Whether writes need a query, because not all are made at one node, one at a time.
-    many_writers: bool,
+    pub resends: Option<u32>,
+    /// The time before a retransmission.
+    pub wait: u32,
+    /// Whether all writes are made at one node, one at a time, without a query.
+    pub single_writer: bool,
 }
 
 /// A timestamp. It orders writes by number, and then by process.
@@ -54,9 +56,9 @@ pub struct Config {
 )]
 pub struct Stamp {
     /// One more than the highest number that the writer found.
-    number: u32,
+    pub number: u32,
     /// The writer, from 1. The initial value has writer 0.
-    writer: u32,
+    pub writer: u32,
 }
 
 /// A value with its timestamp.
@@ -64,8 +66,8 @@ pub struct Stamp {
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
 pub struct Stamped {
-    stamp: Stamp,
-    data: Data,
+    pub stamp: Stamp,
+    pub data: Data,
 }
 
 /// The messages. The call and the kind of message identify a phase, so no answer is counted for
@@ -121,7 +123,7 @@ impl Protocol for Abd {
 
     fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
         match input {
-            Call(call, Op::Write(data)) if !ctx.config.many_writers => {
+            Call(call, Op::Write(data)) if ctx.config.single_writer => {
                 self.write(call, data, self.replica.stamp, ctx);
             }
             Call(call, op) => {
@@ -186,7 +188,7 @@ impl Abd {
         };
         ctx.broadcast(ctx.nodes().filter(|node| !phase.heard.contains(node)), msg);
         if phase.resends != Some(0) {
-            ctx.arm(Resend(call), 4);
+            ctx.arm(Resend(call), ctx.config.wait);
         }
     }
 
@@ -255,7 +257,7 @@ pub fn scenarios() -> Vec<Scenario<Abd>> {
         single_writer
             .variant("multi-writer")
             .about("Many writers: each uses the next timestamp after the highest of a majority.")
-            .with(|config| config.many_writers = true)
+            .with(|config| config.single_writer = false)
             .covers([SAME_NUMBER.name, WRITES_BACK.name]),
         single_writer
             .breaks(Bug::NoWriteBack, "linearizable")
@@ -270,7 +272,7 @@ pub fn scenarios() -> Vec<Scenario<Abd>> {
 /// Client 0 writes at node 0, and makes half as many calls as the others. The others go from node
 /// to node and read. With multiple writers they alternate between writes and reads.
 fn single_writer() -> Scenario<Abd> {
-    Scenario::<Abd>::new()
+    Scenario::<Abd>::with_config(Config { resends: Some(0), wait: 4, single_writer: true })
         .named("abd/single-writer")
         .about("One writer, whose timestamps order the writes, and readers that write back.")
         .calls(2)
@@ -279,7 +281,7 @@ fn single_writer() -> Scenario<Abd> {
         .workload(|client| {
             let write = Op::Write(client.unique());
             let half = client.params.calls.div_ceil(2);
-            let writes = client.config.many_writers && client.number.is_multiple_of(2);
+            let writes = !client.config.single_writer && client.number.is_multiple_of(2);
             match client.id {
                 0 => (u32::from(client.number) < half).then_some((NodeId(0), write)),
                 _ if writes => Some((client.next_node(), write)),
@@ -298,7 +300,7 @@ fn single_writer() -> Scenario<Abd> {
         .adapt(|scenario| {
             // If each client makes only one call, the readers stay at their nodes. Writers are not
             // alike, because their names order the timestamps.
-            let stay = !scenario.config.many_writers && scenario.params.calls == 1;
+            let stay = scenario.config.single_writer && scenario.params.calls == 1;
             if stay { scenario.alike(1..) } else { scenario }
         })
         .deployable()

@@ -27,7 +27,7 @@ use super::variables::{self, Data};
 const MANAGER: NodeId = NodeId(0);
 
 /// The number of a page. A page holds one word.
-type PageId = u8;
+pub type PageId = u8;
 
 /// What the manager does wrong. Each of its waits is necessary.
 #[derive(Debug, PartialEq)]
@@ -41,9 +41,9 @@ enum Bug {
     IvyForgetsReaders,
 }
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default)]
 pub struct Config {
-    pages: PageId,
+    pub pages: PageId,
 }
 
 /// A processor's access to a page.
@@ -54,7 +54,7 @@ pub enum Access {
     Write,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Msg {
     /// To the manager: the sender has a page fault, and needs this access.
     Query(PageId, Access),
@@ -70,7 +70,7 @@ pub enum Msg {
     Confirm(PageId, Access),
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Op {
     Read(PageId),
     Write(PageId, Data),
@@ -87,7 +87,7 @@ impl Op {
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Ret {
     Value(Data),
     Done,

@@ -34,13 +34,11 @@ use seedbed::scenario::Property;
 use super::variables::{self, Data, Var};
 
 /// The number of a lock. The workload guards each variable by the lock with the same number.
-type Lock = u8;
-type PageId = u8;
+pub type Lock = u8;
+pub type PageId = u8;
 /// How often a lock has been granted.
-type Generation = u32;
+pub type Generation = u32;
 
-/// The number of variables, and of locks.
-const VARS: Var = 2;
 /// The number of variables on a page. With two, writers of different variables share a page.
 const WORDS: Var = 2;
 
@@ -56,8 +54,10 @@ pub enum Bug {
 }
 
 /// What the clients do.
-#[derive(Clone, Debug)]
+#[derive(Clone, Copy, Debug)]
 pub struct Config {
+    /// The number of variables, and of locks.
+    pub vars: Var,
     /// Whether processes read a variable under its own lock. Else there are races: the memory is
     /// still lazily release consistent, but not sequentially consistent.
     pub guarded_reads: bool,
@@ -68,13 +68,13 @@ fn manager(lock: Lock, ctx: &Context<LazyRelease>) -> NodeId {
 }
 
 /// A vector clock: for each node, the number of its last known interval.
-type Clock = Vec<u32>;
+pub type Clock = Vec<u32>;
 
 /// The identifier of an interval: its node, and its number there, from 1.
-type IntervalId = (NodeId, u32);
+pub type IntervalId = (NodeId, u32);
 
 /// An interval with at least one write.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Interval {
     /// The node's clock at the end of the interval, which includes the interval itself.
     pub clock: Clock,
@@ -85,10 +85,10 @@ pub struct Interval {
 type Intervals = BTreeMap<IntervalId, Interval>;
 
 /// The words that an interval wrote to a page.
-type Diff = BTreeMap<Var, Data>;
+pub type Diff = BTreeMap<Var, Data>;
 
 /// The messages.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Msg {
     /// To the lock's manager: a request, with the sender's clock.
     Acquire(Lock, Clock),
@@ -103,7 +103,7 @@ pub enum Msg {
 }
 
 /// The operations.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Op {
     /// Acquires a lock.
     Acquire(Lock),
@@ -116,7 +116,7 @@ pub enum Op {
 }
 
 /// The responses.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Ret {
     /// The number of the grant, from 1.
     Acquired(Generation),
@@ -190,8 +190,8 @@ impl Protocol for LazyRelease {
             clock: vec![0; ctx.nodes().len()],
             intervals: BTreeMap::new(),
             diffs: BTreeMap::new(),
-            pages: (0..VARS.div_ceil(WORDS)).map(page).collect(),
-            tokens: (0..VARS).map(token).collect(),
+            pages: (0..ctx.config.vars.div_ceil(WORDS)).map(page).collect(),
+            tokens: (0..ctx.config.vars).map(token).collect(),
             waiting: None,
         }
     }
@@ -434,17 +434,17 @@ pub fn scenarios() -> Vec<Scenario<LazyRelease>> {
 /// variable to variable, and alternates between writes and reads. The first clients start with a
 /// write, the others with a read.
 fn correct() -> Scenario<LazyRelease> {
-    Scenario::<LazyRelease>::with_config(Config { guarded_reads: true })
+    Scenario::<LazyRelease>::with_config(Config { vars: 2, guarded_reads: true })
         .named("lazy-release/correct")
         .about("Lock grants carry write notices: race-free programs see one order.")
         .small(|world| world.clients(3).calls(6).partitions(1))
         .large(|world| world.nodes(4).clients(4).calls(24).partitions(3).pauses(3))
         .workload(|client| {
-            let (id, section) = (client.id, client.number / 3);
-            let var = ((id + section) % u16::from(VARS)) as Var;
-            let writes = (id < u16::from(VARS)) == section.is_multiple_of(2);
+            let (id, section, vars) = (client.id, client.number / 3, client.config.vars);
+            let var = ((id + section) % u16::from(vars)) as Var;
+            let writes = (id < u16::from(vars)) == section.is_multiple_of(2);
             let guarded = writes || client.config.guarded_reads;
-            let lock = if guarded { var } else { (var + 1) % VARS };
+            let lock = if guarded { var } else { (var + 1) % vars };
             let data = 1 + u32::from(id) + client.params.clients * u32::from(section);
             let op = match client.number % 3 {
                 0 => Op::Acquire(lock),

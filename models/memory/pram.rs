@@ -22,11 +22,11 @@ use seedbed::scenario::Links;
 use super::variables::{self, Data, Var};
 
 /// The message: a write.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Update(pub Var, pub Data);
 
 /// The operations.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Op {
     /// Reads a variable.
     Read(Var),
@@ -35,7 +35,7 @@ pub enum Op {
 }
 
 /// The responses.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Ret {
     /// The variable's value.
     Value(Data),

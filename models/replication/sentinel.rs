@@ -53,8 +53,8 @@ const FIRST: NodeId = NodeId(0);
 const LOCK: u16 = 100;
 
 /// How many slaves must have a write before it is committed.
-#[derive(Clone, Copy, Debug, Default)]
-enum Mode {
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Mode {
     /// None: the default of Redis and MySQL.
     Async,
     /// As many as make a majority with the master.
@@ -86,22 +86,22 @@ const DEMOTED: Marker<Epoch> = Marker::new("a master was demoted");
 const REFUSES: Marker<Epoch> = Marker::new("a deposed master was refused");
 const DROPS: Marker<Epoch> = Marker::new("a slave dropped what its master has not");
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default)]
 pub struct Config {
     /// The time between two heartbeats.
-    heartbeat: u32,
+    pub heartbeat: u32,
     /// How long a monitor waits for a heartbeat.
-    silence: u32,
-    mode: Mode,
+    pub silence: u32,
+    pub mode: Mode,
 }
 
 /// The number of an epoch. Each epoch has at most one master.
-type Epoch = u32;
+pub type Epoch = u32;
 
 /// How advanced a replica is: the epoch of its log, and the log's length.
-type Position = (Epoch, usize);
+pub type Position = (Epoch, usize);
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Msg {
     /// From the master: its log from this place on. Without values it is a heartbeat.
     Append(Epoch, usize, Vec<u16>, Committed),
@@ -122,9 +122,9 @@ pub enum Msg {
 }
 
 /// The length of the log that is committed.
-type Committed = usize;
+pub type Committed = usize;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Timer {
     Heartbeat,
     /// The monitor misses the master.
@@ -133,7 +133,7 @@ pub enum Timer {
     Timeout(CallId),
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Op {
     Write(u16),
     /// Takes a lock, if nobody has it: Redis' `SET` with `NX`. The value is `LOCK` times the number
@@ -143,7 +143,7 @@ pub enum Op {
     Read,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Ret {
     Written,
     /// The value; 0 before the first write.
@@ -155,15 +155,15 @@ pub enum Ret {
 }
 
 /// What a replica saves.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Copy {
     /// The latest epoch that this node knows; 0 before its first start.
-    epoch: Epoch,
+    pub epoch: Epoch,
     /// Whether it is the master of this epoch.
-    leads: bool,
+    pub leads: bool,
     /// The epoch of the master whose log it has.
-    log_epoch: Epoch,
-    log: Vec<u16>,
+    pub log_epoch: Epoch,
+    pub log: Vec<u16>,
 }
 
 /// A replica and its monitor.

@@ -20,6 +20,17 @@ enum Bug {
     Unsynced,
 }
 
+#[derive(Clone, Copy, Debug)]
+pub struct Config<O> {
+    pub object: O,
+}
+
+impl<O> Config<O> {
+    pub fn new(object: O) -> Self {
+        Config { object }
+    }
+}
+
 const ANSWERS_AGAIN: Marker<ProcessId> = Marker::new("answers again");
 
 /// The server.
@@ -27,11 +38,11 @@ const ANSWERS_AGAIN: Marker<ProcessId> = Marker::new("answers again");
 pub struct OneServer<O: Object>(SessionsOf<O>);
 
 impl<O: Object + Eq + Hash> Protocol for OneServer<O> {
-    types!(Config = O, Disk = Option<SessionsOf<O>>, Op = O::Op, Ret = O::Ret);
+    types!(Config = Config<O>, Disk = Option<SessionsOf<O>>, Op = O::Op, Ret = O::Ret);
 
     fn boot(ctx: &mut Context<Self>) -> Self {
         let saved = ctx.disk().clone();
-        OneServer(saved.unwrap_or_else(|| Sessions::new(ctx.config.init())))
+        OneServer(saved.unwrap_or_else(|| Sessions::new(ctx.config.object.init())))
     }
 
     fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
@@ -39,7 +50,7 @@ impl<O: Object + Eq + Hash> Protocol for OneServer<O> {
         let before = self.0.clone();
         let forgets = ctx.has(Bug::ForgetsRequests);
         // Nobody waits for the answer to an older request.
-        let Some(ret) = self.0.apply(ctx.config, id, &op, forgets) else { return };
+        let Some(ret) = self.0.apply(&ctx.config.object, id, &op, forgets) else { return };
         if self.0 == before {
             ctx.mark(ANSWERS_AGAIN, id.process);
         } else {
@@ -54,7 +65,7 @@ impl<O: Object + Eq + Hash> Protocol for OneServer<O> {
 
 /// A map at one server.
 pub fn scenarios() -> Vec<Scenario<Node<OneServer<Kv>>>> {
-    let correct = appends::<OneServer<Kv>>(Kv)
+    let correct = appends::<OneServer<Kv>>(Config::new(Kv))
         .named("service/one-server")
         .about("A map at one server: each request is applied once.")
         .nodes(3)

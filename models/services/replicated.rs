@@ -32,8 +32,8 @@ enum Bug {
 
 #[derive(Clone, Copy, Debug)]
 pub struct Config<O> {
-    object: O,
-    rules: Rules,
+    pub object: O,
+    pub rules: Rules,
 }
 
 impl<O> Config<O> {
@@ -43,7 +43,7 @@ impl<O> Config<O> {
     }
 }
 
-type Slot = u16;
+pub type Slot = u16;
 
 /// A request, as stored in the log.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

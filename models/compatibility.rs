@@ -1,0 +1,48 @@
+//! What programs for earlier versions use, and the models themselves don't.
+//!
+//! A scenario now says `.alike(2..)`, which renames a value by its serialized form. The three
+//! protocols that had renamings of their own still implement [`Interchange`], in the same way, so
+//! `.interchangeable(2..)` works for them, too.
+
+use seedbed::scenario::Interchange;
+use seedbed::world::Renaming;
+
+use crate::etcd::client::{Error, Etcd};
+use crate::etcd::{barrier, mutex};
+
+macro_rules! interchange {
+    ($protocol:ty: $($method:ident($value:ident)),*) => {
+        impl Interchange for $protocol {
+            fn renamed(&self, by: &Renaming) -> Self {
+                by.copy(self)
+            }
+
+            $(fn $method(value: &Self::$value, by: &Renaming) -> Self::$value {
+                by.copy(value)
+            })*
+        }
+    };
+    ($protocol:ty) => {
+        interchange!($protocol: renamed_msg(Msg), renamed_timer(Timer), renamed_disk(Disk),
+            renamed_op(Op), renamed_ret(Ret));
+    };
+}
+
+interchange!(crate::locks::lease_lock::LeaseLock);
+interchange!(crate::memory::abd::Abd);
+interchange!(crate::replication::master_slave::MasterSlave);
+
+impl barrier::Barrier {
+    #[deprecated(note = "use `barrier::wait`")]
+    pub async fn wait(&self, barrier: &str, etcd: &Etcd<'_>) -> Result<(), Error> {
+        barrier::wait(barrier, etcd).await
+    }
+}
+
+#[allow(non_upper_case_globals, reason = "they stand for variants")]
+impl mutex::Bug {
+    #[deprecated(note = "use `ComparesCreation`")]
+    pub const ByCreation: Self = Self::ComparesCreation;
+    #[deprecated(note = "use `UnguardedWrite`")]
+    pub const Unguarded: Self = Self::UnguardedWrite;
+}
