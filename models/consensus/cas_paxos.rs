@@ -26,7 +26,6 @@ pub type Data = u32;
 pub type Op = cas_register::Op<Data>;
 pub type Ret = cas_register::Ret<Data>;
 
-/// What the variants do wrong.
 #[derive(Debug, PartialEq)]
 enum Bug {
     /// An operation that changes nothing has no second phase: a read, or a compare-and-set that

@@ -24,7 +24,6 @@ use seedbed::world::{Clocks, InFlight, PartitionKind};
 /// A coordinator begins its n-th term.
 const LEADS: Marker<u32> = Marker::new("leads");
 
-/// What the variants do wrong.
 #[derive(Debug, PartialEq)]
 enum Bug {
     ObeysLower,

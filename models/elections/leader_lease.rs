@@ -30,7 +30,6 @@ pub type Version = u32;
 const LEADS: Marker<Version> = Marker::new("leads");
 const STEPS_DOWN: Marker<NodeId> = Marker::new("steps down");
 
-/// What the variants do wrong.
 #[derive(Debug, PartialEq)]
 enum Bug {
     /// A leader that lost its lease first ends its work in good order.

@@ -24,7 +24,6 @@ use seedbed::scenario::{CALLS_RETURN, Clocks};
 const LEADS: Marker<NodeId> = Marker::new("leads");
 const COMES_BACK: Marker<NodeId> = Marker::new("its number comes back");
 
-/// What the variants do wrong.
 #[derive(Debug, PartialEq)]
 enum Bug {
     /// A node passes on lower numbers than its own, too.

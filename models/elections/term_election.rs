@@ -22,7 +22,6 @@ pub type Term = u32;
 
 const IS_ELECTED: Marker<Term> = Marker::new("is elected");
 
-/// What the variants do wrong.
 #[derive(Debug, PartialEq)]
 enum Bug {
     ForgetsVote,

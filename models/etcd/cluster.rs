@@ -22,7 +22,6 @@ use super::member::{self, Ask, Config, LAGS_BEHIND, LEADS, Member, Node, RESTART
 use super::server::Reply;
 use super::store::Etcd;
 
-/// The lease.
 const LEASE: LeaseId = 1;
 /// Its time to live in seconds.
 const TTL: u64 = 4;

@@ -68,7 +68,6 @@ pub struct DoubleBarrier {
     is_inside: bool,
 }
 
-/// The operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Op {
     /// Waits until there are enough clients.

@@ -38,7 +38,6 @@ pub(super) const FINDS_NO_KEY: &str = "finds no key";
 /// The mark of one that fails for another reason, and deletes its key.
 pub(super) const WITHDRAWS: &str = "withdraws";
 
-/// What may be wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Bug {
     /// After the wait, a candidate does not look whether its key still exists.
@@ -83,7 +82,6 @@ pub struct Election {
     created: Option<Revision>,
 }
 
-/// The operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Op {
     /// Waits until the client leads.

@@ -37,7 +37,6 @@ pub struct Informer {
     revision: Revision,
 }
 
-/// The operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Op {
     /// Learns all that has happened.

@@ -153,7 +153,6 @@ pub enum Timer {
     Campaign,
     /// The leader does not say how far the log must be applied for this read.
     Retry(CallId),
-    /// A lease expires.
     Expire(LeaseId),
 }
 

@@ -33,7 +33,6 @@ const READY: &str = "ready";
 /// The mark of an observer that posts another leader than before.
 const FOLLOWS: &str = "follows a new leader";
 
-/// What may be wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Bug {
     /// The observer watches from the present on, and not from the revision that it has read. It
@@ -52,7 +51,6 @@ pub struct Observer {
     posted: Option<(String, Revision)>,
 }
 
-/// The operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Op {
     /// Becomes a candidate.

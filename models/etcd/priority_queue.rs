@@ -40,7 +40,6 @@ const ENQUEUES_AGAIN: &str = "enqueues again";
 /// The mark of a Dequeue whose item was taken.
 const DEQUEUES_AGAIN: &str = "dequeues again";
 
-/// What may be wrong.
 #[derive(Debug, PartialEq)]
 enum Bug {
     /// Enqueue does not compare the base key.
@@ -55,7 +54,6 @@ enum Bug {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct PriorityQueue;
 
-/// The operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Op {
     /// Puts an item with this priority, which is also its value.

@@ -62,7 +62,6 @@ pub struct Queue {
     crashed: bool,
 }
 
-/// The operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Op {
     /// Puts an item. If this fails, the client must try it again before it puts another one.

@@ -37,7 +37,6 @@ const READERS: &str = "lock/read/";
 /// The keys of writers begin with this.
 const WRITERS: &str = "lock/write/";
 
-/// What may be wrong.
 #[derive(Debug, PartialEq)]
 enum Bug {
     /// After the wait, the client does not look whether its key still exists. In etcd.
@@ -62,7 +61,6 @@ pub struct RwMutex {
     key: String,
 }
 
-/// The operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Op {
     /// Acquires the lock together with other readers.

@@ -72,7 +72,6 @@ pub enum Reply {
 /// The server's timers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Timer {
-    /// A lease expires.
     Expire(LeaseId),
 }
 
@@ -201,7 +200,6 @@ impl Server {
         }
     }
 
-    /// The store.
     pub fn store(&self) -> &Store {
         &self.store
     }

@@ -278,7 +278,6 @@ pub struct Bank {
 /// The number of accounts.
 const ACCOUNTS: usize = 5;
 
-/// The operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Op {
     /// Opens all accounts, with 100 each.

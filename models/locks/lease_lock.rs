@@ -41,7 +41,6 @@ const WAITS: &str = "waits out a lease";
 const TOO_LATE: &str = "comes too late";
 const LAPSES: &str = "lapses";
 
-/// What the variants do wrong.
 #[derive(Debug, PartialEq)]
 enum Bug {
     Unfenced,
@@ -58,7 +57,6 @@ pub struct Config {
     pub belief: u32,
 }
 
-/// The messages.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Msg {
     /// A client requests the lock.
@@ -77,7 +75,6 @@ pub enum Msg {
     Refused(CallId),
 }
 
-/// The timers.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Timer {
     /// The lease ends at the server. There is at most one live lease and one such timer.
@@ -86,18 +83,15 @@ pub enum Timer {
     Lapse(CallId),
 }
 
-/// The operations.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Op {
     /// Requests the lock once. Does not wait until it is free.
     Acquire,
     /// Writes to the store. Fails if the client considers the lease over.
     Write(Token),
-    /// Releases the lock.
     Release(Token),
 }
 
-/// The responses.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Ret {
     /// The caller holds the lock, with this token.
@@ -112,7 +106,6 @@ pub enum Ret {
     Released,
 }
 
-/// A node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum LeaseLock {
     /// Node 0.
@@ -123,7 +116,6 @@ pub enum LeaseLock {
     Client(Client),
 }
 
-/// The lock server.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Server {
     /// The newest token, which is on disk.
@@ -138,7 +130,6 @@ pub struct Store {
     newest: Token,
 }
 
-/// A client.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Client {
     open: BTreeSet<CallId>,

@@ -46,7 +46,6 @@ pub struct Config {
     pub end: u32,
 }
 
-/// The messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Msg {
     /// A client requests the lock.
@@ -59,7 +58,6 @@ pub enum Msg {
     Release(CallId),
 }
 
-/// The timers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Timer {
     /// The lease ends at the server.
@@ -68,14 +66,12 @@ pub enum Timer {
     Lapse,
 }
 
-/// The operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Op {
     /// Requests the lock once.
     Acquire,
     /// Uses what the lock protects, if the client believes to hold the lock.
     Use,
-    /// Releases the lock.
     Release,
 }
 
@@ -88,7 +84,6 @@ pub enum LockServer {
     Client(Client),
 }
 
-/// The server.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Server {
     /// The number of grants so far.
@@ -98,7 +93,6 @@ pub struct Server {
     answered: BTreeSet<CallId>,
 }
 
-/// A client.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Client {
     /// The open request, and when it was made.

@@ -61,7 +61,6 @@ pub struct Gossip;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Increment;
 
-/// A replica.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Counter {
     counts: Counts,

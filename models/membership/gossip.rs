@@ -98,7 +98,6 @@ pub enum Ret {
     Value(Option<u16>),
 }
 
-/// A replica.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Gossip {
     database: Database,

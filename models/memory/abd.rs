@@ -29,7 +29,6 @@ pub type Data = u32;
 pub type Op = register::Op<Data>;
 pub type Ret = register::Ret<Data>;
 
-/// What the variants do wrong.
 #[derive(Debug, PartialEq)]
 enum Bug {
     NoWriteBack,

@@ -42,7 +42,6 @@ pub type Generation = u32;
 /// The number of variables on a page. With two, writers of different variables share a page.
 const WORDS: Var = 2;
 
-/// What the variants do wrong.
 #[derive(Debug, PartialEq)]
 pub enum Bug {
     /// A grant carries no notices of other nodes' intervals.
@@ -87,7 +86,6 @@ type Intervals = BTreeMap<IntervalId, Interval>;
 /// The words that an interval wrote to a page.
 pub type Diff = BTreeMap<Var, Data>;
 
-/// The messages.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Msg {
     /// To the lock's manager: a request, with the sender's clock.
@@ -98,33 +96,24 @@ pub enum Msg {
     Grant(Lock, Generation, Clock, Intervals),
     /// Requests the diffs of these intervals for a page.
     Fetch(PageId, Vec<u32>),
-    /// The requested diffs.
     Diffs(PageId, Vec<(u32, Diff)>),
 }
 
-/// The operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Op {
-    /// Acquires a lock.
     Acquire(Lock),
-    /// Releases a lock.
     Release(Lock),
-    /// Reads a variable.
     Read(Var),
-    /// Writes a variable.
     Write(Var, Data),
 }
 
-/// The responses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Ret {
     /// The number of the grant, from 1.
     Acquired(Generation),
     /// The number of the grant that has ended.
     Released(Generation),
-    /// The variable's value.
     Value(Data),
-    /// The write is complete.
     Done,
 }
 
@@ -154,7 +143,6 @@ struct Page {
     fetched: BTreeMap<IntervalId, Diff>,
 }
 
-/// A node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct LazyRelease {
     clock: Clock,

@@ -25,19 +25,14 @@ use super::variables::{self, Data, Var};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Update(pub Var, pub Data);
 
-/// The operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Op {
-    /// Reads a variable.
     Read(Var),
-    /// Writes a variable.
     Write(Var, Data),
 }
 
-/// The responses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Ret {
-    /// The variable's value.
     Value(Data),
     /// The write is complete on this node.
     Done,

@@ -40,7 +40,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
-use seedbed::scenario::HistoryForm;
+use seedbed::scenario::{Client, HistoryForm};
 use seedbed::world::{Clocks, InFlight, PartitionKind};
 
 /// The documentation of Redis' failover.
@@ -64,7 +64,6 @@ pub enum Mode {
     Sync,
 }
 
-/// What the variants do wrong.
 #[derive(Debug, PartialEq)]
 enum Bug {
     /// MySQL's default: the master acknowledges after a time-out.
@@ -179,7 +178,6 @@ pub struct Replica {
     lead: Lead,
 }
 
-/// The state of a master.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Lead {
     /// Its position before it became the master.
@@ -504,6 +502,81 @@ fn replicas_agree(system: &System<'_, Replica>) -> bool {
     logs.all(|log| Some(log) == first)
 }
 
+/// The node that a client takes for the master.
+fn master(client: &Client<'_, Replica>) -> NodeId {
+    match client.last {
+        Some((_, Outcome::Ok(Ret::Moved(master)))) => *master,
+        _ => client.next_node(),
+    }
+}
+
+/// A second client reads while the first one writes.
+fn after_sync(survives: &Scenario<Replica>) -> Scenario<Replica> {
+    survives
+        .variant("after-sync")
+        .about("A write is visible when a majority has it: what was read survives.")
+        .clients(2)
+        .always(READ, |system| {
+            survive(system, |_, ret| if let Ret::Value(value) = ret { Some(*value) } else { None })
+        })
+}
+
+/// Two clients want the same locks, and nobody releases any: a client's first call is for the first
+/// lock, and so on.
+fn lock(survives: &Scenario<Replica>) -> Scenario<Replica> {
+    let mut lock = survives.variant("lock");
+    // The history of a second client that writes would multiply the states.
+    lock.properties.retain(|property| property.name() == ONE_MASTER);
+    lock.about("Who writes first has a lock. A majority knows it, so no other client gets it.")
+        .clients(2)
+        .lasting()
+        .may_block()
+        .large(|world| world.calls(20).lasting(false))
+        .workload(|client| (master(client), Op::WriteFirst(LOCK * (client.number + 1) + client.id)))
+        .monitor(ONE_HOLDER, BTreeSet::new(), |taken, event| match event {
+            Event::Ended(call, Outcome::Ok(Ret::Written)) if !taken.insert(call.number) => {
+                Err(format!("{call} gets a lock that another client has"))
+            }
+            _ => Ok(()),
+        })
+        .covers([LEADS.name])
+}
+
+/// One client writes, and a second one reads from one replica after the other.
+fn survives() -> Scenario<Replica> {
+    Scenario::<Replica>::new()
+        .named("sentinel/semi-sync")
+        .about("Writes wait for a majority: a failover loses none.")
+        .nodes_min(3)
+        .small(|world| world.clients(1).calls(1).clocks(Clocks::Perfect).delay(0..=0))
+        .small(|world| world.in_flight(InFlight::Dropped).partitions(1))
+        .small(|world| world.partition_kinds([PartitionKind::Isolate]))
+        .large(|world| world.nodes(5).clients(3).calls(4).scale(10).delay(0..=1).partitions(2))
+        .large(|world| world.partition_kinds(PartitionKind::ALL).crashes(1))
+        .configure(|config, world| {
+            config.heartbeat = 2 * world.longest_delay() + 1;
+            config.silence = 2 * config.heartbeat + world.longest_delay();
+        })
+        .workload(|client| {
+            if client.id % 2 == 1 {
+                return (NodeId((client.number % client.params.nodes as u16) as u8), Op::Read);
+            }
+            (master(client), Op::Write(100 * (client.id + 1) + client.number))
+        })
+        .each_pair(ONE_MASTER, |one, other| {
+            !(one.copy.leads && other.copy.leads && one.copy.epoch == other.copy.epoch)
+        })
+        .always(SURVIVE, |system| {
+            survive(system, |op, ret| match (op, ret) {
+                (Op::Write(value), Ret::Written) => Some(*value),
+                _ => None,
+            })
+        })
+        .history(HistoryForm::RealTime)
+        .covers([LEADS.name, DEMOTED.name, REFUSES.name, DROPS.name])
+        .deployable()
+}
+
 /// Three machines, of which one may be cut off or crash, and five of which more may. Under a
 /// partition, a second client makes the search for the end three times as long. So of these small
 /// worlds only that of `after-sync` has one, and no property of the end.
@@ -575,81 +648,4 @@ pub fn scenarios() -> Vec<Scenario<Replica>> {
                 "A failover of Redis loses a lock.",
             ),
     ]
-}
-
-/// A second client reads while the first one writes.
-fn after_sync(survives: &Scenario<Replica>) -> Scenario<Replica> {
-    survives
-        .variant("after-sync")
-        .about("A write is visible when a majority has it: what was read survives.")
-        .clients(2)
-        .always(READ, |system| {
-            survive(system, |_, ret| if let Ret::Value(value) = ret { Some(*value) } else { None })
-        })
-}
-
-/// Two clients want the same locks, and nobody releases any: a client's first call is for the first
-/// lock, and so on.
-fn lock(survives: &Scenario<Replica>) -> Scenario<Replica> {
-    let mut lock = survives.variant("lock");
-    // The history of a second client that writes would multiply the states.
-    lock.properties.retain(|property| property.name() == ONE_MASTER);
-    lock.about("Who writes first has a lock. A majority knows it, so no other client gets it.")
-        .clients(2)
-        .lasting()
-        .may_block()
-        .large(|world| world.calls(20).lasting(false))
-        .workload(|client| {
-            let master = match client.last {
-                Some((_, Outcome::Ok(Ret::Moved(master)))) => *master,
-                _ => client.next_node(),
-            };
-            (master, Op::WriteFirst(LOCK * (client.number + 1) + client.id))
-        })
-        .monitor(ONE_HOLDER, BTreeSet::new(), |taken, event| match event {
-            Event::Ended(call, Outcome::Ok(Ret::Written)) if !taken.insert(call.number) => {
-                Err(format!("{call} gets a lock that another client has"))
-            }
-            _ => Ok(()),
-        })
-        .covers([LEADS.name])
-}
-
-/// One client writes, and a second one reads from one replica after the other.
-fn survives() -> Scenario<Replica> {
-    Scenario::<Replica>::new()
-        .named("sentinel/semi-sync")
-        .about("Writes wait for a majority: a failover loses none.")
-        .nodes_min(3)
-        .small(|world| world.clients(1).calls(1).clocks(Clocks::Perfect).delay(0..=0))
-        .small(|world| world.in_flight(InFlight::Dropped).partitions(1))
-        .small(|world| world.partition_kinds([PartitionKind::Isolate]))
-        .large(|world| world.nodes(5).clients(3).calls(4).scale(10).delay(0..=1).partitions(2))
-        .large(|world| world.partition_kinds(PartitionKind::ALL).crashes(1))
-        .configure(|config, world| {
-            config.heartbeat = 2 * world.longest_delay() + 1;
-            config.silence = 2 * config.heartbeat + world.longest_delay();
-        })
-        .workload(|client| {
-            if client.id % 2 == 1 {
-                return (NodeId((client.number % client.params.nodes as u16) as u8), Op::Read);
-            }
-            let master = match client.last {
-                Some((_, Outcome::Ok(Ret::Moved(master)))) => *master,
-                _ => client.next_node(),
-            };
-            (master, Op::Write(100 * (client.id + 1) + client.number))
-        })
-        .each_pair(ONE_MASTER, |one, other| {
-            !(one.copy.leads && other.copy.leads && one.copy.epoch == other.copy.epoch)
-        })
-        .always(SURVIVE, |system| {
-            survive(system, |op, ret| match (op, ret) {
-                (Op::Write(value), Ret::Written) => Some(*value),
-                _ => None,
-            })
-        })
-        .history(HistoryForm::RealTime)
-        .covers([LEADS.name, DEMOTED.name, REFUSES.name, DROPS.name])
-        .deployable()
 }

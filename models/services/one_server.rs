@@ -33,7 +33,6 @@ impl<O> Config<O> {
 
 const ANSWERS_AGAIN: Marker<ProcessId> = Marker::new("answers again");
 
-/// The server.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct OneServer<O: Object>(SessionsOf<O>);
 
