@@ -1,5 +1,5 @@
-//! A register with compare-and-set on Paxos, without a log: Rystsov, "CASPaxos: Replicated State
-//! Machines without logs" (2018).
+//! A register with compare-and-set on Paxos, without a log. By <cite>Rystsov, "CASPaxos: Replicated
+//! State Machines without logs" (2018)</cite>.
 //!
 //! The first three nodes are acceptors, and each client's node is a proposer. An operation is one
 //! ballot with a majority of the acceptors. In the first phase the proposer asks for their

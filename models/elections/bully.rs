@@ -1,9 +1,9 @@
 //! The bully algorithm: the running node with the highest number leads.
 //!
-//! Garcia-Molina, "Elections in a Distributed Computing System" (1982), section 3. A node that has
-//! not heard the coordinator for too long, or that has just started, holds an election: it asks all
-//! higher nodes whether they are up. If none answers in time, it becomes the coordinator and tells
-//! all others. If one answers, that one holds an election of its own.
+//! <cite>Garcia-Molina, "Elections in a Distributed Computing System" (1982)</cite>, section 3. A
+//! node that has not heard the coordinator for too long, or that has just started, holds an
+//! election: it asks all higher nodes whether they are up. If none answers in time, it becomes the
+//! coordinator and tells all others. If one answers, that one holds an election of its own.
 //!
 //! Guarantees, if delays are bounded and timers exact: when nodes no longer crash and links are
 //! whole, **all nodes have the same coordinator**, the highest one. Before that, two may lead: a

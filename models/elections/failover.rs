@@ -1,11 +1,11 @@
 //! Failover: a standby takes over when the leader falls silent, and witnesses decide whether it
 //! may.
 //!
-//! This is how mirrored databases fail over (SQL Server's mirroring with a witness). Node 0 leads
-//! from the start and sends heartbeats, and node 2 is its standby. All others are witnesses. Timers
-//! are exact and delays bounded, so a silent leader is never just a slow one: a link is cut, or a
-//! node pauses. A leader steps down when it hears too few nodes to have a majority with them, and
-//! does so before a standby can get one.
+//! This is how mirrored databases fail over (<cite>SQL Server's mirroring with a witness</cite>).
+//! Node 0 leads from the start and sends heartbeats, and node 2 is its standby. All others are
+//! witnesses. Timers are exact and delays bounded, so a silent leader is never just a slow one: a
+//! link is cut, or a node pauses. A leader steps down when it hears too few nodes to have a
+//! majority with them, and does so before a standby can get one.
 //!
 //! Guarantees: at most one node leads, whichever links are cut (`majority`, `four`, `five`). If
 //! nodes pause, two may lead for a moment, but no node follows the old leader after it has voted

@@ -1,10 +1,11 @@
 //! Leader election by a record in a store: who leads renews it, and others take over an old one.
 //!
-//! This is how the controllers of Kubernetes elect a leader (client-go, package `leaderelection`).
-//! Node 0 is the store, with one record that each write changes. All other nodes are candidates.
-//! The leader rewrites the record again and again. A standby reads it, and measures on its own
-//! timer for how long it has not changed: the clocks of two nodes are never compared. A write names
-//! the version that it replaces, so that only one of two candidates succeeds.
+//! This is how the controllers of Kubernetes elect a leader (<cite>client-go, package
+//! `leaderelection`</cite>). Node 0 is the store, with one record that each write changes. All
+//! other nodes are candidates. The leader rewrites the record again and again. A standby reads it,
+//! and measures on its own timer for how long it has not changed: the clocks of two nodes are never
+//! compared. A write names the version that it replaces, so that only one of two candidates
+//! succeeds.
 //!
 //! Guarantees, if timers are exact, delays bounded, and nodes don't pause: at most one node leads,
 //! whichever links are cut (`renewed`), and however clocks jump (`jumps`). A real machine promises

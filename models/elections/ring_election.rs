@@ -1,9 +1,9 @@
 //! Elections on a ring: each node sends only to the next one, and the highest node leads.
 //!
-//! A candidate sends its number round the ring. Chang and Roberts ("An Improved Algorithm for
-//! Decentralized Extrema-Finding in Circular Configurations of Processes", 1979) let a node pass
-//! on only higher numbers than its own: so only the highest node's comes back, and that one leads
-//! (`highest`). The leader then sends its number round once more, and all others learn it.
+//! A candidate sends its number round the ring. <cite>Chang and Roberts ("An Improved Algorithm for
+//! Decentralized Extrema-Finding in Circular Configurations of Processes", 1979)</cite> let a node
+//! pass on only higher numbers than its own: so only the highest node's comes back, and that one
+//! leads (`highest`). The leader then sends its number round once more, and all others learn it.
 //!
 //! LeLann ("Distributed Systems: Towards a Formal Approach", 1977) let every number go round: this
 //! takes more messages, but no second round (`every-number`). There, a candidate whose number comes

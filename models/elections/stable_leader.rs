@@ -6,8 +6,8 @@
 //! switch of Cloudflare failed in part, in November 2020, one node of an etcd missed the leader
 //! that another one heard, and held elections that nobody could win.
 //!
-//! So, by the pre-vote of Ongaro's thesis ("Consensus: Bridging Theory and Practice", 2014, section
-//! 9.6), nobody votes against a leader that it hears.
+//! So, by the pre-vote of <cite>Ongaro's thesis</cite> ("Consensus: Bridging Theory and Practice",
+//! 2014, section 9.6), nobody votes against a leader that it hears.
 //!
 //! Guarantees: a leader stays in office, even in a ring that lasts for ever. This is a liveness
 //! property, so only the checker can decide it.

@@ -1,9 +1,10 @@
 //! Leader election by majority vote, in numbered terms.
 //!
-//! This is the election of Raft (Ongaro and Ousterhout, "In Search of an Understandable Consensus
-//! Algorithm", 2014, section 5.2), without its log. A node that is asked for the leader and knows
-//! none stands for election in a new term. Each node has one vote in each term, and saves it before
-//! it answers. If a candidate has no majority in time, it asks again, or begins the next term.
+//! This is the election of Raft (<cite>Ongaro and Ousterhout, "In Search of an Understandable
+//! Consensus Algorithm", 2014</cite>, section 5.2), without its log. A node that is asked for the
+//! leader and knows none stands for election in a new term. Each node has one vote in each term,
+//! and saves it before it answers. If a candidate has no majority in time, it asks again, or begins
+//! the next term.
 //!
 //! Guarantees, over links that lose, duplicate and reorder messages, with any number of crashes:
 //! **at most one node leads in each term**. That there is a leader in the end is guaranteed only

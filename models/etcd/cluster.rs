@@ -1,5 +1,6 @@
-//! What the clients of an etcd cluster see when its members lag behind, crash and change their
-//! leader. How the members work, and what they assume, is in [`member`](super::member).
+//! What the clients of an <cite>etcd</cite> cluster see when its members lag behind, crash and
+//! change their leader. How the members work, and what they assume, is in
+//! [`member`](super::member).
 //!
 //! Guarantees:
 //! - Reads and writes are linearizable while members crash and messages are lost (`linearizable`),

@@ -1,6 +1,6 @@
 //! etcd's double barrier: clients enter together when there are enough of them, and leave together.
 //!
-//! This is `recipe.DoubleBarrier` of etcd's Go client
+//! This is <cite>`recipe.DoubleBarrier` of etcd's Go client</cite>
 //! (`client/v3/experimental/recipes/double_barrier.go`), with one difference that changes nothing
 //! for its users: Enter puts its key and counts the clients in one request.
 //!

@@ -1,10 +1,11 @@
 //! etcd's election: each candidate puts a key of its own, and the oldest key's owner leads.
 //!
-//! This is `concurrency.Election` of etcd's Go client (`client/v3/concurrency/election.go`), with
-//! three corrections. A key ends with its client's session, so a leader that is cut off is
-//! replaced. It may still *believe* that it leads. So the properties are these. Of the clients that
-//! believe it, at most one has a live session. When a client becomes the leader, its key exists,
-//! and it keeps the key as long as its session lives. And when Resign succeeds, the key is gone.
+//! This is <cite>`concurrency.Election` of etcd's Go client</cite>
+//! (`client/v3/concurrency/election.go`), with three corrections. A key ends with its client's
+//! session, so a leader that is cut off is replaced. It may still *believe* that it leads. So the
+//! properties are these. Of the clients that believe it, at most one has a live session. When a
+//! client becomes the leader, its key exists, and it keeps the key as long as its session lives.
+//! And when Resign succeeds, the key is gone.
 //!
 //! Guarantees: the corrected election has these properties while leases expire, and while calls are
 //! cancelled. Connections neither lose nor duplicate messages, nodes don't crash, and no two

@@ -1,5 +1,5 @@
-//! More bugs of etcd's election. Two of them need an operator: one who deletes keys, or compacts
-//! the store.
+//! More bugs of <cite>etcd's election</cite>. Two of them need an operator: one who deletes keys,
+//! or compacts the store.
 //!
 //! The recipe is in [`election`](super::election). An operator deletes all keys once. And the store
 //! forgets its past at once, so a Campaign fails if anything changes between its read and the start

@@ -1,8 +1,8 @@
 //! An informer: a client that lists keys once, and then follows them with a watch.
 //!
-//! This is how Kubernetes' controllers see a cluster (client-go's informers), and how caches over
-//! etcd are made. The informer remembers the revision up to which it knows everything, and asks for
-//! all changes since. If the store has compacted them, it lists the keys again.
+//! This is how Kubernetes' controllers see a cluster (<cite>client-go's informers</cite>), and how
+//! caches over etcd are made. The informer remembers the revision up to which it knows everything,
+//! and asks for all changes since. If the store has compacted them, it lists the keys again.
 //!
 //! Guarantees: when the informer has the store's revision, it has the store's keys. This was not so
 //! until 2024, when a compaction could remove a deletion that a watch had not seen

@@ -1,12 +1,13 @@
 //! Leases of etcd: how they are granted, renewed and revoked while leaders change.
 //!
-//! This is what etcd's servers (`lessor.go`) and the sessions of its client do. Node 0 stands for
-//! Raft: it agrees on grants and revocations, and elects one leader a term, at any time and for any
-//! reason. Nodes 1 and 2 are the servers. The leader measures the time of each lease. It renews
-//! leases without agreement, and proposes to revoke those that expire. It also saves how much time
-//! they have left, for the next leader. All other nodes are clients. A session asks for a lease,
-//! and renews it after each third of its time to live. If no answer comes in time, the session is
-//! over. At its end, a client revokes the lease (`Close`) or only stops renewing it (`Orphan`).
+//! This is what <cite>etcd's servers (`lessor.go`)</cite> and the sessions of its client do. Node 0
+//! stands for Raft: it agrees on grants and revocations, and elects one leader a term, at any time
+//! and for any reason. Nodes 1 and 2 are the servers. The leader measures the time of each lease.
+//! It renews leases without agreement, and proposes to revoke those that expire. It also saves how
+//! much time they have left, for the next leader. All other nodes are clients. A session asks for a
+//! lease, and renews it after each third of its time to live. If no answer comes in time, the
+//! session is over. At its end, a client revokes the lease (`Close`) or only stops renewing it
+//! (`Orphan`).
 //!
 //! Guarantees, if no node crashes, and each message arrives at most once and in order:
 //! - A session is over before its lease expires, whichever links are cut (`deadline`) and

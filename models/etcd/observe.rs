@@ -1,9 +1,10 @@
 //! etcd's Observe: a client follows an election, and learns who leads and with which value.
 //!
-//! This is `Election.Observe` of etcd's Go client (`client/v3/concurrency/election.go`). The
-//! candidate with the oldest key leads. The observer reads this key and posts it. Then it watches
-//! the key from that revision on, and posts each new value. When the key is gone, it reads again. A
-//! call of `Next` stands for taking the next value from the channel.
+//! This is <cite>`Election.Observe` of etcd's Go client</cite>
+//! (`client/v3/concurrency/election.go`). The candidate with the oldest key leads. The observer
+//! reads this key and posts it. Then it watches the key from that revision on, and posts each new
+//! value. When the key is gone, it reads again. A call of `Next` stands for taking the next value
+//! from the channel.
 //!
 //! Guarantees: the observer may miss leaders, but in the end it posts the present one with its
 //! present value, and it never posts an older leader after a newer one. Here the store forgets its

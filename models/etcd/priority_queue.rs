@@ -1,7 +1,7 @@
 //! etcd's priority queue: each item is a key whose name begins with the priority, and the first key
 //! by name is the first item. The smallest number comes first.
 //!
-//! This is `recipe.PriorityQueue` of etcd's Go client
+//! This is <cite>`recipe.PriorityQueue` of etcd's Go client</cite>
 //! (`client/v3/experimental/recipes/priority_queue.go`). Items of the same priority have numbers.
 //! Enqueue reads the last one, and writes the next one together with a base key, if nobody has
 //! written the base key since.

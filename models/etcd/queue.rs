@@ -1,10 +1,10 @@
 //! etcd's queue: each item is a key of its own, and the oldest key is the first item.
 //!
-//! This is `recipe.Queue` of etcd's Go client (`client/v3/experimental/recipes/queue.go`). Who
-//! takes an item deletes its key, and compares it, so that only one client succeeds. If the queue
-//! is empty, Dequeue watches for the next item that is put. etcd names the keys by the clock, and
-//! this model by client and number: the order is that of the store's revisions, and the names only
-//! have to differ.
+//! This is <cite>`recipe.Queue` of etcd's Go client</cite>
+//! (`client/v3/experimental/recipes/queue.go`). Who takes an item deletes its key, and compares it,
+//! so that only one client succeeds. If the queue is empty, Dequeue watches for the next item that
+//! is put. etcd names the keys by the clock, and this model by client and number: the order is that
+//! of the store's revisions, and the names only have to differ.
 //!
 //! Guarantees: the queue is linearizable as long as no call is cancelled and its name is not the
 //! beginning of another one's. Each Dequeue returns if there are enough items. Connections neither

@@ -1,10 +1,11 @@
 //! etcd's read-write mutex: a reader waits until all older writers are gone, and a writer waits
 //! until everybody older is gone.
 //!
-//! This is `recipe.RWMutex` of etcd's Go client (`client/v3/experimental/recipes/rwmutex.go`).
-//! Each Lock and RLock puts a new key, whose name says whether it reads or writes. The key ends
-//! with the client's session. etcd names the keys by the clock, and this model by client and
-//! number: the order is that of the store's revisions, and the names only have to differ.
+//! This is <cite>`recipe.RWMutex` of etcd's Go client</cite>
+//! (`client/v3/experimental/recipes/rwmutex.go`). Each Lock and RLock puts a new key, whose name
+//! says whether it reads or writes. The key ends with the client's session. etcd names the keys by
+//! the clock, and this model by client and number: the order is that of the store's revisions, and
+//! the names only have to differ.
 //!
 //! As with every lock that has leases, a client may believe that it holds the lock after its
 //! session has ended: see the mutex. So there are two properties. Among the clients that believe it

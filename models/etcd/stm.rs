@@ -1,10 +1,10 @@
 //! etcd's software transactional memory: a transaction reads and writes keys as if it were alone,
 //! and runs again if its commit finds a conflict.
 //!
-//! This is `concurrency.STM` of etcd's Go client (`client/v3/concurrency/stm.go`). To use it, write
-//! a function like `transfer` and pass it to `transaction`. Its reads are remembered, and its
-//! writes wait for the commit, which is one request: if what was read is unchanged, then write. The
-//! clients are those of etcd's example: they move money between accounts.
+//! This is <cite>`concurrency.STM` of etcd's Go client</cite> (`client/v3/concurrency/stm.go`). To
+//! use it, write a function like `transfer` and pass it to `transaction`. Its reads are remembered,
+//! and its writes wait for the commit, which is one request: if what was read is unchanged, then
+//! write. The clients are those of etcd's example: they move money between accounts.
 //!
 //! What the levels guarantee, with the two corrections below:
 //!

@@ -1,9 +1,9 @@
 //! A lock stored in a map: the value at the lock's key is the name of its holder.
 //!
-//! A common recipe for coordination services and for locks on a single Redis instance. Acquire
-//! replaces a missing value by a name that is new each time, and release does the opposite, both by
-//! compare-and-set. An acquire that finds another name returns false, and the caller may try again.
-//! There is no lease, so a holder that crashes keeps the lock.
+//! A common recipe for coordination services and for <cite>locks on a single Redis instance</cite>.
+//! Acquire replaces a missing value by a name that is new each time, and release does the opposite,
+//! both by compare-and-set. An acquire that finds another name returns false, and the caller may
+//! try again. There is no lease, so a holder that crashes keeps the lock.
 //!
 //! Guarantees: at most one client holds the lock, over every service that is a linearizable map.
 //! Clients may release even if their acquire failed, as a `finally` clause does. The recipe runs

@@ -1,10 +1,10 @@
 //! A lock with leases and fencing tokens, and the store that it protects.
 //!
-//! Leases are by Gray and Cheriton (SOSP 1989). Tokens that order the holders are the sequencers of
-//! Burrows (The Chubby lock service, OSDI 2006, section 2.4). Kleppmann explains why the resource
-//! has to check them (How to do distributed locking, 2016). Node 0 is the lock server and node 1
-//! the store. Every other node runs a client: it acquires the lock, writes with its token, and
-//! releases the lock.
+//! Leases are by <cite>Gray and Cheriton (SOSP 1989)</cite>. Tokens that order the holders are the
+//! sequencers of Burrows (The Chubby lock service, OSDI 2006, section 2.4). Kleppmann explains why
+//! the resource has to check them (How to do distributed locking, 2016). Node 0 is the lock server
+//! and node 1 the store. Every other node runs a client: it acquires the lock, writes with its
+//! token, and releases the lock.
 //!
 //! Mutual exclusion is split into four properties here, which need different assumptions:
 //!

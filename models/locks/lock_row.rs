@@ -1,10 +1,10 @@
 //! A lock that is a row in a database. The row says until when the lock is held.
 //!
-//! This is how ShedLock lets only one of several servers run a task. Node 0 is the database, and
-//! every other node runs a client. To acquire the lock, a client waits for a connection, and asks
-//! the database to update the row if its time is over. The client may use the lock until one lease
-//! time has passed since it asked. (ShedLock does not stop a task that runs longer. Then two run.)
-//! Nobody releases the lock.
+//! This is how <cite>ShedLock</cite> lets only one of several servers run a task. Node 0 is the
+//! database, and every other node runs a client. To acquire the lock, a client waits for a
+//! connection, and asks the database to update the row if its time is over. The client may use the
+//! lock until one lease time has passed since it asked. (ShedLock does not stop a task that runs
+//! longer. Then two run.) Nobody releases the lock.
 //!
 //! Guarantees: **only the newest grant is used**, even if nodes pause or crash, as long as clocks
 //! neither drift nor jump. The database computes the row's time when it updates the row, so the

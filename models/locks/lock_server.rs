@@ -1,9 +1,9 @@
 //! A lock server that grants a lock until it is released, or as a lease that ends by itself.
 //!
-//! Leases are by Gray and Cheriton (SOSP 1989), who already require bounded clock drift. Node 0 is
-//! the server, and every other node runs a client, which acquires the lock, uses it as long as it
-//! believes to have it, and releases it. Nothing checks the lock where it is used. The lease lock
-//! in this folder shows what a store that checks tokens adds.
+//! Leases are by <cite>Gray and Cheriton (SOSP 1989)</cite>, who already require bounded clock
+//! drift. Node 0 is the server, and every other node runs a client, which acquires the lock, uses
+//! it as long as it believes to have it, and releases it. Nothing checks the lock where it is used.
+//! The lease lock in this folder shows what a store that checks tokens adds.
 //!
 //! Guarantees: **only the newest grant is used**. Without leases this needs no clock, if the server
 //! knows the requests that it has answered, and a client names the grant that it releases. With

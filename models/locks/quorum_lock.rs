@@ -1,10 +1,11 @@
 //! Redlock: a lock over several independent lock servers.
 //!
-//! The algorithm is by Salvatore Sanfilippo ("Distributed Locks with Redis"). Nodes 0 to 2 are the
-//! servers, and every other node runs a client. A client requests a lease from each server, with a
-//! random value: here the name of its call. It holds the lock once a majority has granted it, and
-//! until its validity is over: the lease time, less a margin for drift, measured from the request.
-//! To release the lock, it asks all servers to delete the lease with its value, and no other.
+//! The algorithm is by <cite>Salvatore Sanfilippo ("Distributed Locks with Redis")</cite>. Nodes 0
+//! to 2 are the servers, and every other node runs a client. A client requests a lease from each
+//! server, with a random value: here the name of its call. It holds the lock once a majority has
+//! granted it, and until its validity is over: the lease time, less a margin for drift, measured
+//! from the request. To release the lock, it asks all servers to delete the lease with its value,
+//! and no other.
 //!
 //! A lease can't exclude others under all clocks and faults. The property here is **one believer**:
 //! at most one client believes to hold the lock. It holds if no client pauses and timers drift

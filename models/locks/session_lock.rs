@@ -1,10 +1,10 @@
 //! A lock that is held as long as its session is renewed, with a queue of waiting clients.
 //!
-//! This is how Consul's sessions, etcd's leases and Redisson's watchdog keep a lock. Node 0 is the
-//! server. Each request for the lock opens a session, which ends if it is not renewed for a time.
-//! The request waits in a queue, and the first session there has the lock. The client renews its
-//! session from the request on, and stops when it releases the lock, cancels the request, or has
-//! heard no answer for so long that its session may be over.
+//! This is how <cite>Consul's sessions, etcd's leases and Redisson's watchdog</cite> keep a lock.
+//! Node 0 is the server. Each request for the lock opens a session, which ends if it is not renewed
+//! for a time. The request waits in a queue, and the first session there has the lock. The client
+//! renews its session from the request on, and stops when it releases the lock, cancels the
+//! request, or has heard no answer for so long that its session may be over.
 //!
 //! Guarantees, if timers are exact, delays bounded, and nodes don't pause: at most one client
 //! *believes* to hold the lock, whichever links are cut. Nobody is granted the lock after the end

@@ -1,9 +1,9 @@
 //! A lock whose clients share a session.
 //!
-//! This is how Hazelcast's clients keep locks and semaphores. Node 0 is the server. All threads of
-//! another node share one session, which it opens with the first request. The server knows the
-//! holder of the lock by session and thread, and only the holder can release it. Sessions don't end
-//! here: see the [`session_lock`](super::session_lock) for that.
+//! This is how <cite>Hazelcast's clients</cite> keep locks and semaphores. Node 0 is the server.
+//! All threads of another node share one session, which it opens with the first request. The server
+//! knows the holder of the lock by session and thread, and only the holder can release it. Sessions
+//! don't end here: see the [`session_lock`](super::session_lock) for that.
 //!
 //! Guarantees, if links lose and duplicate nothing: a client that has the lock can release it.
 //! While the session is being opened, other threads wait for it. If each opened one, the last would

@@ -1,5 +1,5 @@
-//! A replicated counter that only grows, spread by gossip: the G-counter of Shapiro, Preguiça,
-//! Baquero and Zawirski, "Conflict-free Replicated Data Types" (SSS 2011).
+//! A replicated counter that only grows, spread by gossip. It is the G-counter of <cite>Shapiro,
+//! Preguiça, Baquero and Zawirski, "Conflict-free Replicated Data Types" (SSS 2011)</cite>.
 //!
 //! Every replica counts its own increments, and stores the counts of all replicas. The value of the
 //! counter is their sum. Periodically every replica asks a random peer for the increments that it

@@ -1,5 +1,5 @@
-//! Anti-entropy gossip of a replicated map with last-writer-wins: Demers et al., "Epidemic
-//! algorithms for replicated database maintenance" (PODC 1987), section 1.3, push-pull.
+//! Anti-entropy gossip of a replicated map with last-writer-wins. By <cite>Demers et al., "Epidemic
+//! algorithms for replicated database maintenance" (PODC 1987)</cite>, section 1.3, push-pull.
 //!
 //! A write takes a timestamp from its node's clock, and changes that replica only. Periodically
 //! every replica chooses a random peer, pushes its entries, and pulls the peer's newer ones. Of two

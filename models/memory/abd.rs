@@ -1,12 +1,13 @@
 //! An atomic register on replicas, a majority of which is up.
 //!
-//! Attiya, Bar-Noy and Dolev, Sharing memory robustly in message-passing systems (JACM 1995), with
-//! one writer; Lynch and Shvartsman, Robust emulation of shared memory using dynamic
-//! quorum-acknowledged broadcasts (FTCS 1997), with many. Every node is a replica, which stores the
-//! value with the highest timestamp that it has seen. It also coordinates its own calls in two
-//! phases, each with a majority: *query* the highest timestamp, then *record* a value. A write
-//! records its own value with a higher timestamp. A read records the value that it found, so that
-//! no later read finds an older one. A single writer knows its last timestamp, and needs no query.
+//! <cite>Attiya, Bar-Noy and Dolev, Sharing memory robustly in message-passing systems (JACM
+//! 1995)</cite>, with one writer; Lynch and Shvartsman, Robust emulation of shared memory using
+//! dynamic quorum-acknowledged broadcasts (FTCS 1997), with many. Every node is a replica, which
+//! stores the value with the highest timestamp that it has seen. It also coordinates its own calls
+//! in two phases, each with a majority: *query* the highest timestamp, then *record* a value. A
+//! write records its own value with a higher timestamp. A read records the value that it found, so
+//! that no later read finds an older one. A single writer knows its last timestamp, and needs no
+//! query.
 //!
 //! Histories are linearizable with asynchronous links that lose, duplicate and reorder messages,
 //! and with crashes, torn steps and lost saves, because a replica saves its value before it

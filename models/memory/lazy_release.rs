@@ -1,16 +1,17 @@
 //! Lazy release consistency: whoever acquires a lock sees what was written before its last release,
 //! and not earlier.
 //!
-//! Keleher, Cox and Zwaenepoel, Lazy release consistency for software distributed shared memory
-//! (ISCA 1992), with the distributed lock queues of TreadMarks (Keleher, Cox, Dwarkadas and
-//! Zwaenepoel, USENIX 1994). Every node has a copy of every page, and one process. Acquiring or
-//! releasing a lock ends an *interval* of the node. A vector *clock* says which intervals a node
-//! knows. An acquire is sent to the lock's manager, which forwards it to the node that asked last.
-//! That node grants the lock when it has released it. With the grant it sends the *write notices*
-//! of all intervals that it knows and the acquirer does not: the pages that were written. The
-//! acquirer invalidates its copies of these pages. When it next accesses such a page, it fetches
-//! the *diffs*, that is, the written words, from their writers, and applies them in the order of
-//! their clocks. Since diffs consist of words, two nodes may write the same page concurrently.
+//! <cite>Keleher, Cox and Zwaenepoel, Lazy release consistency for software distributed shared
+//! memory (ISCA 1992)</cite>, with the distributed lock queues of TreadMarks (Keleher, Cox,
+//! Dwarkadas and Zwaenepoel, USENIX 1994). Every node has a copy of every page, and one process.
+//! Acquiring or releasing a lock ends an *interval* of the node. A vector *clock* says which
+//! intervals a node knows. An acquire is sent to the lock's manager, which forwards it to the node
+//! that asked last. That node grants the lock when it has released it. With the grant it sends the
+//! *write notices* of all intervals that it knows and the acquirer does not: the pages that were
+//! written. The acquirer invalidates its copies of these pages. When it next accesses such a page,
+//! it fetches the *diffs*, that is, the written words, from their writers, and applies them in the
+//! order of their clocks. Since diffs consist of words, two nodes may write the same page
+//! concurrently.
 //!
 //! Guarantees: a read never returns a value that was overwritten *before* it. Here, before means
 //! program order together with the edges from each release to the later acquires of the same lock.

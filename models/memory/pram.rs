@@ -1,8 +1,8 @@
 //! Pipelined memory: every node has a complete copy, reads and writes it immediately, and sends its
 //! writes to the others.
 //!
-//! Lipton and Sandberg, PRAM: A scalable shared memory (Princeton CS-TR-180-88, 1988). No call ever
-//! waits, so accesses are as fast as local memory, independent of the network.
+//! <cite>Lipton and Sandberg, PRAM: A scalable shared memory (Princeton CS-TR-180-88, 1988)</cite>.
+//! No call ever waits, so accesses are as fast as local memory, independent of the network.
 //!
 //! Guarantees, if links are FIFO: each process sees the writes of every other process in program
 //! order. So for each process, one order of its own accesses and all writes explains its reads.

@@ -1,7 +1,8 @@
-//! Master-slave replication that fails over without losing a write. It looks like Redis with
-//! Sentinel, or MySQL with semi-synchronous replication, but guarantees more than they do. Only
-//! this file shows how replicas notice that the master is gone and vote for another one, and what a
-//! failover does to reads from slaves and to locks. In `master_slave.rs` an authority appoints it.
+//! Master-slave replication that fails over without losing a write. It looks like <cite>Redis with
+//! Sentinel, or MySQL with semi-synchronous replication</cite>, but guarantees more than they do.
+//! Only this file shows how replicas notice that the master is gone and vote for another one, and
+//! what a failover does to reads from slaves and to locks. In `master_slave.rs` an authority
+//! appoints it.
 //!
 //! Each machine runs a replica and a monitor, as Sentinel's documentation recommends. The master
 //! sends each write to its slaves, and heartbeats that name the length of its log. A slave that has

@@ -2,8 +2,8 @@
 //!
 //! Guarantees: the object is linearizable over links that lose, duplicate and reorder messages, and
 //! across crashes of any node. A client sends a request again until it is answered. Each request
-//! carries an identifier, and the server applies it once (Birrell and Nelson, "Implementing Remote
-//! Procedure Calls", 1984) and saves the result before it answers.
+//! carries an identifier, and the server applies it once (<cite>Birrell and Nelson, "Implementing
+//! Remote Procedure Calls", 1984</cite>) and saves the result before it answers.
 
 use std::fmt::Debug;
 use std::hash::Hash;

@@ -1,9 +1,9 @@
 //! A replicated service: a log of commands, in which Paxos decides each slot.
 //!
-//! Lamport, "The Part-Time Parliament" (1998), section 3, without a leader. Every server proposes
-//! its clients' commands in the first slot whose decision it does not know, and in the next slot if
-//! another command was chosen. It answers a request once the command is in its own log; this
-//! includes reads.
+//! <cite>Lamport, "The Part-Time Parliament" (1998)</cite>, section 3, without a leader. Every
+//! server proposes its clients' commands in the first slot whose decision it does not know, and in
+//! the next slot if another command was chosen. It answers a request once the command is in its own
+//! log; this includes reads.
 //!
 //! Guarantees: the object is linearizable over links that lose, duplicate and reorder messages, and
 //! across crashes of any node, since acceptors are saved before they answer. A client sends a
