@@ -4,7 +4,8 @@ use std::path::{Path, PathBuf};
 
 /// The documents for people.
 fn pages() -> Vec<PathBuf> {
-    let folders = ["", "docs", "reports"].map(|folder| crate::root().join(folder));
+    let folders = ["", "docs", "models", "reports", "reports/regressions"];
+    let folders = folders.map(|folder| crate::root().join(folder));
     let files = folders.iter().flat_map(|folder| std::fs::read_dir(folder).expect("a folder"));
     let files = files.map(|entry| entry.expect("it can be listed").path());
     files.filter(|path| path.extension().is_some_and(|ending| ending == "md")).collect()

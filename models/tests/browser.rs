@@ -5,13 +5,14 @@
 
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 
 use serde_json::json;
 
 use seedbed::trace::TraceFile;
 
 use crate::chromium::Browser;
+use crate::common::{command, seedbed, temporary};
 
 /// The number of steps in a drawing on the page.
 const DRAWN: &str = "document.querySelectorAll('svg.sd [data-step]').length";
@@ -21,10 +22,6 @@ const CELL: &str = "document.querySelector('[data-key=\"abd/volatile~crash\"]')"
 /// Checks the visible text of the page.
 fn shows(text: &str) -> String {
     format!("document.body.innerText.includes({})", json!(text))
-}
-
-fn seedbed(args: &[&str]) -> std::process::Output {
-    Command::new(env!("CARGO_BIN_EXE_seedbed")).args(args).output().expect("seedbed runs")
 }
 
 fn made_page(folder: &Path) -> PathBuf {
@@ -69,7 +66,7 @@ fn looks_at_the_page(browser: &mut Browser, page: &Path) -> Result<(), String> {
 
 #[test]
 fn the_page_works_from_a_file() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = temporary();
     let page = made_page(folder.path());
     let text = std::fs::read_to_string(&page).expect("it was written");
     let mut browser = Browser::start();
@@ -113,8 +110,7 @@ impl Explorer {
         let free = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
         let address = free.local_addr().expect("it is bound").to_string();
         drop(free);
-        let mut child = Command::new(env!("CARGO_BIN_EXE_seedbed"))
-            .args(["explore", &trace.display().to_string(), "--address", &address])
+        let mut child = command(&["explore", &trace.display().to_string(), "--address", &address])
             .stdout(Stdio::piped())
             .spawn()
             .expect("seedbed runs");
@@ -189,7 +185,7 @@ fn follows(browser: &mut Browser, url: &str, trace: &[String]) -> Result<(), Str
 /// user take another step than the trace did.
 #[test]
 fn the_explorer_names_every_property() {
-    let path = crate::root().join("reports/regressions/paxos-local-reads.json");
+    let path = crate::root().join("models/tests/traces/paxos-local-reads.json");
     let trace = TraceFile::read(&path).expect("it is kept").trace;
     let explorer = Explorer::at(&path);
     assert!(explorer.url.len() < 32, "{} is not short", explorer.url);
@@ -227,7 +223,7 @@ fn the_explorer_names_every_property() {
 #[test]
 fn the_explorer_follows_a_counterexample() {
     let root = crate::root();
-    let path = root.join("reports/regressions/abd-volatile.json");
+    let path = root.join("models/tests/traces/abd-volatile.json");
     let trace = TraceFile::read(&path).expect("it is kept").trace;
     let explorer = Explorer::at(&path);
     let mut browser = Browser::start();

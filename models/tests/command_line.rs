@@ -4,19 +4,11 @@ use std::fs::File;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
-use std::process::{Command, Output, Stdio};
+use std::process::{Command, Stdio};
 
 use serde_json::Value;
 
-fn command(args: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_seedbed"));
-    command.args(args);
-    command
-}
-
-fn seedbed(args: &[&str]) -> Output {
-    command(args).output().expect("seedbed runs")
-}
+use crate::common::{command, seedbed, temporary};
 
 fn json(args: &[&str]) -> (i32, Value) {
     let output = seedbed(args);
@@ -24,6 +16,13 @@ fn json(args: &[&str]) -> (i32, Value) {
     let value = serde_json::from_str(&text)
         .unwrap_or_else(|error| panic!("{args:?} printed no JSON: {error}: {text}"));
     (output.status.code().expect("it was not killed"), value)
+}
+
+/// The seeds below 100 that break a scenario.
+fn failing_seeds(name: &str) -> Vec<String> {
+    let (_, report) = json(&["simulate", name, "--json"]);
+    let failures = report["violations"].as_array().expect("a list");
+    failures.iter().map(|failure| failure["seed"].to_string()).collect()
 }
 
 /// Expects invalid input to be refused: exit status 2, nothing on standard output, and a message
@@ -93,7 +92,7 @@ fn a_port_in_use_is_refused() {
 
 #[test]
 fn an_unwritable_folder_is_refused_before_the_work() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = temporary();
     let file = folder.path().join("file");
     std::fs::write(&file, "in the way").expect("a file");
     let out = file.join("reports");
@@ -103,7 +102,7 @@ fn an_unwritable_folder_is_refused_before_the_work() {
 /// `--save` onto a link, a pipe and a null device of its own leaves each what it is.
 #[test]
 fn a_trace_is_saved_onto_whatever_is_there() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = temporary();
     let path = |name: &str| folder.path().join(name);
     let save = |name: &str| {
         let output = command(&["check", "abd/no-write-back", "--save"]).arg(path(name)).output();
@@ -136,7 +135,7 @@ fn a_trace_is_saved_onto_whatever_is_there() {
 /// A project has an `ui/app.js` of its own, and the explorer serves stateright's.
 #[test]
 fn the_explorer_serves_its_own_page() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = temporary();
     std::fs::create_dir(folder.path().join("ui")).expect("a folder");
     for file in ["index.htm", "app.js", "app.css", "knockout-3.5.0.js"] {
         std::fs::write(folder.path().join("ui").join(file), "the project's own").expect("a file");
@@ -167,7 +166,7 @@ fn the_explorer_serves_its_own_page() {
 
 #[test]
 fn malformed_and_foreign_traces_are_refused() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = temporary();
     let file = |name: &str, text: &str| {
         let path = folder.path().join(name);
         std::fs::write(&path, text).expect("a file");
@@ -190,7 +189,7 @@ fn malformed_and_foreign_traces_are_refused() {
 /// so, and `shrink` writes the trace anew.
 #[test]
 fn a_trace_with_an_old_name_is_adapted() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = temporary();
     let [saved, old] = ["saved.json", "old.json"].map(|name| folder.path().join(name));
     seedbed(&["check", "abd/no-write-back", "--save", &saved.display().to_string()]);
     let text = std::fs::read_to_string(&saved).expect("the trace was saved");
@@ -218,7 +217,7 @@ fn a_trace_with_an_old_name_is_adapted() {
 /// the next command makes it short.
 #[test]
 fn a_long_run_is_explained_by_its_calls() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = temporary();
     let saved = folder.path().join("saved.json").display().to_string();
     seedbed(&["simulate", "abd/no-write-back", "--until-failure", "--save", &saved]);
     let told = String::from_utf8(seedbed(&["replay", &saved]).stdout).expect("it is text");
@@ -226,7 +225,8 @@ fn a_long_run_is_explained_by_its_calls() {
     assert!(reads.iter().filter(|line| line.contains("it returns Value(")).count() >= 2, "{told}");
     assert!(told.contains("(the run went on for "), "{told}");
     assert!(told.trim_end().ends_with(&format!("shrink {saved}")), "{told}");
-    let seed = seedbed(&["replay", "abd/no-write-back", "--seed", "24"]);
+    let first = &failing_seeds("abd/no-write-back")[0];
+    let seed = seedbed(&["replay", "abd/no-write-back", "--seed", first]);
     let told = String::from_utf8(seed.stdout).expect("it is text");
     assert!(told.contains("next: ") && told.contains("shrink failure.json"), "{told}");
 }
@@ -235,7 +235,7 @@ fn a_long_run_is_explained_by_its_calls() {
 /// explorer.
 #[test]
 fn a_simulated_failure_is_replayed() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = temporary();
     let saved = folder.path().join("saved.json").display().to_string();
     let found = seedbed(&[
         "simulate",
@@ -288,21 +288,23 @@ fn a_shell_gets_its_completions() {
 /// that depends. Other steps are listed when they are asked for.
 #[test]
 fn a_replay_fits_on_a_screen() {
-    let replay = |more: &[&str]| {
-        let run = ["replay", "lease-lock/unfenced", "--seed", "11"];
+    let with_seed = |seed: &str, more: &[&str]| {
+        let run = ["replay", "lease-lock/unfenced", "--seed", seed];
         let output = seedbed(&[&run[..], more].concat());
         assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stderr));
         String::from_utf8(output.stdout).expect("it is text")
     };
-    let summary = replay(&[]);
-    assert!(summary.lines().count() <= 50, "{summary}");
-    let said = "lease-lock/unfenced violates \"writes land in grant order\" in ";
-    assert!(summary.starts_with(said) && summary.contains("other steps)"), "{summary}");
     let steps = |listed: &str| -> Vec<usize> {
         let lines = listed.lines().filter(|line| !line.starts_with("        "));
         lines.filter_map(|line| line.split_whitespace().next()?.parse().ok()).collect()
     };
-    assert!(steps(&replay(&["--full"])).len() > 200);
+    let is_long = |seed: &String| steps(&with_seed(seed, &["--full"])).len() > 200;
+    let seed = failing_seeds("lease-lock/unfenced").into_iter().find(is_long).expect("one is long");
+    let replay = |more: &[&str]| with_seed(&seed, more);
+    let summary = replay(&[]);
+    assert!(summary.lines().count() <= 50, "{summary}");
+    let said = "lease-lock/unfenced violates \"writes land in grant order\" in ";
+    assert!(summary.starts_with(said) && summary.contains("other steps)"), "{summary}");
     assert_eq!(steps(&replay(&["--from", "3", "--to", "7"])), [3, 4, 5, 6, 7]);
     let store = replay(&["--node", "n1"]);
     assert!(store.contains("n1 gets Write") && !store.contains("n0 gets"), "{store}");
@@ -394,11 +396,12 @@ fn simulations_are_deterministic() {
 
 #[test]
 fn the_main_job_is_byte_stable() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = temporary();
     let out = folder.path().join("reports");
     let run = || {
         let out = out.display().to_string();
-        let args = ["run", "lease-lock/forgetful", "pram/*", "--seeds", "0..20", "--out", &out];
+        let args =
+            ["run", "term-election/forgets-vote", "pram/*", "--seeds", "0..20", "--out", &out];
         let output = seedbed(&args);
         assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stdout));
         std::fs::read(Path::new(&out).join("guarantees.json")).expect("the report was written")
@@ -409,7 +412,7 @@ fn the_main_job_is_byte_stable() {
 /// A trace can be exported in every format, and the formats agree.
 #[test]
 fn a_trace_is_exported() {
-    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../reports/regressions/abd-volatile.json");
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/traces/abd-volatile.json");
     let to = |form: &str| {
         let output = seedbed(&["export", file, "--to", form]);
         assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stderr));
@@ -447,7 +450,7 @@ fn a_trace_is_exported() {
 /// `--save` without a file shrinks the failure, and adds it to the corpus of the current folder.
 #[test]
 fn a_failure_is_saved() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = temporary();
     let kept = command(&["simulate", "lease-lock/save-after-send", "--seeds", "0..200"])
         .args(["--until-failure", "--save"])
         .current_dir(folder.path())
@@ -463,7 +466,7 @@ fn a_failure_is_saved() {
 #[test]
 fn a_report_is_written_in_both_forms() {
     for (asked, name) in [("cover", "coverage"), ("reduce", "reduction")] {
-        let folder = tempfile::tempdir().expect("a temporary folder");
+        let folder = temporary();
         let out = folder.path().display().to_string();
         let read = |ending: &str| {
             let path = folder.path().join(name).with_extension(ending);

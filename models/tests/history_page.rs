@@ -1,10 +1,9 @@
 //! The page of a recorded history (`seedbed judge --html`), in headless Chromium.
 
-use std::process::Command;
-
 use serde_json::json;
 
 use crate::chromium::Browser;
+use crate::common::{command, temporary};
 
 /// Writes a text that looks like markup, and reads it.
 fn history(value: &str) -> String {
@@ -19,12 +18,12 @@ fn history(value: &str) -> String {
 /// A value is shown as a whole, or with a mark that something is missing. It stays text.
 #[test]
 fn the_page_of_a_history_shows_values_as_they_are() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = temporary();
     let (file, page) = (folder.path().join("<b>.jsonl"), folder.path().join("page.html"));
     let value = "<b>10</b>\" </script>";
     std::fs::write(&file, history(value)).expect("it can be written");
-    let mut judge = Command::new(env!("CARGO_BIN_EXE_seedbed"));
-    judge.arg("judge").arg(&file).args(["--object", "register", "--html"]).arg(&page);
+    let mut judge = command(&["judge"]);
+    judge.arg(&file).args(["--object", "register", "--html"]).arg(&page);
     assert!(judge.output().expect("seedbed runs").status.success());
     let mut browser = Browser::start();
     browser.open(&format!("file://{}", page.display()));

@@ -6,6 +6,8 @@ use std::process::{Child, Command, Output, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
 
+use crate::common::{command, temporary};
+
 /// A command that is killed if the test fails.
 struct Running(Option<Child>);
 
@@ -21,8 +23,7 @@ impl Drop for Running {
 impl Running {
     /// Starts it in a folder, and waits until it handles Ctrl-C.
     fn start(args: &[&str], folder: &Path) -> Running {
-        let child = Command::new(env!("CARGO_BIN_EXE_seedbed"))
-            .args(args)
+        let child = command(args)
             .current_dir(folder)
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
@@ -99,7 +100,7 @@ fn hard_history() -> String {
 
 #[test]
 fn ctrl_c_ends_the_judge_of_a_single_history() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = temporary();
     std::fs::write(folder.path().join("hard.edn"), hard_history()).expect("it can be written");
     for timeout in ["0", "600"] {
         let limits = ["--timeout", timeout, "--budget", "1000000000000"];
@@ -112,7 +113,7 @@ fn ctrl_c_ends_the_judge_of_a_single_history() {
 
 #[test]
 fn ctrl_c_ends_every_long_command() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = temporary();
     let large = ["--set", "calls=4", "--set", "clients=4"];
     let check = [&["check", "abd/multi-writer"][..], &large].concat();
     let stateright = [&check[..], &["--engine", "stateright-bfs"]].concat();
@@ -142,7 +143,7 @@ fn ctrl_c_ends_every_long_command() {
 /// A second Ctrl-C does not wait for anything.
 #[test]
 fn a_second_ctrl_c_kills() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = temporary();
     let running = Running::start(&["run"], folder.path());
     sleep(Duration::from_millis(50));
     // Both come before the first is noticed, or else it has ended in order.

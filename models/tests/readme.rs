@@ -1,21 +1,19 @@
 //! The README's commands print what it says, and it is short.
 
-use std::process::Command;
-
-use crate::guarantees::read;
+use crate::common::{command, read, temporary};
 
 /// Runs every command of the blocks marked `console`, one after the other, in one folder. A line
 /// `...` stands for others.
 #[test]
 fn its_commands_print_what_it_says() {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = temporary();
     let readme = read("README.md");
     let blocks = readme.split("```console\n").skip(1);
     let blocks = blocks.map(|rest| rest.split_once("```").expect("a block ends").0);
     let mut commands = 0;
     for session in blocks.flat_map(|block| block.split("$ seedbed ").skip(1)) {
         let (args, documented) = session.split_once('\n').expect("the output begins a new line");
-        let output = Command::new(env!("CARGO_BIN_EXE_seedbed"))
+        let output = command(&[])
             .args(args.split(' '))
             .current_dir(folder.path())
             .output()

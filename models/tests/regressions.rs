@@ -1,28 +1,28 @@
-//! The regression corpus: every trace in `reports/regressions` still violates a property of its
-//! variant, and not of its correct version. `seedbed shrink` writes new traces.
+//! Saved traces: old bugs of correct protocols don't come back, and old files still open.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
 
 use models::scenarios;
-use seedbed::report::regressions::{files, replay_file, test_folder};
+use seedbed::report::regressions::{replay_file, test_folder};
+use seedbed::scenario::named;
 use seedbed::trace::TraceFile;
-use seedbed::world::Expect;
 
-fn corpus() -> PathBuf {
-    crate::root().join("reports/regressions")
-}
+use crate::common::{root, temporary};
 
 #[test]
-fn every_trace_violates_its_variant_and_not_the_correct_version() {
+fn bugs_of_correct_protocols_do_not_come_back() {
     let catalogue = scenarios();
-    let named = test_folder(&catalogue, &corpus());
-    for scenario in catalogue.iter().filter(|scenario| scenario.checkable()) {
-        if let Expect::Violates(_) = scenario.expect(&scenario.small) {
-            let name = &scenario.name;
-            assert!(named.contains(name), "`seedbed shrink {name}` writes the missing trace");
-        }
+    for name in test_folder(&catalogue, &root().join("reports/regressions")) {
+        let scenario = named(&catalogue, &name).expect("it was replayed");
+        let is_correct = scenario.expect(&scenario.small).violated().is_none();
+        assert!(is_correct, "{name} is broken on purpose: delete its trace in reports/regressions");
     }
+}
+
+/// An earlier seedbed wrote these files. Never write them again.
+#[test]
+fn traces_of_version_1_are_replayed() {
+    assert_eq!(test_folder(&scenarios(), &root().join("models/tests/traces")).len(), 5);
 }
 
 /// Properties that no variant is expected to violate. Some runs of `master-slave/no-sync` violate
@@ -37,7 +37,7 @@ fn every_property_is_violated_by_a_variant() {
     let catalogue = scenarios();
     let (mut kept, mut broken) = (BTreeSet::new(), BTreeSet::new());
     for scenario in catalogue.iter() {
-        let protocol = scenario.name.split('/').next().unwrap_or(&scenario.name);
+        let protocol = scenario.protocol();
         match scenario.expect(&scenario.small).violated() {
             Some(property) => drop(broken.insert((protocol, property))),
             None => {
@@ -54,13 +54,13 @@ fn every_property_is_violated_by_a_variant() {
 #[test]
 fn a_file_with_wrong_results_is_refused() {
     let catalogue = scenarios();
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let folder = temporary();
     let path = folder.path().join("wrong.json");
     let refused = |file: TraceFile| {
         file.write(&path).expect("it can be written");
         replay_file(&catalogue, &path).expect_err("it was accepted").to_string()
     };
-    let first = files(&corpus()).into_iter().next().expect("the corpus is not empty");
+    let first = root().join("models/tests/traces/abd-volatile.json");
     let file = TraceFile::read(&first).expect("it can be read");
     assert_eq!(replay_file(&catalogue, &first).expect("the file is correct"), file.scenario);
     let correct =

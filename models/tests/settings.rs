@@ -1,18 +1,15 @@
 //! What settings change: those of the protocols where no scenario shows it, and those of a world,
 //! which are refused where they change nothing.
 
-use std::process::Command;
-
 use models::locks::{lease_lock, lock_server};
 use models::replication::master_slave::{self, Mode};
 use seedbed::check::{CheckOptions, Verdict, check};
 use seedbed::report::case::Runner;
 use seedbed::scenario::{AnyScenario, Clocks, named};
-use seedbed::simulate::SimulateOptions;
 use seedbed::trace::{TraceFile, VERSION};
 use seedbed::world::settings;
 
-use crate::guarantees::read;
+use crate::common::{assert_part_current, seedbed, until_failure};
 
 /// Calls are linearizable only because reads wait for slaves, too.
 #[test]
@@ -26,19 +23,9 @@ fn calls_that_do_not_wait_are_not_linearizable() {
 /// `docs/settings.md` has the same list as the command line: `UPDATE=1` rewrites it.
 #[test]
 fn the_page_and_the_help_texts_list_all_settings() {
-    let page = read("docs/settings.md");
-    let (begin, end) = ("<!-- settings -->\n", "<!-- end of settings -->\n");
-    let (before, rest) = page.split_once(begin).expect("the list has a place");
-    let (_, after) = rest.split_once(end).expect("the list ends");
-    let current = format!("{before}{begin}{}{end}{after}", settings::markdown());
-    if std::env::var_os("UPDATE").is_some() {
-        let path = crate::root().join("docs/settings.md");
-        seedbed::process::replace_file(&path, &current).expect("it can be written");
-    }
-    assert_eq!(read("docs/settings.md"), current, "`UPDATE=1` rewrites it");
+    assert_part_current("docs/settings.md", "settings", &settings::markdown());
     for command in ["check", "simulate"] {
-        let output = Command::new(env!("CARGO_BIN_EXE_seedbed")).args([command, "--help"]).output();
-        let help = String::from_utf8(output.expect("seedbed runs").stdout).expect("it is text");
+        let help = String::from_utf8(seedbed(&[command, "--help"]).stdout).expect("it is text");
         assert!(help.contains(settings::text(80).trim_end()), "{help}");
     }
     assert!(settings::text(80).lines().all(|line| line.chars().count() <= 80));
@@ -55,8 +42,7 @@ fn a_new_setting_may_take_the_meaning_of_others() {
     assert_eq!((params.horizon, params.skew, params.faults.jumps), (0, 0, 0));
     assert_eq!((params.drift, params.delay), (timer.small.drift, timer.small.delay));
     let args = ["check", "lock-server/timer", "--max-states", "1000", "--set", &asynchronous[0]];
-    let output = Command::new(env!("CARGO_BIN_EXE_seedbed")).args(args).output();
-    let told = String::from_utf8(output.expect("seedbed runs").stdout).expect("it is text");
+    let told = String::from_utf8(seedbed(&args).stdout).expect("it is text");
     for left_out in ["left out: horizon=14", "left out: skew=1", "left out: jumps=1"] {
         assert!(told.contains(left_out), "{told}");
     }
@@ -101,14 +87,7 @@ fn no_world_of_the_catalogue_is_refused() {
         }
     }
     // These read clocks that stand still, and note the time.
-    let how = SimulateOptions {
-        seeds: 0..3,
-        jobs: 1,
-        until_failure: false,
-        refine: 0,
-        check_determinism: false,
-        progress: false,
-    };
+    let how = until_failure(0..3);
     for name in ["lock-server/released", "leader-lease/renewed", "quorum-lock/restart"] {
         let scenario = named(&catalogue, name).unwrap_or_else(|| panic!("there is no {name}"));
         let found =

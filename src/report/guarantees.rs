@@ -13,7 +13,7 @@ use super::matrix::{self, Row};
 use super::on_madsim::OnMadsim;
 use super::{Agreement, CheckReport, SimulateReport};
 
-/// A test runs these seeds to notice that a report is stale.
+/// A script can run these seeds to notice that a report is stale.
 pub const FIRST_SEEDS: Range<u64> = 0..8;
 
 /// One scenario's line.
@@ -81,8 +81,7 @@ pub struct SimulatedLine {
     pub changed_by_faults: u64,
     /// A digest over all logs.
     pub digest: String,
-    /// A digest over the logs of the first seeds. A test compares it to notice that the report is
-    /// stale.
+    /// A digest over the logs of the first seeds. See [`FIRST_SEEDS`].
     pub begin: String,
 }
 
@@ -175,11 +174,7 @@ impl fmt::Display for Guarantee {
             None => format!("survived, faults mattered in {}", simulated.changed_by_faults),
             Some(seed) => format!("{} runs failed, first seed {seed}", simulated.failed),
         };
-        let note = match self.agreement {
-            Agreement::AsExpected | Agreement::Elsewhere => "",
-            Agreement::Undecided => "  UNDECIDED",
-            Agreement::Otherwise => "  NOT AS EXPECTED",
-        };
+        let note = self.note();
         write!(f, "{:<36} {checked:<58} {:<12} {runs}{note}", self.scenario, simulated.seeds)
     }
 }
@@ -204,7 +199,7 @@ impl Guarantees {
         super::json(self)
     }
 
-    /// The contents of `guarantees.md`, which the README includes.
+    /// The contents of `guarantees.md`.
     pub fn markdown(&self) -> String {
         let (matrix, details) = (matrix::markdown(&self.matrix), table(&self.scenarios));
         let summary = "<details><summary>Each scenario in words, with all of its faults</summary>";
@@ -214,42 +209,40 @@ impl Guarantees {
     }
 }
 
-/// The lines as a table in Markdown.
+/// The lines as a table in Markdown. How many seeds fail, and which, is left to the JSON: it changes
+/// with the order of the random numbers.
 fn table(lines: &[Guarantee]) -> String {
-    let mut text =
-        "| scenario | every interleaving of the small world | many seeds of the large world |\n\
-                    |---|---|---|\n"
-            .to_owned();
-    for line in lines {
-        let checked = match &line.checked {
-            None => "only simulated".to_owned(),
-            Some(checked) => checked.cell(),
-        };
-        let simulated = &line.simulated;
-        let runs = match simulated.first_failing_seed {
-            None => format!("survives {}", simulated.seeds),
-            Some(_) => {
-                format!("{} of {} fail{}", simulated.failed, simulated.seeds, simulated.kinds())
-            }
-        };
-        let mattered = simulated.changed_by_faults;
-        let on_madsim = line.on_madsim.as_ref().map(|found| format!("; {found}"));
-        text += &format!(
-            "| `{}`: {} | {checked} | {runs}; faults mattered in {mattered}{} |\n",
-            line.scenario,
-            line.about,
-            on_madsim.unwrap_or_default()
-        );
-    }
-    text
+    let head = "| scenario | small world | every interleaving | large world | seeds |
+\
+                |---|---|---|---|---|
+";
+    lines.iter().fold(head.to_owned(), |text, line| text + &line.row())
 }
 
-impl SimulatedLine {
-    /// The violated properties, if there is more than one.
-    fn kinds(&self) -> String {
-        let each = self.broken.iter().map(|(property, runs)| format!("“{property}” in {runs}"));
-        let each: Vec<_> = each.collect();
-        if each.len() > 1 { format!(": {}", each.join(", ")) } else { String::new() }
+impl Guarantee {
+    fn row(&self) -> String {
+        let Guarantee { scenario, about, checked, simulated, .. } = self;
+        let small = checked.as_ref().map_or("-", |checked| &checked.world);
+        let checked = checked.as_ref().map_or("only simulated".to_owned(), CheckedLine::cell);
+        let SimulatedLine { world: large, seeds, failed, .. } = simulated;
+        let runs = match failed {
+            0 => format!("survives {seeds}"),
+            _ => format!("some of {seeds} fail"),
+        };
+        let note = self.note();
+        format!(
+            "| `{scenario}`: {about} | {small} | {checked} | {large} | {runs}{note} |
+"
+        )
+    }
+
+    /// What follows a result that is not the expected one.
+    fn note(&self) -> &'static str {
+        match self.agreement {
+            Agreement::AsExpected | Agreement::Elsewhere => "",
+            Agreement::Undecided => "  UNDECIDED",
+            Agreement::Otherwise => "  NOT AS EXPECTED",
+        }
     }
 }
 

@@ -1,5 +1,5 @@
 //! The guarantee matrix: a row for each scenario, a column for each kind of fault. `run` fills it;
-//! the README, `guarantees.json` and the page show it.
+//! `guarantees.md`, `guarantees.json` and the page show it.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -11,7 +11,6 @@ use crate::world::Expect;
 
 use super::fault_matrix::{BrokenCell, Fault, FaultMatrixOptions, Sampled};
 use super::known::Known;
-use super::regressions;
 
 /// The result for a scenario under a single kind of fault.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -126,7 +125,7 @@ pub struct Row {
     pub about: String,
     /// The property that it is expected to violate.
     pub breaks: Option<String>,
-    /// The regression file of its shortest trace.
+    /// A file with its shortest trace. `run` names none: each broken cell has its own trace.
     pub regression: Option<String>,
     /// A cell for each kind of fault.
     #[serde(serialize_with = "with_needs")]
@@ -170,15 +169,12 @@ impl Row {
     /// The row of a scenario with these cells.
     pub fn new(scenario: &AnyScenario, cells: Vec<(Fault, Cell)>) -> Row {
         let breaks = scenario.expect(&scenario.small).violated();
-        let name = regressions::file_name(&scenario.name);
-        let file = |_| format!("reports/{}/{name}", regressions::FOLDER);
-        let regression = breaks.filter(|_| scenario.checkable()).map(file);
         let (scenario, about) = (scenario.name.to_owned(), scenario.about.to_owned());
-        Row { scenario, about, breaks: breaks.map(str::to_owned), regression, cells }
+        Row { scenario, about, breaks: breaks.map(str::to_owned), regression: None, cells }
     }
 }
 
-/// The column heads in the README: short, so that sixteen fit.
+/// The column heads in Markdown: short, so that sixteen fit.
 const HEADS: [&str; 16] = [
     "none", "loss", "dup", "reord", "split", "isol", "1-way", "bridge", "ring", "pause", "crash",
     "torn", "lost", "skew", "drift", "jump",
@@ -273,7 +269,7 @@ const LEGEND: &str = "
 
 Each column is one kind of fault alone, over links that keep their order. Partitions are tried in
 each of their forms.
-[The page](guarantees.html) draws every violated cell's trace.
+The page `guarantees.html`, which is written beside this file, draws every violated cell's trace.
 ";
 
 #[cfg(test)]

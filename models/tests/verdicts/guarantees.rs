@@ -1,0 +1,126 @@
+//! `reports/guarantees.md` agrees with the scenarios and their recorded verdicts, and its matrix
+//! with the engines.
+
+use std::collections::BTreeSet;
+
+use models::scenarios;
+use seedbed::report::case::Runner;
+use seedbed::report::fault_matrix::{Exhausted, Fault, FaultMatrixOptions};
+use seedbed::report::guarantees::Guarantees;
+use seedbed::report::known_bugs::correct_version;
+use seedbed::scenario::{AnyScenario, named};
+use seedbed::trace::TraceFile;
+
+use crate::common::{assert_current, read, until_failure};
+use crate::recorded::{Found, Recorded};
+use crate::tables::{Report, assert_noticed, cells, rows, written};
+
+pub const FILE: &str = "reports/guarantees.md";
+pub const EMPTY: Guarantees =
+    Guarantees { version: 1, thorough: false, scenarios: Vec::new(), matrix: Vec::new() };
+
+/// A scenario's row of the matrix.
+fn signs<'a>(report: &'a str, name: &str) -> Vec<(Fault, &'a str)> {
+    let signs = rows(report, 0, name).into_iter().flat_map(cells).skip(1);
+    Fault::ALL.into_iter().zip(signs).collect()
+}
+
+/// The kinds of fault under which a scenario violates nothing.
+pub fn survived(report: &str, name: &str) -> Vec<Fault> {
+    let signs = signs(report, name).into_iter();
+    signs.filter(|(_, sign)| sign.starts_with(['●', '◎', '○'])).map(|(fault, _)| fault).collect()
+}
+
+fn is_current(report: &str, Recorded { scenario, found, .. }: &Recorded) -> bool {
+    let AnyScenario { name, about, small, large, unaffected, .. } = scenario;
+    let holds = matches!(found, Found::Holds { .. });
+    let fits = |(fault, sign): &&(Fault, &str)| match *sign {
+        _ if fault.alone(small).or(fault.alone(large)).is_none() => sign.is_empty(),
+        "●" | "◎" | "○" => true,
+        // If a fault changes nothing, the scenario says why.
+        "–" => unaffected.iter().any(|(kind, why)| {
+            let note = format!("`{name}` is not affected by {kind}: {why}.");
+            *kind == fault.name() && report.contains(&note)
+        }),
+        _ => sign.starts_with('✗') && !holds,
+    };
+    let verdict = match found {
+        Found::Holds { states, .. } => format!("**holds** ({states} states)"),
+        Found::Violates { property, steps, .. } => {
+            format!("**violated**: “{property}” in {} steps", steps.len())
+        }
+    };
+    let [small, large] = [small, large].map(|world| scenario.fitted(world).expect("it fits"));
+    let says = |seeds: &str| {
+        let row = format!("| `{name}`: {about} | {small} | {verdict} | {large} | {seeds} |");
+        rows(report, 1, name) == [row]
+    };
+    signs(report, name).iter().filter(fits).count() == Fault::ALL.len()
+        && (says("survives 0..1000") || !holds && says("some of 0..1000 fail"))
+}
+
+pub fn the_report_is_current(all: &[Recorded]) {
+    let report = Report::new(all, "run", "guarantees.md", is_current);
+    let mut notes = String::new();
+    for (name, text) in report.parts() {
+        let begin = format!("`{name}` is not affected");
+        notes.extend(text.lines().filter(|it| it.starts_with(&begin)).flat_map(|it| [it, "\n\n"]));
+    }
+    let text = report.fill(&EMPTY.markdown().replace("Written by", &(notes + "Written by")));
+    assert_current(FILE, &text);
+    for table in [0, 1] {
+        let row = rows(&text, table, &all[0].scenario.name)[0];
+        assert_noticed(&text, row, &[0, 1, 2, 3, 4], |text| is_current(text, &all[0]));
+    }
+}
+
+/// Computes some rows again. The run of each broken cell violates its property. If the cell has a
+/// number, the run is not possible without the fault, or violates nothing.
+pub fn broken_cells_need_their_fault(_: &[Recorded]) {
+    let names = ["lease-lock/phantom", "term-election/forgets-vote", "term-election/refuses-again"];
+    let found: Guarantees =
+        serde_json::from_str(&written("run", &names, "guarantees.json")).expect("it is a report");
+    // Chance decides between these two signs.
+    let [old, new] = [read(FILE), found.markdown()].map(|text| text.replace('◎', "●"));
+    let (catalogue, mut kinds) = (scenarios(), BTreeSet::new());
+    for row in &found.matrix {
+        let name = &row.scenario;
+        assert_eq!(signs(&old, name), signs(&new, name), "{name}: `seedbed run` writes {FILE}");
+        let scenario = named(&catalogue, name).expect("it is listed");
+        let violated = |file: TraceFile| scenario.replay(&file).ok()?.violation;
+        for (fault, cell) in &row.cells {
+            let Some(file) = cell.broken().map(|broken| broken.file(name)) else { continue };
+            assert_eq!(violated(file.clone()), file.violation, "{name} under {fault:?}");
+            let needs_it = *fault != Fault::None && row.as_under(*fault).is_none();
+            let params = Fault::None.alone(&file.params).expect("there is a world without faults");
+            assert!(!needs_it || violated(TraceFile { params, ..file }).is_none(), "{name}");
+            kinds.insert(needs_it);
+        }
+    }
+    assert_eq!(kinds.len(), 2, "some cells need their fault, and some don't");
+}
+
+/// Each kind of fault breaks variants of two protocols that hold without it, and whose correct
+/// versions survive it. The checker finds this in the small world, and seeds in the large one.
+pub fn both_engines_find_each_kind_of_fault(_: &[Recorded]) {
+    let (report, catalogue) = (read(FILE), scenarios());
+    for (column, fault) in Fault::ALL.into_iter().enumerate().skip(1) {
+        let is_broken = |scenario: &AnyScenario| {
+            let signs = signs(&report, &scenario.name);
+            let by_seed = |world| {
+                let runs = scenario.simulate(&world, Runner::Fast, &until_failure(0..1_000));
+                !runs.expect("it can be simulated").violations.is_empty()
+            };
+            let options = FaultMatrixOptions { seeds: 0, states_max: 500_000 };
+            signs[0].1 == "●"
+                && signs[column].1.starts_with('✗')
+                && correct_version(&catalogue, scenario)
+                    .is_some_and(|correct| survived(&report, &correct.name).contains(&fault))
+                && fault.alone(&scenario.large).is_some_and(by_seed)
+                && matches!(scenario.exhaust(fault, options), Exhausted::Breaks(_))
+        };
+        let protocols = catalogue.chunk_by(|one, next| one.protocol() == next.protocol());
+        let broken = protocols.filter(|variants| variants.iter().any(is_broken));
+        assert_eq!(broken.take(2).count(), 2, "{} breaks too few protocols", fault.name());
+    }
+}

@@ -1,0 +1,161 @@
+//! What the models do, as text: the checker's verdicts in the file beside each model, and what some
+//! seeds do in `seeds.list`. The reports and the tables of protocols agree with them.
+//!
+//! `cargo test --test verdicts lease` tests what has this word in its name. `UPDATE=1` rewrites the
+//! texts, and adds new scenarios to them.
+
+#[path = "../common.rs"]
+mod common;
+mod guarantees;
+mod known_bugs;
+mod protocols;
+mod recorded;
+mod reduction;
+mod tables;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::sync::{Arc, Mutex};
+
+use libtest_mimic::{Arguments, Failed, Trial};
+use models::{families, scenarios};
+use seedbed::process::replace_file;
+use seedbed::scenario::AnyScenario;
+use seedbed::testing::script::{commands, scenario_files, seeds_in_a_line, test_file};
+
+use common::updates;
+use recorded::Recorded;
+
+/// The lines of `seeds.list`, by protocol: each a command and, after `=>`, what its seeds do.
+type Seeds = BTreeMap<String, Vec<String>>;
+
+fn main() -> ExitCode {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let list = folder.join("seeds.list");
+    let mut seeds = read(&list);
+    if updates() {
+        add_new(folder, &mut seeds);
+    }
+    let found = Arc::new(Mutex::new(seeds.clone()));
+    let catalogue: Arc<[AnyScenario]> = scenarios().into();
+    let mut trials = vec![Trial::test("every scenario is asked for", all_are_asked_for)];
+    for file in scenario_files(folder) {
+        let name = file.strip_prefix(folder).expect("it is in there").with_extension("");
+        let catalogue = Arc::clone(&catalogue);
+        let test = move || {
+            test_file(&catalogue, &file);
+            Ok(())
+        };
+        trials.push(Trial::test(name.display().to_string().replace('_', "-"), test));
+    }
+    for (protocol, lines) in seeds {
+        let (catalogue, found) = (Arc::clone(&catalogue), Arc::clone(&found));
+        let name = format!("seeds of {protocol}");
+        trials.push(Trial::test(name, move || test_seeds(&catalogue, &protocol, &lines, &found)));
+    }
+    let conclusion = libtest_mimic::run(&Arguments::from_args(), trials);
+    if updates() {
+        let found = found.lock().expect("no test panics with it");
+        let text: String = found.values().flatten().map(|line| format!("{line}\n")).collect();
+        replace_file(&list, &text).expect("the list can be written");
+    }
+    // These read what was recorded above, and what those before them have written.
+    let in_order = Arguments { test_threads: Some(1), ..Arguments::from_args() };
+    libtest_mimic::run(&in_order, reports()).exit_if_failed();
+    conclusion.exit_code()
+}
+
+fn reports() -> Vec<Trial> {
+    let trial = |name: &str, test: fn(&[Recorded])| {
+        Trial::test(format!("reports: {name}"), move || {
+            test(&recorded::all());
+            Ok(())
+        })
+    };
+    vec![
+        trial("shortest runs", recorded::shortest_runs_break_no_correct_version),
+        trial("guarantees", guarantees::the_report_is_current),
+        trial("broken cells", guarantees::broken_cells_need_their_fault),
+        trial("kinds of fault", guarantees::both_engines_find_each_kind_of_fault),
+        trial("reduction", reduction::the_report_is_current),
+        trial("known bugs", known_bugs::the_list_is_current),
+        trial("tests of known bugs", known_bugs::their_tests_exist),
+        trial("protocols", protocols::the_tables_are_current),
+    ]
+}
+
+fn read(list: &Path) -> Seeds {
+    let mut seeds = Seeds::new();
+    for line in std::fs::read_to_string(list).expect("there is a list").lines() {
+        let scenario = line.split(' ').nth(1).unwrap_or_default();
+        let protocol = scenario.split('/').next().unwrap_or_default();
+        seeds.entry(protocol.to_owned()).or_default().push(line.to_owned());
+    }
+    seeds
+}
+
+/// Runs the seeds of a protocol, and writes what they do into `found`.
+fn test_seeds(
+    catalogue: &[AnyScenario],
+    protocol: &str,
+    lines: &[String],
+    found: &Mutex<Seeds>,
+) -> Result<(), Failed> {
+    let mut now = Vec::new();
+    for line in lines {
+        let (command, _) = line.split_once(" => ").unwrap_or((line, ""));
+        now.push(format!("{command} => {}", seeds_in_a_line(catalogue, command)?));
+    }
+    let changed = lines.iter().zip(&now).filter(|(before, now)| before != now);
+    let changed: Vec<_> = changed.map(|(before, now)| format!("{before}\n  now {now}")).collect();
+    found.lock().expect("no test panics with it").insert(protocol.to_owned(), now);
+    match changed.is_empty() || updates() {
+        true => Ok(()),
+        false => Err(format!("{}\nrun with UPDATE=1 to rewrite", changed.join("\n")).into()),
+    }
+}
+
+fn all_are_asked_for() -> Result<(), Failed> {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let (catalogue, seeds) = (scenarios(), read(&folder.join("seeds.list")));
+    match new(folder, &seeds, &catalogue).first() {
+        None => Ok(()),
+        Some(new) => Err(format!("no file checks {}: UPDATE=1 adds it", new.name).into()),
+    }
+}
+
+/// The scenarios that no text asks for.
+fn new<'a>(folder: &Path, seeds: &Seeds, catalogue: &'a [AnyScenario]) -> Vec<&'a AnyScenario> {
+    let asked: Vec<_> = scenario_files(folder).iter().flat_map(|file| commands(file)).collect();
+    let is_new = |scenario: &&AnyScenario| {
+        let simulate = format!("simulate {} ", scenario.name);
+        let is_checked = asked.contains(&format!("check {}", scenario.name));
+        scenario.checkable() && !is_checked
+            || !seeds.values().flatten().any(|line| line.starts_with(&simulate))
+    };
+    catalogue.iter().filter(is_new).collect()
+}
+
+/// Adds new scenarios to the file of their protocol, and to the list of seeds.
+fn add_new(folder: &Path, seeds: &mut Seeds) {
+    for (family, catalogue) in families() {
+        for scenario in new(folder, seeds, &catalogue) {
+            let (name, protocol) = (&scenario.name, scenario.protocol());
+            let has_protocol = |file: &PathBuf| {
+                commands(file).iter().any(|it| it.contains(&format!(" {protocol}/")))
+            };
+            let file = scenario_files(folder).into_iter().find(has_protocol);
+            let own = folder.join(family).join(protocol.replace('-', "_") + ".txt");
+            let file = file.unwrap_or(own);
+            let before = std::fs::read_to_string(&file).unwrap_or_default();
+            if scenario.checkable() && !before.contains(&format!("check {name}\n")) {
+                let gap = if before.is_empty() { "" } else { "\n" };
+                let text = format!("{before}{gap}check {name}\n----\n");
+                replace_file(&file, &text).expect("the file can be written");
+            }
+            let lines = seeds.entry(protocol.to_owned()).or_default();
+            lines.push(format!("simulate {name} seeds=0..100"));
+        }
+    }
+}

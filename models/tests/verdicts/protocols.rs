@@ -1,0 +1,61 @@
+//! The tables of protocols in `models/README.md` and in the README.
+
+use models::scenarios;
+use seedbed::report::fault_matrix::Fault;
+use seedbed::report::known_bugs::correct_version;
+
+use crate::common::{assert_part_current, read, root};
+use crate::guarantees::{self, survived};
+use crate::recorded::{Found, Recorded};
+
+/// What most readers come for.
+const IN_README: &str = "lease-lock quorum-lock term-election leader-lease sentinel paxos abd \
+                         gossip etcd-mutex etcd-election";
+
+const HEAD: &str = "| protocol | what it is | source | guarantees | first mistake | survives |\n\
+                    |---|---|---|---|---|---|\n";
+const SHORT_HEAD: &str = "| protocol | what it is | guarantees | one mistake that breaks it |\n\
+                          |---|---|---|---|\n";
+
+/// The first sentence of a protocol's file, and the source that it cites.
+fn described(code: &str) -> Option<(String, String)> {
+    let lines: String = code.lines().map_while(|line| line.strip_prefix("//!")).collect();
+    let (source, _) = lines.split_once("<cite>")?.1.split_once("</cite>")?;
+    let (first, _) = lines.trim().split_once(". ")?;
+    Some((first.replace("<cite>", "").replace("</cite>", "") + ".", source.to_owned()))
+}
+
+pub fn the_tables_are_current(all: &[Recorded]) {
+    let (catalogue, report) = (scenarios(), read(guarantees::FILE));
+    let (mut long, mut short, mut folder) = (String::new(), SHORT_HEAD.to_owned(), None);
+    for variants in all.chunk_by(|one, next| one.file == next.file) {
+        let file = variants[0].file.with_extension("rs");
+        let path = file.strip_prefix(root().join("models")).expect("it is in there");
+        if folder.replace(variants[0].file.parent()) != Some(file.parent()) {
+            long += &format!("\n## {}\n\n{HEAD}", path.parent().expect("a folder").display());
+        }
+        let path = path.display();
+        let (what, source) = described(&read(&file))
+            .unwrap_or_else(|| panic!("{path} does not name its <cite>source</cite>"));
+        let first = variants.iter().find_map(|it| match &it.found {
+            Found::Violates { steps, .. } => Some((&it.scenario, steps.len())),
+            Found::Holds { .. } => None,
+        });
+        let (broken, steps) = first.unwrap_or_else(|| panic!("{path} has no broken variant"));
+        let mistake = format!("`{}`, in {steps} steps: {}", broken.name, broken.about);
+        let correct = correct_version(&catalogue, broken).expect("there is a correct version");
+        let (name, holds) = (&correct.name, correct.properties(&correct.small).join("; "));
+        let faults = survived(&report, name).into_iter().filter(|fault| *fault != Fault::None);
+        let faults = faults.map(Fault::name).collect::<Vec<_>>().join(", ");
+        let faults = faults.replace("split, isolate, one-way, bridge, ring", "partitions");
+        long += &format!(
+            "| [`{name}`]({path}) | {what} | {source} | {holds} | {mistake} | {faults} |\n"
+        );
+        if IN_README.split(' ').any(|protocol| protocol == correct.protocol()) {
+            short += &format!("| [`{name}`](models/{path}) | {what} | {holds} | {mistake} |\n");
+        }
+    }
+    assert_eq!(short.lines().skip(2).count(), 10, "the README says that it shows ten");
+    assert_part_current("models/README.md", "protocols", &long);
+    assert_part_current("README.md", "protocols", &short);
+}

@@ -1,0 +1,55 @@
+//! `reports/reduction.md` agrees with the recorded verdicts, and with new searches of small worlds.
+
+use std::collections::BTreeMap;
+
+use seedbed::report::reduction::{ReducedWorld, Reductions, worlds};
+
+use crate::common::assert_current;
+use crate::recorded::{Found, Recorded};
+use crate::tables::{Report, assert_noticed, cells, rows};
+
+/// Worlds with at most this many states are searched again.
+const FEW: usize = 3_000;
+
+fn is_current(report: &str, Recorded { scenario, found, .. }: &Recorded) -> bool {
+    let (shown, worlds) = (rows(report, 0, &scenario.name), worlds(scenario));
+    let fits = |(row, settings): (&&str, &Vec<String>)| {
+        let [title, verdict, states, _, transitions, ..] = cells(row)[..] else { return false };
+        let counts = [states, transitions].map(|count| count.parse().unwrap_or(0));
+        let is_recorded = match *found {
+            _ if !settings.is_empty() => title.ends_with(&settings.join(" ")),
+            Found::Holds { states, transitions } => {
+                (verdict, counts) == ("holds", [states, transitions])
+            }
+            Found::Violates { .. } => verdict == "violated",
+        };
+        let again = || {
+            let world = ReducedWorld::measure(scenario, settings, 1).expect("it can be searched");
+            Reductions { reductions: Vec::from_iter(world) }.markdown()
+        };
+        is_recorded && !row.contains("!!") && (counts[0] > FEW || again().contains(row))
+    };
+    shown.len() == worlds.len() && shown.iter().zip(&worlds).all(fits)
+}
+
+pub fn the_report_is_current(all: &[Recorded]) {
+    let report = Report::new(all, "reduce", "reduction.md", is_current);
+    let mut text = report.fill(&Reductions { reductions: Vec::new() }.markdown());
+    // Below the table, each reason to refuse symmetry has a line with its worlds.
+    let mut refused: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for (name, part) in report.parts() {
+        let begin = format!("`{name}`");
+        for (reason, worlds) in
+            part.lines().filter_map(|it| it.strip_prefix("- ")?.rsplit_once(": "))
+        {
+            let own = worlds.split(", ").filter(|world| world.starts_with(&begin));
+            own.for_each(|world| refused.entry(reason).or_default().push(world));
+        }
+    }
+    text.extend(refused.iter().map(|(why, worlds)| format!("- {why}: {}\n", worlds.join(", "))));
+    assert_current("reports/reduction.md", &text);
+    for (name, columns) in [("term-election/one-candidate", [3, 6, 7]), ("dsm/ivy", [1, 2, 4])] {
+        let recorded = all.iter().find(|it| it.scenario.name == name).expect("it is listed");
+        assert_noticed(&text, rows(&text, 0, name)[0], &columns, |text| is_current(text, recorded));
+    }
+}
