@@ -209,8 +209,8 @@ impl Guarantees {
     }
 }
 
-/// The lines as a table in Markdown. How many seeds fail, and which, is left to the JSON: it changes
-/// with the order of the random numbers.
+/// The lines as a table in Markdown. How many seeds fail, and which, is left to the JSON: it
+/// changes with the order of the random numbers.
 fn table(lines: &[Guarantee]) -> String {
     let head = "| scenario | small world | every interleaving | large world | seeds |
 \

@@ -50,7 +50,9 @@ fn is_current(report: &str, Recorded { scenario, found, .. }: &Recorded) -> bool
             format!("**violated**: “{property}” in {} steps", steps.len())
         }
     };
-    let [small, large] = [small, large].map(|world| scenario.fitted(world).expect("it fits"));
+    let small = scenario.fitted(small).expect("it fits");
+    let large =
+        scenario.simulate(large, Runner::Fast, &until_failure(0..1)).expect("it fits").params;
     let says = |seeds: &str| {
         let row = format!("| `{name}`: {about} | {small} | {verdict} | {large} | {seeds} |");
         rows(report, 1, name) == [row]

@@ -61,8 +61,9 @@ fn main() -> ExitCode {
         replace_file(&list, &text).expect("the list can be written");
     }
     // These read what was recorded above, and what those before them have written.
-    let in_order = Arguments { test_threads: Some(1), ..Arguments::from_args() };
-    libtest_mimic::run(&in_order, reports()).exit_if_failed();
+    let mut arguments = Arguments::from_args();
+    arguments.test_threads = updates().then_some(1).or(arguments.test_threads);
+    libtest_mimic::run(&arguments, reports()).exit_if_failed();
     conclusion.exit_code()
 }
 

@@ -1,5 +1,7 @@
 //! The tables of protocols in `models/README.md` and in the README.
 
+use std::cmp::Reverse;
+
 use models::scenarios;
 use seedbed::report::fault_matrix::Fault;
 use seedbed::report::known_bugs::correct_version;
@@ -37,13 +39,16 @@ pub fn the_tables_are_current(all: &[Recorded]) {
         let path = path.display();
         let (what, source) = described(&read(&file))
             .unwrap_or_else(|| panic!("{path} does not name its <cite>source</cite>"));
-        let first = variants.iter().find_map(|it| match &it.found {
-            Found::Violates { steps, .. } => Some((&it.scenario, steps.len())),
+        let mistakes = variants.iter().filter_map(|it| match &it.found {
+            Found::Violates { steps, .. } => {
+                Some((correct_version(&catalogue, &it.scenario)?, &it.scenario, steps.len()))
+            }
             Found::Holds { .. } => None,
         });
-        let (broken, steps) = first.unwrap_or_else(|| panic!("{path} has no broken variant"));
+        let first = mistakes.min_by_key(|(it, ..)| Reverse(survived(&report, &it.name).len()));
+        let (correct, broken, steps) =
+            first.unwrap_or_else(|| panic!("{path} has no broken variant"));
         let mistake = format!("`{}`, in {steps} steps: {}", broken.name, broken.about);
-        let correct = correct_version(&catalogue, broken).expect("there is a correct version");
         let (name, holds) = (&correct.name, correct.properties(&correct.small).join("; "));
         let faults = survived(&report, name).into_iter().filter(|fault| *fault != Fault::None);
         let faults = faults.map(Fault::name).collect::<Vec<_>>().join(", ");
