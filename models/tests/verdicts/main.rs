@@ -39,7 +39,11 @@ fn main() -> ExitCode {
     }
     let found = Arc::new(Mutex::new(seeds.clone()));
     let catalogue: Arc<[AnyScenario]> = scenarios().into();
-    let mut trials = vec![Trial::test("every scenario is asked for", all_are_asked_for)];
+    let missing = new(folder, &seeds, &catalogue).first().map(|new| new.name.clone());
+    let mut trials = vec![Trial::test("every scenario is asked for", move || match missing {
+        None => Ok(()),
+        Some(name) => Err(format!("no file checks {name}: UPDATE=1 adds it").into()),
+    })];
     for file in scenario_files(folder) {
         let name = file.strip_prefix(folder).expect("it is in there").with_extension("");
         let catalogue = Arc::clone(&catalogue);
@@ -114,15 +118,6 @@ fn test_seeds(
     match changed.is_empty() || updates() {
         true => Ok(()),
         false => Err(format!("{}\nrun with UPDATE=1 to rewrite", changed.join("\n")).into()),
-    }
-}
-
-fn all_are_asked_for() -> Result<(), Failed> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let (catalogue, seeds) = (scenarios(), read(&folder.join("seeds.list")));
-    match new(folder, &seeds, &catalogue).first() {
-        None => Ok(()),
-        Some(new) => Err(format!("no file checks {}: UPDATE=1 adds it", new.name).into()),
     }
 }
 
