@@ -27,7 +27,7 @@ pub type Op = cas_register::Op<Data>;
 pub type Ret = cas_register::Ret<Data>;
 
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     /// An operation that changes nothing has no second phase: a read, or a compare-and-set that
     /// fails. But the vote that it found may be the only one, and the next operation may ask other
     /// acceptors. The lightweight transactions of Cassandra and Scylla had this bug.

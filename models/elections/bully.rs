@@ -25,7 +25,7 @@ use seedbed::world::{Clocks, InFlight, PartitionKind};
 const LEADS: Marker<u32> = Marker::new("leads");
 
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     ObeysLower,
     /// A coordinator announces itself only once.
     Silent,

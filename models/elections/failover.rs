@@ -33,7 +33,7 @@ const STEPS_DOWN: Marker<NodeId> = Marker::new("steps down");
 /// Alquraan, Takruri, Alfatafta and Al-Kiswany found in deployed systems ("An Analysis of
 /// Network-Partitioning Failures in Cloud Systems", OSDI 2018).
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     /// Half of the nodes, rounded down, are enough to lead.
     Half,
     /// Witnesses send heartbeats by themselves, and don't answer the leader's. So the leader does

@@ -32,7 +32,7 @@ const LEADS: Marker<Version> = Marker::new("leads");
 const STEPS_DOWN: Marker<NodeId> = Marker::new("steps down");
 
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     /// A leader that lost its lease first ends its work in good order.
     SlowStop,
     /// A standby measures the age of the record on its clock, not with a timer.

@@ -25,7 +25,7 @@ const LEADS: Marker<NodeId> = Marker::new("leads");
 const COMES_BACK: Marker<NodeId> = Marker::new("its number comes back");
 
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     /// A node passes on lower numbers than its own, too.
     PassesAll,
     /// The leader names itself only once, even if others still ask.

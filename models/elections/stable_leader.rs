@@ -23,7 +23,7 @@ use seedbed::world::{Clocks, InFlight, PartitionKind};
 const TERM: u8 = 6;
 
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     /// Nodes that hear the leader vote against it.
     NoPreVote,
 }

@@ -24,7 +24,7 @@ pub type Term = u32;
 const IS_ELECTED: Marker<Term> = Marker::new("is elected");
 
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     ForgetsVote,
     SaveAfterSend,
     /// This happened in Elasticsearch, when a node saw two others that could not see each other

@@ -1,6 +1,6 @@
 //! What the clients of an <cite>etcd</cite> cluster see when its members lag behind, crash and
 //! change their leader. How the members work, and what they assume, is in
-//! [`member`](super::member).
+//! [`member`].
 //!
 //! Guarantees:
 //! - Reads and writes are linearizable while members crash and messages are lost (`linearizable`),
@@ -33,7 +33,7 @@ const LOSES: Marker<LeaseId> = Marker::new("loses its lease");
 
 /// What clients may do wrong.
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     /// A member answers a read from its own state, which is old. This is what etcd's users ask for
     /// with `WithSerializable`.
     Serializable,

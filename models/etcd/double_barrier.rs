@@ -43,7 +43,7 @@ const READY: &str = "ready";
 
 /// What is or was wrong in etcd.
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     /// Clients enter while others have not left yet. The keys of those count as new ones.
     Overlaps,
     /// When the oldest key is gone, Leave looks again whether somebody is there. By then, its owner

@@ -24,7 +24,7 @@ const LISTS_AGAIN: &str = "lists again";
 
 /// What the informer may do wrong.
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     WatchesFromNow,
 }
 

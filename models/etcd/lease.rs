@@ -31,7 +31,7 @@ const CHECKPOINT: u32 = 1;
 
 /// etcd's bugs.
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     FromAnswer,
     Revoked,
     Unfenced,

@@ -50,7 +50,7 @@ pub(super) const LAGS_BEHIND: Marker<NodeId> = Marker::new("lags behind");
 
 /// What members may do wrong.
 #[derive(Debug, PartialEq)]
-pub(super) enum Bug {
+pub enum Bug {
     /// A member that asks again for the index of a read gives its request the same name. The second
     /// one may arrive after a newer read, and then a late heartbeat response confirms both.
     ReusedName,

@@ -41,7 +41,7 @@ const ENQUEUES_AGAIN: &str = "enqueues again";
 const DEQUEUES_AGAIN: &str = "dequeues again";
 
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     /// Enqueue does not compare the base key.
     NoBaseKey,
     /// When another client was faster, Dequeue takes the next item that is put. In etcd.

@@ -36,7 +36,7 @@ const RECIPE: &str =
 
 /// What Dequeue may do wrong.
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     BlindClaim,
     /// It looks for the queue's name without a slash at its end, as etcd's does. So it also takes
     /// the key of a barrier that has the queue's name, and opens the barrier.

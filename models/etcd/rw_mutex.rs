@@ -39,7 +39,7 @@ const READERS: &str = "lock/read/";
 const WRITERS: &str = "lock/write/";
 
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     /// After the wait, the client does not look whether its key still exists. In etcd.
     NoLastLook,
     IgnoresReaders,

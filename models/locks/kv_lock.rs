@@ -27,7 +27,7 @@ const FINDS_TAKEN: Marker<NodeId> = Marker::new("finds it taken");
 
 /// What clients are known to do wrong.
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     CheckThenSet,
     BlindRelease,
 }

@@ -42,7 +42,7 @@ const TOO_LATE: &str = "comes too late";
 const LAPSES: &str = "lapses";
 
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     Unfenced,
     SaveAfterSend,
     Forgetful,

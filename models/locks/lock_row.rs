@@ -20,7 +20,7 @@ use super::{GRANTS, NEWEST, USES, only_newest_used};
 const DATABASE: NodeId = NodeId(0);
 
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     /// The row's time is computed from the time of the client's call.
     ClientTime,
 }

@@ -24,7 +24,7 @@ const EXPIRES: &str = "expires";
 
 /// Each decides under another kind of fault.
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     /// The server does not know which requests it has answered.
     Forgets,
     /// A client does not name the grant that it releases.

@@ -29,7 +29,7 @@ const WAITS: Marker<NodeId> = Marker::new("waits out a lease");
 
 /// With each, a second majority grants the lock too early.
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     /// A server reads its clock, as Redis does, to find out whether a lease is over.
     WallClock,
     /// A client adds the margin to its validity.

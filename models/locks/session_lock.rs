@@ -24,7 +24,7 @@ const LOSES: Marker<NodeId> = Marker::new("loses its session");
 
 /// Each was seen in a deployed lock.
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     /// A client that hears no answers goes on.
     NoDeadline,
     /// A client that gives up the lock goes on with its renewals.

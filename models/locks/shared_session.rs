@@ -20,7 +20,7 @@ const SERVER: NodeId = NodeId(0);
 const WAITS: Marker<ProcessId> = Marker::new("waits for the session");
 
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     /// A thread opens a session even if another one is doing so.
     TwoSessions,
 }

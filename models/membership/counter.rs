@@ -19,7 +19,7 @@ use seedbed::prelude::*;
 use seedbed::scenario::{Clocks, HistoryForm, InFlight, PartitionKind};
 
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     Sums,
     /// A replica acknowledges increments that are not durable. After a crash, the next ones take
     /// the same numbers, and replicas that know the old ones ignore them. Riak lost data in this

@@ -24,7 +24,7 @@ use seedbed::scenario::PartitionKind::{Isolate, OneWay, Split};
 use seedbed::scenario::{Client, Clocks, HistoryForm, InFlight};
 
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     /// A replica keeps its own one of two writes with the same timestamp.
     NoTieBreak,
     /// A replica pushes only what is new to it, once.

@@ -31,7 +31,7 @@ pub type Op = register::Op<Data>;
 pub type Ret = register::Ret<Data>;
 
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     NoWriteBack,
     Volatile,
 }

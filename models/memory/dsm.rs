@@ -32,7 +32,7 @@ pub type PageId = u8;
 
 /// What the manager does wrong. Each of its waits is necessary.
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     Raw,
     IvyNoConfirm,
     IvyNoAck,

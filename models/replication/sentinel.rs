@@ -66,7 +66,7 @@ pub enum Mode {
 }
 
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     /// MySQL's default: the master acknowledges after a time-out.
     Degrading,
     /// A quorum of 1, in Sentinel's words.

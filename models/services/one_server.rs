@@ -15,7 +15,7 @@ use super::sessions::{Sessions, SessionsOf};
 use super::{Node, append_or_get, appends};
 
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     ForgetsRequests,
     Unsynced,
 }

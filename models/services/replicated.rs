@@ -25,7 +25,7 @@ use super::sessions::{Sessions, SessionsOf};
 use super::{Node, appends};
 
 #[derive(Debug, PartialEq)]
-enum Bug {
+pub enum Bug {
     AppliesAgain,
     LocalReads,
 }
