@@ -178,16 +178,16 @@ fn row(name: &str, system: System, lie: Lie) -> f64 {
 /// a key once more, and of these reads, too, some may go wrong.
 fn history(size: usize, system: System, wrong: Option<(Lie, usize)>) -> History<Op, Ret> {
     let mut rng = ChaCha8Rng::seed_from_u64(7);
-    let mut choice = move |n: usize| rng.next_u32() as usize % n;
+    let mut draw = move |n: usize| rng.next_u32() as usize % n;
     let mut copies = Copies::new(system);
     let mut calls: Vec<Call<Op, Ret>> = Vec::with_capacity(size);
     let mut lies = Vec::new();
     for at in 0..size {
-        let session = choice(SESSIONS);
+        let session = draw(SESSIONS);
         let labels = matches!(system, System::Release | System::Labelled);
-        let syncs = labels && choice(5) == 0;
-        let (key, writes) = (if syncs { KEYS } else { choice(KEYS) }, choice(2) == 0);
-        copies.hear(session, writes, syncs, &mut choice);
+        let syncs = labels && draw(5) == 0;
+        let (key, writes) = (if syncs { KEYS } else { draw(KEYS) }, draw(2) == 0);
+        copies.hear(session, writes, syncs, &mut draw);
         let name = if syncs { "s".to_owned() } else { format!("k{key}") };
         let (op, ret) = if writes {
             copies.write(session, key, at, syncs);
@@ -273,20 +273,19 @@ impl Copies {
         session: usize,
         writes: bool,
         syncs: bool,
-        choice: &mut impl FnMut(usize) -> usize,
+        draw: &mut impl FnMut(usize) -> usize,
     ) {
         match self.system {
             System::Fifo | System::Coherent => {
-                let from = choice(SESSIONS);
+                let from = draw(SESSIONS);
                 let heard = self.heard[session][from];
-                let news =
-                    choice(self.written[from].len() - heard.min(self.written[from].len()) + 1);
+                let news = draw(self.written[from].len() - heard.min(self.written[from].len()) + 1);
                 for at in heard..heard + news {
                     self.apply(session, self.written[from][at]);
                 }
             }
             System::Atomic | System::Labelled | System::Log => {
-                let lag = if self.system == System::Log && !writes { choice(20) } else { 0 };
+                let lag = if self.system == System::Log && !writes { draw(20) } else { 0 };
                 let upto = self.log.len().saturating_sub(lag).max(self.heard[session][0]);
                 for (key, value) in &self.log[self.heard[session][0]..upto] {
                     self.held[session][*key] = Some(*value);

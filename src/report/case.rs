@@ -311,6 +311,7 @@ impl AnyScenario {
 
     /// Simulates seeds of the world with these parameters.
     ///
+    /// # Errors
     /// If the runner is not in this build.
     pub fn simulate(
         &self,
@@ -409,6 +410,7 @@ impl AnyScenario {
 
     /// Finds a smaller trace that violates the same property, and in small worlds a shortest one.
     ///
+    /// # Errors
     /// If the trace is not one of this scenario's, or violates no property.
     pub fn shrink(
         &self,
@@ -457,6 +459,7 @@ impl AnyScenario {
     /// Replays a trace of another scenario of the same protocol leniently, in this scenario's world
     /// with these parameters.
     ///
+    /// # Errors
     /// If the trace is not one of the other scenario's, or the protocols differ.
     pub fn lenient_replay(
         &self,

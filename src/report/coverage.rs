@@ -82,6 +82,7 @@ pub struct Visited {
 impl ScenarioCoverage {
     /// Runs the first seeds of the small world if it holds, or else of the large one.
     ///
+    /// # Errors
     /// If a log does not refine the world, which is an error in an engine.
     pub fn measure(scenario: &AnyScenario, seeds: u64) -> Result<ScenarioCoverage, Unsupported> {
         let small = &scenario.small;
@@ -162,6 +163,7 @@ impl Coverage {
 /// Runs seeds of the world of `instance`, and counts what they have visited after 1, 10, 100, ...
 /// seeds and at the end. Keeps each visited state in memory.
 ///
+/// # Errors
 /// If a log does not refine the world, which is an error in an engine.
 pub fn visited(instance: &Arc<Instance>, seeds: Range<u64>) -> Result<Vec<Visited>, NotRefined> {
     let mut seen = Seen { states: HashMap::new(), transitions: HashSet::new() };

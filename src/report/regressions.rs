@@ -105,6 +105,7 @@ pub fn is_of_others(catalogue: &[AnyScenario], path: &Path) -> bool {
 /// Replays one file of the corpus with its scenario and with the twin that it names. Returns the
 /// scenario's name.
 ///
+/// # Errors
 /// If the file can't be read, the violation differs from the recorded one, or the twin violates a
 /// property, too.
 pub fn replay_file(catalogue: &[AnyScenario], path: &Path) -> Result<String, Regressed> {
@@ -152,6 +153,7 @@ pub fn replay_file(catalogue: &[AnyScenario], path: &Path) -> Result<String, Reg
 
 /// Replays every `*.json` of a folder, and returns the names of the scenarios.
 ///
+/// # Panics
 /// If a file fails its test: this function is for tests.
 pub fn test_folder(catalogue: &[AnyScenario], folder: &Path) -> Vec<String> {
     let replayed = files(folder).into_iter().map(|path| replay_file(catalogue, &path));

@@ -167,7 +167,7 @@ impl Cluster {
         });
         let log = Arc::new(Log::new(&instance, skews.clone(), Some(sink)));
         let mut rng = stream(seed, FAULTS);
-        let plan = Plan::choice(&mut rng, &instance.params);
+        let plan = Plan::draw(&mut rng, &instance.params);
         let router = handle.create_node().name("network").ip(network::ADDRESS).build();
         let rates = (plan.losses_in_1000, plan.duplicates_in_1000);
         let (world, shared) = (Arc::clone(&instance), Arc::clone(&log));
@@ -180,7 +180,7 @@ impl Cluster {
             ports: (0..nodes).map(|_| Arc::new(ClientPort::new())).collect(),
             machines: vec![None; nodes],
             born: Instant::now(),
-            timers: TimerModel::choice(&mut stream(seed, TIMERS)),
+            timers: TimerModel::draw(&mut stream(seed, TIMERS)),
             instance,
             seed,
             handle,

@@ -85,7 +85,7 @@ impl Network {
         }
         let conditions = Conditions {
             links: LinkTimes::default(),
-            latency: LatencyModel::choice(&instance, &mut rng),
+            latency: LatencyModel::draw(&instance, &mut rng),
             rng,
             losses_in_1000,
             duplicates_in_1000,

@@ -47,7 +47,7 @@ pub struct Plan {
 
 impl Plan {
     /// Chooses the plan of a run. The faults happen while the clients make their calls.
-    pub fn choice(rng: &mut ChaCha8Rng, params: &Params) -> Plan {
+    pub fn draw(rng: &mut ChaCha8Rng, params: &Params) -> Plan {
         let budget = &params.faults;
         let steps = 10 + u64::from(params.clients * params.calls) * u64::from(params.nodes);
         let mut by_step: BTreeMap<u64, Vec<Planned>> = BTreeMap::new();

@@ -35,7 +35,7 @@ pub struct LatencyModel {
 
 impl LatencyModel {
     /// Chooses the latency model of a run.
-    pub fn choice(instance: &Instance, rng: &mut ChaCha8Rng) -> LatencyModel {
+    pub fn draw(instance: &Instance, rng: &mut ChaCha8Rng) -> LatencyModel {
         let nodes = usize::from(instance.nodes());
         let extremes_in_1000 = [0, 500, 950][pick(rng, 3)];
         if let Some((shortest, longest)) = instance.delay_bounds() {

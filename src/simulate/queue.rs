@@ -90,8 +90,8 @@ pub struct Queue {
 impl Queue {
     /// An empty queue.
     pub fn new(instance: &Arc<Instance>, [mut links, clocks, order]: [ChaCha8Rng; 3]) -> Self {
-        let latency = LatencyModel::choice(instance, &mut links);
-        let timer_model = TimerModel::choice(&mut links);
+        let latency = LatencyModel::draw(instance, &mut links);
+        let timer_model = TimerModel::draw(&mut links);
         Queue {
             instance: Arc::clone(instance),
             now: 0,

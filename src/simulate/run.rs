@@ -160,7 +160,7 @@ struct Simulator {
 impl Simulator {
     fn new(instance: &Arc<Instance>, seed: u64) -> Self {
         let mut faults = stream(seed, 1);
-        let plan = Plan::choice(&mut faults, &instance.params);
+        let plan = Plan::draw(&mut faults, &instance.params);
         let reads_state =
             |kind: Kind| !matches!(kind, Kind::History | Kind::Quiescent | Kind::Liveness(_));
         // The values of a run are freed with it.

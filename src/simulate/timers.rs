@@ -17,7 +17,7 @@ pub struct TimerModel {
 
 impl TimerModel {
     /// Chooses the model of a run.
-    pub fn choice(rng: &mut ChaCha8Rng) -> TimerModel {
+    pub fn draw(rng: &mut ChaCha8Rng) -> TimerModel {
         TimerModel { stretch: [(3, 6), (1, 12), (4, 60)][pick(rng, 3)] }
     }
 

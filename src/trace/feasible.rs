@@ -38,6 +38,7 @@ pub struct Bound {
 
 /// The earliest times that satisfy all bounds, the first of them 0.
 ///
+/// # Errors
 /// If there are no such times: the indices of bounds that contradict each other.
 pub fn solve(times: usize, bounds: &[Bound]) -> Result<Vec<i64>, Vec<usize>> {
     let mut at = vec![0_i64; times];

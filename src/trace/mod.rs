@@ -121,6 +121,7 @@ pub enum BadTrace {
 impl TraceFile {
     /// Reads a file.
     ///
+    /// # Errors
     /// If it can't be read, is malformed, or has another version.
     pub fn read(path: &Path) -> Result<TraceFile, BadTrace> {
         let file = path.display().to_string();
@@ -365,6 +366,7 @@ impl Replayed {
 /// The path by which the explorer addresses the last world: the index of the start, then the index
 /// of each action among the enabled ones.
 ///
+/// # Panics
 /// If an action of the path is not enabled.
 pub fn explorer_path(instance: &Arc<Instance>, replayed: &Replayed) -> String {
     let first = &replayed.path[0].0;

@@ -140,6 +140,7 @@ pub enum Unshrinkable {
 ///
 /// `nodes_min` is the least number of nodes with which the scenario makes sense.
 ///
+/// # Errors
 /// If the trace is not one of the scenario's, or violates no property.
 pub fn shrink(
     instance: &Arc<Instance>,

@@ -88,9 +88,9 @@ fn measured(
         let output = command.env(ONE, format!("{way};{clients};{threads}")).output();
         let output = output.expect("a program runs twice").stdout;
         let output = String::from_utf8(output).expect("it writes numbers");
-        let params: Vec<f64> =
+        let numbers: Vec<f64> =
             output.split_whitespace().map(|n| n.parse().expect("a number")).collect();
-        let [found, steps, seconds, bytes] = params[..] else { panic!("{way}: {output}") };
+        let [found, steps, seconds, bytes] = numbers[..] else { panic!("{way}: {output}") };
         assert_eq!((found as usize, steps as usize), (states, transitions), "{way}");
         (seconds, bytes)
     };

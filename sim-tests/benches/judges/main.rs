@@ -96,7 +96,7 @@ fn busy<O: Object>(
     clients: u32,
     op: impl Fn(u64, u64) -> O::Op,
 ) -> Vec<Call<O::Op, O::Ret>> {
-    let mut choice = ChaCha8Rng::seed_from_u64(5);
+    let mut rng = ChaCha8Rng::seed_from_u64(5);
     let mut idle: Vec<u32> = (0..clients).collect();
     let (mut calls, mut open) = (Vec::<Call<_, _>>::with_capacity(size), Vec::<usize>::new());
     let (mut state, mut now) = (object.init(), 0);
@@ -104,14 +104,10 @@ fn busy<O: Object>(
         now += 1;
         if let Some(process) = idle.pop_if(|_| calls.len() < size) {
             open.push(calls.len());
-            calls.push(Call::open(
-                process,
-                op(calls.len() as u64 + 1, choice.next_u64() >> 8),
-                now,
-            ));
+            calls.push(Call::open(process, op(calls.len() as u64 + 1, rng.next_u64() >> 8), now));
             continue;
         }
-        let chosen = choice.next_u32() as usize % open.len();
+        let chosen = rng.next_u32() as usize % open.len();
         let call = &mut calls[open[chosen]];
         if call.ret.is_none() {
             call.ret = Some(object.apply(&mut state, &call.op));
