@@ -10,6 +10,7 @@ use crate::check::Search;
 use crate::check::reduce::Reduce;
 use crate::judge;
 use crate::judge::history::import::NilReads;
+use crate::judge::staleness::MEASURES;
 use crate::report::case::Runner;
 use crate::simulate::parse_seeds;
 use crate::trace::shrink::ShrinkOptions;
@@ -338,7 +339,7 @@ pub struct New {
 }
 
 #[derive(Clone, Debug, clap::Args)]
-#[command(after_long_help = super::judge::meanings())]
+#[command(after_long_help = meanings())]
 pub struct Judge {
     /// The file with the recorded history; `-` for the standard input
     pub file: PathBuf,
@@ -427,6 +428,14 @@ fn threads(text: &str) -> Result<usize, String> {
         Ok(threads @ 1..=1024) => Ok(threads),
         _ => Err("the number of threads must be from 1 to 1024".to_owned()),
     }
+}
+
+/// What each model and measure means, for the command's help.
+fn meanings() -> String {
+    let models = judge::models().iter().map(|model| (model.name, model.about));
+    let all = models.chain(MEASURES.iter().map(|measure| (measure.name, measure.about)));
+    let lines = all.map(|(name, about)| format!("  {name:20} {about}\n"));
+    format!("Models, the strongest first:\n{}", lines.collect::<String>())
 }
 
 #[cfg(test)]

@@ -4,10 +4,8 @@ use std::time::Duration;
 
 use crate::judge::history::import::Reading;
 use crate::judge::memory::Assumptions;
-use crate::judge::models;
 use crate::judge::recorded::{Initial, Options, format_named, judge_with};
 use crate::judge::report::outputs::Outputs;
-use crate::judge::staleness::MEASURES;
 
 use super::args::Judge;
 use super::{Status, print};
@@ -38,12 +36,4 @@ pub fn judge(options: &Judge) -> Status {
         say!("`--full` shows every model, and `judge --help` what each means");
     }
     Ok(status)
-}
-
-/// What each model and measure means, for the command's help.
-pub fn meanings() -> String {
-    let models = models().iter().map(|model| (model.name, model.about));
-    let all = models.chain(MEASURES.iter().map(|measure| (measure.name, measure.about)));
-    let lines = all.map(|(name, about)| format!("  {name:20} {about}\n"));
-    format!("Models, the strongest first:\n{}", lines.collect::<String>())
 }

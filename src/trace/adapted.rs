@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use crate::world::{Action, ActionKind, Instance, Sort, World};
 
-use super::lenient_replay::{self, detour, similarity};
+use super::substitute::{self, detour, similarity};
 use super::{TraceFile, followed, replay_file, start};
 
 /// How many steps the search for detours may take.
@@ -88,7 +88,7 @@ impl Attempt {
     /// that, and no name may be a new one.
     fn of(instance: &Arc<Instance>, file: &TraceFile, detours: bool) -> (TraceFile, Change) {
         let first = file.trace.first().map_or("", String::as_str);
-        let lenient = || lenient_replay::start(instance, &choices(first));
+        let lenient = || substitute::start(instance, &choices(first));
         let (world, begun) = start(instance, first).unwrap_or_else(lenient);
         let mut attempt = Attempt {
             world,

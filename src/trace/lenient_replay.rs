@@ -4,114 +4,14 @@
 //! timer or call with other contents. (A ballot, a token or a call's number changes as soon as an
 //! earlier step is left out.) If there is no similar step either, the step is dropped.
 
-use std::collections::{HashSet, VecDeque};
 use std::sync::Arc;
 
-use crate::protocol::CallId;
 use crate::world::verify::{PropertyChecker, Violation};
-use crate::world::{Action, ActionKind, Instance, Sort, World};
+use crate::world::{Action, Instance, World};
 
 use super::adapted::adapted;
+pub use super::substitute::{client, detour, nearest, start};
 use super::{TraceFile, VERSION, followed};
-
-/// The client that makes a call, in a world with `clients` clients.
-pub fn client(call: CallId, clients: u32) -> u32 {
-    u32::from(call.process.0) % clients
-}
-
-/// Whether two actions differ only in contents: the same nodes and clients do the same with the
-/// same kind of message or timer. The second is of a world with `clients` clients.
-fn are_related(instance: &Instance, one: &Action, (other, clients): (&Action, u32)) -> bool {
-    use ActionKind::*;
-    let same_kind = |sort, one, other| instance.machine.same_kind(sort, one, other);
-    let same = match (one.did, other.did) {
-        (Deliver(a, b, one), Deliver(c, d, other))
-        | (Lose(a, b, one), Lose(c, d, other))
-        | (Duplicate(a, b, one), Duplicate(c, d, other)) => {
-            (a, b) == (c, d) && same_kind(Sort::Msg, one.0, other.0)
-        }
-        (Fire(a, one), Fire(b, other)) | (FireRare(a, one), FireRare(b, other)) => {
-            a == b && same_kind(Sort::Timer, one.0, other.0)
-        }
-        (Call(one, ..), Call(other, ..)) | (Cancel(one), Cancel(other)) => {
-            client(one, instance.params.clients) == client(other, clients)
-        }
-        (one, other) => one == other,
-    };
-    same && one.torn.is_some() == other.torn.is_some()
-}
-
-/// The number of characters that two texts share at their beginnings and ends.
-pub(super) fn similarity(one: &str, other: &str) -> usize {
-    let shared =
-        |pairs: &mut dyn Iterator<Item = (u8, u8)>| pairs.take_while(|(a, b)| a == b).count();
-    let ahead = shared(&mut one.bytes().zip(other.bytes()));
-    ahead + shared(&mut one.bytes().rev().zip(other.bytes().rev()))
-}
-
-/// The action whose words are the most similar to these; the first, if there are several.
-fn most_similar(instance: &Instance, actions: Vec<Action>, words: &str) -> Option<Action> {
-    actions.into_iter().rev().max_by_key(|action| similarity(&instance.words(action), words))
-}
-
-/// Finds the enabled action that equals `wish`, an action of a world with `clients` clients, or
-/// else the most similar one.
-pub fn nearest(world: &World, wish: &Action, clients: u32) -> Option<Action> {
-    if let ActionKind::Tick(ticks) = wish.did {
-        let ticks = ticks.min(world.ticks_allowed()).min(world.ticks_left());
-        return (ticks > 0).then(|| ActionKind::Tick(ticks).into());
-    }
-    if world.allows(wish) {
-        return Some(wish.clone());
-    }
-    let instance = &world.system.instance;
-    let mut related = world.actions();
-    related.retain(|action| are_related(instance, action, (wish, clients)));
-    most_similar(instance, related, &instance.words(wish))
-}
-
-/// The maximum number of messages in a detour.
-const DETOUR_MAX: usize = 4;
-
-/// The shortest sequence of deliveries that enables a step, with that step at its end. It is empty
-/// if the sequence would be too long, or if `steps_left` runs out.
-#[expect(clippy::mutable_key_type, reason = "what a step has looked at is no part of a world")]
-pub fn detour(
-    world: &World,
-    step: impl Fn(&World) -> Option<Action>,
-    steps_left: &mut u64,
-) -> Vec<Action> {
-    let mut seen = HashSet::from([world.clone()]);
-    let mut reached = VecDeque::from([(world.clone(), Vec::new())]);
-    while let Some((world, path)) = reached.pop_front() {
-        let arrives = |action: &Action| {
-            matches!(action.did, ActionKind::Deliver(..)) && action.torn.is_none()
-        };
-        for action in world.transitions().into_iter().filter(arrives) {
-            let Some(left) = steps_left.checked_sub(1) else { return Vec::new() };
-            *steps_left = left;
-            let next = world.after(&action).expect("an enabled action can be done");
-            let mut path: Vec<Action> = path.clone();
-            path.push(action);
-            if let Some(step) = step(&next) {
-                path.push(step);
-                return path;
-            }
-            if path.len() < DETOUR_MAX && seen.insert(next.clone()) {
-                reached.push_back((next, path));
-            }
-        }
-    }
-    Vec::new()
-}
-
-/// Starts a world with these choices. Surplus choices are ignored, and too large ones lowered.
-pub fn start(instance: &Arc<Instance>, choices: &[u32]) -> (World, Action) {
-    let (_, _, of) = World::start(instance, Vec::new());
-    let choices = choices.iter().zip(of).map(|(taken, of)| (*taken).min(of - 1)).collect();
-    let (world, action, _) = World::start(instance, choices);
-    (world, action)
-}
 
 /// The result of a lenient replay.
 #[derive(Clone, Debug)]

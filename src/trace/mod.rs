@@ -4,6 +4,7 @@
 //! its own, people can read it, and it can't contain an impossible step.
 
 pub mod adapted;
+mod broken;
 mod causes;
 pub mod diagram;
 pub mod ending;
@@ -19,6 +20,7 @@ mod reseed;
 pub mod shiviz;
 pub mod shrink;
 pub mod step;
+mod substitute;
 pub mod svg;
 pub mod text;
 mod unsent;

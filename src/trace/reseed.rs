@@ -13,7 +13,7 @@ use crate::simulate;
 use crate::world::refine::refine;
 use crate::world::{Faults, Instance, Params};
 
-use super::shrink::{Broken, Size};
+use super::broken::{Broken, Size};
 
 /// How many seeds of a world run before the next world's turn.
 pub const SEEDS: u64 = 4;

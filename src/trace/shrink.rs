@@ -13,8 +13,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use serde::Serialize;
-
 use crate::check::{self, CheckOptions, Verdict};
 use crate::process;
 use crate::protocol::NodeId;
@@ -22,6 +20,7 @@ use crate::world::refine::at_scale_one;
 use crate::world::verify::{PropertyChecker, Violation};
 use crate::world::{Action, ActionKind, CALLS_RETURN, Faults, Instance, Params, World};
 
+pub use super::broken::{Broken, Size};
 use super::rename::Cast;
 use super::{BadTrace, lenient_replay, reseed};
 
@@ -48,65 +47,6 @@ impl Default for ShrinkOptions {
     fn default() -> Self {
         ShrinkOptions { steps_max: 1_000_000, states_max: 400_000 }
     }
-}
-
-/// The size of a run. Sizes are compared field by field: faults first, then calls, and so on.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-pub struct Size {
-    /// Faults that happen.
-    pub faults: usize,
-    /// Calls that are made.
-    pub calls: usize,
-    /// Clients.
-    pub processes: u32,
-    /// Nodes.
-    pub nodes: u32,
-    /// Steps without the start. Ticks count in units of time, as in the checker.
-    pub steps: usize,
-    /// The sum of ticks, clock jumps, choices and the world's own bounds.
-    pub params: u64,
-}
-
-impl Size {
-    /// The size of a run in a world with these parameters.
-    pub fn of(params: &Params, actions: &[Action]) -> Size {
-        let count = |wanted: fn(&Action) -> bool| actions.iter().filter(|a| wanted(a)).count();
-        let steps = actions.iter().map(|action| match action.did {
-            ActionKind::Start => 0,
-            ActionKind::Tick(ticks) => ticks.div_ceil(params.scale.max(1)) as usize,
-            _ => 1,
-        });
-        let ticks = actions.iter().map(|action| match action.did {
-            ActionKind::Tick(ticks) => ticks,
-            ActionKind::Jump(_, by) => by.unsigned_abs(),
-            _ => action.choices.iter().sum(),
-        });
-        Size {
-            faults: count(Action::is_fault),
-            calls: count(|action| matches!(action.did, ActionKind::Call(..))),
-            processes: params.clients,
-            nodes: params.nodes,
-            steps: steps.sum(),
-            params: ticks.map(u64::from).sum::<u64>() + assumptions(params),
-        }
-    }
-}
-
-/// The sum of the world's bounds on time and calls, which a smaller run may not need.
-fn assumptions(params: &Params) -> u64 {
-    let Params { drift, pause, patience, skew, jump, horizon, calls, .. } = params;
-    [drift, pause, patience, skew, jump, horizon, calls].into_iter().map(|n| u64::from(*n)).sum()
-}
-
-/// A run that violates a property.
-#[derive(Debug)]
-pub struct Broken {
-    /// The parameters of its world.
-    pub params: Params,
-    /// Its actions, the start first.
-    pub actions: Vec<Action>,
-    /// The violation at its end.
-    pub violation: Violation,
 }
 
 /// The result of shrinking.
