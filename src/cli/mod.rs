@@ -37,9 +37,8 @@ use crate::report::regressions;
 use crate::report::{self, Agreement, CheckReport, SimulateReport};
 use crate::scenario::{AnyScenario, catalogue, named};
 use crate::simulate::SimulateOptions;
-use crate::trace::{TraceFile, VERSION};
-use crate::world::verify::Violation;
-use crate::world::{Params, settings};
+use crate::trace::TraceFile;
+use crate::world::settings;
 
 use args::{Args, BatchArgs, Check, Command, Simulate};
 use run::chosen;
@@ -323,10 +322,7 @@ fn check(catalogue: &[AnyScenario], options: &Check) -> Status {
         };
         let mut report = scenario.check(&params, how)?;
         report.notes.extend(left_out);
-        if let Some(violation) = report.verdict.violation().cloned() {
-            let params = &report.params;
-            let file = trace_file(scenario, "check", params, Some(violation), &report.trace);
-            let file = TraceFile { cycle: report.cycle, ..file };
+        if let Some(file) = report.file() {
             report.in_time = scenario.in_time(&file);
             if let Some(path) = &options.save {
                 save(path, &file)?;
@@ -363,12 +359,8 @@ fn simulate(catalogue: &[AnyScenario], options: &Simulate) -> Status {
         let mut report = scenario.simulate(&params, options.runner, &how)?;
         report.notes.extend(left_out);
         if let (Some(path), Some(failure)) = (&options.save, report.violations.first()) {
-            let violation = failure.violation.clone();
-            let from = format!("simulate, seed {}", failure.seed);
-            let (params, trace) = (&failure.params, failure.log.trace());
             let hosted = (options.runner == Runner::Madsim).then(|| report.params.clone());
-            let file = trace_file(scenario, &from, params, Some(violation), &trace);
-            let file = TraceFile { hosted, ..file };
+            let file = TraceFile { hosted, ..failure.file(&scenario.name) };
             match path {
                 Some(path) => save(path, &file)?,
                 None => {
@@ -389,26 +381,6 @@ fn simulate(catalogue: &[AnyScenario], options: &Simulate) -> Status {
         say!("  next: {next}");
     }
     Ok(worst(reports.iter().map(|report| report.agreement)))
-}
-
-fn trace_file(
-    scenario: &AnyScenario,
-    from: &str,
-    params: &Params,
-    violation: Option<Violation>,
-    trace: &[String],
-) -> TraceFile {
-    TraceFile {
-        version: VERSION,
-        scenario: scenario.name.to_owned(),
-        from: from.to_owned(),
-        violation,
-        kept_by: None,
-        params: params.clone(),
-        hosted: None,
-        trace: trace.to_vec(),
-        cycle: None,
-    }
 }
 
 /// Checks before the work that its result can be saved.

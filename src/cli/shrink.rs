@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::json;
 
-use crate::process::{self, Progress, replace_file};
+use crate::process::{self, Progress};
 use crate::report::Agreement;
 use crate::report::case::Shrinking;
 use crate::report::regressions::{self, Evidence};
@@ -15,7 +15,7 @@ use crate::trace::shrink::ShrinkOptions;
 
 use super::args::Shrink;
 use super::run::chosen;
-use super::{Status, UsageError, interrupted, parallel};
+use super::{Status, UsageError, export, interrupted, parallel, save};
 
 /// Shrinks a file, or the first failures of broken variants.
 pub fn shrink(catalogue: &[AnyScenario], options: &Shrink) -> Status {
@@ -38,7 +38,7 @@ fn one(catalogue: &[AnyScenario], path: &Path, options: &Shrink, how: ShrinkOpti
         warn!("seedbed: interrupted, so {} was not written", out.display());
         return Ok(Agreement::Undecided.status());
     }
-    write(&out, shrinking.best())?;
+    save(&out, shrinking.best())?;
     if options.json {
         say!("{}", in_json(&file.scenario, &shrinking));
     } else {
@@ -75,7 +75,7 @@ fn every(
     }
     for line in &lines {
         let path = folder.join(regressions::FOLDER).join(regressions::file_name(&line.scenario));
-        write(&path, line.best())?;
+        save(&path, line.best())?;
         if !options.json {
             say!("{}", in_words(&line.scenario, &line.shrinking));
         }
@@ -94,15 +94,8 @@ fn every(
             false => Ok(0),
         };
     }
-    let table = folder.join("shrinking.md");
-    replace_file(&table, &regressions::table(&lines))
-        .map_err(|error| UsageError(format!("{} can't be written: {error}", table.display())))?;
+    export::write(&folder.join("shrinking.md"), &regressions::table(&lines))?;
     Ok(0)
-}
-
-fn write(path: &Path, file: &TraceFile) -> Result<(), UsageError> {
-    file.write(path)
-        .map_err(|error| UsageError(format!("{} can't be written: {error}", path.display())))
 }
 
 fn in_words(scenario: &str, shrinking: &Shrinking) -> String {
@@ -146,6 +139,6 @@ pub fn keep(
     let shrinking = scenario.shrink(&file, ShrinkOptions::default())?;
     let name = format!("{}-seed-{seed}.json", scenario.name.replace('/', "-"));
     let path = Path::new("reports").join(regressions::FOLDER).join(name);
-    write(&path, shrinking.best())?;
+    save(&path, shrinking.best())?;
     Ok(path)
 }

@@ -44,14 +44,8 @@ pub fn verdicts(catalogue: &[AnyScenario]) -> Status {
 
 fn verdict(scenario: &AnyScenario) -> Result<Guarantee, UsageError> {
     let check = checked(scenario, false)?;
-    let how = SimulateOptions {
-        seeds: 0..SEEDS,
-        jobs: 1,
-        until_failure: false,
-        refine: if scenario.checkable() { REFINED } else { 0 },
-        check_determinism: false,
-        progress: false,
-    };
+    let refine = if scenario.checkable() { REFINED } else { 0 };
+    let how = SimulateOptions { refine, ..SimulateOptions::of(0..SEEDS) };
     let simulate = scenario.simulate(&scenario.large, Runner::Fast, &how)?;
     Ok(Guarantee::new(scenario.about, check.as_ref(), &simulate, String::new()))
 }

@@ -15,9 +15,9 @@ use crate::check::{CheckOptions, Verdict};
 use crate::scenario::AnyScenario;
 use crate::simulate::{self, SimulateOptions};
 use crate::world::refine::{NotRefined, refine};
-use crate::world::{Action, ActionKind, Expect, Instance, World};
+use crate::world::{Action, ActionKind, Expect, Instance, Params, World};
 
-use super::case::{Runner, Unsupported};
+use super::case::{Runner, Unsupported, fine_grained};
 use super::share;
 
 /// The maximum number of states of a small world.
@@ -107,15 +107,8 @@ impl ScenarioCoverage {
 }
 
 fn failures(scenario: &AnyScenario, property: &str, seeds: u64) -> Result<Met, Unsupported> {
-    let how = SimulateOptions {
-        seeds: 0..seeds,
-        jobs: 1,
-        until_failure: false,
-        refine: 0,
-        check_determinism: false,
-        progress: false,
-    };
-    let report = scenario.simulate(&scenario.large, Runner::Fast, &how)?;
+    let report =
+        scenario.simulate(&scenario.large, Runner::Fast, &SimulateOptions::of(0..seeds))?;
     let broken = report.violations.iter().filter(|failure| failure.violation.property == property);
     let failing: Vec<_> = broken.map(|failure| failure.seed).collect();
     let median = median_wait(0..seeds, &failing);
@@ -157,6 +150,19 @@ impl Coverage {
              failure.\n\n\
              | variant | violates | failing seeds | median wait |\n|---|---|--:|--:|\n{variants}"
         )
+    }
+}
+
+impl AnyScenario {
+    /// Counts how much of the world with these parameters its first seeds visit.
+    ///
+    /// # Errors
+    /// If the scenario can only be simulated.
+    pub fn visit(&self, params: &Params, seeds: u64) -> Result<Vec<Visited>, Unsupported> {
+        let instance = self.searchable(self.instance(params))?;
+        // In a timed world the simulator must use the checker's ticks.
+        let params = if instance.timed() { params.clone() } else { fine_grained(params) };
+        Ok(visited(&self.instance(&params), 0..seeds)?)
     }
 }
 

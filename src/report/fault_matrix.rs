@@ -9,13 +9,16 @@ use serde::{Deserialize, Serialize};
 use crate::check::{self, CheckOptions, Verdict};
 use crate::process;
 use crate::protocol::NodeId;
+use crate::scenario::AnyScenario;
 use crate::simulate::{self, Run};
-use crate::trace::ending::with_ending;
-use crate::trace::shrink::{self, Broken, ShrinkOptions};
-use crate::trace::{TraceFile, VERSION};
+use crate::trace::ending::words_with_ending;
+use crate::trace::shrink::{self, ShrinkOptions, Shrunk};
+use crate::trace::{self, TraceFile};
 use crate::world::refine::refine;
 use crate::world::verify::Violation;
 use crate::world::{Clocks, Faults, Instance, Links, Params, Partition, PartitionKind};
+
+use super::case::fine_grained;
 
 /// The kinds of fault: the columns of the matrix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -265,17 +268,9 @@ impl BrokenCell {
     /// Its trace as a trace file, for a replay.
     pub fn file(&self, scenario: &str) -> TraceFile {
         let (property, reason) = (self.property.clone(), self.reason.clone());
-        TraceFile {
-            version: VERSION,
-            scenario: scenario.to_owned(),
-            from: "the guarantee matrix".to_owned(),
-            violation: Some(Violation { property, reason }),
-            kept_by: None,
-            params: self.params.clone(),
-            hosted: None,
-            trace: self.trace.clone(),
-            cycle: self.cycle,
-        }
+        let file =
+            TraceFile::new(scenario, "the guarantee matrix", &self.params, self.trace.clone());
+        TraceFile { violation: Some(Violation { property, reason }), cycle: self.cycle, ..file }
     }
 }
 
@@ -292,6 +287,43 @@ pub struct Sampled {
     pub open: Option<String>,
     /// The first run with a violation.
     pub broken: Option<BrokenCell>,
+}
+
+impl AnyScenario {
+    /// Checks the small world with this kind of fault alone; `Not` if it can't be checked.
+    pub fn exhaust(&self, fault: Fault, options: FaultMatrixOptions) -> Exhausted {
+        if !self.checkable() {
+            return Exhausted::Not;
+        }
+        exhaust(&|params| self.instance(params), (&self.small, &self.large), fault, options)
+    }
+
+    /// Simulates the large world with this kind of fault alone, up to the first seed that fails;
+    /// `None` if the scenario has no budget for it.
+    pub fn sample(&self, fault: Fault, options: FaultMatrixOptions) -> Option<Sampled> {
+        self.sample_until(fault, options.seeds..=longer(options.seeds))
+    }
+
+    /// The same with a number of seeds in this range. They end there as soon as the fault has
+    /// changed an outcome.
+    pub(crate) fn sample_until(&self, fault: Fault, seeds: RangeInclusive<u64>) -> Option<Sampled> {
+        let build = |params: &Params| self.instance(params);
+        let large = fine_grained(&self.large);
+        let (mut sampled, failed) = sample_until(&build, &large, fault, seeds)?;
+        let nodes_min = self.small.nodes.min(large.nodes);
+        sampled.broken = failed.and_then(|run| evidence(&build, nodes_min, run));
+        Some(sampled)
+    }
+
+    /// The same violation in the world with these parameters, if the run is possible there, too.
+    pub(crate) fn violated_in(&self, params: &Params, run: &BrokenCell) -> Option<BrokenCell> {
+        let instance = self.searchable(self.instance(params)).ok()?;
+        instance.fits().ok()?;
+        let replayed = trace::replay_file(&instance, &run.file(&self.name)).ok()?;
+        let violation = replayed.violation.filter(|found| found.property == run.property)?;
+        let (reason, params) = (violation.reason, instance.params.clone());
+        Some(BrokenCell { reason, params, ..run.clone() })
+    }
 }
 
 /// Checks the small world with this fault alone.
@@ -312,7 +344,7 @@ pub fn exhaust(
         Verdict::Holds | Verdict::Vacuous { .. } => Exhausted::Holds(found.states),
         Verdict::Incomplete { .. } => Exhausted::CutShort(found.states),
         Verdict::Violated(violation) => {
-            let trace = with_ending(&instance, instance.trace(&found.trace), Some(&violation));
+            let trace = words_with_ending(&instance, &found.trace, Some(&violation));
             let Violation { property, reason } = violation;
             let (params, cycle) = (instance.params.clone(), found.cycle);
             let cell = BrokenCell { property, reason, trace, params, seed: None, cycle };
@@ -397,15 +429,13 @@ pub fn evidence(
     if !run.world.machine.keeps_states() {
         return Some(cell(violation, run.world.trace(&log), params));
     }
-    let trace = run.world.trace(&refine(&run.world, &log).ok()?.path);
+    let path = refine(&run.world, &log).ok()?.path;
     let options = ShrinkOptions { steps_max: 100_000, states_max: 0 };
-    match shrink::shrink(&run.world, build, &trace, nodes_min, options) {
-        Ok(found) if found.smallest.violation.property == violation.property => {
-            let Broken { params, actions, violation } = found.smallest;
-            let smallest = run.world.trace(&actions);
-            let ended = with_ending(&build(&params), smallest, Some(&violation));
-            Some(cell(violation, ended, params))
+    match shrink::shrink_steps(&run.world, build, &path, nodes_min, options) {
+        Ok(Shrunk { smallest, .. }) if smallest.violation.property == violation.property => {
+            let trace = smallest.words(&run.world, &build(&smallest.params));
+            Some(cell(smallest.violation, trace, smallest.params))
         }
-        _ => Some(cell(violation, trace, params)),
+        _ => Some(cell(violation, run.world.trace(&path), params)),
     }
 }

@@ -22,6 +22,7 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use crate::check::reduce::Reduction;
 use crate::check::{CountedCopies, Verdict};
+use crate::trace::TraceFile;
 use crate::trace::feasible::Feasibility;
 use crate::world::verify::Violation;
 use crate::world::{Action, Expect, Instance, Params, refine};
@@ -122,6 +123,13 @@ pub struct CheckReport {
 }
 
 impl CheckReport {
+    /// The trace file of the violation, if there is one.
+    pub fn file(&self) -> Option<TraceFile> {
+        let violation = Some(self.verdict.violation()?.clone());
+        let file = TraceFile::new(&self.scenario, "check", &self.params, self.trace.clone());
+        Some(TraceFile { violation, cycle: self.cycle, ..file })
+    }
+
     /// Describes how this differs from another engine's result in the same world, if both searches
     /// ended.
     pub fn difference(&self, other: &CheckReport) -> Option<String> {
@@ -158,6 +166,15 @@ pub struct FailedSeed {
     /// The run.
     #[serde(rename = "trace")]
     pub log: Log,
+}
+
+impl FailedSeed {
+    /// The trace file of this run of a scenario.
+    pub fn file(&self, scenario: &str) -> TraceFile {
+        let from = format!("simulate, seed {}", self.seed);
+        let file = TraceFile::new(scenario, &from, &self.params, self.log.trace());
+        TraceFile { violation: Some(self.violation.clone()), ..file }
+    }
 }
 
 /// What a run did. Few logs are ever read, so each is replayed and put into words when someone
@@ -248,6 +265,24 @@ pub struct SimulateReport {
     pub params: Params,
     /// The run time in seconds.
     pub seconds: f64,
+}
+
+impl SimulateReport {
+    /// The verdict about these seeds. A violation is that of the first seed that failed.
+    pub(crate) fn verdict(&self, expect: Expect) -> Verdict {
+        if let Some((seed, event)) = self.nondeterministic.first() {
+            let reason = format!("seed {seed} is not deterministic: {event}");
+            return Verdict::Incomplete { reason };
+        }
+        let undecided = self.undecided.first().map(|(seed, why)| format!("{seed}: {why}"));
+        let vacuous = self.vacuous.clone().filter(|_| expect == Expect::Holds);
+        match (self.violations.first(), self.cut_short.clone().or(undecided), vacuous) {
+            (Some(failure), ..) => Verdict::Violated(failure.violation.clone()),
+            (_, Some(reason), _) => Verdict::Incomplete { reason },
+            (.., Some(reason)) => Verdict::Vacuous { reason },
+            _ => Verdict::Holds,
+        }
+    }
 }
 
 /// Compares a check's result with the expected one.

@@ -35,14 +35,7 @@ impl OnMadsim {
         jobs: usize,
     ) -> Result<Option<OnMadsim>, Unsupported> {
         let Some(expected) = scenario.expect(&scenario.large).violated() else { return Ok(None) };
-        let how = SimulateOptions {
-            seeds: 0..seeds,
-            jobs,
-            until_failure: true,
-            refine: 0,
-            check_determinism: false,
-            progress: false,
-        };
+        let how = SimulateOptions { jobs, until_failure: true, ..SimulateOptions::of(0..seeds) };
         let found = match scenario.simulate(&scenario.large, Runner::Madsim, &how) {
             Err(Unsupported::NoMadsim) => return Ok(None),
             Err(why @ (Unsupported::NotDeployable(_) | Unsupported::OnlySimulated(_))) => {

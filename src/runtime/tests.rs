@@ -384,14 +384,7 @@ fn time_passes_while_a_client_calls_a_node_that_is_gone() {
 #[test]
 fn what_is_not_deployable_is_refused() {
     let scenario = Scenario::<Sum>::new().named("sum/plain");
-    let options = SimulateOptions {
-        seeds: 0..1,
-        jobs: 1,
-        until_failure: false,
-        refine: 0,
-        check_determinism: false,
-        progress: false,
-    };
+    let options = SimulateOptions::of(0..1);
     let scenario = AnyScenario::from(scenario);
     let refused = scenario.simulate(&scenario.large, Runner::Madsim, &options).map(drop);
     let reason = refused.unwrap_err().to_string();

@@ -4,7 +4,8 @@ use std::marker::PhantomData;
 
 use crate::protocol::Checkable;
 use crate::scenario::{Scenario, System};
-use crate::trace::{enabled, start};
+use crate::trace::enabled;
+use crate::trace::saved::start;
 use crate::world::World;
 use crate::world::verify::{PropertyChecker, Violation};
 

@@ -95,13 +95,15 @@ pub fn test(scenarios: impl IntoIterator<Item: Into<AnyScenario>>) {
     Suite::default().test(&catalogue(scenarios));
 }
 
-/// What a test case found.
-enum Found {
-    /// What is expected, in a few words.
-    Expected(String),
-    /// Something else.
-    Failure(String),
+/// An expected result in a few words, such as `holds:` and `57 states`.
+#[derive(Default)]
+struct Summary {
+    verdict: String,
+    extent: String,
 }
+
+/// What a test case found: what is expected, or the message of its failure.
+type Found = Result<Summary, String>;
 
 impl Suite {
     /// Runs all test cases, prints a line for each scenario, and reports the cases as the
@@ -146,8 +148,8 @@ impl Suite {
                 continue;
             }
             let replay = || match regressions::replay_file(catalogue, &path) {
-                Ok(name) => Found::Expected(name),
-                Err(wrong) => Found::Failure(wrong.to_string()),
+                Ok(_) => Ok(Summary::default()),
+                Err(wrong) => Err(wrong.to_string()),
             };
             case(format!("regression {}", path.display()), &replay);
         }
@@ -164,7 +166,7 @@ impl Suite {
             let simulate = || self.simulate(catalogue, scenario);
             if let Some(words) = case(format!("{name} simulate"), &simulate) {
                 found.push(words);
-                tell(&format!("{name} {}", joined(&found)));
+                tell(name, &found);
             }
         }
     }
@@ -172,9 +174,9 @@ impl Suite {
     fn check(&self, scenario: &AnyScenario) -> Found {
         let report = report::check(scenario, self.states_max);
         if report.is_expected() {
-            return Found::Expected(report.words());
+            return Ok(report.summary());
         }
-        Found::Failure(self.failure_text(scenario, report))
+        Err(self.failure_text(scenario, report))
     }
 
     fn simulate(&self, catalogue: &[AnyScenario], scenario: &AnyScenario) -> Found {
@@ -182,13 +184,13 @@ impl Suite {
         // If a violation is expected, but no seed has found it, the checker will show it.
         let is_open = matches!(report.verdict, Verdict::Holds | Verdict::Incomplete(_));
         if report.is_expected() || is_open && report.should_fail() {
-            return Found::Expected(report.words());
+            return Ok(report.summary());
         }
         if let (Verdict::Violated(found), Some(trace)) = (&report.verdict, &mut report.trace) {
             let twin = regressions::twin(catalogue, scenario, &found.property);
             trace.kept_by = twin.map(|twin| twin.name.clone());
         }
-        Found::Failure(self.failure_text(scenario, report))
+        Err(self.failure_text(scenario, report))
     }
 
     /// The message for a failure, with the commands that show and keep its trace.
@@ -208,38 +210,28 @@ impl Suite {
     }
 }
 
-/// What several engines found. They say only once that it holds, or what is violated.
-fn joined(found: &[String]) -> String {
-    let mut parts = found.iter();
-    let mut text = parts.next().cloned().unwrap_or_default();
-    let verdict = text.rsplit_once(": ").map(|(verdict, _)| format!("{verdict}: "));
-    for part in parts {
-        let same = verdict.as_ref().and_then(|verdict| part.strip_prefix(verdict));
-        let _ = write!(text, "; {}", same.unwrap_or(part));
-    }
-    text
-}
-
 /// Takes the name of a test case, and what runs it.
-type EachCase<'a> = dyn FnMut(String, &dyn Fn() -> Found) -> Option<String> + 'a;
+type EachCase<'a> = dyn FnMut(String, &dyn Fn() -> Found) -> Option<Summary> + 'a;
 
 /// Runs a test case. Returns its result, and what was found if it did not fail.
-fn timed(name: String, run: &dyn Fn() -> Found) -> (TestCase, Option<String>) {
+fn timed(name: String, run: &dyn Fn() -> Found) -> (TestCase, Option<Summary>) {
     let begin = Instant::now();
-    let (failure, words) = match run() {
-        Found::Expected(words) => (None, Some(words)),
-        Found::Failure(text) => (Some(text), None),
-    };
-    (TestCase { name, failure, seconds: begin.elapsed().as_secs_f64() }, words)
+    let found = run();
+    let failure = found.as_ref().err().cloned();
+    (TestCase { name, failure, seconds: begin.elapsed().as_secs_f64() }, found.ok())
 }
 
-/// Prints a line about a scenario that is as expected.
+/// Prints a line about a scenario that is as expected. Engines that agree say their verdict once.
 #[expect(clippy::print_stdout, reason = "a test's output is captured with this macro alone")]
-fn tell(line: &str) {
+fn tell(scenario: &str, found: &[Summary]) {
     thread_local! {
         static HAS_TOLD: Cell<bool> = const { Cell::new(false) };
     }
     // With `--nocapture`, the first line comes after `test NAME ... `.
     let gap = if HAS_TOLD.replace(true) { "" } else { "\n" };
-    println!("{gap}{line}");
+    let parts = found.iter().enumerate().map(|(n, Summary { verdict, extent })| {
+        let is_said = n > 0 && *verdict == found[0].verdict;
+        if is_said { extent.clone() } else { format!("{verdict} {extent}") }
+    });
+    println!("{gap}{scenario} {}", parts.collect::<Vec<_>>().join("; "));
 }

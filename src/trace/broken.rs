@@ -1,9 +1,13 @@
 //! A run that violates a property, and the size by which such runs are compared.
 
+use std::sync::Arc;
+
 use serde::Serialize;
 
 use crate::world::verify::Violation;
-use crate::world::{Action, ActionKind, Params};
+use crate::world::{Action, ActionKind, Instance, Params};
+
+use super::ending::words_with_ending;
 
 /// The size of a run. Sizes are compared field by field: faults first, then calls, and so on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -62,4 +66,12 @@ pub struct Broken {
     pub actions: Vec<Action>,
     /// The violation at its end.
     pub violation: Violation,
+}
+
+impl Broken {
+    /// The run in words, with its ending in its own `world`. `found_in` has the actions' values.
+    pub(crate) fn words(&self, found_in: &Instance, world: &Arc<Instance>) -> Vec<String> {
+        let moved = self.actions.iter().map(|it| it.moved(&*found_in.machine, &*world.machine));
+        words_with_ending(world, &moved.collect::<Vec<_>>(), Some(&self.violation))
+    }
 }

@@ -6,26 +6,38 @@ use std::sync::Arc;
 use crate::world::verify::{ROUNDS_TO_SETTLE, Violation};
 use crate::world::{Action, ActionKind, Instance, Kind, State, World};
 
+use super::saved::Step;
+
 /// How many steps may be taken to find out which ones can be left out.
 const STEPS_MAX: usize = 50_000;
 
-/// A trace with the steps that decide its violation.
+/// A saved trace with the steps that decide its violation.
 pub fn with_ending(
     instance: &Arc<Instance>,
-    mut trace: Vec<String>,
+    trace: Vec<String>,
     violation: Option<&Violation>,
 ) -> Vec<String> {
+    words_with_ending(instance, &trace, violation)
+}
+
+/// A run in words, with the steps that decide its violation.
+pub(crate) fn words_with_ending(
+    instance: &Arc<Instance>,
+    run: &[impl Step],
+    violation: Option<&Violation>,
+) -> Vec<String> {
+    let mut words: Vec<_> = run.iter().map(|step| step.text(instance)).collect();
     if violation.is_some_and(|violation| is_judged_at_rest(instance, violation))
-        && let Ok((_, path)) = super::followed(instance, &trace)
+        && let Ok((_, path)) = super::followed(instance, run)
         && let Some((end, _)) = path.last()
     {
-        trace.extend(instance.trace(&ending(end)));
+        words.extend(instance.trace(&ending(end)));
     }
-    trace
+    words
 }
 
 /// Whether a property is judged in the quiescent state.
-pub(super) fn is_judged_at_rest(instance: &Instance, violation: &Violation) -> bool {
+pub(crate) fn is_judged_at_rest(instance: &Instance, violation: &Violation) -> bool {
     let mut properties = instance.properties.iter();
     properties.any(|it| it.kind == Kind::Quiescent && it.name == violation.property)
 }

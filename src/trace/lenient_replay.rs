@@ -7,11 +7,11 @@
 use std::sync::Arc;
 
 use crate::world::verify::{PropertyChecker, Violation};
-use crate::world::{Action, Instance, World};
+use crate::world::{Action, Instance};
 
-use super::adapted::adapted;
+use super::TraceFile;
+use super::adapted::Adapted;
 pub use super::substitute::{client, detour, nearest, start};
-use super::{TraceFile, VERSION, followed};
 
 /// The result of a lenient replay.
 #[derive(Clone, Debug)]
@@ -24,49 +24,28 @@ pub struct LenientReplay {
 
 /// Replays a trace leniently, to its end or to the first violation. The trace is of a world with
 /// `clients` clients, and its values have the numbers that they have in this one.
-pub fn lenient_replay(instance: &Arc<Instance>, trace: &[Action], clients: u32) -> LenientReplay {
-    let begin = start(instance, trace.first().map_or(&[], |start| &start.choices));
-    replay_with(begin, trace.iter().skip(1), |world, wish| nearest(world, wish, clients))
-}
-
-/// Replays a trace of which only the words are known, since no world can take all its steps any
-/// more: see [`adapted`](super::adapted).
-pub fn lenient_replay_words(instance: &Arc<Instance>, trace: &[String]) -> LenientReplay {
-    let file = TraceFile {
-        version: VERSION,
-        scenario: String::new(),
-        from: String::new(),
-        violation: None,
-        kept_by: None,
-        params: instance.params.clone(),
-        hosted: None,
-        trace: trace.to_vec(),
-        cycle: None,
-    };
-    let (adapted, _) = adapted(instance, &file);
-    let (start, path) = followed(instance, &adapted.trace).expect("it was adapted to this world");
-    let actions: Vec<_> = path.into_iter().filter_map(|(_, action)| action).collect();
-    let actions = [&[start][..], &actions].concat();
-    lenient_replay(instance, &actions, instance.params.clients)
-}
-
-fn replay_with<T>(
-    (mut world, start): (World, Action),
-    wishes: impl Iterator<Item = T>,
-    pick: impl Fn(&World, T) -> Option<Action>,
-) -> LenientReplay {
-    let property_checker = PropertyChecker::new(&world.system.instance);
+pub fn lenient_replay(instance: &Arc<Instance>, wishes: &[Action], clients: u32) -> LenientReplay {
+    let (mut world, start) = start(instance, wishes.first().map_or(&[], |start| &start.choices));
+    let property_checker = PropertyChecker::new(instance);
     let mut trace = vec![start];
     let mut violation = property_checker.so_far(&world);
-    for wish in wishes {
+    for wish in wishes.iter().skip(1) {
         if violation.is_some() {
             break;
         }
-        let Some(action) = pick(&world, wish) else { continue };
+        let Some(action) = nearest(&world, wish, clients) else { continue };
         world = world.after(&action).expect("an enabled action can be done");
         trace.push(action);
         violation = property_checker.so_far(&world);
     }
     let violation = violation.or_else(|| property_checker.at_rest(&world));
     LenientReplay { trace, violation }
+}
+
+/// Replays a trace of which only the words are known, since no world can take all its steps any
+/// more: see [`adapted`](super::adapted).
+pub fn lenient_replay_words(instance: &Arc<Instance>, trace: &[String]) -> LenientReplay {
+    let file = TraceFile::new("", "", &instance.params, trace.to_vec());
+    let actions = Adapted::read(Arc::clone(instance), &file).actions;
+    lenient_replay(instance, &actions, instance.params.clients)
 }

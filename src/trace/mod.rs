@@ -17,6 +17,7 @@ pub mod liveness;
 pub mod point_of_no_return;
 mod rename;
 mod reseed;
+pub(crate) mod saved;
 pub mod shiviz;
 pub mod shrink;
 pub mod step;
@@ -34,6 +35,8 @@ use crate::world::verify::{NO_DEADLOCK, PropertyChecker, Violation};
 use crate::world::{
     Action, ActionKind, CALLS_RETURN, Clocks, Instance, Liveness, Params, Refused, Resends, World,
 };
+
+use saved::Step;
 
 /// The version of trace files that this crate writes and reads.
 pub const VERSION: u32 = 1;
@@ -121,6 +124,21 @@ pub enum BadTrace {
 }
 
 impl TraceFile {
+    /// The file of a finite run without a violation.
+    pub(crate) fn new(scenario: &str, from: &str, params: &Params, trace: Vec<String>) -> Self {
+        TraceFile {
+            version: VERSION,
+            scenario: scenario.to_owned(),
+            from: from.to_owned(),
+            violation: None,
+            kept_by: None,
+            params: params.clone(),
+            hosted: None,
+            trace,
+            cycle: None,
+        }
+    }
+
     /// Reads a file.
     ///
     /// # Errors
@@ -190,13 +208,21 @@ pub struct Replayed {
 /// # Errors
 /// If a step is not enabled.
 pub fn replay(instance: &Arc<Instance>, trace: &[String]) -> Result<Replayed, BadTrace> {
+    replay_steps(instance, trace)
+}
+
+/// The same for actions or their words.
+pub(crate) fn replay_steps(
+    instance: &Arc<Instance>,
+    trace: &[impl Step],
+) -> Result<Replayed, BadTrace> {
     Ok(judged(instance, followed(instance, trace)?))
 }
 
 /// The same for the trace of a liveness property. Its search keeps only some copies of what is sent
 /// again and again, and only so does a run come back to the same state. A run of the simulator may
 /// need them all.
-fn replay_counted(instance: &Arc<Instance>, trace: &[String]) -> Result<Replayed, BadTrace> {
+fn replay_counted(instance: &Arc<Instance>, trace: &[impl Step]) -> Result<Replayed, BadTrace> {
     let counted = instance.with_resends(Resends::Counted);
     let path = followed_by(World::successor, &counted, trace);
     Ok(judged(instance, path.or_else(|_| followed(instance, trace))?))
@@ -215,22 +241,23 @@ type Followed = (Action, Vec<(World, Option<Action>)>);
 ///
 /// # Errors
 /// If a step is not enabled.
-pub(crate) fn followed(instance: &Arc<Instance>, trace: &[String]) -> Result<Followed, BadTrace> {
+fn followed(instance: &Arc<Instance>, trace: &[impl Step]) -> Result<Followed, BadTrace> {
     followed_by(World::after, instance, trace)
 }
 
 fn followed_by(
     after: fn(&World, &Action) -> Result<World, Refused>,
     instance: &Arc<Instance>,
-    trace: &[String],
+    trace: &[impl Step],
 ) -> Result<Followed, BadTrace> {
-    let first = trace.first().map_or("", String::as_str);
+    let first = trace.first().ok_or_else(|| BadTrace::Start(String::new()))?;
     let (mut world, start) =
-        start(instance, first).ok_or_else(|| BadTrace::Start(first.to_owned()))?;
+        first.start(instance).ok_or_else(|| BadTrace::Start(first.text(instance)))?;
     let mut path = Vec::with_capacity(trace.len());
-    for (step, words) in trace.iter().enumerate().skip(1) {
-        let action = enabled(&world).find(|action| instance.words(action) == *words);
-        let action = action.ok_or_else(|| BadTrace::Disabled { step, action: words.clone() })?;
+    for (step, wanted) in trace.iter().enumerate().skip(1) {
+        let action = enabled(&world).find(|action| wanted.is(action, instance));
+        let action =
+            action.ok_or_else(|| BadTrace::Disabled { step, action: wanted.text(instance) })?;
         let next = after(&world, &action).expect("an enabled action can be done");
         path.push((world, Some(action)));
         world = next;
@@ -246,12 +273,22 @@ fn followed_by(
 /// # Errors
 /// If a step is not enabled.
 pub fn replay_file(instance: &Arc<Instance>, file: &TraceFile) -> Result<Replayed, BadTrace> {
-    let named = file.violation.as_ref().map(|violation| violation.property.as_str());
+    replay_recorded(instance, &file.trace, file.violation.as_ref(), file.cycle)
+}
+
+/// The same for the parts of a file: the steps, the violation that it names, and its cycle.
+pub(crate) fn replay_recorded(
+    instance: &Arc<Instance>,
+    trace: &[impl Step],
+    recorded: Option<&Violation>,
+    cycle: Option<usize>,
+) -> Result<Replayed, BadTrace> {
+    let named = recorded.map(|violation| violation.property.as_str());
     let is_counted = instance.liveness().any(|(_, name, _)| Some(name) == named);
-    let replay = if is_counted { replay_counted } else { replay };
-    let mut replayed = replay(instance, &file.trace)?;
-    replayed.cycle = file.cycle.filter(|cycle| *cycle + 1 < replayed.path.len());
-    let Some(named) = &file.violation else { return Ok(replayed) };
+    let replay = if is_counted { replay_counted } else { replay_steps };
+    let mut replayed = replay(instance, trace)?;
+    replayed.cycle = cycle.filter(|cycle| *cycle + 1 < replayed.path.len());
+    let Some(named) = recorded else { return Ok(replayed) };
     match &replayed.violation {
         None => replayed.violation = replayed.never_does(&named.property),
         Some(found) if found.property != named.property => {
@@ -263,25 +300,6 @@ pub fn replay_file(instance: &Arc<Instance>, file: &TraceFile) -> Result<Replaye
         Some(_) => {}
     }
     Ok(replayed)
-}
-
-/// Finds the start with these words. It fixes one choice at a time, since there may be very many
-/// starts.
-pub(crate) fn start(instance: &Arc<Instance>, words: &str) -> Option<(World, Action)> {
-    let mut choices = Vec::new();
-    loop {
-        let (world, action, of) = World::start(instance, choices.clone());
-        let Some(of) = of.get(choices.len()) else {
-            return (instance.words(&action) == words).then_some((world, action));
-        };
-        let begins = |next: &u32| {
-            let choices = [&choices[..], &[*next]].concat();
-            words.starts_with(&instance.words(&Action { choices, ..ActionKind::Start.into() }))
-        };
-        // The greatest that fits: "12" also begins with "1".
-        let next = (0..*of).rev().find(begins)?;
-        choices.push(next);
-    }
 }
 
 /// All enabled actions. A world lists only a single tick, but more may pass in one step.

@@ -22,6 +22,7 @@ use crate::world::{Action, ActionKind, CALLS_RETURN, Faults, Instance, Params, W
 
 pub use super::broken::{Broken, Size};
 use super::rename::Cast;
+use super::saved::Step;
 use super::{BadTrace, lenient_replay, reseed};
 
 /// The first passes divide a long run into at most this many parts.
@@ -89,7 +90,18 @@ pub fn shrink(
     nodes_min: u32,
     options: ShrinkOptions,
 ) -> Result<Shrunk, Unshrinkable> {
-    let replayed = super::replay(instance, words)?;
+    shrink_steps(instance, build, words, nodes_min, options)
+}
+
+/// The same for actions or their words.
+pub(crate) fn shrink_steps(
+    instance: &Arc<Instance>,
+    build: &dyn Fn(&Params) -> Arc<Instance>,
+    steps: &[impl Step],
+    nodes_min: u32,
+    options: ShrinkOptions,
+) -> Result<Shrunk, Unshrinkable> {
+    let replayed = super::replay_steps(instance, steps)?;
     let actions = replayed.actions();
     let mut violation = replayed.violation;
     if violation.is_none() {

@@ -1,0 +1,114 @@
+//! Checks a scenario.
+
+use std::sync::Arc;
+
+use crate::check::{CheckOptions, Checked, Search, Verdict};
+use crate::process::peak_bytes;
+use crate::report::{Agreement, CheckReport, check_agrees};
+use crate::scenario::AnyScenario;
+use crate::trace::ending::words_with_ending;
+use crate::world::{Expect, Instance, Params};
+
+use super::Unsupported;
+use super::vacuity::{clocks_in_vain, uncovered};
+
+impl AnyScenario {
+    /// Checks the world with these parameters.
+    ///
+    /// # Errors
+    /// If the scenario can only be simulated.
+    pub fn check(
+        &self,
+        params: &Params,
+        options: CheckOptions,
+    ) -> Result<CheckReport, Unsupported> {
+        let instance = self.searchable(self.instance(params))?;
+        instance.fits()?;
+        #[cfg(feature = "stateright")]
+        let found = crate::stateright::check(&instance, options);
+        #[cfg(not(feature = "stateright"))]
+        let found = match options.search {
+            Search::Compact => crate::check::check(&instance, options),
+            _ => return Err(Unsupported::NoStateright),
+        };
+        Ok(self.check_report(&instance, &options, found))
+    }
+
+    /// The report of a search.
+    fn check_report(
+        &self,
+        instance: &Arc<Instance>,
+        options: &CheckOptions,
+        found: Checked,
+    ) -> CheckReport {
+        let is_own = instance.params == self.instance(&self.small).params;
+        let missing: Vec<_> =
+            instance.covers.iter().copied().filter(|mark| !found.marks.contains(mark)).collect();
+        let holds = matches!(found.verdict, Verdict::Holds | Verdict::Vacuous { .. });
+        let idle = found.depth == 1 && found.exhausted;
+        let reason = instance
+            .vacuous()
+            .or_else(|| missing.first().map(|mark| uncovered(mark)))
+            .or_else(|| idle.then(|| "no node and no client does anything".to_owned()))
+            .filter(|_| instance.expect == Expect::Holds)
+            .or_else(|| found.exhausted.then(|| clocks_in_vain(instance)).flatten());
+        let verdict = match (found.verdict, reason) {
+            (Verdict::Holds, Some(reason)) => Verdict::Vacuous { reason },
+            (verdict, _) => verdict,
+        };
+        let notes = verdict.violation().and_then(|_| clocks_in_vain(instance));
+        let notes = notes.into_iter().collect();
+        let trace = words_with_ending(instance, &found.trace, verdict.violation());
+        CheckReport {
+            scenario: self.name.to_owned(),
+            engine: match options.search {
+                Search::Compact => "compact",
+                Search::StaterightBfs => "stateright-bfs",
+                Search::StaterightDfs => "stateright-dfs",
+            },
+            agreement: match check_agrees(instance.expect, &verdict) {
+                Agreement::Otherwise if verdict == Verdict::Holds && !is_own => {
+                    Agreement::Elsewhere
+                }
+                agreement => agreement,
+            },
+            verdict,
+            exhausted: found.exhausted,
+            states: found.states,
+            transitions: found.transitions,
+            reduction: found.reduction,
+            depth: found.depth,
+            histories: found.histories,
+            has_standing: found.has_standing,
+            liveness: found.liveness,
+            drops_resends: found.drops_resends,
+            marks: found.marks,
+            missing_marks: if holds { missing } else { Vec::new() },
+            params: instance.params.clone(),
+            seconds: found.seconds,
+            peak_bytes: peak_bytes(),
+            trace,
+            cycle: found.cycle,
+            in_time: None,
+            notes,
+        }
+    }
+
+    /// Describes how stateright's search of the world with these parameters differs from the report
+    /// of ours, if it does. It has no cache of steps, and stores states in its own way.
+    ///
+    /// # Errors
+    /// If the scenario can only be simulated.
+    #[cfg(feature = "stateright")]
+    pub fn second_opinion(
+        &self,
+        params: &Params,
+        report: &CheckReport,
+        options: CheckOptions,
+    ) -> Result<Option<String>, Unsupported> {
+        let instance = self.searchable(self.instance(params))?;
+        let options = CheckOptions { search: Search::StaterightBfs, ..options };
+        let found = crate::stateright::search(&instance, options);
+        Ok(report.difference(&self.check_report(&instance, &options, found)))
+    }
+}

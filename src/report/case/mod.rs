@@ -1,0 +1,103 @@
+//! The operations of every engine on a scenario: `check`, `simulate`, `replay` and `shrink`. The
+//! command line and the tests both call these.
+
+mod check;
+mod replay;
+mod settings;
+mod shrink;
+mod simulate;
+mod vacuity;
+
+pub use replay::Description;
+pub use shrink::Shrinking;
+pub use simulate::Runner;
+
+use std::sync::Arc;
+
+use crate::scenario::AnyScenario;
+use crate::trace::BadTrace;
+use crate::trace::shrink::Unshrinkable;
+use crate::world::refine::NotRefined;
+use crate::world::{BadParam, Expect, Instance, Params};
+
+/// Why an engine can't process a scenario.
+#[derive(Debug, thiserror::Error)]
+pub enum Unsupported {
+    /// Its states can't be compared.
+    #[error(
+        "{0} can only be simulated: its states belong to another library and can't be compared"
+    )]
+    OnlySimulated(String),
+    /// The runtime needs madsim.
+    #[error(
+        "this program was built without madsim: build or install it again with \
+         RUSTFLAGS='--cfg madsim', and with the feature `runtime`"
+    )]
+    NoMadsim,
+    /// The runtime can't send its messages.
+    #[error("{0} does not run on madsim: its messages can't be written as bytes (`deployable`)")]
+    NotDeployable(String),
+    /// Only a scenario with the same actions can replay a trace.
+    #[error("{0} can't replay a trace of {1}: that is another protocol")]
+    OtherProtocol(String, String),
+    /// stateright's searches are not in this build.
+    #[error("stateright's searches are not in this build: enable the feature `stateright`")]
+    NoStateright,
+    /// The trace can't be read or replayed.
+    #[error(transparent)]
+    Trace(#[from] BadTrace),
+    /// The scenario has none of the trace's steps any more.
+    #[error(
+        "the scenario has changed so much that none of these steps happens any more, so this tests \
+         nothing; delete it"
+    )]
+    Outdated,
+    /// The parameters are not valid.
+    #[error(transparent)]
+    Params(#[from] BadParam),
+    /// A log does not refine the checker's world.
+    #[error(transparent)]
+    Log(#[from] NotRefined),
+    /// The trace can't be shrunk.
+    #[error(transparent)]
+    Shrink(#[from] Unshrinkable),
+    /// The address is in use.
+    #[cfg(feature = "stateright")]
+    #[error(transparent)]
+    Address(#[from] crate::stateright::explore::Unbindable),
+}
+
+impl AnyScenario {
+    /// The expected result for the world with these parameters.
+    pub fn expect(&self, params: &Params) -> Expect {
+        self.instance(params).expect
+    }
+
+    /// The names of the world's properties.
+    pub fn properties(&self, params: &Params) -> Vec<&'static str> {
+        self.instance(params).property_names()
+    }
+
+    /// Refuses an instance whose states can't be compared.
+    pub(super) fn searchable(&self, instance: Arc<Instance>) -> Result<Arc<Instance>, Unsupported> {
+        let only = || Unsupported::OnlySimulated(self.name.clone());
+        if instance.machine.keeps_states() { Ok(instance) } else { Err(only()) }
+    }
+
+    /// Whether another scenario has the same protocol.
+    pub fn is_kin(&self, other: &AnyScenario) -> bool {
+        self.protocol() == other.protocol() && self.has_type_of(other)
+    }
+
+    /// Whether another scenario's protocol has the same type. All recipes of one service have one.
+    pub fn has_type_of(&self, other: &AnyScenario) -> bool {
+        let of_type = |case: &AnyScenario| case.instance(&case.small).machine.as_any().type_id();
+        of_type(self) == of_type(other)
+    }
+}
+
+/// Uses fine ticks, unless other ones were requested: this allows more orders of events.
+pub(super) fn fine_grained(params: &Params) -> Params {
+    let scale = if params.scale == 1 { 100 } else { params.scale };
+    Params { scale, ..params.clone() }
+}

@@ -1,0 +1,215 @@
+//! Replays a trace of a scenario: to describe it, to judge it again, or to show it in another tool.
+
+use std::sync::Arc;
+
+use crate::scenario::AnyScenario;
+use crate::simulate;
+use crate::trace::adapted::{Adapted, Change};
+use crate::trace::ending::is_judged_at_rest;
+use crate::trace::feasible::{self, Feasibility};
+use crate::trace::lenient_replay::{LenientReplay, lenient_replay};
+use crate::trace::listing::Listing;
+use crate::trace::{self, BadTrace, TraceFile, point_of_no_return};
+use crate::world::verify::{PropertyChecker, Violation};
+use crate::world::{Action, ActionKind, Clocks, Instance, Params, refine};
+
+use super::{Unsupported, fine_grained};
+
+/// The description of a run.
+#[derive(Clone, Debug)]
+pub struct Description {
+    /// Its steps, and what each changed.
+    pub listing: Listing,
+    /// Its actions.
+    pub trace: Vec<String>,
+    /// The violation, if there is one.
+    pub violation: Option<Violation>,
+}
+
+impl AnyScenario {
+    /// Turns the words of a file into actions of this scenario.
+    pub(super) fn read(&self, file: &TraceFile) -> Result<Adapted, Unsupported> {
+        let run = Adapted::read(self.world_of(file, &file.params)?, file);
+        let is_outdated = run.change.as_ref().is_some_and(|change| change.is_all);
+        if is_outdated { Err(Unsupported::Outdated) } else { Ok(run) }
+    }
+
+    /// The world of which a trace is a path, with these parameters in place of the file's.
+    pub(super) fn world_of(
+        &self,
+        file: &TraceFile,
+        params: &Params,
+    ) -> Result<Arc<Instance>, Unsupported> {
+        let Some(own) = &file.hosted else { return self.searchable(self.instance(params)) };
+        let Params { nodes, clients, calls, .. } = *params;
+        let own = self.instance(&Params { nodes, clients, calls, ..own.clone() });
+        // The runtime's clients are tasks of their own: none makes a call in the step that ended
+        // its previous call.
+        let world = Instance { params: params.clone(), eager: false, ..Instance::clone(&own) };
+        self.searchable(Arc::new(world))
+    }
+
+    /// A saved trace as this scenario can take it now, and what had to change if the scenario has
+    /// changed since.
+    ///
+    /// # Errors
+    /// If the scenario can only be simulated, or has none of the steps any more.
+    pub fn adapted(&self, file: &TraceFile) -> Result<(TraceFile, Option<Change>), Unsupported> {
+        self.read(file).map(|run| (run.file(file), run.change))
+    }
+
+    /// Replays a trace and describes it step by step, up to its violation. The violation is the
+    /// file's own if the replay violates the same property.
+    ///
+    /// # Errors
+    /// If the trace is not one of this scenario's.
+    pub fn replay(&self, file: &TraceFile) -> Result<Description, Unsupported> {
+        let run = self.read(file)?;
+        let (instance, mut replayed) = (&run.instance, run.replay(file.violation.as_ref())?);
+        let steps = replayed.path.len();
+        let property_checker = PropertyChecker::new(instance);
+        match at_rest_in_time(instance, file) {
+            Some(violation) => replayed.violation = Some(violation.clone()),
+            None => replayed.end_where_violated(&property_checker),
+        }
+        let violation = replayed.violation.as_ref();
+        let most = point_of_no_return::STATES_MAX;
+        let (diagram, no_return) =
+            point_of_no_return::drawn(&replayed.path, violation, &property_checker, most);
+        let listing = Listing::new(&replayed.path, violation, diagram, no_return, replayed.cycle);
+        let listing = listing.of_saved(run.change, steps.saturating_sub(replayed.path.len()));
+        Ok(Description {
+            listing,
+            trace: instance.trace(&run.actions),
+            violation: replayed.violation,
+        })
+    }
+
+    /// Describes the run of one seed.
+    pub fn describe(&self, params: &Params, seed: u64) -> Description {
+        let replayed = self.record(params, seed).and_then(|file| Ok((self.replay(&file)?, file)));
+        if let Ok((run, file)) = replayed {
+            return Description { violation: run.violation.or(file.violation), ..run };
+        }
+        // The states of this protocol can't be compared, so no world has its run.
+        let run = simulate::run(&self.instance(&fine_grained(params)), seed);
+        let actions = run.trace();
+        let listing = Listing::of_actions(&run.world, &actions);
+        Description { listing, trace: run.world.trace(&actions), violation: run.violation }
+    }
+
+    /// Looks for times at which a trace is possible within the bounds of these parameters. The
+    /// order of its steps stays; its own times are ignored.
+    ///
+    /// # Errors
+    /// If the trace is not one of this scenario's.
+    pub fn feasible(&self, file: &TraceFile, bounds: &Params) -> Result<Feasibility, Unsupported> {
+        let Adapted { instance, actions, .. } = self.read(file)?;
+        let timeless = file.params.clone().untimed();
+        let [loose, tight] = [&timeless, bounds].map(|params| self.world_of(file, params));
+        let (loose, tight) = (loose?.sharing(&instance), tight?.sharing(&instance));
+        Ok(feasible::feasible(&loose, &tight, &actions))
+    }
+
+    /// Whether a violation is possible with clocks within the scenario's drift. Only for worlds in
+    /// which timers may fire at any time although the scenario says how long things take.
+    /// `replay --within` asks this with any bounds.
+    pub fn in_time(&self, file: &TraceFile) -> Option<Feasibility> {
+        let fires = |it: &Action| matches!(it.did, ActionKind::Fire(..) | ActionKind::FireRare(..));
+        let has_bounds = file.params.drift > 0 || file.params.delay.is_some();
+        let is_free = file.params.clocks == Clocks::Asynchronous;
+        let applies = is_free && has_bounds && file.cycle.is_none();
+        if !applies || !self.read(file).ok()?.actions.iter().any(fires) {
+            return None;
+        }
+        let bounds = Params { clocks: Clocks::Bounded, ..file.params.clone() };
+        self.feasible(file, &self.fitted(&bounds).ok()?).ok()
+    }
+
+    /// Replays a trace of another scenario of the same protocol leniently, in this scenario's world
+    /// with these parameters.
+    ///
+    /// # Errors
+    /// If the trace is not one of the other scenario's, or the protocols differ.
+    pub fn lenient_replay(
+        &self,
+        (other, file): (&AnyScenario, &TraceFile),
+        params: &Params,
+    ) -> Result<LenientReplay, Unsupported> {
+        if !self.is_kin(other) {
+            return Err(Unsupported::OtherProtocol(self.name.clone(), other.name.clone()));
+        }
+        let theirs = other.read(file)?;
+        let ours = self.world_of(file, params)?.sharing(&theirs.instance);
+        Ok(lenient_replay(&ours, &theirs.actions, file.params.clients))
+    }
+
+    /// What a trace of an old violation leads to now, if it still violates a property. The trace is
+    /// [adapted](AnyScenario::adapted) if the scenario has changed.
+    ///
+    /// # Errors
+    /// If the scenario can only be simulated, or has none of the steps any more.
+    pub fn violated_again(&self, file: &TraceFile) -> Result<Option<TraceFile>, Unsupported> {
+        let run = self.read(file)?;
+        let violation = run.replay(file.violation.as_ref())?.violation;
+        Ok(violation.map(|it| TraceFile { violation: Some(it), ..run.file(file) }))
+    }
+
+    /// Exports a trace's states in the Informal Trace Format. If the trace violates a liveness
+    /// property, it is endless.
+    ///
+    /// # Errors
+    /// If the trace is not one of this scenario's.
+    pub fn itf(&self, file: &TraceFile) -> Result<String, Unsupported> {
+        let replayed = self.read(file)?.replay(file.violation.as_ref())?;
+        let source = format!("seedbed, {}: {}", file.scenario, file.from);
+        Ok(trace::itf::export_run(&replayed.path, replayed.repeats(), &source))
+    }
+
+    /// The explorer's path to the end of a trace. The explorer's unit of time is one tick.
+    ///
+    /// # Errors
+    /// If the trace is not one of this scenario's.
+    pub fn locate(&self, file: &TraceFile) -> Result<String, Unsupported> {
+        let run = self.read(file)?;
+        let instance = &run.instance;
+        let mut replayed = run.replay(file.violation.as_ref())?;
+        if at_rest_in_time(instance, file).is_none() {
+            replayed.end_where_violated(&PropertyChecker::new(instance));
+        }
+        let log = replayed.actions();
+        let small = Params { scale: 1, ..file.params.clone() };
+        let instance = self.world_of(file, &small)?.sharing(&replayed.path[0].0.system.instance);
+        let floored = refine::at_scale_one(&log, file.params.scale);
+        let refined = refine::refine(&instance, &floored)
+            .map_err(|refused| BadTrace::Disabled { step: refused.step, action: refused.action })?;
+        let replayed = trace::replay_steps(&instance, &refined.path)?;
+        Ok(trace::explorer_path(&instance, &replayed))
+    }
+
+    /// Serves the explorer. `steps` is the explorer's path to a state, from
+    /// [`locate`](AnyScenario::locate), or empty.
+    ///
+    /// # Errors
+    /// If the scenario can only be simulated.
+    #[cfg(feature = "stateright")]
+    pub fn explore(
+        &self,
+        params: &Params,
+        listener: std::net::TcpListener,
+        steps: String,
+    ) -> Result<(), Unsupported> {
+        let instance = self.searchable(self.instance(params))?;
+        Ok(crate::stateright::explore::explore(&instance, listener, steps)?)
+    }
+}
+
+/// The violation of a file of the runtime, if it shows only at rest and where time passes. In the
+/// trace it does not.
+pub(super) fn at_rest_in_time<'a>(
+    instance: &Instance,
+    file: &'a TraceFile,
+) -> Option<&'a Violation> {
+    file.hosted.as_ref().filter(|own| own.clocks != Clocks::Asynchronous)?;
+    file.violation.as_ref().filter(|violation| is_judged_at_rest(instance, violation))
+}

@@ -1,0 +1,79 @@
+//! Applies settings such as `clients=3` to the parameters of a scenario.
+
+use crate::scenario::AnyScenario;
+use crate::world::{BadParam, Params, current_name, settings};
+
+impl AnyScenario {
+    /// The parameters that the scenario uses for these. It may fix some of them itself.
+    ///
+    /// # Errors
+    /// If they are not valid.
+    pub fn fitted(&self, params: &Params) -> Result<Params, BadParam> {
+        let instance = self.instance(params);
+        instance.fits().map(|()| instance.params.clone())
+    }
+
+    /// Applies settings such as `clients=3` to the parameters. Refuses a setting that the scenario
+    /// would override, or that means nothing beside the others.
+    ///
+    /// # Errors
+    /// If a setting is refused, or the parameters are not valid.
+    pub fn with_settings(&self, params: &Params, settings: &[String]) -> Result<Params, BadParam> {
+        self.settled(params, settings).map(|(params, _)| params)
+    }
+
+    /// The same, and the settings of the scenario that mean nothing any more beside the new ones.
+    /// They are left out.
+    pub(crate) fn settled(
+        &self,
+        declared: &Params,
+        settings: &[String],
+    ) -> Result<(Params, Vec<String>), BadParam> {
+        let mut params = declared.clone();
+        settings.iter().try_for_each(|setting| params.set_alone(setting))?;
+        let given = names(settings);
+        let (before, now) = (self.instance(declared), self.instance(&params));
+        settings::check_given(&now, &given).map_err(BadParam::Together)?;
+        let left_out = settings::leave_out(&mut params, (&before, &now), &given);
+        self.undecided(&params, &given)?;
+        Ok((params, left_out))
+    }
+
+    /// Applies settings to the large world, for a simulation. Refuses those of searches alone.
+    pub(crate) fn simulated_with(
+        &self,
+        settings: &[String],
+    ) -> Result<(Params, Vec<String>), BadParam> {
+        let (params, left_out) = self.settled(&self.large, settings)?;
+        settings::check_simulated(&params, &names(settings)).map_err(BadParam::Together)?;
+        Ok((params, left_out))
+    }
+
+    /// Applies bounds on time to the parameters of a trace. Some of them may bound nothing in it.
+    #[cfg(feature = "cli")]
+    pub(crate) fn bounded(&self, params: &Params, bounds: &[String]) -> Result<Params, BadParam> {
+        let mut params = params.clone();
+        bounds.iter().try_for_each(|bound| params.set_alone(bound))?;
+        self.undecided(&params, &names(bounds)).map(|()| params)
+    }
+
+    /// Checks that the parameters are valid, and that the scenario does not decide these itself.
+    fn undecided(&self, params: &Params, given: &[&str]) -> Result<(), BadParam> {
+        let fitted = self.fitted(params)?;
+        for key in given {
+            let [asked, made] = [params, &fitted].map(|params| params.get(key));
+            if asked != made {
+                let [asked, made] =
+                    [asked, made].map(|value| value.unwrap_or_default().to_string());
+                return Err(BadParam::Decided { key: (*key).to_owned(), asked, made });
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The names of settings such as `clients=3`.
+fn names(settings: &[String]) -> Vec<&str> {
+    let names = settings.iter().filter_map(|setting| setting.split('=').next());
+    names.map(current_name).collect()
+}

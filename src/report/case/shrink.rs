@@ -1,0 +1,90 @@
+//! Shrinks a trace of a scenario.
+
+use crate::scenario::AnyScenario;
+use crate::trace::shrink::{self, ShrinkOptions, Shrunk, Size};
+use crate::trace::{self, TraceFile};
+use crate::world::Params;
+use crate::world::verify::NO_DEADLOCK;
+
+use super::Unsupported;
+use super::replay::at_rest_in_time;
+
+/// The result of shrinking a trace.
+#[derive(Clone, Debug)]
+pub struct Shrinking {
+    /// The trace's size before.
+    pub before: Size,
+    /// The smallest trace that was found.
+    pub smallest: TraceFile,
+    /// Its size.
+    pub after: Size,
+    /// A shortest trace with the same parameters, by the checker; `None` if the world is too large.
+    pub shortest: Option<TraceFile>,
+    /// How many candidates were tried.
+    pub tried: u64,
+    /// Whether the budget ran out before the trace was minimal.
+    pub gave_up: bool,
+}
+
+impl Shrinking {
+    /// Keeps a trace as it is. A run that violates a liveness property must be fair, and would not
+    /// be without some of its steps. The checker's runs already have shortest stems, and its paths
+    /// to calls that can't be answered are shortest.
+    fn unchanged(file: &TraceFile, replayed: &trace::Replayed) -> Shrinking {
+        let size = Size::of(&file.params, &replayed.actions());
+        let smallest = file.clone();
+        Shrinking { before: size, smallest, after: size, shortest: None, tried: 0, gave_up: false }
+    }
+
+    /// The best trace: the shortest one, if the checker found it.
+    pub fn best(&self) -> &TraceFile {
+        self.shortest.as_ref().unwrap_or(&self.smallest)
+    }
+}
+
+impl AnyScenario {
+    /// Finds a smaller trace that violates the same property, and in small worlds a shortest one.
+    ///
+    /// # Errors
+    /// If the trace is not one of this scenario's, or violates no property.
+    pub fn shrink(
+        &self,
+        file: &TraceFile,
+        options: ShrinkOptions,
+    ) -> Result<Shrinking, Unsupported> {
+        let run = self.read(file)?;
+        let instance = &run.instance;
+        let file = &run.file(file);
+        let build = |params: &Params| {
+            self.world_of(file, params).expect("the scenario has a world with other parameters")
+        };
+        let replayed = run.replay(file.violation.as_ref())?;
+        let broken = replayed.violation.as_ref().map(|violation| violation.property.as_str());
+        let (last, _) = replayed.path.last().expect("a path has a start");
+        let is_stuck = broken == Some(NO_DEADLOCK) && !last.is_deadlock();
+        let is_endless = is_stuck || at_rest_in_time(instance, file).is_some();
+        if is_endless || instance.liveness().any(|(_, name, _)| Some(name) == broken) {
+            return Ok(Shrinking::unchanged(file, &replayed));
+        }
+        let nodes_min = self.small.nodes.min(file.params.nodes);
+        let found = shrink::shrink_steps(instance, &build, &run.actions, nodes_min, options)?;
+        let Shrunk { smallest, before, after, tried, gave_up } = found;
+        let params = &smallest.params;
+        let property = &smallest.violation.property;
+        let shortest = shrink::shortest(&build(params).sharing(instance), property, options);
+        let saved = |run: shrink::Broken, how: &str| TraceFile {
+            from: format!("{}; {how} from {} steps", file.from, before.steps),
+            trace: run.words(instance, &build(&run.params)),
+            violation: Some(run.violation),
+            params: run.params,
+            ..file.clone()
+        };
+        let shortest = shortest.map(|run| saved(run, "shortest, by the checker,"));
+        let without_ending = smallest.actions.len();
+        let smallest = saved(smallest, "shrunk");
+        // The steps in which the world comes to rest count, too: they are in the file.
+        let steps = after.steps + smallest.trace.len() - without_ending;
+        let after = Size { steps, ..after };
+        Ok(Shrinking { before, smallest, after, shortest, tried, gave_up })
+    }
+}

@@ -1,0 +1,146 @@
+//! Simulates seeds of a scenario.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use crate::report::{Agreement, FailedSeed, Log, SimulateReport, simulate_agrees};
+use crate::scenario::AnyScenario;
+use crate::simulate::{self, Failure, Run, SimulateOptions, Simulated};
+use crate::trace::TraceFile;
+use crate::world::{Instance, Params};
+
+use super::vacuity::{clocks_in_vain, look_at_clocks, vacuous};
+use super::{Unsupported, fine_grained};
+
+/// What runs a seed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[cfg_attr(feature = "cli", derive(clap::ValueEnum))]
+pub enum Runner {
+    /// The plain event loop.
+    #[default]
+    Fast,
+    /// The asynchronous runtime on madsim; needs `--cfg madsim`.
+    Madsim,
+}
+
+impl Runner {
+    /// The name on the command line.
+    pub fn name(self) -> &'static str {
+        match self {
+            Runner::Fast => "fast",
+            Runner::Madsim => "madsim",
+        }
+    }
+}
+
+impl SimulateOptions {
+    /// Runs all of these seeds on one thread, quietly and without further tests.
+    pub(crate) fn of(seeds: Range<u64>) -> Self {
+        SimulateOptions {
+            seeds,
+            jobs: 1,
+            until_failure: false,
+            refine: 0,
+            check_determinism: false,
+            progress: false,
+        }
+    }
+}
+
+impl AnyScenario {
+    /// Simulates seeds of the world with these parameters.
+    ///
+    /// # Errors
+    /// If the runner is not in this build.
+    pub fn simulate(
+        &self,
+        params: &Params,
+        runner: Runner,
+        options: &SimulateOptions,
+    ) -> Result<SimulateReport, Unsupported> {
+        let instance = self.instance(&fine_grained(params));
+        // On madsim, nodes have clocks in every world.
+        if runner == Runner::Fast {
+            instance.fits()?;
+        }
+        // A log of the runtime must refine the model, so all of them are tested.
+        let refine = if runner == Runner::Madsim { u64::MAX } else { options.refine };
+        let refines = SimulateOptions { refine, ..options.clone() };
+        let host: fn(&Arc<Instance>, u64) -> Run = match runner {
+            Runner::Fast => simulate::run,
+            #[cfg(all(madsim, feature = "runtime"))]
+            Runner::Madsim => crate::runtime::hosted,
+            #[cfg(not(all(madsim, feature = "runtime")))]
+            Runner::Madsim => return Err(Unsupported::NoMadsim),
+        };
+        if runner == Runner::Madsim && !instance.machine.is_deployable() {
+            return Err(Unsupported::NotDeployable(self.name.clone()));
+        }
+        if refines.refine > 0 {
+            self.searchable(Arc::clone(&instance))?;
+        }
+        let found = simulate::simulate(&instance, &refines, host);
+        look_at_clocks(&instance, found.seeds.clone());
+        Ok(reported(&self.name, &instance, runner, found))
+    }
+
+    /// The run of one seed, as a trace of the checker's world.
+    ///
+    /// # Errors
+    /// If the scenario can only be simulated.
+    pub fn record(&self, params: &Params, seed: u64) -> Result<TraceFile, Unsupported> {
+        let instance = self.searchable(self.instance(&fine_grained(params)))?;
+        let run = simulate::run(&instance, seed);
+        let trace = Log::new(Arc::clone(&run.world), run.trace()).trace();
+        let file =
+            TraceFile::new(&self.name, &format!("simulate, seed {seed}"), &instance.params, trace);
+        Ok(TraceFile { violation: run.violation, ..file })
+    }
+}
+
+fn reported(
+    name: &str,
+    instance: &Arc<Instance>,
+    runner: Runner,
+    found: Simulated,
+) -> SimulateReport {
+    let failed = |failure: Failure| FailedSeed {
+        seed: failure.seed,
+        params: failure.world.params.clone(),
+        log: Log::new(failure.world, failure.trace),
+        violation: failure.violation,
+    };
+    let (vacuous, not_shown, notes) = match found.failures[..] {
+        [] => (vacuous(instance, &found), instance.expect.violated(), None),
+        _ => (None, None, clocks_in_vain(instance)),
+    };
+    let mut report = SimulateReport {
+        scenario: name.to_owned(),
+        runner: runner.name(),
+        seeds: format!("{}..{}", found.seeds.start, found.seeds.end),
+        runs: found.seeds.end - found.seeds.start,
+        events: found.events,
+        messages: found.messages,
+        violations: found.failures.into_iter().map(failed).collect(),
+        undecided: found.undecided,
+        liveness: instance.liveness().map(|(_, name, _)| name).collect(),
+        refined: found.refined,
+        unrefined: found.unrefined,
+        digest: format!("{:016x}", found.digest),
+        faulty: found.faulty,
+        changed_by_faults: found.changed_by_faults,
+        faults: found.faults,
+        marks: found.marks,
+        nondeterministic: found.nondeterministic,
+        cut_short: found.cut_short,
+        vacuous,
+        not_shown,
+        events_afterwards: simulate::events_afterwards(instance),
+        notes: notes.into_iter().collect(),
+        agreement: Agreement::AsExpected,
+        params: instance.params.clone(),
+        seconds: found.seconds,
+    };
+    report.agreement = simulate_agrees(instance.expect, &report);
+    report
+}

@@ -1,0 +1,59 @@
+//! The reasons why a pass may mean nothing.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use crate::simulate::{self, Simulated};
+use crate::world::{ClockUse, Faults, Instance, Params, refine};
+
+/// Why a pass means nothing if no run put out a mark.
+pub(super) fn uncovered(mark: &str) -> String {
+    format!("no run covers \"{mark}\"")
+}
+
+/// What means nothing because of the clocks that nodes read, or don't read.
+pub(super) fn clocks_in_vain(instance: &Instance) -> Option<String> {
+    let Params { skew, faults, .. } = &instance.params;
+    let unread = |name: &str| format!("{name} means nothing: no node reads its clock");
+    match instance.machine.clock_use() {
+        ClockUse::Decides => {
+            let lacks = if instance.timed() { "" } else { "`clocks=perfect` and " };
+            Some(format!("nodes act by their clocks, which stand still without {lacks}`horizon`"))
+        }
+        ClockUse::Unread if instance.timed() => None,
+        ClockUse::Unread if *skew > 0 => Some(unread("skew")),
+        ClockUse::Unread if faults.jumps > 0 => Some(unread("jumps")),
+        _ => None,
+    }
+}
+
+/// Replays some runs, if nodes read clocks that stand still: only a search sees whether they act by
+/// them.
+pub(super) fn look_at_clocks(instance: &Arc<Instance>, seeds: Range<u64>) {
+    let is_open = instance.machine.clock_use() == ClockUse::Read;
+    if is_open && !instance.params.has_running_clocks() && instance.machine.keeps_states() {
+        for seed in seeds.take(3) {
+            let run = simulate::run(instance, seed);
+            // A log that is no path of the model ends early here.
+            let _ = refine::refine(&run.world, &run.trace());
+        }
+    }
+}
+
+/// Why it means nothing that no run violates a property, if it does.
+pub(super) fn vacuous(instance: &Instance, found: &Simulated) -> Option<String> {
+    if let Some(reason) = instance.vacuous().or_else(|| clocks_in_vain(instance)) {
+        return Some(reason);
+    }
+    // Who asks for one seed asks for nothing that only some seeds show.
+    if found.seeds.end - found.seeds.start == 1 {
+        return None;
+    }
+    // Nodes that have not joined do so when the faults end.
+    let budget = Faults { joins: 0, ..instance.params.faults.clone() };
+    let spared = budget != Faults::default() && found.faulty == 0;
+    let missing = instance.covers.iter().find(|mark| !found.marks.contains(*mark));
+    missing
+        .map(|mark| uncovered(mark))
+        .or_else(|| spared.then(|| "faults happened in 0 runs".to_owned()))
+}

@@ -1,0 +1,177 @@
+//! Reads the steps of a saved trace. No other module finds out from words what happened.
+
+use std::sync::Arc;
+
+use crate::protocol::{CallId, NodeId, ProcessId};
+use crate::world::{Action, ActionKind, Instance, Sort, Words, World};
+
+/// A step that a replay can follow: an action, or its words in a file.
+pub(crate) trait Step {
+    /// The world that begins with this step, if it is a start.
+    fn start(&self, instance: &Arc<Instance>) -> Option<(World, Action)>;
+    /// Whether it is this action.
+    fn is(&self, action: &Action, instance: &Instance) -> bool;
+    /// The step in words.
+    fn text(&self, instance: &Instance) -> String;
+}
+
+impl Step for Action {
+    fn start(&self, instance: &Arc<Instance>) -> Option<(World, Action)> {
+        World::started(instance, &self.choices).filter(|(_, start)| start == self)
+    }
+
+    fn is(&self, action: &Action, _: &Instance) -> bool {
+        self == action
+    }
+
+    fn text(&self, instance: &Instance) -> String {
+        instance.words(self)
+    }
+}
+
+impl Step for String {
+    fn start(&self, instance: &Arc<Instance>) -> Option<(World, Action)> {
+        start(instance, self)
+    }
+
+    fn is(&self, action: &Action, instance: &Instance) -> bool {
+        *self == instance.words(action)
+    }
+
+    fn text(&self, _: &Instance) -> String {
+        self.clone()
+    }
+}
+
+/// Finds the start with these words. It fixes one choice at a time, since there may be very many
+/// starts.
+pub(crate) fn start(instance: &Arc<Instance>, words: &str) -> Option<(World, Action)> {
+    let mut choices = Vec::new();
+    loop {
+        let (world, action, of) = World::start(instance, choices.clone());
+        let Some(of) = of.get(choices.len()) else {
+            return (instance.words(&action) == words).then_some((world, action));
+        };
+        let begins = |next: &u32| {
+            let choices = [&choices[..], &[*next]].concat();
+            words.starts_with(&instance.words(&Action { choices, ..ActionKind::Start.into() }))
+        };
+        // The greatest that fits: "12" also begins with "1".
+        let next = (0..*of).rev().find(begins)?;
+        choices.push(next);
+    }
+}
+
+/// The choices at the end of a step.
+pub(super) fn choices(words: &str) -> Vec<u32> {
+    let chosen = words.rsplit_once(", choosing ").map_or("", |(_, chosen)| chosen);
+    chosen.split(' ').map_while(|choice| choice.parse().ok()).collect()
+}
+
+/// The ticks of a step in which time passes.
+pub(super) fn ticks(words: &str) -> Option<u32> {
+    words.strip_prefix("tick ")?.parse().ok()
+}
+
+/// The name of a message, a timer or an operation. Each sort has its own.
+pub(super) type Name = (Sort, String);
+
+/// What a step does and where. A call has no node here, since it may go to another one now.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Frame {
+    Deliver(NodeId, NodeId),
+    Lose(NodeId, NodeId),
+    Duplicate(NodeId, NodeId),
+    Fire(NodeId),
+    Call(CallId),
+}
+
+/// A step with a message, a timer or an operation, without its contents and choices.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Outline {
+    pub(super) frame: Frame,
+    /// Whether the node crashed in the middle of the step.
+    pub(super) is_torn: bool,
+    /// `Write` of `n1 gets Write(3) from n0`. Values such as `n0` or `true` have no name.
+    pub(super) name: Option<Name>,
+}
+
+impl Outline {
+    /// The outline of an action.
+    pub(super) fn of(action: &Action, instance: &Instance) -> Option<Outline> {
+        use ActionKind::*;
+        let machine = &*instance.machine;
+        let (frame, value) = match action.did {
+            Deliver(from, to, msg) => (Frame::Deliver(from, to), machine.words(msg)),
+            Lose(from, to, msg) => (Frame::Lose(from, to), machine.words(msg)),
+            Duplicate(from, to, msg) => (Frame::Duplicate(from, to), machine.words(msg)),
+            Fire(node, timer) | FireRare(node, timer) => (Frame::Fire(node), machine.words(timer)),
+            Call(call, _, op) => (Frame::Call(call), machine.words(op)),
+            _ => return None,
+        };
+        Some(Outline::new(frame, &value, action.torn.is_some()))
+    }
+
+    /// The outline of a saved step.
+    pub(super) fn parse(words: &str) -> Option<Outline> {
+        let torn = words.rsplit_once(", and crashes after ");
+        let did = torn.map_or(words, |(did, _)| did);
+        let did = did.rsplit_once(", choosing ").map_or(did, |(did, _)| did);
+        let node = |name: &str| name.strip_prefix('n')?.parse().ok().map(NodeId);
+        let (first, rest) = did.split_once(' ')?;
+        let (frame, value) = match (first, rest.split_once(' ')?) {
+            ("lost:" | "duplicated:", _) => {
+                let (from, to) = rest.rsplit_once(" from ")?.1.split_once(" to ")?;
+                let fault = if first == "lost:" { Frame::Lose } else { Frame::Duplicate };
+                (fault(node(from)?, node(to)?), rest)
+            }
+            (to, ("gets", rest)) => {
+                let (msg, from) = rest.rsplit_once(" from ")?;
+                (Frame::Deliver(node(from)?, node(to)?), msg)
+            }
+            (owner, ("timer", rest)) => {
+                (Frame::Fire(node(owner.strip_suffix("'s")?)?), rest.strip_suffix(" fires")?)
+            }
+            (call, ("calls", rest)) => {
+                let (process, number) = call.strip_prefix('p')?.split_once('#')?;
+                let (process, number) = (ProcessId(process.parse().ok()?), number.parse().ok()?);
+                (Frame::Call(CallId { process, number }), rest.rsplit_once(" at ")?.0)
+            }
+            _ => return None,
+        };
+        Some(Outline::new(frame, value, torn.is_some()))
+    }
+
+    fn new(frame: Frame, value: &str, is_torn: bool) -> Outline {
+        let sort = match frame {
+            Frame::Fire(_) => Sort::Timer,
+            Frame::Call(_) => Sort::Op,
+            _ => Sort::Msg,
+        };
+        let name: String = value.chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect();
+        let name = name.starts_with(char::is_uppercase).then_some((sort, name));
+        Outline { frame, is_torn, name }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_step_is_taken_apart() {
+        let parse = |words| Outline::parse(words).expect("it has a value");
+        let [n0, n1] = [0, 1].map(NodeId);
+        let torn =
+            "n1 gets Write { at: 3 } from n0, choosing 1 2, and crashes after 1 of its effects";
+        let name = Some((Sort::Msg, "Write".to_owned()));
+        assert_eq!(parse(torn), Outline { frame: Frame::Deliver(n0, n1), is_torn: true, name });
+        assert_eq!(parse("n1 gets n0 from n0"), parse("n1 gets n2 from n0"));
+        assert_eq!(parse("n0's timer Retry fires").name, Some((Sort::Timer, "Retry".to_owned())));
+        assert_eq!(parse("p0#1 calls Read at n0").frame, parse("p0#1 calls Get(3) at n1").frame);
+        assert_eq!(parse("lost: 7 from n1 to n0").frame, Frame::Lose(n1, n0));
+        assert_eq!(parse("duplicated: 7 from n0 to n1").frame, Frame::Duplicate(n0, n1));
+        assert_eq!(Outline::parse("n1 crashes"), None);
+        assert_eq!(choices("start, choosing 1 0"), [1, 0]);
+    }
+}
