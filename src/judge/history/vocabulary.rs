@@ -260,47 +260,32 @@ fn encode_pool(
     }
 }
 
-impl Import for Queue<Value> {
-    fn op(event: &Event) -> Result<Self::Op, String> {
-        pool_op(QUEUE, event)
-    }
+/// Pools differ only in the names of their functions.
+macro_rules! import_pool {
+    ($pool:ident, $functions:ident) => {
+        impl Import for $pool<Value> {
+            fn op(event: &Event) -> Result<Self::Op, String> {
+                pool_op($functions, event)
+            }
 
-    fn ret(op: &Self::Op, event: &Event, _nil: NilReads) -> Result<Option<Self::Ret>, String> {
-        pool_ret::<Self>(op, event)
-    }
+            fn ret(
+                op: &Self::Op,
+                event: &Event,
+                _nil: NilReads,
+            ) -> Result<Option<Self::Ret>, String> {
+                pool_ret::<Self>(op, event)
+            }
 
-    fn encoded(op: &Self::Op, ret: Option<&Self::Ret>) -> EncodedCall {
-        encode_pool(QUEUE, op, ret)
-    }
+            fn encoded(op: &Self::Op, ret: Option<&Self::Ret>) -> EncodedCall {
+                encode_pool($functions, op, ret)
+            }
+        }
+    };
 }
 
-impl Import for Stack<Value> {
-    fn op(event: &Event) -> Result<Self::Op, String> {
-        pool_op(STACK, event)
-    }
-
-    fn ret(op: &Self::Op, event: &Event, _nil: NilReads) -> Result<Option<Self::Ret>, String> {
-        pool_ret::<Self>(op, event)
-    }
-
-    fn encoded(op: &Self::Op, ret: Option<&Self::Ret>) -> EncodedCall {
-        encode_pool(STACK, op, ret)
-    }
-}
-
-impl Import for PriorityQueue<Value> {
-    fn op(event: &Event) -> Result<Self::Op, String> {
-        pool_op(PRIORITY_QUEUE, event)
-    }
-
-    fn ret(op: &Self::Op, event: &Event, _nil: NilReads) -> Result<Option<Self::Ret>, String> {
-        pool_ret::<Self>(op, event)
-    }
-
-    fn encoded(op: &Self::Op, ret: Option<&Self::Ret>) -> EncodedCall {
-        encode_pool(PRIORITY_QUEUE, op, ret)
-    }
-}
+import_pool!(Queue, QUEUE);
+import_pool!(Stack, STACK);
+import_pool!(PriorityQueue, PRIORITY_QUEUE);
 
 impl Import for Set<Value> {
     fn op(event: &Event) -> Result<Self::Op, String> {

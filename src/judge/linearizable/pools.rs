@@ -10,6 +10,29 @@ use crate::subject::numbered::{NEVER, PartHistory, TimedOp};
 
 const NONE: usize = usize::MAX;
 
+/// Decides if values are unique. If takes of unknown outcome have several possible values, only one
+/// assignment is tried, in the order of `turn`, and its failure proves nothing.
+pub fn decide_with(
+    history: &PartHistory<'_>,
+    decide_pool: fn(&Pool, &PartHistory<'_>) -> Certificate,
+    turn: impl Fn(&Span) -> u64,
+) -> Option<Certificate> {
+    let mut pool = match Pool::of(history)? {
+        Ok(pool) => pool,
+        Err(suspects) => return Some(Certificate::Contradiction(suspects)),
+    };
+    if pool.spans.iter().filter(|span| span.take.is_none()).count() > pool.pending_takes.len() {
+        let certificate = decide_pool(&pool, history);
+        if pool.pending_takes.is_empty() || matches!(certificate, Certificate::Order(_)) {
+            return Some(certificate);
+        }
+    }
+    pool.assign_pending(history, turn);
+    let certificate = decide_pool(&pool, history);
+    (pool.pending_takes.is_empty() || matches!(certificate, Certificate::Order(_)))
+        .then_some(certificate)
+}
+
 /// When a value is inserted and removed. A value that nobody takes is removed at [`NEVER`].
 #[derive(Clone, Copy, Debug)]
 pub struct Span {

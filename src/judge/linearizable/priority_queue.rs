@@ -9,7 +9,7 @@
 //! response is the take of a value that is greater than all others.
 
 use super::certificate::{Certificate, Schedule};
-use super::pools::{Cover, Pool, covering_calls};
+use super::pools::{Cover, Pool, covering_calls, decide_with};
 use crate::subject::numbered::{NEVER, PartHistory};
 
 /// Ranks at the same time: first takes, in ascending order of value, then empty responses, then
@@ -19,23 +19,9 @@ const TAKES: u8 = 0;
 const EMPTY: u8 = 1;
 const PUTS: u8 = 2;
 
-/// Decides if values are unique. If takes of unknown outcome have several possible values, only one
-/// assignment is tried, and its failure proves nothing.
+/// Decides if values are unique.
 pub fn decide(history: &PartHistory<'_>) -> Option<Certificate> {
-    let mut pool = match Pool::of(history)? {
-        Ok(pool) => pool,
-        Err(suspects) => return Some(Certificate::Contradiction(suspects)),
-    };
-    if pool.spans.iter().filter(|span| span.take.is_none()).count() > pool.pending_takes.len() {
-        let certificate = decide_pool(&pool, history);
-        if pool.pending_takes.is_empty() || matches!(certificate, Certificate::Order(_)) {
-            return Some(certificate);
-        }
-    }
-    pool.assign_pending(history, |span| span.in_to);
-    let certificate = decide_pool(&pool, history);
-    (pool.pending_takes.is_empty() || matches!(certificate, Certificate::Order(_)))
-        .then_some(certificate)
+    decide_with(history, decide_pool, |span| span.in_to)
 }
 
 fn decide_pool(pool: &Pool, history: &PartHistory<'_>) -> Certificate {

@@ -14,27 +14,13 @@
 //! that lies in no stretch.
 
 use super::certificate::{Certificate, Schedule};
-use super::pools::{Cover, Pool, Span, covering_calls};
+use super::pools::{Cover, Pool, Span, covering_calls, decide_with};
 use super::trees::{Bottoms, Depths};
 use crate::subject::numbered::{NEVER, PartHistory};
 
-/// Decides if values are unique. If takes of unknown outcome have several possible values, only one
-/// assignment is tried, and its failure proves nothing.
+/// Decides if values are unique.
 pub fn decide(history: &PartHistory<'_>) -> Option<Certificate> {
-    let mut pool = match Pool::of(history)? {
-        Ok(pool) => pool,
-        Err(suspects) => return Some(Certificate::Contradiction(suspects)),
-    };
-    if pool.spans.iter().filter(|span| span.take.is_none()).count() > pool.pending_takes.len() {
-        let certificate = decide_pool(&pool, history);
-        if pool.pending_takes.is_empty() || matches!(certificate, Certificate::Order(_)) {
-            return Some(certificate);
-        }
-    }
-    pool.assign_pending(history, |span| NEVER - span.in_from);
-    let certificate = decide_pool(&pool, history);
-    (pool.pending_takes.is_empty() || matches!(certificate, Certificate::Order(_)))
-        .then_some(certificate)
+    decide_with(history, decide_pool, |span| NEVER - span.in_from)
 }
 
 fn decide_pool(pool: &Pool, history: &PartHistory<'_>) -> Certificate {

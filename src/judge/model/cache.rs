@@ -5,7 +5,7 @@
 //! keys. A write and the reads that returned it are adjacent in every order, so they form one
 //! *cluster*. The clusters of a key must not precede each other in a cycle.
 
-use super::definition::{Fast, FastProcedure, Judge, MemoryModel, Model};
+use super::definition::{Fast, Judge, Model};
 use crate::memory::{self, Memory, Source, View, Views, program_order, returns};
 
 /// The model.
@@ -14,11 +14,7 @@ pub const MODEL: Model = Model {
     about: "each key by itself is sequentially consistent",
     implies: &["slow"],
     needs: &[],
-    judge: Judge::Memory(MemoryModel {
-        views,
-        fast: Some(FastProcedure { name: "clusters", decide }),
-        ignores: None,
-    }),
+    judge: Judge::of_views(views, "clusters", decide),
 };
 
 /// One view per key, with all accesses to it.

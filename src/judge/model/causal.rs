@@ -8,7 +8,7 @@
 //!
 //! If no value is written twice, deadlines over vector clocks decide it.
 
-use super::definition::{Fast, FastProcedure, Judge, MemoryModel, Model};
+use super::definition::{Fast, Judge, Model};
 use crate::memory::{
     self, Clocks, Memory, Respect, View, Views, deadlines, program_order, returns,
 };
@@ -19,11 +19,7 @@ pub const MODEL: Model = Model {
     about: "each session sees all writes in one order, in which causes precede their effects",
     implies: &["weak-causal", "pram"],
     needs: &[],
-    judge: Judge::Memory(MemoryModel {
-        views,
-        fast: Some(FastProcedure { name: "deadlines over vector clocks", decide }),
-        ignores: None,
-    }),
+    judge: Judge::of_views(views, "deadlines over vector clocks", decide),
 };
 
 /// One view per session, of everything. It explains only the session's reads.

@@ -8,7 +8,7 @@
 //! A write in the past of a read that was not returned must precede the one that was. There is such
 //! an order exactly if these edges and causality form no cycle.
 
-use super::definition::{Fast, FastProcedure, Judge, MemoryModel, Model};
+use super::definition::{Fast, Judge, Model};
 use crate::memory::{
     self, Because, Clocks, Edge, Memory, Source, View, Views, program_order, returns, sorted,
 };
@@ -19,11 +19,7 @@ pub const MODEL: Model = Model {
     about: "causes precede their effects, and all agree on which concurrent write is last",
     implies: &["weak-causal", "cache"],
     needs: &[],
-    judge: Judge::Memory(MemoryModel {
-        views,
-        fast: Some(FastProcedure { name: "conflict edges over vector clocks", decide }),
-        ignores: None,
-    }),
+    judge: Judge::of_views(views, "conflict edges over vector clocks", decide),
 };
 
 /// One view of everything. Each read sees its causal past.

@@ -55,6 +55,18 @@ pub enum Judge {
     Memory(MemoryModel),
 }
 
+impl Judge {
+    /// The judge of a model with these views, and with a fast procedure of this name.
+    pub(super) const fn of_views(
+        views: fn(&Memory) -> Views,
+        name: &'static str,
+        decide: fn(&Memory, u64) -> Fast,
+    ) -> Judge {
+        let fast = Some(FastProcedure { name, decide });
+        Judge::Memory(MemoryModel { views, fast, ignores: None })
+    }
+}
+
 /// A model of reads and writes.
 pub struct MemoryModel {
     /// Its views, which define it.

@@ -10,8 +10,9 @@
 
 use std::collections::BTreeMap;
 
-use super::definition::{Fast, FastProcedure, Judge, MemoryModel, Model, Need};
-use crate::memory::{Clocks, Memory, Synchronised, Views, happens_before_views, synchronisation};
+use super::definition::{Fast, Judge, Model, Need};
+use super::lazy_release;
+use crate::memory::{Clocks, Memory, Views, happens_before_views};
 
 /// The model.
 pub const MODEL: Model = Model {
@@ -19,11 +20,7 @@ pub const MODEL: Model = Model {
     about: "like lazy-release, but an acquire synchronises only the keys that its lock guards",
     implies: &[],
     needs: &[Need::Labels, Need::Guards],
-    judge: Judge::Memory(MemoryModel {
-        views,
-        fast: Some(FastProcedure { name: "vector clocks, one set for each lock", decide }),
-        ignores: None,
-    }),
+    judge: Judge::of_views(views, "vector clocks, one set for each lock", decide),
 };
 
 /// One view per read that does not synchronise, with the handovers of its key's lock.
@@ -47,11 +44,5 @@ fn decide(memory: &Memory, budget: u64) -> Fast {
             return Fast::Violated;
         }
     }
-    match synchronisation(memory, budget) {
-        Synchronised::Holds => Fast::Holds(None),
-        Synchronised::Violated => Fast::Violated,
-        Synchronised::OutOfBudget => Fast::OutOfBudget(format!(
-            "every ordinary read is correct; {budget} steps found no order of the synchronisation"
-        )),
-    }
+    lazy_release::decide_synchronisation(memory, budget)
 }

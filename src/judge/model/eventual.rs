@@ -9,7 +9,7 @@
 //! the last one. Vogels' *last* is taken more strictly here, where the history shows which writes
 //! are later.
 
-use super::definition::{Fast, FastProcedure, Judge, MemoryModel, Model, Need};
+use super::definition::{Fast, Judge, Model, Need};
 use crate::memory::{
     self, Because, Clocks, Edge, Memory, Source, View, Views, program_order, real_time, returns,
 };
@@ -20,11 +20,7 @@ pub const MODEL: Model = Model {
     about: "after all updates have arrived, all reads of a key return the same last write",
     implies: &[],
     needs: &[Need::Quiescence],
-    judge: Judge::Memory(MemoryModel {
-        views,
-        fast: Some(FastProcedure { name: "last values", decide }),
-        ignores: None,
-    }),
+    judge: Judge::of_views(views, "last values", decide),
 };
 
 /// For each access whether it is a write that had arrived at quiescence. A write of unknown outcome

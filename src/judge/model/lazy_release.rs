@@ -10,7 +10,7 @@
 //!
 //! Decided by vector clocks, as in race detectors.
 
-use super::definition::{Fast, FastProcedure, Judge, MemoryModel, Model, Need};
+use super::definition::{Fast, Judge, Model, Need};
 use crate::memory::{Clocks, Memory, Synchronised, Views, happens_before_views, synchronisation};
 
 /// The model.
@@ -19,11 +19,7 @@ pub const MODEL: Model = Model {
     about: "a read returns nothing that was overwritten before it, by sessions and acquires",
     implies: &["entry"],
     needs: &[Need::Labels],
-    judge: Judge::Memory(MemoryModel {
-        views,
-        fast: Some(FastProcedure { name: "vector clocks", decide }),
-        ignores: None,
-    }),
+    judge: Judge::of_views(views, "vector clocks", decide),
 };
 
 /// One view per read that does not synchronise, and one of everything that does.
@@ -45,6 +41,11 @@ fn decide(memory: &Memory, budget: u64) -> Fast {
     if ordinary.any(|read| clocks.is_stale(memory, read)) {
         return Fast::Violated;
     }
+    decide_synchronisation(memory, budget)
+}
+
+/// Decides what is left when every ordinary read is correct.
+pub(super) fn decide_synchronisation(memory: &Memory, budget: u64) -> Fast {
     match synchronisation(memory, budget) {
         Synchronised::Holds => Fast::Holds(None),
         Synchronised::Violated => Fast::Violated,

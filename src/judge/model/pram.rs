@@ -8,7 +8,7 @@
 //!
 //! If no value is written twice, deadlines decide it.
 
-use super::definition::{Fast, FastProcedure, Judge, MemoryModel, Model};
+use super::definition::{Fast, Judge, Model};
 use crate::memory::{self, Memory, Respect, View, Views, deadlines, program_order, returns};
 
 /// The model.
@@ -17,11 +17,7 @@ pub const MODEL: Model = Model {
     about: "each session sees all writes in one order, which respects the order in each session",
     implies: &["slow", "monotonic-writes"],
     needs: &[],
-    judge: Judge::Memory(MemoryModel {
-        views,
-        fast: Some(FastProcedure { name: "deadlines", decide }),
-        ignores: None,
-    }),
+    judge: Judge::of_views(views, "deadlines", decide),
 };
 
 /// One view per session, with all writes and its own accesses.

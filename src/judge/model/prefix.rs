@@ -10,7 +10,7 @@
 //! separate sessions, and it is decided that way. So the cheap necessary conditions of that model
 //! apply here, too.
 
-use super::definition::{Fast, FastProcedure, Judge, MemoryModel, Model};
+use super::definition::{Fast, Judge, Model};
 use super::{cache, causal, causal_convergence};
 use crate::memory::{
     self, Interleaving, Memory, View, Views, interleaving, program_order, returns,
@@ -22,11 +22,7 @@ pub const MODEL: Model = Model {
     about: "all writes have one order, and each session sees ever longer prefixes of it",
     implies: &["monotonic-reads", "monotonic-writes"],
     needs: &[],
-    judge: Judge::Memory(MemoryModel {
-        views,
-        fast: Some(FastProcedure { name: "sequential, with separate readers and writers", decide }),
-        ignores: None,
-    }),
+    judge: Judge::of_views(views, "sequential, with separate readers and writers", decide),
 };
 
 /// One view of everything. A session's reads are in order among themselves, and so are its writes.

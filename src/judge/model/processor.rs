@@ -17,7 +17,7 @@
 //! for k sessions. The remaining problem seems to be NP-complete. Up to some thousand accesses the
 //! solver branches on the writes of a key that stay unordered.
 
-use super::definition::{Fast, FastProcedure, Judge, MemoryModel, Model};
+use super::definition::{Fast, Judge, Model};
 use super::{cache, sequential};
 use crate::memory::{
     self, Because, Clocks, Edge, Memory, Respect, View, Views, deadlines, forced, program_order,
@@ -30,11 +30,7 @@ pub const MODEL: Model = Model {
     about: "each session sees all writes in one order, and all agree on those to the same key",
     implies: &["pram", "cache", "release-pc"],
     needs: &[],
-    judge: Judge::Memory(MemoryModel {
-        views,
-        fast: Some(FastProcedure { name: "rounds of deadlines", decide }),
-        ignores: None,
-    }),
+    judge: Judge::of_views(views, "rounds of deadlines", decide),
 };
 
 /// One view per process, with all writes and releases and its own accesses.

@@ -15,7 +15,7 @@
 
 use std::collections::BTreeSet;
 
-use super::definition::{Fast, FastProcedure, Judge, MemoryModel, Model, Need};
+use super::definition::{Fast, Judge, Model, Need};
 use crate::memory::{self, Memory, Source, View, Views, real_time, returns};
 
 /// The model.
@@ -24,11 +24,7 @@ pub const MODEL: Model = Model {
     about: "a read returns the last write of its key that was complete, or a concurrent one",
     implies: &["safe", "read-your-writes"],
     needs: &[Need::Timing],
-    judge: Judge::Memory(MemoryModel {
-        views,
-        fast: Some(FastProcedure { name: "sorting writes by their readers", decide }),
-        ignores: None,
-    }),
+    judge: Judge::of_views(views, "sorting writes by their readers", decide),
 };
 
 /// One view per key, with all accesses to it. Reads do not order each other.

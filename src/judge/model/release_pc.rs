@@ -6,7 +6,7 @@
 //! acquires, it need not. This module uses views, for the reason given in `processor`. Every
 //! processor consistent history is release consistent in this sense.
 
-use super::definition::{Fast, FastProcedure, Judge, MemoryModel, Model, Need};
+use super::definition::{Fast, Judge, Model, Need};
 use super::{cache, processor, release_sc};
 use crate::memory::{Memory, Views, labelled_views};
 
@@ -16,11 +16,7 @@ pub const MODEL: Model = Model {
     about: "accesses follow acquires and precede releases, which are processor consistent",
     implies: &["cache"],
     needs: &[Need::Labels],
-    judge: Judge::Memory(MemoryModel {
-        views,
-        fast: Some(FastProcedure { name: "between processor and cache", decide }),
-        ignores: None,
-    }),
+    judge: Judge::of_views(views, "between processor and cache", decide),
 };
 
 fn views(memory: &Memory) -> Views {

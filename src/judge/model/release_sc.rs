@@ -8,7 +8,7 @@
 //! that guarantee. Defined by views, like `weak-ordering`; it agrees with the operational
 //! interpretation on every row.
 
-use super::definition::{Fast, FastProcedure, Judge, MemoryModel, Model, Need};
+use super::definition::{Fast, Judge, Model, Need};
 use super::{cache, lazy_release, sequential};
 use crate::memory::{Memory, Rule, Views, labelled_views};
 
@@ -18,11 +18,7 @@ pub const MODEL: Model = Model {
     about: "accesses follow acquires and precede releases, whose order is one for all",
     implies: &["release-pc", "lazy-release"],
     needs: &[Need::Labels],
-    judge: Judge::Memory(MemoryModel {
-        views,
-        fast: Some(FastProcedure { name: "between sequential and lazy-release and cache", decide }),
-        ignores: None,
-    }),
+    judge: Judge::of_views(views, "between sequential and lazy-release and cache", decide),
 };
 
 /// Which accesses of a session to different keys keep their program order.
@@ -33,7 +29,7 @@ fn views(memory: &Memory) -> Views {
     labelled_views(memory, RULE, true)
 }
 
-fn decide(memory: &Memory, budget: u64) -> Fast {
+pub(super) fn decide(memory: &Memory, budget: u64) -> Fast {
     match lazy_release::necessary(memory, budget) && cache::decide(memory, budget) != Fast::Violated
     {
         true => sequential::suffices(memory, budget),

@@ -3,7 +3,7 @@
 //!
 //! It is the weakest model here in which every session makes progress on every key.
 
-use super::definition::{Fast, FastProcedure, Judge, MemoryModel, Model};
+use super::definition::{Fast, Judge, Model};
 use super::pram;
 use crate::memory::{self, Act, Memory, View, Views, neighbours, returns};
 
@@ -13,11 +13,7 @@ pub const MODEL: Model = Model {
     about: "each key by itself is pram",
     implies: &["read-your-writes", "monotonic-reads"],
     needs: &[],
-    judge: Judge::Memory(MemoryModel {
-        views,
-        fast: Some(FastProcedure { name: "deadlines", decide }),
-        ignores: None,
-    }),
+    judge: Judge::of_views(views, "deadlines", decide),
 };
 
 /// One view per session and key, with the writes to the key and the session's reads of it.

@@ -8,7 +8,7 @@
 //! Decided by vector clocks: in a read's past, only the last write of the key by each session
 //! matters.
 
-use super::definition::{Fast, FastProcedure, Judge, MemoryModel, Model};
+use super::definition::{Fast, Judge, Model};
 use crate::memory::{self, Clocks, Memory, View, Views, program_order, returns};
 
 /// The model.
@@ -17,11 +17,7 @@ pub const MODEL: Model = Model {
     about: "no read returns a write that was overwritten in the read's causal past",
     implies: &["read-your-writes", "monotonic-writes", "writes-follow-reads"],
     needs: &[],
-    judge: Judge::Memory(MemoryModel {
-        views,
-        fast: Some(FastProcedure { name: "vector clocks", decide }),
-        ignores: None,
-    }),
+    judge: Judge::of_views(views, "vector clocks", decide),
 };
 
 /// One view per read, of everything. It explains that read only.

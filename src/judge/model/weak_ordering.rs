@@ -8,8 +8,8 @@
 //! on that of the writes to each key. This agrees with the operational interpretation on every row
 //! of the reference.
 
-use super::definition::{Fast, FastProcedure, Judge, MemoryModel, Model, Need};
-use super::{cache, lazy_release, sequential};
+use super::definition::{Judge, Model, Need};
+use super::release_sc::decide;
 use crate::memory::{Memory, Rule, Views, labelled_views};
 
 /// The model.
@@ -18,22 +18,10 @@ pub const MODEL: Model = Model {
     about: "only synchronising accesses keep their order with all others of their session",
     implies: &["release-sc"],
     needs: &[Need::Labels],
-    judge: Judge::Memory(MemoryModel {
-        views,
-        fast: Some(FastProcedure { name: "between sequential and lazy-release and cache", decide }),
-        ignores: None,
-    }),
+    judge: Judge::of_views(views, "between sequential and lazy-release and cache", decide),
 };
 
 fn views(memory: &Memory) -> Views {
     let rule: Rule = |one, next| one.syncs() || next.syncs();
     labelled_views(memory, rule, true)
-}
-
-fn decide(memory: &Memory, budget: u64) -> Fast {
-    match lazy_release::necessary(memory, budget) && cache::decide(memory, budget) != Fast::Violated
-    {
-        true => sequential::suffices(memory, budget),
-        false => Fast::Violated,
-    }
 }
