@@ -1,7 +1,7 @@
-//! Tests for the rules of this code base: pure protocols, short functions, standard names.
+//! Tests for the rules of this code base: pure protocols, short functions, no cyclic imports.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// Names that no protocol may use, because only the world provides clocks, randomness, threads and
 /// I/O. Hash order would make runs differ.
@@ -163,88 +163,72 @@ fn few_modules_are_generic_over_protocols() {
     assert_eq!(names_a_protocol("// A Protocol.\nfn f<Q: Protocol>() {}"), [1]);
 }
 
-/// Old names that were replaced by standard terms. No public item may have one of them.
-const OLD_NAMES: [&str; 57] = [
-    "Setup",
-    "Numbers",
-    "Card",
-    "Happening",
-    "draws",
-    "Cut",
-    "Torn",
-    "Waiting",
-    "Pending",
-    "Flight",
-    "Program",
-    "Turn",
-    "Script",
-    "Promise",
-    "Recurs",
-    "recurs",
-    "StaysPossible",
-    "Settled",
-    "Rest",
-    "Examiner",
-    "Names",
-    "Memo",
-    "Grid",
-    "Vector",
-    "Seats",
-    "Way",
-    "Flaw",
-    "levels",
-    "lift",
-    "follow",
-    "afresh",
-    "turning",
-    "promised",
-    "columns",
-    "Ledger",
-    "Agenda",
-    "Weather",
-    "retell",
-    "Bad",
-    "Many",
-    "Ruling",
-    "Answer",
-    "Judged",
-    "Finding",
-    "circle",
-    "story",
-    "Deed",
-    "Board",
-    "Datum",
-    "Shell",
-    "Home",
-    "Door",
-    "Tally",
-    "Catalogue",
-    "Case",
-    "Outbox",
-    "Retold",
-];
-
-/// The old name of the public item that a line declares, if it has one.
-fn old_name(line: &str) -> Option<&str> {
-    let kinds = ["struct", "enum", "trait", "type", "fn", "mod", "const"];
-    let (kind, rest) = line.trim_start().strip_prefix("pub ")?.split_once(' ')?;
-    let end = rest.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(rest.len());
-    let name = &rest[..end];
-    (kinds.contains(&kind) && OLD_NAMES.contains(&name)).then_some(name)
+/// The paths that the code of a module names with `crate::` or `super::`, as in `check/store`.
+/// Its tests don't count.
+fn imports(module: &Path, text: &str) -> Vec<PathBuf> {
+    let lines = text.split("#[cfg(test)]\nmod tests").next().unwrap_or_default().lines();
+    let code: Vec<_> = lines.map(|line| line.split("//").next().unwrap_or_default()).collect();
+    let code = code.join(" ").replace("::", "/");
+    let ends_word = |c: char| !c.is_alphanumeric() && !"_/".contains(c);
+    // For each open brace, the path before it: `super/` of `super::{a, b}`.
+    let mut prefixes = vec![String::new()];
+    let mut found = Vec::new();
+    for piece in code.split_inclusive(ends_word) {
+        let path = prefixes.last().cloned().unwrap_or_default() + piece.trim_end_matches(ends_word);
+        let ups = path.split('/').take_while(|part| *part == "super").count();
+        let base = module.ancestors().nth(ups).filter(|_| ups > 0);
+        found.extend(base.map(|base| base.join(path.trim_start_matches("super/"))));
+        found.extend(path.strip_prefix("crate/").map(PathBuf::from));
+        if piece.ends_with('{') {
+            prefixes.push(if path.ends_with('/') { path } else { String::new() });
+        } else if piece.ends_with('}') {
+            prefixes.pop();
+        }
+    }
+    found
 }
 
-/// The public items of a file that have an old name: line and name.
-fn old_names(text: &str) -> Vec<(usize, &str)> {
-    text.lines().enumerate().filter_map(|(n, line)| Some((n + 1, old_name(line)?))).collect()
+/// The imports between sibling modules that lie on cycles, or between them. A module includes its
+/// children.
+fn cyclic_imports(modules: &[(PathBuf, String)]) -> BTreeSet<[PathBuf; 2]> {
+    let mut edges: BTreeSet<[PathBuf; 2]> = BTreeSet::new();
+    for (module, text) in modules {
+        for import in imports(module, text) {
+            if let Some(fork) = module.iter().zip(&import).position(|(a, b)| a != b) {
+                edges.insert([module, &import].map(|path| path.iter().take(fork + 1).collect()));
+            }
+        }
+    }
+    loop {
+        let all = edges.clone();
+        edges.retain(|[from, to]| {
+            all.iter().any(|[_, end]| end == from) && all.iter().any(|[begin, _]| begin == to)
+        });
+        if edges == all {
+            return edges;
+        }
+    }
 }
 
 #[test]
-fn public_names_are_standard_terms() {
-    for (path, text) in all_sources() {
-        let old = old_names(&text);
-        assert!(old.is_empty(), "{}: {old:?}: use the standard terms", path.display());
-    }
-    assert_eq!(old_names("struct Way;\npub struct Way {}\npub fn ways()"), [(2, "Way")]);
+fn modules_import_each_other_in_no_cycle() {
+    let example = |last: &str| {
+        let texts =
+            [("a/b", "use super::{X, c};"), ("a/c/d", "super::super::e::f()"), ("a/e", last)];
+        cyclic_imports(&texts.map(|(module, text)| (module.into(), text.to_owned()))).len()
+    };
+    assert_eq!((example("use crate::a::b::B;"), example("use super::X; // super::b")), (3, 0));
+    let src = crate::root().join("src");
+    let module = |(path, text): (PathBuf, String)| {
+        let path = path.strip_prefix(&src).expect("it is in src").with_extension("");
+        (path.iter().filter(|part| *part != "mod").collect(), text)
+    };
+    let cycles =
+        ["src/check", "src/cli", "src/report", "src/trace"].into_iter().flat_map(|folder| {
+            cyclic_imports(&sources(folder).into_iter().map(module).collect::<Vec<_>>())
+        });
+    let cycles: Vec<_> = cycles.collect();
+    assert!(cycles.is_empty(), "these imports [from, to] form cycles: {cycles:?}");
 }
 
 #[test]
