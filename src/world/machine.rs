@@ -5,7 +5,8 @@
 //! engine over it are compiled once, whatever the protocols are.
 //!
 //! For this reason most types exist twice: with values in `crate::protocol` and `crate::scenario`,
-//! for authors, and with numbers here.
+//! for authors, and with numbers here. They are enums on both sides, since programs import their
+//! variants, which an alias does not allow. And only a machine takes a boot as an input.
 
 use std::any::Any;
 use std::cmp::Ordering;
