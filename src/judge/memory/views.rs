@@ -75,6 +75,38 @@ pub struct View {
     pub mode: Mode,
 }
 
+impl View {
+    /// A view of everything that respects causality: program order and reads-from.
+    pub(crate) fn causal(memory: &Memory, title: &str, reads: Vec<usize>, mode: Mode) -> View {
+        let mut edges = program_order(memory, |_| true);
+        edges.extend(returns(memory, memory.reads()));
+        let members = (0..memory.accesses.len()).collect();
+        View { title: title.to_owned(), members, edges, reads, mode }
+    }
+
+    /// A session's view of what it sees, in program order. It explains the session's reads.
+    pub(crate) fn of_session(
+        memory: &Memory,
+        session: usize,
+        sees: impl Fn(usize) -> bool,
+    ) -> View {
+        let members: Vec<_> = (0..memory.accesses.len()).filter(|access| sees(*access)).collect();
+        let mut edges = neighbours(memory, &members);
+        edges.extend(returns(memory, memory.reads_of(session)));
+        let reads = memory.reads_of(session).collect();
+        View { title: memory.title(session), members, edges, reads, mode: Mode::Placed }
+    }
+
+    /// The view of all accesses to a key, which respects these edges and explains every read.
+    pub(crate) fn of_key(memory: &Memory, key: usize, mut edges: Vec<Edge>) -> View {
+        let members = (0..memory.accesses.len()).filter(|access| memory.touches(*access, key));
+        let reads: Vec<_> = members.clone().filter(|it| memory.accesses[*it].reads()).collect();
+        edges.extend(returns(memory, reads.iter().copied()));
+        let title = format!("the key {}", memory.keys[key]);
+        View { title, members: members.collect(), edges, reads, mode: Mode::Placed }
+    }
+}
+
 /// The views that a model requires.
 #[derive(Clone, Debug, Default)]
 pub struct Views {

@@ -6,7 +6,7 @@
 //! *cluster*. The clusters of a key must not precede each other in a cycle.
 
 use super::definition::{Fast, Judge, Model};
-use crate::memory::{self, Memory, Source, View, Views, program_order, returns};
+use crate::memory::{self, Memory, Source, View, Views, program_order};
 
 /// The model.
 pub const MODEL: Model = Model {
@@ -21,13 +21,7 @@ pub const MODEL: Model = Model {
 fn views(memory: &Memory) -> Views {
     let view = |key: usize| {
         let sees = |access: usize| memory.touches(access, key);
-        let members: Vec<usize> = (0..memory.accesses.len()).filter(|a| sees(*a)).collect();
-        let reads: Vec<usize> =
-            members.iter().copied().filter(|access| memory.accesses[*access].reads()).collect();
-        let mut edges = program_order(memory, sees);
-        edges.extend(returns(memory, reads.iter().copied()));
-        let title = format!("the key {}", memory.keys[key]);
-        View { title, members, edges, reads, mode: memory::Mode::Placed }
+        View::of_key(memory, key, program_order(memory, sees))
     };
     Views { views: (0..memory.keys.len()).map(view).collect(), agreed: memory.writes_by_key() }
 }

@@ -9,9 +9,7 @@
 //! If no value is written twice, deadlines over vector clocks decide it.
 
 use super::definition::{Fast, Judge, Model};
-use crate::memory::{
-    self, Clocks, Memory, Respect, View, Views, deadlines, program_order, returns,
-};
+use crate::memory::{self, Clocks, Memory, Respect, View, Views, deadlines};
 
 /// The model.
 pub const MODEL: Model = Model {
@@ -24,14 +22,9 @@ pub const MODEL: Model = Model {
 
 /// One view per session, of everything. It explains only the session's reads.
 fn views(memory: &Memory) -> Views {
-    let mut edges = program_order(memory, |_| true);
-    edges.extend(returns(memory, memory.reads()));
-    let view = |session: usize| View {
-        title: memory.title(session),
-        members: (0..memory.accesses.len()).collect(),
-        edges: edges.clone(),
-        reads: memory.reads_of(session).collect(),
-        mode: memory::Mode::Placed,
+    let view = |session| {
+        let reads = memory.reads_of(session).collect();
+        View::causal(memory, &memory.title(session), reads, memory::Mode::Placed)
     };
     Views { views: memory.observers().map(view).collect(), agreed: Vec::new() }
 }

@@ -9,9 +9,7 @@
 //! an order exactly if these edges and causality form no cycle.
 
 use super::definition::{Fast, Judge, Model};
-use crate::memory::{
-    self, Because, Clocks, Edge, Memory, Source, View, Views, program_order, returns, sorted,
-};
+use crate::memory::{self, Because, Clocks, Edge, Memory, Source, View, Views, returns, sorted};
 
 /// The model.
 pub const MODEL: Model = Model {
@@ -24,15 +22,7 @@ pub const MODEL: Model = Model {
 
 /// One view of everything. Each read sees its causal past.
 fn views(memory: &Memory) -> Views {
-    let mut edges = program_order(memory, |_| true);
-    edges.extend(returns(memory, memory.reads()));
-    let view = View {
-        title: "all sessions".to_owned(),
-        members: (0..memory.accesses.len()).collect(),
-        edges,
-        reads: memory.reads().collect(),
-        mode: memory::Mode::Seen,
-    };
+    let view = View::causal(memory, "all sessions", memory.reads().collect(), memory::Mode::Seen);
     Views { views: vec![view], agreed: Vec::new() }
 }
 

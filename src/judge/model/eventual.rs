@@ -76,15 +76,7 @@ fn views(memory: &Memory) -> Views {
             mode: memory::Mode::Placed,
         }
     };
-    let mut causality = program_order(memory, |_| true);
-    causality.extend(returns(memory, memory.reads()));
-    let causality = View {
-        title: "causality".to_owned(),
-        members: (0..memory.accesses.len()).collect(),
-        edges: causality,
-        reads: Vec::new(),
-        mode: memory::Mode::Seen,
-    };
+    let causality = View::causal(memory, "causality", Vec::new(), memory::Mode::Seen);
     let keys = (0..memory.keys.len()).map(of_key);
     Views { views: keys.chain([causality]).collect(), agreed: Vec::new() }
 }

@@ -15,7 +15,7 @@
 //! session has read a write, it sees all those that come before it: no later read returns what one
 //! of them replaced.
 
-use super::definition::{Fast, FastProcedure, Judge, MemoryModel, Model};
+use super::definition::{Fast, Judge, Model};
 use crate::memory::{
     self, Because, Edge, Memory, Source, View, Views, neighbours, program_order, returns,
 };
@@ -27,14 +27,7 @@ pub(super) const fn guarantee(
     views: fn(&Memory) -> Views,
     (way, decide): (&'static str, fn(&Memory, u64) -> Fast),
 ) -> Model {
-    let fast = Some(FastProcedure { name: way, decide });
-    Model {
-        name,
-        about,
-        implies: &[],
-        needs: &[],
-        judge: Judge::Memory(MemoryModel { views, fast, ignores: None }),
-    }
+    Model { name, about, implies: &[], needs: &[], judge: Judge::of_views(views, way, decide) }
 }
 
 /// One view per session, with all writes, the session's own reads and the given edges. The writes

@@ -9,7 +9,7 @@
 //! If no value is written twice, deadlines decide it.
 
 use super::definition::{Fast, Judge, Model};
-use crate::memory::{self, Memory, Respect, View, Views, deadlines, program_order, returns};
+use crate::memory::{Memory, Respect, View, Views, deadlines};
 
 /// The model.
 pub const MODEL: Model = Model {
@@ -26,15 +26,7 @@ fn views(memory: &Memory) -> Views {
         let sees = |access: usize| {
             memory.accesses[access].writes() || memory.accesses[access].session == session
         };
-        let mut edges = program_order(memory, sees);
-        edges.extend(returns(memory, memory.reads_of(session)));
-        View {
-            title: memory.title(session),
-            members: (0..memory.accesses.len()).filter(|access| sees(*access)).collect(),
-            edges,
-            reads: memory.reads_of(session).collect(),
-            mode: memory::Mode::Placed,
-        }
+        View::of_session(memory, session, sees)
     };
     Views { views: memory.observers().map(view).collect(), agreed: Vec::new() }
 }

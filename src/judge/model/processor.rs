@@ -20,8 +20,7 @@
 use super::definition::{Fast, Judge, Model};
 use super::{cache, sequential};
 use crate::memory::{
-    self, Because, Clocks, Edge, Memory, Respect, View, Views, deadlines, forced, program_order,
-    returns, synchronised,
+    self, Because, Clocks, Edge, Memory, Respect, View, Views, deadlines, forced, synchronised,
 };
 
 /// The model.
@@ -37,16 +36,9 @@ pub const MODEL: Model = Model {
 fn views(memory: &Memory) -> Views {
     let view = |session: usize| {
         let sees = |access: usize| memory.reaches(access, session);
-        let mut edges = program_order(memory, sees);
-        edges.extend(returns(memory, memory.reads_of(session)));
-        edges.extend(synchronised(memory, sees));
-        View {
-            title: memory.title(session),
-            members: (0..memory.accesses.len()).filter(|access| sees(*access)).collect(),
-            edges,
-            reads: memory.reads_of(session).collect(),
-            mode: memory::Mode::Placed,
-        }
+        let mut view = View::of_session(memory, session, sees);
+        view.edges.extend(synchronised(memory, sees));
+        view
     };
     Views { views: memory.observers().map(view).collect(), agreed: memory.writes_by_key() }
 }

@@ -16,7 +16,7 @@
 use std::collections::BTreeSet;
 
 use super::definition::{Fast, Judge, Model, Need};
-use crate::memory::{self, Memory, Source, View, Views, real_time, returns};
+use crate::memory::{Memory, Source, View, Views, real_time, returns};
 
 /// The model.
 pub const MODEL: Model = Model {
@@ -30,17 +30,11 @@ pub const MODEL: Model = Model {
 /// One view per key, with all accesses to it. Reads do not order each other.
 pub(super) fn views(memory: &Memory) -> Views {
     let view = |key: usize| {
-        let sees = |access: usize| memory.touches(access, key);
-        let members: Vec<usize> = (0..memory.accesses.len()).filter(|a| sees(*a)).collect();
-        let reads: Vec<usize> =
-            members.iter().copied().filter(|access| memory.accesses[*access].reads()).collect();
-        let mut edges = real_time(memory, sees);
+        let mut edges = real_time(memory, |access| memory.touches(access, key));
         edges.retain(|edge| {
             memory.accesses[edge.from].writes() || memory.accesses[edge.to].writes()
         });
-        edges.extend(returns(memory, reads.iter().copied()));
-        let title = format!("the key {}", memory.keys[key]);
-        View { title, members, edges, reads, mode: memory::Mode::Placed }
+        View::of_key(memory, key, edges)
     };
     Views { views: (0..memory.keys.len()).map(view).collect(), agreed: memory.writes_by_key() }
 }

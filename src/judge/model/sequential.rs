@@ -12,9 +12,7 @@
 use super::definition::{Fast, FastProcedure, Judge, MemoryModel, Model};
 use super::{cache, causal, causal_convergence, linearizability};
 use crate::calls::Calls;
-use crate::memory::{
-    self, Interleaving, Memory, View, Views, interleaving, program_order, returns, synchronised,
-};
+use crate::memory::{self, Interleaving, Memory, View, Views, interleaving, synchronised};
 use crate::verdict::Verdict;
 
 /// The model.
@@ -47,13 +45,9 @@ fn judge(calls: &Calls<'_>, budget: u64) -> Verdict {
 
 /// One view of everything.
 pub(super) fn views(memory: &Memory) -> Views {
-    let members: Vec<usize> = (0..memory.accesses.len()).collect();
-    let mut edges = program_order(memory, |_| true);
-    edges.extend(returns(memory, memory.reads()));
-    edges.extend(synchronised(memory, |_| true));
     let reads = memory.reads().collect();
-    let title = "all sessions".to_owned();
-    let view = View { title, members, edges, reads, mode: memory::Mode::Placed };
+    let mut view = View::causal(memory, "all sessions", reads, memory::Mode::Placed);
+    view.edges.extend(synchronised(memory, |_| true));
     Views { views: vec![view], agreed: memory.writes_by_key() }
 }
 

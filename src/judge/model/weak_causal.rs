@@ -9,7 +9,7 @@
 //! matters.
 
 use super::definition::{Fast, Judge, Model};
-use crate::memory::{self, Clocks, Memory, View, Views, program_order, returns};
+use crate::memory::{self, Clocks, Memory, View, Views, returns};
 
 /// The model.
 pub const MODEL: Model = Model {
@@ -22,15 +22,7 @@ pub const MODEL: Model = Model {
 
 /// One view per read, of everything. It explains that read only.
 fn views(memory: &Memory) -> Views {
-    let mut edges = program_order(memory, |_| true);
-    edges.extend(returns(memory, memory.reads()));
-    let view = |read: usize| View {
-        title: memory.name(read),
-        members: (0..memory.accesses.len()).collect(),
-        edges: edges.clone(),
-        reads: vec![read],
-        mode: memory::Mode::Seen,
-    };
+    let view = |read| View::causal(memory, &memory.name(read), vec![read], memory::Mode::Seen);
     Views { views: memory.reads().map(view).collect(), agreed: Vec::new() }
 }
 

@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
 use seedbed_judge::calls::Calls;
 use seedbed_judge::history::{Call, Clock, History, Mark, Sync, SyncKind, SystemEvent};
 use seedbed_judge::memory::{self, Assumptions, Found, Memory, Source};
@@ -14,6 +12,7 @@ use seedbed_judge::verdict::{Core, Verdict};
 
 use super::brute::{Brute, Guards};
 use super::litmus::Litmus;
+use super::random::{TestRng, cases};
 
 type KvHistory = History<Op, Ret>;
 
@@ -66,18 +65,6 @@ fn shape(model: &Model) -> Shape {
 
 /// One key is guarded by labelled accesses, another by fences, and a third by nothing.
 const GUARDS: Guards = &[("x", "s"), ("y", "l")];
-
-struct TestRng(ChaCha8Rng);
-
-impl TestRng {
-    fn below(&mut self, n: usize) -> usize {
-        self.0.next_u32() as usize % n
-    }
-
-    fn percent(&mut self, n: usize) -> bool {
-        self.below(100) < n
-    }
-}
 
 /// A random history. Sessions receive each other's writes late and in any order, so some histories
 /// satisfy many models and some none.
@@ -268,12 +255,6 @@ fn assumptions() -> Assumptions {
     Assumptions { untimed: false, guards: guards.collect() }
 }
 
-/// The number of cases; `SEEDBED_CASES` multiplies it.
-fn cases(usual: usize) -> usize {
-    let times = std::env::var("SEEDBED_CASES").ok().and_then(|times| times.parse().ok());
-    usual * times.unwrap_or(1)
-}
-
 /// The tested models: all, or those that `SEEDBED_MODELS` names.
 fn chosen() -> impl Iterator<Item = &'static Model> {
     let named = std::env::var("SEEDBED_MODELS").ok();
@@ -326,7 +307,7 @@ fn is_minimal_core(model: &Model, history: &KvHistory, core: &[usize]) {
 
 /// Judges random histories, and returns how many of them satisfy the model.
 fn compare(model: &Model, mut shape: Shape, rounds: usize) -> usize {
-    let mut rng = TestRng(ChaCha8Rng::seed_from_u64(11));
+    let mut rng = TestRng::new(11);
     let (mut holds, mut sizes, mut decisive) = (0, 0, 0);
     for round in 0..rounds {
         let history = history(&mut rng, shape);
@@ -383,7 +364,7 @@ fn by_definition(measure: &Measure, history: &KvHistory) -> Option<u64> {
 
 /// Measures random histories. Returns how many histories have which number.
 fn measure(measure: &Measure, shape: Shape, rounds: usize) -> BTreeMap<Option<u64>, usize> {
-    let mut rng = TestRng(ChaCha8Rng::seed_from_u64(23));
+    let mut rng = TestRng::new(23);
     let mut found = BTreeMap::new();
     for round in 0..rounds {
         let difficulty = rng.below(18);
@@ -441,7 +422,7 @@ fn every_number_agrees_with_its_definition() {
 /// 1-atomic, Δ-atomic with Δ = 0, and linearizable are equivalent.
 #[test]
 fn the_smallest_numbers_mean_linearizability() {
-    let mut rng = TestRng(ChaCha8Rng::seed_from_u64(29));
+    let mut rng = TestRng::new(29);
     for _ in 0..cases(1_000) {
         let difficulty = rng.below(18);
         let history = history(&mut rng, Shape { difficulty, ..PLAIN }).measured(Clock::default());
@@ -494,7 +475,7 @@ fn fences_and_guards_count_as_the_definitions_say() {
 /// On histories that are too long for the definitions, every fast procedure agrees with the solver.
 #[test]
 fn fast_procedures_agree_with_the_solver() {
-    let mut rng = TestRng(ChaCha8Rng::seed_from_u64(37));
+    let mut rng = TestRng::new(37);
     for model in chosen() {
         let Judge::Memory(MemoryModel { views, ignores: None, .. }) = &model.judge else {
             continue;
@@ -578,7 +559,7 @@ fn without_times_only_a_session_overwrites_its_own_writes() {
 
 /// A model that ignores fences gives the same verdict without them.
 fn ignores_fences(model: &Model, mut shape: Shape, rounds: usize) {
-    let mut rng = TestRng(ChaCha8Rng::seed_from_u64(31));
+    let mut rng = TestRng::new(31);
     for round in 0..rounds {
         shape.difficulty = rng.below(20);
         let history = history(&mut rng, shape);
@@ -604,7 +585,7 @@ fn repeated_values_agree_with_the_definitions() {
 /// printed.
 #[test]
 fn implications_hold_and_no_others_do() {
-    let mut rng = TestRng(ChaCha8Rng::seed_from_u64(5));
+    let mut rng = TestRng::new(5);
     let mut refuted = std::collections::BTreeSet::new();
     let tastes: Vec<Shape> = models()
         .iter()
@@ -700,7 +681,7 @@ fn each_session_guarantee_forbids_what_it_is_about() {
 /// that depends on the read.
 #[test]
 fn what_violates_pram_violates_a_session_guarantee() {
-    let mut rng = TestRng(ChaCha8Rng::seed_from_u64(43));
+    let mut rng = TestRng::new(43);
     let (mut violated, mut unexplained) = (0, 0);
     for _ in 0..cases(2_000) {
         let difficulty = rng.below(21);

@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
 use seedbed_judge::recorded::{JudgeError, judge_file};
 use seedbed_judge::verdict::Verdict;
+
+use super::random::TestRng;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
@@ -24,14 +24,6 @@ struct Event {
     writes: bool,
     value: u32,
     time: u64,
-}
-
-struct TestRng(ChaCha8Rng);
-
-impl TestRng {
-    fn below(&mut self, n: usize) -> usize {
-        self.0.next_u32() as usize % n
-    }
 }
 
 /// Events that mostly form a history. In some cases one of them is invalid.
@@ -176,7 +168,7 @@ fn survives(file: &Path, format: &str, events: &[Event], cut: bool, seen: &mut S
 #[test]
 fn random_events_are_refused_with_their_line_or_judged() {
     let folder = tempfile::tempdir().expect("a folder");
-    let mut rng = TestRng(ChaCha8Rng::seed_from_u64(41));
+    let mut rng = TestRng::new(41);
     let times = std::env::var("SEEDBED_CASES").ok().and_then(|times| times.parse().ok());
     let mut seen = Seen::new();
     for _ in 0..400 * times.unwrap_or(1) {

@@ -12,6 +12,7 @@ mod memory;
 mod object;
 mod oracle;
 mod orders;
+mod random;
 mod recorded;
 mod report;
 mod search;

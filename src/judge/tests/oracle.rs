@@ -1,8 +1,6 @@
 //! The definition of linearizability, applied directly, against the search. The two share only the
 //! history and the object.
 
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
 use seedbed_judge::history::{Call, History, Value};
 use seedbed_judge::linearizable::{classifier, linearizable, origins};
 use seedbed_judge::object::{
@@ -17,6 +15,7 @@ use seedbed_judge::subject::Typed;
 use seedbed_judge::verdict::{Core, Stuck, Verdict};
 use seedbed_judge::{reason, witness};
 
+use super::random::{TestRng, busy_clients};
 use super::search::erasures;
 
 /// Whether some set of calls, including all that returned, has an order that is legal and respects
@@ -50,14 +49,6 @@ fn by_definition<O: Object>(object: &O, calls: &[Call<O::Op, O::Ret>]) -> bool {
         })
     }
     prolong(object, calls, &mut Vec::new(), &object.init())
-}
-
-struct TestRng(ChaCha8Rng);
-
-impl TestRng {
-    fn below(&mut self, n: usize) -> usize {
-        self.0.next_u32() as usize % n
-    }
 }
 
 /// A random history of up to 7 calls by up to 4 processes, some of unknown outcome. The object
@@ -199,7 +190,7 @@ fn compare<O: Object>(
     rounds: u32,
     op: impl Fn(&mut TestRng, usize) -> O::Op,
 ) -> Balance {
-    let mut rng = TestRng(ChaCha8Rng::seed_from_u64(7));
+    let mut rng = TestRng::new(7);
     let mut balance = Balance { rounds, ..Balance::default() };
     for round in 0..rounds {
         let history = random(object, &op, &mut rng);
@@ -344,7 +335,7 @@ fn registers_with_any_initial_value_agree_with_the_definition() {
     use register::Op::{Read, Write};
     let number = |number: usize| Value::Number(number as i64);
     let ops = vec![Read, Read, Read, Write(number(1)), Write(number(2)), Write(number(3))];
-    let (op, mut rng) = (any_of(ops), TestRng(ChaCha8Rng::seed_from_u64(19)));
+    let (op, mut rng) = (any_of(ops), TestRng::new(19));
     let (mut holds, rounds) = (0, cases(5_000));
     for round in 0..rounds {
         let hidden = number(rng.below(5));
@@ -487,8 +478,7 @@ fn contended<O: Object>(
     leaves: impl Fn(&O::Op) -> bool,
     wrongly: impl Fn(&O::State, &O::Op) -> Option<O::Ret>,
 ) -> History<O::Op, O::Ret> {
-    let (mut rng, mut state, mut right) =
-        (TestRng(ChaCha8Rng::seed_from_u64(5)), object.init(), true);
+    let (mut rng, mut state, mut right) = (TestRng::new(5), object.init(), true);
     let (mut calls, mut turns) = (Vec::<Call<O::Op, O::Ret>>::new(), [0; 5]);
     let mut open: [Option<usize>; 5] = [None; 5];
     for now in 0..3_000 {
@@ -584,28 +574,8 @@ fn one_wrong_call_of_many_has_a_short_core() {
 /// Clients that always have a pending call on a register, with unique values.
 fn busy(clients: u32, size: usize) -> Vec<Call<register::Op<usize>, register::Ret<usize>>> {
     use register::Op::{Read, Write};
-    let mut rng = TestRng(ChaCha8Rng::seed_from_u64(3));
-    let (mut calls, mut state, mut now) = (Vec::<Call<_, _>>::new(), 0, 0);
-    let (mut idle, mut open): (Vec<u32>, Vec<usize>) = ((0..clients).collect(), Vec::new());
-    while calls.len() < size || !open.is_empty() {
-        now += 1;
-        if let Some(process) = idle.pop_if(|_| calls.len() < size) {
-            let op = if rng.below(2) == 0 { Read } else { Write(calls.len() + 1) };
-            open.push(calls.len());
-            calls.push(Call::open(process, op, now));
-            continue;
-        }
-        let chosen = rng.below(open.len());
-        let call = &mut calls[open[chosen]];
-        if call.ret.is_none() {
-            call.ret = Some(Register { initial: 0 }.apply(&mut state, &call.op));
-        } else {
-            call.returned = Some(now);
-            idle.push(call.process);
-            open.swap_remove(chosen);
-        }
-    }
-    calls
+    let op = |rng: &mut TestRng, n| if rng.below(2) == 0 { Read } else { Write(n + 1) };
+    busy_clients(&Register { initial: 0 }, (clients, size), &mut TestRng::new(3), op)
 }
 
 #[test]

@@ -4,8 +4,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
 use seedbed_judge::history::{Call, History, Sync, SyncKind};
 use seedbed_judge::linearizable::{self, Effort, judge_as_a_whole};
 use seedbed_judge::memory::Assumptions;
@@ -21,6 +19,7 @@ use seedbed_judge::{Calls, Model, model_named, witness};
 use serde::{Deserialize, Serialize};
 
 use super::oracle::needs_every_call;
+use super::random::{TestRng, busy_clients, cases};
 use super::search::erasures;
 
 /// An object with two independent parts, and operations that read or clear both.
@@ -65,24 +64,6 @@ impl Object for Chest {
             Act::Sum | Act::Empty => None,
         }
     }
-}
-
-struct TestRng(ChaCha8Rng);
-
-impl TestRng {
-    fn new(seed: u64) -> TestRng {
-        TestRng(ChaCha8Rng::seed_from_u64(seed))
-    }
-
-    fn below(&mut self, n: usize) -> usize {
-        self.0.next_u32() as usize % n
-    }
-}
-
-/// The number of histories; `SEEDBED_CASES` multiplies it.
-fn cases(usual: usize) -> usize {
-    let times = std::env::var("SEEDBED_CASES").ok().and_then(|times| times.parse().ok());
-    usual * times.unwrap_or(1)
 }
 
 /// A random history in which each call takes effect in order of invocation. Some responses are then
@@ -333,28 +314,10 @@ fn parts_that_are_searched_together_agree_with_the_definition() {
 
 /// Clients that always have a pending call, on several keys, some of which are hard to judge.
 fn busy(keys: usize, size: usize, rng: &mut TestRng, lies: bool) -> History<kv::Op, kv::Ret> {
-    let (mut calls, mut state) = (Vec::<Call<kv::Op, kv::Ret>>::new(), Kv.init());
-    let (mut open, mut idle): (Vec<usize>, Vec<u32>) = (Vec::new(), (0..24).collect());
-    let mut now = 0;
-    while calls.len() < size || !open.is_empty() {
-        now += 1;
-        if let Some(process) = idle.pop_if(|_| calls.len() < size) {
-            let key = rng.below(keys).to_string();
-            let op = if rng.below(5) == 0 { kv::Op::get(key) } else { kv::Op::append(key, "a") };
-            open.push(calls.len());
-            calls.push(Call::open(process, op, now));
-            continue;
-        }
-        let chosen = rng.below(open.len());
-        let call = &mut calls[open[chosen]];
-        if call.ret.is_none() {
-            call.ret = Some(Kv.apply(&mut state, &call.op));
-        } else {
-            call.returned = Some(now);
-            idle.push(call.process);
-            open.swap_remove(chosen);
-        }
-    }
+    let mut calls = busy_clients(&Kv, (24, size), rng, |rng, _| {
+        let key = rng.below(keys).to_string();
+        if rng.below(5) == 0 { kv::Op::get(key) } else { kv::Op::append(key, "a") }
+    });
     if lies {
         let read = calls.iter().rposition(|call| call.op.act == kv::Act::Get).expect("a read");
         calls[read].ret = Some(kv::Ret::Value(Some("b".to_owned())));
