@@ -40,26 +40,21 @@ pub fn explanation(path: &Run, violation: &Violation) -> Explanation {
     let Some(property) = properties.iter().position(|it| it.name == violation.property) else {
         return Explanation::default();
     };
+    let mut found = Explanation::default();
     match properties[property].kind {
-        Kind::History => {
-            Explanation { calls: contradicting_calls(last, property), ..Explanation::default() }
-        }
-        Kind::Events => {
-            Explanation { monitor: changes_of_monitor(path, property), ..Explanation::default() }
-        }
-        Kind::Liveness(_) => Explanation::default(),
-        kind @ (Kind::EachNode | Kind::EachPair | Kind::System | Kind::Quiescent) => Explanation {
-            of_states: true,
-            nodes: deciding_nodes(path, violation),
+        Kind::History => found.calls = contradicting_calls(last, property),
+        Kind::Events => found.monitor = changes_of_monitor(path, property),
+        Kind::Liveness(_) => {}
+        kind @ (Kind::EachNode | Kind::EachPair | Kind::System | Kind::Quiescent) => {
+            found.of_states = true;
+            found.nodes = deciding_nodes(path, violation);
             // At rest, nothing that is in flight changes a state.
-            would_undo: if kind == Kind::Quiescent {
-                Vec::new()
-            } else {
-                undone_by(last, property)
-            },
-            ..Explanation::default()
-        },
+            if kind != Kind::Quiescent {
+                found.would_undo = undone_by(last, property);
+            }
+        }
     }
+    found
 }
 
 /// The nodes whose states decide that a property is false in the last state, each with the step

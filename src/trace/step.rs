@@ -102,21 +102,12 @@ impl Changes {
             if old.status != new.status && (old.state.is_some() || new.state.is_none()) {
                 self.others.push(format!("n{n} is {}", format!("{:?}", new.status).to_lowercase()));
             }
-            self.others.extend(parts(
-                machine,
-                &format!("n{n}'s disk"),
-                old.durable(),
-                new.durable(),
-            ));
+            let disk = |old, new| parts(machine, &format!("n{n}'s disk"), old, new);
+            self.others.extend(disk(old.durable(), new.durable()));
             // The crash lost what was not synced.
             if new.status == Status::Down && new.disk() == old.durable() && new.disk() != old.disk()
             {
-                self.results.extend(parts(
-                    machine,
-                    &format!("n{n}'s disk"),
-                    old.disk(),
-                    new.disk(),
-                ));
+                self.results.extend(disk(old.disk(), new.disk()));
             }
         }
     }
