@@ -16,7 +16,7 @@
 use std::collections::BTreeSet;
 
 use super::definition::{Fast, Judge, Model, Need};
-use crate::memory::{Memory, Source, View, Views, real_time, returns};
+use crate::memory::{Memory, Source, View, Views, real_time};
 
 /// The model.
 pub const MODEL: Model = Model {

@@ -9,7 +9,7 @@
 //! matters.
 
 use super::definition::{Fast, Judge, Model};
-use crate::memory::{self, Clocks, Memory, View, Views, returns};
+use crate::memory::{self, Clocks, Memory, View, Views};
 
 /// The model.
 pub const MODEL: Model = Model {
