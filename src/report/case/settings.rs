@@ -40,6 +40,7 @@ impl AnyScenario {
     }
 
     /// Applies settings to the large world, for a simulation. Refuses those of searches alone.
+    #[cfg(feature = "cli")]
     pub(crate) fn simulated_with(
         &self,
         settings: &[String],
