@@ -17,6 +17,7 @@ mod regressions;
 mod resting;
 mod shrinking;
 mod simulating;
+mod spaces;
 mod symmetry;
 
 use seedbed::protocol::{Context, Input, NodeId};

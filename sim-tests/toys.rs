@@ -95,7 +95,7 @@ pub fn started(instance: &Arc<Instance>) -> World {
 
 /// The actions that are enabled, in words.
 pub fn words(world: &World) -> Vec<String> {
-    world.system.instance.trace(&world.actions())
+    world.system.instance.trace(&world.enabled())
 }
 
 /// Whether an action is enabled.
@@ -112,7 +112,7 @@ pub fn can(world: &World, action: &str) -> bool {
 pub fn go(world: &World, actions: &[&str]) -> World {
     let mut world = world.clone();
     for wanted in actions {
-        let enabled = world.actions();
+        let enabled = world.enabled();
         let action = words(&world).iter().position(|action| action == wanted);
         let action =
             action.unwrap_or_else(|| panic!("`{wanted}` is not among {:?}", words(&world)));

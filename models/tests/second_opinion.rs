@@ -155,7 +155,7 @@ fn histories(instance: &Arc<Instance>) -> HashSet<Arc<world::Record>> {
     let mut histories = HashSet::new();
     while let Some(world) = open.pop() {
         histories.insert(Arc::clone(&world.system.history));
-        for action in world.actions() {
+        for action in world.enabled() {
             let next = world.after(&action).expect("an enabled action can be done");
             if seen.insert(next.clone()) {
                 open.push(next);

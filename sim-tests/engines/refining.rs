@@ -221,7 +221,7 @@ fn impossible_deliveries_without_effect_are_refused() {
     assert_eq!(changed(&|log| log[1].did = ActionKind::Deliver(N1, N0, one)), 1, "of another link");
     assert_eq!(changed(&|log| log[1].choices = vec![2]), 1, "a choice out of range");
     assert_eq!(changed(&|log| log[1].choices = vec![]), 1, "a choice is missing");
-    let partition = World::starts(&instance).next().unwrap().0.actions();
+    let partition = World::starts(&instance).next().unwrap().0.enabled();
     let partition = partition
         .into_iter()
         .find(|action| matches!(action.did, ActionKind::Partition(_)))

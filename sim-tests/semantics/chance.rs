@@ -44,8 +44,7 @@ fn choices_without_effect_only_use_up_the_message() {
             toy.log.push(1);
         }
     }));
-    let transitions = world.system.instance.trace(&world.transitions());
-    assert_eq!(transitions, ["n0 gets 1 from n0, choosing 1"]);
+    assert!(world.enabled().iter().map(|action| world.is_in_vain(action)).eq([false, true]));
     let [used, ignored] = &words(&world)[..] else { panic!("{:?}", words(&world)) };
     assert_eq!([used, ignored], ["n0 gets 1 from n0, choosing 1", "n0 gets 1 from n0, choosing 0"]);
     assert!(words(&go(&world, &[ignored])).is_empty());

@@ -51,7 +51,7 @@ fn a_crash_loses_state_and_timers_and_keeps_the_disk() {
 fn torn_calls(lost_saves: u32) -> Vec<(u16, bool, u8, bool, bool)> {
     let world = start(toys(crashing(1, 1, lost_saves), reads_disk, saves));
     let torn = world
-        .actions()
+        .enabled()
         .into_iter()
         .filter(|action| action.torn.is_some() && matches!(action.did, ActionKind::Call(..)));
     let outcome = |action: Action| {
@@ -109,7 +109,7 @@ fn a_crash_between_steps_may_lose_unsynced_saves_where_there_is_a_budget() {
 fn torn_steps_and_lost_saves_are_crashes_within_their_budgets() {
     let torn = |params| {
         let world = start(toys(params, reads_disk, saves));
-        world.actions().into_iter().filter(|action| action.torn.is_some()).count()
+        world.enabled().into_iter().filter(|action| action.torn.is_some()).count()
     };
     assert_eq!((torn(crashing(0, 1, 0)), torn(crashing(1, 0, 0))), (0, 0));
     assert!(torn(crashing(1, 1, 0)) > 0);
@@ -225,7 +225,7 @@ fn steady_servers_never_fail() {
     };
     let free = toys(params, reads_disk, saves).servers(1);
     let steady = free.clone().steady_servers();
-    let [free_world, steady_world] = [&free, &steady].map(|it| start(it.clone()).actions());
+    let [free_world, steady_world] = [&free, &steady].map(|it| start(it.clone()).enabled());
     assert!(fail(&free_world, N0) > 4, "it crashes, pauses, jumps, and a step is torn");
     assert_eq!((fail(&steady_world, N0), fail(&steady_world, N1)), (0, 4));
     let by_seed = |scenario: &Scenario<Toy>, node| {

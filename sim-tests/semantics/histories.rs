@@ -58,7 +58,7 @@ fn play_in(instance: &Arc<Instance>, events: &[Event]) -> World {
     for (client, end) in events {
         let open = world.system.clients[*client].open.is_some();
         let timer = |timer: Timer| instance.machine.words(timer) == client.to_string();
-        let action = world.actions().into_iter().find(|action| match action.did {
+        let action = world.enabled().into_iter().find(|action| match action.did {
             ActionKind::Call(call, ..) => !open && usize::from(call.process.0) % CLIENTS == *client,
             ActionKind::Fire(_, name) => open && timer(name) && action.choices == [*end as u32],
             _ => false,

@@ -1,5 +1,6 @@
 //! Links, loss, duplication, and deliveries without effect.
 
+use seedbed::check::space::Space;
 use seedbed::protocol::{Context, Input};
 use seedbed::scenario::Scenario;
 use seedbed::world::{Clocks, Links, Params, World};
@@ -189,7 +190,7 @@ fn a_search_uses_up_a_message_only_before_it_would_be_noticed() {
     };
     let searched = |scenario: Scenario<Toy>| {
         let world = start(scenario);
-        world.system.instance.trace(&world.searched())
+        world.system.instance.trace(&Space::new(&world.system.instance).actions(&world))
     };
     let world = || toys(quiet(2), boots, waits);
     assert_eq!(searched(world()), ["n1's timer 1 fires", TWO]);

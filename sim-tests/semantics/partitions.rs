@@ -51,7 +51,7 @@ fn world(kind: PartitionKind, in_flight: InFlight) -> World {
 /// The messages 1 or 2 that can arrive, by sender and receiver.
 fn arriving(world: &World, wanted: u8) -> Vec<(u8, u8)> {
     let wanted = number_of(&world.system.instance, wanted);
-    let pairs = world.actions().into_iter().filter_map(|action| match action.did {
+    let pairs = world.enabled().into_iter().filter_map(|action| match action.did {
         ActionKind::Deliver(from, to, msg) if msg == wanted => Some((from.0, to.0)),
         _ => None,
     });
@@ -64,7 +64,7 @@ fn links(may: impl Fn(u8, u8) -> bool) -> Vec<(u8, u8)> {
 }
 
 fn partitions(world: &World) -> Vec<Action> {
-    let actions = world.actions().into_iter();
+    let actions = world.enabled().into_iter();
     actions.filter(|action| matches!(action.did, ActionKind::Partition(_))).collect()
 }
 
@@ -130,7 +130,7 @@ fn there_is_one_partition_at_a_time_within_the_budget_and_its_end_is_no_fault() 
     let partition = go(&world, &["partition: isolate n0"]);
     assert_eq!(words(&partition), ["n0 gets 0 from n0", "the partition heals"]);
     let heal =
-        partition.actions().into_iter().find(|action| action.did == ActionKind::Heal).unwrap();
+        partition.enabled().into_iter().find(|action| action.did == ActionKind::Heal).unwrap();
     assert!(!heal.is_fault() && partition.can_go_on());
     let again =
         go(&partition, &["the partition heals", "partition: isolate n1", "the partition heals"]);

@@ -162,7 +162,7 @@ fn faults_end_before_a_world_is_quiescent_and_late_nodes_stay_absent() {
     assert_eq!([0, 1, 2].map(status), [Status::Up; 3]);
     assert_eq!((status(3), rest.system.partition), (Status::Absent, None));
     assert_eq!(log_of(&rest, 1), [7]);
-    assert!(rest.actions().iter().all(|action| !action.is_fault()), "no fault is left");
+    assert!(rest.enabled().iter().all(|action| !action.is_fault()), "no fault is left");
 }
 
 #[test]

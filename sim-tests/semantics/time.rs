@@ -275,7 +275,7 @@ fn reads_stopwatch(params: Params, ticks: usize) -> Vec<Vec<u32>> {
     let mut scenario = toys(params, boots, reads);
     scenario = scenario.stopwatches();
     let world = go(&start(scenario), &vec![TICK; ticks]);
-    let reads = world.actions().into_iter();
+    let reads = world.enabled().into_iter();
     let reads = reads.filter(|action| world.system.instance.words(action).starts_with("n0 gets"));
     reads.map(|action| log_of(&world.after(&action).unwrap(), 0).to_vec()).collect()
 }

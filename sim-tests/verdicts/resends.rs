@@ -2,12 +2,13 @@
 //! any number of times, also late. Other equal messages are counted.
 
 use seedbed::check::reduce::Reduce;
+use seedbed::check::space::{Resends, Space};
 use seedbed::check::{CheckOptions, Search, Verdict, check};
 use seedbed::prelude::*;
 use seedbed::scenario::{AnyScenario, Interchange};
 use seedbed::trace::TraceFile;
 use seedbed::trace::shrink::ShrinkOptions;
-use seedbed::world::{Renaming, Resends};
+use seedbed::world::Renaming;
 
 use super::heartbeats::beats;
 use super::{checked, checked_twice, simulated};
@@ -259,8 +260,8 @@ fn two_old_copies_are_found() {
     checked_twice(booking(books_with_one_note));
     assert_eq!(confirmed(booking(books_with_one_note)), "no seat stays booked");
     // A search that keeps one copy misses this.
-    let counted = booking(books_with_one_note).instance().with_resends(Resends::Counted);
-    assert_eq!(check(&counted, CheckOptions::default()).verdict, Verdict::Holds);
+    let counted = Space::with(&booking(books_with_one_note).instance(), Resends::Counted);
+    assert_eq!(seedbed::check::search(&counted, CheckOptions::default()).verdict, Verdict::Holds);
 }
 
 /// Until it is called, node 0 tells both others the same, again and again.

@@ -434,7 +434,7 @@ impl Bfs {
         worker: &mut impl Worker,
         goals: (usize, HashSet<Vec<u8>>),
         steps: impl Fn(Option<&T>) -> I,
-        record_of: impl Fn(&T) -> Vec<u8>,
+        mut record_of: impl FnMut(&T) -> Vec<u8>,
     ) -> Option<Vec<A>> {
         let (mut levels, mut path, mut here) = (self.levels_to(worker, goals), Vec::new(), None);
         while let Some(level) = levels.pop() {

@@ -9,17 +9,15 @@
 use std::collections::HashMap;
 use std::hash::BuildHasherDefault;
 
-use crate::world::Digest;
+use crate::world::{Digest, Part, Topic};
 
-use super::bfs;
 use super::cycles::LocalStep;
 use super::vector::StateVector;
 
-/// The maximum number of parts that a cached result may read besides its subject.
-const PARTS: usize = 6;
+/// The contents of the parts that a result depends on, if there are at most [`FEW`].
+type Key = (u64, u64);
 
-/// The contents of the parts that a result depends on.
-type Key = [u32; PARTS];
+const FEW: usize = 4;
 
 /// One step, as a change of the state.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,16 +54,6 @@ pub struct Sort {
     pub asleep: u64,
 }
 
-impl bfs::Step for Sort {
-    fn is_suspect(self) -> bool {
-        self.suspect
-    }
-
-    fn asleep(self) -> u64 {
-        self.asleep
-    }
-}
-
 /// A cached step, as consecutive words, since they are read together. The head has the number of
 /// changed parts and of sent messages, the copies and the sort. Then come the changed parts with
 /// their contents, and the sent messages.
@@ -86,11 +74,6 @@ impl Step<'_> {
     pub fn parts(self) -> impl Iterator<Item = (usize, u32)> {
         self.parts.iter().map(|[part, name]| (*part as usize, *name))
     }
-
-    /// The new contents of a part, if it changes.
-    pub fn new_contents(self, part: usize) -> Option<u32> {
-        self.parts().find_map(|(changed, name)| (changed == part).then_some(name))
-    }
 }
 
 /// The words in the head.
@@ -107,6 +90,23 @@ pub struct Span {
     pub reads: u64,
 }
 
+impl Span {
+    /// Whether nothing is enabled.
+    #[inline]
+    pub fn is_empty(self) -> bool {
+        self.first == self.end
+    }
+}
+
+/// The steps about one topic in a state.
+#[derive(Clone, Copy, Debug)]
+pub struct Enabled {
+    pub topic: Topic,
+    pub span: Span,
+    /// The part on which they always depend.
+    pub base: Part,
+}
+
 /// The index of the results of a query; 0 if the query is new.
 pub type Place = u32;
 
@@ -116,21 +116,14 @@ pub const NOTHING: Place = 1;
 /// From here on, an index refers to a single step, which is the only result of the query.
 const ALWAYS: Place = 1 << 31;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Answers {
     /// The parts that the results depend on.
     reads: Vec<u8>,
+    /// The result that was asked for last. Neighbours in a level mostly have the same.
+    last: (Key, Span),
+    /// All results, if there are several.
     known: HashMap<Key, Span, BuildHasherDefault<Digest>>,
-    always: Option<Span>,
-}
-
-/// The response of the cache to a query.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Known {
-    /// These steps.
-    Steps(Span),
-    /// The result is not cached.
-    Unknown,
 }
 
 /// All results so far.
@@ -138,8 +131,8 @@ pub enum Known {
 pub struct TransitionCache {
     steps: Vec<u32>,
     answers: Vec<Answers>,
-    /// The first of the steps that will not be cached, if there are any.
-    passing: Option<u32>,
+    /// The results that depend on more than a few parts, by their contents and then the query.
+    wide: HashMap<Vec<u32>, Span, BuildHasherDefault<Digest>>,
 }
 
 impl TransitionCache {
@@ -182,24 +175,22 @@ impl TransitionCache {
         self.steps.extend(&change.sent);
     }
 
-    /// Looks up the result of a query that may be cached, for a state.
+    /// Looks up the result of a query for a state, unless its index is [`NOTHING`].
     #[inline]
-    pub fn recall(&self, place: Place, state: &StateVector) -> Known {
-        if place == NOTHING {
-            return Known::Steps(Span { first: 0, end: 0, reads: 0 });
-        }
+    pub fn recall(&mut self, place: Place, state: &StateVector) -> Option<Span> {
         if place >= ALWAYS {
             let first = place - ALWAYS;
-            return Known::Steps(Span { first, end: self.after(first), reads: 0 });
+            return Some(Span { first, end: self.after(first), reads: 0 });
         }
-        let Some(answers) = (place as usize).checked_sub(2).map(|n| &self.answers[n]) else {
-            return Known::Unknown;
-        };
-        if let Some(span) = answers.always {
-            return Known::Steps(span);
+        let answers = &mut self.answers[(place as usize).checked_sub(2)?];
+        if answers.reads.len() > FEW {
+            return self.wide.get(&wide_key(place, &answers.reads, state)).copied();
         }
         let key = key_of(&answers.reads, state);
-        answers.known.get(&key).map_or(Known::Unknown, |span| Known::Steps(*span))
+        if key != answers.last.0 {
+            answers.last = (key, *answers.known.get(&key)?);
+        }
+        Some(answers.last.1)
     }
 
     /// Adds the result for a state: its steps, and the parts that it read besides the subject.
@@ -221,59 +212,33 @@ impl TransitionCache {
             return (ALWAYS + first, span);
         }
         let n = (place as usize).checked_sub(2).unwrap_or(self.answers.len());
-        if n == self.answers.len() {
-            let known = HashMap::default();
-            self.answers.push(Answers { reads: Vec::new(), known, always: None });
-        }
-        let answers = &mut self.answers[n];
+        self.answers.resize_with(self.answers.len().max(n + 1), Answers::default);
+        let (place, answers) = (n as u32 + 2, &mut self.answers[n]);
         let more = reads.iter().copied().filter(|part| !answers.reads.contains(part));
         let more: Vec<u8> = more.collect();
-        if !more.is_empty() {
-            answers.reads.extend(more);
+        answers.reads.extend(&more);
+        if answers.reads.len() > FEW {
+            self.wide.insert(wide_key(place, &answers.reads, state), span);
+            return (place, span);
+        }
+        let before = std::mem::replace(&mut answers.last, (key_of(&answers.reads, state), span));
+        if more.is_empty() && !answers.reads.is_empty() {
+            answers.known.extend([before, answers.last]);
+        } else {
             answers.known.clear();
         }
-        match answers.reads.len() {
-            0 => answers.always = Some(span),
-            few if few <= PARTS => {
-                let key = key_of(&answers.reads, state);
-                answers.known.insert(key, span);
-            }
-            _ => self.passing = Some(first),
-        }
-        (n as u32 + 2, span)
-    }
-
-    /// Keeps the steps of the last result, although it reads too much to be found again.
-    pub fn keep_passing(&mut self) {
-        self.passing = None;
-    }
-
-    /// Whether the last result will be discarded.
-    #[inline]
-    pub fn is_passing(&self) -> bool {
-        self.passing.is_some()
-    }
-
-    /// Discards the steps of a result that reads too much to be cached.
-    pub fn let_go(&mut self) {
-        if let Some(first) = self.passing.take() {
-            self.steps.truncate(first as usize);
-        }
+        (place, span)
     }
 }
 
 /// The indices of results by row and column. It is an array while that is small, and then a map.
 /// Mostly nothing is enabled, so each position also has a bit for that: the bits fit into the
-/// processor's cache, the indices do not. Another bit says that this stays so after any step that
-/// leads to another row.
+/// processor's cache, the indices do not.
 #[derive(Debug, Default)]
 pub struct CacheIndex {
     width: usize,
     dense: Vec<Place>,
     nothing: Vec<u64>,
-    steady: Vec<u64>,
-    /// For each row, those that may follow it.
-    next: Vec<Vec<u32>>,
     sparse: HashMap<(u32, u32), Place, BuildHasherDefault<Digest>>,
 }
 
@@ -287,44 +252,6 @@ impl CacheIndex {
         let at = row as usize * self.width + column as usize;
         let known = (column as usize) < self.width && at < self.dense.len();
         known && self.nothing[at / 64] >> (at % 64) & 1 == 1
-    }
-
-    /// Whether it is known that nothing is enabled there, nor after the next step.
-    #[inline]
-    pub fn is_steady(&self, row: u32, column: u32) -> bool {
-        let at = row as usize * self.width + column as usize;
-        (column as usize) < self.width
-            && self.steady.get(at / 64).is_some_and(|word| word >> (at % 64) & 1 == 1)
-    }
-
-    /// Notes that nothing is enabled there, nor after the next step.
-    pub fn set_steady(&mut self, row: u32, column: u32) {
-        let at = row as usize * self.width + column as usize;
-        if (column as usize) < self.width && at < self.dense.len() {
-            self.steady.resize(self.nothing.len(), 0);
-            self.steady[at / 64] |= 1 << (at % 64);
-        }
-    }
-
-    /// The rows that may follow this one.
-    pub fn next(&self, row: u32) -> &[u32] {
-        self.next.get(row as usize).map_or(&[], |next| next)
-    }
-
-    /// Adds a row that may follow another one, of which nothing is steady any more. Returns whether
-    /// it is new.
-    pub fn add_next(&mut self, row: u32, next: u32) -> bool {
-        let at = row as usize;
-        self.next.resize(self.next.len().max(at + 1), Vec::new());
-        let is_new = !self.next[at].contains(&next);
-        if is_new {
-            self.next[at].push(next);
-            // The neighbours in the same words are found out again.
-            let words = at * self.width / 64..((at + 1) * self.width).div_ceil(64);
-            let words = words.start.min(self.steady.len())..words.end.min(self.steady.len());
-            self.steady[words].fill(0);
-        }
-        is_new
     }
 
     /// The index at this position; 0 if there is none.
@@ -373,7 +300,6 @@ impl CacheIndex {
         }
         (self.width, self.dense) = (width, wider);
         self.nothing = vec![0; self.dense.len().div_ceil(64)];
-        self.steady.clear();
         for at in (0..self.dense.len()).filter(|at| self.dense[*at] == NOTHING) {
             self.nothing[at / 64] |= 1 << (at % 64);
         }
@@ -385,10 +311,22 @@ fn bits(parts: &[u8]) -> u64 {
     parts.iter().fold(0, |bits, part| bits | 1 << (part % 64))
 }
 
+#[inline]
 fn key_of(reads: &[u8], state: &StateVector) -> Key {
-    let mut key = [0; PARTS];
-    for (word, part) in key.iter_mut().zip(reads) {
-        *word = state.parts[usize::from(*part)];
+    let names = reads.iter().map(|part| state.parts[usize::from(*part)]);
+    names.fold((0, 0), |(one, other), name| (other, one << 32 | u64::from(name)))
+}
+
+fn wide_key(place: Place, reads: &[u8], state: &StateVector) -> Vec<u32> {
+    reads.iter().map(|part| state.parts[usize::from(*part)]).chain([place]).collect()
+}
+
+/// What is known about a name, which is found out the first time.
+#[inline]
+pub fn recall<T: Copy>(known: &mut Vec<Option<T>>, name: u32, find: impl FnOnce() -> T) -> T {
+    let name = name as usize;
+    if name >= known.len() {
+        known.resize(name + 1, None);
     }
-    key
+    *known[name].get_or_insert_with(find)
 }

@@ -4,6 +4,7 @@
 //! differs from run to run, so no output depends on it. Edges are found by expanding every state
 //! once more with the transition cache. Each takes 12 bytes.
 
+use std::cell::RefCell;
 use std::collections::HashMap;
 
 use crate::process;
@@ -13,9 +14,11 @@ use super::CheckOptions;
 use super::bfs::{Sink, Worker as Expands};
 use super::cache::Sort;
 use super::components;
+use super::records::Records;
+use super::shared::Shared;
 use super::store::Store;
 use super::vector::{StateVector, hash_of};
-use super::worker::{Shared, Worker};
+use super::worker::Worker;
 
 /// The number of a state.
 pub type State = u32;
@@ -41,6 +44,7 @@ pub struct Edge {
 pub struct Graph<'a> {
     shared: &'a Shared,
     store: &'a Store,
+    records: RefCell<Records<'a>>,
     /// For each shard, the number of its first state, and where each record begins and the last one
     /// ends.
     begins: Vec<(State, Vec<u32>)>,
@@ -95,13 +99,15 @@ impl<'a> Graph<'a> {
         if store.ends().iter().any(|end| u32::try_from(*end).is_err()) {
             return Err("there are too many states to look for cycles".to_owned());
         }
-        let interner = shared.interner.read().expect("no thread panics with names");
+        let interner = shared.interner();
         let calls = interner.parts[Part::Calls.index()].values().iter();
         let open = calls.map(|calls| calls.calls().is_some_and(|(_, open)| open)).collect();
         drop(interner);
         let (begins, first, edges, calls) = (Vec::new(), vec![0], Vec::new(), Vec::new());
         let (deeds, duties) = (Vec::new(), Vec::new());
-        let mut graph = Graph { shared, store, begins, first, edges, calls, open, deeds, duties };
+        let records = RefCell::new(Records::new(shared));
+        let mut graph =
+            Graph { shared, store, records, begins, first, edges, calls, open, deeds, duties };
         graph.number();
         let has_liveness = shared.instance.liveness().next().is_some();
         let mut edges = Vec::new();
@@ -172,7 +178,7 @@ impl<'a> Graph<'a> {
     }
 
     fn number(&mut self) {
-        let parts = Part::FIXED + usize::from(self.shared.instance.nodes());
+        let parts = self.shared.parts();
         let (mut first, mut vector) = (0, StateVector::default());
         for (shard, end) in self.store.ends().into_iter().enumerate() {
             let shard = self.store.shard(shard);
@@ -223,7 +229,7 @@ impl<'a> Graph<'a> {
 
     /// The number of a world's state.
     pub fn state_of(&self, world: &World) -> Option<State> {
-        self.number_of(&self.shared.record_of(world))
+        self.number_of(&self.records.borrow_mut().of(world))
     }
 
     /// The world of a state.
@@ -297,7 +303,7 @@ fn deeds_of(shared: &Shared) -> (Vec<Deed>, Vec<ActionKind>) {
             duties.len() as u32
         })
     };
-    let interner = shared.interner.read().expect("no thread panics with names");
+    let interner = shared.interner();
     let steps = interner.steps.values().iter().map(|step| {
         let (did, replaced) = &**step;
         let replaced = replaced.iter().map(|(node, timer)| duty(ActionKind::Fire(*node, *timer)));

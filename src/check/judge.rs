@@ -3,13 +3,15 @@
 //! property, and which, as it does for every engine.
 
 use std::collections::HashSet;
+use std::hash::BuildHasherDefault;
+use std::sync::Arc;
 
 use crate::protocol::NodeId;
 use crate::world::panics::caught;
-use crate::world::{Content, Instance, Kind, Part, Renaming, World};
+use crate::world::{Content, Digest, Instance, Kind, Part, Renaming, World};
 
+use super::shared::Shared;
 use super::vector::StateVector;
-use super::worker::Shared;
 
 /// The states that are known to violate nothing.
 pub struct Judge {
@@ -19,7 +21,7 @@ pub struct Judge {
     has_quiescent: bool,
     /// For each two nodes, the pairs of states that violate nothing.
     pairs: Vec<Pairs>,
-    systems: HashSet<Box<[u32]>>,
+    systems: HashSet<Box<[u32]>, BuildHasherDefault<Digest>>,
 }
 
 /// A set of pairs of numbers. It is a bit matrix while that is small, and then a hash set.
@@ -44,7 +46,7 @@ impl Judge {
             has_systems: has(Kind::System),
             has_quiescent: has(Kind::Quiescent),
             pairs: vec![Pairs::default(); nodes * nodes],
-            systems: HashSet::new(),
+            systems: HashSet::default(),
         }
     }
 
@@ -56,13 +58,7 @@ impl Judge {
 
     /// Whether a changed node may violate a property together with another.
     #[inline]
-    pub fn suspects_pairs(
-        &mut self,
-        state: &StateVector,
-        changed: usize,
-        shared: &Shared,
-        content: impl Fn(usize, u32) -> std::sync::Arc<Content>,
-    ) -> bool {
+    pub fn suspects_pairs(&mut self, state: &StateVector, changed: usize, shared: &Shared) -> bool {
         if !self.has_pairs {
             return false;
         }
@@ -74,7 +70,11 @@ impl Judge {
                 continue;
             }
             let part = |node: usize| Part::Node(NodeId(node as u8));
-            let (first, second) = (content(one, name(one)), content(two, name(two)));
+            let [first, second] = [one, two].map(|node| {
+                Arc::clone(
+                    &shared.interner().parts[Part::FIXED + node].values()[name(node) as usize],
+                )
+            });
             let pair = ((part(one), &*first), (part(two), &*second));
             let images = shared.images(pair.0.0, pair.0.1);
             let mut images = images.zip(shared.images(pair.1.0, pair.1.1));
@@ -90,10 +90,9 @@ impl Judge {
 
     /// Whether a state may violate a property of the system, or one that is judged at rest.
     pub fn suspects_system(&mut self, state: &StateVector, shared: &Shared) -> bool {
-        let Shared { property_checker, instance, renamings, interner, .. } = shared;
-        let world = |flights: &[u32]| {
-            interner.read().expect("no thread panics with names").world_of(&state.parts, flights)
-        };
+        let Shared { property_checker, instance, .. } = shared;
+        let renamings = &shared.reductions.renamings;
+        let world = |flights: &[u32]| shared.interner().world_of(&state.parts, flights);
         if self.has_systems && !self.systems.contains(&*state.parts) {
             let is_broken = |world: &World| {
                 let broken = || property_checker.system(instance.machine(), &world.system);

@@ -19,7 +19,7 @@ use crate::world::verify::{Violation, WELL_FORMED, repeated};
 use crate::world::{Action, CALLS_RETURN, Liveness, System, World};
 
 use super::graph::{Back, Edge, FAR, Graph, State};
-use super::worker::{MARKS_MAX, Shared};
+use super::shared::{MARKS_MAX, Shared};
 
 /// A run that violates a liveness property.
 pub struct Lasso {
@@ -33,7 +33,7 @@ pub struct Lasso {
 
 /// The first liveness property that is violated in the graph of all states; or why that can't be
 /// judged.
-pub fn broken(shared: &Shared, graph: &Graph<'_>) -> Result<Option<Lasso>, String> {
+pub fn broken<'a>(shared: &'a Shared, graph: &'a Graph<'a>) -> Result<Option<Lasso>, String> {
     let marks = shared.liveness_mark_count();
     if marks > MARKS_MAX {
         return Err(format!(
@@ -229,7 +229,7 @@ impl<'a> Judge<'a> {
 
     /// Walks a cycle in a component that takes every owed action or visits a state in which it is
     /// not enabled.
-    fn walk_cycle(&self, walk: &mut Walk<'_>, traps: &[u32]) {
+    fn walk_cycle(&self, walk: &mut Walk<'_, '_>, traps: &[u32]) {
         let begin = walk.state;
         let stays =
             |edge: &Edge| traps[edge.to as usize] == traps[begin as usize] && self.goes(edge);
@@ -310,17 +310,17 @@ impl<'a> Judge<'a> {
 }
 
 /// A run in the world, and its position in the graph.
-struct Walk<'a> {
-    judge: &'a Judge<'a>,
+struct Walk<'j, 'a> {
+    judge: &'j Judge<'a>,
     world: World,
     state: State,
     trace: Vec<Action>,
     edges: Vec<Edge>,
 }
 
-impl<'a> Walk<'a> {
+impl<'j, 'a> Walk<'j, 'a> {
     /// Starts in the initial state with the least distance; `None` if it can't be reached from any.
-    fn to_nearest(judge: &'a Judge<'a>, near: &[u32]) -> Option<Self> {
+    fn to_nearest(judge: &'j Judge<'a>, near: &[u32]) -> Option<Self> {
         let starts = World::starts(&judge.shared.instance).map(|(world, action)| {
             let state = judge.graph.state_of(&world).expect("every start is stored");
             Walk { judge, world, state, trace: vec![action], edges: Vec::new() }
@@ -332,11 +332,8 @@ impl<'a> Walk<'a> {
     /// Takes the first action, in the world's order, whose edge is accepted.
     fn step(&mut self, pick: impl Fn(State, &Edge) -> bool) -> Edge {
         let Judge { shared, graph, .. } = self.judge;
-        let found = self.world.searched().into_iter().find_map(|action| {
-            let next = self.world.successor(&action).expect("an enabled action can be done");
-            let mut interner = shared.interner.write().expect("no thread panics with names");
-            let number = interner.step_of(&action, &next);
-            drop(interner);
+        let found = shared.space.steps(&self.world).find_map(|(action, next)| {
+            let number = shared.interner_mut().step_of(&action, &next);
             let to = graph.state_of(&next).expect("every state is stored");
             let edge = Edge { to, step: number, marks: shared.liveness_marks(&next) };
             pick(self.state, &edge).then_some((action, next, edge))

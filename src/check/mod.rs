@@ -1,11 +1,14 @@
 //! Exhaustive checking: the compact engine explores every interleaving of a small world.
 //!
+//! What is searched is a [`space::Space`]: the world, without what no verdict depends on.
+//!
 //! Most steps in a distributed world happen at one node. One node has few states, few messages and
 //! few histories, but they combine into many worlds. So the search stores each distinct part of a
 //! world once and refers to it by number (`interner`). A state is a short vector of such numbers
 //! (`vector`), stored whole (`store`). The interpreter in `crate::world` runs a step only once for
 //! each state of its node, and the result is cached together with the parts of the world that the
-//! step read (`cache`). No semantics is implemented a second time here.
+//! step read (`steps`, `ticks`, `copies`). A `worker` puts successors together from these results,
+//! and on a sample of the states an audit compares them with those of the space.
 //!
 //! The search is breadth first, level by level (`search` and `bfs`). A level is the same set of
 //! states in whatever order they are found. So counts, verdict and counterexample do not depend on
@@ -22,22 +25,29 @@
 //!
 //! `crate::stateright` runs the same worlds in stateright's checker, as a second opinion.
 
-mod audit;
 pub(crate) mod bfs;
 pub(crate) mod cache;
 pub(crate) mod components;
+mod copies;
 mod cycles;
+mod deprecated;
 mod graph;
 pub(crate) mod growth;
 pub(crate) mod interner;
 mod judge;
 mod lasso;
+mod names;
+mod records;
 pub mod reduce;
-pub(crate) mod search;
+mod search;
+mod shared;
 pub(crate) mod sleep;
+pub mod space;
 pub(crate) mod stages;
+mod steps;
 pub(crate) mod store;
 mod symmetry;
+mod ticks;
 pub(crate) mod vector;
 mod worker;
 
@@ -46,8 +56,10 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::world::verify::{PropertyChecker, Violation, repeated};
-use crate::world::{Action, Instance, World};
+use crate::world::verify::Violation;
+use crate::world::{Action, Instance};
+
+pub use search::search;
 
 use reduce::{InjectedBug, Reduce, Reduction};
 
@@ -160,7 +172,7 @@ pub struct CountedCopies {
 /// # Panics
 /// If the options name one of stateright's searches: `crate::stateright::check` runs those.
 pub fn check(instance: &Arc<Instance>, options: CheckOptions) -> Checked {
-    stages::decided(instance, options, search::search)
+    stages::decided(instance, options, search)
 }
 
 /// The result of a search.
@@ -197,37 +209,4 @@ pub struct Checked {
     pub trace: Vec<Action>,
     /// The number of steps before the cycle, if the trace ends in one.
     pub cycle: Option<usize>,
-}
-
-impl Checked {
-    /// Takes back a violation that is there only because the search did not keep a resend.
-    pub(crate) fn with_resends_in_mind(self, instance: &Arc<Instance>) -> Self {
-        let Verdict::Violated(violation) = &self.verdict else { return self };
-        let lost = || World::with_lost_resends(instance, &self.trace);
-        let Some(end) = self.drops_resends.then(lost).flatten() else { return self };
-        let still = PropertyChecker::new(instance).examine(&end);
-        if still.is_some_and(|still| still.property == violation.property) {
-            return self;
-        }
-        let reason = format!(
-            "\"{}\" may be violated only because a resend was not kept; repeat it with resends={}",
-            violation.property,
-            instance.params.resends + 1
-        );
-        let verdict = Verdict::Incomplete { reason };
-        Checked { verdict, exhausted: false, trace: Vec::new(), cycle: None, ..self }
-    }
-
-    /// The same with every arrival as a step of its own.
-    pub(crate) fn with_arrivals(self, instance: &Arc<Instance>) -> Self {
-        let (trace, cycle) = World::each_arrival(instance, self.trace, self.cycle);
-        let verdict = match (self.verdict, cycle) {
-            (Verdict::Violated(found), Some(begin)) if instance.params.prompt => {
-                let reason = repeated(begin, trace.len() - 1 - begin);
-                Verdict::Violated(Violation { reason, ..found })
-            }
-            (verdict, _) => verdict,
-        };
-        Checked { verdict, trace, cycle, ..self }
-    }
 }

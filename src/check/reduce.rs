@@ -1,6 +1,14 @@
 //! The reductions of an exhaustive search, and what they saved.
 
+use std::collections::HashSet;
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
+
+use crate::world::{Instance, Renaming, World};
+
+/// The most nodes and clients for sleep sets. Each of them, and each part of the world, has one bit.
+pub(super) const ACTORS_MAX: u32 = 56;
 
 /// Which reductions a search makes, where they are sound.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,6 +53,67 @@ pub enum InjectedBug {
     BothOrders,
     /// A node stays in the sleep set although a message was sent to it.
     KeepsReceiversAsleep,
+}
+
+/// The reductions that a search makes: those that were requested and are sound in its world.
+pub(super) struct Reductions {
+    requested: Reduce,
+    /// The renamings for symmetry reduction; empty without it.
+    pub renamings: Vec<Renaming>,
+    /// Whether partial-order reduction is on.
+    pub sleeps: bool,
+    pub injected_bug: InjectedBug,
+    refused: Vec<String>,
+}
+
+impl Reductions {
+    pub fn new(
+        instance: &Arc<Instance>,
+        requested: Reduce,
+        by_fingerprint: bool,
+        injected_bug: InjectedBug,
+    ) -> Self {
+        let mut refused = Vec::new();
+        let renamings = if requested.symmetry() { renamings(instance) } else { Ok(Vec::new()) };
+        let renamings =
+            renamings.map_err(|why| refused.push(format!("symmetry: {why}"))).unwrap_or_default();
+        let few = instance.params.nodes + instance.params.clients <= ACTORS_MAX;
+        let sleeps = requested.order() && few && !by_fingerprint;
+        if requested.order() && !sleeps {
+            refused.push(format!(
+                "order: it needs whole states, and at most {ACTORS_MAX} nodes and clients"
+            ));
+        }
+        Reductions { requested, renamings, sleeps, injected_bug, refused }
+    }
+
+    /// The result, if a reduction was requested. The explored states represent this many states and
+    /// transitions.
+    pub fn result(&self, (states, transitions): (usize, usize)) -> Option<Reduction> {
+        (self.requested != Reduce::None).then(|| Reduction {
+            reduce: self.requested,
+            names: self.renamings.len() + 1,
+            states,
+            transitions,
+            refused: self.refused.clone(),
+        })
+    }
+}
+
+/// The renamings of an instance, if its set of initial states is the same under each of them.
+///
+/// # Errors
+/// Why symmetry reduction is not possible.
+#[expect(clippy::mutable_key_type, reason = "the read set is no part of a world")]
+fn renamings(instance: &Arc<Instance>) -> Result<Vec<Renaming>, String> {
+    let renamings = instance.interchangeable()?;
+    let starts: HashSet<World> = World::starts(instance).map(|(world, _)| world).collect();
+    for by in renamings {
+        if !starts.iter().all(|world| starts.contains(&world.renamed(by))) {
+            return Err(format!("the initial states change with {by}"));
+        }
+    }
+    Ok(renamings.to_vec())
 }
 
 /// The result of the reductions.

@@ -1,18 +1,20 @@
 //! The search: finds the violations of each level, and the verdict.
 
 use std::collections::{BTreeSet, HashSet};
-use std::sync::Arc;
 use std::time::Instant;
 
 use crate::world::verify::{self, Violation};
-use crate::world::{Action, Instance, Part, Time, World};
+use crate::world::{Action, Time, World};
 
 use super::bfs::{Bfs, omission};
 use super::cycles::Hurried;
 use super::graph::{Graph, State};
 use super::lasso::{self, Lasso};
+use super::records::Records;
+use super::shared::Shared;
+use super::space::Space;
 use super::vector::StateVector;
-use super::worker::{Shared, Worker};
+use super::worker::Worker;
 use super::{CheckOptions, Checked, Verdict, cycles, stages};
 
 /// Unless all states are known, so many are asked whether time stands still.
@@ -42,25 +44,27 @@ struct Search<'a> {
     exhausted: bool,
 }
 
-/// Searches every reachable state of an instance, unless a limit stops it.
+/// Searches every state of one space, unless a limit stops it. The trace is a path of that space.
+/// A verdict about the world may need several searches: [`check`](super::check) runs them.
 ///
 /// # Panics
 /// If the options name one of stateright's searches.
-pub fn search(instance: &Arc<Instance>, options: CheckOptions) -> Checked {
+pub fn search(space: &Space, options: CheckOptions) -> Checked {
     assert_eq!(options.search, super::Search::Compact, "another engine's search");
     let begin = Instant::now();
-    let shared = Shared::new(instance, options);
-    let starts: Vec<_> = World::searched_starts(instance).map(|(world, _)| world).collect();
+    let shared = Shared::new(space, options);
+    let starts: Vec<_> = space.starts().map(|(world, _)| world).collect();
     let marks = starts.iter().flat_map(|world| world.waiting.marks.iter());
-    let records: Vec<_> = starts.iter().map(|world| shared.record_of(world)).collect();
+    let mut workers: Vec<_> = (0..options.threads.max(1)).map(|_| Worker::new(&shared)).collect();
+    let records: Vec<_> = starts.iter().map(|world| workers[0].records.of(world)).collect();
     let mut search = Search {
         shared: &shared,
         bfs: Bfs::new(options, records.iter().cloned()),
-        workers: (0..options.threads.max(1)).map(|_| Worker::new(&shared)).collect(),
+        workers,
         marks: marks.map(|(_, mark)| mark.name).collect(),
         histories: 0,
         drops_resends: false,
-        has_standing: starts.iter().any(World::has_marks),
+        has_standing: starts.iter().any(Space::has_standing),
         gives_up: false,
         represented: (0, records.len()),
         starts: records.len(),
@@ -69,7 +73,7 @@ pub fn search(instance: &Arc<Instance>, options: CheckOptions) -> Checked {
     let (verdict, mut goals) = search.run(records, options.fingerprints);
     if options.fingerprints && !goals.is_empty() {
         // Fingerprints can't be traced back, so an exact search finds the violation again.
-        return self::search(instance, CheckOptions { fingerprints: false, ..options });
+        return self::search(space, CheckOptions { fingerprints: false, ..options });
     }
     let mut level = search.bfs.depth() - 1;
     let (first, still) = search.standing_still();
@@ -93,7 +97,7 @@ pub fn search(instance: &Arc<Instance>, options: CheckOptions) -> Checked {
         exhausted: search.exhausted,
         states: counts.states,
         transitions: counts.transitions,
-        reduction: shared.reduction(options.reduce, search.represented),
+        reduction: shared.reductions.result(search.represented),
         depth: search.bfs.depth(),
         histories: search.histories,
         has_standing: search.has_standing,
@@ -104,16 +108,6 @@ pub fn search(instance: &Arc<Instance>, options: CheckOptions) -> Checked {
         trace,
         cycle,
     }
-}
-
-/// The last state of a path; `None` if that state is not reached again.
-fn end_of(shared: &Shared, trace: &[Action]) -> Option<World> {
-    let mut starts = World::searched_starts(&shared.instance);
-    let (mut world, _) = starts.find(|(_, action)| *action == trace[0])?;
-    for action in &trace[1..] {
-        world = world.successor(action).ok()?;
-    }
-    Some(world)
 }
 
 impl Search<'_> {
@@ -152,7 +146,7 @@ impl Search<'_> {
     /// may never end because of them.
     fn standing_still(&self) -> (usize, HashSet<Vec<u8>>) {
         let mut hurried = Hurried::default();
-        for (step, next) in self.workers.iter().flat_map(|worker| &worker.hurried) {
+        for (step, next) in self.workers.iter().flat_map(|worker| &worker.steps.learnt.hurried) {
             hurried.entry(*step).or_default().extend(next);
         }
         // What follows such a state is another one, so the last level has one if the search has not
@@ -170,7 +164,7 @@ impl Search<'_> {
 
     /// The states of a level in which no time can pass any more. `left` says how many are asked.
     fn standing_at(&self, level: usize, left: &mut usize) -> HashSet<Vec<u8>> {
-        let parts = Part::FIXED + usize::from(self.shared.instance.nodes());
+        let parts = self.shared.parts();
         let (mut vector, mut still) = (StateVector::default(), HashSet::new());
         for records in self.bfs.level(level) {
             let mut begin = 0;
@@ -190,16 +184,18 @@ impl Search<'_> {
 
     /// Counts everything that was found so far.
     fn commit_counts(&mut self) {
-        self.marks.extend(self.workers.iter().flat_map(|worker| worker.marks.iter().copied()));
+        self.marks.extend(
+            self.workers.iter().flat_map(|worker| worker.steps.learnt.marks.iter().copied()),
+        );
         self.histories = self.shared.property_checker.histories();
-        self.drops_resends = self.workers.iter().any(|worker| worker.drops_resends);
-        self.has_standing |= self.workers.iter().any(|worker| worker.has_stood);
-        self.gives_up = self.workers.iter().any(|worker| worker.gives_up);
+        self.drops_resends = self.workers.iter().any(|worker| worker.copies.drops_resends);
+        self.has_standing |= self.workers.iter().any(|worker| worker.copies.has_stood);
+        self.gives_up = self.workers.iter().any(|worker| worker.copies.gives_up);
         self.represented = (0, self.starts);
         for (states, transitions) in self.workers.iter().map(|worker| worker.represented) {
             self.represented = (self.represented.0 + states, self.represented.1 + transitions);
         }
-        self.shared.interner.write().expect("no thread panics with names").commit_counts();
+        self.shared.interner_mut().commit_counts();
     }
 
     fn in_the_end(&self, by_fingerprint: bool) -> Verdict {
@@ -245,7 +241,7 @@ impl Search<'_> {
         violation: impl Fn(&World) -> Option<Violation>,
     ) -> (Verdict, Vec<Action>, Option<usize>) {
         let trace = self.shortest(goals);
-        let end = trace.as_ref().and_then(|trace| end_of(self.shared, trace));
+        let end = trace.as_ref().and_then(|trace| self.shared.space.end_of(trace));
         match (end.as_ref().and_then(violation), trace) {
             (Some(violation), Some(trace)) => (Verdict::Violated(violation), trace, None),
             _ => {
@@ -262,22 +258,14 @@ impl Search<'_> {
 
     /// The first of the shortest paths to one of these states of one level.
     fn shortest(&mut self, goals: (usize, HashSet<Vec<u8>>)) -> Option<Vec<Action>> {
-        let shared = self.shared;
-        let after = |world: &World, action: Action| {
-            let next = world.successor(&action).expect("an enabled action can be done");
-            (action, next)
-        };
+        let (space, mut records) = (&self.shared.space, Records::new(self.shared));
         let steps = |world: Option<&World>| -> Vec<_> {
             match world {
-                Some(world) => world.searched().into_iter().map(|it| after(world, it)).collect(),
-                None => {
-                    let starts = World::searched_starts(&shared.instance);
-                    starts.map(|(world, it)| (it, world)).collect()
-                }
+                Some(world) => space.steps(world).collect(),
+                None => space.starts().map(|(world, start)| (start, world)).collect(),
             }
         };
-        let record_of = |world: &World| shared.record_of(world);
-        self.bfs.shortest(&mut self.workers[0], goals, steps, record_of)
+        self.bfs.shortest(&mut self.workers[0], goals, steps, |world| records.of(world))
     }
 
     /// Judges what no single state shows: the liveness properties, and that every call can be
@@ -321,9 +309,11 @@ impl Search<'_> {
     /// Whether a call may stay open for ever although no state is a deadlock. That takes a cycle.
     /// With symmetry reduction a cycle may consist of renamed steps, so any world might have one.
     fn may_get_stuck(&self) -> bool {
-        let steps = self.workers.iter().flat_map(|worker| &worker.steps);
-        let interner = self.shared.interner.read().expect("no thread panics with names");
-        let is_known = self.shared.renamings.is_empty() && !self.shared.instance.has_batches();
-        self.shared.wants_answers && (!is_known || cycles::are_possible(steps, &interner))
+        let steps = self.workers.iter().flat_map(|worker| &worker.steps.learnt.steps);
+        let interner = self.shared.interner();
+        let is_known =
+            self.shared.reductions.renamings.is_empty() && !self.shared.space.has_batches();
+        self.shared.instance.wants_answers()
+            && (!is_known || cycles::are_possible(steps, &interner))
     }
 }

@@ -27,8 +27,8 @@
 
 use crate::world::{Part, Topic};
 
-use super::cache::{Span, Step, TransitionCache};
-use super::reduce::InjectedBug;
+use super::cache::{Enabled, Step, TransitionCache};
+use super::reduce::{ACTORS_MAX, InjectedBug};
 use super::vector::Order;
 
 /// A set of actors, with one bit each.
@@ -37,10 +37,7 @@ pub type SleepSet = u64;
 /// One topic's steps in a state. They are deferred until all topics are known.
 #[derive(Clone, Copy, Debug)]
 pub struct Deferred {
-    /// The topic.
-    pub topic: Topic,
-    /// Its steps.
-    pub span: Span,
+    pub enabled: Enabled,
     /// The actor that takes these steps: a node's or a client's number, or a higher one.
     pub actor: u32,
     /// The parts that the steps depend on.
@@ -61,9 +58,6 @@ pub struct Sleep {
     writes: Vec<u64>,
 }
 
-/// The maximum number of actors. Each actor, and each part of the world, has one bit.
-pub const ACTORS_MAX: u32 = 56;
-
 impl Sleep {
     /// For a world with this many nodes and clients.
     pub fn new((nodes, clients): (u32, u32), order: Order, injected_bug: InjectedBug) -> Self {
@@ -81,18 +75,39 @@ impl Sleep {
     }
 
     /// Starts with a new state. A node's steps depend at least on the node, and a client's on the
-    /// calls.
-    pub fn begin(&mut self) {
+    /// calls. `receiver` gives that of the message at a place.
+    pub fn begin(
+        &mut self,
+        cache: &TransitionCache,
+        all: &[Enabled],
+        receiver: impl Fn(usize) -> u8,
+    ) {
         self.asked.clear();
         self.reads.fill(1 << Part::Calls.index());
         for (node, reads) in self.reads.iter_mut().take(self.nodes as usize).enumerate() {
             *reads = 1 << (Part::FIXED + node);
         }
         self.writes.fill(0);
+        for &enabled in all {
+            let Enabled { topic, span, base } = enabled;
+            let inbox = match topic {
+                Topic::Arrival(n) | Topic::Link(n) => Some(receiver(n)),
+                _ => None,
+            };
+            // The read set is that of this result alone: what the cache has learnt from other
+            // states differs from thread to thread.
+            let (actor, reads) = (self.actor_of(topic, inbox), 1 << base.index() | span.reads);
+            if let Some(all) = self.reads.get_mut(actor as usize) {
+                *all |= reads;
+                let steps = cache.steps(span).map(|at| cache.step(at));
+                self.writes[actor as usize] |= steps.fold(0, |writes, step| writes | changed(step));
+            }
+            self.asked.push(Deferred { enabled, actor, reads, inbox });
+        }
     }
 
     /// The actor of a topic's steps. Nodes come before clients, and faults are last.
-    pub fn actor_of(&self, topic: Topic, inbox: Option<u8>) -> u32 {
+    fn actor_of(&self, topic: Topic, inbox: Option<u8>) -> u32 {
         match topic {
             Topic::Timers(node) | Topic::Resume(node) => node.0.into(),
             Topic::Restart(node) | Topic::Faults(node) => node.0.into(),
@@ -102,41 +117,9 @@ impl Sleep {
         }
     }
 
-    /// Defers the steps of a topic. They always depend on the parts in `base`. (The read set is
-    /// that of this entry alone: what the cache has learnt from other states differs from thread to
-    /// thread.)
-    pub fn defer(
-        &mut self,
-        cache: &TransitionCache,
-        (topic, span): (Topic, Span),
-        inbox: Option<u8>,
-        base: u64,
-    ) {
-        let (actor, reads) = (self.actor_of(topic, inbox), base | span.reads);
-        if let Some(all) = self.reads.get_mut(actor as usize) {
-            *all |= reads;
-            let steps = cache.steps(span).map(|at| cache.step(at));
-            self.writes[actor as usize] |= steps.fold(0, |writes, step| writes | changed(step));
-        }
-        if span.first < span.end {
-            self.asked.push(Deferred { topic, span, actor, reads, inbox });
-        }
-    }
-
-    /// The number of topics with steps.
-    pub fn asked(&self) -> usize {
-        self.asked.len()
-    }
-
-    /// The steps of all topics.
-    pub fn spans(&self) -> impl Iterator<Item = Span> {
-        self.asked.iter().map(|asked| asked.span)
-    }
-
-    /// One of the topics, and whether this sleep set contains its steps.
-    pub fn get(&self, n: usize, asleep: SleepSet) -> (Deferred, bool) {
-        let asked = self.asked[n];
-        (asked, asked.actor < self.actors && asleep >> asked.actor & 1 == 1)
+    /// The topics, and whether this sleep set contains the steps of each.
+    pub fn topics(&self, asleep: SleepSet) -> impl Iterator<Item = (&Deferred, bool)> {
+        self.asked.iter().map(move |it| (it, it.actor < self.actors && asleep >> it.actor & 1 == 1))
     }
 
     /// The sleep set after a step. It has the actors that slept before and those that come before
@@ -149,7 +132,7 @@ impl Sleep {
         step: Step<'_>,
         inbox: impl Fn(u32) -> u8,
     ) -> SleepSet {
-        let apart = match asked.topic {
+        let apart = match asked.enabled.topic {
             Topic::Time | Topic::Heal | Topic::Partition => return 0,
             // Which of several equal messages is the newest depends on what is sent.
             Topic::Link(_) => self.order == Order::AsInTheWorld,

@@ -1,16 +1,18 @@
 //! The searches of one check. Most worlds need one.
 //!
-//! Where messages stand (see `crate::world::standing`), the first search judges what always holds:
+//! Where messages stand (see `space::standing`), the first search judges what always holds:
 //! each state, where runs end, and the calls that nobody answers. Its counterexample is then made a
 //! real run. If that run does not confirm the violation, another search looks at what was sent
 //! together. Liveness properties are judged in a search of their own, which counts copies.
 
 use std::sync::Arc;
 
-use crate::world::verify::{NO_DEADLOCK, PropertyChecker};
-use crate::world::{Instance, Resends, STANDING_MAX, World};
+use crate::world::Instance;
+use crate::world::verify::{NO_DEADLOCK, PropertyChecker, Violation, repeated};
 
 use super::reduce::Reduce;
+use super::space::standing::STANDING_MAX;
+use super::space::{RealRun, Resends, Space, prompt};
 use super::{CheckOptions, Checked, CountedCopies, Verdict};
 
 /// The states that may follow the end of a run, to find out whether a call is answered there.
@@ -28,15 +30,16 @@ pub(crate) fn too_much_stands() -> String {
 pub(crate) fn decided(
     instance: &Arc<Instance>,
     options: CheckOptions,
-    search: impl Fn(&Arc<Instance>, CheckOptions) -> Checked,
+    search: impl Fn(&Space, CheckOptions) -> Checked,
 ) -> Checked {
-    let mut found = search(instance, options);
-    if found.has_standing && !is_real(&mut found, instance) {
+    let space = Space::new(instance);
+    let mut found = search(&space, options);
+    if found.has_standing && !is_real(&mut found, &space) {
         found = decided_together(found, instance, options, &search);
     }
     let has_liveness = instance.liveness().next().is_some();
     if found.has_standing && has_liveness && found.verdict == Verdict::Holds {
-        let counted = instance.for_liveness();
+        let counted = Space::for_liveness(instance);
         let second = search(&counted, options).with_resends_in_mind(&counted);
         found = found.with_liveness(second, instance.params.resends);
     }
@@ -45,14 +48,16 @@ pub(crate) fn decided(
 
 /// Makes the counterexample of a search with standing messages a real run. Returns whether that
 /// run confirms the violation.
-fn is_real(found: &mut Checked, instance: &Arc<Instance>) -> bool {
+fn is_real(found: &mut Checked, space: &Space) -> bool {
     let Verdict::Violated(violation) = &found.verdict else { return true };
-    let Some(run) = World::with_copies_sent(instance, &found.trace) else { return false };
+    let Some(standing) = space.standing else { return true };
+    let instance = &space.instance;
+    let Some(run) = RealRun::of(standing, instance, &found.trace) else { return false };
     let is_violated = || {
         let still = PropertyChecker::new(instance).examine(&run.end);
         still.is_some_and(|still| still.property == violation.property)
     };
-    let is_stuck = || violation.property == NO_DEADLOCK && run.end.is_stuck(STATES_AHEAD);
+    let is_stuck = || violation.property == NO_DEADLOCK && space.is_stuck(&run.end, STATES_AHEAD);
     let is_real = run.is_exact || is_violated() || is_stuck();
     found.trace = run.trace;
     is_real
@@ -64,9 +69,9 @@ fn decided_together(
     first: Checked,
     instance: &Arc<Instance>,
     options: CheckOptions,
-    search: impl Fn(&Arc<Instance>, CheckOptions) -> Checked,
+    search: impl Fn(&Space, CheckOptions) -> Checked,
 ) -> Checked {
-    let together = instance.with_resends(Resends::StandTogether);
+    let together = Space::with(instance, Resends::StandTogether);
     let mut found = search(&together, CheckOptions { reduce: Reduce::None, ..options });
     let is_real = is_real(&mut found, &together);
     let reason = match &found.verdict {
@@ -96,5 +101,37 @@ impl Checked {
         let liveness = Some(CountedCopies { resends, states, transitions });
         let seconds = self.seconds + second.seconds;
         Checked { verdict, liveness, trace, cycle, drops_resends, seconds, ..self }
+    }
+
+    /// Takes back a violation that is there only because the search did not keep a resend.
+    fn with_resends_in_mind(self, space: &Space) -> Self {
+        let instance = &space.instance;
+        let Verdict::Violated(violation) = &self.verdict else { return self };
+        let lost = || space.with_lost_resends(&self.trace);
+        let Some(end) = self.drops_resends.then(lost).flatten() else { return self };
+        let still = PropertyChecker::new(instance).examine(&end);
+        if still.is_some_and(|still| still.property == violation.property) {
+            return self;
+        }
+        let reason = format!(
+            "\"{}\" may be violated only because a resend was not kept; repeat it with resends={}",
+            violation.property,
+            instance.params.resends + 1
+        );
+        let verdict = Verdict::Incomplete { reason };
+        Checked { verdict, exhausted: false, trace: Vec::new(), cycle: None, ..self }
+    }
+
+    /// The same with every arrival as a step of its own.
+    fn with_arrivals(self, instance: &Arc<Instance>) -> Self {
+        let (trace, cycle) = prompt::each_arrival(instance, self.trace, self.cycle);
+        let verdict = match (self.verdict, cycle) {
+            (Verdict::Violated(found), Some(begin)) if instance.params.prompt => {
+                let reason = repeated(begin, trace.len() - 1 - begin);
+                Verdict::Violated(Violation { reason, ..found })
+            }
+            (verdict, _) => verdict,
+        };
+        Checked { verdict, trace, cycle, ..self }
     }
 }

@@ -21,18 +21,19 @@
 //! orbits do not have. With liveness properties the search is therefore not reduced.
 
 use std::cmp::Ordering;
-use std::collections::HashSet;
 use std::sync::Arc;
 
 use crate::protocol::NodeId;
 use crate::world::{
-    Action, Content, InFlightMessage, Instance, Part, Renaming, Topic, Words, World, digest_of,
+    Action, Content, InFlightMessage, Part, Renaming, Topic, Words, World, digest_of,
 };
 
-use super::reduce::{InjectedBug, Reduce, Reduction};
-use super::sleep::{Sleep, SleepSet};
+use super::cache::recall;
+use super::reduce::InjectedBug;
+use super::shared::Shared;
+use super::sleep::SleepSet;
+use super::space::prompt;
 use super::vector::{Order, StateVector};
-use super::worker::Shared;
 
 /// The image of a value under a renaming, ordered by its digest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -55,7 +56,8 @@ pub struct Orbits {
     parts: Vec<Vec<Vec<Option<Image>>>>,
     /// For each renaming: the images by name.
     flights: Vec<Vec<Option<Image>>>,
-    state: StateVector,
+    /// The least image of the last state.
+    pub representative: StateVector,
     tried: Images,
     least: Images,
 }
@@ -63,35 +65,33 @@ pub struct Orbits {
 impl Orbits {
     /// Starts with an empty cache; `None` if nothing is interchangeable.
     pub fn new(shared: &Shared) -> Option<Self> {
-        if shared.renamings.is_empty() {
+        if shared.reductions.renamings.is_empty() {
             return None;
         }
-        let renamings = shared.renamings.len() + 1;
-        let parts = Part::FIXED + usize::from(shared.instance.nodes());
+        let renamings = shared.reductions.renamings.len() + 1;
+        let parts = shared.parts();
         Some(Orbits {
-            injected_bug: shared.injected_bug,
+            injected_bug: shared.reductions.injected_bug,
             parts: vec![vec![Vec::new(); parts]; renamings],
             flights: vec![Vec::new(); renamings],
-            state: StateVector::default(),
+            representative: StateVector::default(),
             tried: Images::default(),
             least: Images::default(),
         })
     }
 
-    /// Replaces the record of a state with that of its least image. Returns the size of the orbit,
-    /// and the index of the renaming to the least image.
-    pub fn replace(&mut self, shared: &Shared, record: &mut Vec<u8>) -> (usize, usize) {
-        let parts = Part::FIXED + usize::from(shared.instance.nodes());
-        self.state.read(parts, shared.order, record);
+    /// Finds the representative of a state. Returns the size of the orbit, and the index of the
+    /// renaming that leads there.
+    pub fn find(&mut self, shared: &Shared, state: &StateVector) -> (usize, usize) {
         let (mut equal, mut by) = (0, 0);
         for n in 0..self.parts.len() {
-            self.rename_parts(shared, n);
+            self.rename_parts(shared, state, n);
             let parts =
                 if n == 0 { Ordering::Less } else { self.tried.parts.cmp(&self.least.parts) };
             if parts == Ordering::Greater {
                 continue;
             }
-            self.rename_flights(shared, n);
+            self.rename_flights(shared, state, n);
             match parts.then_with(|| self.compare_flights()) {
                 Ordering::Less => (equal, by) = (1, n),
                 Ordering::Equal => {
@@ -102,13 +102,14 @@ impl Orbits {
             }
             std::mem::swap(&mut self.tried, &mut self.least);
         }
-        let names = |images: &[Image]| images.iter().map(|image| image.name).collect();
-        self.state.parts = names(&self.least.parts);
-        self.state.flights = names(&self.least.flights);
-        if shared.order == Order::ByName {
-            self.state.flights.sort_unstable();
+        let StateVector { parts, flights } = &mut self.representative;
+        for (names, images) in [(parts, &self.least.parts), (flights, &self.least.flights)] {
+            names.clear();
+            names.extend(images.iter().map(|image| image.name));
         }
-        self.state.write(shared.order, record);
+        if shared.order == Order::ByName {
+            self.representative.flights.sort_unstable();
+        }
         (self.parts.len() / equal, by)
     }
 
@@ -119,11 +120,11 @@ impl Orbits {
         }
     }
 
-    fn rename_parts(&mut self, shared: &Shared, n: usize) {
+    fn rename_parts(&mut self, shared: &Shared, state: &StateVector, n: usize) {
         let by = shared.renaming(n);
-        self.tried.parts.resize(self.state.parts.len(), Image { digest: 0, name: 0 });
+        self.tried.parts.resize(state.parts.len(), Image { digest: 0, name: 0 });
         for part in Part::all(shared.instance.nodes()) {
-            let name = self.state.parts[part.index()];
+            let name = state.parts[part.index()];
             let known = &mut self.parts[n][part.index()];
             let image = recall(known, name, || shared.image_of_part(part, name, by));
             let target = by.map_or(part, |by| by.part(part));
@@ -131,10 +132,10 @@ impl Orbits {
         }
     }
 
-    fn rename_flights(&mut self, shared: &Shared, n: usize) {
+    fn rename_flights(&mut self, shared: &Shared, state: &StateVector, n: usize) {
         let by = shared.renaming(n);
         self.tried.flights.clear();
-        for name in &self.state.flights {
+        for name in &state.flights {
             let image = recall(&mut self.flights[n], *name, || shared.image_of_flight(*name, by));
             self.tried.flights.push(image);
         }
@@ -145,18 +146,10 @@ impl Orbits {
     }
 }
 
-fn recall(known: &mut Vec<Option<Image>>, name: u32, find: impl FnOnce() -> Image) -> Image {
-    let name = name as usize;
-    if name >= known.len() {
-        known.resize(name + 1, None);
-    }
-    *known[name].get_or_insert_with(find)
-}
-
 impl Shared {
     /// A renaming by its index, from 1; `None` for 0, which is the identity.
     fn renaming(&self, n: usize) -> Option<&Renaming> {
-        n.checked_sub(1).map(|n| &self.renamings[n])
+        n.checked_sub(1).map(|n| &self.reductions.renamings[n])
     }
 
     /// A sleep set after a renaming: nodes first, then clients.
@@ -170,16 +163,9 @@ impl Shared {
         })
     }
 
-    /// The state of partial-order reduction, if it is on.
-    pub fn sleep(&self) -> Option<Sleep> {
-        let params = &self.instance.params;
-        let actors = (params.nodes, params.clients);
-        self.sleeps.then(|| Sleep::new(actors, self.order, self.injected_bug))
-    }
-
     fn image_of_part(&self, part: Part, name: u32, by: Option<&Renaming>) -> Image {
         let machine = &*self.instance.machine;
-        let mut interner = self.interner.write().expect("no thread panics with names");
+        let mut interner = self.interner_mut();
         let content = Arc::clone(&interner.parts[part.index()].values()[name as usize]);
         let (part, image) = match by {
             Some(by) => (by.part(part), content.renamed(&self.instance, by)),
@@ -196,7 +182,7 @@ impl Shared {
         let digest = |flight: &InFlightMessage| {
             digest_of(&(flight.from, flight.to, machine.digest_of(flight.msg), flight.wait))
         };
-        let mut interner = self.interner.write().expect("no thread panics with names");
+        let mut interner = self.interner_mut();
         let flight = *interner.flights.values()[name as usize];
         match by.map(|by| flight.renamed(machine, by)) {
             None => Image { digest: digest(&flight), name },
@@ -206,25 +192,9 @@ impl Shared {
 
     /// Sorts messages in the order in which a world keeps them. Those on one link keep their order.
     fn put_in_order(&self, flights: &mut [Image]) {
-        let interner = self.interner.read().expect("no thread panics with names");
+        let interner = self.interner();
         let value = |image: &Image| &*interner.flights.values()[image.name as usize];
         flights.sort_by(|one, other| self.instance.order_of_flights(value(one), value(other)));
-    }
-
-    /// The result of the reductions, if any were requested. The explored states represent this many
-    /// states and transitions.
-    pub fn reduction(
-        &self,
-        reduce: Reduce,
-        (states, transitions): (usize, usize),
-    ) -> Option<Reduction> {
-        (reduce != Reduce::None).then(|| Reduction {
-            reduce,
-            names: self.renamings.len() + 1,
-            states,
-            transitions,
-            refused: self.refused.clone(),
-        })
     }
 
     /// The image of a part and its contents under every renaming.
@@ -234,7 +204,7 @@ impl Shared {
         content: &'a Content,
     ) -> impl Iterator<Item = (Part, Content)> + 'a {
         let image = move |by: &Renaming| (by.part(part), content.renamed(&self.instance, by));
-        self.renamings.iter().map(image)
+        self.reductions.renamings.iter().map(image)
     }
 
     /// Whether a state violates a property. If that differs between the images of a state, the
@@ -242,7 +212,7 @@ impl Shared {
     pub fn is_broken(&self, record: &[u8]) -> bool {
         let world = self.world_of(record);
         let found = self.property_checker.examine(&world);
-        for by in &self.renamings {
+        for by in &self.reductions.renamings {
             let image = self.property_checker.examine(&world.renamed(by));
             if image.is_some() != found.is_some() {
                 let property = image.or(found).map_or(String::new(), |broken| broken.property);
@@ -255,31 +225,15 @@ impl Shared {
 
     /// Whether the scenario's claim of symmetry was refuted.
     pub fn is_refuted(&self) -> bool {
-        self.interner.read().expect("no thread panics with names").refuted.is_some()
+        self.interner().refuted.is_some()
     }
 
     /// Notes that the scenario's claim of symmetry is wrong.
     pub fn refuse(&self, by: &Renaming, why: &str) {
-        let mut interner = self.interner.write().expect("no thread panics with names");
+        let mut interner = self.interner_mut();
         let reason = || format!("names are not interchangeable: with {by}, {why}");
         interner.refuted.get_or_insert_with(reason);
     }
-}
-
-/// The renamings of an instance, if its set of initial states is the same under each of them.
-///
-/// # Errors
-/// Why symmetry reduction is not possible.
-#[expect(clippy::mutable_key_type, reason = "the read set is no part of a world")]
-pub fn applicable(instance: &Arc<Instance>) -> Result<Vec<Renaming>, String> {
-    let renamings = instance.interchangeable()?;
-    let starts: HashSet<World> = World::starts(instance).map(|(world, _)| world).collect();
-    for by in renamings {
-        if !starts.iter().all(|world| starts.contains(&world.renamed(by))) {
-            return Err(format!("the initial states change with {by}"));
-        }
-    }
-    Ok(renamings.to_vec())
 }
 
 /// Repeats the steps about a topic under every renaming, in a world with only the subject message
@@ -295,7 +249,7 @@ pub fn difference<'a>(
         let mut actions = Vec::new();
         twin.actions_about(by.topic(topic), &mut actions);
         let outcomes = actions.iter().map(|action| {
-            without_reason(twin.searched_after(action).expect("an enabled action can be done"))
+            without_reason(prompt::after(&twin, action).expect("an enabled action can be done"))
         });
         let mut outcomes: Vec<World> = outcomes.collect();
         let lost = steps.iter().find(|(_, next)| {

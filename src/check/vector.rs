@@ -25,57 +25,47 @@ pub struct StateVector {
 
 impl StateVector {
     /// Writes the record of this state.
+    #[inline]
     pub fn write(&self, order: Order, record: &mut Vec<u8>) {
-        record.clear();
+        record.resize((self.parts.len() + 1 + self.flights.len()) * LONGEST, 0);
+        let (bytes, mut place, mut last) = (&mut record[..], 0, 0);
         for part in &self.parts {
-            push(*part, record);
+            put(*part, bytes, &mut place);
         }
-        push(self.flights.len() as u32, record);
-        let mut last = 0;
+        put(self.flights.len() as u32, bytes, &mut place);
         for flight in &self.flights {
-            push(flight - last, record);
+            put(flight - last, bytes, &mut place);
             if order == Order::ByName {
                 last = *flight;
             }
         }
+        record.truncate(place);
     }
 
-    /// Writes the record of a successor: with other parts, with `copies` copies of one message
-    /// instead of that message, and with the messages in `sent`. Only for [`Order::ByName`].
-    pub fn write_after(
-        &self,
-        parts: &[u32],
-        (subject, copies): (Option<usize>, u8),
-        sent: &[u32],
-        record: &mut Vec<u8>,
-    ) {
-        let (before, subject, after) = match subject {
-            Some(n) => (&self.flights[..n], Some(self.flights[n]), &self.flights[n + 1..]),
-            None => (&self.flights[..], None, &[][..]),
-        };
-        let copies = subject.into_iter().flat_map(|name| (0..copies).map(move |_| name));
-        let staying = before.iter().copied().chain(copies).chain(after.iter().copied());
-        let flights = staying.clone().count() + sent.len();
-        record.resize((parts.len() + 1 + flights) * LONGEST, 0);
-        let mut place = 0;
-        for part in parts {
-            put(*part, record, &mut place);
+    /// Takes the messages of another state, with `copies` copies of one of them in its place.
+    #[inline]
+    pub fn take_flights(&mut self, of: &StateVector, (subject, copies): (Option<usize>, u8)) {
+        let n = subject.unwrap_or(of.flights.len());
+        self.flights.clear();
+        self.flights.extend_from_slice(&of.flights[..n]);
+        if subject.is_some() {
+            (0..copies).for_each(|_| self.flights.push(of.flights[n]));
+            self.flights.extend_from_slice(&of.flights[n + 1..]);
         }
-        put(flights as u32, record, &mut place);
-        let (mut last, mut sent) = (0, sent.iter().copied().peekable());
-        for name in staying {
-            while let Some(new) = sent.next_if(|new| *new < name) {
-                put(new - last, record, &mut place);
-                last = new;
+    }
+
+    /// Adds sorted messages. Only for [`Order::ByName`].
+    #[inline]
+    pub fn merge(&mut self, sent: &[u32]) {
+        let mut old = self.flights.len();
+        self.flights.extend_from_slice(sent);
+        for (n, new) in sent.iter().enumerate().rev() {
+            while old > 0 && self.flights[old - 1] > *new {
+                self.flights[old + n] = self.flights[old - 1];
+                old -= 1;
             }
-            put(name - last, record, &mut place);
-            last = name;
+            self.flights[old + n] = *new;
         }
-        for new in sent {
-            put(new - last, record, &mut place);
-            last = new;
-        }
-        record.truncate(place);
     }
 
     /// Reads a state with this many parts from the beginning of `records`. Returns where its record
@@ -110,15 +100,6 @@ fn put(mut number: u32, record: &mut [u8], place: &mut usize) {
     }
     record[*place] = number as u8;
     *place += 1;
-}
-
-#[inline]
-fn push(mut number: u32, record: &mut Vec<u8>) {
-    while number >= 0x80 {
-        record.push(number as u8 | 0x80);
-        number >>= 7;
-    }
-    record.push(number as u8);
 }
 
 #[inline]

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::judge::Verdict;
 use crate::protocol::{NodeId, Protocol};
 use crate::world::panics::{Author, by, caught};
-use crate::world::{Caller, Op, Resends};
+use crate::world::{Caller, Op};
 
 use super::interned::Interned;
 use super::values::{Values, Watches};
@@ -70,7 +70,6 @@ impl<P: Protocol> Scenario<P> {
             may_block: scenario.may_block,
             stopwatches: scenario.stopwatches,
             has_rare: scenario.rare.is_some(),
-            resends: Resends::default(),
             counts_rare: scenario.counts_rare,
             expect: scenario.expect,
             nodes_min: scenario.nodes_min.max(scenario.servers + 1),

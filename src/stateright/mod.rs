@@ -18,6 +18,7 @@ use std::time::{Duration, Instant};
 use stateright::{Checker, HasDiscoveries, Model, Path, Property as Expectation};
 
 use crate::check::bfs::omission;
+use crate::check::space::Space;
 use crate::check::{CheckOptions, Checked, Search, Verdict, stages};
 use crate::process::{self, Progress};
 use crate::trace::{point_of_no_return, svg};
@@ -45,7 +46,7 @@ const EXPLORED_MAX: usize = 5_000;
 
 /// A world as a stateright model.
 pub struct WorldModel {
-    instance: Arc<Instance>,
+    space: Space,
     property_checker: PropertyChecker,
     marks: Mutex<BTreeSet<&'static str>>,
     found: Mutex<Option<Violation>>,
@@ -67,7 +68,7 @@ struct Audit {
 }
 
 /// A state with its steps and the states after them.
-type Expanded = (World, Vec<Action>, Vec<World>);
+type Expanded = (World, Vec<(Action, World)>);
 
 /// The first states are in the sample, and then one in this many.
 const AUDITED_FIRST: usize = 500;
@@ -78,43 +79,34 @@ const AUDITED_MAX: usize = 2_000;
 
 impl Audit {
     /// Adds a state to the sample, if it is its turn.
-    fn note(&self, world: &World, actions: &[Action]) {
+    fn note(&self, space: &Space, world: &World) {
         let turn = self.expanded.fetch_add(1, Ordering::Relaxed);
         if turn >= AUDITED_FIRST && !turn.is_multiple_of(AUDITED) {
             return;
         }
         let mut sample = self.sample.lock().expect("nothing here panics");
         if sample.len() < AUDITED_MAX {
-            sample.push((world.clone(), actions.to_vec(), successors(world, actions)));
+            sample.push((world.clone(), space.steps(world).collect()));
         }
     }
 
     /// The first difference when the steps of the sample are taken again.
-    fn difference(&self) -> Option<String> {
+    fn difference(&self, space: &Space) -> Option<String> {
         let sample = self.sample.lock().expect("nothing here panics");
-        sample.iter().find_map(|(world, actions, before)| {
-            let again = world.searched();
-            let (mut pairs, instance) = (before.iter().zip(actions), &world.system.instance);
-            let differs = pairs.find(|(next, action)| {
-                !again.contains(action) || world.successor(action).as_ref().ok() != Some(*next)
-            });
-            let (_, action) = differs?;
-            let action = instance.words(action);
+        sample.iter().find_map(|(world, before)| {
+            let again: Vec<_> = space.steps(world).collect();
+            let (action, _) = before.iter().find(|step| !again.contains(step))?;
+            let action = space.instance.words(action);
             Some(format!("a handler is not pure: `{action}` had another outcome when tried again"))
         })
     }
-}
-
-fn successors(world: &World, actions: &[Action]) -> Vec<World> {
-    let after = |action| world.successor(action).expect("an enabled action can be done");
-    actions.iter().map(after).collect()
 }
 
 impl WorldModel {
     /// A model for a search. It keeps the first violation, and can be stopped.
     pub fn for_search(instance: &Arc<Instance>, stop: Arc<AtomicBool>) -> Self {
         WorldModel {
-            instance: Arc::clone(instance),
+            space: Space::new(instance),
             property_checker: PropertyChecker::new(instance),
             marks: Mutex::default(),
             found: Mutex::default(),
@@ -183,9 +175,9 @@ impl Model for WorldModel {
     fn init_states(&self) -> Vec<World> {
         let taken = |(world, _)| self.with_marks_taken(world);
         if self.latch {
-            World::searched_starts(&self.instance).map(taken).collect()
+            self.space.starts().map(taken).collect()
         } else {
-            World::starts(&self.instance).map(taken).collect()
+            World::starts(&self.space.instance).map(taken).collect()
         }
     }
 
@@ -193,24 +185,25 @@ impl Model for WorldModel {
         if self.stop.load(Ordering::Relaxed) {
             // States that still wait for their turn lead nowhere.
         } else if self.latch {
-            if world.has_too_many_standing() {
+            if self.space.gives_up(world) {
                 self.gives_up.store(true, Ordering::Relaxed);
             }
-            actions.extend(world.searched());
-            self.audit.note(world, actions);
+            actions.extend(self.space.actions(world));
+            self.audit.note(&self.space, world);
         } else {
             // The explorer shows every action, and a search needs fewer.
-            actions.extend(world.actions());
+            actions.extend(world.enabled());
         }
     }
 
     fn next_state(&self, world: &World, action: Action) -> Option<World> {
         // The explorer shows every message.
-        let next = if self.latch { world.successor(&action) } else { world.after(&action) };
+        let next =
+            if self.latch { self.space.successor(world, &action) } else { world.after(&action) };
         let next = next.expect("an enabled action can be done");
-        if next.has_marks() {
+        if Space::has_standing(&next) {
             self.has_standing.store(true, Ordering::Relaxed);
-            if next.has_too_many_standing() {
+            if self.space.gives_up(&next) {
                 self.gives_up.store(true, Ordering::Relaxed);
                 return None;
             }
@@ -227,12 +220,12 @@ impl Model for WorldModel {
         if self.latch {
             return vec![Expectation::always("every property holds", WorldModel::is_safe)];
         }
-        let all = &self.instance.properties;
+        let all = &self.space.instance.properties;
         let own = all.iter().zip(OWN_PROPERTIES);
         let own = own.filter(|(property, _)| !matches!(property.kind, Kind::Liveness(_)));
         let own = own.map(|(property, holds)| Expectation::always(property.name, holds));
         let others: Holds = |model, world| {
-            let places = OWN_PROPERTIES.len()..model.instance.properties.len();
+            let places = OWN_PROPERTIES.len()..model.space.instance.properties.len();
             places.into_iter().all(|place| !model.property_checker.is_violated(world, place))
         };
         let others = (all.len() > OWN_PROPERTIES.len())
@@ -243,7 +236,7 @@ impl Model for WorldModel {
     }
 
     fn format_action(&self, action: &Action) -> String {
-        self.instance.words(action)
+        self.space.instance.words(action)
     }
 
     fn format_step(&self, world: &World, action: Action) -> Option<String> {
@@ -268,9 +261,8 @@ pub fn check(instance: &Arc<Instance>, options: CheckOptions) -> Checked {
     if options.search == Search::Compact {
         return crate::check::check(instance, options);
     }
-    let with_stuck = |instance: &Arc<Instance>, options| {
-        with_stuck_calls(instance, search_once(instance, options), options)
-    };
+    let with_stuck =
+        |space: &Space, options| with_stuck_calls(space, search_once(space, options), options);
     let found = stages::decided(instance, options, with_stuck);
     // The graph with whole states is the compact engine's.
     let reason = format!(
@@ -290,10 +282,11 @@ pub(crate) fn search(instance: &Arc<Instance>, options: CheckOptions) -> Checked
 }
 
 /// One search with stateright.
-fn search_once(instance: &Arc<Instance>, options: CheckOptions) -> Checked {
+fn search_once(space: &Space, options: CheckOptions) -> Checked {
     let begin = Instant::now();
     let stop = Arc::new(AtomicBool::new(false));
-    let mut builder = WorldModel::for_search(instance, Arc::clone(&stop))
+    let model = WorldModel::for_search(&space.instance, Arc::clone(&stop));
+    let mut builder = WorldModel { space: space.clone(), ..model }
         .checker()
         .threads(options.threads)
         .finish_when(HasDiscoveries::AnyFailures);
@@ -313,12 +306,12 @@ fn search_once(instance: &Arc<Instance>, options: CheckOptions) -> Checked {
 
 /// Adds what only the compact engine can judge: whether a call may stay open for ever although some
 /// step is always enabled. stateright's states don't know their predecessors.
-fn with_stuck_calls(instance: &Arc<Instance>, found: Checked, options: CheckOptions) -> Checked {
-    if found.verdict != Verdict::Holds || instance.may_block || instance.params.clients == 0 {
+fn with_stuck_calls(space: &Space, found: Checked, options: CheckOptions) -> Checked {
+    if found.verdict != Verdict::Holds || !space.instance.wants_answers() {
         return found;
     }
     let compact = CheckOptions { search: Search::Compact, states_max: None, ..options };
-    let ours = crate::check::search::search(instance, compact);
+    let ours = crate::check::search(space, compact);
     match &ours.verdict {
         Verdict::Violated(violation) if violation.property == NO_DEADLOCK => {
             Checked { verdict: ours.verdict, trace: ours.trace, ..found }
@@ -338,8 +331,9 @@ fn conclude(
     let checker = checker.join();
     let (states, transitions) = (checker.unique_state_count(), checker.state_count());
     let model = checker.model();
-    let audit = || (!process::interrupted()).then(|| model.audit.difference()).flatten();
-    let doubt = model.instance.machine.disagreement().or_else(audit);
+    let audit =
+        || (!process::interrupted()).then(|| model.audit.difference(&model.space)).flatten();
+    let doubt = model.space.instance.machine.disagreement().or_else(audit);
     // stateright can't find the path to a state that it does not meet again.
     let is_doubtful = doubt.is_some();
     let found = model.found.lock().expect("no property checker panics").clone();
@@ -348,7 +342,7 @@ fn conclude(
     let cut_short = doubt.or(interrupted).or_else(|| cut_short(&checker, options));
     let exhausted = found.is_none() && cut_short.is_none();
     // A liveness property is no predicate of a state, and stateright's `eventually` is not sound.
-    let unjudged = || model.instance.liveness().next().map(|(_, name, _)| name);
+    let unjudged = || model.space.instance.liveness().next().map(|(_, name, _)| name);
     let verdict = match (found, cut_short) {
         (Some(violation), _) => Verdict::Violated(violation),
         (None, Some(reason)) => Verdict::Incomplete { reason },
@@ -383,7 +377,7 @@ fn conclude(
 fn with_start(model: &WorldModel, path: Path<World, Action>) -> Vec<Action> {
     let path = path.into_vec();
     let first = &path[0].0;
-    let mut starts = World::searched_starts(&model.instance);
+    let mut starts = model.space.starts();
     let start = starts.find(|(world, _)| world == first).map(|(_, action)| action);
     let start = start.expect("a path begins where a world starts");
     std::iter::once(start).chain(path.into_iter().filter_map(|(_, action)| action)).collect()

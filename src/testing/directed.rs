@@ -124,7 +124,7 @@ impl<P: Checkable> Reached<P> {
 }
 
 fn possible(world: &World) -> Vec<String> {
-    world.actions().iter().map(|action| world.system.instance.words(action)).collect()
+    world.enabled().iter().map(|action| world.system.instance.words(action)).collect()
 }
 
 impl<P: Checkable> std::fmt::Debug for Reached<P> {

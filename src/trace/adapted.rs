@@ -170,7 +170,7 @@ impl Attempt {
             return (ticks > 0).then(|| ActionKind::Tick(ticks).into());
         }
         let (instance, old) = (&world.system.instance, Outline::parse(was));
-        let alike = world.actions().into_iter().filter_map(|action| {
+        let alike = world.enabled().into_iter().filter_map(|action| {
             let (is, new) = (instance.words(&action), Outline::of(&action, instance));
             let both = old.as_ref().zip(new.as_ref());
             let fits = is == was || both.is_some_and(|(old, new)| self.is_successor(old, new));

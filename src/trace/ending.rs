@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use crate::world::verify::{ROUNDS_TO_SETTLE, Violation};
-use crate::world::{Action, ActionKind, Instance, Kind, State, World};
+use crate::world::{Action, Instance, Kind, State, World};
 
 use super::saved::Step;
 
@@ -74,11 +74,7 @@ fn states(world: &World) -> Vec<Option<State>> {
 /// Whether all nodes have these states after some steps, and keep them until the world is at rest.
 fn decides(world: &World, path: &[Action], rest: &[Option<State>], steps_left: &mut usize) -> bool {
     let take = |world: World, action: &Action| {
-        let is_enabled = match action.did {
-            ActionKind::Tick(ticks) => ticks <= world.ticks_allowed().min(world.ticks_left()),
-            _ => world.allows(action) || world.is_in_vain(action),
-        };
-        is_enabled.then(|| world.after(action).ok()).flatten()
+        world.is_enabled(action).then(|| world.after(action).ok()).flatten()
     };
     let Some(end) = path.iter().try_fold(world.clone(), take) else { return false };
     if states(&end) != rest {

@@ -377,7 +377,7 @@ fn describe(
             world = world.after(&tick).map_err(|refused| refused.to_string())?;
             words.push(tight.words(&tick));
         }
-        if !world.allows(action) && !world.is_in_vain(action) {
+        if !world.is_enabled(action) {
             return Err(format!("`{}` is not enabled in the timed world", tight.words(action)));
         }
         world = world.after(action).map_err(|refused| refused.to_string())?;

@@ -4,6 +4,7 @@
 
 use std::collections::HashSet;
 
+use crate::check::space::{Resends, Space};
 use crate::world::verify::{self, Violation, repeated};
 use crate::world::{Action, ActionKind, Liveness, World};
 
@@ -49,13 +50,26 @@ pub fn violation(
     shown.then(|| Violation::new(name, repeated(begin, length)))
 }
 
+/// Takes from the worlds of a lasso the copies that its search did not count. They pile up in the
+/// real run, which therefore never comes back to a state. A run that needs them stays as it is.
+pub(super) fn count_copies(path: &mut Path) {
+    let space = Space::with(&path[0].0.system.instance, Resends::Counted);
+    let mut worlds = vec![path[0].0.clone()];
+    for (n, action) in path.iter().filter_map(|(_, action)| action.as_ref()).enumerate() {
+        let Ok(next) = worlds[n].after(action) else { return };
+        worlds.push(space.without_excess(next));
+    }
+    path.iter_mut().zip(worlds).for_each(|((world, _), counted)| *world = counted);
+}
+
 /// Whether a path is a fair cycle, or a single world at which the run ends. It is fair if it takes
 /// every action without a fault, or has a state in which that action is not enabled, or replaces
 /// the timer that would fire.
 fn is_fair(cycle: &Path) -> bool {
     let (Some((first, _)), Some((last, _))) = (cycle.first(), cycle.last()) else { return false };
+    let space = Space::with(&first.system.instance, Resends::Counted);
     let steps = |world: &World| -> HashSet<ActionKind> {
-        let faultless = world.searched().into_iter().filter(|action| !action.is_fault());
+        let faultless = space.actions(world).into_iter().filter(|action| !action.is_fault());
         faultless.map(|action| action.did).collect()
     };
     let mut owed = steps(first);
@@ -84,7 +98,8 @@ fn sets_mark(path: &Path, wanted: &str) -> bool {
 fn is_lost(world: &World, wanted: &str) -> bool {
     let unfinished = (0..world.system.clients.len()).any(|client| world.system.unfinished(client));
     unfinished
-        && world.never_leads_to(
+        && Space::with(&world.system.instance, Resends::Counted).never_leads_to(
+            world,
             |_, next| next.waiting.marks.iter().any(|(_, mark)| mark.name == wanted),
             STATES_MAX,
         )
@@ -94,5 +109,7 @@ fn is_lost(world: &World, wanted: &str) -> bool {
 /// search is exhaustive; if there are too many states, there is no violation.
 pub fn unanswered(path: &Path) -> Option<Violation> {
     let (world, _) = path.last()?;
-    world.is_stuck(STATES_MAX).then(|| verify::unanswered(world))
+    Space::new(&world.system.instance)
+        .is_stuck(world, STATES_MAX)
+        .then(|| verify::unanswered(world))
 }

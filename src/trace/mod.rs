@@ -32,9 +32,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::world::verify::{NO_DEADLOCK, PropertyChecker, Violation};
-use crate::world::{
-    Action, ActionKind, CALLS_RETURN, Clocks, Instance, Liveness, Params, Refused, Resends, World,
-};
+use crate::world::{Action, ActionKind, CALLS_RETURN, Clocks, Instance, Liveness, Params, World};
 
 use saved::Step;
 
@@ -216,22 +214,10 @@ pub(crate) fn replay_steps(
     instance: &Arc<Instance>,
     trace: &[impl Step],
 ) -> Result<Replayed, BadTrace> {
-    Ok(judged(instance, followed(instance, trace)?))
-}
-
-/// The same for the trace of a liveness property. Its search keeps only some copies of what is sent
-/// again and again, and only so does a run come back to the same state. A run of the simulator may
-/// need them all.
-fn replay_counted(instance: &Arc<Instance>, trace: &[impl Step]) -> Result<Replayed, BadTrace> {
-    let counted = instance.with_resends(Resends::Counted);
-    let path = followed_by(World::successor, &counted, trace);
-    Ok(judged(instance, path.or_else(|_| followed(instance, trace))?))
-}
-
-fn judged(instance: &Arc<Instance>, (start, path): Followed) -> Replayed {
+    let (start, path) = followed(instance, trace)?;
     let property_checker = PropertyChecker::new(instance);
     let violation = path.iter().find_map(|(world, _)| property_checker.examine(world));
-    Replayed { start, path, violation, cycle: None }
+    Ok(Replayed { start, path, violation, cycle: None })
 }
 
 /// The start of a trace, and the worlds on its path, each with the action that leads to the next.
@@ -242,14 +228,6 @@ type Followed = (Action, Vec<(World, Option<Action>)>);
 /// # Errors
 /// If a step is not enabled.
 fn followed(instance: &Arc<Instance>, trace: &[impl Step]) -> Result<Followed, BadTrace> {
-    followed_by(World::after, instance, trace)
-}
-
-fn followed_by(
-    after: fn(&World, &Action) -> Result<World, Refused>,
-    instance: &Arc<Instance>,
-    trace: &[impl Step],
-) -> Result<Followed, BadTrace> {
     let first = trace.first().ok_or_else(|| BadTrace::Start(String::new()))?;
     let (mut world, start) =
         first.start(instance).ok_or_else(|| BadTrace::Start(first.text(instance)))?;
@@ -258,7 +236,7 @@ fn followed_by(
         let action = enabled(&world).find(|action| wanted.is(action, instance));
         let action =
             action.ok_or_else(|| BadTrace::Disabled { step, action: wanted.text(instance) })?;
-        let next = after(&world, &action).expect("an enabled action can be done");
+        let next = world.after(&action).expect("an enabled action can be done");
         path.push((world, Some(action)));
         world = next;
     }
@@ -283,11 +261,11 @@ pub(crate) fn replay_recorded(
     recorded: Option<&Violation>,
     cycle: Option<usize>,
 ) -> Result<Replayed, BadTrace> {
-    let named = recorded.map(|violation| violation.property.as_str());
-    let is_counted = instance.liveness().any(|(_, name, _)| Some(name) == named);
-    let replay = if is_counted { replay_counted } else { replay_steps };
-    let mut replayed = replay(instance, trace)?;
+    let mut replayed = replay_steps(instance, trace)?;
     replayed.cycle = cycle.filter(|cycle| *cycle + 1 < replayed.path.len());
+    if replayed.cycle.is_some() {
+        liveness::count_copies(&mut replayed.path);
+    }
     let Some(named) = recorded else { return Ok(replayed) };
     match &replayed.violation {
         None => replayed.violation = replayed.never_does(&named.property),
@@ -305,7 +283,7 @@ pub(crate) fn replay_recorded(
 /// All enabled actions. A world lists only a single tick, but more may pass in one step.
 pub(crate) fn enabled(world: &World) -> impl Iterator<Item = Action> {
     let ticks = 2..=world.ticks_allowed().min(world.ticks_left());
-    world.actions().into_iter().chain(ticks.map(|ticks| ActionKind::Tick(ticks).into()))
+    world.enabled().into_iter().chain(ticks.map(|ticks| ActionKind::Tick(ticks).into()))
 }
 
 impl Replayed {
@@ -401,7 +379,7 @@ pub fn explorer_path(instance: &Arc<Instance>, replayed: &Replayed) -> String {
             _ => (action.clone(), 1),
         };
         for _ in 0..times {
-            let index = world.actions().iter().position(|enabled| *enabled == single);
+            let index = world.enabled().iter().position(|enabled| *enabled == single);
             indices.push(index.expect("the path was replayed").to_string());
             world = world.after(&single).expect("an enabled action can be done");
         }

@@ -7,6 +7,7 @@
 
 use std::collections::HashSet;
 
+use crate::check::space::Space;
 use crate::world::verify::{PropertyChecker, Violation};
 use crate::world::{Action, Faults, World};
 
@@ -67,16 +68,18 @@ fn is_avoidable(
     property_checker: &PropertyChecker,
     states_left: &mut usize,
 ) -> Option<bool> {
+    let space = Space::new(&world.system.instance).with_ends();
     let mut calm = world.clone();
     calm.system.left = Faults { joins: calm.system.left.joins, ..Faults::default() };
     let mut seen = HashSet::from([calm.clone()]);
-    let mut path: Vec<Branch> = vec![branch(calm)];
+    let mut path: Vec<Branch> = vec![branch(&space, calm)];
     while let Some(branch_now) = path.last_mut() {
         let Some(action) = branch_now.next.pop() else {
             path.pop();
             continue;
         };
-        let next = branch_now.world.successor(&action).expect("an enabled action can be done");
+        let next =
+            space.successor(&branch_now.world, &action).expect("an enabled action can be done");
         if property_checker.so_far(&next).is_some() {
             continue;
         }
@@ -87,7 +90,7 @@ fn is_avoidable(
             continue;
         }
         *states_left = states_left.checked_sub(1)?;
-        let branch = branch(next);
+        let branch = branch(&space, next);
         if branch.next.is_empty() && property_checker.at_rest(&branch.world).is_none() {
             return Some(true);
         }
@@ -97,8 +100,8 @@ fn is_avoidable(
     Some(seen.len() == 1 && !world.can_go_on() && property_checker.at_rest(world).is_none())
 }
 
-fn branch(world: World) -> Branch {
-    let mut next = world.searched_for_ends();
+fn branch(space: &Space, world: World) -> Branch {
+    let mut next = space.actions(&world);
     next.retain(|action| !action.is_fault());
     next.reverse();
     Branch { world, next }

@@ -522,7 +522,7 @@ impl<'a> Shrinker<'a> {
             return false;
         }
         let (world, _) = lenient_replay::start(&instance, &self.best.actions[0].choices);
-        let calls = world.actions().into_iter().filter_map(|action| match action.did {
+        let calls = world.enabled().into_iter().filter_map(|action| match action.did {
             ActionKind::Call(call, node, _) => Some((call.process.0.into(), node)),
             _ => None,
         });

@@ -57,7 +57,7 @@ pub fn nearest(world: &World, wish: &Action, clients: u32) -> Option<Action> {
         return Some(wish.clone());
     }
     let instance = &world.system.instance;
-    let mut related = world.actions();
+    let mut related = world.enabled();
     related.retain(|action| are_related(instance, action, (wish, clients)));
     most_similar(instance, related, &instance.words(wish))
 }
@@ -79,7 +79,7 @@ pub fn detour(
         let arrives = |action: &Action| {
             matches!(action.did, ActionKind::Deliver(..)) && action.torn.is_none()
         };
-        for action in world.transitions().into_iter().filter(arrives) {
+        for action in world.enabled_with_effect().into_iter().filter(arrives) {
             let Some(left) = steps_left.checked_sub(1) else { return Vec::new() };
             *steps_left = left;
             let next = world.after(&action).expect("an enabled action can be done");

@@ -1,14 +1,10 @@
 //! The enabled actions of a state, in a fixed order.
 
-use crate::protocol::{CallId, Chooser, NodeId};
+use crate::protocol::{CallId, NodeId};
 
 use super::action::{Action, ActionKind};
-use super::panics::caught;
-use super::pending::following;
-use super::{
-    Armed, Context, Effect, EffectSink, Faults, InFlightMessage, Input, Links, Part, Partition,
-    State, Status, Timer, World,
-};
+use super::probe::Probe;
+use super::{Armed, Faults, InFlightMessage, Input, Links, Part, Partition, Status, World};
 
 /// What an action is about. The interpreter lists enabled actions by topic, and each list depends
 /// on few parts of the world.
@@ -87,49 +83,25 @@ pub enum Fate {
     Noticed,
 }
 
-/// The result of a step that is not taken.
-pub(super) struct Probe {
-    taken: Vec<u32>,
-    of: Vec<u32>,
-    effects: Vec<Effect>,
-    changes: bool,
-    /// Whether the node's state is another one.
-    changes_state: bool,
-}
-
 impl World {
     /// All enabled actions in a fixed order: steps, then the passing of time and the ends of
     /// faults, then faults, and last the deliveries without effect.
-    pub fn actions(&self) -> Vec<Action> {
-        let mut actions = self.transitions();
+    pub fn enabled(&self) -> Vec<Action> {
+        let mut actions = self.enabled_with_effect();
         actions.extend(self.arrivals_in_vain());
         actions
     }
 
-    /// The actions that a search takes: every transition, and a few of the arrivals of which
-    /// nothing comes. These only take messages away. So they matter only where the receiver ignores
-    /// a message by chance, or would take notice of it after the next step; and only to who asks
-    /// where runs end.
-    pub fn searched(&self) -> Vec<Action> {
-        if self.has_too_many_standing() {
-            return Vec::new();
+    /// Whether [`World::enabled`] has an action, or each of its ticks in turn.
+    pub fn is_enabled(&self, action: &Action) -> bool {
+        match action.did {
+            ActionKind::Tick(ticks) => ticks <= self.ticks_allowed().min(self.ticks_left()),
+            _ => self.allows(action) || self.is_in_vain(action),
         }
-        let ends = self.system.instance.uses_up();
-        let mut actions = if ends { self.searched_for_ends() } else { self.transitions() };
-        actions.extend(self.own_steps());
-        actions
     }
 
-    /// The actions that a search takes to find out where runs end.
-    pub fn searched_for_ends(&self) -> Vec<Action> {
-        let mut actions = self.transitions();
-        let in_vain = self.last_chances(&actions);
-        actions.extend(in_vain);
-        actions
-    }
-
-    /// Every action that is enabled but the arrivals of which nothing comes.
-    pub fn transitions(&self) -> Vec<Action> {
+    /// The first part of [`World::enabled`]: all but the deliveries without effect.
+    pub(crate) fn enabled_with_effect(&self) -> Vec<Action> {
         let mut actions = Vec::new();
         let flights = 0..self.waiting.flights.len();
         let clients = self.system.clients.len();
@@ -146,48 +118,8 @@ impl World {
         actions
     }
 
-    /// The arrivals of which nothing comes now, but something might by chance, or would after one
-    /// of these actions.
-    fn last_chances(&self, actions: &[Action]) -> Vec<Action> {
-        let (mut in_vain, mut last) = (Vec::new(), Vec::new());
-        for flight in self.deliverable().filter(|flight| !flight.wait.stands()) {
-            match self.fate(flight) {
-                Fate::InVain => in_vain.push(flight),
-                Fate::ByChance => last.extend(self.used_up(flight)),
-                Fate::Noticed | Fate::Waits => (),
-            }
-        }
-        for action in actions {
-            if in_vain.is_empty() {
-                break;
-            }
-            let next = self.searched_after(action).expect("an enabled action can be done");
-            in_vain.retain(|flight| {
-                let parts = [Part::Node(flight.to), Part::Now];
-                let changed = parts.into_iter().any(|part| !self.agrees(&next, part));
-                let noticed = changed
-                    && self.stays_after(action, flight)
-                    && next.fate(flight) == Fate::Noticed;
-                last.extend(noticed.then(|| self.used_up(flight)).flatten());
-                !noticed
-            });
-        }
-        last
-    }
-
-    /// Whether a message is still in flight after an action on a node.
-    fn stays_after(&self, action: &Action, flight: &InFlightMessage) -> bool {
-        let is_same = |other: &&InFlightMessage| *other == flight;
-        match action.did {
-            ActionKind::Deliver(from, to, msg) if (from, to, msg) == flight.what() => {
-                self.waiting.flights.iter().filter(is_same).count() > 1
-            }
-            _ => true,
-        }
-    }
-
     /// The arrival of a message, if it is possible and no transition.
-    pub(super) fn arrival_in_vain(&self, n: usize) -> Option<Action> {
+    pub(crate) fn arrival_in_vain(&self, n: usize) -> Option<Action> {
         let flight = &self.waiting.flights[n];
         let may_be = self.may_stay(flight.from, flight.to) && self.may_arrive(n);
         may_be.then(|| self.used_up(flight)).flatten()
@@ -211,7 +143,7 @@ impl World {
         }
         let (mut noticed, mut ignored) = (false, false);
         for probe in self.arrivals(flight) {
-            *(if probe.changes { &mut noticed } else { &mut ignored }) = true;
+            *(if probe.changes() { &mut noticed } else { &mut ignored }) = true;
         }
         match status {
             _ if !ignored => Fate::Noticed,
@@ -222,13 +154,13 @@ impl World {
     }
 
     /// The arrival of which nothing comes, with the first values of chance for which that is so.
-    fn used_up(&self, flight: &InFlightMessage) -> Option<Action> {
+    pub(crate) fn used_up(&self, flight: &InFlightMessage) -> Option<Action> {
         let (from, to, msg) = flight.what();
         let action: Action = ActionKind::Deliver(from, to, msg).into();
         if self.system.node(to).status == Status::Down {
             return Some(action);
         }
-        let mut ignored = self.arrivals(flight).filter(|probe| !probe.changes);
+        let mut ignored = self.arrivals(flight).filter(|probe| !probe.changes());
         ignored.next().map(|probe| Action { choices: probe.taken, ..action })
     }
 
@@ -253,7 +185,7 @@ impl World {
             }
             Topic::Restart(node) => {
                 if self.system.node(node).status == Status::Down {
-                    self.each_boot(node, ActionKind::Restart(node), actions);
+                    self.each_choice(node, ActionKind::Restart(node), Input::Boot, actions);
                 }
             }
             Topic::Link(n) => self.link_faults(n, actions),
@@ -263,7 +195,7 @@ impl World {
         }
     }
 
-    /// Whether an action is enabled. This looks only at its topics. An action of another world,
+    /// Whether an action is enabled, and no delivery without effect. An action of another world,
     /// with a node that this world does not have, is not enabled.
     pub fn allows(&self, action: &Action) -> bool {
         if action.node().is_some_and(|node| node.0 >= self.system.instance.nodes()) {
@@ -343,13 +275,13 @@ impl World {
     pub(super) fn changes(&self, flight: &InFlightMessage) -> bool {
         let is_up = self.system.node(flight.to).status == Status::Up;
         !self.may_stay(flight.from, flight.to)
-            || is_up && self.arrivals(flight).any(|probe| probe.changes)
+            || is_up && self.arrivals(flight).any(|probe| probe.changes())
     }
 
     /// The result of a message's arrival, for each list of choices.
     fn arrivals(&self, flight: &InFlightMessage) -> impl Iterator<Item = Probe> + use<'_> {
         let (to, input) = (flight.to, Input::Recv(flight.from, flight.msg));
-        each_probe(move |choices| self.probe(to, input, choices))
+        self.probes(to, input)
     }
 
     /// Whether a call is open and only faults are enabled.
@@ -366,13 +298,13 @@ impl World {
             return self.may_stay(from, to);
         }
         let mut chosen = self.arrivals(flight).filter(|probe| probe.taken == action.choices);
-        chosen.next().is_some_and(|probe| !probe.changes)
+        chosen.next().is_some_and(|probe| !probe.changes())
     }
 
     /// Whether a message may stay in flight if its delivery would have no effect. At the head of a
     /// FIFO link it would block the link for ever. With a bounded delay it would stop time, and
     /// with ticks a node's messages to itself always have one.
-    fn may_stay(&self, from: NodeId, to: NodeId) -> bool {
+    pub(crate) fn may_stay(&self, from: NodeId, to: NodeId) -> bool {
         let instance = &self.system.instance;
         let bounded = instance.timed() && (instance.params.delay.is_some() || from == to);
         instance.params.links == Links::Unordered && !bounded
@@ -427,7 +359,7 @@ impl World {
     }
 
     /// The messages that may arrive now, with equal ones listed once.
-    fn deliverable(&self) -> impl Iterator<Item = &InFlightMessage> {
+    pub(crate) fn deliverable(&self) -> impl Iterator<Item = &InFlightMessage> {
         let flights = &self.waiting.flights;
         (0..flights.len()).filter(|n| self.may_arrive(*n)).map(|n| &flights[n])
     }
@@ -498,7 +430,7 @@ impl World {
             actions.push(ActionKind::Pause(node).into());
         }
         if status == Status::Absent && left.joins > 0 {
-            self.each_boot(node, ActionKind::Join(node), actions);
+            self.each_choice(node, ActionKind::Join(node), Input::Boot, actions);
         }
         let jump = system.instance.params.jump.cast_signed();
         if may_fail && left.jumps > 0 && jump > 0 && status != Status::Absent {
@@ -517,88 +449,11 @@ impl World {
             ActionKind::Deliver(from, to, _) => self.may_stay(from, to),
             _ => false,
         };
-        let probe = |choices| self.probe(node, input, choices);
-        self.each(node, did, may_be_no_op, probe, actions);
-    }
-
-    fn each_boot(&self, node: NodeId, did: ActionKind, actions: &mut Vec<Action>) {
-        self.each(node, did, false, |choices| self.probe_boot(node, choices), actions);
-    }
-
-    fn each(
-        &self,
-        node: NodeId,
-        did: ActionKind,
-        may_be_no_op: bool,
-        probe: impl Fn(Vec<u32>) -> Probe,
-        actions: &mut Vec<Action>,
-    ) {
-        for Probe { taken, effects, changes, .. } in each_probe(probe) {
-            if may_be_no_op && !changes {
-                continue;
-            }
-            let action = |torn| Action { did, choices: taken.clone(), torn };
+        for probe in self.probes(node, input).filter(|probe| probe.changes() || !may_be_no_op) {
+            let action = |torn| Action { did, choices: probe.taken.clone(), torn };
             actions.push(action(None));
-            let tears = self.system.tears(node, &effects);
+            let tears = self.system.tears(node, &probe.effects);
             actions.extend(tears.into_iter().map(|torn| action(Some(torn))));
         }
-    }
-
-    /// Takes a step and discards the state after it.
-    pub(super) fn probe(&self, node: NodeId, input: Input, choices: Vec<u32>) -> Probe {
-        let before = self.system.state(node).expect("only a node that is up takes inputs");
-        let mut out = Context::new(Chooser::listed(choices));
-        if self.system.instance.stopwatches {
-            self.waiting.show_timers(node, &mut out);
-        }
-        if let Input::Fired(fired) = input {
-            out.timers.retain(|(armed, _)| *armed != fired);
-        }
-        let after = self.machine_step(node, before, input, &mut out);
-        Probe::of(out, after != Some(before))
-    }
-
-    fn probe_boot(&self, node: NodeId, choices: Vec<u32>) -> Probe {
-        let mut out = Context::new(Chooser::listed(choices));
-        self.machine_step(node, State(u32::from(node.0)), Input::Boot, &mut out);
-        Probe::of(out, true)
-    }
-
-    /// The state after a step; `None` if it panics.
-    pub(super) fn machine_step(
-        &self,
-        me: NodeId,
-        before: State,
-        input: Input,
-        out: &mut Context,
-    ) -> Option<State> {
-        out.clock = self.system.clock(me);
-        out.disk = self.system.node(me).disk();
-        caught(|| self.system.instance.machine.step(me, before, input, out)).ok()
-    }
-}
-
-/// Calls `probe` once for each list of choices.
-pub(super) fn each_probe(probe: impl Fn(Vec<u32>) -> Probe) -> impl Iterator<Item = Probe> {
-    let mut next = Some(Vec::new());
-    std::iter::from_fn(move || {
-        let probe = probe(next.take()?);
-        next = following(&probe.taken, &probe.of);
-        Some(probe)
-    })
-}
-
-impl Probe {
-    fn of(out: Context, changes_state: bool) -> Self {
-        let of = out.chooser.choices.iter().map(|choice| choice.of).collect();
-        let changes = changes_state || !out.effects.is_empty();
-        Probe { taken: out.taken(), of, effects: out.effects, changes, changes_state }
-    }
-
-    /// Whether a step in which this timer fires sends something, and may change nothing else.
-    pub(super) fn only_sends(&self, fired: Timer) -> bool {
-        let sends = |effect: &Effect| matches!(effect, Effect::Send(..));
-        let arms = |effect: &Effect| matches!(effect, Effect::Arm(timer, _) if *timer == fired);
-        !self.changes_state && self.effects.iter().any(sends) && self.effects.iter().any(arms)
     }
 }

@@ -9,7 +9,7 @@ use crate::protocol::NodeId;
 
 use super::{
     Action, BadParam, Clocks, HistoryForm, Ignored, Links, Machine, Model, Numbered, Params,
-    Partition, PartitionKind, Renaming, Resends, settings,
+    Partition, PartitionKind, Renaming, settings,
 };
 
 /// That every call returns: the checker judges it as a liveness property; a simulated run violates
@@ -133,8 +133,6 @@ pub struct Instance {
     pub stopwatches: bool,
     /// Whether some timers are rare.
     pub has_rare: bool,
-    /// How a search treats what a node can send again and again.
-    pub resends: Resends,
     /// Whether the scenario says how often rare timers may fire, in some of its worlds.
     pub counts_rare: bool,
     /// The expected result.
@@ -205,6 +203,19 @@ impl Instance {
         let ends = |kind: Kind| matches!(kind, Kind::Quiescent | Kind::Liveness(_));
         let judges_ends = !self.may_block || self.properties.iter().any(|it| ends(it.kind));
         judges_ends && self.params.ignored == Ignored::UsedUp
+    }
+
+    /// Whether every call must be answered, if faults don't prevent it.
+    pub fn wants_answers(&self) -> bool {
+        !self.may_block && self.params.clients > 0
+    }
+
+    /// How many equal copies of a resend a search keeps in flight, if it counts them. `None` where
+    /// it keeps all: on FIFO links the later messages would arrive too early, and where time
+    /// passes, delays bound the number of copies.
+    pub fn resends_max(&self) -> Option<usize> {
+        let is_bounded = self.params.links == Links::Unordered && !self.timed();
+        is_bounded.then_some(self.params.resends as usize)
     }
 
     /// Why it means nothing that no property is violated, if that follows from the scenario alone.

@@ -7,6 +7,9 @@
 //! to wait to an [`EffectSink`]. The checker's [`World`] keeps pending events as intervals of ticks
 //! and lists every enabled action. The simulator keeps them in a queue by due tick and takes the
 //! first.
+//!
+//! [`World::enabled`] and [`World::apply`] are the step relation. What a search leaves out of it is
+//! the search's own: see `crate::check::space`.
 
 pub mod panics;
 pub mod refine;
@@ -16,6 +19,7 @@ pub mod verify;
 
 mod act;
 mod action;
+mod copies;
 mod digest;
 mod enabled;
 mod faults;
@@ -26,13 +30,11 @@ mod params;
 mod partition;
 mod parts;
 mod pending;
-mod prompt;
+mod probe;
 mod prospect;
 mod record;
-mod resends;
 mod seen;
 mod settle;
-mod standing;
 mod standstill;
 mod symmetry;
 mod system;
@@ -40,6 +42,7 @@ mod text;
 mod time;
 
 pub use action::{Action, ActionKind, CrashPoint};
+pub use copies::{keep_copies, with_answers};
 pub use digest::{Digest, digest_of};
 pub use enabled::{Fate, Topic, goes_after, is_newest};
 pub use faults::{Budget, Faults};
@@ -57,10 +60,8 @@ pub use parts::Content;
 pub use pending::{Armed, InFlightMessage, PendingState, Refused, World};
 pub use prospect::Prospect;
 pub use record::{Entry, HistoryForm, Record};
-pub use resends::{Resends, keep_copies, with_answers};
 pub use seen::{Part, Seen};
 pub use settle::Restless;
-pub use standing::{OLD_COPIES_USED_UP, RealRun, STANDING_MAX};
 pub use standstill::Time;
 pub use symmetry::Renaming;
 pub use system::{Client, EffectSink, Env, Node, Running, Status, System, Tearing};

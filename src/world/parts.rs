@@ -57,7 +57,7 @@ pub struct Place {
 }
 
 impl PendingState {
-    fn pause_of(&self, node: NodeId) -> Option<(NodeId, Interval)> {
+    pub(super) fn pause_of(&self, node: NodeId) -> Option<(NodeId, Interval)> {
         self.pauses.iter().find(|(paused, _)| *paused == node).copied()
     }
 }

@@ -65,7 +65,7 @@ pub struct PendingState {
     /// The armed timers that the last action armed anew or disarmed; no part of the state.
     pub replaced: Vec<(NodeId, Timer)>,
     /// What prompt servers sent to clients in the last action; no part of the state.
-    pub(super) answers: Vec<(NodeId, NodeId, Msg)>,
+    pub(crate) answers: Vec<(NodeId, NodeId, Msg)>,
 }
 
 /// A world as a value: states can be compared, hashed and copied.
@@ -129,14 +129,25 @@ impl World {
     /// How many ticks may pass before something urgent must happen: `Interval::FOREVER` if nothing
     /// ever becomes urgent.
     pub fn ticks_allowed(&self) -> u32 {
-        let up = |node: NodeId| self.system.node(node).status == Status::Up;
+        let flights = self.waiting.flights.iter().map(|flight| self.ticks_allowed_by(flight));
+        let nodes = NodeId::all(self.system.instance.nodes()).map(|it| self.ticks_allowed_at(it));
+        flights.chain(nodes).min().unwrap_or(Interval::FOREVER)
+    }
+
+    /// How many ticks may pass before a message must arrive.
+    pub(crate) fn ticks_allowed_by(&self, flight: &InFlightMessage) -> u32 {
         // What arrives at a node that is down is lost, and so in time.
-        let arrives = |node: NodeId| up(node) || self.system.node(node).status == Status::Down;
-        let flights = self.waiting.flights.iter();
-        let flights = flights.filter(|f| arrives(f.to) && !self.is_held(f)).map(|f| f.wait.hi);
-        let timers = self.waiting.timers.iter().filter(|t| up(t.node)).map(|t| t.wait.hi);
-        let pauses = self.waiting.pauses.iter().map(|(_, wait)| wait.hi);
-        flights.chain(timers).chain(pauses).min().unwrap_or(Interval::FOREVER)
+        let arrives = matches!(self.system.node(flight.to).status, Status::Up | Status::Down);
+        if arrives && !self.is_held(flight) { flight.wait.hi } else { Interval::FOREVER }
+    }
+
+    /// How many ticks may pass before a node's timer must fire, or its pause must end.
+    pub(crate) fn ticks_allowed_at(&self, node: NodeId) -> u32 {
+        let first = match self.system.node(node).status {
+            Status::Up => self.waiting.timers_of(node).iter().map(|armed| armed.wait.hi).min(),
+            _ => self.waiting.pause_of(node).map(|(_, wait)| wait.hi),
+        };
+        first.unwrap_or(Interval::FOREVER)
     }
 
     /// For how many ticks the passing of time still changes something.
@@ -169,7 +180,7 @@ impl World {
     }
 
     /// The same. Returns how many choices there were.
-    pub(super) fn perform(&mut self, action: &Action) -> Result<usize, Refused> {
+    pub(crate) fn perform(&mut self, action: &Action) -> Result<usize, Refused> {
         if action.did == ActionKind::Start {
             return Err(Refused("the world has started".to_owned()));
         }
@@ -191,7 +202,7 @@ impl World {
         Ok(out.chooser.choices.len())
     }
 
-    /// The world after an action.
+    /// A copy of the world, to which the action is applied.
     ///
     /// # Errors
     /// See [`World::apply`].
@@ -294,14 +305,14 @@ impl PendingState {
     }
 
     /// A node's timers.
-    pub(super) fn timers_of(&self, node: NodeId) -> &[Armed] {
+    pub(crate) fn timers_of(&self, node: NodeId) -> &[Armed] {
         let start = self.timers.partition_point(|armed| armed.node < node);
         let end = self.timers.partition_point(|armed| armed.node <= node);
         &self.timers[start..end]
     }
 
     /// Whether a timer need not fire.
-    pub(super) fn is_rare(&self, timer: Timer) -> bool {
+    pub(crate) fn is_rare(&self, timer: Timer) -> bool {
         self.instance.machine.is_rare(timer)
     }
 

@@ -81,7 +81,7 @@ fn enabled(world: &World, action: &Action) -> Result<Option<Vec<Action>>, String
         let ticks = ticks.min(world.ticks_left());
         return Ok((ticks > 0).then(|| vec![ActionKind::Tick(ticks).into()]));
     }
-    let listed = world.allows(action) || world.is_in_vain(action);
+    let listed = world.is_enabled(action);
     if listed { Ok(Some(vec![action.clone()])) } else { Err("it is not enabled".to_owned()) }
 }
 

@@ -127,7 +127,7 @@ impl World {
     fn time_after_all_steps(&self) -> Time {
         let (mut seen, mut open) = (HashSet::from([self.clone()]), vec![self.clone()]);
         while let Some(world) = open.pop() {
-            let mut steps = world.transitions();
+            let mut steps = world.enabled_with_effect();
             steps.retain(|action| !action.is_fault() && action.torn.is_none());
             for action in steps {
                 let next = world.after(&action).expect("an enabled action can be done");

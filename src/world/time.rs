@@ -27,7 +27,7 @@ impl Interval {
     pub const STANDING: Interval = Interval { lo: u32::MAX, hi: Interval::FOREVER };
 
     /// Of a message that stands together with others: those of one batch have its number.
-    pub(super) fn batch(number: u32) -> Interval {
+    pub(crate) fn batch(number: u32) -> Interval {
         Interval { lo: u32::MAX, hi: number }
     }
 

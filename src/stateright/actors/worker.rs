@@ -449,7 +449,11 @@ impl<'a, A: Acting, C, H: Past> Worker<'a, A, C, H> {
         let Worker { state, next, record, .. } = self;
         let sent = &self.sent[step.sent.0 as usize..step.sent.1 as usize];
         match self.shared.kind {
-            Kind::Once => state.write_after(&next.parts, (subject, 0), sent, record),
+            Kind::Once => {
+                next.take_flights(state, (subject, 0));
+                next.merge(sent);
+                next.write(Order::ByName, record);
+            }
             Kind::AnyNumber => {
                 if let Some(n) = subject {
                     next.parts[actors + 1] = state.flights[n] + 1;

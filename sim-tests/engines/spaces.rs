@@ -1,0 +1,68 @@
+//! Each space refines the world: whatever path a search takes, it stands for a run of enabled
+//! actions that ends with the same nodes, clients and monitors. (Sleep sets are in `order`.)
+
+use rand_chacha::ChaCha8Rng;
+use rand_chacha::rand_core::{Rng, SeedableRng};
+
+use seedbed::check::space::{Resends, Space};
+use seedbed::world::refine::refine;
+use seedbed::world::{Action, World};
+
+/// A path of a space with its last state, and the run for which it stands with its last world.
+struct Walk {
+    path: Vec<Action>,
+    state: World,
+    run: Vec<Action>,
+    world: World,
+    has_used_up: bool,
+}
+
+fn walk(space: &Space, rng: &mut ChaCha8Rng) -> Walk {
+    let (mut state, start) = space.starts().next().expect("a world starts");
+    let (mut path, mut has_used_up) = (vec![start], false);
+    for _ in 0..30 {
+        let mut actions = space.actions(&state);
+        let Some(n) = (rng.next_u32() as usize).checked_rem(actions.len()) else { break };
+        has_used_up |= state.is_in_vain(&actions[n]);
+        state = space.successor(&state, &actions[n]).expect("it is enabled");
+        path.push(actions.swap_remove(n));
+    }
+    let run = space.run(&path).expect("it is a path");
+    let world = refine(&space.instance, &run).expect("each action is enabled").world;
+    assert_eq!(world.system, state.system, "{:#?}", space.instance.trace(&run));
+    Walk { path, state, run, world, has_used_up }
+}
+
+/// Walks through the small world of each model. Some walks must show the interesting case.
+fn refines(resends: Resends, is_prompt: bool, is_interesting: impl Fn(&Walk) -> bool) {
+    let (mut rng, mut interesting) = (ChaCha8Rng::seed_from_u64(44), 0);
+    for scenario in models::scenarios().iter().filter(|it| it.checkable()) {
+        let space = Space::with(&scenario.instance(&scenario.small), resends);
+        if space.instance.params.prompt == is_prompt {
+            interesting += (0..6).filter(|_| is_interesting(&walk(&space, &mut rng))).count();
+        }
+    }
+    assert!(interesting >= 5, "only {interesting} walks show it");
+}
+
+#[test]
+fn the_answers_of_prompt_servers_are_steps_of_the_world() {
+    refines(Resends::Counted, true, |walk| walk.run.len() > walk.path.len());
+}
+
+#[test]
+fn a_message_is_used_up_by_a_step_of_the_world() {
+    refines(Resends::Counted, false, |walk| walk.has_used_up);
+}
+
+#[test]
+fn each_copy_of_a_standing_message_was_sent() {
+    refines(Resends::Stand, false, |walk| walk.run.len() > walk.path.len());
+}
+
+#[test]
+fn a_copy_that_is_not_counted_stays_in_flight() {
+    refines(Resends::Counted, false, |walk| {
+        walk.world.waiting.flights.len() > walk.state.waiting.flights.len()
+    });
+}

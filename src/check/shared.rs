@@ -1,0 +1,128 @@
+//! What all threads of a search share.
+
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock, RwLock, RwLockReadGuard, RwLockWriteGuard};
+
+use crate::process;
+use crate::protocol::NodeId;
+use crate::world::verify::PropertyChecker;
+use crate::world::{Instance, Links, Part, World};
+
+use super::CheckOptions;
+use super::interner::Interner;
+use super::reduce::Reductions;
+use super::space::{Space, standing};
+use super::vector::{Order, StateVector};
+
+/// An edge of the graph has a bit for so many marks.
+pub const MARKS_MAX: usize = 16;
+
+/// The data that all workers share.
+pub struct Shared {
+    /// What is searched.
+    pub space: Space,
+    /// The instance of that space.
+    pub instance: Arc<Instance>,
+    pub reductions: Reductions,
+    /// Decides whether a suspect violates a property.
+    pub property_checker: PropertyChecker,
+    interner: RwLock<Interner>,
+    /// The order of messages in vectors.
+    pub order: Order,
+    /// Whether a node was met that may send something again and again without any other change.
+    /// Nearly all of what is done for such messages is left out until then.
+    sends_again: AtomicBool,
+    /// The marks of the liveness properties.
+    liveness: Vec<&'static str>,
+    bytes_max: Option<u64>,
+    /// The reason to stop, once the limit on memory is reached within a step.
+    pub out_of_memory: OnceLock<String>,
+}
+
+impl Shared {
+    /// For a new search.
+    pub fn new(space: &Space, options: CheckOptions) -> Self {
+        let instance = &space.instance;
+        // Equal messages have equal remaining times if delays are unbounded.
+        let order = match instance.params.links {
+            Links::Unordered if instance.delay_bounds().is_none() => Order::ByName,
+            _ => Order::AsInTheWorld,
+        };
+        let marks = instance.liveness().filter_map(|(.., liveness)| liveness.mark());
+        let CheckOptions { reduce, fingerprints, injected_bug, .. } = options;
+        Shared {
+            space: space.clone(),
+            instance: Arc::clone(instance),
+            reductions: Reductions::new(instance, reduce, fingerprints, injected_bug),
+            property_checker: PropertyChecker::new(instance),
+            interner: RwLock::new(Interner::new(instance, order)),
+            order,
+            sends_again: AtomicBool::new(false),
+            liveness: marks.collect::<BTreeSet<_>>().into_iter().collect(),
+            bytes_max: options.bytes_max,
+            out_of_memory: OnceLock::new(),
+        }
+    }
+
+    /// The names of values.
+    pub fn interner(&self) -> RwLockReadGuard<'_, Interner> {
+        self.interner.read().expect("no thread panics with names")
+    }
+
+    /// The same, to add some.
+    pub fn interner_mut(&self) -> RwLockWriteGuard<'_, Interner> {
+        self.interner.write().expect("no thread panics with names")
+    }
+
+    /// The number of parts of a state.
+    pub fn parts(&self) -> usize {
+        Part::FIXED + usize::from(self.instance.nodes())
+    }
+
+    /// The world of a record.
+    pub fn world_of(&self, record: &[u8]) -> World {
+        let mut vector = StateVector::default();
+        vector.read(self.parts(), self.order, record);
+        self.interner().world_of(&vector.parts, &vector.flights)
+    }
+
+    /// Notes whether a node may send something again, before another thread meets this node.
+    pub fn note_repeats(&self, world: &World, node: NodeId) {
+        let matters = self.instance.resends_max().is_some();
+        if matters && !self.sends_again() && standing::may_repeat(world, node) {
+            self.sends_again.store(true, Ordering::Relaxed);
+        }
+    }
+
+    /// Whether a message may stand, or have too many copies.
+    #[inline]
+    pub fn sends_again(&self) -> bool {
+        self.sends_again.load(Ordering::Relaxed)
+    }
+
+    /// Whether the limit on memory is reached.
+    pub fn is_out_of_memory(&self) -> bool {
+        if let Err(limit) = process::within_budget(self.bytes_max, 0) {
+            self.out_of_memory.get_or_init(|| limit);
+        }
+        self.out_of_memory.get().is_some()
+    }
+
+    /// The marks of liveness properties that a world's last action emitted.
+    pub fn liveness_marks(&self, world: &World) -> u16 {
+        let marks = world.waiting.marks.iter();
+        marks.fold(0, |bits, (_, mark)| bits | self.bit_of(mark.name).unwrap_or(0))
+    }
+
+    /// The bit of a mark; `None` if no liveness property has it, or there are too many.
+    pub fn bit_of(&self, mark: &str) -> Option<u16> {
+        let place = self.liveness.iter().position(|other| *other == mark);
+        place.filter(|place| *place < MARKS_MAX).map(|place| 1 << place)
+    }
+
+    /// How many marks the liveness properties have.
+    pub fn liveness_mark_count(&self) -> usize {
+        self.liveness.len()
+    }
+}

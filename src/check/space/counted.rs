@@ -1,0 +1,64 @@
+//! Counted copies. A cycle of a liveness property must not live on old copies for ever. So its
+//! search keeps only so many equal ones in flight of what a node can send again and again: `resends`
+//! of the parameters, which is 1 by default. Other equal messages are all kept.
+
+use crate::protocol::NodeId;
+use crate::world::{
+    Effect, InFlightMessage, Input, Interval, Status, World, keep_copies, with_answers,
+};
+
+/// Whether more than so many of some message are in flight. Equal messages are neighbours.
+pub fn has_more<T: PartialEq>(flights: &[T], most: usize) -> bool {
+    (most..flights.len()).any(|n| flights[n - most] == flights[n])
+}
+
+/// Removes the resends that are too many, and returns whether there were any.
+pub fn drop_excess(world: &mut World, most: usize) -> bool {
+    let all = world.waiting.flights.len();
+    if has_more(&world.waiting.flights, most) {
+        let nodes = NodeId::all(world.system.instance.nodes());
+        let first = nodes.flat_map(|node| sent_again(world, node, None)).collect();
+        let resends = with_answers(first, |flight| sent_again(world, flight.to, Some(flight)));
+        keep_copies(&mut world.waiting.flights, most, |flight| resends.contains(flight));
+    }
+    world.waiting.flights.len() < all
+}
+
+/// What a node sends without any other change: when this message arrives, or else by its timers.
+pub fn sent_again(
+    world: &World,
+    node: NodeId,
+    arrives: Option<&InFlightMessage>,
+) -> Vec<InFlightMessage> {
+    if let Some(flight) = arrives {
+        return only_sent(world, node, Input::Recv(flight.from, flight.msg));
+    }
+    // Rare timers have a budget.
+    let timers = world.waiting.timers_of(node).iter().filter(|it| !world.waiting.is_rare(it.timer));
+    timers.flat_map(|armed| only_sent(world, node, Input::Fired(armed.timer))).collect()
+}
+
+/// The messages that a node sends after an input, if nothing else changes, and nothing is left to
+/// chance.
+fn only_sent(world: &World, from: NodeId, input: Input) -> Vec<InFlightMessage> {
+    if world.system.node(from).status != Status::Up {
+        return Vec::new();
+    }
+    let probe = world.probes(from, input).next().expect("there is a first list of choices");
+    let is_armed = |timer| world.waiting.timers_of(from).iter().any(|it| it.timer == timer);
+    let (mut sent, mut is_armed_again) = (Vec::new(), !matches!(input, Input::Fired(_)));
+    for effect in probe.effects {
+        match effect {
+            Effect::Send(to, msg) => {
+                sent.push(InFlightMessage { from, to, msg, wait: Interval::ANY_TIME });
+            }
+            Effect::Arm(timer, _) if is_armed(timer) => {
+                is_armed_again |= input == Input::Fired(timer);
+            }
+            Effect::Mark(_) => (),
+            _ => return Vec::new(),
+        }
+    }
+    let changes = probe.changes_state || !probe.taken.is_empty() || !is_armed_again;
+    if changes { Vec::new() } else { sent }
+}

@@ -1,0 +1,209 @@
+//! The state space of a search: the world's step relation, without what the search leaves out.
+//!
+//! | module | what is left out |
+//! |---|---|
+//! | `used_up` | most deliveries without effect |
+//! | `prompt` | the states in which the answer of a prompt server is in flight |
+//! | `standing` | how many copies are in flight of what can be sent again and again |
+//! | `counted` | for liveness properties instead: all but a few of these copies |
+//!
+//! Every path of a space stands for a run of the world, and [`Space::run`] makes it. Replay,
+//! shrinking and the simulator know only such runs.
+
+pub(super) mod counted;
+pub(super) mod prompt;
+mod real_run;
+pub(super) mod standing;
+mod used_up;
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use crate::world::{Action, Instance, Kind, Part, Property, Refused, World};
+
+pub(super) use real_run::RealRun;
+use standing::Standing;
+
+/// How a search treats what a node can send again and again without any other change, such as a
+/// retry, a heartbeat, or the answer to one. With every copy, a world would have no end.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Resends {
+    /// It stands: any number of its copies may arrive.
+    #[default]
+    Stand,
+    /// The same, and what was sent together with a copy is in flight, too.
+    StandTogether,
+    /// At most `resends` copies are in flight, as the parameters say.
+    Counted,
+}
+
+/// The states and transitions that a search explores.
+#[derive(Clone, Debug)]
+pub struct Space {
+    /// The scenario.
+    pub instance: Arc<Instance>,
+    /// Whether it matters where runs end, so that some deliveries without effect are taken.
+    pub(super) uses_up: bool,
+    /// The rule for messages that stand, if they do.
+    pub(super) standing: Option<Standing>,
+    /// How many copies of a resend are kept, if they are counted.
+    pub(super) counted: Option<usize>,
+}
+
+impl Space {
+    /// The space in which everything but liveness is judged.
+    pub fn new(instance: &Arc<Instance>) -> Space {
+        Space::with(instance, Resends::Stand)
+    }
+
+    /// The space that treats resends in this way.
+    pub fn with(instance: &Arc<Instance>, resends: Resends) -> Space {
+        let most = instance.resends_max();
+        let stands = most.is_some() && resends != Resends::Counted;
+        Space {
+            instance: Arc::clone(instance),
+            uses_up: instance.uses_up(),
+            standing: stands.then(|| Standing::new(instance, resends == Resends::StandTogether)),
+            counted: most.filter(|_| !stands),
+        }
+    }
+
+    /// The space in which only the liveness properties are judged, with counted copies. What always
+    /// holds was judged before, with any number of them.
+    pub(super) fn for_liveness(instance: &Instance) -> Space {
+        // Only a monitor can violate a property of events, and this one has none.
+        let asked = |it: &Property| match it.kind {
+            Kind::Quiescent => Property { kind: Kind::Events, ..*it },
+            _ => *it,
+        };
+        let properties = instance.properties.iter().map(asked).collect();
+        let instance = Instance { properties, may_block: true, ..instance.clone() };
+        Space::with(&Arc::new(instance), Resends::Counted)
+    }
+
+    /// The same space with every end of a run, whatever the scenario judges.
+    #[must_use]
+    pub fn with_ends(self) -> Space {
+        Space { uses_up: true, ..self }
+    }
+
+    /// Every initial state, with its action.
+    pub fn starts(&self) -> impl Iterator<Item = (World, Action)> {
+        World::starts(&self.instance).map(|(world, start)| (self.entered(world), start))
+    }
+
+    /// The state at which a search begins that begins in this world.
+    fn entered(&self, mut world: World) -> World {
+        self.standing.inspect(|standing| standing.mark(&mut world));
+        world
+    }
+
+    /// The actions that a search takes in a state, in a fixed order.
+    pub fn actions(&self, state: &World) -> Vec<Action> {
+        if self.gives_up(state) {
+            return Vec::new();
+        }
+        let mut actions = state.enabled_with_effect();
+        if self.uses_up {
+            actions.extend(used_up::last_chances(state, &actions));
+        }
+        actions.extend(self.standing.iter().flat_map(|standing| standing.own_steps(state)));
+        actions
+    }
+
+    /// The state after an action.
+    ///
+    /// # Errors
+    /// See [`World::apply`].
+    pub fn successor(&self, state: &World, action: &Action) -> Result<World, Refused> {
+        match self.standing {
+            Some(standing) => standing.successor(state, action),
+            None => prompt::after(state, action).map(|next| self.without_excess(next)),
+        }
+    }
+
+    /// A world without the copies that are too many, if they are counted.
+    pub(crate) fn without_excess(&self, mut world: World) -> World {
+        if let Some(most) = self.counted {
+            counted::drop_excess(&mut world, most);
+        }
+        world
+    }
+
+    /// Each action of a state, with the state after it.
+    pub fn steps(&self, state: &World) -> impl Iterator<Item = (Action, World)> {
+        self.actions(state).into_iter().map(move |action| {
+            let next = self.successor(state, &action).expect("an enabled action can be done");
+            (action, next)
+        })
+    }
+
+    /// The last state of a path that has its start first; `None` if it is no path.
+    pub fn end_of(&self, path: &[Action]) -> Option<World> {
+        let (start, steps) = path.split_first()?;
+        let first = self.entered(World::started(&self.instance, &start.choices)?.0);
+        steps.iter().try_fold(first, |state, action| self.successor(&state, action).ok())
+    }
+
+    /// The run of the world for which a path stands; `None` if it is no path.
+    pub fn run(&self, path: &[Action]) -> Option<Vec<Action>> {
+        let sent = match self.standing {
+            Some(standing) => RealRun::of(standing, &self.instance, path)?.trace,
+            None => path.to_vec(),
+        };
+        Some(prompt::each_arrival(&self.instance, sent, None).0)
+    }
+
+    /// Whether a message stands in a state.
+    pub fn has_standing(state: &World) -> bool {
+        standing::has_marks(state)
+    }
+
+    /// Whether messages stand in batches.
+    pub(super) fn has_batches(&self) -> bool {
+        self.standing.is_some_and(|standing| standing.together)
+    }
+
+    /// Whether a search does not enter a state, because too much stands there.
+    pub fn gives_up(&self, state: &World) -> bool {
+        self.standing.is_some_and(|standing| standing.is_too_much(state))
+    }
+
+    /// Whether no run without faults ends an open call or makes another one. If there are too many
+    /// states, the answer is no.
+    pub(crate) fn is_stuck(&self, world: &World, states_max: usize) -> bool {
+        let goes_on = |before: &World, next: &World| !before.agrees(next, Part::Calls);
+        world.system.is_called() && self.never_leads_to(world, goes_on, states_max)
+    }
+
+    /// Whether no path without faults leads to a step of some kind. If there are too many states,
+    /// the answer is no.
+    pub(crate) fn never_leads_to(
+        &self,
+        world: &World,
+        is_wanted: impl Fn(&World, &World) -> bool,
+        states_max: usize,
+    ) -> bool {
+        let first = self.entered(world.clone());
+        let (mut seen, mut waiting) = (HashSet::from([first.clone()]), vec![first]);
+        while let Some(state) = waiting.pop() {
+            for (_, next) in self.steps(&state).filter(|(action, _)| !action.is_fault()) {
+                if is_wanted(&state, &next) || seen.len() > states_max {
+                    return false;
+                }
+                if seen.insert(next.clone()) {
+                    waiting.push(next);
+                }
+            }
+        }
+        true
+    }
+
+    /// The last world of a path if every message is kept, where the path ends without one: a resend
+    /// that was too many, and no equal message is in flight.
+    pub(super) fn with_lost_resends(&self, path: &[Action]) -> Option<World> {
+        let kept = self.end_of(path)?.waiting.flights;
+        let real = Space { counted: None, ..self.clone() }.end_of(path)?;
+        real.waiting.flights.iter().any(|flight| !kept.contains(flight)).then_some(real)
+    }
+}

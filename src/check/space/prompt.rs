@@ -1,0 +1,63 @@
+//! Prompt servers: in a search, what a server sends to a client arrives in the step that sends it.
+//! So fewer interleavings are explored, and larger worlds can be.
+
+use std::sync::Arc;
+
+use crate::world::{Action, ActionKind, Instance, Refused, Status, World};
+
+/// The world after an action. Where servers are prompt, their answers have arrived.
+pub fn after(world: &World, action: &Action) -> Result<World, Refused> {
+    Ok(with_arrivals(world, action, usize::MAX)?.0)
+}
+
+/// A trace of a search with each of these arrivals as a step, and the number of steps before
+/// its cycle.
+pub fn each_arrival(
+    instance: &Arc<Instance>,
+    trace: Vec<Action>,
+    cycle: Option<usize>,
+) -> (Vec<Action>, Option<usize>) {
+    let start = trace.first().filter(|_| instance.params.prompt);
+    let start = start.and_then(|start| World::started(instance, &start.choices));
+    let Some((mut world, start)) = start else { return (trace, cycle) };
+    let (mut all, mut begin) = (vec![start], cycle);
+    for (step, action) in trace.into_iter().enumerate().skip(1) {
+        let (next, arrivals) =
+            with_arrivals(&world, &action, usize::MAX).expect("a trace can be replayed");
+        all.push(action);
+        all.extend(arrivals);
+        world = next;
+        if cycle == Some(step) {
+            begin = Some(all.len() - 1);
+        }
+    }
+    (all, begin)
+}
+
+/// The world after an action, and the arrivals that belong to it: at most so many.
+fn with_arrivals(
+    world: &World,
+    action: &Action,
+    most: usize,
+) -> Result<(World, Vec<Action>), Refused> {
+    let (mut next, mut arrivals) = (world.after(action)?, Vec::new());
+    for (from, to, msg) in std::mem::take(&mut next.waiting.answers) {
+        // A run ends with a violation, and who takes no inputs gets the answer later.
+        let ends = next.system.broken.is_some() || arrivals.len() == most;
+        if ends || next.system.node(to).status != Status::Up {
+            continue;
+        }
+        let marks = std::mem::take(&mut next.waiting.marks);
+        let replaced = std::mem::take(&mut next.waiting.replaced);
+        let arrival = ActionKind::Deliver(from, to, msg).into();
+        if next.perform(&arrival)? > 0 {
+            // The client draws something, so this arrival is a step of its own.
+            return with_arrivals(world, action, arrivals.len());
+        }
+        // They belong to the whole step.
+        next.waiting.marks.splice(..0, marks);
+        next.waiting.replaced.splice(..0, replaced);
+        arrivals.push(arrival);
+    }
+    Ok((next, arrivals))
+}

@@ -1,0 +1,332 @@
+//! Messages that stand: a node can send them again without any other change, as it does with a
+//! retry, a heartbeat, or the answer to one. From then on, a search may deliver them any number of
+//! times, also after their sender has moved on or crashed.
+//!
+//! So a state of the search means many worlds: those with its messages in flight, and with any
+//! number of copies of each message that stands. In the state such a message is a mark: a message
+//! in flight that is never used up. A copy that was sent together with a change, such as the first
+//! request of a call, is kept beside the mark. It has to arrive, and arrives before the mark is
+//! used.
+//!
+//! **Every state is a real one.** If a run of the search delivers a standing message `k` times,
+//! then a real run sends it `k` times at the moment when it began to stand. That changes nothing
+//! else. `real_run` makes this real run of each counterexample.
+//!
+//! **Every end is found.** The smallest of the worlds that a state means has no copy of what
+//! stands, so this one is judged where runs end. To find calls that nobody answers, a search has a
+//! step of its own: the old copies are used up, and only that stands which can still be sent.
+//!
+//! One step may send several messages. If an old copy of one of them arrives, the others are in
+//! flight, too. A search first takes no notice of this: it may find ends that no real run has, but
+//! it misses none. If the real run of a counterexample does not confirm it, a second search decides
+//! (`Resends::StandTogether`). There, what was sent together stands as one *batch*, and another
+//! step of the search's own puts a batch in flight once more.
+
+use std::cmp::Ordering;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use crate::protocol::NodeId;
+use crate::world::{
+    Action, ActionKind, Effect, InFlightMessage, Input, Instance, Interval, Kind, Part, Refused,
+    Status, Topic, World, keep_copies,
+};
+
+use super::prompt;
+
+/// Messages that were sent together, in the order of the world.
+pub type Batch = Vec<InFlightMessage>;
+
+/// A step of the search's own: the old copies of what stands are used up. The same with a higher
+/// number puts the batch of that number in flight once more. Without clocks no other ticks exist.
+pub const OLD_COPIES_USED_UP: ActionKind = ActionKind::Tick(0);
+
+/// How many other copies of a standing message are kept if it matters where runs end. If a real run
+/// has more, fewer of them arrive in the search, so it misses no end.
+const OTHER_COPIES: usize = 2;
+
+/// The most messages or batches that may stand in a state. A search does not enter a state with
+/// more, nor one with a larger batch, or with more copies of one of its messages.
+pub const STANDING_MAX: usize = 300;
+const BATCH_MAX: usize = 6;
+const COPIES_MAX: usize = 4;
+
+/// A batch that stands, and the step that sent it.
+pub struct Origin {
+    pub batch: Batch,
+    pub sent: SentBy,
+}
+
+/// How a batch came to stand.
+pub enum SentBy {
+    /// It stood before.
+    Before,
+    /// A timer sent it.
+    Timer(Action),
+    /// A message of an earlier batch in the list arrived.
+    Arrival(usize, Action),
+}
+
+/// The rule for messages that stand.
+#[derive(Clone, Copy, Debug)]
+pub struct Standing {
+    /// Whether they stand in batches.
+    pub together: bool,
+    /// How many other copies of one are kept. Those that were sent together with a change have to
+    /// arrive before a run ends. Where only states are judged, they don't matter.
+    pub other_copies: usize,
+}
+
+impl Standing {
+    pub fn new(instance: &Instance, together: bool) -> Standing {
+        let ends = |kind: Kind| matches!(kind, Kind::Quiescent | Kind::Liveness(_));
+        let judges_ends =
+            instance.wants_answers() || instance.properties.iter().any(|it| ends(it.kind));
+        let kept = if judges_ends { OTHER_COPIES } else { 0 };
+        Standing { together, other_copies: if together { usize::MAX } else { kept } }
+    }
+
+    /// The world after an action, as a search with standing messages keeps it.
+    pub fn successor(self, world: &World, action: &Action) -> Result<World, Refused> {
+        let instance = &world.system.instance;
+        let mut next = match action.did {
+            OLD_COPIES_USED_UP => {
+                let none = || Refused("there are no old copies".to_owned());
+                return self.without_old_copies(world).ok_or_else(none);
+            }
+            ActionKind::Tick(number) => {
+                let mut next = world.clone();
+                next.waiting.flights.extend(batch(world, number));
+                let order = |one: &_, other: &_| instance.order_of_flights(one, other);
+                next.waiting.flights.sort_by(order);
+                return Ok(next);
+            }
+            _ => prompt::after(world, action)?,
+        };
+        let mut parts = Part::all(instance.nodes());
+        if may_be_repeated(world, action) && parts.all(|part| world.agrees(&next, part)) {
+            // What it sends stands already.
+            next.waiting.flights.clone_from(&world.waiting.flights);
+        }
+        self.mark(&mut next);
+        Ok(next)
+    }
+
+    /// Marks what stands from now on, and removes other copies of it that don't matter.
+    pub fn mark(self, world: &mut World) {
+        let instance = Arc::clone(&world.system.instance);
+        if !has_marks(world) && !NodeId::all(instance.nodes()).any(|it| may_repeat(world, it)) {
+            return;
+        }
+        let mut all: Vec<Batch> =
+            self.all_standing(world, batches(world)).into_iter().map(|it| it.batch).collect();
+        all.sort_by(|one, other| order_of_batches(&instance, one, other));
+        let flights = &mut world.waiting.flights;
+        flights.retain(|flight| !flight.wait.stands());
+        let stands = |flight: &InFlightMessage| all.iter().any(|batch| batch.contains(flight));
+        keep_copies(flights, self.other_copies, stands);
+        for (number, batch) in (1..).zip(&all) {
+            let alone = batch.len() == 1;
+            let wait = if alone { Interval::STANDING } else { Interval::batch(number) };
+            flights.extend(batch.iter().map(|flight| InFlightMessage { wait, ..*flight }));
+        }
+        flights.sort_by(|one, other| instance.order_of_flights(one, other));
+    }
+
+    /// What stands from now on if this stood before. Each batch comes after the one to which it is
+    /// the answer.
+    pub fn all_standing(self, world: &World, before: Vec<Batch>) -> Vec<Origin> {
+        let instance = &world.system.instance;
+        let together = self.together;
+        let stood = |batch| Origin { batch, sent: SentBy::Before };
+        let mut all: Vec<Origin> = before.into_iter().map(stood).collect();
+        let add = |all: &mut Vec<Origin>, mut sent: Batch, by: &dyn Fn() -> SentBy| {
+            sent.sort_by(|one, other| instance.order_of_flights(one, other));
+            let apart = |sent: Batch| sent.into_iter().map(|it| vec![it]).collect();
+            let batches: Vec<Batch> = if together { vec![sent] } else { apart(sent) };
+            for batch in batches {
+                let is_new = !batch.is_empty() && all.iter().all(|it| it.batch != batch);
+                if is_new && all.len() <= STANDING_MAX {
+                    all.push(Origin { batch, sent: by() });
+                }
+            }
+        };
+        for node in NodeId::all(instance.nodes()) {
+            for (action, sent) in self.repeatable(world, Topic::Timers(node), None) {
+                add(&mut all, sent, &|| SentBy::Timer(action.clone()));
+            }
+        }
+        let mut n = 0;
+        while n < all.len() {
+            let batch = all[n].batch.clone();
+            let distinct = (0..batch.len()).filter(|m| *m == 0 || batch[*m - 1] != batch[*m]);
+            for m in distinct.filter(|_| batch.len() <= BATCH_MAX) {
+                for (action, answers) in self.repeatable(world, Topic::Arrival(0), Some(batch[m])) {
+                    let left = [&batch[..m], &batch[m + 1..], &answers].concat();
+                    add(&mut all, left, &|| SentBy::Arrival(n, action.clone()));
+                }
+            }
+            n += 1;
+        }
+        all
+    }
+
+    /// The marks of what a node sends without any other change: when a copy of this standing
+    /// message arrives, or else by its timers.
+    pub fn sent_again(
+        self,
+        world: &World,
+        node: NodeId,
+        mark: Option<&InFlightMessage>,
+    ) -> Vec<InFlightMessage> {
+        let topic = if mark.is_some() { Topic::Arrival(0) } else { Topic::Timers(node) };
+        let steps = self.repeatable(world, topic, mark.map(copy_of));
+        steps.into_iter().flat_map(|(_, sent)| sent).map(mark_of).collect()
+    }
+
+    /// The steps about a topic that change nothing but what is in flight, each with the messages
+    /// that are in flight after it. At first there is at most the message that arrives.
+    fn repeatable(
+        self,
+        world: &World,
+        topic: Topic,
+        arrives: Option<InFlightMessage>,
+    ) -> Vec<(Action, Batch)> {
+        let instance = &world.system.instance;
+        let mut bare = world.clone();
+        bare.waiting.flights = arrives.into_iter().collect();
+        let mut actions = Vec::new();
+        bare.actions_about(topic, &mut actions);
+        if self.together && arrives.is_some() {
+            actions.extend(bare.arrival_in_vain(0));
+        }
+        let after = |action: Action| {
+            let next = prompt::after(&bare, &action).expect("an enabled action can be done");
+            world.system.seen.add(&next.system.seen);
+            let mut parts = Part::all(instance.nodes());
+            parts.all(|part| bare.agrees(&next, part)).then_some((action, next.waiting.flights))
+        };
+        let actions = actions.into_iter().filter(|action| action.torn.is_none());
+        let found = actions.filter_map(after).collect();
+        world.system.seen.add(&bare.system.seen);
+        found
+    }
+
+    /// The steps that only a search takes, because of what stands.
+    pub fn own_steps(self, world: &World) -> Vec<Action> {
+        if !has_marks(world) {
+            return Vec::new();
+        }
+        let lacks = |mark: &&InFlightMessage| {
+            mark.wait != Interval::STANDING
+                && mark.wait.stands()
+                && !world.waiting.flights.contains(&copy_of(mark))
+        };
+        let batches = world.waiting.flights.iter().filter(lacks).map(|mark| mark.wait.hi);
+        let batches = batches.collect::<BTreeSet<u32>>().into_iter();
+        let used_up = self.without_old_copies(world).map(|_| OLD_COPIES_USED_UP);
+        batches.map(ActionKind::Tick).chain(used_up).map(Action::from).collect()
+    }
+
+    /// The world in which the old copies of what stands are used up, if that is another one. Only
+    /// where a call is open does it matter.
+    fn without_old_copies(self, world: &World) -> Option<World> {
+        if !world.system.instance.wants_answers() || !has_marks(world) || !world.system.is_called()
+        {
+            return None;
+        }
+        let mut next = world.clone();
+        next.waiting.flights.retain(|flight| !flight.wait.stands());
+        self.mark(&mut next);
+        (next.waiting.flights != world.waiting.flights).then_some(next)
+    }
+
+    /// Whether more messages can be sent again than a search looks at, or more of what is sent
+    /// together is in flight.
+    pub fn is_too_much(self, world: &World) -> bool {
+        if !has_marks(world) {
+            return false;
+        }
+        let (flights, batches) = (&world.waiting.flights, batches(world));
+        let is_copy = |n: usize| {
+            let stands = || batches.iter().any(|batch| batch.contains(&flights[n]));
+            flights[n - COPIES_MAX] == flights[n] && stands()
+        };
+        batches.len() > STANDING_MAX
+            || batches.iter().any(|batch| batch.len() > BATCH_MAX)
+            || self.together && (COPIES_MAX..flights.len()).any(is_copy)
+    }
+}
+
+/// Whether a node's timers may send something again and again without any other change. It is a
+/// quick answer: a *yes* may be wrong, because a monitor may take notice.
+pub fn may_repeat(world: &World, node: NodeId) -> bool {
+    let repeats = |timer| {
+        let sends = |effect: &Effect| matches!(effect, Effect::Send(..));
+        let arms = |effect: &Effect| matches!(effect, Effect::Arm(armed, _) if *armed == timer);
+        let mut same = world.probes(node, Input::Fired(timer)).filter(|it| !it.changes_state);
+        same.any(|it| it.effects.iter().any(sends) && it.effects.iter().any(arms))
+    };
+    let mut timers = world.waiting.timers_of(node).iter().map(|armed| armed.timer);
+    world.system.node(node).status == Status::Up
+        && timers.any(|timer| !world.waiting.is_rare(timer) && repeats(timer))
+}
+
+/// Whether an action needs nothing that is used up by it.
+fn may_be_repeated(world: &World, action: &Action) -> bool {
+    match action.did {
+        ActionKind::Fire(..) => true,
+        ActionKind::Deliver(from, to, msg) => {
+            let mut copies = world.waiting.flights.iter();
+            let first = copies.find(|flight| flight.what() == (from, to, msg));
+            first.is_some_and(|flight| flight.wait.stands())
+        }
+        _ => false,
+    }
+}
+
+/// Whether a message stands.
+pub fn has_marks(world: &World) -> bool {
+    world.waiting.flights.iter().any(|flight| flight.wait.stands())
+}
+
+/// The batches that stand.
+pub fn batches(world: &World) -> Vec<Batch> {
+    let marks = world.waiting.flights.iter().filter(|flight| flight.wait.stands());
+    let (mut alone, mut together) = (Vec::new(), BTreeMap::<u32, Batch>::new());
+    for mark in marks {
+        if mark.wait == Interval::STANDING {
+            alone.push(vec![copy_of(mark)]);
+        } else {
+            together.entry(mark.wait.hi).or_default().push(copy_of(mark));
+        }
+    }
+    alone.into_iter().chain(together.into_values()).collect()
+}
+
+/// The messages of a batch, by its number.
+pub fn batch(world: &World, number: u32) -> Batch {
+    let marks = world.waiting.flights.iter();
+    marks.filter(|mark| mark.wait == Interval::batch(number)).map(copy_of).collect()
+}
+
+fn order_of_batches(
+    instance: &Instance,
+    one: &[InFlightMessage],
+    other: &[InFlightMessage],
+) -> Ordering {
+    let pairs = one.iter().zip(other);
+    let mut differences = pairs.map(|(one, other)| instance.order_of_flights(one, other));
+    let first = differences.find(|order| order.is_ne());
+    first.unwrap_or_else(|| one.len().cmp(&other.len()))
+}
+
+/// The mark that a message stands.
+fn mark_of(flight: InFlightMessage) -> InFlightMessage {
+    InFlightMessage { wait: Interval::STANDING, ..flight }
+}
+
+/// A copy of a standing message.
+fn copy_of(mark: &InFlightMessage) -> InFlightMessage {
+    InFlightMessage { wait: Interval::ANY_TIME, ..*mark }
+}

@@ -1,0 +1,84 @@
+//! The passing of time, cached. A tick changes each part and each message by itself, and each of
+//! them may forbid it. So the interpreter is asked once for each, and not for each state.
+
+use std::collections::HashMap;
+use std::hash::BuildHasherDefault;
+
+use crate::world::{ActionKind, Digest, InFlightMessage, Part};
+
+use super::cache::recall;
+use super::names::Names;
+use super::shared::Shared;
+use super::vector::{Order, StateVector};
+
+/// What one tick does.
+pub struct Ticks {
+    /// The number of this step.
+    pub number: u32,
+    /// For each part and its contents, those after a tick; `None` if they allow none.
+    parts: Vec<Vec<Option<Option<u32>>>>,
+    /// Each message after a tick.
+    flights: Vec<Option<u32>>,
+    /// Whether an urgent message must arrive first, by the message, its receiver and the partition.
+    urgent: HashMap<(u32, u32, u32), bool, BuildHasherDefault<Digest>>,
+}
+
+impl Ticks {
+    /// Starts with an empty cache; `None` if no time passes in this world.
+    pub fn new(shared: &Shared) -> Option<Ticks> {
+        shared.instance.timed().then(|| Ticks {
+            number: shared.interner_mut().number_of(ActionKind::Tick(1), &[]),
+            parts: vec![Vec::new(); shared.parts()],
+            flights: Vec::new(),
+            urgent: HashMap::default(),
+        })
+    }
+
+    /// Writes the state after a tick into `next`. Returns whether a tick is enabled.
+    pub fn pass(
+        &mut self,
+        names: &mut Names<'_>,
+        state: &StateVector,
+        next: &mut StateVector,
+    ) -> bool {
+        let StateVector { parts, flights } = state;
+        if flights.iter().any(|name| self.arrives_first(names, parts, *name)) {
+            return false;
+        }
+        for part in Part::all(names.shared.instance.nodes()) {
+            let known = &mut self.parts[part.index()];
+            match recall(known, parts[part.index()], || later(names, parts, part)) {
+                Some(later) => next.parts[part.index()] = later,
+                None => return false,
+            }
+        }
+        next.flights.clear();
+        for name in flights {
+            let flight = names.flight(*name).value;
+            let later = || names.name(InFlightMessage { wait: flight.wait.after(1), ..flight });
+            next.flights.push(recall(&mut self.flights, *name, later));
+        }
+        if names.shared.order == Order::ByName {
+            next.flights.sort_unstable();
+        }
+        next != state
+    }
+
+    fn arrives_first(&mut self, names: &Names<'_>, parts: &[u32], name: u32) -> bool {
+        let flight = names.flight(name);
+        let key = (name, parts[flight.receiver()], parts[Part::Partition.index()]);
+        let must_arrive = || names.world(parts, &[]).ticks_allowed_by(&flight.value) == 0;
+        flight.value.wait.urgent() && *self.urgent.entry(key).or_insert_with(must_arrive)
+    }
+}
+
+/// The contents of a part after a tick, if they allow one.
+#[cold]
+fn later(names: &Names<'_>, parts: &[u32], part: Part) -> Option<u32> {
+    let mut world = names.world(parts, &[]);
+    if matches!(part, Part::Node(node) if world.ticks_allowed_at(node) == 0) {
+        return None;
+    }
+    world.apply(&ActionKind::Tick(1).into()).expect("a tick is never refused");
+    Some(names.shared.interner_mut().name_of_part(&world, part))
+}

@@ -1,0 +1,52 @@
+//! What a node would do with an input. The world stays as it is.
+
+use crate::protocol::{Chooser, NodeId};
+
+use super::panics::caught;
+use super::pending::following;
+use super::{Context, Effect, EffectSink, Input, State, World};
+
+/// The result of a step that is not taken.
+pub(crate) struct Probe {
+    /// The values that were chosen.
+    pub taken: Vec<u32>,
+    pub effects: Vec<Effect>,
+    /// Whether the node's state is another one. So it is after a boot, and after a panic.
+    pub changes_state: bool,
+}
+
+impl Probe {
+    /// Whether anything comes of the step.
+    pub fn changes(&self) -> bool {
+        self.changes_state || !self.effects.is_empty()
+    }
+}
+
+impl World {
+    /// The result of a step for each list of choices.
+    pub(crate) fn probes(&self, me: NodeId, input: Input) -> impl Iterator<Item = Probe> + use<'_> {
+        let mut next = Some(Vec::new());
+        std::iter::from_fn(move || {
+            let mut out = Context::new(Chooser::listed(next.take()?));
+            let changes_state = self.probe(me, input, &mut out);
+            let of: Vec<u32> = out.chooser.choices.iter().map(|choice| choice.of).collect();
+            let taken = out.taken();
+            next = following(&taken, &of);
+            Some(Probe { taken, effects: out.effects, changes_state })
+        })
+    }
+
+    /// Takes a step, and returns whether it changes the node's state.
+    fn probe(&self, me: NodeId, input: Input, out: &mut Context) -> bool {
+        let World { system, waiting } = self;
+        if system.instance.stopwatches {
+            waiting.show_timers(me, out);
+            out.timers.retain(|(armed, _)| input != Input::Fired(*armed));
+        }
+        (out.clock, out.disk) = (system.clock(me), system.node(me).disk());
+        // A node that boots has no state yet, and the machine ignores this one.
+        let before = system.state(me).unwrap_or(State(u32::from(me.0)));
+        let after = caught(|| system.instance.machine.step(me, before, input, out));
+        input == Input::Boot || after != Ok(before)
+    }
+}
