@@ -7,8 +7,10 @@ mod causes;
 mod checking;
 mod compact;
 mod coverage;
+mod dead;
 mod explaining;
 mod feasibility;
+mod guided;
 mod liveness;
 mod order;
 mod reducing;
@@ -126,8 +128,8 @@ fn kinds_of_fault() -> Vec<(&'static str, Budget)> {
 /// A model of time, a kind of fault, and an order of messages.
 type Pairs = (&'static str, Params, &'static str, Budget, Links);
 
-/// Worlds in which each model of time meets each kind of fault, and each of both meets each order of
-/// messages.
+/// Worlds in which each model of time meets each kind of fault, and each of both meets each order
+/// of messages.
 fn pairs() -> Vec<Pairs> {
     let times = kinds_of_time().into_iter().enumerate();
     let with_each_fault = |(t, (time, params)): (usize, (&'static str, Params))| {

@@ -135,8 +135,14 @@ fn lines_and_functions_are_short() {
 
 /// The files in `src` that may be generic over protocols. All other modules refer to a protocol's
 /// values by number.
-const TYPED: [&str; 5] =
-    ["src/protocol", "src/scenario", "src/client", "src/prelude.rs", "src/testing/report.rs"];
+const TYPED: [&str; 6] = [
+    "src/protocol",
+    "src/scenario",
+    "src/client",
+    "src/prelude.rs",
+    "src/testing/report.rs",
+    "src/testing/directed.rs",
+];
 
 /// The lines of a file whose code uses one of the traits of protocols. Its tests may use them.
 fn names_a_protocol(text: &str) -> Vec<usize> {

@@ -39,7 +39,9 @@ fn checked(scenario: &AnyScenario) -> CheckReport {
 #[track_caller]
 fn checked_twice(scenario: impl Into<AnyScenario>) -> CheckReport {
     let scenario = scenario.into();
-    let ours = checked(&scenario);
+    let ours = scenario.check(&scenario.small, CheckOptions::full()).expect("it can be checked");
+    let reduced = checked(&scenario);
+    assert_eq!((&reduced.verdict, &reduced.trace), (&ours.verdict, &ours.trace));
     let options = CheckOptions { search: Search::StaterightBfs, ..CheckOptions::default() };
     let theirs = scenario.check(&scenario.small, options).expect("it can be checked");
     let verdict = with_whole_states(theirs.verdict.clone());

@@ -193,9 +193,10 @@ fn newer(ours: &Database, theirs: &Database, ctx: &Context<Gossip>) -> Database 
     let wins = |entry: Stamp, over: Stamp| {
         if ctx.has(Bug::NoTieBreak) { entry.time > over.time } else { entry > over }
     };
-    let mut newer = ours.clone();
-    newer.retain(|key, entry| theirs.get(key).is_none_or(|over| wins(entry.stamp, over.stamp)));
-    newer
+    let newer = ours
+        .iter()
+        .filter(|(key, it)| theirs.get(key).is_none_or(|over| wins(it.stamp, over.stamp)));
+    newer.map(|(key, entry)| (*key, *entry)).collect()
 }
 
 /// Whether all replicas have the same contents.

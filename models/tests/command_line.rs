@@ -336,10 +336,22 @@ fn check_prints_what_the_design_specifies() {
 }
 
 #[test]
+fn a_search_goes_on_from_the_end_of_a_trace() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("failure.json").display().to_string();
+    let (_, broken) = json(&["check", "abd/no-write-back", "--save", &file, "--json"]);
+    let (status, again) = json(&["check", "abd/no-write-back", "--from", &file, "--json"]);
+    assert_eq!((status, &again["trace"]), (0, &broken["trace"]));
+    let (status, correct) = json(&["check", "abd/single-writer", "--from", &file, "--json"]);
+    assert_eq!((status, correct["verdict"].as_str()), (0, Some("holds")), "{correct}");
+    assert!(correct["notes"].to_string().contains("only about the runs that begin"), "{correct}");
+}
+
+#[test]
 fn a_reduction_reports_how_many_states_it_covers() {
     let believed =
         |more: &[&str]| json(&[&["check", "lease-lock/believed", "--json"], more].concat());
-    let (_, full) = believed(&[]);
+    let (_, full) = believed(&["--reduce", "none"]);
     let (status, both) = believed(&["--reduce", "both"]);
     assert_eq!((status, &both["verdict"]), (0, &Value::from("holds")));
     assert!(both["states"].as_u64() < full["states"].as_u64(), "{both}");

@@ -67,7 +67,7 @@ fn stateright_overwrites_a_discovery_and_the_latch_keeps_the_shortest() {
     let path = plain.discovery("below 5").expect("it is violated").into_actions();
     assert!(path.len() > 5, "stateright's counterexample has {} steps", path.len());
     for search in [Search::Compact, Search::StaterightBfs] {
-        let ours = checked(counter(), CheckOptions { search, ..Default::default() });
+        let ours = checked(counter(), CheckOptions { search, ..CheckOptions::full() });
         assert!(matches!(&ours.verdict, Verdict::Violated(v) if v.property == "below 5"));
         assert_eq!(ours.trace.len(), 1 + 5, "the start, and five steps: {:?}", ours.trace);
     }
@@ -76,7 +76,7 @@ fn stateright_overwrites_a_discovery_and_the_latch_keeps_the_shortest() {
 #[test]
 fn two_threads_and_depth_first_find_the_violation_too() {
     for (search, threads) in [(Search::StaterightBfs, 2), (Search::StaterightDfs, 1)] {
-        let found = checked(counter(), CheckOptions { search, threads, ..Default::default() });
+        let found = checked(counter(), CheckOptions { search, threads, ..CheckOptions::full() });
         assert_eq!(found.verdict.word(), "violated");
         assert!(found.trace.len() > 5);
     }
@@ -97,9 +97,9 @@ fn endless() -> Scenario<Toy> {
 #[test]
 fn a_search_that_was_cut_short_is_incomplete() {
     let limits = [
-        ("states", CheckOptions { states_max: Some(500), ..Default::default() }),
-        ("deeper", CheckOptions { depth_max: Some(50), ..Default::default() }),
-        ("bytes", CheckOptions { bytes_max: Some(1), ..Default::default() }),
+        ("states", CheckOptions { states_max: Some(500), ..CheckOptions::full() }),
+        ("deeper", CheckOptions { depth_max: Some(50), ..CheckOptions::full() }),
+        ("bytes", CheckOptions { bytes_max: Some(1), ..CheckOptions::full() }),
     ];
     for (word, options) in limits {
         for search in [Search::Compact, Search::StaterightBfs, Search::StaterightDfs] {
@@ -118,7 +118,7 @@ fn stateright_never_says_that_a_property_holds() {
     let scenario: AnyScenario =
         toys(quiet(1), idle, listen).crashes(1).always("so", |_| true).into();
     let found = [Search::Compact, Search::StaterightBfs, Search::StaterightDfs].map(|search| {
-        let options = CheckOptions { search, ..Default::default() };
+        let options = CheckOptions { search, ..CheckOptions::full() };
         scenario.check(&scenario.small, options).expect("it can be checked")
     });
     let statuses = found.each_ref().map(|found| found.agreement.status());
@@ -131,7 +131,7 @@ fn stateright_never_says_that_a_property_holds() {
 fn a_limit_that_is_not_reached_has_no_effect() {
     let mut scenario = counter();
     scenario.properties.clear();
-    let found = checked(scenario, CheckOptions::default());
+    let found = checked(scenario, CheckOptions::full());
     let (states, depth) = (found.states, found.depth);
     assert_eq!((found.verdict, states, depth), (Verdict::Holds, 21, 21));
     for (states_max, depth_max, word) in [
@@ -144,7 +144,7 @@ fn a_limit_that_is_not_reached_has_no_effect() {
         scenario.properties.clear();
         let instance = scenario.instance();
         for search in [Search::Compact, Search::StaterightBfs] {
-            let options = CheckOptions { search, states_max, depth_max, ..Default::default() };
+            let options = CheckOptions { search, states_max, depth_max, ..CheckOptions::full() };
             let verdict = with_whole_states(check(&instance, options).verdict);
             assert_eq!(verdict.word(), word, "{search:?} {states_max:?} {depth_max:?}");
         }
@@ -191,7 +191,7 @@ fn both_searches_and_any_number_of_threads_agree_on_worlds_that_hold() {
     for clocks in [Clocks::Asynchronous, Clocks::Perfect, Clocks::Bounded] {
         for links in [Links::Unordered, Links::Fifo] {
             let found = |search, threads| {
-                let options = CheckOptions { search, threads, ..Default::default() };
+                let options = CheckOptions { search, threads, ..CheckOptions::full() };
                 let found = checked(asking(clocks, links), options);
                 let verdict = with_whole_states(found.verdict);
                 (verdict, found.states, found.transitions, found.marks, found.histories)
@@ -210,16 +210,16 @@ fn both_searches_and_any_number_of_threads_agree_on_worlds_that_hold() {
 #[test]
 fn a_deadlock_is_a_violation_unless_it_is_expected() {
     let silent = || toys(Params { clients: 1, ..quiet(1) }, idle, listen);
-    let found = checked(silent(), CheckOptions::default());
+    let found = checked(silent(), CheckOptions::full());
     assert!(matches!(found.verdict, Verdict::Violated(v) if v.property == "no deadlock"));
     let expected = silent().may_block();
-    assert_eq!(checked(expected, CheckOptions::default()).verdict, Verdict::Holds);
+    assert_eq!(checked(expected, CheckOptions::full()).verdict, Verdict::Holds);
 }
 
 #[test]
 fn marks_of_the_start_are_recorded() {
     let boots = |_: &mut Toy, _: u8, ctx: &mut Context<Toy>| ctx.mark("boots", 0);
-    let found = checked(toys(quiet(1), boots, listen), CheckOptions::default());
+    let found = checked(toys(quiet(1), boots, listen), CheckOptions::full());
     assert!(found.marks.contains("boots"));
 }
 
@@ -243,7 +243,7 @@ fn where_a_limit_ends_a_search_does_not_depend_on_the_threads() {
     };
     let instance = toys(Params { clients: 1, calls: 1, ..quiet(2) }, boot, quits).instance();
     let found = |threads, most| {
-        let options = CheckOptions { threads, states_max: Some(most), ..Default::default() };
+        let options = CheckOptions { threads, states_max: Some(most), ..CheckOptions::full() };
         let found = check(&instance, options);
         (found.verdict, found.states, found.transitions, found.trace)
     };

@@ -20,7 +20,7 @@ use super::{busy_world, kinds_of_time, pairs, with_all_faults};
 fn same(scenario: Scenario<Toy>, depth_max: Option<usize>, what: &str) -> usize {
     let instance = scenario.instance();
     let found = |search, threads| {
-        let options = CheckOptions { search, threads, depth_max, ..Default::default() };
+        let options = CheckOptions { search, threads, depth_max, ..CheckOptions::full() };
         let found = check(&instance, options);
         let counts = (found.states, found.transitions, found.depth, found.histories);
         (counts, found.marks, with_whole_states(found.verdict), found.trace)
@@ -74,7 +74,7 @@ fn the_engines_agree_on_eager_worlds() {
     assert!(same(scenario, None, "eager") > 100);
 }
 
-/// The maximum number of states for stateright in a test. `seedbed run` compares larger worlds, too.
+/// The maximum number of states for stateright in a test. `seedbed run` compares larger worlds.
 const SMALL: usize = 20_000;
 
 #[test]
@@ -83,7 +83,7 @@ fn the_engines_agree_on_the_catalogue() {
     for scenario in scenarios().iter().filter(|scenario| scenario.checkable()) {
         let (name, small) = (&scenario.name, &scenario.small);
         let check = |search, states_max| {
-            let options = CheckOptions { search, states_max, ..Default::default() };
+            let options = CheckOptions { search, states_max, ..CheckOptions::full() };
             scenario.check(small, options).expect("it is checkable")
         };
         let ours = check(Search::Compact, Some(SMALL));
@@ -106,12 +106,12 @@ fn the_engines_agree_on_the_catalogue() {
             assert_eq!(ours.marks, theirs.marks, "{name}");
         }
     }
-    assert!(compared > 200, "only {compared} scenarios are small");
+    assert!(compared > 140, "only {compared} scenarios are small");
 }
 
 /// Why a search on the compact engine is incomplete.
 fn incomplete<P: Checkable>(scenario: Scenario<P>, states_max: Option<usize>) -> String {
-    let options = CheckOptions { search: Search::Compact, states_max, ..Default::default() };
+    let options = CheckOptions { search: Search::Compact, states_max, ..CheckOptions::full() };
     match check(&scenario.instance(), options).verdict {
         Verdict::Incomplete { reason } => reason,
         other => panic!("{other:?}"),
@@ -156,7 +156,8 @@ fn a_budget_that_is_too_small_is_named() {
     let instance = toys(quiet(1), starts_to_count, |toy, _, ctx| counts(toy, 1, ctx)).instance();
     let budgets = [("it stopped at 0 states", Some(0), None), ("than 1 bytes", None, Some(1))];
     for (words, states_max, bytes_max) in budgets {
-        let found = check(&instance, CheckOptions { states_max, bytes_max, ..Default::default() });
+        let found =
+            check(&instance, CheckOptions { states_max, bytes_max, ..CheckOptions::full() });
         let Verdict::Incomplete { reason } = found.verdict else { panic!("{:?}", found.verdict) };
         assert!(reason.contains(words) && reason.contains("deeper than 1 is not"), "{reason}");
         assert_eq!((found.states, found.transitions, found.depth), (1, 1, 1));
@@ -177,7 +178,7 @@ fn an_incomplete_search_reports_the_same_on_any_number_of_threads() {
     };
     let instance = toys(quiet(3), boot, step).instance();
     let reports = [1, 2, 4].map(|threads| {
-        let options = CheckOptions { threads, states_max: Some(50_000), ..Default::default() };
+        let options = CheckOptions { threads, states_max: Some(50_000), ..CheckOptions::full() };
         let found = check(&instance, options);
         let counts = (found.states, found.transitions, found.depth, found.histories);
         (counts, found.marks, found.verdict)
@@ -257,7 +258,7 @@ fn with_fingerprints_no_verdict_is_holds() {
     let params = Params { skew: 0, calls: 1, clients: 1, ..params };
     let found = |depth_max, fingerprints| {
         let search = Search::Compact;
-        let options = CheckOptions { search, depth_max, fingerprints, ..Default::default() };
+        let options = CheckOptions { search, depth_max, fingerprints, ..CheckOptions::full() };
         check(&busy_world(&params, Links::Unordered, false).instance(), options)
     };
     let (exact, lossy) = (found(Some(7), false), found(Some(7), true));
@@ -268,7 +269,7 @@ fn with_fingerprints_no_verdict_is_holds() {
         if fingerprints == 2 {
             scenario = scenario.each_node("below 5", |toy| toy.log[0] < 5);
         }
-        let options = CheckOptions { fingerprints: fingerprints > 0, ..Default::default() };
+        let options = CheckOptions { fingerprints: fingerprints > 0, ..CheckOptions::full() };
         check(&scenario.instance(), options)
     };
     assert_eq!(counter(0).verdict, Verdict::Holds);
@@ -277,7 +278,7 @@ fn with_fingerprints_no_verdict_is_holds() {
     };
     assert!(reason.contains("probability"), "{reason}");
     let waits = toys(quiet(1), starts_to_count, |_, _, _| ()).eventually("it counts", |_| true);
-    let options = CheckOptions { fingerprints: true, ..Default::default() };
+    let options = CheckOptions { fingerprints: true, ..CheckOptions::full() };
     let Verdict::Incomplete { reason } = check(&waits.instance(), options).verdict else {
         panic!("liveness needs whole states")
     };

@@ -36,7 +36,7 @@ fn two_messages(params: Params) -> Arc<Instance> {
 
 /// The numbers of states and transitions: in all, and those that the seeds visit.
 fn whole_and_visited(instance: &Arc<Instance>, seeds: u64) -> [(usize, usize); 2] {
-    let checked = check(instance, CheckOptions::default());
+    let checked = check(instance, CheckOptions::full());
     assert_eq!(checked.verdict, Verdict::Holds);
     let curve = visited(instance, 0..seeds).expect("logs refine the model");
     let visited = *curve.last().expect("some seeds were run");

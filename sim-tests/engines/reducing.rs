@@ -9,7 +9,7 @@ use seedbed::check::{CheckOptions, Verdict};
 use seedbed::report::CheckReport;
 
 /// The maximum number of states in a test. `seedbed reduce` compares all worlds.
-const SMALL: usize = 12_000;
+const SMALL: usize = 30_000;
 
 /// The factor for the number of random cases.
 pub fn times() -> u32 {
@@ -34,6 +34,7 @@ fn the_catalogue_is_the_same_under_each_reduction() {
         if matches!(full.verdict, Verdict::Incomplete { .. }) {
             continue;
         }
+        assert_eq!(gist(&check(Reduce::Dead)), gist(&full), "{} by default", scenario.name);
         let [symmetry, order, both] = [Reduce::Symmetry, Reduce::Order, Reduce::Both].map(|by| {
             let found = check(by);
             assert_eq!(gist(&found), gist(&full), "{} by {by:?}", scenario.name);

@@ -130,7 +130,7 @@ fn the_remaining_nodes_are_renumbered() {
 fn first_failure_shrunk(name: &str) -> Shrinking {
     let catalogue = scenarios();
     let scenario = named(&catalogue, name).expect("it is in the catalogue");
-    let options = ShrinkOptions { states_max: 0, steps_max: 400_000 };
+    let options = ShrinkOptions { states_max: 0, ..ShrinkOptions::default() };
     scenario.shrink(&first_failure(scenario), options).expect("it violates a property")
 }
 

@@ -33,11 +33,14 @@ fn walk(space: &Space, rng: &mut ChaCha8Rng) -> Walk {
     Walk { path, state, run, world, has_used_up }
 }
 
-/// Walks through the small world of each model. Some walks must show the interesting case.
+/// Walks through the small world of each model, and through random ones.
+/// Some walks must show the interesting case.
 fn refines(resends: Resends, is_prompt: bool, is_interesting: impl Fn(&Walk) -> bool) {
     let (mut rng, mut interesting) = (ChaCha8Rng::seed_from_u64(44), 0);
-    for scenario in models::scenarios().iter().filter(|it| it.checkable()) {
-        let space = Space::with(&scenario.instance(&scenario.small), resends);
+    let models = models::scenarios().into_iter().filter(|it| it.checkable());
+    let random: Vec<_> = (0..100).map(|_| super::dead::random_instance(&mut rng)).collect();
+    for instance in models.map(|it| it.instance(&it.small)).chain(random) {
+        let space = Space::with(&instance, resends);
         if space.instance.params.prompt == is_prompt {
             interesting += (0..6).filter(|_| is_interesting(&walk(&space, &mut rng))).count();
         }

@@ -176,12 +176,12 @@ fn found(instance: &Arc<Instance>, options: CheckOptions) -> Checked {
 }
 
 fn full(instance: &Arc<Instance>) -> Checked {
-    found(instance, CheckOptions::default())
+    found(instance, CheckOptions::full())
 }
 
 fn reduced(instance: &Arc<Instance>, threads: usize, injected_bug: InjectedBug) -> Checked {
     let reduce = Reduce::Symmetry;
-    found(instance, CheckOptions { reduce, threads, injected_bug, ..CheckOptions::default() })
+    found(instance, CheckOptions { reduce, threads, injected_bug, ..CheckOptions::full() })
 }
 
 fn whole(found: &Checked) -> (usize, usize) {
@@ -203,7 +203,7 @@ fn orbits_cover_all_states() {
         let reduced = reduced(&instance, 1 + case as usize % 2, InjectedBug::None);
         assert_eq!(reduced.verdict, full.verdict, "case {case}");
         assert_eq!(reduced.trace, full.trace, "case {case}");
-        let both = CheckOptions { reduce: Reduce::Both, threads: 2, ..CheckOptions::default() };
+        let both = CheckOptions { reduce: Reduce::Both, threads: 2, ..CheckOptions::full() };
         let both = found(&instance, both);
         assert_eq!((&both.verdict, &both.trace), (&full.verdict, &full.trace), "case {case}, both");
         if full.verdict == Verdict::Holds {

@@ -110,7 +110,7 @@ fn replay_and_shrink_confirm_that_nobody_answers() {
 fn every_search_finds_the_call_that_nobody_answers() {
     let scenario: AnyScenario = toys(one_call(1), beats, forwards).into();
     for search in [Search::Compact, Search::StaterightBfs, Search::StaterightDfs] {
-        let options = CheckOptions { search, ..CheckOptions::default() };
+        let options = CheckOptions { search, ..CheckOptions::full() };
         let found = scenario.check(&scenario.small, options).expect("it is checkable");
         let violation = found.verdict.violation().expect("nobody answers").to_string();
         let words = "no deadlock: after the last step, no run without faults answers p0#0";

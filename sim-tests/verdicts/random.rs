@@ -116,7 +116,7 @@ fn random_world(rng: &mut ChaCha8Rng) -> Scenario<Cog> {
 /// Whether a small world holds, and its size, or the number of steps to the violation; `None` if it
 /// is not small. Several properties may be violated after as many steps.
 fn found(scenario: &AnyScenario, search: Search) -> Option<(bool, usize, usize)> {
-    let options = CheckOptions { search, states_max: Some(8_000), ..CheckOptions::default() };
+    let options = CheckOptions { search, states_max: Some(8_000), ..CheckOptions::full() };
     let found = scenario.check(&scenario.small, options).expect("it can be checked");
     match with_whole_states(found.verdict.clone()) {
         // So it is called if the cache of the search and the rules disagree.

@@ -124,6 +124,8 @@ pub struct Bfs {
     /// The counts before the last level was expanded.
     before: Counts,
     is_cut: bool,
+    /// The first states are audited until this many successors were found.
+    audited_first: usize,
     stop: AtomicBool,
     /// The limit because of which it stopped. Memory may be free again afterwards.
     reached: OnceLock<String>,
@@ -228,6 +230,7 @@ impl Bfs {
             met: AtomicUsize::new(0),
             before: Counts::default(),
             is_cut: false,
+            audited_first: AUDITED_FIRST,
             stop: AtomicBool::new(false),
             reached: OnceLock::new(),
             impure: Mutex::default(),
@@ -237,6 +240,12 @@ impl Bfs {
         keep.finish();
         bfs.go_on();
         bfs
+    }
+
+    /// Forgets all states, and starts with these. What was audited still counts.
+    pub fn begin(&mut self, options: CheckOptions, starts: impl IntoIterator<Item = Vec<u8>>) {
+        let audited_first = self.audited_first.saturating_sub(self.met().transitions);
+        *self = Bfs { audited_first, ..Bfs::new(options, starts) };
     }
 
     /// Starts the next level with the new states.
@@ -346,7 +355,7 @@ impl Bfs {
     /// Whether a state is audited: the first ones are, and then a sample. `end` is the end of its
     /// record.
     fn is_sampled(&self, end: usize, met: usize) -> bool {
-        end.is_multiple_of(AUDITED) || self.met.load(Ordering::Relaxed) + met < AUDITED_FIRST
+        end.is_multiple_of(AUDITED) || self.met.load(Ordering::Relaxed) + met < self.audited_first
     }
 
     fn stop_at(&self, limit: String) {

@@ -234,7 +234,7 @@ impl TransitionCache {
 /// The indices of results by row and column. It is an array while that is small, and then a map.
 /// Mostly nothing is enabled, so each position also has a bit for that: the bits fit into the
 /// processor's cache, the indices do not.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct CacheIndex {
     width: usize,
     dense: Vec<Place>,

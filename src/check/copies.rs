@@ -95,7 +95,8 @@ impl Copies {
         })
     }
 
-    /// What a node sends without any other change: when this message arrives, or else by its timers.
+    /// What a node sends without any other change: when this message arrives, or else by its
+    /// timers.
     pub fn sent_again(
         &mut self,
         names: &mut Names<'_>,

@@ -90,9 +90,9 @@ impl<'a> Graph<'a> {
     /// The graph of all states that a search has stored, with all of their successors; or the limit
     /// that stopped it. Without liveness properties it has only the edges that
     /// [`Graph::unanswered`] needs.
-    pub fn of(
+    pub fn of<'w: 'a>(
         shared: &'a Shared,
-        worker: &mut Worker<'_>,
+        worker: &mut Worker<'w>,
         store: &'a Store,
         options: CheckOptions,
     ) -> Result<Self, String> {
@@ -105,7 +105,7 @@ impl<'a> Graph<'a> {
         drop(interner);
         let (begins, first, edges, calls) = (Vec::new(), vec![0], Vec::new(), Vec::new());
         let (deeds, duties) = (Vec::new(), Vec::new());
-        let records = RefCell::new(Records::new(shared));
+        let records = RefCell::new(worker.records.twin());
         let mut graph =
             Graph { shared, store, records, begins, first, edges, calls, open, deeds, duties };
         graph.number();

@@ -15,6 +15,7 @@
 //! the number of threads. The counterexample is the first of the shortest ones, in the order in
 //! which the world lists its actions.
 //!
+//! By default, messages that nobody will ever notice are dropped (`dead`).
 //! Two reductions are optional. Symmetry reduction keeps one of all states that differ only in
 //! interchangeable names (`symmetry`). Partial-order reduction takes independent steps in one order
 //! only (`sleep`).
@@ -30,9 +31,11 @@ pub(crate) mod cache;
 pub(crate) mod components;
 mod copies;
 mod cycles;
+mod dead;
 mod deprecated;
 mod graph;
 pub(crate) mod growth;
+pub(crate) mod guided;
 pub(crate) mod interner;
 mod judge;
 mod lasso;
@@ -111,10 +114,17 @@ impl Default for CheckOptions {
             depth_max: None,
             bytes_max: None,
             fingerprints: false,
-            reduce: Reduce::None,
+            reduce: Reduce::default(),
             injected_bug: InjectedBug::None,
             progress: false,
         }
+    }
+}
+
+impl CheckOptions {
+    /// The options of a search without any reduction, whose counts are those of other checkers.
+    pub fn full() -> Self {
+        CheckOptions { reduce: Reduce::None, ..CheckOptions::default() }
     }
 }
 
@@ -187,7 +197,7 @@ pub struct Checked {
     pub states: usize,
     /// Transitions, including the initial states.
     pub transitions: usize,
-    /// The result of the reductions, if any were requested.
+    /// The result of the reductions, if any were requested or left something out.
     pub reduction: Option<Reduction>,
     /// The longest of the shortest paths to a state; 1 for the initial state.
     pub depth: usize,

@@ -67,7 +67,7 @@ impl<'a> Names<'a> {
     /// Learns these messages, which another thread may have named.
     #[inline]
     pub fn meet(&mut self, flights: &[u32]) {
-        if flights.iter().max().is_some_and(|newest| *newest as usize >= self.flights.len()) {
+        if flights.iter().any(|name| *name as usize >= self.flights.len()) {
             self.fetch_flights();
         }
     }
@@ -118,9 +118,10 @@ impl<'a> Names<'a> {
     /// Whether a partition blocks a message's link, and does this with what is in flight there.
     pub fn is_cut(&mut self, parts: &[u32], name: u32, how: InFlight) -> bool {
         let (instance, flight) = (&self.shared.instance, self.flight(name).value);
-        instance.params.in_flight == how
-            && matches!(self.content(parts, Part::Partition),
-                Content::Partition(Some(it), _) if it.blocks(instance.nodes(), flight.from, flight.to))
+        let Content::Partition(Some(cut), _) = self.content(parts, Part::Partition) else {
+            return false;
+        };
+        instance.params.in_flight == how && cut.blocks(instance.nodes(), flight.from, flight.to)
     }
 
     /// Whether the message at this place has to wait for another one: see [`goes_after`].

@@ -1,8 +1,11 @@
-//! The record under which a state is stored: that of its canonical representative.
+//! The record under which a state is stored: that of its canonical representative. It has no
+//! dead messages, the first of all equal partitions, and the least names.
 
 use crate::protocol::NodeId;
-use crate::world::World;
+use crate::world::{Content, Part, Partition, World};
 
+use super::cache::recall;
+use super::dead::Dead;
 use super::names::Names;
 use super::shared::Shared;
 use super::symmetry::Orbits;
@@ -13,18 +16,41 @@ pub struct Records<'a> {
     pub names: Names<'a>,
     /// The last record.
     pub record: Vec<u8>,
+    pub dead: Option<Dead>,
+    /// For each partition, the first that is equal to it.
+    partitions: Vec<Option<u32>>,
     orbits: Option<Orbits>,
 }
 
 impl<'a> Records<'a> {
     pub fn new(shared: &'a Shared) -> Self {
-        Records { names: Names::new(shared), record: Vec::new(), orbits: Orbits::new(shared) }
+        Records {
+            names: Names::new(shared),
+            record: Vec::new(),
+            dead: shared.reductions.drops_dead.then(|| Dead::new(shared, Default::default())),
+            partitions: Vec::new(),
+            orbits: Orbits::new(shared),
+        }
+    }
+
+    /// Another one that writes the same records.
+    pub fn twin(&self) -> Self {
+        let shared = self.names.shared;
+        Records { dead: self.dead.as_ref().map(|dead| dead.twin(shared)), ..Records::new(shared) }
     }
 
     /// Writes the record of a state. Returns the index of the renaming to its representative.
     #[inline]
     pub fn write(&mut self, state: &mut StateVector) -> usize {
         let shared = self.names.shared;
+        if let Some(dead) = &mut self.dead {
+            dead.drop_from(&mut self.names, state);
+        }
+        if shared.reductions.merges_partitions {
+            let first = || first_equal(&mut self.names, &state.parts);
+            let part = Part::Partition.index();
+            state.parts[part] = recall(&mut self.partitions, state.parts[part], first);
+        }
         let (least, by) = match &mut self.orbits {
             Some(orbits) => {
                 let (_, by) = orbits.find(shared, state);
@@ -51,4 +77,16 @@ impl<'a> Records<'a> {
     pub fn orbit(&mut self, state: &StateVector) -> usize {
         self.orbits.as_mut().map_or(1, |orbits| orbits.find(self.names.shared, state).0)
     }
+}
+
+/// The name of the first partition that blocks the same links as that of a state.
+#[cold]
+fn first_equal(names: &mut Names<'_>, parts: &[u32]) -> u32 {
+    let (shared, nodes) = (names.shared, names.shared.instance.nodes());
+    let mut content = names.content(parts, Part::Partition).clone();
+    if let Content::Partition(Some(ours), _) = &mut content {
+        let mut all = Partition::all(&shared.instance.params.partition_kinds, nodes).into_iter();
+        *ours = all.find(|other| other.equals(*ours, nodes)).unwrap_or(*ours);
+    }
+    shared.interner_mut().parts[Part::Partition.index()].name(content)
 }

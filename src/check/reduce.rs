@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::world::{Instance, Renaming, World};
+use crate::world::{CALLS_RETURN, Instance, Kind, Links, Partition, Renaming, World};
 
-/// The most nodes and clients for sleep sets. Each of them, and each part of the world, has one bit.
+/// The most nodes and clients for sleep sets. Each of them, and each part of the world, has one
+/// bit.
 pub(super) const ACTORS_MAX: u32 = 56;
 
 /// Which reductions a search makes, where they are sound.
@@ -16,7 +17,6 @@ pub(super) const ACTORS_MAX: u32 = 56;
 #[serde(rename_all = "kebab-case")]
 pub enum Reduce {
     /// None: it explores all states and all transitions.
-    #[default]
     None,
     /// Symmetry: it explores one of all states that differ only in interchangeable names.
     Symmetry,
@@ -24,17 +24,27 @@ pub enum Reduce {
     Order,
     /// Both of these.
     Both,
+    /// It drops dead messages, which nobody will ever notice, and explores equal partitions once.
+    #[default]
+    Dead,
+    /// All of these.
+    All,
 }
 
 impl Reduce {
+    /// Whether this drops dead messages.
+    pub fn dead(self) -> bool {
+        matches!(self, Reduce::Dead | Reduce::All)
+    }
+
     /// Whether this includes symmetry reduction.
     pub fn symmetry(self) -> bool {
-        matches!(self, Reduce::Symmetry | Reduce::Both)
+        matches!(self, Reduce::Symmetry | Reduce::Both | Reduce::All)
     }
 
     /// Whether this includes partial-order reduction.
     pub fn order(self) -> bool {
-        matches!(self, Reduce::Order | Reduce::Both)
+        matches!(self, Reduce::Order | Reduce::Both | Reduce::All)
     }
 }
 
@@ -53,6 +63,14 @@ pub enum InjectedBug {
     BothOrders,
     /// A node stays in the sleep set although a message was sent to it.
     KeepsReceiversAsleep,
+    /// Each message is dropped that its receiver ignores, whatever it does later.
+    IgnoredIsDead,
+    /// The proof that a message is dead leaves out crashes and pauses.
+    NoFaultRevives,
+    /// Dead messages are dropped although a property could see that they are lost.
+    NobodyReadsBudgets,
+    /// A counterexample that depends on all messages in flight is taken without the dead ones.
+    TrustsTheEnd,
 }
 
 /// The reductions that a search makes: those that were requested and are sound in its world.
@@ -62,6 +80,12 @@ pub(super) struct Reductions {
     pub renamings: Vec<Renaming>,
     /// Whether partial-order reduction is on.
     pub sleeps: bool,
+    pub drops_dead: bool,
+    /// Whether a property may see that a dead message was lost or duplicated, by what is left of
+    /// the budgets. Then it stays in flight as long as that can happen.
+    pub shows_budgets: bool,
+    /// Whether some partitions are equal, and explored once.
+    pub merges_partitions: bool,
     pub injected_bug: InjectedBug,
     refused: Vec<String>,
 }
@@ -84,19 +108,80 @@ impl Reductions {
                 "order: it needs whole states, and at most {ACTORS_MAX} nodes and clients"
             ));
         }
-        Reductions { requested, renamings, sleeps, injected_bug, refused }
+        let obstacle = keeps_dead(instance);
+        if let Some(why) = obstacle.filter(|_| requested == Reduce::All) {
+            refused.push(format!("dead messages: {why}"));
+        }
+        let mut properties = instance.properties.iter().filter(|it| it.name != CALLS_RETURN);
+        // No budget is left at rest.
+        let shows_budgets =
+            properties.any(|it| matches!(it.kind, Kind::System | Kind::Liveness(_)));
+        Reductions {
+            drops_dead: requested.dead() && obstacle.is_none(),
+            shows_budgets: shows_budgets && injected_bug != InjectedBug::NobodyReadsBudgets,
+            // Which of equal partitions is the first depends on names.
+            merges_partitions: requested.dead()
+                && renamings.is_empty()
+                && has_equal_partitions(instance),
+            requested,
+            renamings,
+            sleeps,
+            injected_bug,
+            refused,
+        }
     }
 
-    /// The result, if a reduction was requested. The explored states represent this many states and
-    /// transitions.
-    pub fn result(&self, (states, transitions): (usize, usize)) -> Option<Reduction> {
-        (self.requested != Reduce::None).then(|| Reduction {
+    /// The result, if a reduction was requested, or the default one has left something out. The
+    /// explored states represent this many states and transitions.
+    pub fn result(
+        &self,
+        (states, transitions): (usize, usize),
+        has_dropped: bool,
+    ) -> Option<Reduction> {
+        let is_requested = self.requested.symmetry() || self.requested.order();
+        (is_requested || has_dropped || self.merges_partitions).then(|| Reduction {
             reduce: self.requested,
             names: self.renamings.len() + 1,
             states,
             transitions,
             refused: self.refused.clone(),
         })
+    }
+}
+
+/// Why dead messages stay in flight in a world, if they do.
+fn keeps_dead(instance: &Instance) -> Option<&'static str> {
+    if instance.timed() {
+        Some("with clocks, each message has its time to arrive")
+    } else if instance.params.links == Links::Fifo {
+        Some("on FIFO links, each message must arrive before the next")
+    } else if instance.params.prompt && judges_rest(instance) {
+        Some("on the way to rest, servers are not prompt")
+    } else if instance.expect.violated().is_some_and(|it| needs_every_message(instance, it)) {
+        Some("the expected counterexample needs every message")
+    } else {
+        None
+    }
+}
+
+/// Whether only a search that keeps dead messages finds the right counterexample to a property. The
+/// way to rest leads beyond the levels that are proven, and a cycle must repeat all that is in
+/// flight.
+pub(super) fn needs_every_message(instance: &Instance, property: &str) -> bool {
+    judges_rest(instance) || instance.liveness().any(|(_, name, _)| name == property)
+}
+
+fn judges_rest(instance: &Instance) -> bool {
+    instance.properties.iter().any(|it| it.kind == Kind::Quiescent)
+}
+
+fn has_equal_partitions(instance: &Instance) -> bool {
+    let (params, nodes) = (&instance.params, instance.nodes());
+    params.faults.partitions > 0 && {
+        let all = Partition::all(&params.partition_kinds, nodes);
+        // No two splits are equal, and there may be very many.
+        let mut others = all.iter().filter(|it| !matches!(it, Partition::Split(_)));
+        others.any(|one| all.iter().any(|other| one != other && one.equals(*other, nodes)))
     }
 }
 
@@ -123,7 +208,8 @@ pub struct Reduction {
     pub reduce: Reduce,
     /// The number of renamings, including the identity: 1 if nothing is interchangeable.
     pub names: usize,
-    /// The distinct states that the explored ones represent.
+    /// The distinct states that the explored ones represent, without dead messages if those
+    /// are dropped.
     pub states: usize,
     /// The transitions between them, including the initial states.
     pub transitions: usize,
@@ -136,6 +222,16 @@ impl std::fmt::Display for Reduction {
         let Reduction { names, states, transitions, refused, .. } = self;
         for reason in refused {
             writeln!(f, "  not reduced by {reason}")?;
+        }
+        if self.reduce.dead() {
+            write!(
+                f,
+                "  dead messages and equal partitions are left out; `--reduce none` keeps them"
+            )?;
+            if self.reduce == Reduce::Dead {
+                return Ok(());
+            }
+            writeln!(f)?;
         }
         write!(f, "  stands for {states} states and {transitions} transitions")?;
         if *names > 1 { write!(f, ", each under {names} names") } else { Ok(()) }

@@ -8,9 +8,10 @@ use crate::world::{Action, Time, World};
 
 use super::bfs::{Bfs, omission};
 use super::cycles::Hurried;
+use super::dead::{Dead, Proof};
 use super::graph::{Graph, State};
 use super::lasso::{self, Lasso};
-use super::records::Records;
+use super::reduce::{InjectedBug, needs_every_message};
 use super::shared::Shared;
 use super::space::Space;
 use super::vector::StateVector;
@@ -28,6 +29,7 @@ struct Search<'a> {
     shared: &'a Shared,
     bfs: Bfs,
     workers: Vec<Worker<'a>>,
+    proof: Proof,
     /// The marks and judged histories of the levels that count.
     marks: BTreeSet<&'static str>,
     histories: usize,
@@ -38,8 +40,8 @@ struct Search<'a> {
     gives_up: bool,
     /// The states and transitions that the explored ones represent, in the levels that count.
     represented: (usize, usize),
-    /// The number of initial states.
-    starts: usize,
+    /// The initial states.
+    starts: Vec<World>,
     /// Whether every state was explored.
     exhausted: bool,
 }
@@ -52,28 +54,46 @@ struct Search<'a> {
 pub fn search(space: &Space, options: CheckOptions) -> Checked {
     assert_eq!(options.search, super::Search::Compact, "another engine's search");
     let begin = Instant::now();
-    let shared = Shared::new(space, options);
-    let starts: Vec<_> = space.starts().map(|(world, _)| world).collect();
+    let (mut found, has_dropped) = search_once(&Shared::new(space, options), options);
+    let needs_all = |it: &Violation| needs_every_message(&space.instance, &it.property);
+    let is_unsure = match &found {
+        Some(found) => has_dropped && found.verdict.violation().is_some_and(needs_all),
+        None => false,
+    };
+    if is_unsure && options.injected_bug != InjectedBug::TrustsTheEnd {
+        let mut shared = Shared::new(space, options);
+        shared.reductions.drops_dead = false;
+        (found, _) = search_once(&shared, options);
+    }
+    // Fingerprints can't be traced back, so an exact search finds the violation again.
+    let found =
+        found.unwrap_or_else(|| search(space, CheckOptions { fingerprints: false, ..options }));
+    Checked { seconds: begin.elapsed().as_secs_f64(), ..found }
+}
+
+/// The result of one search, or `None` for a violation by fingerprint; and whether it has dropped
+/// dead messages.
+fn search_once(shared: &Shared, options: CheckOptions) -> (Option<Checked>, bool) {
+    let starts: Vec<_> = shared.space.starts().map(|(world, _)| world).collect();
     let marks = starts.iter().flat_map(|world| world.waiting.marks.iter());
-    let mut workers: Vec<_> = (0..options.threads.max(1)).map(|_| Worker::new(&shared)).collect();
-    let records: Vec<_> = starts.iter().map(|world| workers[0].records.of(world)).collect();
     let mut search = Search {
-        shared: &shared,
-        bfs: Bfs::new(options, records.iter().cloned()),
-        workers,
+        shared,
+        bfs: Bfs::new(CheckOptions { progress: false, ..options }, []),
+        workers: (0..options.threads.max(1)).map(|_| Worker::new(shared)).collect(),
+        proof: Proof::default(),
         marks: marks.map(|(_, mark)| mark.name).collect(),
         histories: 0,
         drops_resends: false,
         has_standing: starts.iter().any(Space::has_standing),
         gives_up: false,
-        represented: (0, records.len()),
-        starts: records.len(),
+        represented: (0, 0),
+        starts,
         exhausted: false,
     };
-    let (verdict, mut goals) = search.run(records, options.fingerprints);
+    let (verdict, mut goals) = search.run(options);
+    let has_dropped = search.proof.has_dropped;
     if options.fingerprints && !goals.is_empty() {
-        // Fingerprints can't be traced back, so an exact search finds the violation again.
-        return self::search(space, CheckOptions { fingerprints: false, ..options });
+        return (None, has_dropped);
     }
     let mut level = search.bfs.depth() - 1;
     let (first, still) = search.standing_still();
@@ -92,36 +112,37 @@ pub fn search(space: &Space, options: CheckOptions) -> Checked {
         verdict => (verdict, Vec::new(), None),
     };
     let counts = search.bfs.counts();
-    Checked {
+    let found = Checked {
         verdict,
         exhausted: search.exhausted,
         states: counts.states,
         transitions: counts.transitions,
-        reduction: shared.reductions.result(search.represented),
+        reduction: shared.reductions.result(search.represented, has_dropped),
         depth: search.bfs.depth(),
         histories: search.histories,
         has_standing: search.has_standing,
         liveness: None,
         drops_resends: search.drops_resends,
-        seconds: begin.elapsed().as_secs_f64(),
+        seconds: 0.0,
         marks: search.marks,
         trace,
         cycle,
-    }
+    };
+    (Some(found), has_dropped)
 }
 
 impl Search<'_> {
     /// Runs until there are no new states, a property is violated, or a limit stops the search.
-    /// Returns the violating states of the last level. The suspects are the initial states.
-    fn run(
-        &mut self,
-        mut suspects: Vec<Vec<u8>>,
-        by_fingerprint: bool,
-    ) -> (Verdict, HashSet<Vec<u8>>) {
-        self.commit_counts();
+    /// Returns the violating states of the last level.
+    fn run(&mut self, options: CheckOptions) -> (Verdict, HashSet<Vec<u8>>) {
+        let (mut suspects, by_fingerprint) = (self.begin(options), options.fingerprints);
         loop {
             let mut found = self.bfs.expand(&mut self.workers);
             let stopped = self.bfs.cut_short(&self.workers[0], &mut found);
+            if self.bfs.is_whole() && !self.proves_dead() {
+                suspects = self.begin(options);
+                continue;
+            }
             suspects.extend(found.here.into_iter().map(|(_, record)| record));
             let broken = self.broken(suspects);
             if self.bfs.is_whole() || !broken.is_empty() {
@@ -140,6 +161,35 @@ impl Search<'_> {
             self.bfs.go_on();
             suspects = found.ahead;
         }
+    }
+
+    /// Begins with the initial states, or begins again. Returns their records.
+    fn begin(&mut self, options: CheckOptions) -> Vec<Vec<u8>> {
+        for worker in &mut self.workers {
+            worker.represented = (0, 0);
+            if let Some(dead) = &mut worker.records.dead {
+                *dead = Dead::new(self.shared, self.proof.refuted.clone());
+            }
+        }
+        let records = &mut self.workers[0].records;
+        let starts: Vec<_> = self.starts.iter().map(|it| records.of(it)).collect();
+        self.proof.has_dropped = records.dead.as_ref().is_some_and(|it| !it.claims.is_empty());
+        self.bfs.begin(options, starts.iter().cloned());
+        self.commit_counts();
+        starts
+    }
+
+    /// Whether all messages that were dropped so far are dead, by all local steps so far.
+    fn proves_dead(&mut self) -> bool {
+        for worker in &mut self.workers {
+            for step in worker.steps.learnt.moves.drain(..) {
+                self.proof.add_step(self.shared, step);
+            }
+            for claim in worker.records.dead.iter_mut().flat_map(|it| it.claims.drain(..)) {
+                self.proof.add_claim(self.shared, claim);
+            }
+        }
+        self.proof.holds(&mut self.workers[0].records.names, self.bfs.counts().transitions)
     }
 
     /// The states in which no time can pass any more, of the first level that has one. The search
@@ -191,7 +241,7 @@ impl Search<'_> {
         self.drops_resends = self.workers.iter().any(|worker| worker.copies.drops_resends);
         self.has_standing |= self.workers.iter().any(|worker| worker.copies.has_stood);
         self.gives_up = self.workers.iter().any(|worker| worker.copies.gives_up);
-        self.represented = (0, self.starts);
+        self.represented = (0, self.starts.len());
         for (states, transitions) in self.workers.iter().map(|worker| worker.represented) {
             self.represented = (self.represented.0 + states, self.represented.1 + transitions);
         }
@@ -258,7 +308,7 @@ impl Search<'_> {
 
     /// The first of the shortest paths to one of these states of one level.
     fn shortest(&mut self, goals: (usize, HashSet<Vec<u8>>)) -> Option<Vec<Action>> {
-        let (space, mut records) = (&self.shared.space, Records::new(self.shared));
+        let (space, mut records) = (&self.shared.space, self.workers[0].records.twin());
         let steps = |world: Option<&World>| -> Vec<_> {
             match world {
                 Some(world) => space.steps(world).collect(),

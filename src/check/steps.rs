@@ -4,12 +4,14 @@
 use std::collections::BTreeSet;
 
 use crate::protocol::NodeId;
-use crate::world::{Action, Fate, Part, Topic, World};
+use crate::world::{Action, Content, Fate, Part, Topic, World};
 
-use super::cache::{CacheIndex, Change, Enabled, NOTHING, Sort, Span, TransitionCache};
+use super::cache::{CacheIndex, Change, Enabled, NOTHING, Sort, Span, TransitionCache, recall};
 use super::cycles::{Hurried, LocalSteps};
+use super::dead::{Move, Over};
 use super::judge::Judge;
 use super::names::Names;
+use super::reduce::InjectedBug;
 use super::shared::Shared;
 use super::space::prompt;
 use super::symmetry;
@@ -32,6 +34,8 @@ pub struct Learnt {
     pub hurried: Hurried,
     /// The local steps without a fault, if calls must be answered.
     pub steps: LocalSteps,
+    /// From which contents a node went to which, until the proof about dead messages takes them.
+    pub moves: Vec<Move>,
 }
 
 /// Lists the steps of states, but for the passing of time.
@@ -44,8 +48,11 @@ pub struct Steps {
     indexes: Vec<CacheIndex>,
     /// The topics that are about no message, by the part on which they always depend.
     topics: Vec<(Part, Vec<Topic>)>,
-    /// For each part and its contents, whether nothing is ever enabled about it.
-    idle: Vec<Vec<bool>>,
+    /// For each part and its contents, whether nothing is ever enabled about it: without faults,
+    /// and with them.
+    idle: Vec<[Vec<bool>; 2]>,
+    /// By the name of the budgets, whether any is left.
+    may_fail: Vec<Option<bool>>,
 }
 
 impl Steps {
@@ -65,7 +72,8 @@ impl Steps {
             enabled: Vec::new(),
             indexes: (0..=2 * shared.parts()).map(|_| CacheIndex::default()).collect(),
             topics: nodes.chain([(Part::Calls, calls)]).chain(partitions).collect(),
-            idle: vec![Vec::new(); shared.parts()],
+            idle: vec![Default::default(); shared.parts()],
+            may_fail: Vec::new(),
         }
     }
 
@@ -83,14 +91,17 @@ impl Steps {
                 self.ask(names, state, Topic::Arrival(n), spot, base);
             }
         }
+        // Each fault has a budget, and most states come after the last one.
+        let is_left = || *names.content(parts, Part::Left) != Content::Left(Default::default());
+        let may_fail = recall(&mut self.may_fail, parts[Part::Left.index()], is_left);
         for n in 0..self.topics.len() {
             let part = self.topics[n].0.index();
-            if self.idle[part].get(parts[part] as usize) != Some(&true) {
-                self.ask_part(names, state, n);
+            if self.idle[part][usize::from(may_fail)].get(parts[part] as usize) != Some(&true) {
+                self.ask_part(names, state, n, may_fail);
             }
         }
         let budgets = &names.shared.instance.params.faults;
-        if budgets.losses | budgets.duplicates > 0 {
+        if may_fail && budgets.losses | budgets.duplicates > 0 {
             for (n, name) in flights.iter().enumerate() {
                 if !names.stands(*name) && names.is_newest(flights, n) {
                     let spot = Spot(2 * parts.len(), parts[Part::Left.index()], *name);
@@ -107,15 +118,18 @@ impl Steps {
         steps.flat_map(|at| self.cache.step(at).parts())
     }
 
-    fn ask_part(&mut self, names: &mut Names<'_>, state: &StateVector, n: usize) {
+    fn ask_part(&mut self, names: &mut Names<'_>, state: &StateVector, n: usize, may_fail: bool) {
         let part = self.topics[n].0;
         let (row, mut is_idle) = (state.parts[part.index()], true);
         for column in 0..self.topics[n].1.len() {
             let spot = Spot(part.index(), row, column as u32);
-            is_idle &= !self.ask(names, state, self.topics[n].1[column], spot, part);
+            let topic = self.topics[n].1[column];
+            if may_fail || !topic.is_fault() {
+                is_idle &= !self.ask(names, state, topic, spot, part);
+            }
         }
         if is_idle {
-            let idle = &mut self.idle[part.index()];
+            let idle = &mut self.idle[part.index()][usize::from(may_fail)];
             idle.resize(idle.len().max(row as usize + 1), false);
             idle[row as usize] = true;
         }
@@ -184,6 +198,11 @@ impl Steps {
             if shared.instance.wants_answers() && change.sort.number > 0 {
                 self.learnt.steps.insert(change.local_step(state, subject));
             }
+            let is_forgotten =
+                action.is_fault() && shared.reductions.injected_bug == InjectedBug::NoFaultRevives;
+            if shared.reductions.drops_dead && !is_forgotten {
+                self.learnt.note_moves(state, &change, Over::needed_by(&world, &next));
+            }
             changes.push(change);
             if !renamings.is_empty() {
                 steps.push((action, next));
@@ -202,6 +221,18 @@ impl Steps {
 }
 
 impl Learnt {
+    fn note_moves(&mut self, state: &StateVector, change: &Change, needs: Over) {
+        for (part, to) in &change.parts {
+            if let Some(node) = part.checked_sub(Part::FIXED as u8) {
+                self.moves.push((
+                    (Part::Node(NodeId(node)), state.parts[usize::from(*part)]),
+                    *to,
+                    needs,
+                ));
+            }
+        }
+    }
+
     /// Notes what a step of the interpreter shows.
     pub fn note(&mut self, world: &World, action: &Action, next: &World) {
         self.marks.extend(next.waiting.marks.iter().map(|(_, mark)| mark.name));

@@ -10,6 +10,7 @@
 //! By fingerprint, a slot is the hash of a record, and only the records of the last two levels are
 //! kept. Two states with the same hash then count as one, and the second is lost.
 
+use std::hint::{black_box, select_unpredictable};
 use std::sync::{Mutex, MutexGuard};
 
 use crate::process::bytes_to_double;
@@ -196,12 +197,19 @@ impl Shard {
     /// Reads all memory that the batch needs at once, so that cache misses overlap.
     fn look_ahead(&self, batch: &Batch) {
         let Some(mask) = self.slots.len().checked_sub(1) else { return };
-        let slots = batch.heads.iter().map(|(hash, _)| self.slots[(hash & TAG) as usize & mask]);
-        let mut slots: [u64; BATCH] = from_iter(slots);
-        for slot in slots.iter_mut().filter(|slot| **slot != 0 && !self.by_fingerprint) {
-            *slot = u64::from(self.records[begin_of(*slot)]);
+        let slot = |hash: u64, ahead: usize| self.slots[((hash & TAG) as usize + ahead) & mask];
+        let hashes = || batch.heads.iter().map(|(hash, _)| *hash);
+        // A search for a slot often goes on into the next line of the cache.
+        black_box(hashes().fold(0, |all, hash| all ^ slot(hash, 0) ^ slot(hash, 7)));
+        if !self.by_fingerprint {
+            let record = |hash: u64| {
+                let slot = slot(hash, 0);
+                // Without a branch, so that the reads don't wait for each other.
+                let is_same = (slot != 0) & (slot >> BEGIN == hash & TAG);
+                self.records[begin_of(select_unpredictable(is_same, slot, 1))]
+            };
+            black_box(hashes().fold(0, |all, hash| all ^ record(hash)));
         }
-        std::hint::black_box(slots);
     }
 
     /// Adds a state that is stored whole. Returns where its record begins, and whether it is new.
@@ -314,14 +322,6 @@ impl Batch {
 #[inline]
 fn begin_of(slot: u64) -> usize {
     (slot & ((1 << BEGIN) - 1)) as usize - 1
-}
-
-fn from_iter(numbers: impl Iterator<Item = u64>) -> [u64; BATCH] {
-    let mut all = [0; BATCH];
-    for (place, number) in all.iter_mut().zip(numbers) {
-        *place = number;
-    }
-    all
 }
 
 #[cfg(test)]

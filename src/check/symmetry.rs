@@ -163,6 +163,19 @@ impl Shared {
         })
     }
 
+    /// A part with the name of its contents, and the same under every renaming.
+    pub fn part_images(&self, part: Part, name: u32) -> impl Iterator<Item = (Part, u32)> {
+        let image =
+            move |by: &Renaming| (by.part(part), self.image_of_part(part, name, Some(by)).name);
+        std::iter::once((part, name)).chain(self.reductions.renamings.iter().map(image))
+    }
+
+    /// A message, and the same under every renaming.
+    pub fn flight_images(&self, name: u32) -> impl Iterator<Item = u32> {
+        let image = move |by| self.image_of_flight(name, Some(by)).name;
+        std::iter::once(name).chain(self.reductions.renamings.iter().map(image))
+    }
+
     fn image_of_part(&self, part: Part, name: u32, by: Option<&Renaming>) -> Image {
         let machine = &*self.instance.machine;
         let mut interner = self.interner_mut();

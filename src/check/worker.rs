@@ -104,8 +104,9 @@ impl Expands for Worker<'_> {
         }
     }
 
-    /// The caches and the interpreter differ if a handler is not a pure function of its node's state
-    /// and its input. They would also if a step read a part that the interpreter did not note.
+    /// The caches and the interpreter differ if a handler is not a pure function of its node's
+    /// state and its input. They would also if a step read a part that the interpreter did not
+    /// note.
     fn audit(&mut self, record: &[u8]) -> Option<String> {
         let mut remembered = All::default();
         self.expand(record, &mut remembered);

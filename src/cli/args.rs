@@ -205,6 +205,9 @@ pub struct Check {
     /// Skips redundant states and transitions (compact engine only); the verdict stays the same
     #[arg(long, value_enum, default_value_t)]
     pub reduce: Reduce,
+    /// Searches on from the last state of this trace, in the world of that trace
+    #[arg(long, value_name = "TRACE")]
+    pub from: Option<PathBuf>,
     /// Saves the trace of the violation
     #[arg(long, value_name = "FILE")]
     pub save: Option<PathBuf>,

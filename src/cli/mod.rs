@@ -177,6 +177,8 @@ fn next_after_check(
     options: &Check,
 ) -> Option<String> {
     let (name, set, program) = (&report.scenario, repeated(&options.set), program());
+    let from = options.from.as_ref().map(|file| format!(" --from {}", file.display()));
+    let set = set + &from.unwrap_or_default();
     match (&report.verdict, &options.save) {
         (Verdict::Holds, _) => {
             let simulated = |setting: &&String| !settings::is_for_searches(setting);
@@ -300,15 +302,17 @@ fn check(catalogue: &[AnyScenario], options: &Check) -> Status {
     let scenarios = chosen(catalogue, std::slice::from_ref(&options.scenario))?;
     let alone = scenarios.len() == 1;
     may_save(options.save.as_deref(), alone)?;
-    if options.reduce != Reduce::None && options.engine != Search::Compact {
+    if !matches!(options.reduce, Reduce::None | Reduce::Dead) && options.engine != Search::Compact {
         return Err(UsageError(
             "only the compact engine supports `--reduce`: leave out `--engine`".to_owned(),
         ));
     }
+    let from = options.from.as_deref().map(TraceFile::read).transpose()?;
     let scenarios = scenarios.into_iter().filter(|scenario| alone || scenario.checkable());
     let scenarios: Vec<_> = scenarios.collect();
     for scenario in scenarios.iter().take_while(|_| !process::interrupted()) {
-        let (params, left_out) = scenario.settled(&scenario.small, &options.set)?;
+        let world = from.as_ref().map_or(&scenario.small, |file| &file.params);
+        let (params, mut left_out) = scenario.settled(world, &options.set)?;
         let how = CheckOptions {
             search: options.engine,
             threads: options.threads,
@@ -320,7 +324,15 @@ fn check(catalogue: &[AnyScenario], options: &Check) -> Status {
             progress: !options.json,
             ..CheckOptions::default()
         };
-        let mut report = scenario.check(&params, how)?;
+        let mut report = match &from {
+            None => scenario.check(&params, how)?,
+            Some(file) => {
+                let file = TraceFile { params: params.clone(), hosted: None, ..file.clone() };
+                let (file, change) = scenario.adapted(&file)?;
+                left_out.extend(change.map(|change| change.to_string()));
+                scenario.check_from(&params, &file.trace, how)?
+            }
+        };
         report.notes.extend(left_out);
         if let Some(file) = report.file() {
             report.in_time = scenario.in_time(&file);

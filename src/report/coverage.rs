@@ -88,8 +88,8 @@ impl ScenarioCoverage {
         let small = &scenario.small;
         let met = match scenario.expect(small) {
             Expect::Holds if scenario.checkable() => {
-                let how = CheckOptions { states_max: Some(STATES_MAX), ..CheckOptions::default() };
-                let checked = scenario.check(small, how)?;
+                let how = CheckOptions { states_max: Some(STATES_MAX), ..CheckOptions::full() };
+                let checked = scenario.check_from(small, &[], how)?;
                 if checked.verdict == Verdict::Holds {
                     let (states, transitions) = (checked.states, checked.transitions);
                     Met::World { states, transitions, visited: scenario.visit(small, seeds)? }

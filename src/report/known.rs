@@ -52,7 +52,9 @@ impl Known {
     /// What the engines have found with all faults together.
     pub fn of(scenario: &AnyScenario, found: &Guarantee) -> Known {
         let survives = found.simulated.failed == 0;
-        let Some(checked) = &found.checked else { return Known { survives, ..Known::default() } };
+        // A guided search says nothing of the other runs.
+        let checked = found.checked.as_ref().filter(|_| scenario.guide.is_empty());
+        let Some(checked) = checked else { return Known { survives, ..Known::default() } };
         let violation = match &checked.verdict {
             Verdict::Violated(violation) => Some(violation.clone()),
             _ => None,
@@ -159,6 +161,21 @@ impl Known {
     pub fn into_cells(mut self) -> Vec<(Fault, Cell)> {
         self.cells.sort_by_key(|(fault, _)| *fault);
         self.cells
+    }
+}
+
+impl Cell {
+    /// Finds the result of a scenario under this kind of fault. `states` is the size of its small
+    /// world, if the checker exhausted that with all faults and it holds. `calm` is the violation
+    /// without faults, if there is one: it is possible under every fault budget.
+    pub fn of(
+        scenario: &AnyScenario,
+        fault: Fault,
+        states: Option<usize>,
+        calm: Option<&BrokenCell>,
+        options: FaultMatrixOptions,
+    ) -> Cell {
+        Known::new(states, calm.cloned()).cell(scenario, fault, options)
     }
 }
 

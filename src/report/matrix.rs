@@ -9,8 +9,7 @@ use serde::{Deserialize, Serialize, Serializer};
 use crate::scenario::AnyScenario;
 use crate::world::Expect;
 
-use super::fault_matrix::{BrokenCell, Fault, FaultMatrixOptions, Sampled};
-use super::known::Known;
+use super::fault_matrix::{BrokenCell, Fault, Sampled};
 
 /// The result for a scenario under a single kind of fault.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -64,19 +63,6 @@ pub enum Cell {
 }
 
 impl Cell {
-    /// Finds the result of a scenario under this kind of fault. `states` is the size of its small
-    /// world, if the checker exhausted that with all faults and it holds. `calm` is the violation
-    /// without faults, if there is one: it is possible under every fault budget.
-    pub fn of(
-        scenario: &AnyScenario,
-        fault: Fault,
-        states: Option<usize>,
-        calm: Option<&BrokenCell>,
-        options: FaultMatrixOptions,
-    ) -> Cell {
-        Known::new(states, calm.cloned()).cell(scenario, fault, options)
-    }
-
     /// The violation, if there is one.
     pub fn broken(&self) -> Option<&BrokenCell> {
         if let Cell::Broken(broken) = self { Some(broken) } else { None }

@@ -80,7 +80,7 @@ pub struct CheckReport {
     pub states: usize,
     /// Transitions, the initial state included.
     pub transitions: usize,
-    /// What the reduction saved, if one was requested.
+    /// What the reduction saved, if one was requested or left something out.
     pub reduction: Option<Reduction>,
     /// The longest path to a state; the initial state's is 1.
     pub depth: usize,
@@ -135,8 +135,13 @@ impl CheckReport {
     pub fn difference(&self, other: &CheckReport) -> Option<String> {
         // After a violation the counts may differ: engines stop at different points. Only one
         // engine checks liveness properties, after it has visited every state.
+        let mut reductions = self.reduction.iter().chain(&other.reduction);
+        let counts_less = reductions.any(|it| it.reduce.dead());
         let found = |report: &CheckReport| {
             let CheckReport { states, transitions, depth, marks, .. } = report;
+            if report.exhausted && counts_less {
+                return format!("{} histories, {marks:?}", report.histories);
+            }
             if report.exhausted {
                 return format!("{states} states, {transitions}, {depth}, {marks:?}");
             }

@@ -7,8 +7,8 @@ use crate::check::reduce::Reduce;
 use crate::check::{CheckOptions, Verdict};
 use crate::scenario::AnyScenario;
 
+use super::CheckReport;
 use super::case::Unsupported;
-use super::{CheckReport, share};
 
 /// The maximum number of states that a search may generate.
 pub const STATES_MAX: usize = 6_000_000;
@@ -61,10 +61,16 @@ pub struct ReducedWorld {
     pub order: ReducedSearch,
     /// Reduced by both.
     pub both: ReducedSearch,
+    /// Without dead messages and equal partitions, as by default.
+    #[serde(default)]
+    pub dead: ReducedSearch,
+    /// With every reduction.
+    #[serde(default)]
+    pub all: ReducedSearch,
 }
 
 /// The result of a reduced search, compared with the full one.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReducedSearch {
     /// Distinct states.
     pub states: usize,
@@ -101,6 +107,8 @@ impl ReducedWorld {
             symmetry: ReducedSearch::new(&full, check(Reduce::Symmetry)?),
             order: ReducedSearch::new(&full, check(Reduce::Order)?),
             both: ReducedSearch::new(&full, check(Reduce::Both)?),
+            dead: ReducedSearch::new(&full, check(Reduce::Dead)?),
+            all: ReducedSearch::new(&full, check(Reduce::All)?),
             scenario: full.scenario,
             settings: settings.to_vec(),
             verdict: full.verdict,
@@ -111,7 +119,9 @@ impl ReducedWorld {
 
     /// Whether each reduced search found the same as the full one.
     pub fn agrees(&self) -> bool {
-        [&self.symmetry, &self.order, &self.both].iter().all(|search| search.agrees)
+        [&self.symmetry, &self.order, &self.both, &self.dead, &self.all]
+            .iter()
+            .all(|search| search.agrees)
     }
 
     /// The world's name in the table.
@@ -121,35 +131,27 @@ impl ReducedWorld {
 
     /// Its row of the table.
     fn row(&self) -> String {
-        let ReducedWorld { states, transitions, symmetry, order, both, .. } = self;
-        let left = |search: &ReducedSearch, part, whole| {
-            let share = if part == whole { "all".to_owned() } else { share(part, whole) + " %" };
-            share + if search.agrees { "" } else { " !!" }
-        };
-        let of_states = left(symmetry, symmetry.states, *states);
-        let of_transitions =
-            [symmetry, order, both].map(|search| left(search, search.transitions, *transitions));
-        let (title, of_transitions) = (self.title(), of_transitions.join(" | "));
-        let verdict = self.verdict.word();
-        format!(
-            "| {title} | {verdict} | {states} | {of_states} | {transitions} | {of_transitions} |\n"
-        )
+        let ReducedWorld { states, transitions, symmetry, order, dead, all, .. } = self;
+        let counts =
+            [*states, dead.states, symmetry.states, all.states, *transitions, order.transitions];
+        let counts = counts.map(|count| count.to_string()).join(" | ");
+        let differs = if self.agrees() { "" } else { " !!" };
+        format!("| {} | {}{differs} | {counts} |\n", self.title(), self.verdict.word())
     }
 }
 
 impl ReducedSearch {
     /// A reduced search must find the same verdict, trace and marks. If the full search visited all
-    /// states, the reduced one must represent just as many.
+    /// states, one that keeps dead messages must represent just as many.
     fn new(full: &CheckReport, found: CheckReport) -> ReducedSearch {
         let same = found.verdict == full.verdict
             && (&found.trace, &found.marks) == (&full.trace, &full.marks);
-        let reduction = found.reduction.expect("a reduction was asked for");
-        let stands_for = (reduction.states, reduction.transitions);
-        let all = !full.exhausted || stands_for == (full.states, full.transitions);
+        let mut exact = found.reduction.iter().filter(|it| full.exhausted && !it.reduce.dead());
+        let all = exact.all(|it| (it.states, it.transitions) == (full.states, full.transitions));
         ReducedSearch {
             states: found.states,
             transitions: found.transitions,
-            refused: reduction.refused,
+            refused: found.reduction.map(|it| it.refused).unwrap_or_default(),
             agrees: same && all,
         }
     }
@@ -159,15 +161,14 @@ impl Reductions {
     /// As it stands in `reduction.md`.
     pub fn markdown(&self) -> String {
         let mut text = "# What reductions save\n\n\
-            Written by `seedbed reduce`. The table shows the states and transitions of a full \
-            search, and the\nshare that is left with `check --reduce symmetry`, `order` and \
-            `both`. It has every small world that\ncan be searched in full, and some with more \
-            symmetry.\n\n\
+            Written by `seedbed reduce`. The table shows the states of a full search, and of \
+            `check --reduce dead`\n(the default), `symmetry` and `all`. `order` saves only \
+            transitions. It has every small world that\ncan be searched in full, and some with \
+            more symmetry.\n\n\
             Each reduced search found the same verdict, trace and marks as the full search; !! \
-            marks one that\ndid not. If the full search was exhaustive, the reduced ones \
-            represent the same number of states and\ntransitions. `order` saves transitions \
-            only. A search that finds a violation stops after its level.\n\n\
-            | world | verdict | states | symmetry | transitions | symmetry | order | both |\n\
+            marks a world in\nwhich one did not. A search that finds a violation stops after its \
+            level.\n\n\
+            | world | verdict | states | dead | symmetry | all | transitions | order |\n\
             |---|---|--:|--:|--:|--:|--:|--:|\n"
             .to_owned();
         text.extend(self.reductions.iter().map(ReducedWorld::row));

@@ -216,8 +216,10 @@ impl Cluster {
         let any = below(&mut self.rng, first.into());
         self.planned_faults(NodeId(u8::try_from(any).expect("few nodes"))).await;
         if clients_run.is_empty() {
-            // The faults end soon, but not before they can hit what the first boots have sent.
-            sleep(Duration::from_millis(1)).await;
+            // The faults end soon, but not before they can hit what the first boots have sent. On
+            // madsim, each wait on the way to the network takes a millisecond.
+            self.end_steps().await;
+            sleep(Duration::from_millis(10)).await;
         }
         self.go_on(most, |cluster| cluster.plan.by_step.is_empty() && is_done()).await;
         self.heal_all().await;

@@ -77,6 +77,7 @@ impl<P: Protocol> Scenario<P> {
             steady: if scenario.steady_servers { scenario.servers } else { 0 },
             renamings: renamings.unwrap_or_default(),
             ill_formed: None,
+            prefix: Vec::new(),
             machine: Arc::new(Interned::new(Arc::new(scenario))),
         })
     }

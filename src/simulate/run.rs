@@ -18,7 +18,9 @@ use crate::world::{
 
 mod ending;
 
-pub use ending::{GAVE_UP, has_waited_enough};
+pub use ending::GAVE_UP;
+#[cfg(all(madsim, feature = "runtime"))]
+pub use ending::has_waited_enough;
 
 use super::faults::{
     Plan, Planned, below, chance, down_ticks, jump, partition_ticks, patience_ticks, pause_ticks,
@@ -304,7 +306,8 @@ impl Simulator {
     fn until_done(&mut self, most: u64) {
         while self.run.violation.is_none() && self.handled < most {
             let planned = !self.healed && !self.plan.by_step.is_empty();
-            let settling = self.healed && self.settles();
+            // A run without a log is asked only for the outcomes of its calls.
+            let settling = self.healed && self.keeps_log && self.settles();
             if !planned && !settling && self.clients_done() || !self.next() {
                 return;
             }

@@ -227,7 +227,10 @@ type Followed = (Action, Vec<(World, Option<Action>)>);
 ///
 /// # Errors
 /// If a step is not enabled.
-fn followed(instance: &Arc<Instance>, trace: &[impl Step]) -> Result<Followed, BadTrace> {
+pub(crate) fn followed(
+    instance: &Arc<Instance>,
+    trace: &[impl Step],
+) -> Result<Followed, BadTrace> {
     let first = trace.first().ok_or_else(|| BadTrace::Start(String::new()))?;
     let (mut world, start) =
         first.start(instance).ok_or_else(|| BadTrace::Start(first.text(instance)))?;

@@ -62,6 +62,12 @@ pub(crate) fn start(instance: &Arc<Instance>, words: &str) -> Option<(World, Act
     }
 }
 
+/// Steps that somebody wrote down, with the start before them if they have none.
+pub(crate) fn with_start(steps: &[String]) -> Vec<String> {
+    let has_start = steps.first().is_some_and(|step| step.starts_with("start"));
+    (!has_start).then(|| "start".to_owned()).into_iter().chain(steps.iter().cloned()).collect()
+}
+
 /// The choices at the end of a step.
 pub(super) fn choices(words: &str) -> Vec<u32> {
     let chosen = words.rsplit_once(", choosing ").map_or("", |(_, chosen)| chosen);

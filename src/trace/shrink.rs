@@ -136,7 +136,7 @@ pub fn shortest(
     let states_max = Some(options.states_max);
     let found = check::check(instance, CheckOptions { states_max, ..CheckOptions::default() });
     match found.verdict {
-        Verdict::Violated(violation) if violation.property == property => {
+        Verdict::Violated(violation) if violation.property == property && found.cycle.is_none() => {
             let params = instance.params.clone();
             Some(Broken { params, actions: found.trace, violation })
         }

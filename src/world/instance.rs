@@ -148,6 +148,8 @@ pub struct Instance {
     pub renamings: Vec<Renaming>,
     /// Why the scenario has no world that means anything, if its own code panicked.
     pub ill_formed: Option<String>,
+    /// The run after which a guided search begins, with its start; otherwise empty.
+    pub prefix: Vec<Action>,
     /// The protocol in this scenario.
     pub machine: Arc<dyn Model>,
 }

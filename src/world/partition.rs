@@ -91,6 +91,12 @@ impl Partition {
         })
     }
 
+    /// Whether two partitions block the same links. Among few nodes, some of different kinds do.
+    pub fn equals(self, other: Partition, nodes: u8) -> bool {
+        let same = |from, to| self.blocks(nodes, from, to) == other.blocks(nodes, from, to);
+        NodeId::all(nodes).all(|from| NodeId::all(nodes).all(|to| same(from, to)))
+    }
+
     /// Whether the partition blocks the link between two nodes, among `nodes` nodes.
     pub fn blocks(self, nodes: u8, from: NodeId, to: NodeId) -> bool {
         from != to

@@ -86,6 +86,15 @@ impl World {
     /// Starts a world with these choices. Also returns the start as an action, and for each choice
     /// the number of its values.
     pub fn start(instance: &Arc<Instance>, choices: Vec<u32>) -> (World, Action, Vec<u32>) {
+        let Some((start, steps)) = instance.prefix.split_first() else {
+            return World::boot(instance, choices);
+        };
+        let (mut world, ..) = World::boot(instance, start.choices.clone());
+        steps.iter().for_each(|step| world.apply(step).expect("the prefix is a run"));
+        (world, ActionKind::Start.into(), Vec::new())
+    }
+
+    fn boot(instance: &Arc<Instance>, choices: Vec<u32>) -> (World, Action, Vec<u32>) {
         let patience = vec![None; instance.params.clients as usize];
         let mut world = World {
             system: System::new(Arc::clone(instance), instance.machine()),

@@ -23,7 +23,7 @@ use super::{
 pub const ROUNDS_TO_SETTLE: usize = 10_000;
 
 /// How many worlds are remembered because they come to rest without a violation.
-const RESTING_MAX: usize = 1 << 16;
+const RESTING_MAX: usize = 50_000;
 
 /// On a long way to rest, one world in so many is remembered.
 const KEPT: usize = 16;
@@ -317,7 +317,7 @@ impl PropertyChecker {
                 let resting = self.resting.lock().expect("no thread panics with it");
                 let more = resting.get(world).copied();
                 known = more.filter(|more| round + more <= ROUNDS_TO_SETTLE);
-                if known.is_none() && is_kept && resting.len() + path.len() < RESTING_MAX {
+                if known.is_none() && is_kept {
                     path.push((world.clone(), round));
                 }
             }
@@ -345,7 +345,12 @@ impl PropertyChecker {
         }
         let rounds = rounds + known.unwrap_or(0);
         let path = path.into_iter().map(|(world, round)| (world, rounds - round));
-        self.resting.lock().expect("no thread panics with it").extend(path);
+        let mut resting = self.resting.lock().expect("no thread panics with it");
+        // A search has left the earlier ones behind.
+        if resting.len() >= RESTING_MAX {
+            resting.clear();
+        }
+        resting.extend(path);
         AtRest::Holds
     }
 

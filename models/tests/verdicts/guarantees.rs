@@ -45,7 +45,7 @@ fn is_current(report: &str, Recorded { scenario, found, .. }: &Recorded) -> bool
         _ => sign.starts_with('✗') && !holds,
     };
     let verdict = match found {
-        Found::Holds { states, .. } => format!("**holds** ({states} states)"),
+        Found::Holds { states } => format!("**holds** ({states} states)"),
         Found::Violates { property, steps, .. } => {
             format!("**violated**: “{property}” in {} steps", steps.len())
         }

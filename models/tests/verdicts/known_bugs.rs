@@ -42,7 +42,7 @@ pub fn the_list_is_current(all: &[Recorded]) {
         let Some(name) = &row.scenario else { continue };
         let Recorded { scenario, found, .. } = recorded(name);
         let correct = correct_version(&catalogue, scenario).expect("there is a correct version");
-        let (Found::Violates { steps, .. }, Found::Holds { states, .. }) =
+        let (Found::Violates { steps, .. }, Found::Holds { states }) =
             (found, &recorded(&correct.name).found)
         else {
             panic!("{name} is not found and fixed")

@@ -21,7 +21,7 @@ pub struct Recorded {
 }
 
 pub enum Found {
-    Holds { states: usize, transitions: usize },
+    Holds { states: usize },
     Violates { property: &'static str, steps: Vec<String>, cycle: Option<usize> },
 }
 
@@ -45,7 +45,7 @@ fn parse(scenario: &AnyScenario, text: &str) -> Option<Found> {
     let (verdict, rest) = text.split_once('\n')?;
     let Some(property) = scenario.expect(&scenario.small).violated() else {
         let mut counts = verdict.strip_prefix("holds: ")?.split(' ').flat_map(str::parse);
-        return Some(Found::Holds { states: counts.next()?, transitions: counts.next()? });
+        return Some(Found::Holds { states: counts.next()? });
     };
     verdict.strip_prefix(&format!("violates \"{property}\""))?;
     let lines = rest.lines().take_while(|line| !line.is_empty());

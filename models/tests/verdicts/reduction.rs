@@ -14,13 +14,11 @@ const FEW: usize = 3_000;
 fn is_current(report: &str, Recorded { scenario, found, .. }: &Recorded) -> bool {
     let (shown, worlds) = (rows(report, 0, &scenario.name), worlds(scenario));
     let fits = |(row, settings): (&&str, &Vec<String>)| {
-        let [title, verdict, states, _, transitions, ..] = cells(row)[..] else { return false };
-        let counts = [states, transitions].map(|count| count.parse().unwrap_or(0));
+        let [title, verdict, states, dead, ..] = cells(row)[..] else { return false };
+        let counts = [states, dead].map(|count| count.parse().unwrap_or(0));
         let is_recorded = match *found {
             _ if !settings.is_empty() => title.ends_with(&settings.join(" ")),
-            Found::Holds { states, transitions } => {
-                (verdict, counts) == ("holds", [states, transitions])
-            }
+            Found::Holds { states } => (verdict, counts[1]) == ("holds", states),
             Found::Violates { .. } => verdict == "violated",
         };
         let again = || {
@@ -48,8 +46,10 @@ pub fn the_report_is_current(all: &[Recorded]) {
     }
     text.extend(refused.iter().map(|(why, worlds)| format!("- {why}: {}\n", worlds.join(", "))));
     assert_current("reports/reduction.md", &text);
-    for (name, columns) in [("term-election/one-candidate", [3, 6, 7]), ("dsm/ivy", [1, 2, 4])] {
+    for (name, columns) in
+        [("term-election/one-candidate", &[2, 4, 5, 6, 7][..]), ("dsm/ivy", &[1, 3])]
+    {
         let recorded = all.iter().find(|it| it.scenario.name == name).expect("it is listed");
-        assert_noticed(&text, rows(&text, 0, name)[0], &columns, |text| is_current(text, recorded));
+        assert_noticed(&text, rows(&text, 0, name)[0], columns, |text| is_current(text, recorded));
     }
 }

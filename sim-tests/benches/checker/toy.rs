@@ -52,7 +52,7 @@ fn instance() -> Arc<Instance> {
 
 /// The median of the seconds that a search takes.
 fn seconds(instance: &Arc<Instance>, search: Search, threads: usize) -> f64 {
-    let options = CheckOptions { search, threads, ..CheckOptions::default() };
+    let options = CheckOptions { search, threads, ..CheckOptions::full() };
     let mut times: Vec<f64> = (0..REPETITIONS)
         .map(|_| {
             let found = check(instance, options);

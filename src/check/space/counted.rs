@@ -1,6 +1,6 @@
 //! Counted copies. A cycle of a liveness property must not live on old copies for ever. So its
-//! search keeps only so many equal ones in flight of what a node can send again and again: `resends`
-//! of the parameters, which is 1 by default. Other equal messages are all kept.
+//! search keeps only so many equal ones in flight of what a node can send again and again:
+//! `resends` of the parameters, which is 1 by default. Other equal messages are all kept.
 
 use crate::protocol::NodeId;
 use crate::world::{

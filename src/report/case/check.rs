@@ -2,11 +2,15 @@
 
 use std::sync::Arc;
 
+use crate::check::guided::check_after;
+use crate::check::reduce::Reduce;
 use crate::check::{CheckOptions, Checked, Search, Verdict};
 use crate::process::peak_bytes;
-use crate::report::{Agreement, CheckReport, check_agrees};
+use crate::report::{Agreement, CheckReport, check_agrees, counted};
 use crate::scenario::AnyScenario;
+use crate::trace;
 use crate::trace::ending::words_with_ending;
+use crate::trace::saved::with_start;
 use crate::world::{Expect, Instance, Params};
 
 use super::Unsupported;
@@ -22,16 +26,57 @@ impl AnyScenario {
         params: &Params,
         options: CheckOptions,
     ) -> Result<CheckReport, Unsupported> {
-        let instance = self.searchable(self.instance(params))?;
-        instance.fits()?;
+        self.check_from(params, &self.guide, options)
+    }
+
+    /// Checks the runs of that world that begin with these steps, in the words of the traces.
+    ///
+    /// # Errors
+    /// If the scenario can only be simulated, or a step is not possible.
+    pub fn check_from(
+        &self,
+        params: &Params,
+        steps: &[String],
+        mut options: CheckOptions,
+    ) -> Result<CheckReport, Unsupported> {
+        if self.in_full && options.reduce == Reduce::default() {
+            options.reduce = Reduce::None;
+        }
         #[cfg(feature = "stateright")]
-        let found = crate::stateright::check(&instance, options);
+        let check = crate::stateright::check;
         #[cfg(not(feature = "stateright"))]
-        let found = match options.search {
-            Search::Compact => crate::check::check(&instance, options),
+        let check = match options.search {
+            Search::Compact => crate::check::check,
             _ => return Err(Unsupported::NoStateright),
         };
-        Ok(self.check_report(&instance, &options, found))
+        self.checked_by(check, (params, steps), options)
+    }
+
+    fn checked_by(
+        &self,
+        check: fn(&Arc<Instance>, CheckOptions) -> Checked,
+        (params, steps): (&Params, &[String]),
+        options: CheckOptions,
+    ) -> Result<CheckReport, Unsupported> {
+        let instance = self.searchable(self.instance(params))?;
+        instance.fits()?;
+        if steps.is_empty() {
+            return Ok(self.check_report(&instance, &options, check(&instance, options)));
+        }
+        let (start, path) = trace::followed(&instance, &with_start(steps))?;
+        let (worlds, actions): (Vec<_>, Vec<_>) = path.into_iter().unzip();
+        let run: Vec<_> = std::iter::once(start).chain(actions.into_iter().flatten()).collect();
+        let found = check_after(&instance, (&run, &worlds), |guided| check(guided, options));
+        let mut report = self.check_report(&instance, &options, found);
+        let given = counted(run.len() - 1, "given step");
+        report.notes.push(format!("this is only about the runs that begin with the {given}"));
+        if report.verdict == Verdict::Holds
+            && report.agreement == Agreement::Otherwise
+            && steps != self.guide
+        {
+            report.agreement = Agreement::Elsewhere;
+        }
+        Ok(report)
     }
 
     /// The report of a search.
@@ -106,9 +151,8 @@ impl AnyScenario {
         report: &CheckReport,
         options: CheckOptions,
     ) -> Result<Option<String>, Unsupported> {
-        let instance = self.searchable(self.instance(params))?;
         let options = CheckOptions { search: Search::StaterightBfs, ..options };
-        let found = crate::stateright::search(&instance, options);
-        Ok(report.difference(&self.check_report(&instance, &options, found)))
+        let found = self.checked_by(crate::stateright::search, (params, &self.guide), options)?;
+        Ok(report.difference(&found))
     }
 }

@@ -63,7 +63,10 @@ impl AnyScenario {
         let (last, _) = replayed.path.last().expect("a path has a start");
         let is_stuck = broken == Some(NO_DEADLOCK) && !last.is_deadlock();
         let is_endless = is_stuck || at_rest_in_time(instance, file).is_some();
-        if is_endless || instance.liveness().any(|(_, name, _)| Some(name) == broken) {
+        // A call that hangs at the end of a seed's run does so however the run got there.
+        let needs_fairness = instance.liveness().any(|(_, name, _)| Some(name) == broken)
+            && replayed.violation != last.hanging_calls();
+        if is_endless || needs_fairness {
             return Ok(Shrinking::unchanged(file, &replayed));
         }
         let nodes_min = self.small.nodes.min(file.params.nodes);
