@@ -9,6 +9,7 @@ use seedbed::world::Renaming;
 
 use crate::etcd::client::{Error, Etcd};
 use crate::etcd::{barrier, mutex};
+use crate::locks::lock_server;
 
 macro_rules! interchange {
     ($protocol:ty: $($method:ident($value:ident)),*) => {
@@ -45,4 +46,25 @@ impl mutex::Bug {
     pub const ByCreation: Self = Self::ComparesCreation;
     #[deprecated(note = "use `UnguardedWrite`")]
     pub const Unguarded: Self = Self::UnguardedWrite;
+}
+
+/// How a client of the lock server knows that its lease is over. A scenario now names the bug.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Expiry {
+    #[default]
+    Timer,
+    OwnClock,
+    ServersClock,
+}
+
+impl Expiry {
+    /// Its bugs.
+    pub(crate) fn iter(self) -> impl Iterator<Item = &'static lock_server::Bug> {
+        let bug = match self {
+            Expiry::Timer => None,
+            Expiry::OwnClock => Some(&lock_server::Bug::OwnClock),
+            Expiry::ServersClock => Some(&lock_server::Bug::ServersClock),
+        };
+        bug.into_iter()
+    }
 }

@@ -48,10 +48,13 @@ const ACCEPTORS: u8 = 3;
 /// How many of them an operation needs.
 const MAJORITY: usize = 2;
 
-#[derive(Clone, Debug, Default)]
-pub struct Config {
-    /// How long a proposer waits for answers; `None` for ever.
-    pub timeout: Option<u32>,
+settings! {
+    #[derive(Clone, Default)]
+    pub struct Config {
+        /// How long a proposer waits for answers; `None` for ever.
+        pub timeout: Option<u32>,
+    }
+    switches { one_phase = true => OnePhase, reuses_ballots = true => ReusedBallots }
 }
 
 /// A value, and the ballot in which it was accepted.
@@ -114,6 +117,7 @@ pub struct CasPaxos {
 
 impl Protocol for CasPaxos {
     types!(Config = Config, Msg = Msg, Timer = Timeout, Disk = Saved, Op = Op, Ret = Ret);
+    switches!(Self::Config);
 
     fn boot(ctx: &mut Context<Self>) -> Self {
         CasPaxos { saved: *ctx.disk(), round: None }

@@ -32,14 +32,20 @@ pub enum Bug {
     ForgetsTerm,
 }
 
-#[derive(Clone, Debug, Default)]
-pub struct Config {
-    /// How long a candidate waits for higher nodes.
-    pub answer: u32,
-    /// How often the coordinator announces itself.
-    pub heartbeat: u32,
-    /// How long a node waits for a coordinator.
-    pub silence: u32,
+settings! {
+    #[derive(Clone, Default)]
+    pub struct Config {
+        /// How long a candidate waits for higher nodes.
+        pub answer: u32,
+        /// How often the coordinator announces itself.
+        pub heartbeat: u32,
+        /// How long a node waits for a coordinator.
+        pub silence: u32,
+    }
+    switches {
+        obeys_lower = true => ObeysLower, silent = true => Silent,
+        forgets_term = true => ForgetsTerm
+    }
 }
 
 /// A coordinator's term of office: who it is, and how often it was elected.
@@ -87,6 +93,7 @@ impl Protocol for Bully {
         Op = WhoLeads,
         Ret = Option<Term>,
     );
+    switches!(Self::Config);
 
     fn boot(ctx: &mut Context<Self>) -> Self {
         let mut node = Bully { coordinator: None, terms: *ctx.disk(), holds_election: false };

@@ -43,19 +43,25 @@ pub enum Bug {
     VotesAnyway,
 }
 
-#[derive(Clone, Debug, Default)]
-pub struct Config {
-    /// How often heartbeats are sent.
-    pub heartbeat: u32,
-    /// How long the leader counts on a node after it was heard.
-    pub lease: u32,
-    /// How long the leader must be silent before the standby asks for votes.
-    pub silence: u32,
-    /// Whether a witness that has voted for the standby ignores the old leader. Only nodes that
-    /// pause make this necessary.
-    pub fenced: bool,
-    /// How many messages of data the leader sends to each node when it is called.
-    pub data: u32,
+settings! {
+    #[derive(Clone, Default)]
+    pub struct Config {
+        /// How often heartbeats are sent.
+        pub heartbeat: u32,
+        /// How long the leader counts on a node after it was heard.
+        pub lease: u32,
+        /// How long the leader must be silent before the standby asks for votes.
+        pub silence: u32,
+        /// Whether a witness that has voted for the standby ignores the old leader. Only nodes that
+        /// pause make this necessary.
+        pub fenced: bool,
+        /// How many messages of data the leader sends to each node when it is called.
+        pub data: u32,
+    }
+    switches {
+        half = true => Half, own_heartbeats = true => OwnHeartbeats,
+        votes_anyway = true => VotesAnyway
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -93,6 +99,7 @@ pub struct Failover {
 
 impl Protocol for Failover {
     types!(Config = Config, Msg = Msg, Timer = Timer, Op = HearsLeader, Ret = bool);
+    switches!(Self::Config);
 
     fn boot(ctx: &mut Context<Self>) -> Self {
         let leads = ctx.me == LEADER;

@@ -33,27 +33,30 @@ const STEPS_DOWN: Marker<NodeId> = Marker::new("steps down");
 
 #[derive(Debug, PartialEq)]
 pub enum Bug {
-    /// A leader that lost its lease first ends its work in good order.
-    SlowStop,
     /// A standby measures the age of the record on its clock, not with a timer.
     OwnClock,
     /// A leader's time counts from the answer to its write, not from the request.
     FromAnswer,
 }
 
-#[derive(Clone, Debug, Default)]
-pub struct Config {
-    /// How often the leader renews the record, and the others read it.
-    pub retry: u32,
-    /// How long a leader leads after its last write succeeded.
-    pub deadline: u32,
-    /// How long the record must not have changed before another candidate takes over.
-    pub lease: u32,
-    /// The store accepts so many writes. After them nobody leads.
-    pub writes: u32,
-    /// Whether the links lose nothing, but may be late. Then a candidate waits for an answer before
-    /// it sends the next request, and answers to old writes don't count.
-    pub reliable: bool,
+settings! {
+    #[derive(Clone, Default)]
+    pub struct Config {
+        /// How often the leader renews the record, and the others read it.
+        pub retry: u32,
+        /// How long a leader leads after its last write succeeded.
+        pub deadline: u32,
+        /// How long the record must not have changed before another candidate takes over.
+        pub lease: u32,
+        /// The store accepts so many writes. After them nobody leads.
+        pub writes: u32,
+        /// Whether the links lose nothing, but may be late. Then a candidate waits for an answer before
+        /// it sends the next request, and answers to old writes don't count.
+        pub reliable: bool,
+        /// How long a leader goes on after its deadline.
+        pub stop: u32,
+    }
+    switches { own_clock = true => OwnClock, from_answer = true => FromAnswer }
 }
 
 /// Each answer of the store has the record's present version.
@@ -106,6 +109,7 @@ pub struct Candidate {
 
 impl Protocol for LeaderLease {
     types!(Config = Config, Msg = Msg, Timer = Timer, Op = Leads, Ret = bool);
+    switches!(Self::Config);
 
     fn boot(ctx: &mut Context<Self>) -> Self {
         if ctx.me == STORE {
@@ -158,7 +162,9 @@ impl Candidate {
                 Some(time) => self.lead(version, time, ctx),
                 None => self.observe(version, ctx),
             },
-            Fired(Timer::Deadline) if ctx.has(Bug::SlowStop) => ctx.arm(Timer::Stopped, 3),
+            Fired(Timer::Deadline) if ctx.config.stop > 0 => {
+                ctx.arm(Timer::Stopped, ctx.config.stop)
+            }
             Fired(Timer::Deadline | Timer::Stopped) => {
                 ctx.mark(STEPS_DOWN, ctx.me);
                 (self.leads, self.seen) = (false, None);
@@ -238,7 +244,9 @@ pub fn scenarios() -> Vec<Scenario<LeaderLease>> {
     vec![
         renewed.clone(),
         renewed
-            .breaks(Bug::SlowStop, ONE_LEADER)
+            .variant("slow-stop")
+            .with(|config| config.stop = 3)
+            .violates(ONE_LEADER)
             .about("A leader that lost its lease goes on until its work is done.")
             .shows_bug("cilium/cilium#42920", "Old work runs on beside the new leader's."),
         jumps.clone(),

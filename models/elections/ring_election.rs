@@ -32,12 +32,15 @@ pub enum Bug {
     AnswersOnce,
 }
 
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Config {
-    /// How long a candidate waits before it sends its number again.
-    pub patience: u32,
-    /// Whether every number goes round, as in LeLann's election.
-    pub every_number: bool,
+settings! {
+    #[derive(Clone, Copy, Default)]
+    pub struct Config {
+        /// How long a candidate waits before it sends its number again.
+        pub patience: u32,
+        /// Whether every number goes round, as in LeLann's election.
+        pub every_number: bool,
+    }
+    switches { passes_all = true => PassesAll, answers_once = true => AnswersOnce }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -67,6 +70,7 @@ pub struct RingElection {
 
 impl Protocol for RingElection {
     types!(Config = Config, Msg = Msg, Timer = Timer, Op = WhoLeads, Ret = NodeId);
+    switches!(Self::Config);
 
     fn boot(_: &mut Context<Self>) -> Self {
         RingElection::default()

@@ -28,6 +28,12 @@ pub enum Bug {
     NoPreVote,
 }
 
+settings! {
+    #[derive(Clone, Copy)]
+    pub struct Config {}
+    switches { pre_vote = false => NoPreVote }
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Msg {
     /// The sender leads.
@@ -60,7 +66,8 @@ pub struct StableLeader {
 }
 
 impl Protocol for StableLeader {
-    types!(Msg = Msg, Timer = Timer, Op = HasLeader, Ret = bool);
+    types!(Config = Config, Msg = Msg, Timer = Timer, Op = HasLeader, Ret = bool);
+    switches!(Self::Config);
 
     fn boot(ctx: &mut Context<Self>) -> Self {
         let leader = NodeId(0);
@@ -131,7 +138,7 @@ const STAYS: &str = "a leader stays in office";
 
 /// Five nodes in a ring that never ends.
 pub fn scenarios() -> Vec<Scenario<StableLeader>> {
-    let pre_vote = Scenario::<StableLeader>::new()
+    let pre_vote = Scenario::<StableLeader>::with_config(Config::correct())
         .named("stable-leader/pre-vote")
         .about("Nobody votes against a leader that it hears: one stays in any ring.")
         .nodes_min(4)

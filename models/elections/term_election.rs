@@ -35,12 +35,19 @@ pub enum Bug {
     RefusesAgain,
 }
 
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Config {
-    /// The last term in which nodes stand for election.
-    pub terms: Term,
-    /// How long a candidate waits before it asks again; 0 if it begins a new term instead.
-    pub patience: u32,
+settings! {
+    #[derive(Clone, Copy, Default)]
+    pub struct Config {
+        /// The last term in which nodes stand for election.
+        pub terms: Term,
+        /// How long a candidate waits before it asks again; 0 if it begins a new term instead.
+        pub patience: u32,
+    }
+    switches {
+        forgets_vote = true => ForgetsVote, saves_late = true => SaveAfterSend,
+        votes_for_all = true => VotesForAll, counts_no_votes = true => CountsNoVotes,
+        refuses_again = true => RefusesAgain
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -84,6 +91,7 @@ pub struct TermElection {
 
 impl Protocol for TermElection {
     types!(Config = Config, Msg = Msg, Timer = Timer, Disk = Ballot, Op = WhoLeads, Ret = NodeId);
+    switches!(Self::Config);
 
     fn boot(ctx: &mut Context<Self>) -> Self {
         TermElection { ballot: *ctx.disk(), ..TermElection::default() }
@@ -196,20 +204,24 @@ const ONE_LEADER: &str = "one leader in each term";
 /// Several candidates and a crash; and one candidate whose messages may be lost. Every node has its
 /// own client, which asks for the leader.
 pub fn scenarios() -> Vec<Scenario<TermElection>> {
-    let elections = Scenario::<TermElection>::with_config(Config { terms: 2, patience: 0 })
-        .named("term-election/majority")
-        .workload(|client| (client.node(), WhoLeads))
-        .monitor(ONE_LEADER, BTreeMap::new(), |leaders, event| match event {
-            Event::Marked(node, mark) if let Some(term) = mark.of(IS_ELECTED) => {
-                match *leaders.entry(term).or_insert(*node) {
-                    first if first == *node => Ok(()),
-                    first => Err(format!("{first} and {node} are elected in term {term}")),
-                }
+    let elections = Scenario::<TermElection>::with_config(Config {
+        terms: 2,
+        patience: 0,
+        ..Config::correct()
+    })
+    .named("term-election/majority")
+    .workload(|client| (client.node(), WhoLeads))
+    .monitor(ONE_LEADER, BTreeMap::new(), |leaders, event| match event {
+        Event::Marked(node, mark) if let Some(term) = mark.of(IS_ELECTED) => {
+            match *leaders.entry(term).or_insert(*node) {
+                first if first == *node => Ok(()),
+                first => Err(format!("{first} and {node} are elected in term {term}")),
             }
-            _ => Ok(()),
-        })
-        .covers([IS_ELECTED.name])
-        .deployable();
+        }
+        _ => Ok(()),
+    })
+    .covers([IS_ELECTED.name])
+    .deployable();
     let majority = elections
         .variant("majority")
         .about("A node saves its vote before it answers: one leader in each term.")

@@ -61,14 +61,18 @@ async fn ask<T: Value>(
     }
 }
 
-/// Single requests.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Single;
+settings! {
+    /// Single requests.
+    #[derive(Clone, Default, PartialEq, Eq, Hash)]
+    pub struct Single {}
+    switches { serializable = true => Serializable }
+}
 
 impl Recipe for Single {
     type Service = Member;
     type Op = Ask;
     type Ret = Result<Answer, Unanswered>;
+    switches!(Self);
 
     async fn run(&mut self, op: Ask, etcd: &Connection<'_, Member>) -> Self::Ret {
         let serializable = etcd.has(Bug::Serializable) && op.request.reads();
@@ -80,14 +84,18 @@ impl Recipe for Single {
     }
 }
 
-/// Reads a key at one member, and then at the next one, at the same revision.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Snapshot;
+settings! {
+    /// Reads a key at one member, and then at the next one, at the same revision.
+    #[derive(Clone, Default, PartialEq, Eq, Hash)]
+    pub struct Snapshot {}
+    switches { serializable = true => FutureRevision }
+}
 
 impl Recipe for Snapshot {
     type Service = Member;
     type Op = Ask;
     type Ret = Result<Result<(), Error>, Unanswered>;
+    switches!(Self);
 
     async fn run(&mut self, op: Ask, etcd: &Connection<'_, Member>) -> Self::Ret {
         let next = NodeId((op.member.0 + 1) % etcd.config.members);
@@ -101,21 +109,25 @@ impl Recipe for Snapshot {
     }
 }
 
-/// Watches a key, each time at another member.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Watcher {
-    /// The revision of the last event.
-    last: Revision,
-    /// How often the key was written up to then.
-    version: u64,
-    /// Whether an event was missed, or came again.
-    is_wrong: bool,
+settings! {
+    /// Watches a key, each time at another member.
+    #[derive(Clone, Default, PartialEq, Eq, Hash)]
+    pub struct Watcher {
+        /// The revision of the last event.
+        last: Revision,
+        /// How often the key was written up to then.
+        version: u64,
+        /// Whether an event was missed, or came again.
+        is_wrong: bool,
+    }
+    switches { from_now = true => WatchFromNow }
 }
 
 impl Recipe for Watcher {
     type Service = Member;
     type Op = Ask;
     type Ret = Result<(), Unanswered>;
+    switches!(Self);
 
     async fn run(&mut self, mut op: Ask, etcd: &Connection<'_, Member>) -> Self::Ret {
         if let Request::Watch(watch) = &mut op.request {
@@ -232,7 +244,7 @@ fn cluster(recipe: impl Recipe<Service = Member>, members: u32) -> Scenario<Node
 
 /// The same for single requests.
 fn single(members: u32) -> Scenario<Node> {
-    cluster(Single, members).linearizable_as(Etcd::default(), |op, ret| {
+    cluster(Single::default(), members).linearizable_as(Etcd::default(), |op, ret| {
         let ret = ret.and_then(|ret| ret.get::<Result<Answer, Unanswered>>().clone().ok());
         Some((op.get::<Ask>().request.clone(), ret))
     })
@@ -328,7 +340,7 @@ fn restart() -> Scenario<Node> {
 }
 
 fn snapshot() -> Scenario<Node> {
-    cluster(Snapshot, 2)
+    cluster(Snapshot::default(), 2)
         .named("etcd-cluster/snapshot")
         .about("A member reads at a revision when it has applied the log up to there.")
         .small(|world| world.clients(2).calls(1))

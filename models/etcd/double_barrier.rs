@@ -59,13 +59,20 @@ pub enum Bug {
     AbandonedKey,
 }
 
-/// The double barrier of one client.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct DoubleBarrier {
-    /// How many clients enter together.
-    pub count: usize,
-    /// Whether the last call was an Enter that succeeded.
-    is_inside: bool,
+settings! {
+    /// The double barrier of one client.
+    #[derive(Clone, Default, PartialEq, Eq, Hash)]
+    pub struct DoubleBarrier {
+        /// How many clients enter together.
+        pub count: usize,
+        /// Whether the last call was an Enter that succeeded.
+        is_inside: bool,
+    }
+    switches {
+        abandons_key = true => AbandonedKey, counts_late = true => CountsLate,
+        awaits_ready = true => AwaitsReady, overlaps = true => Overlaps,
+        looks_again = true => LeftWaiting, no_last_look = true => NoLastLook
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -81,6 +88,7 @@ impl Recipe for DoubleBarrier {
     type Op = Op;
     /// Enter returns false if there are too many clients: etcd's `ErrTooManyClients`.
     type Ret = Result<bool, Error>;
+    switches!(Self);
 
     async fn run(&mut self, op: Op, server: &Connection<'_, Server>) -> Self::Ret {
         let etcd = &Etcd::new(server);

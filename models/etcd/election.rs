@@ -70,17 +70,20 @@ pub enum Role {
     Removed,
 }
 
-/// The election, as one client sees it.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Election {
-    /// The value that the client writes to its key, for example its address.
-    pub value: String,
-    /// Whether a watch may begin so late that the store has forgotten what it asks for. Then
-    /// Campaign fails.
-    pub starts_late: bool,
-    role: Role,
-    /// When the client's key was created. Its age decides who is next.
-    created: Option<Revision>,
+settings! {
+    /// The election, as one client sees it.
+    #[derive(Clone, Default, PartialEq, Eq, Hash)]
+    pub struct Election {
+        /// The value that the client writes to its key, for example its address.
+        pub value: String,
+        /// Whether a watch may begin so late that the store has forgotten what it asks for. Then
+        /// Campaign fails.
+        pub starts_late: bool,
+        role: Role,
+        /// When the client's key was created. Its age decides who is next.
+        created: Option<Revision>,
+    }
+    bugs_in bug: Option<Bug>
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -104,6 +107,7 @@ impl Recipe for Election {
     type Op = Op;
     /// Only `Leader` returns a key.
     type Ret = Result<Option<String>, Error>;
+    switches!(Self);
 
     async fn run(&mut self, op: Op, server: &Connection<'_, Server>) -> Self::Ret {
         let etcd = &Etcd::new(server);

@@ -28,13 +28,16 @@ pub enum Bug {
     WatchesFromNow,
 }
 
-/// The informer of one client.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Informer {
-    /// When each key was written last.
-    keys: BTreeMap<String, Revision>,
-    /// The informer knows all changes up to this revision. It is 0 before the first list.
-    revision: Revision,
+settings! {
+    /// The informer of one client.
+    #[derive(Clone, Default, PartialEq, Eq, Hash)]
+    pub struct Informer {
+        /// When each key was written last.
+        keys: BTreeMap<String, Revision>,
+        /// The informer knows all changes up to this revision. It is 0 before the first list.
+        revision: Revision,
+    }
+    switches { watches_from_now = true => WatchesFromNow }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -53,6 +56,7 @@ impl Recipe for Informer {
     type Service = Server;
     type Op = Op;
     type Ret = Result<(), Error>;
+    switches!(Self);
 
     async fn run(&mut self, op: Op, server: &Connection<'_, Server>) -> Self::Ret {
         let etcd = &Etcd::new(server);

@@ -40,20 +40,26 @@ pub enum Bug {
     WallClock,
 }
 
-#[derive(Clone, Debug, Default)]
-pub struct Config {
-    /// The time to live of a lease.
-    pub ttl: u32,
-    /// How many times a session renews its lease.
-    pub renewals: u32,
-    /// How many elections there are after the first, for each call of a client.
-    pub elections: u32,
-    /// How long a leader leads, at least and at most.
-    pub reign: (u32, u32),
-    /// How late a server may notice that it does not lead any more.
-    pub stuck: u32,
-    /// How long a lease may last after the last request to renew it. 0: this is not measured.
-    pub bound: u32,
+settings! {
+    #[derive(Clone, Default)]
+    pub struct Config {
+        /// The time to live of a lease.
+        pub ttl: u32,
+        /// How many times a session renews its lease.
+        pub renewals: u32,
+        /// How many elections there are after the first, for each call of a client.
+        pub elections: u32,
+        /// How long a leader leads, at least and at most.
+        pub reign: (u32, u32),
+        /// How late a server may notice that it does not lead any more.
+        pub stuck: u32,
+        /// How long a lease may last after the last request to renew it. 0: this is not measured.
+        pub bound: u32,
+    }
+    switches {
+        from_answer = true => FromAnswer, wall_clock = true => WallClock,
+        renews_revoked = true => Revoked, fenced = false => Unfenced, restarts = true => Restarted
+    }
 }
 
 /// A lease has the name of the call that asked for it.
@@ -158,6 +164,7 @@ pub struct Session {
 
 impl Protocol for EtcdLease {
     types!(Config = Config, Msg = Msg, Timer = Timer, Op = Op, Ret = Option<u32>);
+    switches!(Self::Config);
 
     fn boot(ctx: &mut Context<Self>) -> Self {
         if ctx.me == RAFT {
@@ -392,7 +399,7 @@ pub fn scenarios() -> Vec<Scenario<EtcdLease>> {
 
 /// Sessions of one client. The last one is orphaned, the one before it is closed, and so on.
 fn sessions() -> Scenario<EtcdLease> {
-    Scenario::<EtcdLease>::new()
+    Scenario::<EtcdLease>::with_config(Config::correct())
         .nodes_min(4)
         .servers(3)
         .fifo()

@@ -61,20 +61,26 @@ pub enum Bug {
     OldDeadlines,
 }
 
-#[derive(Clone, Debug, Default)]
-pub struct Config {
-    /// The number of members. They are the first nodes.
-    pub members: u8,
-    /// How many terms follow the first one.
-    pub elections: Term,
-    /// A member wants to lead after at least and at most so many units.
-    pub reign: (u32, u32),
-    /// How often a member asks the leader again for the index of a read.
-    pub retries: u8,
-    /// The length of a second in units, for the time to live of leases. With 0, no lease expires.
-    pub second: u32,
-    /// How many units a client waits for an answer; 0: as long as it takes.
-    pub patience: u32,
+settings! {
+    #[derive(Clone, Default)]
+    pub struct Config {
+        /// The number of members. They are the first nodes.
+        pub members: u8,
+        /// How many terms follow the first one.
+        pub elections: Term,
+        /// A member wants to lead after at least and at most so many units.
+        pub reign: (u32, u32),
+        /// How often a member asks the leader again for the index of a read.
+        pub retries: u8,
+        /// The length of a second in units, for the time to live of leases. With 0, no lease expires.
+        pub second: u32,
+        /// How many units a client waits for an answer; 0: as long as it takes.
+        pub patience: u32,
+    }
+    switches {
+        reuses_name = true => ReusedName, old_index = true => AppliesAgain,
+        old_deadlines = true => OldDeadlines
+    }
 }
 
 impl Config {
@@ -171,6 +177,7 @@ pub struct Member {
 
 impl Protocol for Member {
     types!(Config = Config, Msg = Msg, Timer = Timer, Disk = Disk, Op = Ask, Ret = Reply);
+    switches!(Self::Config);
 
     fn boot(ctx: &mut Context<Self>) -> Self {
         if !ctx.disk().log.entries.is_empty() {

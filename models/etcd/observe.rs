@@ -45,11 +45,14 @@ pub enum Bug {
     NoSlash,
 }
 
-/// The election, as one client sees it.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Observer {
-    /// The last leader's key, and the revision up to which the client knows it.
-    posted: Option<(String, Revision)>,
+settings! {
+    /// The election, as one client sees it.
+    #[derive(Clone, Default, PartialEq, Eq, Hash)]
+    pub struct Observer {
+        /// The last leader's key, and the revision up to which the client knows it.
+        posted: Option<(String, Revision)>,
+    }
+    bugs_in bug: Option<Bug>
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -71,6 +74,7 @@ impl Recipe for Observer {
     type Op = Op;
     /// Only `Next` returns a key.
     type Ret = Result<Option<KeyValue>, Error>;
+    switches!(Self);
 
     async fn run(&mut self, op: Op, server: &Connection<'_, Server>) -> Self::Ret {
         let etcd = &Etcd::new(server);

@@ -46,13 +46,17 @@ pub enum Bug {
     NoBaseKey,
     /// When another client was faster, Dequeue takes the next item that is put. In etcd.
     OldestItem,
-    /// A priority has up to twenty digits, and Enqueue writes only five. In etcd's EnqueueUint64.
-    FiveDigits,
 }
 
-/// The priority queue of one client.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct PriorityQueue;
+settings! {
+    /// The priority queue of one client.
+    #[derive(Clone, PartialEq, Eq, Hash)]
+    pub struct PriorityQueue {
+        /// The number of digits of a priority. Smaller ones begin with zeros.
+        pub digits: usize,
+    }
+    switches { no_base_key = true => NoBaseKey, takes_oldest = true => OldestItem }
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Op {
@@ -69,18 +73,18 @@ impl Recipe for PriorityQueue {
     type Service = Server;
     type Op = Op;
     type Ret = Ret;
+    switches!(Self);
 
     async fn run(&mut self, op: Op, server: &Connection<'_, Server>) -> Self::Ret {
         let etcd = &Etcd::new(server);
         match op {
-            Op::Enqueue(priority) => enqueue(priority, etcd).await.map(|()| None),
+            Op::Enqueue(priority) => enqueue(priority, self.digits, etcd).await.map(|()| None),
             Op::Dequeue => dequeue(etcd).await,
         }
     }
 }
 
-async fn enqueue(priority: u64, etcd: &Etcd<'_>) -> Result<(), Error> {
-    let digits = if etcd.has(Bug::FiveDigits) { 5 } else { 20 };
+async fn enqueue(priority: u64, digits: usize, etcd: &Etcd<'_>) -> Result<(), Error> {
     let prefix = format!("{PREFIX}{priority:0digits$}/");
     let base = format!("__{prefix}");
     etcd.repeat((), async |()| {
@@ -174,14 +178,16 @@ pub fn scenarios() -> Vec<Scenario<Node>> {
             .breaks(Bug::OldestItem, LINEARIZABLE)
             .about("Another client was faster: Dequeue takes the next item put, not the first."),
         corrected
-            .breaks(Bug::FiveDigits, LINEARIZABLE)
+            .variant("five-digits")
+            .with(|config| config.recipe::<PriorityQueue>().digits = 5)
+            .violates(LINEARIZABLE)
             .about("EnqueueUint64 writes five digits: 100000 comes before 30000."),
     ]
 }
 
 /// Two clients, which begin with items of the same priority.
 fn corrected() -> Scenario<Node> {
-    scenario(PriorityQueue, Config { keeps_past: true, ..Config::default() })
+    scenario(PriorityQueue::of(20), Config { keeps_past: true, ..Config::default() })
         .named("etcd-priority-queue/corrected")
         .about("Dequeue always takes the first item by name: the queue is linearizable.")
         .small(|world| world.nodes(3).clients(2).calls(4))

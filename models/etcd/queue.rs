@@ -45,21 +45,27 @@ pub enum Bug {
     NilEvent,
 }
 
-/// The queue of one client.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Queue {
-    /// Whether the client has a key that is written with each item that it puts.
-    pub records_puts: bool,
-    /// Whether the client has a key that is written with each item that it takes.
-    pub records_takes: bool,
-    /// The number of calls of Enqueue. It makes the names of keys unique.
-    enqueues: u16,
-    /// When the last item was put, as far as the client knows.
-    put: Revision,
-    /// When the last item was taken, as far as the client knows.
-    taken: Revision,
-    /// Whether the client has crashed, because it used an event that does not exist.
-    crashed: bool,
+settings! {
+    /// The queue of one client.
+    #[derive(Clone, Default, PartialEq, Eq, Hash)]
+    pub struct Queue {
+        /// Whether the client has a key that is written with each item that it puts.
+        pub records_puts: bool,
+        /// Whether the client has a key that is written with each item that it takes.
+        pub records_takes: bool,
+        /// The number of calls of Enqueue. It makes the names of keys unique.
+        enqueues: u16,
+        /// When the last item was put, as far as the client knows.
+        put: Revision,
+        /// When the last item was taken, as far as the client knows.
+        taken: Revision,
+        /// Whether the client has crashed, because it used an event that does not exist.
+        crashed: bool,
+    }
+    switches {
+        blind = true => BlindClaim, shared_prefix = true => SharedPrefix,
+        trusts_watch = true => NilEvent, watches_late = true => LateWatch
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -81,6 +87,7 @@ impl Recipe for Queue {
     type Service = Server;
     type Op = Op;
     type Ret = Ret;
+    switches!(Self);
 
     async fn run(&mut self, op: Op, server: &Connection<'_, Server>) -> Self::Ret {
         let etcd = &Etcd::new(server);

@@ -51,15 +51,22 @@ pub enum Bug {
     AbandonedKey,
 }
 
-/// The read-write mutex of one client.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct RwMutex {
-    /// If the client believes that it holds the lock: how it acquired it.
-    held: Option<Op>,
-    /// The number of keys that the client has put.
-    keys: u16,
-    /// The last one.
-    key: String,
+settings! {
+    /// The read-write mutex of one client.
+    #[derive(Clone, Default, PartialEq, Eq, Hash)]
+    pub struct RwMutex {
+        /// If the client believes that it holds the lock: how it acquired it.
+        held: Option<Op>,
+        /// The number of keys that the client has put.
+        keys: u16,
+        /// The last one.
+        key: String,
+    }
+    switches {
+        no_last_look = true => NoLastLook, ignores_readers = true => IgnoresReaders,
+        reads_past = true => ReadsPast, awaits_later = true => AwaitsLater,
+        abandons_key = true => AbandonedKey
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -78,6 +85,7 @@ impl Recipe for RwMutex {
     type Service = Server;
     type Op = Op;
     type Ret = Result<(), Error>;
+    switches!(Self);
 
     async fn run(&mut self, op: Op, server: &Connection<'_, Server>) -> Self::Ret {
         let etcd = &Etcd::new(server);

@@ -32,13 +32,16 @@ pub enum Bug {
     BlindRelease,
 }
 
-/// The lock, as one client sees it.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct KvLock<S> {
-    /// The name that this client wrote last.
-    name: String,
-    holds: bool,
-    service: PhantomData<S>,
+settings! {
+    /// The lock, as one client sees it.
+    #[derive(Clone, PartialEq, Eq, Hash)]
+    pub struct KvLock<S> {
+        /// The name that this client wrote last.
+        name: String,
+        holds: bool,
+        service: PhantomData<S>,
+    }
+    switches { check_then_set = true => CheckThenSet, blind_release = true => BlindRelease }
 }
 
 /// The response is whether the client holds the lock.
@@ -52,6 +55,7 @@ impl<S: MapService> Recipe for KvLock<S> {
     type Service = S;
     type Op = Op;
     type Ret = Result<bool, Unanswered>;
+    switches!(Self);
 
     async fn run(&mut self, op: Op, map: &Connection<'_, S>) -> Self::Ret {
         // Who releases the lock does not rely on it any more, whatever the answer.
@@ -122,7 +126,7 @@ pub fn scenarios() -> Vec<AnyScenario> {
 
 /// Every client alternates between acquire and release, and releases even if its acquire failed.
 fn locks<S: MapService>(service: S::Config) -> Scenario<Node<S>> {
-    let lock = KvLock { name: String::new(), holds: false, service: PhantomData };
+    let lock = KvLock::correct();
     client::scenario(lock, service)
         .clients(2)
         .calls(2)

@@ -48,13 +48,18 @@ pub enum Bug {
     Forgetful,
 }
 
-/// The durations.
-#[derive(Clone, Debug)]
-pub struct Config {
-    /// How long a lease lasts at the server, from the grant.
-    pub lease: u32,
-    /// How long a client waits for an answer, or believes to hold a lease, from its call.
-    pub belief: u32,
+settings! {
+    /// The durations.
+    #[derive(Clone)]
+    pub struct Config {
+        /// How long a lease lasts at the server, from the grant.
+        pub lease: u32,
+        /// How long a client waits for an answer, or believes to hold a lease, from its call.
+        pub belief: u32,
+    }
+    switches {
+        fenced = false => Unfenced, saves_first = false => SaveAfterSend, waits = false => Forgetful
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -146,6 +151,7 @@ impl LeaseLock {
 
 impl Protocol for LeaseLock {
     types!(Config = Config, Msg = Msg, Timer = Timer, Disk = Token, Op = Op, Ret = Ret);
+    switches!(Self::Config);
 
     fn boot(ctx: &mut Context<Self>) -> Self {
         match ctx.me {
@@ -347,7 +353,7 @@ pub fn scenarios() -> Vec<Scenario<LeaseLock>> {
 /// Two clients that acquire, write and release; repeatedly in the large world. A lease of 6 and a
 /// belief of 3 leave a margin for a drift of 1.
 fn fenced() -> Scenario<LeaseLock> {
-    Scenario::with_config(Config { lease: 6, belief: 3 })
+    Scenario::with_config(Config { lease: 6, belief: 3, ..Config::correct() })
         .named("lease-lock/fenced")
         .about("The store refuses old tokens: writes follow the grant order under any timing.")
         .servers(2)

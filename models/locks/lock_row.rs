@@ -25,10 +25,13 @@ pub enum Bug {
     ClientTime,
 }
 
-#[derive(Clone, Copy, Debug)]
-pub struct Config {
-    /// For how long a client may use the lock.
-    pub lease: u32,
+settings! {
+    #[derive(Clone, Copy)]
+    pub struct Config {
+        /// For how long a client may use the lock.
+        pub lease: u32,
+    }
+    switches { client_time = true => ClientTime }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -84,6 +87,7 @@ pub struct Client {
 
 impl Protocol for LockRow {
     types!(Config = Config, Msg = Msg, Timer = Timer, Disk = Row, Op = Op, Ret = bool);
+    switches!(Self::Config);
 
     fn boot(ctx: &mut Context<Self>) -> Self {
         match ctx.me {
@@ -143,7 +147,7 @@ impl Protocol for LockRow {
 
 /// Two clients, and pauses that are longer than a lease.
 pub fn scenarios() -> Vec<Scenario<LockRow>> {
-    let database_time = Scenario::with_config(Config { lease: 3 })
+    let database_time = Scenario::with_config(Config { lease: 3, ..Config::correct() })
         .named("lock-row/database-time")
         .about("The database computes the row's time when it grants the lock: pauses do no harm.")
         .servers(1)

@@ -16,6 +16,8 @@ use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 
+pub use crate::compatibility::Expiry;
+
 use super::{GRANTS, NEWEST, USES, only_newest_used};
 
 const SERVER: NodeId = NodeId(0);
@@ -35,15 +37,19 @@ pub enum Bug {
     ServersClock,
 }
 
-/// The durations.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Config {
-    /// How long a lease lasts at the server; 0 if the lock is held until it is released.
-    pub lease: u32,
-    /// How long a client believes to hold a lease, from its request.
-    pub belief: u32,
-    /// When clocks stop. The server grants no lease that would end later.
-    pub end: u32,
+settings! {
+    /// The durations.
+    #[derive(Clone, Copy)]
+    pub struct Config {
+        /// How long a lease lasts at the server; 0 if the lock is held until it is released.
+        pub lease: u32,
+        /// How long a client believes to hold a lease, from its request.
+        pub belief: u32,
+        /// When clocks stop. The server grants no lease that would end later.
+        pub end: u32,
+    }
+    switches { named = false => Unnamed, remembers = false => Forgets }
+    bugs_in expiry: Expiry
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -111,6 +117,7 @@ struct Grant {
 
 impl Protocol for LockServer {
     types!(Config = Config, Msg = Msg, Timer = Timer, Op = Op, Ret = bool);
+    switches!(Self::Config);
 
     fn boot(ctx: &mut Context<Self>) -> Self {
         match ctx.me {
@@ -240,7 +247,7 @@ pub fn scenarios() -> Vec<Scenario<LockServer>> {
 
 /// Two clients that acquire, use and release the lock.
 fn released() -> Scenario<LockServer> {
-    Scenario::<LockServer>::new()
+    Scenario::<LockServer>::with_config(Config::correct())
         .named("lock-server/released")
         .about("The lock is free after its release only: nobody else uses it before.")
         .servers(1)

@@ -38,12 +38,18 @@ pub enum Bug {
     Forgetful,
 }
 
-#[derive(Clone, Debug, Default)]
-pub struct Config {
-    /// How long a lease lasts at a server.
-    pub lease: u32,
-    /// How much earlier a client's validity ends.
-    pub margin: u32,
+settings! {
+    #[derive(Clone, Default)]
+    pub struct Config {
+        /// How long a lease lasts at a server.
+        pub lease: u32,
+        /// How much earlier a client's validity ends.
+        pub margin: u32,
+    }
+    switches {
+        adds_margin = true => AddsMargin, wall_clock = true => WallClock,
+        forgetful = true => Forgetful
+    }
 }
 
 /// Each message names the call that requests the lock.
@@ -105,6 +111,7 @@ pub enum Client {
 
 impl Protocol for QuorumLock {
     types!(Config = Config, Msg = Msg, Timer = Timer, Disk = bool, Op = Op, Ret = bool);
+    switches!(Self::Config);
 
     fn boot(ctx: &mut Context<Self>) -> Self {
         if !SERVERS.contains(&ctx.me) {
@@ -169,7 +176,7 @@ impl Client {
     fn step(&mut self, input: Input<QuorumLock>, ctx: &mut Context<QuorumLock>) {
         match input {
             Call(call, Op::Acquire) => {
-                let Config { lease, margin } = *ctx.config;
+                let Config { lease, margin, .. } = *ctx.config;
                 let adds = ctx.has(Bug::AddsMargin);
                 // Servers measure from their grants, which come later.
                 ctx.arm(Timer::Lapse, if adds { lease + margin } else { lease - margin });

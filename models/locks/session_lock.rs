@@ -37,14 +37,21 @@ pub enum Bug {
     RenewsTwice,
 }
 
-#[derive(Clone, Debug, Default)]
-pub struct Config {
-    /// How often a session is renewed.
-    pub renewal: u32,
-    /// How long a client counts on its session after it was confirmed.
-    pub patience: u32,
-    /// How long the server keeps a session that is not renewed.
-    pub session: u32,
+settings! {
+    #[derive(Clone, Default)]
+    pub struct Config {
+        /// How often a session is renewed.
+        pub renewal: u32,
+        /// How long a client counts on its session after it was confirmed.
+        pub patience: u32,
+        /// How long the server keeps a session that is not renewed.
+        pub session: u32,
+    }
+    switches {
+        no_deadline = true => NoDeadline, renews_on = true => RenewsOn,
+        grants_ended = true => GrantsEnded, renews_late = true => RenewsLate,
+        renews_twice = true => RenewsTwice
+    }
 }
 
 /// Each message names the session by the call that opened it.
@@ -108,6 +115,7 @@ pub struct Client {
 
 impl Protocol for SessionLock {
     types!(Config = Config, Msg = Msg, Timer = Timer, Op = Op, Ret = bool);
+    switches!(Self::Config);
 
     fn boot(ctx: &mut Context<Self>) -> Self {
         match ctx.me {

@@ -25,6 +25,12 @@ pub enum Bug {
     TwoSessions,
 }
 
+settings! {
+    #[derive(Clone, Copy, Default)]
+    pub struct Config {}
+    switches { opens_again = true => TwoSessions }
+}
+
 /// The number of a session.
 pub type Session = u16;
 
@@ -62,7 +68,8 @@ pub struct SharedSession {
 }
 
 impl Protocol for SharedSession {
-    types!(Msg = Msg, Op = Op, Ret = bool);
+    types!(Config = Config, Msg = Msg, Op = Op, Ret = bool);
+    switches!(Self::Config);
 
     fn boot(_: &mut Context<Self>) -> Self {
         SharedSession::default()

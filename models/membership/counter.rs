@@ -27,10 +27,13 @@ pub enum Bug {
     Unsynced,
 }
 
-#[derive(Clone, Debug, Default)]
-pub struct Config {
-    /// The time between two questions of a replica.
-    pub interval: u32,
+settings! {
+    #[derive(Clone, Default)]
+    pub struct Config {
+        /// The time between two questions of a replica.
+        pub interval: u32,
+    }
+    switches { sums = true => Sums, unsynced = true => Unsynced }
 }
 
 /// How many increments each replica has made.
@@ -70,6 +73,7 @@ const ARRIVE_AGAIN: Marker<u16> = Marker::new("increments arrive again");
 
 impl Protocol for Counter {
     types!(Config = Config, Msg = Msg, Timer = Gossip, Disk = Counts, Op = Increment);
+    switches!(Self::Config);
 
     fn boot(ctx: &mut Context<Self>) -> Self {
         ctx.arm(Gossip, ctx.config.interval);

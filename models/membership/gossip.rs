@@ -33,15 +33,21 @@ pub enum Bug {
     NoTombstones,
 }
 
-#[derive(Clone, Debug)]
-pub struct Config {
-    /// The time between two pushes of a replica.
-    pub interval: u32,
-    /// The assumed maximal difference between clocks.
-    pub uncertainty: u32,
-    /// The time from which on the clock may have stopped. Timestamps are meaningless then, so nodes
-    /// refuse writes.
-    pub end: u32,
+settings! {
+    #[derive(Clone)]
+    pub struct Config {
+        /// The time between two pushes of a replica.
+        pub interval: u32,
+        /// The assumed maximal difference between clocks.
+        pub uncertainty: u32,
+        /// The time from which on the clock may have stopped. Timestamps are meaningless then, so nodes
+        /// refuse writes.
+        pub end: u32,
+    }
+    switches {
+        breaks_ties = false => NoTieBreak, anti_entropy = false => Rumors,
+        tombstones = false => NoTombstones
+    }
 }
 
 pub type Key = u8;
@@ -109,6 +115,7 @@ const BREAKS_TIE: Marker<u16> = Marker::new("a tie was broken");
 
 impl Protocol for Gossip {
     types!(Config = Config, Msg = Msg, Timer = Timer, Disk = Database, Op = Op, Ret = Ret);
+    switches!(Self::Config);
 
     fn boot(ctx: &mut Context<Self>) -> Self {
         ctx.arm(Timer::Gossip, ctx.config.interval);
@@ -275,33 +282,38 @@ fn jumps(world: &Params) -> u32 {
 /// Clients alternate between writes and reads, and go from replica to replica. No small world has
 /// crashes: a crashed replica would be sent messages for ever.
 fn push_pull() -> Scenario<Gossip> {
-    Scenario::<Gossip>::with_config(Config { interval: 2, uncertainty: 0, end: 0 })
-        .named("gossip/push-pull")
-        .about("the last writer wins: replicas agree when gossip stops")
-        .nodes_min(2)
-        .clocks(Clocks::Perfect)
-        .in_flight(InFlight::Dropped)
-        .small(|world| world.delay(0..=0).horizon(2).losses(1).duplicates(1))
-        .large(|world| world.nodes(5).clients(4).calls(12).scale(100).delay(0..=3).horizon(200))
-        .large(|world| world.losses(10).duplicates(10).partitions(3).crashes(2).torn(1))
-        .large(|world| world.partition_kinds([Split, Isolate, OneWay]))
-        .configure(|config, world| config.end = world.horizon.saturating_sub(jumps(world)))
-        .workload(|client| (client.next_node(), write_or(Op::Read, client)))
-        .in_the_end(AGREE, replicas_agree)
-        .in_the_end(LATER_WINS, a_later_write_wins)
-        .history(HistoryForm::RealTime)
-        .covers([CHANGES.name, BREAKS_TIE.name])
-        // These need a protocol about who is a member, and a ring of hashes.
-        .misses_bug(
-            "Lifeguard, 2017 https://arxiv.org/abs/1707.00788",
-            "A slow node declares others dead.",
-        )
-        .misses_bug(
-            "SWIM, 2002 https://www.cs.cornell.edu/projects/Quicksilver/public_pdfs/SWIM.pdf",
-            "Without incarnations, old gossip brings a dead node back.",
-        )
-        .misses_bug("Hash ring", "A ring finds no node for most hashes.")
-        .deployable()
+    Scenario::<Gossip>::with_config(Config {
+        interval: 2,
+        uncertainty: 0,
+        end: 0,
+        ..Config::correct()
+    })
+    .named("gossip/push-pull")
+    .about("the last writer wins: replicas agree when gossip stops")
+    .nodes_min(2)
+    .clocks(Clocks::Perfect)
+    .in_flight(InFlight::Dropped)
+    .small(|world| world.delay(0..=0).horizon(2).losses(1).duplicates(1))
+    .large(|world| world.nodes(5).clients(4).calls(12).scale(100).delay(0..=3).horizon(200))
+    .large(|world| world.losses(10).duplicates(10).partitions(3).crashes(2).torn(1))
+    .large(|world| world.partition_kinds([Split, Isolate, OneWay]))
+    .configure(|config, world| config.end = world.horizon.saturating_sub(jumps(world)))
+    .workload(|client| (client.next_node(), write_or(Op::Read, client)))
+    .in_the_end(AGREE, replicas_agree)
+    .in_the_end(LATER_WINS, a_later_write_wins)
+    .history(HistoryForm::RealTime)
+    .covers([CHANGES.name, BREAKS_TIE.name])
+    // These need a protocol about who is a member, and a ring of hashes.
+    .misses_bug(
+        "Lifeguard, 2017 https://arxiv.org/abs/1707.00788",
+        "A slow node declares others dead.",
+    )
+    .misses_bug(
+        "SWIM, 2002 https://www.cs.cornell.edu/projects/Quicksilver/public_pdfs/SWIM.pdf",
+        "Without incarnations, old gossip brings a dead node back.",
+    )
+    .misses_bug("Hash ring", "A ring finds no node for most hashes.")
+    .deployable()
 }
 
 /// Every second call of a client writes a key.

@@ -40,14 +40,17 @@ const WRITES_BACK: Marker<Data> = Marker::new("a read writes back");
 const COMES_BACK: Marker<Data> = Marker::new("comes back with a value");
 const SAME_NUMBER: Marker<u32> = Marker::new("two writers take one number");
 
-#[derive(Clone, Debug)]
-pub struct Config {
-    /// How often a phase is retransmitted to nodes that have not answered; `None` until they have.
-    pub resends: Option<u32>,
-    /// The time before a retransmission.
-    pub wait: u32,
-    /// Whether all writes are made at one node, one at a time, without a query.
-    pub single_writer: bool,
+settings! {
+    #[derive(Clone)]
+    pub struct Config {
+        /// How often a phase is retransmitted to nodes that have not answered; `None` until they have.
+        pub resends: Option<u32>,
+        /// The time before a retransmission.
+        pub wait: u32,
+        /// Whether all writes are made at one node, one at a time, without a query.
+        pub single_writer: bool,
+    }
+    switches { writes_back = false => NoWriteBack, durable = false => Volatile }
 }
 
 /// A timestamp. It orders writes by number, and then by process.
@@ -82,7 +85,7 @@ pub enum Msg {
 
 /// The only timer of a call: it retransmits the current phase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct Resend(CallId);
+pub struct Resend(pub CallId);
 
 /// The purpose of a phase.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -112,6 +115,7 @@ pub struct Abd {
 
 impl Protocol for Abd {
     types!(Config = Config, Msg = Msg, Timer = Resend, Disk = Stamped, Op = Op, Ret = Ret);
+    switches!(Self::Config);
 
     fn boot(ctx: &mut Context<Self>) -> Self {
         let replica = *ctx.disk();
@@ -272,36 +276,41 @@ pub fn scenarios() -> Vec<Scenario<Abd>> {
 /// Client 0 writes at node 0, and makes half as many calls as the others. The others go from node
 /// to node and read. With multiple writers they alternate between writes and reads.
 fn single_writer() -> Scenario<Abd> {
-    Scenario::<Abd>::with_config(Config { resends: Some(0), wait: 4, single_writer: true })
-        .named("abd/single-writer")
-        .about("One writer, whose timestamps order the writes, and readers that write back.")
-        .calls(2)
-        .large(|world| world.nodes(5).clients(4).calls(6).losses(3).duplicates(3).partitions(2))
-        .large(|world| world.crashes(3).torn(2).lost_saves(2).pauses(1).cancels(1))
-        .workload(|client| {
-            let write = Op::Write(client.unique());
-            let half = client.params.calls.div_ceil(2);
-            let writes = !client.config.single_writer && client.number.is_multiple_of(2);
-            match client.id {
-                0 => (u32::from(client.number) < half).then_some((NodeId(0), write)),
-                _ if writes => Some((client.next_node(), write)),
-                _ => Some((client.next_node(), Op::Read)),
-            }
-        })
-        .linearizable(Register::default())
-        .covers([WRITES_BACK.name])
-        .configure(|config, world| {
-            // With three replicas, a majority tolerates one lost message without retransmission,
-            // and one crash. While no majority is up, every message may be lost.
-            let (losses, crashes) = (world.faults.losses, world.faults.crashes);
-            let keeps_majority = 2 * crashes < world.nodes;
-            config.resends = keeps_majority.then_some((losses + crashes).saturating_sub(1));
-        })
-        .adapt(|scenario| {
-            // If each client makes only one call, the readers stay at their nodes. Writers are not
-            // alike, because their names order the timestamps.
-            let stay = scenario.config.single_writer && scenario.params.calls == 1;
-            if stay { scenario.alike(1..) } else { scenario }
-        })
-        .deployable()
+    Scenario::<Abd>::with_config(Config {
+        resends: Some(0),
+        wait: 4,
+        single_writer: true,
+        ..Config::correct()
+    })
+    .named("abd/single-writer")
+    .about("One writer, whose timestamps order the writes, and readers that write back.")
+    .calls(2)
+    .large(|world| world.nodes(5).clients(4).calls(6).losses(3).duplicates(3).partitions(2))
+    .large(|world| world.crashes(3).torn(2).lost_saves(2).pauses(1).cancels(1))
+    .workload(|client| {
+        let write = Op::Write(client.unique());
+        let half = client.params.calls.div_ceil(2);
+        let writes = !client.config.single_writer && client.number.is_multiple_of(2);
+        match client.id {
+            0 => (u32::from(client.number) < half).then_some((NodeId(0), write)),
+            _ if writes => Some((client.next_node(), write)),
+            _ => Some((client.next_node(), Op::Read)),
+        }
+    })
+    .linearizable(Register::default())
+    .covers([WRITES_BACK.name])
+    .configure(|config, world| {
+        // With three replicas, a majority tolerates one lost message without retransmission,
+        // and one crash. While no majority is up, every message may be lost.
+        let (losses, crashes) = (world.faults.losses, world.faults.crashes);
+        let keeps_majority = 2 * crashes < world.nodes;
+        config.resends = keeps_majority.then_some((losses + crashes).saturating_sub(1));
+    })
+    .adapt(|scenario| {
+        // If each client makes only one call, the readers stay at their nodes. Writers are not
+        // alike, because their names order the timestamps.
+        let stay = scenario.config.single_writer && scenario.params.calls == 1;
+        if stay { scenario.alike(1..) } else { scenario }
+    })
+    .deployable()
 }

@@ -42,9 +42,15 @@ pub enum Bug {
     IvyForgetsReaders,
 }
 
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Config {
-    pub pages: PageId,
+settings! {
+    #[derive(Clone, Copy)]
+    pub struct Config {
+        pub pages: PageId,
+    }
+    switches {
+        invalidates = false => Raw, awaits_invalidations = false => IvyNoAck,
+        awaits_readers = false => IvyNoConfirm, notes_readers = false => IvyForgetsReaders
+    }
 }
 
 /// A processor's access to a page.
@@ -137,6 +143,7 @@ const MOVES: Marker<PageId> = Marker::new("ownership moves");
 
 impl Protocol for Dsm {
     types!(Config = Config, Msg = Msg, Op = Op, Ret = Ret);
+    switches!(Self::Config);
 
     fn boot(ctx: &mut Context<Self>) -> Self {
         // At first, the processors own the pages in turn.
@@ -345,7 +352,7 @@ pub fn scenarios() -> Vec<Scenario<Dsm>> {
 /// Each client repeatedly writes a page once and reads a page twice. The clients start at different
 /// points of this pattern. The small world has one page and two clients.
 fn ivy() -> Scenario<Dsm> {
-    Scenario::<Dsm>::new()
+    Scenario::<Dsm>::with_config(Config::correct())
         .named("dsm/ivy")
         .about("One writer or many readers per page: a read returns the last write.")
         .servers(1)

@@ -53,14 +53,20 @@ pub enum Bug {
     UnorderedDiffs,
 }
 
-/// What the clients do.
-#[derive(Clone, Copy, Debug)]
-pub struct Config {
-    /// The number of variables, and of locks.
-    pub vars: Var,
-    /// Whether processes read a variable under its own lock. Else there are races: the memory is
-    /// still lazily release consistent, but not sequentially consistent.
-    pub guarded_reads: bool,
+settings! {
+    /// What the clients do.
+    #[derive(Clone, Copy)]
+    pub struct Config {
+        /// The number of variables, and of locks.
+        pub vars: Var,
+        /// Whether processes read a variable under its own lock. Else there are races: the memory is
+        /// still lazily release consistent, but not sequentially consistent.
+        pub guarded_reads: bool,
+    }
+    switches {
+        transitive = false => NoTransitiveNotices, word_diffs = false => WholePages,
+        ordered_diffs = false => UnorderedDiffs
+    }
 }
 
 fn manager(lock: Lock, ctx: &Context<LazyRelease>) -> NodeId {
@@ -164,6 +170,7 @@ const MERGED: Marker<PageId> = Marker::new("diffs of two writers are merged");
 
 impl Protocol for LazyRelease {
     types!(Config = Config, Msg = Msg, Op = Op, Ret = Ret);
+    switches!(Self::Config);
 
     fn boot(ctx: &mut Context<Self>) -> Self {
         let token = |lock| {
@@ -423,30 +430,34 @@ pub fn scenarios() -> Vec<Scenario<LazyRelease>> {
 /// variable to variable, and alternates between writes and reads. The first clients start with a
 /// write, the others with a read.
 fn correct() -> Scenario<LazyRelease> {
-    Scenario::<LazyRelease>::with_config(Config { vars: 2, guarded_reads: true })
-        .named("lazy-release/correct")
-        .about("Lock grants carry write notices: race-free programs see one order.")
-        .small(|world| world.clients(3).calls(6).partitions(1))
-        .large(|world| world.nodes(4).clients(4).calls(24).partitions(3).pauses(3))
-        .workload(|client| {
-            let (id, section, vars) = (client.id, client.number / 3, client.config.vars);
-            let var = ((id + section) % u16::from(vars)) as Var;
-            let writes = (id < u16::from(vars)) == section.is_multiple_of(2);
-            let guarded = writes || client.config.guarded_reads;
-            let lock = if guarded { var } else { (var + 1) % vars };
-            let data = 1 + u32::from(id) + client.params.clients * u32::from(section);
-            let op = match client.number % 3 {
-                0 => Op::Acquire(lock),
-                1 if writes => Op::Write(var, data),
-                1 => Op::Read(var),
-                _ => Op::Release(lock),
-            };
-            (client.node(), op)
-        })
-        .property(lazily_released())
-        .consistent_as(SEQUENTIAL, Kv, as_access)
-        .covers([STILL_HERE.name, PASSED_ON.name, VALID_AGAIN.name, WAITS.name, MERGED.name])
-        .deployable()
+    Scenario::<LazyRelease>::with_config(Config {
+        vars: 2,
+        guarded_reads: true,
+        ..Config::correct()
+    })
+    .named("lazy-release/correct")
+    .about("Lock grants carry write notices: race-free programs see one order.")
+    .small(|world| world.clients(3).calls(6).partitions(1))
+    .large(|world| world.nodes(4).clients(4).calls(24).partitions(3).pauses(3))
+    .workload(|client| {
+        let (id, section, vars) = (client.id, client.number / 3, client.config.vars);
+        let var = ((id + section) % u16::from(vars)) as Var;
+        let writes = (id < u16::from(vars)) == section.is_multiple_of(2);
+        let guarded = writes || client.config.guarded_reads;
+        let lock = if guarded { var } else { (var + 1) % vars };
+        let data = 1 + u32::from(id) + client.params.clients * u32::from(section);
+        let op = match client.number % 3 {
+            0 => Op::Acquire(lock),
+            1 if writes => Op::Write(var, data),
+            1 => Op::Read(var),
+            _ => Op::Release(lock),
+        };
+        (client.node(), op)
+    })
+    .property(lazily_released())
+    .consistent_as(SEQUENTIAL, Kv, as_access)
+    .covers([STILL_HERE.name, PASSED_ON.name, VALID_AGAIN.name, WAITS.name, MERGED.name])
+    .deployable()
 }
 
 /// An access to a variable, in the form for the judges.

@@ -67,8 +67,6 @@ pub enum Mode {
 
 #[derive(Debug, PartialEq)]
 pub enum Bug {
-    /// MySQL's default: the master acknowledges after a time-out.
-    Degrading,
     /// A quorum of 1, in Sentinel's words.
     OneVote,
     /// The last node has the best priority.
@@ -86,13 +84,21 @@ const DEMOTED: Marker<Epoch> = Marker::new("a master was demoted");
 const REFUSES: Marker<Epoch> = Marker::new("a deposed master was refused");
 const DROPS: Marker<Epoch> = Marker::new("a slave dropped what its master has not");
 
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Config {
-    /// The time between two heartbeats.
-    pub heartbeat: u32,
-    /// How long a monitor waits for a heartbeat.
-    pub silence: u32,
-    pub mode: Mode,
+settings! {
+    #[derive(Clone, Copy)]
+    pub struct Config {
+        /// The time between two heartbeats.
+        pub heartbeat: u32,
+        /// How long a monitor waits for a heartbeat.
+        pub silence: u32,
+        pub mode: Mode,
+        /// How long a write waits for slaves at most.
+        pub timeout: Option<u32>,
+    }
+    switches {
+        commits_first = true => AfterCommit, one_vote = true => OneVote,
+        keeps_tail = true => KeepsTail, persists = false => NoPersistence
+    }
 }
 
 /// The number of an epoch. Each epoch has at most one master.
@@ -191,6 +197,7 @@ struct Lead {
 
 impl Protocol for Replica {
     types!(Config = Config, Msg = Msg, Timer = Timer, Disk = Copy, Op = Op, Ret = Ret);
+    switches!(Self::Config);
 
     fn boot(ctx: &mut Context<Self>) -> Self {
         let mut copy = ctx.disk().clone();
@@ -412,8 +419,8 @@ impl Replica {
         self.copy.log.push(value);
         self.save(ctx);
         self.lead.open.insert(start + 1, call);
-        if ctx.has(Bug::Degrading) {
-            ctx.arm(Timer::Timeout(call), 1);
+        if let Some(timeout) = ctx.config.timeout {
+            ctx.arm(Timer::Timeout(call), timeout);
         }
         let append = Msg::Append(self.copy.epoch, start, vec![value], self.committed);
         ctx.broadcast(ctx.others(), append);
@@ -545,7 +552,7 @@ fn lock(survives: &Scenario<Replica>) -> Scenario<Replica> {
 
 /// One client writes, and a second one reads from one replica after the other.
 fn survives() -> Scenario<Replica> {
-    Scenario::<Replica>::new()
+    Scenario::<Replica>::with_config(Config::correct())
         .named("sentinel/semi-sync")
         .about("Writes wait for a majority: a failover loses none.")
         .nodes_min(3)
@@ -607,7 +614,9 @@ pub fn scenarios() -> Vec<Scenario<Replica>> {
                 "Asynchronous replication: a test lost 56 % of the acknowledged writes.",
             ),
         semi_sync
-            .breaks(Bug::Degrading, SURVIVE)
+            .variant("degrading")
+            .with(|config| config.timeout = Some(1))
+            .violates(SURVIVE)
             .about("Writes wait for a slave, but not for long."),
         semi_sync
             .breaks(Bug::OneVote, ONE_MASTER)

@@ -20,14 +20,17 @@ pub enum Bug {
     Unsynced,
 }
 
-#[derive(Clone, Copy, Debug)]
-pub struct Config<O> {
-    pub object: O,
+settings! {
+    #[derive(Clone, Copy)]
+    pub struct Config<O> {
+        pub object: O,
+    }
+    switches { forgets = true => ForgetsRequests, unsynced = true => Unsynced }
 }
 
 impl<O> Config<O> {
     pub fn new(object: O) -> Self {
-        Config { object }
+        Config::of(object)
     }
 }
 
@@ -38,6 +41,7 @@ pub struct OneServer<O: Object>(SessionsOf<O>);
 
 impl<O: Object + Eq + Hash> Protocol for OneServer<O> {
     types!(Config = Config<O>, Disk = Option<SessionsOf<O>>, Op = O::Op, Ret = O::Ret);
+    switches!(Self::Config);
 
     fn boot(ctx: &mut Context<Self>) -> Self {
         let saved = ctx.disk().clone();

@@ -30,16 +30,19 @@ pub enum Bug {
     LocalReads,
 }
 
-#[derive(Clone, Copy, Debug)]
-pub struct Config<O> {
-    pub object: O,
-    pub rules: Rules,
+settings! {
+    #[derive(Clone, Copy)]
+    pub struct Config<O> {
+        pub object: O,
+        pub rules: Rules,
+    }
+    switches { applies_again = true => AppliesAgain, local_reads = true => LocalReads }
 }
 
 impl<O> Config<O> {
     /// This object. The scenario says how many servers there are.
     pub fn new(object: O) -> Self {
-        Config { object, rules: Rules::of(0) }
+        Config::of(object, Rules::of(0))
     }
 }
 
@@ -70,6 +73,7 @@ const FOLLOWS: Marker<ProcessId> = Marker::new("follows");
 
 impl<O: Object + Eq + Hash> Protocol for Replicated<O> {
     types!(Config = Config<O>, Msg = Msg<O::Op>, Disk = Log<O::Op>, Op = O::Op, Ret = O::Ret);
+    switches!(Self::Config);
 
     fn boot(ctx: &mut Context<Self>) -> Self {
         let log = ctx.disk().clone().into_iter();

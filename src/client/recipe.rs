@@ -35,12 +35,20 @@ pub trait Recipe: Value {
     fn is_unknown(_: &Self::Ret) -> bool {
         false
     }
+
+    /// Whether the recipe itself switches a bug on, for recipes that once had such fields.
+    #[doc(hidden)]
+    fn has_bug(_: &Self, _: &dyn Any) -> bool {
+        false
+    }
 }
 
 /// A recipe of any type, as a client has it now.
 pub struct AnyRecipe<S: Protocol>(Arc<dyn ErasedRecipe<S>>);
 
 trait ErasedRecipe<S: Protocol>: Erased {
+    fn has_bug(&self, bug: &dyn Any) -> bool;
+
     /// Runs a call as far as it comes. If it returns, the recipe has changed.
     fn run(
         &self,
@@ -50,6 +58,10 @@ trait ErasedRecipe<S: Protocol>: Erased {
 }
 
 impl<R: Recipe> ErasedRecipe<R::Service> for R {
+    fn has_bug(&self, bug: &dyn Any) -> bool {
+        <R as Recipe>::has_bug(self, bug)
+    }
+
     fn run(
         &self,
         op: &AnyValue,
@@ -91,6 +103,10 @@ impl<S: Protocol> AnyRecipe<S> {
         *self = AnyRecipe::new(self.get::<R>().clone());
         let recipe: &mut dyn Any = Arc::get_mut(&mut self.0).expect("nobody else has the copy");
         recipe.downcast_mut().expect("it was just made")
+    }
+
+    pub(super) fn has_bug(&self, bug: &dyn Any) -> bool {
+        self.0.has_bug(bug)
     }
 
     pub(super) fn run(

@@ -1,0 +1,61 @@
+//! The fields by which programs for version 0.1.0 switch a bug on, such as `fenced: false`. They
+//! are deprecated: a scenario says `.with_bug(Bug::Unfenced)`. New protocols have none.
+
+/// Defines a configuration or a recipe, and adds its deprecated fields.
+///
+/// `switches { fenced = false => Unfenced }` adds a `bool`, with the value that means the bug.
+/// `bugs_in bug: Option<Bug>` adds a field that holds bugs. Traces show neither.
+macro_rules! settings {
+    (
+        $(#[$meta:meta])*
+        pub struct $name:ident $(<$generic:ident>)? {
+            $($(#[$doc:meta])* $vis:vis $field:ident: $type:ty,)*
+        }
+        $(switches { $($switch:ident = $on:literal => $bug:ident),* })?
+        $(bugs_in $bugs:ident: $list:ty)?
+    ) => {
+        $(#[$meta])*
+        pub struct $name $(<$generic>)? {
+            $($(#[$doc])* $vis $field: $type,)*
+            $($(#[deprecated(note = "use `Scenario::with_bug`")] pub $switch: bool,)*)?
+            $(#[deprecated(note = "use `Scenario::with_bug`")] pub $bugs: $list,)?
+        }
+
+        #[allow(deprecated, dead_code, reason = "only this reads the switches")]
+        impl $(<$generic>)? $name $(<$generic>)? {
+            /// These settings, and no bug.
+            fn of($($field: $type),*) -> Self {
+                Self { $($field,)* $($($switch: !$on,)*)? $($bugs: Default::default(),)? }
+            }
+
+            /// The default of each setting, and no bug.
+            pub fn correct() -> Self where $(for<'any> $type: Default),* {
+                Self::of($(<$type>::default()),*)
+            }
+
+            fn switches_on(&self, bug: &Bug) -> bool {
+                [
+                    $($(self.$switch == $on && *bug == Bug::$bug,)*)?
+                    $(self.$bugs.iter().any(|it| it == bug),)?
+                ]
+                .contains(&true)
+            }
+        }
+
+        impl $(<$generic: std::fmt::Debug>)? std::fmt::Debug for $name $(<$generic>)? {
+            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                let mut shown = f.debug_struct(stringify!($name));
+                shown$(.field(stringify!($field), &self.$field))*.finish()
+            }
+        }
+    };
+}
+
+/// Lets the steps of a protocol or a recipe see the bugs that its `settings!` switch on.
+macro_rules! switches {
+    ($settings:ty) => {
+        fn has_bug(settings: &$settings, bug: &dyn std::any::Any) -> bool {
+            bug.downcast_ref().is_some_and(|bug| settings.switches_on(bug))
+        }
+    };
+}
