@@ -3,9 +3,9 @@
 //!
 //! Locks that use only reads and writes ([`peterson`], [`bakery`]); spin locks ([`test_and_set`],
 //! [`ticket`], [`mcs`], [`clh`]); locks whose waiters sleep ([`mutex`], [`rw_lock`],
-//! [`semaphore`]), based on one queue of sleeping threads ([`parking`]); and coordination
-//! ([`condvar`], [`once`], [`wait_group`], [`barrier`], [`buffer`], [`channel`], [`rendezvous`],
-//! [`select`], [`workers`]).
+//! [`semaphore`], [`watched`]), based on one queue of sleeping threads ([`parking`]); and
+//! coordination ([`condvar`], [`once`], [`wait_group`], [`barrier`], [`buffer`], [`channel`],
+//! [`rendezvous`], [`broadcast`], [`select`], [`workers`]).
 //!
 //! Every file is compiled twice, see `crate::sync`. Each well-known bug is a switch such as
 //! `broken("ticket/wrap-around")`, which is read in one place and is the constant `false` in the
@@ -34,6 +34,7 @@
 
 pub mod bakery;
 pub mod barrier;
+pub mod broadcast;
 pub mod buffer;
 pub mod channel;
 pub mod clh;
@@ -51,4 +52,5 @@ pub mod semaphore;
 pub mod test_and_set;
 pub mod ticket;
 pub mod wait_group;
+pub mod watched;
 pub mod workers;

@@ -19,12 +19,17 @@
 //! there. Two reads are necessary to observe writes with equal timestamps, which needs the large
 //! world. The small world shows that two writers do choose the same number.
 
+pub mod yardstick;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use seedbed::judge::object::{Register, register};
 use seedbed::prelude::*;
+use seedbed::scenario::InFlight;
+
+use crate::parts::{is_majority, worlds};
 
 pub type Data = u32;
 pub type Op = register::Op<Data>;
@@ -34,6 +39,8 @@ pub type Ret = register::Ret<Data>;
 pub enum Bug {
     NoWriteBack,
     Volatile,
+    /// After a time-out, whoever has answered counts as a majority.
+    Hasty,
 }
 
 const WRITES_BACK: Marker<Data> = Marker::new("a read writes back");
@@ -43,7 +50,8 @@ const SAME_NUMBER: Marker<u32> = Marker::new("two writers take one number");
 settings! {
     #[derive(Clone)]
     pub struct Config {
-        /// How often a phase is retransmitted to nodes that have not answered; `None` until they have.
+        /// How often a phase is retransmitted to nodes that have not answered; `None` until they
+        /// have.
         pub resends: Option<u32>,
         /// The time before a retransmission.
         pub wait: u32,
@@ -156,6 +164,7 @@ impl Protocol for Abd {
                     self.finish(call, ctx);
                 }
             }
+            Fired(Resend(call)) if ctx.has(Bug::Hasty) => self.end_phase(call, ctx),
             Fired(Resend(call)) => {
                 if let Some(phase) = self.calls.get_mut(&call) {
                     phase.resends = phase.resends.map(|left| left - 1);
@@ -198,9 +207,12 @@ impl Abd {
 
     /// Starts the next phase, or completes the call, once a majority has answered.
     fn finish(&mut self, call: CallId, ctx: &mut Context<Self>) {
-        if self.calls[&call].heard.len() <= ctx.nodes().len() / 2 {
-            return;
+        if is_majority(self.calls[&call].heard.len(), ctx.nodes().len()) {
+            self.end_phase(call, ctx);
         }
+    }
+
+    fn end_phase(&mut self, call: CallId, ctx: &mut Context<Self>) {
         let Some(phase) = self.calls.remove(&call) else { return };
         if phase.resends != Some(0) {
             ctx.disarm(Resend(call));
@@ -256,8 +268,25 @@ pub fn scenarios() -> Vec<Scenario<Abd>> {
         .small(|world| world.calls(1).crashes(1).torn(1).lost_saves(1))
         .large(|world| world.nodes(3))
         .covers([COMES_BACK.name, WRITES_BACK.name]);
+    let lossy = single_writer
+        .variant("lossy")
+        .about("A partition drops messages: each phase is sent until a majority has answered.")
+        .small(|world| worlds::cut(world).calls(1).pause(2))
+        .large(worlds::rough)
+        .configure(|config, world| config.wait = worlds::timeout(world))
+        .covers(["sends again"]);
+    let paused = lossy
+        .variant("paused")
+        .about("A node pauses in a phase, and still waits for a majority.")
+        .small(|world| world.partitions(0).pauses(1));
     vec![
-        single_writer.clone(),
+        single_writer
+            .clone()
+            .gives(&["linearizable"], Register::default(), |op, ret| {
+                Some((op.clone(), ret.cloned()))
+            })
+            .costs("Read", (16, 4), "2 round trips to all (Attiya, Bar-Noy and Dolev)")
+            .costs("Write", (8, 2), "1 round trip to all"),
         single_writer
             .variant("multi-writer")
             .about("Many writers: each uses the next timestamp after the highest of a majority.")
@@ -270,6 +299,15 @@ pub fn scenarios() -> Vec<Scenario<Abd>> {
         crashes
             .breaks(Bug::Volatile, "linearizable")
             .about("Replicas save nothing, and forget a write."),
+        lossy.clone(),
+        lossy.breaks(Bug::Hasty, "linearizable").about("A node that is cut off goes on alone."),
+        paused.clone(),
+        paused
+            .breaks(Bug::Hasty, "linearizable")
+            .named("abd/hasty-paused")
+            .about("After a pause, the time-out comes before the answers."),
+        worlds::lasting(lossy.variant("lasting"), |reached, all| is_majority(reached.len(), all))
+            .about("A partition lasts: the side with a majority goes on, and the other one waits."),
     ]
 }
 
@@ -301,9 +339,10 @@ fn single_writer() -> Scenario<Abd> {
     .covers([WRITES_BACK.name])
     .configure(|config, world| {
         // With three replicas, a majority tolerates one lost message without retransmission,
-        // and one crash. While no majority is up, every message may be lost.
+        // and one crash. While no majority is up, or a partition drops messages, every message may
+        // be lost.
         let (losses, crashes) = (world.faults.losses, world.faults.crashes);
-        let keeps_majority = 2 * crashes < world.nodes;
+        let keeps_majority = 2 * crashes < world.nodes && world.in_flight == InFlight::Held;
         config.resends = keeps_majority.then_some((losses + crashes).saturating_sub(1));
     })
     .adapt(|scenario| {

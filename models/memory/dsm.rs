@@ -12,9 +12,10 @@
 //!
 //! Guarantees: each page has one writer or many readers, so each read returns the last write, and
 //! the memory is linearizable. This holds over links that delay and reorder messages, across
-//! temporary partitions, pauses, and processes that cancel their calls. The protocol does not
-//! tolerate losses, duplicates or crashes: a page that is being written has a single valid copy,
-//! and no message is sent again.
+//! temporary partitions, pauses, and processes that cancel their calls. A page that is being
+//! written has a single valid copy. So where messages are lost or duplicated, or nodes crash, it
+//! runs over [reliable] links, with the pages on disk. Whoever needs a page then waits until its
+//! owner is back: `leased_page.rs` goes on without it.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -22,6 +23,9 @@ use serde::{Deserialize, Serialize};
 
 use seedbed::judge::object::Kv;
 use seedbed::prelude::*;
+
+use crate::parts::reliable::{self, Reliable, Runs};
+use crate::parts::worlds;
 
 use super::variables::{self, Data};
 
@@ -84,12 +88,12 @@ pub enum Op {
 }
 
 impl Op {
-    fn page(self) -> PageId {
+    pub(super) fn page(self) -> PageId {
         let (Op::Read(page) | Op::Write(page, _)) = self;
         page
     }
 
-    fn needs(self) -> Access {
+    pub(super) fn needs(self) -> Access {
         if matches!(self, Op::Read(_)) { Access::Read } else { Access::Write }
     }
 }
@@ -101,7 +105,7 @@ pub enum Ret {
 }
 
 /// A page fault that the manager serves.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 struct Fault {
     who: NodeId,
     access: Access,
@@ -110,7 +114,7 @@ struct Fault {
 }
 
 /// The manager's entry for a page.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Info {
     owner: NodeId,
     copies: BTreeSet<NodeId>,
@@ -120,7 +124,7 @@ pub struct Info {
 }
 
 /// A processor's entry for a page.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Page {
     access: Access,
     data: Data,
@@ -130,7 +134,7 @@ pub struct Page {
     asked: bool,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Dsm {
     Manager(Vec<Info>),
     Processor(Vec<Page>),
@@ -334,8 +338,28 @@ impl Page {
 const COHERENT: &str = "one writer or many readers";
 const BOOKS: &str = "the manager knows every copy";
 
+/// The scenarios that need no retransmission, with nodes of the plain protocol.
+#[inline]
 pub fn scenarios() -> Vec<Scenario<Dsm>> {
-    let ivy = ivy();
+    lossless().into_iter().map(Scenario::deployable).collect()
+}
+
+/// All scenarios.
+pub fn all() -> Vec<Scenario<Reliable<Dsm>>> {
+    let mut all = lossless::<Reliable<Dsm>>();
+    let lossy = all[0]
+        .variant("lossy")
+        .about("A partition drops messages, and nodes restart with their pages: none is lost.")
+        .small(|world| worlds::cut(world).calls(1).crashes(1).pause(1))
+        .fifo()
+        .large(|world| worlds::crashing(worlds::rough(world)).nodes(4).clients(3))
+        .covers([reliable::SENDS_AGAIN.name, reliable::RECOVERS.name]);
+    all.push(lossy);
+    all.into_iter().map(Scenario::deployable).collect()
+}
+
+fn lossless<N: Runs<Dsm>>() -> Vec<Scenario<N>> {
+    let ivy = ivy::<N>();
     vec![
         ivy.clone(),
         ivy.breaks(Bug::Raw, "linearizable")
@@ -351,21 +375,24 @@ pub fn scenarios() -> Vec<Scenario<Dsm>> {
 
 /// Each client repeatedly writes a page once and reads a page twice. The clients start at different
 /// points of this pattern. The small world has one page and two clients.
-fn ivy() -> Scenario<Dsm> {
-    Scenario::<Dsm>::with_config(Config::correct())
+fn ivy<N: Runs<Dsm>>() -> Scenario<N> {
+    N::scenario(Config::correct())
         .named("dsm/ivy")
         .about("One writer or many readers per page: a read returns the last write.")
         .servers(1)
         .small(|world| world.calls(4).partitions(1))
         .large(|world| world.nodes(6).clients(7).calls(8).partitions(3).pauses(3).cancels(3))
-        .configure(|config, world| config.pages = (world.clients / 3).clamp(1, 3) as PageId)
+        .configure(|config, world| {
+            N::config_mut(config).pages = (world.clients / 3).clamp(1, 3) as PageId
+        })
         .workload(|client| {
-            let page = ((client.id / 2 + client.number / 2) % client.config.pages as u16) as PageId;
+            let pages = u16::from(N::config(client.config).pages);
+            let page = ((client.id / 2 + client.number / 2) % pages) as PageId;
             let writes = (client.id + client.number).is_multiple_of(3);
             let op = if writes { Op::Write(page, client.unique()) } else { Op::Read(page) };
             (client.node(), op)
         })
-        .each_pair(COHERENT, |one, other| match (one.state(), other.state()) {
+        .each_pair(COHERENT, |one, other| match (N::node(one), N::node(other)) {
             (Dsm::Processor(ours), Dsm::Processor(theirs)) => {
                 ours.iter().zip(theirs).all(|(our, their)| match (our.access, their.access) {
                     (Access::Nil, _) | (_, Access::Nil) => true,
@@ -375,20 +402,24 @@ fn ivy() -> Scenario<Dsm> {
             }
             _ => true,
         })
-        .each_pair(BOOKS, |one, other| match (one.state(), other.state()) {
+        .each_pair(BOOKS, |one, other| match (N::node(one), N::node(other)) {
             (Dsm::Manager(infos), Dsm::Processor(pages)) => {
                 infos.iter().zip(pages).all(|(info, page)| info.knows(other.id, page))
             }
             _ => true,
         })
-        // Each page is a separate register, initially 0.
-        .linearizable_as(Kv, |op, ret| {
-            Some(match (*op, ret) {
-                (Op::Write(page, data), ret) => variables::write(page, data, ret.is_some()),
-                (Op::Read(page), Some(Ret::Value(data))) => variables::read(page, Some(*data)),
-                (Op::Read(page), _) => variables::read(page, None),
-            })
-        })
+        .linearizable_as(Kv, as_access)
         .covers([QUEUES.name, DROPS_COPY.name, OWNER_WRITES.name, MOVES.name])
-        .deployable()
+        .gives(&["linearizable"], Kv, as_access)
+        .costs("Read", (4, 3), "4 messages, 2 of them to find the owner (Li and Hudak)")
+        .costs("Write", (12, 5), "the same, and 2 for each copy")
+}
+
+/// A call in the form for the judges. Each page is a separate register, initially 0.
+pub fn as_access(op: &Op, ret: Option<&Ret>) -> Option<variables::Called> {
+    Some(match (*op, ret) {
+        (Op::Write(page, data), ret) => variables::write(page, data, ret.is_some()),
+        (Op::Read(page), Some(Ret::Value(data))) => variables::read(page, Some(*data)),
+        (Op::Read(page), _) => variables::read(page, None),
+    })
 }

@@ -11,17 +11,20 @@
 //! written. The acquirer invalidates its copies of these pages. When it next accesses such a page,
 //! it fetches the *diffs*, that is, the written words, from their writers, and applies them in the
 //! order of their clocks. Since diffs consist of words, two nodes may write the same page
-//! concurrently.
+//! concurrently. A writer makes a diff only when it is first asked for it, or before the page
+//! changes again.
 //!
 //! Guarantees: a read never returns a value that was overwritten *before* it. Here, before means
 //! program order together with the edges from each release to the later acquires of the same lock.
 //! If a program has no races, that is, if a lock guards every variable, its memory is sequentially
 //! consistent. Links may delay and reorder messages, and there may be pauses and temporary
-//! partitions. The protocol does not tolerate losses, duplicates or crashes, since each token and
-//! each diff exists only once.
+//! partitions. Each token and each diff exists only once, so where messages are lost it runs over
+//! [reliable] links. [`barriers`] adds barriers, and collects the diffs that nobody needs any more.
 //!
 //! An acquire returns the number of its grant, and a release returns the number of the grant that
 //! it ends. So the history shows which releases precede which acquires.
+
+pub mod barriers;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,6 +35,10 @@ use seedbed::judge::object::Kv;
 use seedbed::prelude::*;
 use seedbed::scenario::Property;
 
+use crate::parts::reliable::{self, Reliable, Runs};
+use crate::parts::twin::{Twinned, WORDS};
+use crate::parts::{vector_clock, worlds};
+
 use super::variables::{self, Data, Var};
 
 /// The number of a lock. The workload guards each variable by the lock with the same number.
@@ -39,9 +46,6 @@ pub type Lock = u8;
 pub type PageId = u8;
 /// How often a lock has been granted.
 pub type Generation = u32;
-
-/// The number of variables on a page. With two, writers of different variables share a page.
-const WORDS: Var = 2;
 
 #[derive(Debug, PartialEq)]
 pub enum Bug {
@@ -59,8 +63,8 @@ settings! {
     pub struct Config {
         /// The number of variables, and of locks.
         pub vars: Var,
-        /// Whether processes read a variable under its own lock. Else there are races: the memory is
-        /// still lazily release consistent, but not sequentially consistent.
+        /// Whether processes read a variable under its own lock. Else there are races: the memory
+        /// is still lazily release consistent, but not sequentially consistent.
         pub guarded_reads: bool,
     }
     switches {
@@ -125,7 +129,7 @@ pub enum Ret {
 }
 
 /// A node's state of a lock.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 struct Token {
     /// At the manager: the node that asked last.
     last: NodeId,
@@ -138,11 +142,11 @@ struct Token {
 }
 
 /// A copy of a page.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 struct Page {
-    words: Diff,
-    /// The words that the current interval has written.
-    dirty: BTreeSet<Var>,
+    words: Twinned,
+    /// The interval that wrote it last, if that has ended and has no diff yet.
+    undiffed: Option<u32>,
     /// The intervals whose diffs are not applied. The copy is valid if there are none.
     missing: BTreeSet<IntervalId>,
     /// The nodes whose diffs are missing, and the diffs that have arrived.
@@ -150,7 +154,7 @@ struct Page {
     fetched: BTreeMap<IntervalId, Diff>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct LazyRelease {
     clock: Clock,
     intervals: Intervals,
@@ -166,6 +170,7 @@ const STILL_HERE: Marker<Lock> = Marker::new("a lock is still here");
 const PASSED_ON: Marker<NodeId> = Marker::new("a notice is passed on");
 const VALID_AGAIN: Marker<PageId> = Marker::new("a page becomes valid again");
 const WAITS: Marker<Lock> = Marker::new("a process waits for a lock");
+const ON_DEMAND: Marker<PageId> = Marker::new("a diff is made on demand");
 const MERGED: Marker<PageId> = Marker::new("diffs of two writers are merged");
 
 impl Protocol for LazyRelease {
@@ -178,10 +183,7 @@ impl Protocol for LazyRelease {
             let here = (manager == ctx.me).then_some(0);
             Token { last: manager, here, held: false, next: None }
         };
-        let page = |id| {
-            let words = (id * WORDS..(id + 1) * WORDS).map(|var| (var, 0)).collect();
-            Page { words, ..Page::default() }
-        };
+        let page = |id| Page { words: Twinned::new(id), ..Page::default() };
         LazyRelease {
             clock: vec![0; ctx.nodes().len()],
             intervals: BTreeMap::new(),
@@ -207,7 +209,12 @@ impl Protocol for LazyRelease {
                 self.granted(lock, generation, ctx);
             }
             Recv(from, Msg::Fetch(page, intervals)) => {
-                let diff = |number| (number, self.diffs[&(page, number)].clone());
+                if self.pages[usize::from(page)].undiffed.is_some_and(|it| intervals.contains(&it))
+                {
+                    ctx.mark(ON_DEMAND, page);
+                    self.make_diff(page, ctx);
+                }
+                let diff = |n| (n, self.diffs.get(&(page, n)).cloned().unwrap_or_default());
                 ctx.send(from, Msg::Diffs(page, intervals.into_iter().map(diff).collect()));
             }
             Recv(from, Msg::Diffs(page, diffs)) => self.fetched((page, from), diffs, ctx),
@@ -301,29 +308,30 @@ impl LazyRelease {
 
     /// Ends an interval. An interval without writes gets no number.
     fn end_interval(&mut self, ctx: &Context<Self>) {
-        let pages = (0..).zip(&self.pages).filter(|(_, page)| !page.dirty.is_empty());
+        let pages = (0..)
+            .zip(&self.pages)
+            .filter(|(_, page)| page.words.is_dirty() && page.undiffed.is_none());
         let pages: BTreeSet<PageId> = pages.map(|(id, _)| id).collect();
         if pages.is_empty() {
             return;
         }
-        self.clock[ctx.me.index()] += 1;
-        let number = self.clock[ctx.me.index()];
-        for id in &pages {
-            let page = &mut self.pages[usize::from(*id)];
-            let dirty = std::mem::take(&mut page.dirty);
-            let mut diff = page.words.clone();
-            diff.retain(|var, _| dirty.contains(var) || ctx.has(Bug::WholePages));
-            self.diffs.insert((*id, number), diff);
-        }
+        let number = vector_clock::tick(&mut self.clock, ctx.me);
+        pages.iter().for_each(|id| self.pages[usize::from(*id)].undiffed = Some(number));
         let interval = Interval { clock: self.clock.clone(), pages };
         self.intervals.insert((ctx.me, number), interval);
     }
 
+    /// Makes the diff that a page still owes.
+    fn make_diff(&mut self, id: PageId, ctx: &Context<Self>) {
+        let page = &mut self.pages[usize::from(id)];
+        if let Some(number) = page.undiffed.take() {
+            self.diffs.insert((id, number), page.words.diff(ctx.has(Bug::WholePages)));
+        }
+    }
+
     /// Processes write notices: it invalidates the pages that were written.
     fn learn(&mut self, from: NodeId, clock: &Clock, news: Intervals, ctx: &mut Context<Self>) {
-        for (known, theirs) in self.clock.iter_mut().zip(clock) {
-            *known = (*known).max(*theirs);
-        }
+        vector_clock::merge(&mut self.clock, clock);
         for (id, interval) in news {
             if id.0 != from {
                 ctx.mark(PASSED_ON, id.0);
@@ -339,29 +347,30 @@ impl LazyRelease {
     fn access(&mut self, ctx: &mut Context<Self>) {
         let Some((call, op @ (Op::Read(var) | Op::Write(var, _)))) = self.waiting else { return };
         let id = var / WORDS;
-        let page = &mut self.pages[usize::from(id)];
-        if !page.awaits.is_empty() {
-            return;
-        }
-        if !page.missing.is_empty() {
-            let mut wanted: BTreeMap<NodeId, Vec<u32>> = BTreeMap::new();
-            for (writer, number) in &page.missing {
-                wanted.entry(*writer).or_default().push(*number);
-            }
-            page.awaits = wanted.keys().copied().collect();
-            for (writer, intervals) in wanted {
-                ctx.send(writer, Msg::Fetch(id, intervals));
-            }
+        if !self.validate(id, ctx) {
             return;
         }
         self.waiting = None;
         if let Op::Write(_, data) = op {
-            page.words.insert(var, data);
-            page.dirty.insert(var);
+            self.make_diff(id, ctx);
+            self.pages[usize::from(id)].words.write(var, data);
             ctx.reply(call, Ret::Done);
         } else {
-            ctx.reply(call, Ret::Value(page.words[&var]));
+            ctx.reply(call, Ret::Value(self.pages[usize::from(id)].words.read(var)));
         }
+    }
+
+    /// Whether a page is valid. If not, its missing diffs are fetched.
+    fn validate(&mut self, id: PageId, ctx: &mut Context<Self>) -> bool {
+        let page = &mut self.pages[usize::from(id)];
+        if page.awaits.is_empty() {
+            page.awaits.extend(page.missing.iter().map(|(writer, _)| writer));
+            for writer in &page.awaits {
+                let its = page.missing.iter().filter(|it| it.0 == *writer);
+                ctx.send(*writer, Msg::Fetch(id, its.map(|(_, number)| *number).collect()));
+            }
+        }
+        page.missing.is_empty()
     }
 
     /// Stores diffs, and applies them when all have arrived. If one interval knew of another, its
@@ -372,6 +381,7 @@ impl LazyRelease {
         diffs: Vec<(u32, Diff)>,
         ctx: &mut Context<Self>,
     ) {
+        self.make_diff(id, ctx);
         let page = &mut self.pages[usize::from(id)];
         page.fetched.extend(diffs.into_iter().map(|(number, diff)| ((from, number), diff)));
         page.awaits.remove(&from);
@@ -380,33 +390,50 @@ impl LazyRelease {
         }
         let mut fetched: Vec<_> = std::mem::take(&mut page.fetched).into_iter().collect();
         let clock = |id: &IntervalId| &self.intervals[id].clock;
-        let is_apart = |one| fetched.iter().any(|(two, _)| apart(clock(one), clock(two)));
+        let is_apart = |one| {
+            fetched.iter().any(|(two, _)| vector_clock::are_concurrent(clock(one), clock(two)))
+        };
         if fetched.iter().any(|(one, _)| is_apart(one)) {
             ctx.mark(MERGED, id);
         }
         if !ctx.has(Bug::UnorderedDiffs) {
-            fetched.sort_by_key(|(id, _)| (clock(id).iter().sum::<u32>(), *id));
+            fetched.sort_by_key(|(id, _)| (vector_clock::rank(clock(id)), *id));
         }
         for (interval, diff) in fetched {
             page.missing.remove(&interval);
-            page.words.extend(diff);
+            page.words.apply(&diff);
         }
         ctx.mark(VALID_AGAIN, id);
         self.access(ctx);
     }
 }
 
-/// Whether the two intervals are concurrent.
-fn apart(one: &Clock, two: &Clock) -> bool {
-    one.iter().zip(two).any(|(a, b)| a < b) && one.iter().zip(two).any(|(a, b)| a > b)
-}
-
 const LAZY: &str = "lazy-release";
 const SEQUENTIAL: &str = "sequential";
 
-/// Race-free clients, and what ensures the order.
+/// The scenarios that need no retransmission, with nodes of the plain protocol.
+#[inline]
 pub fn scenarios() -> Vec<Scenario<LazyRelease>> {
-    let correct = correct();
+    lossless().into_iter().map(Scenario::deployable).collect()
+}
+
+/// All scenarios.
+pub fn all() -> Vec<Scenario<Reliable<LazyRelease>>> {
+    let mut all = lossless::<Reliable<LazyRelease>>();
+    let lossy = all[0]
+        .variant("lossy")
+        .about("A partition drops grants and diffs: they are sent until they arrive.")
+        .small(|world| worlds::cut(world).nodes(2).clients(2).pause(1))
+        .fifo()
+        .large(|world| worlds::rough(world).calls(12))
+        .covers([reliable::SENDS_AGAIN.name, ON_DEMAND.name]);
+    all.push(lossy);
+    all.into_iter().map(Scenario::deployable).collect()
+}
+
+/// Race-free clients, and what ensures the order.
+fn lossless<N: Runs<LazyRelease>>() -> Vec<Scenario<N>> {
+    let correct = correct::<N>();
     vec![
         correct.clone(),
         correct
@@ -421,7 +448,7 @@ pub fn scenarios() -> Vec<Scenario<LazyRelease>> {
         correct
             .variant("racy")
             .about("Reads under another variable's lock.")
-            .with(|config| config.guarded_reads = false)
+            .with(|config| N::config_mut(config).guarded_reads = false)
             .violates(SEQUENTIAL),
     ]
 }
@@ -429,35 +456,30 @@ pub fn scenarios() -> Vec<Scenario<LazyRelease>> {
 /// Each node has a client whose calls form groups of three: acquire, access, release. It goes from
 /// variable to variable, and alternates between writes and reads. The first clients start with a
 /// write, the others with a read.
-fn correct() -> Scenario<LazyRelease> {
-    Scenario::<LazyRelease>::with_config(Config {
-        vars: 2,
-        guarded_reads: true,
-        ..Config::correct()
-    })
-    .named("lazy-release/correct")
-    .about("Lock grants carry write notices: race-free programs see one order.")
-    .small(|world| world.clients(3).calls(6).partitions(1))
-    .large(|world| world.nodes(4).clients(4).calls(24).partitions(3).pauses(3))
-    .workload(|client| {
-        let (id, section, vars) = (client.id, client.number / 3, client.config.vars);
-        let var = ((id + section) % u16::from(vars)) as Var;
-        let writes = (id < u16::from(vars)) == section.is_multiple_of(2);
-        let guarded = writes || client.config.guarded_reads;
-        let lock = if guarded { var } else { (var + 1) % vars };
-        let data = 1 + u32::from(id) + client.params.clients * u32::from(section);
-        let op = match client.number % 3 {
-            0 => Op::Acquire(lock),
-            1 if writes => Op::Write(var, data),
-            1 => Op::Read(var),
-            _ => Op::Release(lock),
-        };
-        (client.node(), op)
-    })
-    .property(lazily_released())
-    .consistent_as(SEQUENTIAL, Kv, as_access)
-    .covers([STILL_HERE.name, PASSED_ON.name, VALID_AGAIN.name, WAITS.name, MERGED.name])
-    .deployable()
+fn correct<N: Runs<LazyRelease>>() -> Scenario<N> {
+    N::scenario(Config { vars: 2, guarded_reads: true, ..Config::correct() })
+        .named("lazy-release/correct")
+        .about("Lock grants carry write notices: race-free programs see one order.")
+        .small(|world| world.clients(3).calls(6).partitions(1))
+        .large(|world| world.nodes(4).clients(4).calls(24).partitions(3).pauses(3))
+        .workload(|client| {
+            let (id, section, vars) = (client.id, client.number / 3, N::config(client.config).vars);
+            let var = ((id + section) % u16::from(vars)) as Var;
+            let writes = (id < u16::from(vars)) == section.is_multiple_of(2);
+            let guarded = writes || N::config(client.config).guarded_reads;
+            let lock = if guarded { var } else { (var + 1) % vars };
+            let data = 1 + u32::from(id) + client.params.clients * u32::from(section);
+            let op = match client.number % 3 {
+                0 => Op::Acquire(lock),
+                1 if writes => Op::Write(var, data),
+                1 => Op::Read(var),
+                _ => Op::Release(lock),
+            };
+            (client.node(), op)
+        })
+        .property(lazily_released())
+        .consistent_as(SEQUENTIAL, Kv, as_access)
+        .covers([STILL_HERE.name, PASSED_ON.name, VALID_AGAIN.name, WAITS.name, MERGED.name])
 }
 
 /// An access to a variable, in the form for the judges.
@@ -472,7 +494,7 @@ fn as_access(op: &Op, ret: Option<&Ret>) -> Option<variables::Called> {
 /// A read never returns a write that comes after it, or one that was overwritten before it. Before
 /// means program order together with the edges from each release to the later acquires of the same
 /// lock.
-fn lazily_released() -> Property<LazyRelease> {
+fn lazily_released<N: Runs<LazyRelease>>() -> Property<N> {
     let as_called = |op: &Op, ret: Option<&Ret>| match (*op, ret) {
         (Op::Acquire(lock), Some(Ret::Acquired(grant))) => {
             Some(variables::acquire(lock, Some(*grant)))

@@ -48,3 +48,13 @@ fn value(data: u32) -> Ret {
 fn name(lock: Var) -> String {
     format!("lock {lock}")
 }
+
+/// A program without a pattern: whether a client's call writes, and which of two variables it uses.
+/// The first two calls of each client write one variable and read the other.
+pub fn mixed(client: u16, number: u16) -> (bool, Var) {
+    let bits = seedbed::world::digest_of(&(client, number)) >> 32;
+    match number {
+        0 | 1 => (number == 0, ((client + number) % 2) as Var),
+        _ => (bits % 5 < 2, (bits / 5 % 2) as Var),
+    }
+}

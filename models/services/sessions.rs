@@ -27,6 +27,10 @@ impl<State, Ret: Clone> Sessions<State, Ret> {
         Sessions { state, last: BTreeMap::new() }
     }
 
+    pub fn state(&self) -> &State {
+        &self.state
+    }
+
     /// The response to an operation that changes nothing.
     pub fn read<O: Object<State = State, Ret = Ret>>(&self, object: &O, op: &O::Op) -> Ret
     where

@@ -22,3 +22,12 @@ fn the_paxos_yardstick_has_its_published_counts() {
         assert_eq!((report.states, report.transitions, report.depth), (states, transitions, depth));
     }
 }
+
+/// stateright's `examples/linearizable-register.rs` with 2 clients and 2 servers, commit ab8c8be.
+#[test]
+fn the_register_yardstick_has_its_published_count() {
+    let catalogue = scenarios();
+    let yardstick = named(&catalogue, "abd/yardstick").expect("it is in the catalogue");
+    let report = yardstick.check(&yardstick.small, CheckOptions::default()).expect("it fits");
+    assert_eq!((report.verdict, report.states), (Verdict::Holds, 544));
+}

@@ -14,6 +14,7 @@ compile_error!(
 mod coordination;
 mod defects;
 mod explore;
+mod followers;
 mod histories;
 mod litmus;
 mod locks;

@@ -294,17 +294,17 @@ fn clock_reads() -> TestCase {
     .breaks("clock-lock/no-read-lock", "no torn print")
 }
 
-/// Ten values through an unbuffered channel, then `done`; reduced to two values. The main task may
+/// Ten values through an unbuffered channel, then `done`. The main task may
 /// end before the consumer has printed the last one. No lock is wrong there, but the count shows
 /// it.
-fn producer_and_consumer() -> TestCase {
-    case("producer-consumer", "a producer sends two values, and then reports its end", || {
+fn producer_and_consumer<const VALUES: usize>(about: &'static str) -> TestCase {
+    case("producer-consumer", about, || {
         let comm = Arc::new(Rendezvous::new());
         let done = Arc::new(Rendezvous::new());
         let printed = Arc::new(AtomicUsize::new(0));
         let (out, over) = (Arc::clone(&comm), Arc::clone(&done));
         let producer = spawn("producer", move || {
-            for _ in 0..2 {
+            for _ in 0..VALUES {
                 always("somebody receives", out.send(true).is_ok());
             }
             always("somebody waits for the end", over.send(true).is_ok());
@@ -318,12 +318,11 @@ fn producer_and_consumer() -> TestCase {
         });
         done.receive();
         let at_the_end = printed.load(Relaxed);
-        mark(if at_the_end == 2 { "all was printed" } else { "the last print was missed" });
+        mark(if at_the_end == VALUES { "all was printed" } else { "the last print was missed" });
         producer.join();
         consumer.join();
-        always("all is received", printed.load(Relaxed) == 2);
+        always("all is received", printed.load(Relaxed) == VALUES);
     })
-    .preemptions(3)
     .reaches(&["all was printed", "the last print was missed"])
 }
 
@@ -387,7 +386,9 @@ fn other_programs() {
         adds_itself(),
         never_done(),
         clock_reads(),
-        producer_and_consumer(),
+        producer_and_consumer::<2>("a producer sends two values, and then reports its end")
+            .preemptions(3),
+        producer_and_consumer::<10>("the same with all ten values").preemptions(1),
         publication(),
     ];
     test("programs.txt", &cases);

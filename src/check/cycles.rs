@@ -55,14 +55,18 @@ impl<T: Eq + Hash> Numbers<T> {
     }
 }
 
-/// Whether a run that takes only these steps, and lets time pass, may come back to a state.
-pub fn are_possible<'a>(steps: impl Iterator<Item = &'a LocalStep>, interner: &Interner) -> bool {
+/// Whether a run that takes only these steps may come back to a state, with or without ticks.
+pub fn are_possible<'a>(
+    steps: impl Iterator<Item = &'a LocalStep>,
+    interner: &Interner,
+    time_passes: bool,
+) -> bool {
     let mut contents: Numbers<(u8, Content)> = Numbers(HashMap::new());
     let mut known: HashMap<(u8, u32), u32> = HashMap::new();
     let mut content = |part: u8, name: u32| {
         *known.entry((part, name)).or_insert_with(|| {
             let value = &interner.parts[usize::from(part)].values()[name as usize];
-            contents.of((part, value.timeless()))
+            contents.of((part, if time_passes { value.timeless() } else { Content::clone(value) }))
         })
     };
     let mut messages: Numbers<InFlightMessage> = Numbers(HashMap::new());

@@ -204,7 +204,7 @@ impl Search<'_> {
         let last = self.bfs.depth() - 1;
         let asked = if self.exhausted { usize::MAX } else { STATES_STANDING };
         let may_be = !hurried.is_empty()
-            && (cycles::may_hurry_for_ever(hurried)
+            && (cycles::may_hurry_for_ever(hurried) && (!self.exhausted || self.may_cycle(false))
                 || !self.exhausted && !self.standing_at(last, &mut asked.clone()).is_empty());
         let levels = if may_be { 0..last + 1 } else { 0..0 };
         let mut left = asked;
@@ -357,13 +357,16 @@ impl Search<'_> {
     }
 
     /// Whether a call may stay open for ever although no state is a deadlock. That takes a cycle.
-    /// With symmetry reduction a cycle may consist of renamed steps, so any world might have one.
     fn may_get_stuck(&self) -> bool {
+        self.shared.instance.wants_answers() && self.may_cycle(true)
+    }
+
+    /// With symmetry reduction a cycle may consist of renamed steps, so any world might have one.
+    fn may_cycle(&self, time_passes: bool) -> bool {
         let steps = self.workers.iter().flat_map(|worker| &worker.steps.learnt.steps);
         let interner = self.shared.interner();
         let is_known =
             self.shared.reductions.renamings.is_empty() && !self.shared.space.has_batches();
-        self.shared.instance.wants_answers()
-            && (!is_known || cycles::are_possible(steps, &interner))
+        !is_known || cycles::are_possible(steps, &interner, time_passes)
     }
 }

@@ -32,7 +32,7 @@ pub struct Learnt {
     pub marks: BTreeSet<&'static str>,
     /// What can't wait after each step, because of it.
     pub hurried: Hurried,
-    /// The local steps without a fault, if calls must be answered.
+    /// The local steps without a fault, if calls must be answered or time must pass.
     pub steps: LocalSteps,
     /// From which contents a node went to which, until the proof about dead messages takes them.
     pub moves: Vec<Move>,
@@ -195,7 +195,9 @@ impl Steps {
             let change = change_of(shared, topic, (&world, &action, &next));
             names.meet(&change.sent);
             self.learnt.note(&world, &action, &next);
-            if shared.instance.wants_answers() && change.sort.number > 0 {
+            if (shared.instance.wants_answers() || shared.instance.timed())
+                && change.sort.number > 0
+            {
                 self.learnt.steps.insert(change.local_step(state, subject));
             }
             let is_forgotten =

@@ -51,6 +51,8 @@ pub enum Command {
     Run(Run),
     /// Lists the known bugs of real systems, and how each is found
     Bugs(Bugs),
+    /// Judges each memory by every consistency model, and counts what its calls cost
+    Models(BatchArgs),
     /// Lists every scenario: what it shows, its parameters, and the expected result
     List {
         /// The scenarios, such as `abd/*`; all if none is given

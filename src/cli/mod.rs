@@ -11,6 +11,7 @@ mod completions;
 mod cover;
 mod export;
 mod judge;
+mod models;
 mod new;
 mod parallel;
 mod reduce;
@@ -95,17 +96,21 @@ fn run_over(catalogue: &[AnyScenario], tested: &[TestedBug]) -> ExitCode {
     if !matches!(args.command, Some(Command::Explore(_) | Command::Replay(_))) {
         process::watch_for_interrupts();
     }
+    let named = &with_models(catalogue);
     let status = match args.command {
         None => verdicts::verdicts(catalogue),
         Some(Command::Run(options)) => run::run(catalogue, tested, &options),
         Some(Command::Bugs(options)) => run::bugs(catalogue, tested, options),
+        Some(Command::Models(many)) => {
+            chosen(catalogue, &many.globs).and_then(|it| models::models(&it, &many))
+        }
         Some(Command::List { globs, json }) => list(catalogue, &globs, json),
-        Some(Command::Check(options)) => check(catalogue, &options),
-        Some(Command::Simulate(options)) => simulate(catalogue, &options),
-        Some(Command::Explore(options)) => replay::explore(catalogue, &options),
-        Some(Command::Replay(options)) => replay::replay(catalogue, &options),
-        Some(Command::Export(options)) => export::export(catalogue, &options),
-        Some(Command::Shrink(options)) => shrink::shrink(catalogue, &options),
+        Some(Command::Check(options)) => check(named, &options),
+        Some(Command::Simulate(options)) => simulate(named, &options),
+        Some(Command::Explore(options)) => replay::explore(named, &options),
+        Some(Command::Replay(options)) => replay::replay(named, &options),
+        Some(Command::Export(options)) => export::export(named, &options),
+        Some(Command::Shrink(options)) => shrink::shrink(named, &options),
         Some(Command::Cover(options)) => cover::cover(catalogue, &options),
         Some(Command::Reduce(options)) => reduce::reduce(catalogue, &options),
         Some(Command::Judge(options)) => as_far_as_known(judge::judge(&options)),
@@ -124,6 +129,13 @@ fn run_over(catalogue: &[AnyScenario], tested: &[TestedBug]) -> ExitCode {
             ExitCode::from(2)
         }
     }
+}
+
+/// The scenarios, and each `NAME@MODEL` of them. No pattern without an `@` matches these.
+fn with_models(catalogue: &[AnyScenario]) -> Vec<AnyScenario> {
+    let models = crate::judge::models();
+    let judged = catalogue.iter().flat_map(|it| models.iter().filter_map(|model| it.under(model)));
+    catalogue.iter().cloned().chain(judged).collect()
 }
 
 /// The error about a name that no scenario and no protocol has.

@@ -9,7 +9,7 @@ use serde_json::json;
 use wildmatch::WildMatch;
 
 use crate::check::CheckOptions;
-use crate::process::{Progress, replace_file};
+use crate::process::{self, Progress, replace_file};
 use crate::report::case::Runner;
 use crate::report::fault_matrix::{Fault, FaultMatrixOptions};
 use crate::report::guarantees::{FIRST_SEEDS, Guarantee, Guarantees};
@@ -22,7 +22,7 @@ use crate::scenario::{AnyScenario, CALLS_RETURN};
 use crate::simulate::SimulateOptions;
 
 use super::args::{BatchArgs, Bugs, Run};
-use super::{Status, UsageError, interrupted, parallel, worst};
+use super::{Status, UsageError, interrupted, models, parallel, worst};
 
 /// The name of the report's files.
 const REPORT: &str = "guarantees";
@@ -66,7 +66,9 @@ pub fn run(catalogue: &[AnyScenario], tested: &[TestedBug], options: &Run) -> St
         tempfile::NamedTempFile::new_in(out).map_err(|error| unwritable(out, &error))?;
     }
     let (lines, rows): (Vec<Guarantee>, _) = all(&scenarios, options)?.into_iter().unzip();
-    if lines.len() < scenarios.len() {
+    let claiming = if options.many.globs.is_empty() { &scenarios[..] } else { &[] };
+    let models = models::measured(claiming, &options.many)?;
+    if lines.len() < scenarios.len() || process::interrupted() {
         return interrupted(lines.len(), scenarios.len(), "scenarios", "no report was written");
     }
     let thorough = options.thorough;
@@ -80,6 +82,9 @@ pub fn run(catalogue: &[AnyScenario], tested: &[TestedBug], options: &Run) -> St
             let seeds = count(&options.seeds);
             write_bugs(out, &KnownBugs::new(catalogue, &scenarios, tested, &found, seeds))?;
         }
+        if !models.memories.is_empty() {
+            write(out, "models", &[("json", &report::json(&models)), ("md", &models.markdown())])?;
+        }
     }
     if options.many.json {
         say!("{}", json!(found));
@@ -91,7 +96,8 @@ pub fn run(catalogue: &[AnyScenario], tested: &[TestedBug], options: &Run) -> St
         let more = more.unwrap_or_default();
         say!("{good} of {} scenarios are as expected{more}", lines.len());
     }
-    Ok(worst(lines.iter().map(|line| line.agreement)))
+    let wrong_claims = (!models.are_as_claimed()).then_some(Agreement::Otherwise);
+    Ok(worst(lines.iter().map(|line| line.agreement).chain(wrong_claims)))
 }
 
 /// The results of all scenarios, in order; fewer after Ctrl-C.
@@ -218,17 +224,18 @@ pub fn chosen<'a>(
     catalogue: &'a [AnyScenario],
     globs: &[String],
 ) -> Result<Vec<&'a AnyScenario>, UsageError> {
-    let matches = |glob: &str, name: &str| {
-        WildMatch::new(glob).matches(name)
-            || name.split_once('/').is_some_and(|(protocol, _)| protocol == glob)
+    let matches = |glob: &str, scenario: &AnyScenario| {
+        (scenario.model.is_none() || glob.contains('@'))
+            && (WildMatch::new(glob).matches(&scenario.name) || scenario.protocol() == glob)
     };
     if let Some(unmatched) =
-        globs.iter().find(|glob| !catalogue.iter().any(|scenario| matches(glob, &scenario.name)))
+        globs.iter().find(|glob| !catalogue.iter().any(|scenario| matches(glob, scenario)))
     {
         return Err(super::unknown(catalogue, unmatched));
     }
     let wanted = |scenario: &&AnyScenario| {
-        globs.is_empty() || globs.iter().any(|glob| matches(glob, &scenario.name))
+        globs.is_empty() && scenario.model.is_none()
+            || globs.iter().any(|glob| matches(glob, scenario))
     };
     Ok(catalogue.iter().filter(wanted).collect())
 }

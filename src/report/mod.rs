@@ -1,8 +1,10 @@
 //! Reports of the engines, as text and as JSON.
 
 pub mod case;
+pub mod costs;
 pub mod coverage;
 pub mod fault_matrix;
+pub mod models;
 pub mod reduction;
 pub mod regressions;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::judge::Verdict;
+use crate::judge::{Model, Verdict};
 use crate::protocol::{NodeId, Protocol};
 use crate::world::panics::{Author, by, caught};
 use crate::world::{Caller, Op};
@@ -46,11 +46,21 @@ impl<P: Protocol> Scenario<P> {
     /// The protocol in a world with these parameters. If the scenario's own code panics, each run
     /// of the instance violates that steps are well-formed.
     pub fn instance_with(&self, params: &Params) -> Arc<Instance> {
+        self.instance_under(params, None)
+    }
+
+    /// The same, judged only by a model of its profile if one is given.
+    pub(super) fn instance_under(
+        &self,
+        params: &Params,
+        model: Option<&'static Model>,
+    ) -> Arc<Instance> {
         let mut plain = Scenario { params: params.clone(), ..self.clone() };
         plain.counts_rare |= self.params.faults.rare_timers > 0 || self.may_fire_in_large();
         let adapt = std::mem::take(&mut plain.adapt);
         let adapted = || adapt.iter().fold(plain.clone(), |scenario, change| change(scenario));
-        let built = caught(|| by(Author::Scenario, || adapted().built()));
+        let judged = || model.into_iter().fold(adapted(), Scenario::judged_by);
+        let built = caught(|| by(Author::Scenario, || judged().built()));
         built.unwrap_or_else(|reason| {
             plain.kinds = None;
             Arc::new(Instance { ill_formed: Some(reason), ..Instance::clone(&plain.built()) })

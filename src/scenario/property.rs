@@ -197,7 +197,7 @@ impl<P: Protocol> Property<P> {
         Property::judged_by(find_model(model, true), object, as_object, label)
     }
 
-    fn judged_by<O: Object>(
+    pub(super) fn judged_by<O: Object>(
         model: &'static Model,
         object: O,
         as_object: impl Fn(&P::Op, Option<&P::Ret>) -> Option<(O::Op, Option<O::Ret>)>
@@ -292,8 +292,13 @@ fn to_history<P: Protocol, Op, Ret>(
         let sync = label(entry.op).map(Box::new);
         Some((Call { ret, returned, sync, ..call }, place))
     });
-    // A history has its calls in this order.
-    let mut calls: Vec<_> = calls.collect();
+    by_invocation(calls.collect())
+}
+
+/// The history of calls with their places. A sort is much code, so this knows no protocol.
+fn by_invocation<Op, Ret>(
+    mut calls: Vec<(Call<Op, Ret>, usize)>,
+) -> (History<Op, Ret>, Vec<usize>) {
     calls.sort_by_key(|(call, _)| call.invoked);
     let (calls, places) = calls.into_iter().unzip();
     (History::new(calls).expect("a world's processes make one call at a time"), places)

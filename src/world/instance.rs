@@ -167,6 +167,9 @@ impl Instance {
         }
         let Params { partition_kinds, faults, .. } = &self.params;
         self.params.validate().map_err(BadParam::Together)?;
+        if let Some(what) = self.machine.lacks() {
+            return Err(BadParam::Together(format!("the scenario needs {what}")));
+        }
         settings::check_declared(self).map_err(BadParam::Together)?;
         self.params.validate_prompt().map_err(BadParam::Together)?;
         if self.params.prompt && self.servers == 0 {

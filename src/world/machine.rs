@@ -284,6 +284,11 @@ pub trait Model: Machine + Send + Sync {
     /// The same machine with the numbers of another machine of the same protocol.
     fn sharing(&self, other: &dyn Model) -> Arc<dyn Model>;
 
+    /// What the scenario needs, and its configuration or its world does not have.
+    fn lacks(&self) -> Option<&'static str> {
+        None
+    }
+
     /// Whether states can be copied and compared. If not, only running systems are possible.
     fn keeps_states(&self) -> bool;
 

@@ -86,6 +86,7 @@ fn reports() -> Vec<Trial> {
         trial("reduction", reduction::the_report_is_current),
         trial("known bugs", known_bugs::the_list_is_current),
         trial("tests of known bugs", known_bugs::their_tests_exist),
+        trial("models", protocols::each_memory_gives_what_it_claims),
         trial("protocols", protocols::the_tables_are_current),
     ]
 }
@@ -138,10 +139,13 @@ fn add_new(folder: &Path, seeds: &mut Seeds) {
     for (family, catalogue) in families() {
         for scenario in new(folder, seeds, &catalogue) {
             let (name, protocol) = (&scenario.name, scenario.protocol());
-            let has_protocol = |file: &PathBuf| {
-                commands(file).iter().any(|it| it.contains(&format!(" {protocol}/")))
-            };
-            let file = scenario_files(folder).into_iter().find(has_protocol);
+            // A protocol may have several files: this is that of the scenario, or of the one before
+            // it.
+            let kin = catalogue.iter().rev().skip_while(|it| it.name != *name);
+            let file = kin.filter(|it| it.protocol() == protocol).find_map(|it| {
+                let asks = |file: &PathBuf| commands(file).contains(&format!("check {}", it.name));
+                scenario_files(folder).into_iter().find(asks)
+            });
             let own = folder.join(family).join(protocol.replace('-', "_") + ".txt");
             let file = file.unwrap_or(own);
             let before = std::fs::read_to_string(&file).unwrap_or_default();

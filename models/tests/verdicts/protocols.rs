@@ -6,13 +6,14 @@ use models::scenarios;
 use seedbed::report::fault_matrix::Fault;
 use seedbed::report::known_bugs::correct_version;
 
-use crate::common::{assert_part_current, read, root};
+use crate::common::{assert_current, assert_part_current, read, root};
 use crate::guarantees::{self, survived};
 use crate::recorded::{Found, Recorded};
+use crate::tables::written;
 
 /// What most readers come for.
 const IN_README: &str = "lease-lock quorum-lock term-election leader-lease sentinel paxos abd \
-                         gossip etcd-mutex etcd-election";
+                         causal etcd-mutex etcd-election";
 
 const HEAD: &str = "| protocol | what it is | source | guarantees | first mistake | survives |\n\
                     |---|---|---|---|---|---|\n";
@@ -33,8 +34,9 @@ pub fn the_tables_are_current(all: &[Recorded]) {
     for variants in all.chunk_by(|one, next| one.file == next.file) {
         let file = variants[0].file.with_extension("rs");
         let path = file.strip_prefix(root().join("models")).expect("it is in there");
-        if folder.replace(variants[0].file.parent()) != Some(file.parent()) {
-            long += &format!("\n## {}\n\n{HEAD}", path.parent().expect("a folder").display());
+        let family = path.iter().next().expect("it is in a folder");
+        if folder.replace(family.to_owned()).as_deref() != Some(family) {
+            long += &format!("\n## {}\n\n{HEAD}", family.display());
         }
         let path = path.display();
         let (what, source) = described(&read(&file))
@@ -50,6 +52,14 @@ pub fn the_tables_are_current(all: &[Recorded]) {
             first.unwrap_or_else(|| panic!("{path} has no broken variant"));
         let mistake = format!("`{}`, in {steps} steps: {}", broken.name, broken.about);
         let (name, holds) = (&correct.name, correct.properties(&correct.small).join("; "));
+        let strongest = variants.iter().filter_map(|it| {
+            let (_, variant) = it.scenario.name.split_once('/')?;
+            Some(format!(
+                "; strongest for `{variant}`: {}",
+                it.scenario.profile.as_ref()?.gives.join(", ")
+            ))
+        });
+        let holds = holds + &String::from_iter(strongest);
         let faults = survived(&report, name).into_iter().filter(|fault| *fault != Fault::None);
         let faults = faults.map(Fault::name).collect::<Vec<_>>().join(", ");
         let faults = faults.replace("split, isolate, one-way, bridge, ring", "partitions");
@@ -63,4 +73,9 @@ pub fn the_tables_are_current(all: &[Recorded]) {
     assert_eq!(short.lines().skip(2).count(), 10, "the README says that it shows ten");
     assert_part_current("models/README.md", "protocols", &long);
     assert_part_current("README.md", "protocols", &short);
+}
+
+/// `seedbed models` fails if a claim is wrong.
+pub fn each_memory_gives_what_it_claims(_: &[Recorded]) {
+    assert_current("reports/models.md", &written("models", &[], "models.md"));
 }

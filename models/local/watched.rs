@@ -1,0 +1,109 @@
+//! Locks that report their blocked calls, and find a deadlock in that report.
+//!
+//! A runtime can't see a deadlock among calls into another language. So these locks keep a table of
+//! who waits for whom (Coffman, Elphick and Shoshani, System deadlocks, 1971). Guarantees mutual
+//! exclusion, and that a call is refused exactly if its wait would close a cycle.
+//!
+//! Broken variants: a call does not enter itself in the table, so no cycle is found; and it stays
+//! there after it has its lock, so it is reported although it runs.
+
+use crate::sync::{Condvar, Mutex, MutexGuard, broken};
+
+/// Some locks, with the numbers from 0 on. Each task names itself with a number of its own.
+///
+/// ```
+/// use models::local::watched::{Blocked, Watched};
+///
+/// let locks = Watched::new(2);
+/// let held = locks.lock(7, 0).expect("it is free");
+/// assert_eq!(locks.lock(7, 0).unwrap_err(), [Blocked { task: 7, lock: 0, holder: 7 }]);
+/// drop(held);
+/// assert!(locks.report().is_empty() && locks.lock(7, 0).is_ok());
+/// ```
+#[derive(Debug)]
+pub struct Watched {
+    locks: usize,
+    table: Mutex<Table>,
+    freed: Condvar,
+}
+
+#[derive(Debug)]
+struct Table {
+    holders: Vec<Option<usize>>,
+    /// Tasks, and the locks that they wait for.
+    waiting: Vec<(usize, usize)>,
+}
+
+/// A call that waits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Blocked {
+    /// Who made it.
+    pub task: usize,
+    /// What it waits for.
+    pub lock: usize,
+    /// Who holds that.
+    pub holder: usize,
+}
+
+/// Releases its lock when it is dropped.
+#[derive(Debug)]
+#[must_use]
+pub struct Held<'a>(&'a Watched, usize);
+
+impl Watched {
+    /// So many free locks.
+    pub fn new(locks: usize) -> Self {
+        let table = Mutex::new(Table { holders: vec![None; locks], waiting: Vec::new() });
+        Watched { locks, table, freed: Condvar::new() }
+    }
+
+    /// Waits for a lock.
+    ///
+    /// # Errors
+    /// The calls that would wait for each other for ever, this one first.
+    ///
+    /// # Panics
+    /// If there is no such lock.
+    pub fn lock(&self, task: usize, lock: usize) -> Result<Held<'_>, Vec<Blocked>> {
+        assert!(lock < self.locks, "there is no lock {lock}");
+        let mut table = self.table();
+        while let Some(holder) = table.holders[lock] {
+            let next = |last: &Blocked| table.blocked().find(|it| it.task == last.holder);
+            let chain = std::iter::successors(Some(Blocked { task, lock, holder }), next);
+            let chain: Vec<_> = chain.take(self.locks).collect();
+            if chain.iter().any(|it| it.holder == task) {
+                return Err(chain);
+            }
+            table.waiting.extend((!broken("watched/unlisted")).then_some((task, lock)));
+            table = self.freed.wait(table).expect("nothing panics under this lock");
+            table.waiting.retain(|it| it.0 != task || broken("watched/stays-listed"));
+        }
+        table.holders[lock] = Some(task);
+        Ok(Held(self, lock))
+    }
+
+    /// The calls that wait now.
+    pub fn report(&self) -> Vec<Blocked> {
+        self.table().blocked().collect()
+    }
+
+    fn table(&self) -> MutexGuard<'_, Table> {
+        self.table.lock().expect("nothing panics under this lock")
+    }
+}
+
+impl Table {
+    fn blocked(&self) -> impl Iterator<Item = Blocked> {
+        let blocked = |&(task, lock): &(usize, usize)| {
+            Some(Blocked { task, lock, holder: self.holders[lock]? })
+        };
+        self.waiting.iter().filter_map(blocked)
+    }
+}
+
+impl Drop for Held<'_> {
+    fn drop(&mut self) {
+        self.0.table().holders[self.1] = None;
+        self.0.freed.notify_all();
+    }
+}

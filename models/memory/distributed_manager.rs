@@ -1,0 +1,283 @@
+//! Distributed shared memory without a central manager: a request finds the owner of its page.
+//!
+//! These are the fixed and the dynamic distributed manager of <cite>Li and Hudak, Memory coherence
+//! in shared virtual memory systems (TOCS 7(4), 1989)</cite>. The owner of a page knows its copies,
+//! and hands them over with the page. The new owner invalidates them before it writes.
+//!
+//! With *fixed* managers, node `page mod n` forwards each request to whoever asked last to write.
+//! With *dynamic* ones, each node has a *probable owner*. It forwards a request there, and takes
+//! the writer that asked for the probable owner from then on. A node that waits to write keeps
+//! requests until it is done.
+//!
+//! Guarantees: the memory is linearizable. A request to write reaches the owner, or the node that
+//! will own the page before it, in at most n - 1 steps. Links lose nothing, and are FIFO for fixed
+//! managers.
+
+use std::collections::{BTreeSet, VecDeque};
+
+use serde::{Deserialize, Serialize};
+
+use seedbed::judge::object::Kv;
+use seedbed::prelude::*;
+
+use super::dsm::{Access, Op, PageId, Ret, as_access};
+use super::variables::Data;
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    KeepsHint,
+    PassesOn,
+    LeavesCopies,
+    WritesEarly,
+    NoConfirm,
+}
+
+#[derive(Clone, Debug)]
+pub struct Config {
+    pub pages: PageId,
+    pub is_dynamic: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Request {
+    pub who: NodeId,
+    pub access: Access,
+    /// How often it was sent to find the owner. Only a property reads this.
+    pub steps: u8,
+}
+
+/// Each message comes after the number of its page.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Msg {
+    /// To a fixed manager.
+    Ask(Access),
+    Request(Request),
+    Copy(Data),
+    /// The page with its ownership, and who has copies.
+    Page(Data, Vec<NodeId>),
+    Invalidate,
+    /// A copy has arrived, or is dropped.
+    Done,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Page {
+    id: PageId,
+    access: Access,
+    data: Data,
+    /// The probable owner. It is this node itself exactly if it owns the page.
+    owner: NodeId,
+    /// At a fixed manager: who asked last to write.
+    last: NodeId,
+    copies: BTreeSet<NodeId>,
+    /// How many `Done` the owner waits for.
+    awaits: usize,
+    fault: Option<(CallId, Op)>,
+    queue: VecDeque<Request>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Processor(Vec<Page>);
+
+const FORWARDS: Marker<NodeId> = Marker::new("a request is forwarded");
+const INVALIDATES: Marker<PageId> = Marker::new("a copy is invalidated");
+
+fn manager(page: PageId, ctx: &Context<Processor>) -> NodeId {
+    NodeId(page % ctx.nodes().len() as u8)
+}
+
+impl Protocol for Processor {
+    types!(Config = Config, Msg = (PageId, Msg), Op = Op, Ret = Ret);
+
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        let page = |id| {
+            let owner = manager(id, ctx);
+            let access = if owner == ctx.me { Access::Write } else { Access::Nil };
+            let (data, copies, awaits, fault, queue) = Default::default();
+            Page { id, access, data, owner, last: owner, copies, awaits, fault, queue }
+        };
+        Processor((0..ctx.config.pages).map(page).collect())
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        match input {
+            Call(call, op) => self.0[usize::from(op.page())].call(call, op, ctx),
+            Recv(from, (page, msg)) => self.0[usize::from(page)].receive(from, msg, ctx),
+            Fired(()) | Cancel(_) => {}
+        }
+    }
+}
+
+impl Page {
+    fn call(&mut self, call: CallId, op: Op, ctx: &mut Context<Processor>) {
+        if self.fault.is_some() {
+            return ctx.fail(call);
+        }
+        self.fault = Some((call, op));
+        if self.access >= op.needs() || self.owner == ctx.me {
+            self.go_on(ctx);
+        } else if ctx.config.is_dynamic {
+            let request = Request { who: ctx.me, access: op.needs(), steps: 1 };
+            ctx.send(self.owner, (self.id, Msg::Request(request)));
+        } else {
+            ctx.send(manager(self.id, ctx), (self.id, Msg::Ask(op.needs())));
+        }
+    }
+
+    fn receive(&mut self, from: NodeId, msg: Msg, ctx: &mut Context<Processor>) {
+        match msg {
+            Msg::Ask(access) => {
+                let steps = u8::from(from != ctx.me) + u8::from(self.last != ctx.me);
+                ctx.send(self.last, (self.id, Msg::Request(Request { who: from, access, steps })));
+                if access == Access::Write {
+                    self.last = from;
+                }
+            }
+            Msg::Request(request) => self.queue.push_back(request),
+            Msg::Copy(data) => {
+                (self.access, self.data) = (Access::Read, data);
+                ctx.send(from, (self.id, Msg::Done));
+            }
+            Msg::Page(data, copies) => {
+                (self.access, self.data, self.owner) = (Access::Read, data, ctx.me);
+                self.copies.extend(copies);
+            }
+            Msg::Invalidate => {
+                ctx.mark(INVALIDATES, self.id);
+                self.access = Access::Nil;
+                ctx.send(from, (self.id, Msg::Done));
+            }
+            Msg::Done => self.awaits = self.awaits.saturating_sub(1),
+        }
+        self.go_on(ctx);
+    }
+
+    /// Serves the node's own fault as far as it can, and then the requests of others.
+    fn go_on(&mut self, ctx: &mut Context<Processor>) {
+        if self.wants_to_write() && self.owner == ctx.me && self.awaits == 0 {
+            self.copies.remove(&ctx.me);
+            self.awaits = if ctx.has(Bug::WritesEarly) { 0 } else { self.copies.len() };
+            ctx.broadcast(std::mem::take(&mut self.copies), (self.id, Msg::Invalidate));
+            if self.awaits == 0 {
+                self.access = Access::Write;
+            }
+        }
+        match self.fault.take_if(|(_, op)| self.access >= op.needs()) {
+            Some((call, Op::Read(_))) => ctx.reply(call, Ret::Value(self.data)),
+            Some((call, Op::Write(_, data))) => {
+                self.data = data;
+                ctx.reply(call, Ret::Done);
+            }
+            None => {}
+        }
+        while self.awaits == 0
+            && (!self.wants_to_write() || ctx.has(Bug::PassesOn))
+            && let Some(request) = self.queue.pop_front()
+        {
+            self.serve(request, ctx);
+        }
+    }
+
+    fn wants_to_write(&self) -> bool {
+        matches!(self.fault, Some((_, Op::Write(..))))
+    }
+
+    fn serve(&mut self, request: Request, ctx: &mut Context<Processor>) {
+        let Request { who, access, steps } = request;
+        if self.owner != ctx.me {
+            ctx.mark(FORWARDS, who);
+            let steps = steps.saturating_add((access == Access::Write).into());
+            ctx.send(self.owner, (self.id, Msg::Request(Request { steps, ..request })));
+            if access == Access::Write && !ctx.has(Bug::KeepsHint) {
+                self.owner = who;
+            }
+        } else if access == Access::Write {
+            let copies = std::mem::take(&mut self.copies).into_iter();
+            let copies = copies.filter(|_| !ctx.has(Bug::LeavesCopies)).collect();
+            ctx.send(who, (self.id, Msg::Page(self.data, copies)));
+            (self.access, self.owner) = (Access::Nil, who);
+        } else {
+            self.copies.insert(who);
+            (self.access, self.awaits) = (Access::Read, usize::from(!ctx.has(Bug::NoConfirm)));
+            ctx.send(who, (self.id, Msg::Copy(self.data)));
+        }
+    }
+}
+
+const COHERENT: &str = "one writer or many readers";
+const SHORT: &str = "the owner is found in n - 1 steps";
+
+fn base() -> Scenario<Processor> {
+    Scenario::<Processor>::with_config(Config { pages: 1, is_dynamic: true })
+        .named("dsm/dynamic-manager")
+        .about("Requests follow probable owners, and shorten the way for the next one.")
+        .small(|world| world.clients(3).calls(2))
+        .large(|world| world.nodes(4).clients(4).calls(12).partitions(2).pauses(2))
+        .configure(|config, world| config.pages = (world.nodes / 2).max(1) as PageId)
+        .each_pair(COHERENT, |one, other| {
+            let mut pages = one.0.iter().zip(&other.0);
+            pages.all(|(our, their)| our.access != Access::Write || their.access == Access::Nil)
+        })
+        .monitor(SHORT, 0, |nodes: &mut u8, event| {
+            match event {
+                Event::Booted(node) => *nodes = (*nodes).max(node.0 + 1),
+                Event::Sent(_, _, (_, Msg::Request(it))) if it.steps >= *nodes => {
+                    return Err(format!("the request of {} takes step {}", it.who, it.steps));
+                }
+                _ => {}
+            }
+            Ok(())
+        })
+        .deployable()
+}
+
+/// Each node has a client that writes and reads in turn.
+pub fn scenarios() -> Vec<Scenario<Processor>> {
+    let dynamic = base()
+        .workload(|client| {
+            let page = (client.number / 3) as PageId % client.config.pages;
+            let writes = (client.id + client.number) % 2 == 1;
+            (client.node(), if writes { Op::Write(page, client.unique()) } else { Op::Read(page) })
+        })
+        .linearizable_as(Kv, as_access)
+        .covers([FORWARDS.name, INVALIDATES.name]);
+    let writers = base()
+        .variant("dynamic-writers")
+        .about("All write one page at once, and no request chases it.")
+        .workload(|client| (client.node(), Op::Write(0, 1)))
+        .calls(3)
+        .unaffected(["ring"], "a write returns nothing")
+        .covers([FORWARDS.name]);
+    vec![
+        dynamic
+            .clone()
+            .gives(&["linearizable"], Kv, as_access)
+            .costs("Read", (5, 4), "n - 1 messages to find the owner (Li and Hudak), and 2")
+            .costs("Write", (10, 6), "n - 1, the page, and 2 for each copy"),
+        dynamic
+            .breaks(Bug::LeavesCopies, COHERENT)
+            .about("A new owner does not learn who has copies."),
+        dynamic
+            .breaks(Bug::WritesEarly, COHERENT)
+            .about("An owner writes before all copies are dropped."),
+        dynamic
+            .breaks(Bug::NoConfirm, COHERENT)
+            .about("An invalidation overtakes the copy that it is for."),
+        writers.clone(),
+        writers
+            .breaks(Bug::KeepsHint, SHORT)
+            .about("Who forwards a request keeps its hint: the request chases the page."),
+        writers
+            .breaks(Bug::PassesOn, SHORT)
+            .about("Who waits for the page forwards requests: they go in a circle."),
+        dynamic
+            .variant("fixed-manager")
+            .about("Each page has its own manager, which knows the next owner.")
+            .with(|config| config.is_dynamic = false)
+            .fifo()
+            .covers([INVALIDATES.name])
+            .gives(&["linearizable"], Kv, as_access)
+            .costs("Read", (4, 3), "2 messages to find the owner (Li and Hudak), and 2")
+            .costs("Write", (9, 5), "2, the page, and 2 for each copy"),
+    ]
+}

@@ -1,0 +1,324 @@
+//! Eager release consistency: a release waits until every copy has what was written before it.
+//!
+//! This is the write-shared protocol of <cite>Carter, Bennett and Zwaenepoel, Implementation and
+//! performance of Munin (SOSP 1991)</cite>. Every node has a copy of every page, and one process.
+//! Reads and writes are local. The first write to a page makes a [twin](crate::parts::twin), and
+//! puts the page into the *delayed update queue*. A release or a barrier flushes that queue: it
+//! sends the diffs to all copies, and waits for their acknowledgements. Only then does the lock go
+//! back to node 0, which manages the locks and the barrier.
+//!
+//! Guarantees: programs without races see a sequential memory. Unlike under lazy release
+//! consistency, a release reaches even those who never acquire its lock. The price is that it waits
+//! for everybody: while a partition lasts, no release with changes returns, on either side. It runs
+//! over [reliable] links, so losses, partitions, pauses and crashes only delay it.
+
+use serde::{Deserialize, Serialize};
+
+use seedbed::judge::object::Kv;
+use seedbed::prelude::*;
+use seedbed::scenario::Property;
+
+use crate::parts::reliable::{self, Reliable};
+use crate::parts::twin::{Diff, Twinned, WORDS};
+use crate::parts::worlds;
+
+use super::release::{self, Generation, Lock, Op, RACE_FREE, Ret};
+use super::variables::Var;
+
+const MANAGER: NodeId = NodeId(0);
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    NoAcks,
+    WholePages,
+    /// A release waits for acknowledgements only until a time-out.
+    Hasty,
+    BareBarrier,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Config {
+    /// The number of variables, and of locks.
+    pub vars: Var,
+    /// When an acknowledgement is overdue.
+    pub timeout: u32,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Msg {
+    Update(Diff),
+    Updated,
+    Acquire(Lock),
+    Grant(Lock, Generation),
+    Release(Lock),
+    Arrive,
+    Depart,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+struct Token {
+    /// The grant that this node holds.
+    held: Option<Generation>,
+    /// At the manager: the number of grants, and the holder before those who wait.
+    grants: Generation,
+    queue: Vec<NodeId>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct EagerRelease {
+    pages: Vec<Twinned>,
+    /// The delayed update queue: the pages that were written since the last release.
+    delayed: Vec<u8>,
+    /// How many acknowledgements are missing.
+    unacked: usize,
+    open: Option<(CallId, Op)>,
+    tokens: Vec<Token>,
+    /// At the manager: how many are at the barrier.
+    arrived: usize,
+}
+
+const MERGES: Marker<NodeId> = Marker::new("a diff is merged into a page that is being written");
+const WAITS: Marker<Lock> = Marker::new("a process waits for a lock");
+
+impl Protocol for EagerRelease {
+    types!(Config = Config, Msg = Msg, Op = Op, Ret = Ret);
+
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        let pages = (0..ctx.config.vars.div_ceil(WORDS)).map(Twinned::new).collect();
+        let tokens = vec![Token::default(); ctx.config.vars.into()];
+        EagerRelease { pages, tokens, ..EagerRelease::default() }
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        match input {
+            // After a crash, the same call takes the place of the one that was open.
+            Call(call, op) if let Some(open) = &mut self.open => match open.1 == op {
+                true => open.0 = call,
+                false => ctx.fail(call),
+            },
+            Call(call, Op::Read(var)) => {
+                ctx.reply(call, Ret::Value(self.pages[usize::from(var / WORDS)].read(var)))
+            }
+            Call(call, Op::Write(var, data)) => {
+                let page = &mut self.pages[usize::from(var / WORDS)];
+                self.delayed.extend((!page.is_dirty()).then_some(var / WORDS));
+                page.write(var, data);
+                ctx.reply(call, Ret::Done);
+            }
+            Call(call, op @ Op::Acquire(lock)) => match self.token(lock).held {
+                Some(grant) => ctx.reply(call, Ret::Acquired(grant)),
+                None => {
+                    self.open = Some((call, op));
+                    self.send(MANAGER, Msg::Acquire(lock), ctx);
+                }
+            },
+            Call(call, op) => {
+                self.open = Some((call, op));
+                if op == Op::Barrier && ctx.has(Bug::BareBarrier) || !self.flush(ctx) {
+                    self.flushed(ctx);
+                }
+            }
+            Recv(from, Msg::Update(diff)) => {
+                if diff.keys().any(|var| self.delayed.contains(&(var / WORDS))) {
+                    ctx.mark(MERGES, from);
+                }
+                self.pages.iter_mut().for_each(|page| page.apply(&diff));
+                ctx.send(from, Msg::Updated);
+            }
+            Recv(_, Msg::Updated) if self.unacked != 1 => {
+                self.unacked = self.unacked.saturating_sub(1)
+            }
+            Recv(_, Msg::Updated) | Fired(()) => self.flushed(ctx),
+            Recv(from, Msg::Acquire(lock)) => {
+                self.token(lock).queue.push(from);
+                match self.token(lock).queue.len() {
+                    1 => self.grant(lock, ctx),
+                    _ => ctx.mark(WAITS, lock),
+                }
+            }
+            Recv(_, Msg::Release(lock)) => {
+                self.token(lock).queue.remove(0);
+                self.grant(lock, ctx);
+            }
+            Recv(_, Msg::Grant(lock, grant)) => {
+                self.token(lock).held = Some(grant);
+                self.reply(Ret::Acquired(grant), ctx);
+            }
+            Recv(_, Msg::Arrive) => {
+                self.arrived = (self.arrived + 1) % ctx.nodes().len();
+                if self.arrived == 0 {
+                    ctx.nodes().for_each(|node| self.send(node, Msg::Depart, ctx));
+                }
+            }
+            Recv(_, Msg::Depart) => self.reply(Ret::Done, ctx),
+            Cancel(_) => {}
+        }
+    }
+}
+
+impl EagerRelease {
+    /// Sends the delayed updates. Returns whether there are acknowledgements to wait for.
+    fn flush(&mut self, ctx: &mut Context<Self>) -> bool {
+        let mut diff = Diff::new();
+        for page in self.delayed.drain(..) {
+            diff.extend(self.pages[usize::from(page)].diff(ctx.has(Bug::WholePages)));
+        }
+        if !diff.is_empty() {
+            ctx.broadcast(ctx.others(), Msg::Update(diff));
+            self.unacked = if ctx.has(Bug::NoAcks) { 0 } else { ctx.others().count() };
+            if ctx.has(Bug::Hasty) {
+                ctx.arm((), ctx.config.timeout);
+            }
+        }
+        self.unacked > 0
+    }
+
+    /// Goes on with a release or a barrier.
+    fn flushed(&mut self, ctx: &mut Context<Self>) {
+        self.unacked = 0;
+        ctx.disarm(());
+        let open = self.open;
+        match open {
+            Some((_, Op::Release(lock))) if let Some(grant) = self.token(lock).held.take() => {
+                self.reply(Ret::Released(grant), ctx);
+                self.send(MANAGER, Msg::Release(lock), ctx);
+            }
+            Some((_, Op::Barrier)) => self.send(MANAGER, Msg::Arrive, ctx),
+            _ => self.reply(Ret::Done, ctx),
+        }
+    }
+
+    fn grant(&mut self, lock: Lock, ctx: &mut Context<Self>) {
+        let token = self.token(lock);
+        if let Some(&next) = token.queue.first() {
+            token.grants += 1;
+            let grant = Msg::Grant(lock, token.grants);
+            self.send(next, grant, ctx);
+        }
+    }
+
+    /// A node needs no message to itself.
+    fn send(&mut self, to: NodeId, msg: Msg, ctx: &mut Context<Self>) {
+        if to == ctx.me { self.step(Recv(to, msg), ctx) } else { ctx.send(to, msg) }
+    }
+
+    fn reply(&mut self, ret: Ret, ctx: &mut Context<Self>) {
+        self.open.take().into_iter().for_each(|(call, _)| ctx.reply(call, ret));
+    }
+
+    fn token(&mut self, lock: Lock) -> &mut Token {
+        &mut self.tokens[usize::from(lock)]
+    }
+}
+
+fn base() -> Scenario<Reliable<EagerRelease>> {
+    release::with_processes(reliable::scenario::<EagerRelease>(Config::default()))
+        .named("eager-release/munin")
+        .small(|world| world.nodes(2).calls(6))
+        .large(|world| world.nodes(4).clients(4).calls(24).partitions(2).pauses(2))
+        .configure(|config, world| {
+            (config.vars, config.timeout) = (world.nodes.max(2) as Var, worlds::timeout(world));
+        })
+        .deployable()
+}
+
+/// Node 1 writes under a lock, and the later nodes read under it. The manager only has a copy.
+fn lossy() -> Scenario<Reliable<EagerRelease>> {
+    base()
+        .variant("lossy")
+        .about("A partition drops an update: the release waits until it has arrived.")
+        .small(|world| worlds::cut(world).nodes(3).clients(3).calls(3).pause(1))
+        .large(|world| worlds::rough(world).calls(12))
+        .fifo()
+        .workload(|client| {
+            let access = if client.id == 1 { Op::Write(0, client.unique()) } else { Op::Read(0) };
+            let op = match client.last {
+                Some((op, Outcome::Unknown)) => *op,
+                Some((Op::Acquire(_), _)) => access,
+                Some((Op::Read(_) | Op::Write(..), _)) => Op::Release(0),
+                _ => Op::Acquire(0),
+            };
+            (client.id > 0).then_some((client.node(), op))
+        })
+        .property(release::race_free())
+        .covers([reliable::SENDS_AGAIN.name])
+}
+
+fn racy_reads() -> Scenario<Reliable<EagerRelease>> {
+    base()
+        .variant("racy-reads")
+        .about("If reads race, the memory is not sequential, but a release reaches everybody.")
+        .calls(8)
+        .workload(release::racy)
+        .property(Property::labelled("release-sc", Kv, release::as_called, release::label))
+        .gives_labelled(
+            &["processor", "weak-ordering"],
+            Kv,
+            release::as_called,
+            Some(release::label),
+        )
+        .costs("Acquire", (3, 3), "3 messages (Keleher, Cox and Zwaenepoel)")
+        .costs("Release", (7, 2), "2 for each other copy, and the lock")
+        .costs("Read", (0, 0), "local")
+        .costs("Write", (0, 0), "local")
+}
+
+fn racy_writes() -> Scenario<Reliable<EagerRelease>> {
+    base()
+        .variant("racy-writes")
+        .about("If writes race, too, the copies may differ for ever.")
+        .calls(8)
+        .workload(release::wild)
+        .property(Property::labelled("lazy-release", Kv, release::as_called, release::label))
+        .gives_labelled(&["pram", "lazy-release"], Kv, release::as_called, Some(release::label))
+}
+
+pub fn scenarios() -> Vec<Scenario<Reliable<EagerRelease>>> {
+    let munin = base()
+        .about("A release sends diffs to all copies, and waits: race-free programs see one order.")
+        .workload(release::locked)
+        .property(release::race_free())
+        .covers([MERGES.name, WAITS.name]);
+    let barriers = munin
+        .variant("barriers")
+        .about("A barrier flushes like a release.")
+        .calls(4)
+        .workload(release::phased)
+        .large(|world| world.calls(12))
+        .unaffected(["bridge", "ring"], "barriers decide what each read returns")
+        .covers([MERGES.name]);
+    let paused = lossy()
+        .variant("paused")
+        .about("A node with a copy pauses: the release waits for it.")
+        .small(|world| world.partitions(0).pauses(1))
+        .covers([reliable::COMES_TWICE.name]);
+    vec![
+        munin.clone(),
+        munin.breaks(Bug::NoAcks, RACE_FREE).about("The lock overtakes the update."),
+        munin
+            .breaks(Bug::WholePages, RACE_FREE)
+            .about("Whole pages are sent: a neighbour's word is overwritten."),
+        barriers.clone(),
+        barriers
+            .breaks(Bug::BareBarrier, RACE_FREE)
+            .about("A barrier leaves updates in the queue."),
+        lossy(),
+        lossy()
+            .breaks(Bug::Hasty, RACE_FREE)
+            .about("A release stops waiting for a node that is cut off."),
+        paused.clone(),
+        paused
+            .breaks(Bug::Hasty, RACE_FREE)
+            .named("eager-release/hasty-paused")
+            .about("A paused node gets the lock before the update."),
+        lossy()
+            .variant("crashes")
+            .about("Nodes restart with their pages, twins and locks.")
+            .small(|world| world.partitions(0).crashes(1))
+            .large(worlds::crashing)
+            .may_block()
+            .covers([reliable::RECOVERS.name]),
+        racy_reads(),
+        racy_writes(),
+    ]
+}

@@ -1,0 +1,266 @@
+//! Replicas that take every call themselves, and gossip: the protocol of `causal.rs` and
+//! `sessions.rs`.
+//!
+//! A replica keeps a log of writes on disk, each with the vector clock of what came before it. It
+//! sends a new write to all others. Where that may be lost, the replicas take turns to tell their
+//! clocks, and get what they miss (Ladin, Liskov, Shrira and Ghemawat, TOCS 1992). Each answer has
+//! a *token*: the clock of what its client has seen. A read with that token waits until its replica
+//! has all of it.
+//!
+//! As a cache, a replica keeps only some values, and each for some time. It still knows that they
+//! were written, so a read misses, and never falls back to an older value.
+
+use serde::{Deserialize, Serialize};
+
+use seedbed::prelude::*;
+use seedbed::scenario::Client;
+
+use crate::parts::vector_clock::{self, Clock};
+use crate::parts::worlds;
+
+use super::variables::{self, Called, Data, Var};
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    NoWait,
+    Rumors,
+    ReadsAtOnce,
+    ForgetsReads,
+    OwnStamp,
+    ComesBack,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Config {
+    /// Whether a write is applied only after all that came before it. Else only after the earlier
+    /// ones of its replica.
+    pub is_causal: bool,
+    /// Whether all replicas choose the same of concurrent writes. Else each takes the last that
+    /// came.
+    pub converges: bool,
+    /// The time of a turn to gossip; `None` if no message is lost.
+    pub turn: Option<u32>,
+    /// How many values a replica keeps, and how long.
+    pub capacity: Option<usize>,
+    pub expiry: Option<u32>,
+}
+
+/// Some writes: their vector clock, and a Lamport time above theirs.
+pub type Token = (Clock, u32);
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Write {
+    origin: NodeId,
+    /// How many writes its replica had taken before.
+    number: u32,
+    after: Token,
+    var: Var,
+    /// `None` once it is evicted or has expired.
+    data: Option<Data>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Msg {
+    Writes(Vec<Write>),
+    Has(Clock),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Timer {
+    Gossip,
+    /// The value at this place of the log expires.
+    Expire(usize),
+}
+
+/// Each call has its client's last token.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Op {
+    Read(Var, Token),
+    Write(Var, Data, Token),
+}
+
+/// What a read has found, if it is no miss; and the new token.
+pub type Ret = (Option<Data>, Token);
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Replica {
+    log: Vec<Write>,
+    clock: Clock,
+    /// The writes that came too early, and the calls that did.
+    early: Vec<Write>,
+    waiting: Vec<(CallId, Op)>,
+}
+
+pub const HOLDS_BACK: Marker<NodeId> = Marker::new("a write waits for an earlier one");
+pub const WAITS: Marker<NodeId> = Marker::new("a call waits for its token");
+pub const REPAIRS: Marker<NodeId> = Marker::new("gossip brings a write");
+pub const EVICTS: Marker<Var> = Marker::new("a value is evicted");
+pub const EXPIRES: Marker<Var> = Marker::new("a value expires");
+
+impl Protocol for Replica {
+    types!(Config = Config, Msg = Msg, Timer = Timer, Disk = Vec<Write>, Op = Op, Ret = Ret);
+
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        let mut replica = Replica::default();
+        ctx.disk().clone().into_iter().for_each(|write| replica.apply(write, ctx));
+        if let Some(turn) = ctx.config.turn.filter(|_| !ctx.has(Bug::Rumors)) {
+            ctx.arm(Timer::Gossip, turn * (u32::from(ctx.me.0) + 1));
+        }
+        replica
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        match input {
+            Call(call, op) => self.waiting.push((call, op)),
+            Cancel(call) => self.waiting.retain(|(open, _)| *open != call),
+            Recv(_, Msg::Writes(writes)) => self.take(writes, ctx),
+            Recv(from, Msg::Has(clock)) => {
+                let missing = self.log.iter().filter(|it| !it.is_in(&clock));
+                let missing: Vec<_> = missing.cloned().collect();
+                if !missing.is_empty() {
+                    ctx.mark(REPAIRS, from);
+                    ctx.send(from, Msg::Writes(missing));
+                }
+            }
+            Fired(Timer::Gossip) => {
+                ctx.broadcast(ctx.others(), Msg::Has(self.clock.clone()));
+                ctx.arm(Timer::Gossip, ctx.config.turn.unwrap_or(1) * ctx.nodes().len() as u32);
+            }
+            Fired(Timer::Expire(place)) => {
+                ctx.mark(EXPIRES, self.log[place].var);
+                self.log[place].data = None;
+                self.save(ctx);
+            }
+        }
+        for (call, op) in std::mem::take(&mut self.waiting) {
+            self.serve(call, op, ctx);
+        }
+    }
+}
+
+impl Write {
+    fn is_in(&self, clock: &Clock) -> bool {
+        self.number < vector_clock::of(clock, self.origin)
+    }
+}
+
+impl Replica {
+    fn serve(&mut self, call: CallId, op: Op, ctx: &mut Context<Self>) {
+        let (Op::Read(_, token) | Op::Write(.., token)) = &op;
+        let must_wait = ctx.config.is_causal || matches!(op, Op::Read(..));
+        if must_wait && !ctx.has(Bug::ReadsAtOnce) && !vector_clock::covers(&self.clock, &token.0) {
+            ctx.mark(WAITS, ctx.me);
+            return self.waiting.push((call, op));
+        }
+        let time = self.log.iter().map(|it| it.after.1 + 1).max().unwrap_or(0);
+        let mut seen = (token.0.clone(), token.1.max(time));
+        vector_clock::merge(&mut seen.0, &self.clock);
+        match op {
+            Op::Read(var, token) => {
+                let data = self.read(var, ctx.config.converges, ctx.has(Bug::ComesBack));
+                ctx.reply(call, (data, if ctx.has(Bug::ForgetsReads) { token } else { seen }));
+            }
+            Op::Write(var, data, _) => {
+                let after =
+                    if ctx.has(Bug::OwnStamp) { (self.clock.clone(), time) } else { seen.clone() };
+                let number = vector_clock::tick(&mut seen.0, ctx.me) - 1;
+                let write = Write { origin: ctx.me, number, after, var, data: Some(data) };
+                self.apply(write.clone(), ctx);
+                self.save(ctx);
+                ctx.broadcast(ctx.others(), Msg::Writes(vec![write]));
+                ctx.reply(call, (None, (seen.0, seen.1 + 1)));
+            }
+        }
+    }
+
+    /// The value of a variable. With the bug `forgets`, a write is gone together with its value.
+    pub fn read(&self, var: Var, converges: bool, forgets: bool) -> Option<Data> {
+        let writes = self.log.iter().filter(|it| it.var == var);
+        let stamp = |it: &Write| converges.then(|| (it.after.1, it.origin));
+        let last = writes.max_by_key(|it| (forgets && it.data.is_some(), stamp(it)));
+        last.map_or(Some(0), |write| write.data)
+    }
+
+    /// Applies each write as soon as those are applied that it has to wait for.
+    fn take(&mut self, writes: Vec<Write>, ctx: &mut Context<Self>) {
+        for write in writes {
+            self.early.retain(|other| *other != write);
+            self.early.push(write);
+        }
+        let is_causal = ctx.config.is_causal && !ctx.has(Bug::NoWait);
+        let is_next = |it: &Write, clock: &Clock| {
+            it.number == vector_clock::of(clock, it.origin)
+                && (!is_causal || vector_clock::covers(clock, &it.after.0))
+        };
+        while let Some(place) = self.early.iter().position(|it| is_next(it, &self.clock)) {
+            let write = self.early.remove(place);
+            self.apply(write, ctx);
+        }
+        self.early.retain(|it| !it.is_in(&self.clock));
+        self.early.iter().for_each(|it| ctx.mark(HOLDS_BACK, it.origin));
+        self.save(ctx);
+    }
+
+    fn apply(&mut self, write: Write, ctx: &mut Context<Self>) {
+        if let (Some(expiry), Some(_)) = (ctx.config.expiry, write.data) {
+            ctx.arm(Timer::Expire(self.log.len()), expiry);
+        }
+        vector_clock::tick(&mut self.clock, write.origin);
+        self.log.push(write);
+        let mut kept = self.log.iter_mut().enumerate().rev().filter(|(_, it)| it.data.is_some());
+        if let Some((place, oldest)) = ctx.config.capacity.and_then(|most| kept.nth(most)) {
+            ctx.mark(EVICTS, oldest.var);
+            ctx.disarm(Timer::Expire(place));
+            oldest.data = None;
+        }
+    }
+
+    fn save(&self, ctx: &mut Context<Self>) {
+        if *ctx.disk() != self.log {
+            ctx.save(self.log.clone());
+            ctx.sync();
+        }
+    }
+}
+
+/// A call in the form for the judges. A miss says nothing.
+pub fn as_access(op: &Op, ret: Option<&Ret>) -> Option<Called> {
+    match op {
+        Op::Write(var, data, _) => Some(variables::write(*var, *data, ret.is_some())),
+        Op::Read(var, _) => Some(variables::read(*var, Some(ret?.0?))),
+    }
+}
+
+/// A client's next call. If it goes from replica to replica, it takes its token along.
+pub fn call(client: &Client<'_, Replica>, (writes, var): (bool, Var), roams: bool) -> (NodeId, Op) {
+    let token = match client.last {
+        Some((_, Outcome::Ok((_, token)))) if roams => token.clone(),
+        _ => Token::default(),
+    };
+    let op = if writes { Op::Write(var, client.unique(), token) } else { Op::Read(var, token) };
+    // It moves after each of its first calls, and then after every fourth.
+    let moves = if roams { client.number.min(2) + client.number / 4 } else { 0 };
+    (NodeId((u32::from(client.id + moves) % client.params.nodes) as u8), op)
+}
+
+/// Replicas in a large world with every fault.
+pub fn scenario(config: Config) -> Scenario<Replica> {
+    Scenario::<Replica>::with_config(config)
+        .small(|world| worlds::cut(world).partitions(0).pause(1))
+        .large(|world| worlds::crashing(worlds::rough(world)).delay(0..=8))
+        .large(|world| world.nodes(3).clients(3).calls(12))
+        .configure(|config, world| {
+            config.turn = worlds::loses(world).then(|| worlds::timeout(world))
+        })
+        .needs("a capacity of at least one value", |config, _| config.capacity != Some(0))
+        .deployable()
+}
+
+/// The same as a cache.
+pub fn cache(scenario: &Scenario<Replica>) -> Scenario<Replica> {
+    let sized = |config: &mut Config, world: &Params| {
+        config.capacity.get_or_insert(world.calls.div_ceil(4) as usize);
+        config.expiry.get_or_insert(worlds::timeout(world));
+    };
+    scenario.variant("cache").configure(sized).covers([EVICTS.name, EXPIRES.name])
+}

@@ -1,0 +1,226 @@
+//! Barriers for lazy release consistency, at which old diffs are collected.
+//!
+//! As in <cite>Keleher, Cox, Dwarkadas and Zwaenepoel, TreadMarks (USENIX 1994)</cite>, each node
+//! that arrives sends its write notices to node 0, which hands all of them to everybody. If there
+//! are too many, each node then makes its pages valid. Once all have done so, nobody will ask for
+//! an old diff again, and all diffs and notices are dropped.
+//!
+//! Guarantees, over links that lose nothing: after a barrier, each node sees all writes before it,
+//! and keeps no more than a limited number of intervals.
+
+use serde::{Deserialize, Serialize};
+
+use seedbed::judge::object::Kv;
+use seedbed::prelude::*;
+use seedbed::protocol::{Effect, Layer};
+use seedbed::scenario::Property;
+
+use crate::memory::release::{self, Op, RACE_FREE, Ret};
+use crate::parts::vector_clock;
+
+use super::{Clock, Intervals, LazyRelease};
+
+const MANAGER: NodeId = NodeId(0);
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    BareBarrier,
+    CollectsEarly,
+    NeverCollects,
+}
+
+#[derive(Clone, Debug)]
+pub struct Config {
+    pub memory: super::Config,
+    /// A barrier collects if there are more intervals.
+    pub intervals_max: usize,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Msg {
+    Memory(super::Msg),
+    Arrive(Intervals),
+    Depart(Intervals),
+    /// All pages of the sender are valid.
+    Valid,
+    Collect,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct WithBarriers {
+    memory: LazyRelease,
+    open: Option<CallId>,
+    validates: bool,
+    /// At the manager: how many nodes it has heard from, and their notices.
+    heard: usize,
+    notices: Intervals,
+}
+
+const COLLECTS: Marker<u32> = Marker::new("diffs are collected");
+const KEEPS: Marker<u32> = Marker::new("intervals are kept beyond a barrier");
+
+const LAYER: Layer<WithBarriers, LazyRelease> =
+    Layer { config: |it| &it.memory, disk: |it| it, timer: |_| None };
+
+impl Protocol for WithBarriers {
+    types!(Config = Config, Msg = Msg, Op = Op, Ret = Ret);
+
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        let (memory, _) = ctx.within(&LAYER, LazyRelease::boot);
+        WithBarriers { memory, open: None, validates: false, heard: 0, notices: Intervals::new() }
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        match input {
+            Call(call, Op::Acquire(lock)) => self.pass(Call(call, super::Op::Acquire(lock)), ctx),
+            Call(call, Op::Release(lock)) => self.pass(Call(call, super::Op::Release(lock)), ctx),
+            Call(call, Op::Read(var)) => self.pass(Call(call, super::Op::Read(var)), ctx),
+            Call(call, Op::Write(var, it)) => self.pass(Call(call, super::Op::Write(var, it)), ctx),
+            Cancel(call) => self.pass(Cancel(call), ctx),
+            Recv(from, Msg::Memory(msg)) => self.pass(Recv(from, msg), ctx),
+            Call(call, Op::Barrier) => {
+                self.open = Some(call);
+                self.within(ctx, |memory, ctx| memory.end_interval(ctx));
+                let mut own = self.memory.intervals.clone();
+                own.retain(|(writer, _), _| *writer == ctx.me && !ctx.has(Bug::BareBarrier));
+                ctx.send(MANAGER, Msg::Arrive(own));
+            }
+            Recv(_, Msg::Arrive(notices)) => {
+                self.notices.extend(notices);
+                if self.hears_last(ctx) {
+                    ctx.broadcast(ctx.nodes(), Msg::Depart(std::mem::take(&mut self.notices)));
+                }
+            }
+            Recv(_, Msg::Depart(mut news)) => {
+                self.validates =
+                    news.len() > ctx.config.intervals_max && !ctx.has(Bug::NeverCollects);
+                let mut clock = Clock::new();
+                news.values().for_each(|it| vector_clock::merge(&mut clock, &it.clock));
+                news.retain(|id, _| !self.memory.intervals.contains_key(id));
+                self.within(ctx, |memory, ctx| memory.learn(MANAGER, &clock, news, ctx));
+                if !self.validates {
+                    self.depart(ctx);
+                }
+            }
+            Recv(_, Msg::Valid) if self.hears_last(ctx) => ctx.broadcast(ctx.nodes(), Msg::Collect),
+            Recv(_, Msg::Collect) => {
+                self.collect(ctx);
+                self.depart(ctx);
+            }
+            Recv(_, Msg::Valid) | Fired(()) => {}
+        }
+        let mut pages = 0..self.memory.pages.len() as u8;
+        if self.validates
+            && self.within(ctx, |memory, ctx| pages.all(|id| memory.validate(id, ctx)))
+        {
+            self.validates = false;
+            ctx.send(MANAGER, Msg::Valid);
+            if ctx.has(Bug::CollectsEarly) {
+                self.collect(ctx);
+            }
+        }
+    }
+}
+
+impl WithBarriers {
+    fn hears_last(&mut self, ctx: &Context<Self>) -> bool {
+        self.heard = (self.heard + 1) % ctx.nodes().len();
+        self.heard == 0
+    }
+
+    fn depart(&mut self, ctx: &mut Context<Self>) {
+        ctx.mark(KEEPS, self.memory.intervals.len() as u32);
+        self.open.take().into_iter().for_each(|call| ctx.reply(call, Ret::Done));
+    }
+
+    fn collect(&mut self, ctx: &mut Context<Self>) {
+        ctx.mark(COLLECTS, self.memory.diffs.len() as u32);
+        self.memory.diffs.clear();
+        self.memory.intervals.clear();
+    }
+
+    fn pass(&mut self, input: Input<LazyRelease>, ctx: &mut Context<Self>) {
+        self.within(ctx, |memory, ctx| memory.step(input, ctx));
+    }
+
+    fn within<T>(
+        &mut self,
+        ctx: &mut Context<Self>,
+        step: impl FnOnce(&mut LazyRelease, &mut Context<LazyRelease>) -> T,
+    ) -> T {
+        let (result, effects) = ctx.within(&LAYER, |ctx| step(&mut self.memory, ctx));
+        for effect in effects {
+            match effect {
+                Effect::Send(to, msg) => ctx.send(to, Msg::Memory(msg)),
+                Effect::Reply(call, outcome) => ctx.put(Effect::Reply(call, outcome)),
+                Effect::Mark(mark) => ctx.put(Effect::Mark(mark)),
+                _ => unreachable!("the memory has no timers and no disk"),
+            }
+        }
+        result
+    }
+}
+
+const BOUNDED: &str = "few intervals are kept";
+
+pub fn scenarios() -> Vec<Scenario<WithBarriers>> {
+    let config = Config { memory: super::Config::correct(), intervals_max: 0 };
+    let base = release::with_processes(Scenario::<WithBarriers>::with_config(config))
+        .named("lazy-release/barriers")
+        .small(|world| world.nodes(2).calls(8))
+        .large(|world| world.nodes(4).clients(4).calls(24).partitions(2).pauses(2))
+        .configure(|config, world| {
+            (config.memory.vars, config.intervals_max) =
+                (world.nodes as u8, world.calls as usize / 6 * 2);
+        })
+        .deployable();
+    let barriers = base
+        .clone()
+        .about("Barriers carry all write notices, and collect the diffs.")
+        .calls(4)
+        .workload(release::phased)
+        .large(|world| world.calls(12))
+        .unaffected(["bridge", "ring"], "barriers decide what each read returns")
+        .property(release::race_free())
+        .monitor_nodes(BOUNDED, (), |(), event, node| match (event, node) {
+            (Event::Marked(_, mark), Some(node))
+                if mark.of(KEEPS) > Some(node.config.intervals_max as u32) =>
+            {
+                Err(format!("{} keeps {} intervals", node.id, mark.value))
+            }
+            _ => Ok(()),
+        })
+        .covers([COLLECTS.name, super::ON_DEMAND.name]);
+    vec![
+        barriers.clone(),
+        barriers.breaks(Bug::BareBarrier, RACE_FREE).about("A barrier carries no write notices."),
+        barriers
+            .breaks(Bug::CollectsEarly, RACE_FREE)
+            .about("A node drops its diffs before all others have fetched them."),
+        barriers.breaks(Bug::NeverCollects, BOUNDED).about("Diffs and notices pile up."),
+        base.variant("racy-reads")
+            .about("If reads race, a release reaches only who acquires that lock.")
+            .workload(release::racy)
+            .property(Property::labelled("lazy-release", Kv, release::as_called, release::label))
+            .gives_labelled(
+                &["processor", "causal", "causal-convergence", "lazy-release"],
+                Kv,
+                release::as_called,
+                Some(release::label),
+            )
+            .costs("Acquire", (3, 3), "3 messages (Keleher, Cox and Zwaenepoel)")
+            .costs("Release", (0, 0), "none")
+            .costs("Read", (6, 2), "2 for each writer whose diffs are missing")
+            .costs("Write", (6, 2), "the same"),
+        base.variant("racy-writes")
+            .about("If writes race, too, the copies may differ for ever.")
+            .workload(release::wild)
+            .property(Property::labelled("lazy-release", Kv, release::as_called, release::label))
+            .gives_labelled(
+                &["causal", "lazy-release"],
+                Kv,
+                release::as_called,
+                Some(release::label),
+            ),
+    ]
+}

@@ -1,0 +1,257 @@
+//! Shared memory whose owners have their page under a lease, so the others go on without them.
+//!
+//! This is IVY's ownership with the write-through leases of <cite>Gray and Cheriton (SOSP
+//! 1989)</cite>. Node 0 is the page's *home*, which has it on disk. It lends the page to one
+//! processor at a time. The owner reads its own copy, and a write is home before it is
+//! acknowledged. Requests are sent until they are answered. Whoever waits is next.
+//!
+//! Guarantees: the page is linearizable under losses, partitions, pauses and crashes, if the drift
+//! of timers is bounded. An owner counts its lease from its request, and looks at the time in the
+//! step that relies on it. While a partition lasts, every call returns at a node that reaches the
+//! home.
+
+use std::collections::VecDeque;
+
+use serde::{Deserialize, Serialize};
+
+use seedbed::judge::object::Register;
+use seedbed::prelude::*;
+
+use crate::parts::worlds::{self, SERVED};
+use crate::services::sessions::SessionsOf;
+
+use super::abd::{Data, Op, Ret};
+
+const HOME: NodeId = NodeId(0);
+const PAGE: Register<Data> = Register { initial: 0 };
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    ReturnsFirst,
+    ReliesOnTimer,
+    KeepsPage,
+    ForgetsOwner,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Config {
+    /// How long an owner may read its copy.
+    pub lease: u32,
+    /// When a request is sent again. The home waits so much longer than the lease, too.
+    pub timeout: u32,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Msg {
+    Ask(CallId, Op),
+    /// The answer, and the page if it is lent anew.
+    Answer(CallId, Ret, Option<Data>),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Timer {
+    Lease,
+    Resend,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum LeasedPage {
+    Home(Home),
+    Processor(Processor),
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Home {
+    owner: Option<NodeId>,
+    queue: VecDeque<(NodeId, CallId, Op)>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Processor {
+    copy: Option<Data>,
+    /// Whether the timer of the lease has not fired since the last call that went home.
+    is_in_time: bool,
+    open: Option<(CallId, Op)>,
+}
+
+const GOES_ON: Marker<NodeId> = Marker::new("the page is taken from its owner");
+const READS_COPY: Marker<Data> = Marker::new("an owner reads its copy");
+
+impl Protocol for LeasedPage {
+    types!(
+        Config = Config,
+        Msg = Msg,
+        Timer = Timer,
+        Disk = Option<SessionsOf<Register<Data>>>,
+        Op = Op,
+        Ret = Ret,
+    );
+
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        if ctx.me != HOME {
+            return LeasedPage::Processor(Processor::default());
+        }
+        let mut home = Home::default();
+        // Somebody may still own the page.
+        if ctx.disk().is_some() && !ctx.has(Bug::ForgetsOwner) {
+            home.lend(HOME, ctx);
+        }
+        LeasedPage::Home(home)
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        match self {
+            LeasedPage::Home(home) => home.step(input, ctx),
+            LeasedPage::Processor(processor) => processor.step(input, ctx),
+        }
+    }
+}
+
+impl Home {
+    fn step(&mut self, input: Input<LeasedPage>, ctx: &mut Context<LeasedPage>) {
+        match input {
+            Recv(from, Msg::Ask(call, op)) if self.owner.is_none_or(|owner| owner == from) => {
+                let lends = ctx.has(Bug::KeepsPage) || self.queue.is_empty();
+                self.serve((from, call, op), lends, ctx);
+            }
+            Recv(from, Msg::Ask(call, op)) if self.queue.iter().all(|it| it.0 != from) => {
+                self.queue.push_back((from, call, op));
+            }
+            Fired(_) => {
+                if let (Some(owner), Some(next)) = (self.owner.take(), self.queue.pop_front()) {
+                    ctx.mark(GOES_ON, owner);
+                    self.serve(next, true, ctx);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn lend(&mut self, to: NodeId, ctx: &mut Context<LeasedPage>) {
+        self.owner = Some(to);
+        ctx.arm(Timer::Lease, ctx.config.lease + ctx.config.timeout);
+    }
+
+    fn serve(
+        &mut self,
+        (to, call, op): (NodeId, CallId, Op),
+        lends: bool,
+        ctx: &mut Context<LeasedPage>,
+    ) {
+        let mut page = ctx.disk().clone().unwrap_or(SessionsOf::<Register<Data>>::new(0));
+        if op != Op::Read {
+            page.apply(&PAGE, call, &op, false);
+        }
+        let data = *page.state();
+        ctx.save(Some(page));
+        ctx.sync();
+        if lends {
+            self.lend(to, ctx);
+        }
+        let ret = if op == Op::Read { Ret::Value(data) } else { Ret::Done };
+        ctx.send(to, Msg::Answer(call, ret, lends.then_some(data)));
+    }
+}
+
+impl Processor {
+    fn step(&mut self, input: Input<LeasedPage>, ctx: &mut Context<LeasedPage>) {
+        match input {
+            Call(call, _) if self.open.is_some() => ctx.fail(call),
+            Call(call, Op::Read) if let Some(data) = self.valid(ctx) => {
+                ctx.mark(READS_COPY, data);
+                ctx.reply(call, Ret::Value(data));
+            }
+            Call(call, Op::Write(data))
+                if ctx.has(Bug::ReturnsFirst) && self.valid(ctx).is_some() =>
+            {
+                self.copy = Some(data);
+                ctx.send(HOME, Msg::Ask(call, Op::Write(data)));
+                ctx.reply(call, Ret::Done);
+            }
+            Call(call, op) => {
+                *self = Processor { copy: None, is_in_time: true, open: Some((call, op)) };
+                ctx.arm(Timer::Lease, ctx.config.lease);
+                self.ask(ctx);
+            }
+            Recv(_, Msg::Answer(call, ret, page))
+                if self.open.take_if(|it| it.0 == call).is_some() =>
+            {
+                self.copy = page.filter(|_| self.is_in_time);
+                ctx.disarm(Timer::Resend);
+                ctx.reply(call, ret);
+            }
+            Fired(Timer::Resend) => self.ask(ctx),
+            Fired(Timer::Lease) => (self.copy, self.is_in_time) = (None, false),
+            _ => {}
+        }
+    }
+
+    /// The copy, if its lease lasts. After a pause, the timer may be overdue.
+    fn valid(&self, ctx: &mut Context<LeasedPage>) -> Option<Data> {
+        self.copy.filter(|_| ctx.has(Bug::ReliesOnTimer) || ctx.left(&Timer::Lease) > Some(0))
+    }
+
+    fn ask(&self, ctx: &mut Context<LeasedPage>) {
+        if let Some((call, op)) = &self.open {
+            ctx.send(HOME, Msg::Ask(*call, op.clone()));
+            ctx.arm(Timer::Resend, ctx.config.timeout);
+        }
+    }
+}
+
+/// One client writes, and the others read.
+pub fn scenarios() -> Vec<Scenario<LeasedPage>> {
+    let leased = Scenario::<LeasedPage>::new()
+        .named("dsm/leased")
+        .about("An owner is cut off: its lease ends, and the others have all that it wrote.")
+        .servers(1)
+        .stopwatches()
+        .small(|world| worlds::cut(world).calls(2).pause(2))
+        .large(|world| worlds::crashing(worlds::rough(world)).calls(24))
+        .configure(|config, world| {
+            config.timeout = worlds::timeout(world) + world.drift;
+            config.lease = if world.calls > 4 { 20 } else { 1 };
+        })
+        .needs("a lease that is longer than a round trip", |it, world| {
+            it.lease >= worlds::timeout(world)
+        })
+        .workload(|it| (it.node(), if it.id == 0 { Op::Write(it.unique()) } else { Op::Read }))
+        .linearizable(PAGE)
+        .covers([GOES_ON.name, READS_COPY.name])
+        .deployable();
+    let paused = leased
+        .variant("leased-paused")
+        .about("An owner pauses beyond its lease, and notices that.")
+        .small(|world| world.partitions(0).pauses(1))
+        .large(|world| world.partitions(0).pauses(8));
+    let crashes = leased
+        .variant("leased-crashes")
+        .about("The home restarts with the page, and waits out the last lease.")
+        .small(|world| world.partitions(0).crashes(1))
+        .large(|world| world.partitions(0).pauses(0).crashes(8));
+    let lasting = worlds::lasting(leased.variant("lasting"), |reached, _| reached.contains(&HOME))
+        .about("A partition lasts: who reaches the home goes on, and the others wait.")
+        .calls(1)
+        .covers([GOES_ON.name]);
+    vec![
+        leased
+            .clone()
+            .gives(&["linearizable"], PAGE, |op, ret| Some((op.clone(), ret.cloned())))
+            .costs("Write", (2, 2), "1 round trip for the owner; others wait out its lease"),
+        leased
+            .breaks(Bug::ReturnsFirst, "linearizable")
+            .about("A write returns before it is home, and a partition loses it."),
+        paused.clone(),
+        paused
+            .breaks(Bug::ReliesOnTimer, "linearizable")
+            .about("After a pause, a read comes before the timer that ends the lease."),
+        crashes.clone(),
+        crashes
+            .breaks(Bug::ForgetsOwner, "linearizable")
+            .about("The home lends the page right after a restart."),
+        lasting.clone(),
+        lasting
+            .breaks(Bug::KeepsPage, SERVED)
+            .about("An owner that can send and not hear renews its lease for ever."),
+    ]
+}

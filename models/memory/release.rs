@@ -1,0 +1,154 @@
+//! Programs for release consistency, and how their histories are judged.
+//!
+//! Release consistency promises a sequential memory only to programs without races (Gharachorloo et
+//! al., ISCA 1990). Here a program has a race if two nodes access a variable between the same
+//! barriers, one of them writes, and they hold no common lock. For such a program [`race_free`] is
+//! *not applicable*, whatever its reads return.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use seedbed::judge::Verdict;
+use seedbed::judge::history::{Sync, SyncKind};
+use seedbed::judge::object::Kv;
+use seedbed::prelude::*;
+use seedbed::scenario::{Client, Property, Record};
+
+pub use super::lazy_release::{Generation, Lock, Ret};
+use super::variables::{self, Called, Data, Var};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Op {
+    Acquire(Lock),
+    Release(Lock),
+    /// Waits until the processes of all nodes have called it.
+    Barrier,
+    Read(Var),
+    Write(Var, Data),
+}
+
+/// A memory with these operations.
+pub trait Memory: Protocol<Op = Op, Ret = Ret> {}
+
+impl<P: Protocol<Op = Op, Ret = Ret>> Memory for P {}
+
+/// Each client goes from variable to variable, and writes and reads in turn under the variable's
+/// lock.
+pub fn locked<P: Memory>(client: &Client<'_, P>) -> (NodeId, Op) {
+    let section = client.number / 3;
+    let op = match client.last {
+        Some((Op::Acquire(var), _)) if section.is_multiple_of(2) => {
+            Op::Write(*var, client.unique())
+        }
+        Some((Op::Acquire(var), _)) => Op::Read(*var),
+        Some((Op::Read(var) | Op::Write(var, _), _)) => Op::Release(*var),
+        _ => Op::Acquire(((client.id + section) % 2) as Lock),
+    };
+    (client.node(), op)
+}
+
+/// Under the lock of one variable, each client writes that one and reads the next: a race. It takes
+/// each lock twice before the next.
+pub fn racy<P: Memory>(client: &Client<'_, P>) -> (NodeId, Op) {
+    let var =
+        |ahead| (u32::from(client.id + client.number / 8 + ahead) % client.params.clients) as Var;
+    let section = [
+        Op::Acquire(var(0)),
+        Op::Write(var(0), client.unique()),
+        Op::Read(var(1)),
+        Op::Release(var(0)),
+    ];
+    (client.node(), section[usize::from(client.number % 4)])
+}
+
+/// The same, but under each lock it makes any two accesses: writes race, too.
+pub fn wild<P: Memory>(client: &Client<'_, P>) -> (NodeId, Op) {
+    match (racy(client), variables::mixed(client.id, client.number)) {
+        (call @ (_, Op::Acquire(_) | Op::Release(_)), _) => call,
+        ((node, _), (true, var)) => (node, Op::Write(var, client.unique())),
+        ((node, _), (false, var)) => (node, Op::Read(var)),
+    }
+}
+
+/// Each client writes its own variable, and reads its neighbour's, with a barrier after each.
+pub fn phased<P: Memory>(client: &Client<'_, P>) -> (NodeId, Op) {
+    let next = (u32::from(client.id + 1) % client.params.clients) as Var;
+    let round =
+        [Op::Write(client.id as Var, client.unique()), Op::Barrier, Op::Read(next), Op::Barrier];
+    (client.node(), round[usize::from(client.number % 4)])
+}
+
+/// Refuses a world in which a barrier would wait for nobody, or for ever.
+pub fn with_processes<P: Memory>(scenario: Scenario<P>) -> Scenario<P> {
+    scenario.needs(
+        "one process at each node, for which barriers wait: as many clients as nodes",
+        |_, it| it.clients == it.nodes,
+    )
+}
+
+/// A read or a write, in the form for the judges.
+pub fn as_access(op: &Op, ret: Option<&Ret>) -> Option<Called> {
+    match (*op, ret) {
+        (Op::Write(var, data), ret) => Some(variables::write(var, data, ret.is_some())),
+        (Op::Read(var), Some(Ret::Value(data))) => Some(variables::read(var, Some(*data))),
+        _ => None,
+    }
+}
+
+/// The same with the locks.
+pub fn as_called(op: &Op, ret: Option<&Ret>) -> Option<Called> {
+    match (*op, ret) {
+        (Op::Acquire(lock), Some(Ret::Acquired(grant))) => {
+            Some(variables::acquire(lock, Some(*grant)))
+        }
+        (Op::Release(lock), Some(Ret::Released(grant))) => Some(variables::release(lock, *grant)),
+        _ => as_access(op, ret),
+    }
+}
+
+pub fn label(op: &Op) -> Option<Sync> {
+    match *op {
+        Op::Acquire(lock) => Some(variables::label(lock, SyncKind::Acquire)),
+        Op::Release(lock) => Some(variables::label(lock, SyncKind::Release)),
+        _ => None,
+    }
+}
+
+pub const RACE_FREE: &str = "sequential without races";
+
+/// The accesses are sequentially consistent, in an order that agrees with the locks and barriers.
+/// Those order all conflicting accesses in real time, so this is the judge of linearizability.
+pub fn race_free<P: Memory>() -> Property<P> {
+    let Property::History(_, form, judge) = Property::<P>::linearizable(Kv, as_access) else {
+        unreachable!("it judges histories")
+    };
+    let judge = move |record: &Record<'_, P>| match race(&Vec::from_iter(
+        record.entries().map(|it| (it.node, *it.op)),
+    )) {
+        Some(race) => Verdict::NotApplicable(format!("not applicable: {race}")),
+        None => judge(record),
+    };
+    Property::History(RACE_FREE, form, Arc::new(judge))
+}
+
+/// The first race among calls that are in the order of each node.
+fn race(calls: &[(NodeId, Op)]) -> Option<String> {
+    // For each node, the barriers behind it and the locks that it holds.
+    let (mut nodes, mut accesses) = ([(0, 0_u64); 64], Vec::new());
+    for &(node, op) in calls {
+        let (phase, locks) = &mut nodes[node.index()];
+        match op {
+            Op::Acquire(lock) => *locks |= 1 << lock,
+            Op::Release(lock) => *locks &= !(1 << lock),
+            Op::Barrier => *phase += 1,
+            Op::Read(var) | Op::Write(var, _) => accesses.push((node, op, (var, *phase), *locks)),
+        }
+    }
+    let mut writes = accesses.iter().filter(|it| matches!(it.1, Op::Write(..)));
+    writes.find_map(|&(node, op, place, locks)| {
+        let (other, its, ..) =
+            accesses.iter().find(|it| it.0 != node && it.2 == place && it.3 & locks == 0)?;
+        Some(format!("{op:?} at {node} races with {its:?} at {other}"))
+    })
+}

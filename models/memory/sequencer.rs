@@ -1,0 +1,146 @@
+//! A memory that is sequentially consistent and not atomic: writes have one order, and reads are
+//! local.
+//!
+//! These are the two algorithms of <cite>Attiya and Welch, Sequential consistency versus
+//! linearizability (TOCS 12(2), 1994)</cite>. Node 0 is a sequencer: it passes on all writes in one
+//! order, and every other node applies them in that order. With *fast reads*, a write waits until
+//! its own node has applied it. With *fast writes*, it returns at once, and the next read waits
+//! instead. One of the two has to wait (Lipton and Sandberg, 1988).
+//!
+//! Guarantees, over FIFO links that lose nothing: sequential consistency. A read may miss a write
+//! that has returned at another node, so the memory is linearizable only if reads pass the
+//! sequencer, too.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use seedbed::judge::object::Kv;
+use seedbed::prelude::*;
+
+use super::pram::{Op, Ret, as_access, mixed};
+use super::variables::{Data, Var};
+
+const SEQUENCER: NodeId = NodeId(0);
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    BothFast,
+}
+
+/// Which calls need no message.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Fast {
+    Reads,
+    Writes,
+    Neither,
+}
+
+/// A call with its node: to the sequencer, and from there in its place among all others.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Ordered(pub NodeId, pub CallId, pub Op);
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Sequenced {
+    memory: BTreeMap<Var, Data>,
+    /// How many fast writes of this node are not applied yet, and the reads that wait for them.
+    pending: u32,
+    reads: Vec<(CallId, Var)>,
+}
+
+const APPLIES: Marker<NodeId> = Marker::new("another node's write is applied");
+const WAITS: Marker<Var> = Marker::new("a read waits for a write");
+
+impl Protocol for Sequenced {
+    types!(Config = Fast, Msg = Ordered, Op = Op, Ret = Ret);
+
+    fn boot(_: &mut Context<Self>) -> Self {
+        Sequenced::default()
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        let fast = *ctx.config;
+        match input {
+            Call(call, Op::Read(var)) if fast != Fast::Neither => self.reads.push((call, var)),
+            Call(call, op) => {
+                ctx.send(SEQUENCER, Ordered(ctx.me, call, op));
+                if fast == Fast::Writes {
+                    self.pending += 1;
+                    ctx.reply(call, Ret::Done);
+                }
+            }
+            Recv(from, read @ Ordered(.., Op::Read(_))) if ctx.me == SEQUENCER => {
+                ctx.send(from, read)
+            }
+            Recv(_, write) if ctx.me == SEQUENCER => ctx.broadcast(ctx.others(), write),
+            Recv(_, Ordered(_, call, Op::Read(var))) => self.reads.push((call, var)),
+            Recv(_, Ordered(node, call, Op::Write(var, data))) => {
+                self.memory.insert(var, data);
+                match fast {
+                    _ if node != ctx.me => ctx.mark(APPLIES, node),
+                    Fast::Writes => self.pending -= 1,
+                    _ => ctx.reply(call, Ret::Done),
+                }
+            }
+            Fired(()) | Cancel(_) => {}
+        }
+        if self.pending > 0 && !ctx.has(Bug::BothFast) {
+            return self.reads.iter().for_each(|(_, var)| ctx.mark(WAITS, *var));
+        }
+        for (call, var) in self.reads.drain(..) {
+            ctx.reply(call, Ret::Value(self.memory.get(&var).copied().unwrap_or(0)));
+        }
+    }
+}
+
+const SEQUENTIAL: &str = "sequential";
+
+pub fn scenarios() -> Vec<Scenario<Sequenced>> {
+    let reads = Scenario::<Sequenced>::with_config(Fast::Reads)
+        .named("sequencer/fast-reads")
+        .about("Reads are local, and a write waits for its place in the order.")
+        .servers(1)
+        .fifo()
+        .calls(4)
+        .large(|world| world.nodes(4).clients(3).calls(12).partitions(2).pauses(2))
+        .workload(mixed)
+        .consistent_as(SEQUENTIAL, Kv, as_access)
+        .covers([APPLIES.name])
+        .deployable();
+    let writes = reads
+        .variant("fast-writes")
+        .about("Writes return at once, and a read waits for those of its node.")
+        .with(|fast| *fast = Fast::Writes)
+        .covers([WAITS.name]);
+    let atomic = reads
+        .variant("ordered-reads")
+        .about("Reads pass the sequencer, too: the memory is atomic.")
+        .with(|fast| *fast = Fast::Neither)
+        .calls(3)
+        .linearizable_as(Kv, as_access);
+    vec![
+        reads
+            .clone()
+            .gives(&[SEQUENTIAL], Kv, as_access)
+            .costs("Read", (0, 0), "no wait (Attiya and Welch)")
+            .costs("Write", (4, 2), "1 round trip"),
+        writes.clone().gives(&[SEQUENTIAL], Kv, as_access).costs(
+            "Write",
+            (4, 0),
+            "no wait (Attiya and Welch)",
+        ),
+        writes
+            .breaks(Bug::BothFast, SEQUENTIAL)
+            .about("No call waits: two clients each miss the other's write."),
+        atomic.clone(),
+        atomic
+            .variant("not-atomic")
+            .about("A local read misses a write that has returned: sequential, but not atomic.")
+            .with(|fast| *fast = Fast::Reads)
+            .violates("linearizable")
+            .shows_bug(
+                "Sequential is atomic https://doi.org/10.1145/176575.176576",
+                "It is not: a local read may miss a write that has returned.",
+            ),
+    ]
+}

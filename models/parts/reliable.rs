@@ -1,0 +1,300 @@
+//! Links that lose nothing and nodes that forget nothing, for a protocol whose paper assumes them.
+//!
+//! [`Reliable<P>`] runs `P` over a stop-and-wait transport. It numbers the messages of each link,
+//! sends each until it is acknowledged, and only then the next. So they arrive once and in order.
+//! Where nodes crash, it saves the whole node before any effect of a step (Strom and Yemini call
+//! this pessimistic recovery, TOCS 1985). So `P` needs no disk, and must not rely on its timers
+//! then.
+//!
+//! In a world that neither loses nor duplicates messages it adds nothing, not even to the traces.
+//! If any other world has no clocks, it gets them and FIFO links, as its report shows. Or copies
+//! would pile up without end.
+
+use std::fmt::{self, Debug, Formatter};
+use std::ops::{Deref, DerefMut};
+
+use serde::{Deserialize, Serialize};
+
+use seedbed::prelude::*;
+use seedbed::protocol::{Checkable, Effect, Layer};
+use seedbed::scenario::{Clocks, InFlight, Links};
+
+use super::worlds;
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    /// After a time-out, a node goes on with its next message.
+    GivesUp,
+    /// After a time-out, a node sends its message under a new number.
+    Reconnects,
+}
+
+pub const SENDS_AGAIN: Marker<NodeId> = Marker::new("a message is sent again");
+pub const COMES_TWICE: Marker<NodeId> = Marker::new("a message comes twice");
+pub const RECOVERS: Marker<NodeId> = Marker::new("a node restarts with its state");
+
+/// The configuration of the protocol, as which it can be used, and that of its links.
+#[derive(Clone, Debug)]
+pub struct Config<C> {
+    protocol: C,
+    /// When a message is sent again; `None` if the world's links are reliable by themselves.
+    timeout: Option<u32>,
+    saves: bool,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Packet<M> {
+    Plain(M),
+    Data(u32, M),
+    Ack(u32),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Timer<T> {
+    Resend,
+    Own(T),
+}
+
+/// What a node knows of its link to another one.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+struct Link<M> {
+    acked: u32,
+    unacked: Vec<M>,
+    taken: u32,
+}
+
+/// A node of `P`, as which it can be read, and its links.
+#[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Reliable<P: Protocol, M = <P as Protocol>::Msg> {
+    node: P,
+    links: Vec<Link<M>>,
+}
+
+impl<P: Checkable> Protocol for Reliable<P> {
+    types!(
+        Config = Config<P::Config>,
+        Msg = Packet<P::Msg>,
+        Timer = Timer<P::Timer>,
+        Disk = (Option<Self>, P::Disk),
+        Op = P::Op,
+        Ret = P::Ret,
+    );
+
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        if let Some(saved) = ctx.disk().0.clone() {
+            ctx.mark(RECOVERS, ctx.me);
+            saved.finish(Vec::new(), true, ctx);
+            return saved;
+        }
+        let (node, effects) = ctx.within(&Self::LAYER, P::boot);
+        let link = Link { acked: 0, unacked: Vec::new(), taken: 0 };
+        let links = vec![link; ctx.config.timeout.map_or(0, |_| ctx.nodes().len())];
+        let mut first = Reliable { node, links };
+        let effects = first.wrap(effects);
+        first.finish(effects, true, ctx);
+        first
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        let (before, has_fired) = (self.progress(), matches!(input, Fired(Timer::Resend)));
+        let effects = match input {
+            Call(call, op) => self.run(Call(call, op), ctx),
+            Cancel(call) => self.run(Cancel(call), ctx),
+            Fired(Timer::Own(timer)) => self.run(Fired(timer), ctx),
+            Recv(from, Packet::Plain(msg)) => self.run(Recv(from, msg), ctx),
+            Recv(from, Packet::Data(number, _)) if number < self.links[from.index()].taken => {
+                ctx.mark(COMES_TWICE, from);
+                vec![Effect::Send(from, Packet::Ack(number))]
+            }
+            Recv(from, Packet::Data(number, msg)) => {
+                self.links[from.index()].taken = number + 1;
+                let mut effects = self.run(Recv(from, msg), ctx);
+                effects.insert(0, Effect::Send(from, Packet::Ack(number)));
+                effects
+            }
+            Recv(from, Packet::Ack(number)) if number == self.links[from.index()].acked => {
+                self.links[from.index()].advance();
+                Vec::from_iter(self.first(from))
+            }
+            Recv(_, Packet::Ack(_)) => return,
+            Fired(Timer::Resend) => {
+                ctx.mark(SENDS_AGAIN, ctx.me);
+                for link in self.links.iter_mut().filter(|it| !it.unacked.is_empty()) {
+                    if ctx.has(Bug::GivesUp) {
+                        link.advance();
+                    }
+                    link.acked += u32::from(ctx.has(Bug::Reconnects));
+                }
+                ctx.nodes().filter_map(|to| self.first(to)).collect()
+            }
+        };
+        self.finish(effects, has_fired || self.progress() != before, ctx);
+    }
+}
+
+impl<P: Checkable> Reliable<P> {
+    const LAYER: Layer<Self, P> = Layer {
+        config: |config| &config.protocol,
+        disk: |(_, empty)| empty,
+        timer: |timer| if let Timer::Own(own) = timer { Some(own) } else { None },
+    };
+
+    /// Sends the first message of a link that is not acknowledged.
+    fn first(&self, to: NodeId) -> Option<Effect<Self>> {
+        let link = &self.links[to.index()];
+        Some(Effect::Send(to, Packet::Data(link.acked, link.unacked.first()?.clone())))
+    }
+
+    fn run(&mut self, input: Input<P>, ctx: &mut Context<Self>) -> Vec<Effect<Self>> {
+        let ((), effects) = ctx.within(&Self::LAYER, |ctx| self.node.step(input, ctx));
+        self.wrap(effects)
+    }
+
+    fn wrap(&mut self, effects: Vec<Effect<P>>) -> Vec<Effect<Self>> {
+        let wrap = |effect| {
+            Some(match effect {
+                Effect::<P>::Send(to, msg) => match self.links.get_mut(to.index()) {
+                    Some(link) => {
+                        link.unacked.push(msg);
+                        (link.unacked.len() == 1).then(|| self.first(to))??
+                    }
+                    None => Effect::Send(to, Packet::Plain(msg)),
+                },
+                Effect::Arm(timer, delay) => Effect::Arm(Timer::Own(timer), delay),
+                Effect::Disarm(timer) => Effect::Disarm(Timer::Own(timer)),
+                Effect::Item(call, ret) => Effect::Item(call, ret),
+                Effect::Reply(call, outcome) => Effect::Reply(call, outcome),
+                Effect::Mark(mark) => Effect::Mark(mark),
+                Effect::Save(_) | Effect::Sync => return None,
+            })
+        };
+        effects.into_iter().filter_map(wrap).collect()
+    }
+
+    /// Ends a step: first the disk, then what others can see.
+    fn finish(&self, effects: Vec<Effect<Self>>, sets_timer: bool, ctx: &mut Context<Self>) {
+        if ctx.config.saves && ctx.disk().0.as_ref() != Some(self) {
+            ctx.save((Some(self.clone()), P::Disk::default()));
+            ctx.sync();
+        }
+        effects.into_iter().for_each(|effect| ctx.put(effect));
+        match ctx.config.timeout.filter(|_| sets_timer) {
+            Some(_) if self.links.iter().all(|it| it.unacked.is_empty()) => {
+                ctx.disarm(Timer::Resend)
+            }
+            Some(timeout) => ctx.arm(Timer::Resend, timeout),
+            None => {}
+        }
+    }
+
+    /// Grows when a message is sent, taken or acknowledged. A node sends again when none is.
+    fn progress(&self) -> u32 {
+        self.links.iter().map(|it| it.taken + 2 * it.acked + it.unacked.len() as u32).sum()
+    }
+}
+
+impl<M> Link<M> {
+    fn advance(&mut self) {
+        self.unacked.remove(0);
+        self.acked += 1;
+    }
+}
+
+/// A node that runs `P`: by itself, or over reliable links. So a scenario is written once for both.
+pub trait Runs<P: Protocol>: Checkable + Protocol<Op = P::Op, Ret = P::Ret> {
+    fn scenario(config: P::Config) -> Scenario<Self>;
+    fn node(&self) -> &P;
+    fn config(config: &Self::Config) -> &P::Config;
+    fn config_mut(config: &mut Self::Config) -> &mut P::Config;
+}
+
+impl<P: Checkable> Runs<P> for P {
+    fn scenario(config: P::Config) -> Scenario<P> {
+        Scenario::with_config(config)
+    }
+
+    fn node(&self) -> &P {
+        self
+    }
+
+    fn config(config: &P::Config) -> &P::Config {
+        config
+    }
+
+    fn config_mut(config: &mut P::Config) -> &mut P::Config {
+        config
+    }
+}
+
+impl<P: Checkable> Runs<P> for Reliable<P> {
+    fn scenario(config: P::Config) -> Scenario<Self> {
+        scenario(config)
+    }
+
+    fn node(&self) -> &P {
+        self
+    }
+
+    fn config(config: &Self::Config) -> &P::Config {
+        config
+    }
+
+    fn config_mut(config: &mut Self::Config) -> &mut P::Config {
+        config
+    }
+}
+
+/// A scenario of `P` whose links and nodes are as reliable as its world needs.
+pub fn scenario<P: Checkable>(protocol: P::Config) -> Scenario<Reliable<P>> {
+    let config = Config { protocol, timeout: None, saves: false };
+    Scenario::<Reliable<P>>::with_config(config).adapt(|mut scenario| {
+        let world = &mut scenario.params;
+        if worlds::loses(world) || world.faults.duplicates > 0 || world.in_flight != InFlight::Held
+        {
+            if world.clocks == Clocks::Asynchronous {
+                *world = worlds::timed(world.clone()).links(Links::Fifo);
+            }
+            scenario.config.timeout = Some(worlds::timeout(world));
+            scenario.config.saves = world.faults.crashes > 0;
+        }
+        scenario
+    })
+}
+
+impl<C> Deref for Config<C> {
+    type Target = C;
+
+    fn deref(&self) -> &C {
+        &self.protocol
+    }
+}
+
+impl<C> DerefMut for Config<C> {
+    fn deref_mut(&mut self) -> &mut C {
+        &mut self.protocol
+    }
+}
+
+impl<P: Protocol> Deref for Reliable<P> {
+    type Target = P;
+
+    fn deref(&self) -> &P {
+        &self.node
+    }
+}
+
+impl<P: Protocol> Debug for Reliable<P> {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        if self.links.is_empty() { self.node.fmt(f) } else { (&self.node, &self.links).fmt(f) }
+    }
+}
+
+impl<M: Debug> Debug for Packet<M> {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            Packet::Plain(msg) => msg.fmt(f),
+            Packet::Data(number, msg) => write!(f, "Data({number}, {msg:?})"),
+            Packet::Ack(ack) => write!(f, "Ack({ack})"),
+        }
+    }
+}

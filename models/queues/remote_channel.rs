@@ -1,0 +1,231 @@
+//! A producer and a consumer on two machines, with a belt of fixed length between them.
+//!
+//! This is Dijkstra's bounded buffer with the call semantics of <cite>Spector, Performing remote
+//! operations efficiently on a local computer network (CACM 1982)</cite>. The belt is at the
+//! consumers' machine, node 0, on disk. A producer *waits* while it is full, and a consumer while
+//! it is empty. Whoever changes that *signals* the other side.
+//!
+//! If a message may be lost, an item arrives *at most once* if it is sent once, and *at least once*
+//! if it is sent until it is acknowledged. It arrives *exactly once* if the belt also knows each
+//! producer's last item. Only then is this a linearizable channel, under losses, duplicates,
+//! partitions, pauses and crashes.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use seedbed::judge::object::{Channel, channel};
+use seedbed::prelude::*;
+use seedbed::scenario::HistoryForm;
+
+use crate::parts::worlds;
+
+const BELT: NodeId = NodeId(0);
+
+pub type Item = u32;
+pub type Op = channel::Op<Item>;
+pub type Ret = channel::Ret<Item>;
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    NoWait,
+    NoSignal,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Once {
+    /// A send that is not acknowledged in time returns all the same.
+    AtMost,
+    AtLeast,
+    Exactly,
+}
+
+#[derive(Clone, Debug)]
+pub struct Config {
+    pub length: usize,
+    pub once: Once,
+    pub timeout: u32,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Msg {
+    Put(CallId, Item),
+    Taken(CallId),
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Belt {
+    items: Vec<Item>,
+    /// The last call of each process whose item was put.
+    last: Vec<CallId>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Machine {
+    /// Who waits at the belt.
+    producers: Vec<(NodeId, CallId, Item)>,
+    consumers: Vec<CallId>,
+    /// The open calls of this machine's producers.
+    sends: Vec<(CallId, Item)>,
+}
+
+const FULL: Marker<Item> = Marker::new("a producer waits");
+const OVERDUE: Marker<Item> = Marker::new("an acknowledgement is overdue");
+
+impl Protocol for Machine {
+    types!(Config = Config, Msg = Msg, Timer = (CallId, Item), Disk = Belt, Op = Op, Ret = Ret);
+
+    fn boot(_: &mut Context<Self>) -> Self {
+        Machine::default()
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        let Config { once, timeout, .. } = *ctx.config;
+        match input {
+            Call(call, Op::Send(item)) => {
+                self.sends.push((call, item));
+                ctx.send(BELT, Msg::Put(call, item));
+                ctx.arm((call, item), timeout);
+            }
+            Fired((call, item)) => {
+                ctx.mark(OVERDUE, item);
+                if once == Once::AtMost {
+                    return self.sent(call, ctx);
+                }
+                ctx.send(BELT, Msg::Put(call, item));
+                ctx.arm((call, item), timeout);
+            }
+            Recv(_, Msg::Taken(call)) => self.sent(call, ctx),
+            Recv(from, Msg::Put(call, item)) => {
+                let is_later = |it: &CallId| it.process == call.process && it.number >= call.number;
+                if once != Once::AtLeast && ctx.disk().last.iter().any(is_later) {
+                    ctx.send(from, Msg::Taken(call));
+                } else if !self.producers.contains(&(from, call, item)) {
+                    self.producers.push((from, call, item));
+                    while self.put(ctx) || !ctx.has(Bug::NoSignal) && self.take(ctx) {}
+                }
+            }
+            Call(call, Op::Receive) if ctx.me == BELT => {
+                self.consumers.push(call);
+                while self.take(ctx) || self.put(ctx) {}
+            }
+            Call(call, _) => ctx.fail(call),
+            Cancel(call) => self.consumers.retain(|other| *other != call),
+        }
+    }
+}
+
+impl Machine {
+    fn sent(&mut self, call: CallId, ctx: &mut Context<Self>) {
+        for send in self.sends.extract_if(.., |it| it.0 == call) {
+            ctx.disarm(send);
+            ctx.reply(call, Ret::Done);
+        }
+    }
+
+    /// Lets the first producer go on, if it can.
+    fn put(&mut self, ctx: &mut Context<Self>) -> bool {
+        let Some(&(from, call, item)) = self.producers.first() else { return false };
+        let mut belt = ctx.disk().clone();
+        if belt.items.len() >= ctx.config.length && !ctx.has(Bug::NoWait) {
+            ctx.mark(FULL, item);
+            return false;
+        }
+        self.producers.remove(0);
+        belt.items.push(item);
+        belt.last.retain(|it| it.process != call.process || it.number > call.number);
+        belt.last.push(call);
+        ctx.save(belt);
+        ctx.sync();
+        ctx.send(from, Msg::Taken(call));
+        true
+    }
+
+    /// Lets the first consumer go on, if it can.
+    fn take(&mut self, ctx: &mut Context<Self>) -> bool {
+        let mut belt = ctx.disk().clone();
+        if belt.items.is_empty() || self.consumers.is_empty() {
+            return false;
+        }
+        let item = belt.items.remove(0);
+        ctx.save(belt);
+        ctx.sync();
+        ctx.reply(self.consumers.remove(0), Ret::Item(item));
+        true
+    }
+}
+
+const AT_MOST: &str = "no item arrives twice";
+const AT_LEAST: &str = "each sent item arrives";
+
+/// Even clients consume as much as odd ones produce.
+fn belt(name: &str, once: Once) -> Scenario<Machine> {
+    Scenario::<Machine>::with_config(Config { length: 1, once, timeout: 0 })
+        .named(format!("remote-channel/{name}"))
+        .small(|world| worlds::cut(world).nodes(2).calls(3).pause(1))
+        .large(|world| worlds::rough(world).clients(4).calls(5))
+        .configure(|config, world| config.timeout = worlds::timeout(world))
+        .needs("a belt with a length of at least 1", |config, _| config.length > 0)
+        .workload(|it| {
+            if it.id % 2 == 0 { (BELT, Op::Receive) } else { (NodeId(1), Op::Send(it.unique())) }
+        })
+        .may_block()
+        .covers([FULL.name, OVERDUE.name])
+        .deployable()
+}
+
+fn at_most(scenario: Scenario<Machine>) -> Scenario<Machine> {
+    scenario.monitor(AT_MOST, BTreeSet::new(), |got, event| match event {
+        Event::Ended(_, Outcome::Ok(Ret::Item(item))) if !got.insert(*item) => {
+            Err(format!("{item} arrives again"))
+        }
+        _ => Ok(()),
+    })
+}
+
+fn at_least(scenario: Scenario<Machine>) -> Scenario<Machine> {
+    scenario.history(HistoryForm::ProgramOrder).in_the_end(AT_LEAST, |system| {
+        let Some(machine) = system.state(BELT) else { return false };
+        // What is left when the consumers are done is as good as received.
+        let left = machine.producers.iter().map(|it| &it.2).chain(&system.durable(BELT).items);
+        let left: Vec<_> = left.filter(|_| machine.consumers.is_empty()).collect();
+        let calls = || system.history.entries();
+        calls().all(|call| match (call.op, call.ret) {
+            (Op::Send(item), Some(_)) => {
+                left.contains(&item) || calls().any(|it| it.ret == Some(&Ret::Item(*item)))
+            }
+            _ => true,
+        })
+    })
+}
+
+pub fn scenarios() -> Vec<Scenario<Machine>> {
+    let exactly = belt("exactly-once", Once::Exactly)
+        .about("Items are sent until they are acknowledged, and the belt takes each once.")
+        .linearizable(Channel::new(1));
+    let served = at_most(at_least(exactly.clone())).history(HistoryForm::RealTime);
+    vec![
+        served.clone(),
+        served
+            .breaks(Bug::NoWait, "linearizable")
+            .about("A producer does not wait, and the belt overflows."),
+        served
+            .breaks(Bug::NoSignal, AT_LEAST)
+            .about("A producer does not signal, and a consumer sleeps beside an item."),
+        at_most(belt("at-most-once", Once::AtMost))
+            .about("Each item is sent once, and none arrives twice."),
+        at_least(belt("loses", Once::AtMost))
+            .violates(AT_LEAST)
+            .about("At most once: a partition takes an item."),
+        at_least(belt("at-least-once", Once::AtLeast))
+            .about("Each item is sent until it has arrived."),
+        at_most(belt("repeats", Once::AtLeast))
+            .violates(AT_MOST)
+            .about("At least once: an acknowledgement is late or lost, and the item comes again."),
+        exactly
+            .variant("crashes")
+            .about("The belt is on disk, so a crash takes only the items of open calls.")
+            .small(|world| world.partitions(0).crashes(1).torn(1).lost_saves(1))
+            .large(worlds::crashing),
+    ]
+}

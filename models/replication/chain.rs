@@ -1,0 +1,281 @@
+//! Chain replication: a write goes from the head to the tail, and the tail answers the reads.
+//!
+//! <cite>Van Renesse and Schneider, Chain replication for supporting high throughput and
+//! availability (OSDI 2004)</cite>. Node 0 keeps the configuration, and the other nodes are the
+//! chain. A write is committed when the tail has it. Acknowledgements go back to the head, and each
+//! replica keeps what is not acknowledged. If its successor is removed, it sends that to the next
+//! one.
+//!
+//! Guarantees: the register is linearizable as long as one replica is left. Links are FIFO and lose
+//! nothing. Replicas are *fail-stop*: only one that has crashed is removed. Here it says so itself
+//! when it restarts, and stays out. So during a partition writes wait, and no replica decides that
+//! another is gone.
+
+use serde::{Deserialize, Serialize};
+
+use seedbed::judge::object::Register;
+use seedbed::prelude::*;
+use seedbed::scenario::Client;
+
+use crate::memory::abd::{Data, Op, Ret};
+use crate::parts::worlds;
+
+const KEEPER: NodeId = NodeId(0);
+
+/// The number of a write, from 1.
+pub type Version = usize;
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    DirtyRead,
+    NoResend,
+    SelfConfigured,
+    CollectedVersion,
+    CleanAlways,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Config {
+    /// Whether every replica answers reads: see `craq.rs`.
+    pub is_apportioned: bool,
+    /// When an acknowledgement is overdue.
+    pub timeout: u32,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Msg {
+    Write(Version, Data),
+    Ack(Version),
+    Failed,
+    Removed(NodeId),
+    /// Asks the tail which version is committed.
+    Query(CallId),
+    Committed(CallId, Version),
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Replica {
+    chain: Vec<NodeId>,
+    /// The last version that is known to be committed, and its value.
+    clean: (Version, Data),
+    /// The later ones. The head has their calls.
+    dirty: Vec<(Data, Option<CallId>)>,
+    reads: Vec<CallId>,
+}
+
+pub const RESENDS: Marker<NodeId> = Marker::new("a new successor gets what is not acknowledged");
+pub const ASKS: Marker<NodeId> = Marker::new("a read asks the tail");
+pub const OVERTAKEN: Marker<NodeId> = Marker::new("the tail names a version that is collected");
+const COMMITS: Marker<NodeId> = Marker::new("a write is committed");
+
+impl Protocol for Replica {
+    // The disk says that the node has run before.
+    types!(Config = Config, Msg = Msg, Disk = bool, Op = Op, Ret = Ret);
+
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        if *ctx.disk() {
+            ctx.send(KEEPER, Msg::Failed);
+            return Replica::default();
+        }
+        ctx.save(true);
+        ctx.sync();
+        Replica { chain: ctx.nodes().skip(1).collect(), ..Replica::default() }
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        let is_tail = self.chain.last() == Some(&ctx.me);
+        match input {
+            Recv(from, Msg::Failed) => {
+                ctx.broadcast(ctx.others().filter(|it| *it != from), Msg::Removed(from))
+            }
+            Call(call, _) if self.chain.is_empty() => ctx.fail(call),
+            Call(call, Op::Write(data)) if self.chain[0] == ctx.me => {
+                self.append((data, Some(call)), ctx)
+            }
+            Call(call, Op::Read) if ctx.has(Bug::DirtyRead) => {
+                ctx.reply(call, Ret::Value(self.dirty.last().map_or(self.clean.1, |it| it.0)));
+            }
+            Call(call, Op::Read) if is_tail || ctx.config.is_apportioned => self.read(call, ctx),
+            Call(call, _) => ctx.fail(call),
+            Recv(_, Msg::Removed(node)) => self.remove(node, ctx),
+            Recv(from, _) if !self.chain.contains(&from) => {}
+            Recv(from, Msg::Write(version, _)) if version <= self.clean.0 => {
+                ctx.send(from, Msg::Ack(version))
+            }
+            Recv(_, Msg::Write(version, data)) if version == self.newest() + 1 => {
+                self.append((data, None), ctx)
+            }
+            Recv(_, Msg::Ack(version)) => self.commit(version, ctx),
+            Recv(from, Msg::Query(call)) => {
+                // Who asks has heard from the keeper that all after this replica are gone.
+                while let Some(next) = self.successor(ctx) {
+                    self.remove(next, ctx);
+                }
+                ctx.send(from, Msg::Committed(call, self.clean.0));
+            }
+            Recv(_, Msg::Committed(call, version)) if self.reads.contains(&call) => {
+                self.reads.retain(|other| *other != call);
+                if version < self.clean.0 {
+                    ctx.mark(OVERTAKEN, ctx.me);
+                    if ctx.has(Bug::CollectedVersion) {
+                        return ctx.give_up(call);
+                    }
+                }
+                self.commit(version, ctx);
+                ctx.reply(call, Ret::Value(self.clean.1));
+            }
+            Fired(())
+                if !self.dirty.is_empty()
+                    && let Some(next) = self.successor(ctx) =>
+            {
+                self.remove(next, ctx)
+            }
+            _ => {}
+        }
+    }
+}
+
+impl Replica {
+    fn newest(&self) -> Version {
+        self.clean.0 + self.dirty.len()
+    }
+
+    fn successor(&self, ctx: &Context<Self>) -> Option<NodeId> {
+        self.chain.iter().copied().find(|node| *node > ctx.me)
+    }
+
+    fn read(&mut self, call: CallId, ctx: &mut Context<Self>) {
+        if self.dirty.is_empty() || ctx.has(Bug::CleanAlways) {
+            return ctx.reply(call, Ret::Value(self.clean.1));
+        }
+        ctx.mark(ASKS, ctx.me);
+        self.reads.push(call);
+        ctx.broadcast(self.chain.last().copied(), Msg::Query(call));
+    }
+
+    fn append(&mut self, write: (Data, Option<CallId>), ctx: &mut Context<Self>) {
+        self.dirty.push(write);
+        self.pass_on(self.dirty.len() - 1, ctx);
+    }
+
+    /// Sends the dirty versions from this place on. The tail commits them.
+    fn pass_on(&mut self, first: usize, ctx: &mut Context<Self>) {
+        let Some(next) = self.successor(ctx) else { return self.commit(self.newest(), ctx) };
+        for (version, (data, _)) in (self.clean.0 + 1..).zip(&self.dirty).skip(first) {
+            ctx.send(next, Msg::Write(version, *data));
+        }
+        if ctx.has(Bug::SelfConfigured) {
+            ctx.arm((), ctx.config.timeout);
+        }
+    }
+
+    /// Makes a version clean, and collects those before it.
+    fn commit(&mut self, version: Version, ctx: &mut Context<Self>) {
+        let version = version.min(self.newest());
+        if version <= self.clean.0 {
+            return;
+        }
+        ctx.mark(COMMITS, ctx.me);
+        for (data, call) in self.dirty.drain(..version - self.clean.0) {
+            self.clean = (version, data);
+            call.into_iter().for_each(|call| ctx.reply(call, Ret::Done));
+        }
+        self.acknowledge(ctx);
+    }
+
+    fn acknowledge(&self, ctx: &mut Context<Self>) {
+        let before = self.chain.iter().copied().rfind(|node| *node < ctx.me);
+        ctx.broadcast(before.filter(|_| self.clean.0 > 0), Msg::Ack(self.clean.0));
+    }
+
+    fn remove(&mut self, node: NodeId, ctx: &mut Context<Self>) {
+        let was_next = self.successor(ctx) == Some(node);
+        self.chain.retain(|other| *other != node);
+        if node < ctx.me {
+            return self.acknowledge(ctx);
+        }
+        if was_next
+            && !self.dirty.is_empty()
+            && (self.successor(ctx).is_none() || !ctx.has(Bug::NoResend))
+        {
+            ctx.mark(RESENDS, ctx.me);
+            self.pass_on(0, ctx);
+        }
+        std::mem::take(&mut self.reads).into_iter().for_each(|call| self.read(call, ctx));
+    }
+}
+
+const ARRIVES: &str = "every write reaches the tail";
+
+/// Even clients write, and look for the head. Odd ones read at each replica in turn, from the
+/// `first` on.
+pub(super) fn call(client: &Client<'_, Replica>, first: u16) -> (NodeId, Op) {
+    let replica = |n: u16| NodeId(1 + (u32::from(n) % (client.params.nodes - 1)) as u8);
+    match client.last {
+        _ if client.id % 2 == 1 => (replica(first + client.id / 2 + client.number), Op::Read),
+        None | Some((_, Outcome::Ok(_))) => (replica(0), Op::Write(client.unique())),
+        _ => (replica(client.number), Op::Write(client.unique())),
+    }
+}
+
+pub(super) fn base(is_apportioned: bool) -> Scenario<Replica> {
+    Scenario::<Replica>::with_config(Config { is_apportioned, timeout: 0 })
+        .servers(1)
+        .steady_servers()
+        .fifo()
+        .small(|world| world.nodes(4).calls(2).crashes(1))
+        .large(|world| world.nodes(5).clients(4).calls(12).crashes(2).partitions(2).pauses(2))
+        .configure(|config, world| config.timeout = world.nodes * worlds::timeout(world))
+        .workload(|client| call(client, 1))
+        .linearizable(Register::default())
+        .deployable()
+}
+
+pub(super) fn atomic(scenario: &Scenario<Replica>) -> Scenario<Replica> {
+    scenario
+        .clone()
+        .gives(&["linearizable"], Register::default(), |op, ret| Some((op.clone(), ret.cloned())))
+        .costs("Read", (0, 0), "local, unless a write is on its way")
+        .costs("Write", (6, 6), "along the chain and back (van Renesse and Schneider)")
+}
+
+const PAPER: &str = "Chain replication https://www.cs.cornell.edu/home/rvr/papers/OSDI04.pdf";
+
+pub fn scenarios() -> Vec<Scenario<Replica>> {
+    let chain = base(false)
+        .named("chain/fail-stop")
+        .about("Any replica may crash, and the chain closes behind it.")
+        .in_the_end(ARRIVES, |system| {
+            let mut replicas = system.nodes().filter(|it| it.chain.contains(&it.id));
+            replicas.all(|replica| replica.dirty.is_empty())
+        })
+        .covers([RESENDS.name]);
+    let cut = base(false)
+        .named("chain/partitioned")
+        .about("During a partition writes wait, and the tail's reads stay right.")
+        .small(|world| worlds::timed(world).crashes(0).partitions(1))
+        .large(|world| world.delay(0..=1).crashes(0))
+        .covers([COMMITS.name]);
+    vec![
+        atomic(&chain),
+        chain
+            .breaks(Bug::DirtyRead, "linearizable")
+            .about("A replica answers with a value that the tail does not have yet.")
+            .shows_bug(PAPER, "A read before the tail sees a write that is not committed."),
+        chain
+            .breaks(Bug::NoResend, ARRIVES)
+            .may_block()
+            .about("A write is lost with a replica in the middle.")
+            .shows_bug(
+                PAPER,
+                "After a failure in the middle, writes on their way are not sent again.",
+            ),
+        cut.clone(),
+        cut.breaks(Bug::SelfConfigured, "linearizable")
+            .about("A replica drops a silent successor: the chain splits, and has two tails.")
+            .shows_bug(
+                PAPER,
+                "Without a configuration from outside, a partition splits the chain.",
+            ),
+    ]
+}

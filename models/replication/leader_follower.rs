@@ -1,0 +1,215 @@
+//! A leader orders the writes that enter at its followers, and each follower answers reads itself.
+//!
+//! This is the shape of <cite>Hunt, Konar, Junqueira and Reed, ZooKeeper (USENIX ATC 2010)</cite>,
+//! with a leader that stays: node 0. A follower forwards a write until it finds it in its own copy
+//! of the log. The leader appends each call once, saves its log, and sends the entry to all
+//! followers. Writes enter at any follower, or only at one, the *gate*, to which the others hand
+//! them.
+//!
+//! Guarantees, under losses, duplicates, partitions, pauses and crashes: all logs are prefixes of
+//! one another, and no write is in them twice. Each answer says how long the log was. A client that
+//! reads with that length has a sequentially consistent memory at any follower, and so reads its
+//! own writes.
+
+use serde::{Deserialize, Serialize};
+
+use seedbed::judge::object::Kv;
+use seedbed::prelude::*;
+
+use crate::memory::variables::{self, Data, Var};
+use crate::parts::worlds;
+
+const LEADER: NodeId = NodeId(0);
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    AppliesAgain,
+    ReadsAtOnce,
+    TakesGaps,
+    Unsynced,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Config {
+    pub gate: Option<NodeId>,
+    /// When a follower asks again.
+    pub timeout: u32,
+}
+
+pub type Entry = (CallId, Var, Data);
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Msg {
+    Forward(Entry),
+    /// Asks for the log from this place on.
+    Fetch(usize),
+    Entries(usize, Vec<Entry>),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Op {
+    Write(Var, Data),
+    /// Reads from a log that is at least so long.
+    Read(Var, usize),
+}
+
+/// The value, and the length of the log.
+pub type Ret = (Data, usize);
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Member {
+    log: Vec<Entry>,
+    open: Vec<(CallId, Op)>,
+}
+
+const COMES_AGAIN: Marker<ProcessId> = Marker::new("a write comes again");
+const LAGS: Marker<NodeId> = Marker::new("a read waits for its follower");
+const RELAYS: Marker<NodeId> = Marker::new("the gate relays a write");
+const RESTARTS: Marker<NodeId> = Marker::new("the leader restarts with its log");
+
+impl Protocol for Member {
+    types!(Config = Config, Msg = Msg, Disk = Vec<Entry>, Op = Op, Ret = Ret);
+
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        if !ctx.disk().is_empty() {
+            ctx.mark(RESTARTS, ctx.me);
+        }
+        Member { log: ctx.disk().clone(), open: Vec::new() }
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        let (was_idle, length) = (self.open.is_empty(), self.log.len());
+        match input {
+            Call(call, op) => {
+                self.open.push((call, op));
+                forward(call, op, ctx);
+            }
+            Recv(from, Msg::Forward(entry)) if ctx.me != LEADER => {
+                ctx.mark(RELAYS, from);
+                ctx.send(LEADER, Msg::Forward(entry));
+            }
+            Recv(_, Msg::Forward(entry))
+                if self.log.contains(&entry) && !ctx.has(Bug::AppliesAgain) =>
+            {
+                ctx.mark(COMES_AGAIN, entry.0.process);
+            }
+            Recv(_, Msg::Forward(entry)) => {
+                self.log.push(entry);
+                ctx.save(self.log.clone());
+                if !ctx.has(Bug::Unsynced) {
+                    ctx.sync();
+                }
+                ctx.broadcast(ctx.others(), Msg::Entries(length, vec![entry]));
+            }
+            Recv(from, Msg::Fetch(first)) if first < length => {
+                ctx.send(from, Msg::Entries(first, self.log[first..].to_vec()));
+            }
+            Recv(_, Msg::Entries(first, entries)) if first <= length || ctx.has(Bug::TakesGaps) => {
+                self.log.extend(entries.into_iter().skip(length.saturating_sub(first)));
+            }
+            Recv(_, Msg::Entries(..)) => ctx.send(LEADER, Msg::Fetch(length)),
+            Fired(()) => {
+                self.open.iter().for_each(|(call, op)| forward(*call, *op, ctx));
+                ctx.send(LEADER, Msg::Fetch(length));
+                ctx.arm((), ctx.config.timeout);
+            }
+            Cancel(call) => self.open.retain(|(open, _)| *open != call),
+            Recv(_, Msg::Fetch(_)) => {}
+        }
+        self.open.retain(|(call, op)| !answers(&self.log, *call, *op, ctx));
+        match (was_idle, self.open.is_empty()) {
+            (true, false) => ctx.arm((), ctx.config.timeout),
+            (false, true) => ctx.disarm(()),
+            _ => {}
+        }
+    }
+}
+
+fn forward(call: CallId, op: Op, ctx: &mut Context<Member>) {
+    if let Op::Write(var, data) = op {
+        let gate = ctx.config.gate.filter(|gate| *gate != ctx.me);
+        ctx.send(gate.unwrap_or(LEADER), Msg::Forward((call, var, data)));
+    }
+}
+
+/// Answers a call, if the log is long enough for it.
+fn answers(log: &[Entry], call: CallId, op: Op, ctx: &mut Context<Member>) -> bool {
+    let data = match op {
+        Op::Write(..) => log.iter().find(|entry| entry.0 == call).map(|entry| entry.2),
+        Op::Read(_, least) if least > log.len() && !ctx.has(Bug::ReadsAtOnce) => {
+            ctx.mark(LAGS, ctx.me);
+            None
+        }
+        Op::Read(var, _) => Some(log.iter().rfind(|it| it.1 == var).map_or(0, |entry| entry.2)),
+    };
+    data.inspect(|data| ctx.reply(call, (*data, log.len()))).is_some()
+}
+
+fn as_access(op: &Op, ret: Option<&Ret>) -> Option<variables::Called> {
+    match *op {
+        Op::Write(var, data) => Some(variables::write(var, data, ret.is_some())),
+        Op::Read(var, _) => Some(variables::read(var, Some(ret?.0))),
+    }
+}
+
+const PREFIXES: &str = "logs are prefixes";
+const ONCE: &str = "each write once";
+const OWN: &str = "read-your-writes";
+
+/// Each client goes from follower to follower. First it writes and reads the same variable.
+fn any_follower() -> Scenario<Member> {
+    Scenario::<Member>::new()
+        .named("leader-follower/any-follower")
+        .about("Writes enter anywhere, and a client reads its own at any follower.")
+        .servers(1)
+        .fifo()
+        .small(|world| worlds::cut(world).calls(2).pause(1))
+        .large(|world| worlds::crashing(worlds::rough(world)).nodes(4).clients(3).calls(10))
+        .configure(|config, world| config.timeout = worlds::timeout(world))
+        .workload(|client| {
+            let seen =
+                if let Some((_, Outcome::Ok((_, length)))) = client.last { *length } else { 0 };
+            let (writes, var) = variables::mixed(client.id, client.number);
+            let var = if client.number < 2 { 0 } else { var };
+            (
+                client.next_node(),
+                if writes { Op::Write(var, client.unique()) } else { Op::Read(var, seen) },
+            )
+        })
+        .each_pair(PREFIXES, |one, other| one.log.iter().zip(&other.log).all(|(a, b)| a == b))
+        .each_node(ONCE, |it| it.log.split_last().is_none_or(|(last, rest)| !rest.contains(last)))
+        .consistent_as(OWN, Kv, as_access)
+        .consistent_as("sequential", Kv, as_access)
+        .covers([COMES_AGAIN.name, LAGS.name])
+        .deployable()
+}
+
+pub fn scenarios() -> Vec<Scenario<Member>> {
+    let any = any_follower();
+    let crashes = any
+        .variant("crashes")
+        .about("The leader restarts with its log, and a follower fetches it again.")
+        .small(|world| world.partitions(0).crashes(1).lost_saves(1))
+        .covers([RESTARTS.name]);
+    vec![
+        any.clone()
+            .gives(&["sequential"], Kv, as_access)
+            .costs("Read", (0, 0), "local, once the follower has caught up")
+            .costs("Write", (4, 2), "1 round trip, and 1 message for each follower"),
+        any.breaks(Bug::AppliesAgain, ONCE)
+            .about("A write that is forwarded again takes effect again."),
+        any.breaks(Bug::ReadsAtOnce, OWN)
+            .about("A client reads at a follower that lacks its write."),
+        any.breaks(Bug::TakesGaps, PREFIXES)
+            .about("After a partition, a follower goes on with the next entry that it gets."),
+        any.variant("one-gate")
+            .about("All writes enter at one follower.")
+            .with(|config| config.gate = Some(NodeId(1)))
+            .covers([RELAYS.name, COMES_AGAIN.name]),
+        crashes.clone(),
+        crashes
+            .breaks(Bug::Unsynced, PREFIXES)
+            .about("The leader sends an entry that a crash takes from its own log.")
+            .may_block(),
+    ]
+}

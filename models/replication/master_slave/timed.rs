@@ -1,0 +1,58 @@
+//! Master and slaves where time is bounded, so that only a partition or a pause makes a slave late.
+//!
+//! The protocol is that of `master_slave.rs`, over [reliable] links: a partition drops what it
+//! stops, and that is sent again. <cite>MySQL's semi-synchronous replication</cite> stops waiting
+//! for a slave after a time-out. Without a fault that never happens, so tests pass. With one, an
+//! acknowledged write is only at a master that is then deposed.
+
+use seedbed::judge::object::Register;
+use seedbed::prelude::*;
+use seedbed::scenario::{InFlight, PartitionKind};
+
+use crate::parts::reliable::{self, Reliable};
+use crate::parts::worlds;
+
+use super::{Bug, Config, INTERRUPTS, MONITOR, MasterSlave, Mode, Op, Promotes, as_register};
+
+/// A client writes at one replica, and reads at the next.
+pub fn scenarios() -> Vec<Scenario<Reliable<MasterSlave>>> {
+    let config = Config::of(0, Mode::SemiSync, 1, Promotes::MostAdvanced);
+    let lossy = reliable::scenario::<MasterSlave>(config)
+        .named("master-slave/lossy")
+        .about("A master is cut off: it acknowledges nothing, and a slave takes over.")
+        .servers(1)
+        .fifo()
+        .small(|world| worlds::cut(world).clients(1).calls(2).pause(5))
+        .large(|world| worlds::rough(world).delay(0..=1).clients(3).calls(6))
+        .configure(|config, world| config.founders = world.nodes as u8)
+        .workload(|it| {
+            (
+                it.next_node(),
+                if it.number % 2 == 0 { Op::Write(it.unique() as u16) } else { Op::Read },
+            )
+        })
+        .linearizable_as(Register { initial: 0 }, as_register)
+        .covers([INTERRUPTS.name])
+        .deployable();
+    let paused = lossy
+        .variant("paused")
+        .about("A master pauses, and still waits for a slave afterwards.")
+        .small(|world| world.partitions(0).in_flight(InFlight::Held).pauses(1));
+    let is_served = |reached: &[NodeId], _| reached.contains(&MONITOR) && reached.len() > 2;
+    vec![
+        lossy.clone(),
+        lossy
+            .breaks(Bug::Degrading, "linearizable")
+            .named("master-slave/degrades-cut-off")
+            .about("A master that is cut off stops waiting, and its write is lost."),
+        paused.clone(),
+        paused
+            .breaks(Bug::Degrading, "linearizable")
+            .named("master-slave/degrades-paused")
+            .about("After a pause, the time-out comes before the news of the failover."),
+        worlds::lasting(lossy.variant("lasting").calls(1), is_served)
+            .nodes(4)
+            .partition_kinds([PartitionKind::Isolate])
+            .about("A partition lasts: who reaches the monitor and a replica gets an answer."),
+    ]
+}
