@@ -1,5 +1,8 @@
 //! The fields by which programs for version 0.1.0 switch a bug on, such as `fenced: false`. They
 //! are deprecated: a scenario says `.with_bug(Bug::Unfenced)`. New protocols have none.
+//!
+//! Each such field has one value that means its bug. A step asks `ctx.has(..)` as for any other
+//! bug, and `Protocol::has_bug` looks at the fields.
 
 /// Defines a configuration or a recipe, and adds its deprecated fields.
 ///

@@ -366,3 +366,95 @@ fn a_recipe_that_does_not_repeat_itself_is_named() {
         assert!(report.contains(reason), "{recipe:?}: {report}");
     }
 }
+
+/// Clients of three counters. One remembers the count that its background task got.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+struct Several(Option<usize>);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Task {
+    /// Asks these servers twice, and returns how many answers it had.
+    Gather(&'static [u8], usize),
+    Spawn,
+    Count,
+    Stop,
+    Joined,
+}
+
+impl Recipe for Several {
+    type Service = Counter;
+    type Op = Task;
+    type Ret = Option<usize>;
+
+    async fn run(&mut self, task: Task, counters: &Connection<'_, Counter>) -> Self::Ret {
+        match task {
+            Task::Gather(servers, enough) => {
+                let ask = || {
+                    counters.at(servers.iter().copied().map(NodeId)).gather(enough, None, |all| all)
+                };
+                let (_, second) = (ask().await, ask().await.ok()?);
+                assert!(second.is_sorted_by(|a, b| a.0 < b.0), "each server counts once");
+                assert!(second.iter().all(|it| it.1 > 1), "no answer is to the first request");
+                return Some(second.len());
+            }
+            Task::Count => return counters.ask(None, usize::from).await.ok(),
+            Task::Spawn => counters.spawn(Task::Count),
+            Task::Stop => counters.stop_background(),
+            Task::Joined => {}
+        }
+        self.0
+    }
+
+    fn join(&mut self, count: Self::Ret) {
+        self.0 = count;
+    }
+}
+
+fn several(tasks: &'static [Task]) -> Scenario<client::Node<Counter>> {
+    client::scenario(Several::default(), ())
+        .servers(3)
+        .fifo()
+        .small(|world| world.clients(1).calls(tasks.len() as u32))
+        .workload(|it| (it.node(), AnyValue::new(tasks[usize::from(it.number)])))
+}
+
+#[test]
+fn late_and_duplicated_answers_do_not_count() {
+    for duplicates in [0, 1] {
+        let two = several(&[Task::Gather(&[0, 1, 2], 2)]).duplicates(duplicates);
+        let has_two = |system: &System<'_, client::Node<Counter>>| match system.last(0) {
+            Some((_, Outcome::<&AnyValue>::Ok(answers))) => answers.is(&Some(2_usize)),
+            _ => false,
+        };
+        two.in_the_end("two answers", has_two).check().assert_holds();
+    }
+}
+
+#[test]
+fn a_senseless_list_of_servers_is_named() {
+    for (task, words) in [
+        (&[Task::Gather(&[], 1)], "names no server"),
+        (&[Task::Gather(&[1, 1], 1)], "names the server n1 twice"),
+        (&[Task::Gather(&[1], 2)], "waits for 2 of [n1]"),
+        (&[Task::Gather(&[3], 1)], "names n3, which is no server"),
+    ] {
+        let run = several(task).run([format!("p0#0 calls {:?} at n3", task[0])]).expect("it may");
+        assert!(run.violation().is_some_and(|it| it.reason.contains(words)), "{words}");
+    }
+}
+
+#[test]
+fn a_background_task_is_joined_between_calls_unless_it_is_stopped() {
+    let joined = |it: &System<'_, client::Node<Counter>>| {
+        client::clients::<Several>(it).all(|(_, it, _)| it.0 == Some(1))
+    };
+    let beside = several(&[Task::Spawn, Task::Count, Task::Joined]);
+    beside.in_the_end("it is joined", joined).check().assert_holds();
+    let stopped = several(&[Task::Spawn, Task::Stop]).run([
+        "p0#0 calls Spawn at n3",
+        "p0#1 calls Stop at n3",
+        "n0 gets Request(n3#0&: None) from n3",
+        "n3 gets Response(n3#0&: 1) from n0",
+    ]);
+    assert!(!joined(&stopped.expect("these steps are possible").system()));
+}

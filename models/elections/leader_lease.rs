@@ -50,8 +50,8 @@ settings! {
         pub lease: u32,
         /// The store accepts so many writes. After them nobody leads.
         pub writes: u32,
-        /// Whether the links lose nothing, but may be late. Then a candidate waits for an answer before
-        /// it sends the next request, and answers to old writes don't count.
+        /// Whether the links lose nothing, but may be late. Then a candidate waits for an answer
+        /// before it sends the next request, and answers to old writes don't count.
         pub reliable: bool,
         /// How long a leader goes on after its deadline.
         pub stop: u32,

@@ -72,7 +72,7 @@ settings! {
         pub reign: (u32, u32),
         /// How often a member asks the leader again for the index of a read.
         pub retries: u8,
-        /// The length of a second in units, for the time to live of leases. With 0, no lease expires.
+        /// The length of a second in units, for the time to live of leases. With 0, none expires.
         pub second: u32,
         /// How many units a client waits for an answer; 0: as long as it takes.
         pub patience: u32,

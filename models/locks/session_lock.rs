@@ -310,7 +310,7 @@ pub fn scenarios() -> Vec<Scenario<SessionLock>> {
         .covers([]);
     vec![
         // The bug needs a session that moves to another server.
-        deadline.clone().misses_bug("apache/zookeeper#353", "A late takeover wins a session back."),
+        deadline.clone(),
         deadline
             .breaks(Bug::NoDeadline, ONE_HOLDER)
             .about("A client that is cut off never learns that its session is over.")

@@ -40,8 +40,8 @@ settings! {
         pub interval: u32,
         /// The assumed maximal difference between clocks.
         pub uncertainty: u32,
-        /// The time from which on the clock may have stopped. Timestamps are meaningless then, so nodes
-        /// refuse writes.
+        /// The time from which on the clock may have stopped. Timestamps are meaningless then, so
+        /// nodes refuse writes.
         pub end: u32,
     }
     switches {
@@ -312,7 +312,6 @@ fn push_pull() -> Scenario<Gossip> {
         "SWIM, 2002 https://www.cs.cornell.edu/projects/Quicksilver/public_pdfs/SWIM.pdf",
         "Without incarnations, old gossip brings a dead node back.",
     )
-    .misses_bug("Hash ring", "A ring finds no node for most hashes.")
     .deployable()
 }
 

@@ -41,6 +41,7 @@ pub enum Bug {
     Volatile,
     /// After a time-out, whoever has answered counts as a majority.
     Hasty,
+    WaitsForAll,
 }
 
 const WRITES_BACK: Marker<Data> = Marker::new("a read writes back");
@@ -207,7 +208,8 @@ impl Abd {
 
     /// Starts the next phase, or completes the call, once a majority has answered.
     fn finish(&mut self, call: CallId, ctx: &mut Context<Self>) {
-        if is_majority(self.calls[&call].heard.len(), ctx.nodes().len()) {
+        let (heard, all) = (self.calls[&call].heard.len(), ctx.nodes().len());
+        if heard == all || is_majority(heard, all) && !ctx.has(Bug::WaitsForAll) {
             self.end_phase(call, ctx);
         }
     }
@@ -279,12 +281,13 @@ pub fn scenarios() -> Vec<Scenario<Abd>> {
         .variant("paused")
         .about("A node pauses in a phase, and still waits for a majority.")
         .small(|world| world.partitions(0).pauses(1));
+    let lasting =
+        worlds::lasting(lossy.variant("lasting"), |reached, all| is_majority(reached.len(), all))
+            .about("A partition lasts: the side with a majority goes on, and the other one waits.");
     vec![
         single_writer
             .clone()
-            .gives(&["linearizable"], Register::default(), |op, ret| {
-                Some((op.clone(), ret.cloned()))
-            })
+            .gives(&["linearizable"], Register::default(), |op, ret| Some((*op, ret.copied())))
             .costs("Read", (16, 4), "2 round trips to all (Attiya, Bar-Noy and Dolev)")
             .costs("Write", (8, 2), "1 round trip to all"),
         single_writer
@@ -306,8 +309,10 @@ pub fn scenarios() -> Vec<Scenario<Abd>> {
             .breaks(Bug::Hasty, "linearizable")
             .named("abd/hasty-paused")
             .about("After a pause, the time-out comes before the answers."),
-        worlds::lasting(lossy.variant("lasting"), |reached, all| is_majority(reached.len(), all))
-            .about("A partition lasts: the side with a majority goes on, and the other one waits."),
+        lasting.clone(),
+        lasting
+            .breaks(Bug::WaitsForAll, worlds::SERVED)
+            .about("One node that is cut off stops all others."),
     ]
 }
 

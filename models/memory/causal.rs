@@ -65,6 +65,10 @@ pub fn scenarios() -> Vec<Scenario<Replica>> {
             .costs("Write", (2, 0), "n - 1 messages, and no wait"),
         causal.breaks(Bug::NoWait, CAUSAL).about("An answer is seen before its question."),
         convergent.clone().gives(&[CONVERGENT], Kv, as_access),
+        convergent
+            .breaks(Bug::NoWait, CONVERGENT)
+            .named("causal/only-converges")
+            .about("The highest stamp wins, but an answer is still seen before its question."),
         lossy.clone(),
         lossy.breaks(Bug::Rumors, AGREE).about("A write is sent once, and a partition loses it."),
         lossy

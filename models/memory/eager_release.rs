@@ -267,7 +267,7 @@ fn racy_writes() -> Scenario<Reliable<EagerRelease>> {
     base()
         .variant("racy-writes")
         .about("If writes race, too, the copies may differ for ever.")
-        .calls(8)
+        .calls(12)
         .workload(release::wild)
         .property(Property::labelled("lazy-release", Kv, release::as_called, release::label))
         .gives_labelled(&["pram", "lazy-release"], Kv, release::as_called, Some(release::label))
@@ -319,6 +319,14 @@ pub fn scenarios() -> Vec<Scenario<Reliable<EagerRelease>>> {
             .may_block()
             .covers([reliable::RECOVERS.name]),
         racy_reads(),
+        racy_reads()
+            .breaks(Bug::NoAcks, "release-sc")
+            .named("eager-release/racy-no-acks")
+            .about("A release returns before it has reached everybody."),
         racy_writes(),
+        racy_writes()
+            .breaks(Bug::NoAcks, "lazy-release")
+            .named("eager-release/misses-write")
+            .about("Even with races, the next holder must see what the last one wrote."),
     ]
 }

@@ -176,7 +176,7 @@ impl Replica {
     /// The value of a variable. With the bug `forgets`, a write is gone together with its value.
     pub fn read(&self, var: Var, converges: bool, forgets: bool) -> Option<Data> {
         let writes = self.log.iter().filter(|it| it.var == var);
-        let stamp = |it: &Write| converges.then(|| (it.after.1, it.origin));
+        let stamp = |it: &Write| converges.then_some((it.after.1, it.origin));
         let last = writes.max_by_key(|it| (forgets && it.data.is_some(), stamp(it)));
         last.map_or(Some(0), |write| write.data)
     }

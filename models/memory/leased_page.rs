@@ -193,7 +193,7 @@ impl Processor {
 
     fn ask(&self, ctx: &mut Context<LeasedPage>) {
         if let Some((call, op)) = &self.open {
-            ctx.send(HOME, Msg::Ask(*call, op.clone()));
+            ctx.send(HOME, Msg::Ask(*call, *op));
             ctx.arm(Timer::Resend, ctx.config.timeout);
         }
     }
@@ -234,10 +234,11 @@ pub fn scenarios() -> Vec<Scenario<LeasedPage>> {
         .calls(1)
         .covers([GOES_ON.name]);
     vec![
-        leased
-            .clone()
-            .gives(&["linearizable"], PAGE, |op, ret| Some((op.clone(), ret.cloned())))
-            .costs("Write", (2, 2), "1 round trip for the owner; others wait out its lease"),
+        leased.clone().gives(&["linearizable"], PAGE, |op, ret| Some((*op, ret.copied()))).costs(
+            "Write",
+            (2, 2),
+            "1 round trip for the owner; others wait out its lease",
+        ),
         leased
             .breaks(Bug::ReturnsFirst, "linearizable")
             .about("A write returns before it is home, and a partition loses it."),

@@ -27,6 +27,8 @@ pub type Grant = u32;
 pub enum Bug {
     ReturnsAtOnce,
     Unfenced,
+    /// As in the paper: whoever asks waits until the lock is released.
+    NoLease,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -99,7 +101,10 @@ impl Protocol for LeasedRelease {
     }
 
     fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        let waits = |call| ctx.has(Bug::NoLease) && ctx.disk().holder.is_some_and(|it| it != call);
         match input {
+            Recv(_, (call, Msg::Acquire)) if waits(call) => {}
+            Fired(_) if ctx.me == HOME && ctx.has(Bug::NoLease) => {}
             Recv(from, (call, msg)) if ctx.me == HOME => {
                 let mut home = ctx.disk().clone();
                 let answer = home.answer(from, call, msg, ctx);
@@ -216,6 +221,9 @@ pub fn scenarios() -> Vec<Scenario<LeasedRelease>> {
         .variant("leased-paused")
         .about("A page waits at a paused home until its lease is over, and is refused.")
         .small(|world| world.partitions(0).pauses(1));
+    let lasting = worlds::lasting(leased.variant("lasting"), |reached, _| reached.contains(&HOME))
+        .about("A partition lasts: who reaches the home goes on, and the others wait.")
+        .covers([TAKES_BACK.name]);
     vec![
         leased.clone(),
         leased
@@ -225,8 +233,9 @@ pub fn scenarios() -> Vec<Scenario<LeasedRelease>> {
         paused
             .breaks(Bug::Unfenced, ALL_COUNT)
             .about("The home takes any page: after a pause, that of an old holder."),
-        worlds::lasting(leased.variant("lasting"), |reached, _| reached.contains(&HOME))
-            .about("A partition lasts: who reaches the home goes on, and the others wait.")
-            .covers([TAKES_BACK.name]),
+        lasting.clone(),
+        lasting
+            .breaks(Bug::NoLease, worlds::SERVED)
+            .about("A holder is cut off, and all others wait for its release."),
     ]
 }

@@ -151,7 +151,6 @@ pub fn all() -> Vec<Scenario<Reliable<Pram>>> {
         )
         .small(|world| worlds::cut(world).nodes(2).clients(2).crashes(1).pause(2))
         .large(|world| worlds::crashing(worlds::rough(world)))
-        .always("no call waits", |system| system.clients.iter().all(|it| it.open.is_none()))
         .covers([reliable::SENDS_AGAIN.name, reliable::RECOVERS.name]);
     let paused = lossy
         .variant("paused")

@@ -234,7 +234,7 @@ pub(super) fn base(is_apportioned: bool) -> Scenario<Replica> {
 pub(super) fn atomic(scenario: &Scenario<Replica>) -> Scenario<Replica> {
     scenario
         .clone()
-        .gives(&["linearizable"], Register::default(), |op, ret| Some((op.clone(), ret.cloned())))
+        .gives(&["linearizable"], Register::default(), |op, ret| Some((*op, ret.copied())))
         .costs("Read", (0, 0), "local, unless a write is on its way")
         .costs("Write", (6, 6), "along the chain and back (van Renesse and Schneider)")
 }

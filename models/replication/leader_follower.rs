@@ -200,6 +200,9 @@ pub fn scenarios() -> Vec<Scenario<Member>> {
             .about("A write that is forwarded again takes effect again."),
         any.breaks(Bug::ReadsAtOnce, OWN)
             .about("A client reads at a follower that lacks its write."),
+        any.breaks(Bug::ReadsAtOnce, "sequential")
+            .named("leader-follower/no-order")
+            .about("If reads don't wait for their follower, no one order explains all calls."),
         any.breaks(Bug::TakesGaps, PREFIXES)
             .about("After a partition, a follower goes on with the next entry that it gets."),
         any.variant("one-gate")

@@ -181,8 +181,8 @@ fn malformed_and_foreign_traces_are_refused() {
     let text = std::fs::read_to_string(&saved).expect("the trace was saved");
     let lies = file("lies.json", &text.replace(" calls ", " invents "));
     refused(&["replay", &lies], &["has changed", "none of these steps"]);
-    let renamed = file("renamed.json", &text.replace("abd/no-write-back", "abd/hasty"));
-    refused(&["replay", &renamed], &["abd/hasty", "similar names", "abd/no-write-back"]);
+    let renamed = file("renamed.json", &text.replace("abd/no-write-back", "abd/no-write-up"));
+    refused(&["replay", &renamed], &["abd/no-write-up", "similar names", "abd/no-write-back"]);
 }
 
 /// A message was renamed after a trace had been saved. Each command goes on with the new name, says

@@ -38,7 +38,7 @@ fn the_old_fields_switch_bugs_on() {
         lock_server::scenarios(),
         "lock-server/timer",
         |it| it.expiry = own_clock,
-        "one believer",
+        "only the newest grant is used",
     );
     breaks(
         mutex::scenarios(),

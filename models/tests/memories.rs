@@ -1,9 +1,10 @@
 //! What the memories claim, and what they refuse.
 
 use models::memory::{eager_release, lazy_release, leased_page, pram, release};
-use models::queues::remote_channel;
+use models::queues::{circuit, remote_channel};
 use seedbed::check::CheckOptions;
 use seedbed::judge::object::Kv;
+use seedbed::protocol::{NodeId, Outcome};
 use seedbed::report::models::{Cell, Memory};
 use seedbed::scenario::AnyScenario;
 
@@ -57,4 +58,13 @@ fn senseless_settings_are_refused_by_name() {
     assert!(refusal(lease.into()).contains("a lease that is longer than a round trip"));
     assert!(refusal(barrier.into()).contains("for which barriers wait"));
     assert!(refusal(belt.into()).contains("a belt with a length of at least 1"));
+}
+
+#[test]
+fn a_spawn_on_no_node_is_refused() {
+    let spawn = circuit::Op::Spawn(NodeId(9), circuit::Count(1));
+    let scenario = circuit::scenarios().remove(0).workload(move |_| (NodeId(0), spawn));
+    let run = scenario.run(["p0#0 calls Spawn(n9, Count(1)) at n0"]).expect("it can be called");
+    let refusal = circuit::Ret::NoSuchNode(NodeId(9));
+    assert_eq!(run.system().last(0), Some((&spawn, Outcome::Ok(&refusal))));
 }

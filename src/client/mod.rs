@@ -12,6 +12,10 @@
 //! a state machine written by hand, if the recipe keeps little: each request says what is kept of
 //! its answer, and [`Connection::repeat`] keeps only the state of a loop.
 //!
+//! [`Connection::at`] names the servers of a request, and waits for the first answer or for enough
+//! of them. [`Either`] is a service with servers of two kinds. With [`Connection::spawn`], a call
+//! goes on in the background.
+//!
 //! A recipe must do the same when it is told the same, so it reads no clock and draws no random
 //! numbers. One that does not repeat itself panics, and a panic is a violation like any other.
 //!
@@ -71,14 +75,19 @@
 //! scenario.check().assert_violated("both are counted");
 //! ```
 
+mod either;
 mod log;
 mod node;
 mod recipe;
+mod servers;
+mod task;
 mod value;
 
+pub use either::Either;
 pub use log::{Connection, Unanswered};
 pub use node::{Client, Config, Msg, Node, Timer, client, clients, last, node_of, servers};
 pub use recipe::{AnyRecipe, Recipe};
+pub use servers::Servers;
 pub use value::AnyValue;
 
 use crate::protocol::{Checkable, Protocol};

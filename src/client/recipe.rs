@@ -30,6 +30,10 @@ pub trait Recipe: Value {
         service: &Connection<'_, Self::Service>,
     ) -> impl Future<Output = Self::Ret>;
 
+    /// Takes the result of a background task: see [`Connection::spawn`]. That happens between two
+    /// calls, and not if the task was cancelled or its outcome is unknown.
+    fn join(&mut self, _: Self::Ret) {}
+
     /// Whether this return value says that nobody knows the outcome: the operation may have taken
     /// effect, or may still do so. Then the call has an unknown outcome for judges, too.
     fn is_unknown(_: &Self::Ret) -> bool {
@@ -49,6 +53,8 @@ pub struct AnyRecipe<S: Protocol>(Arc<dyn ErasedRecipe<S>>);
 trait ErasedRecipe<S: Protocol>: Erased {
     fn has_bug(&self, bug: &dyn Any) -> bool;
 
+    fn joined(&self, ret: &AnyValue) -> AnyRecipe<S>;
+
     /// Runs a call as far as it comes. If it returns, the recipe has changed.
     fn run(
         &self,
@@ -58,6 +64,12 @@ trait ErasedRecipe<S: Protocol>: Erased {
 }
 
 impl<R: Recipe> ErasedRecipe<R::Service> for R {
+    fn joined(&self, ret: &AnyValue) -> AnyRecipe<R::Service> {
+        let mut changed = self.clone();
+        changed.join(ret.get::<R::Ret>().clone());
+        AnyRecipe::new(changed)
+    }
+
     fn has_bug(&self, bug: &dyn Any) -> bool {
         <R as Recipe>::has_bug(self, bug)
     }
@@ -107,6 +119,10 @@ impl<S: Protocol> AnyRecipe<S> {
 
     pub(super) fn has_bug(&self, bug: &dyn Any) -> bool {
         self.0.has_bug(bug)
+    }
+
+    pub(super) fn join(&mut self, ret: &AnyValue) {
+        *self = self.0.joined(ret);
     }
 
     pub(super) fn run(

@@ -39,7 +39,7 @@ type Judges = fn(&Task<'_>, number: usize) -> Result<Judgement, JudgeError>;
 
 /// The known objects. Two of them take a number from 1 on. Only the process that acquired an
 /// *owned* lock may release it.
-const OBJECTS: [(&str, Judges); 13] = [
+const OBJECTS: [(&str, Judges); 14] = [
     ("register", |task, _| task.judge_memory(&|initial| Register { initial })),
     ("cas-register", |task, _| task.judge_memory(&|initial| CasRegister { initial })),
     ("kv", |task, _| task.judge(&Kv)),
@@ -51,6 +51,7 @@ const OBJECTS: [(&str, Judges); 13] = [
     ("rw-lock", |task, _| task.judge(&RwLock)),
     ("owned-mutex", |task, _| task.judge(&object::Mutex)),
     ("owned-rw-lock", |task, _| task.judge(&RwLock)),
+    ("memcached", |task, _| task.judge(&object::Memcached)),
     ("semaphore:PERMITS", |task, permits| task.judge(&Semaphore { permits })),
     ("channel:ROOM", |task, room| task.judge(&Channel::<Value>::new(room))),
 ];

@@ -200,6 +200,7 @@ pub fn scenarios() -> Vec<Scenario<WithBarriers>> {
         barriers.breaks(Bug::NeverCollects, BOUNDED).about("Diffs and notices pile up."),
         base.variant("racy-reads")
             .about("If reads race, a release reaches only who acquires that lock.")
+            .calls(12)
             .workload(release::racy)
             .property(Property::labelled("lazy-release", Kv, release::as_called, release::label))
             .gives_labelled(
@@ -214,6 +215,7 @@ pub fn scenarios() -> Vec<Scenario<WithBarriers>> {
             .costs("Write", (6, 2), "the same"),
         base.variant("racy-writes")
             .about("If writes race, too, the copies may differ for ever.")
+            .calls(12)
             .workload(release::wild)
             .property(Property::labelled("lazy-release", Kv, release::as_called, release::label))
             .gives_labelled(

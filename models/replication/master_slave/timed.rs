@@ -39,6 +39,10 @@ pub fn scenarios() -> Vec<Scenario<Reliable<MasterSlave>>> {
         .about("A master pauses, and still waits for a slave afterwards.")
         .small(|world| world.partitions(0).in_flight(InFlight::Held).pauses(1));
     let is_served = |reached: &[NodeId], _| reached.contains(&MONITOR) && reached.len() > 2;
+    let lasting = worlds::lasting(lossy.variant("lasting").calls(1), is_served)
+        .nodes(4)
+        .partition_kinds([PartitionKind::Isolate])
+        .about("A partition lasts: who reaches the monitor and a replica gets an answer.");
     vec![
         lossy.clone(),
         lossy
@@ -50,9 +54,11 @@ pub fn scenarios() -> Vec<Scenario<Reliable<MasterSlave>>> {
             .breaks(Bug::Degrading, "linearizable")
             .named("master-slave/degrades-paused")
             .about("After a pause, the time-out comes before the news of the failover."),
-        worlds::lasting(lossy.variant("lasting").calls(1), is_served)
-            .nodes(4)
-            .partition_kinds([PartitionKind::Isolate])
-            .about("A partition lasts: who reaches the monitor and a replica gets an answer."),
+        lasting.clone(),
+        lasting
+            .variant("waits-for-all")
+            .with(|config| config.mode = Mode::Sync)
+            .violates(worlds::SERVED)
+            .about("A master waits for all slaves: one that is cut off stops every call."),
     ]
 }

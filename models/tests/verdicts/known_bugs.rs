@@ -16,8 +16,15 @@ const TOO_RARE: &str = "Jepsen on MongoDB";
 /// No finite run shows that leaders are deposed for ever.
 const ENDLESS: &str = "Cloudflare, 2020";
 /// Bugs of sample programs, which have no page of their own.
-const WITHOUT_LINK: &[&str] =
-    &["A mutex makes data atomic", "Check, then set", "Hash ring", "RaftNode"];
+const WITHOUT_LINK: &[&str] = &[
+    "A mutex makes data atomic",
+    "Check, then set",
+    "Circuit sample",
+    "Election client",
+    "Hash ring",
+    "memcached sample",
+    "RaftNode",
+];
 
 /// How many seeds find a scenario's bug. This is an estimate, and as good with other random
 /// numbers. So it is measured only for a scenario that is new in the list.

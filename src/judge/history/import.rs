@@ -223,6 +223,9 @@ pub trait Import: Object {
     /// Decodes what an event returns to an operation; `None` if that is unknown.
     fn ret(op: &Self::Op, event: &Event, nil: NilReads) -> Result<Option<Self::Ret>, String>;
 
+    /// Notes in an operation what only its response shows, if the object makes choices of its own.
+    fn complete(_op: &mut Self::Op, _ret: &Self::Ret) {}
+
     /// The holder whom an operation on a lock names, or [`ANYONE`]. By default there is none.
     fn holder(_op: &mut Self::Op) -> Option<&mut u32> {
         None
@@ -483,7 +486,9 @@ fn record<O: Import>(
         Kind::Ok => {
             let open: &Call<O::Op, O::Ret> = calls.open(process).map_err(text)?;
             let ret = O::ret(&open.op, event, nil)?.filter(|_| !unknown);
-            calls.returns(process, ret, line).map_err(text)?
+            let call = calls.returns(process, ret, line).map_err(text)?;
+            call.ret.iter().for_each(|ret| O::complete(&mut call.op, ret));
+            call
         }
         Kind::Fail => return calls.fails(process, line).map_err(text),
         Kind::Info => return calls.gives_up(process).map_err(text),

@@ -18,6 +18,7 @@ pub mod jepsen_log;
 mod json_array;
 pub mod json_lines;
 pub mod label;
+mod memcached;
 pub mod text;
 mod vocabulary;
 

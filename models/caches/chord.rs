@@ -1,0 +1,163 @@
+//! Chord's ring: nodes join and fail, and each only knows its predecessor and two successors.
+//!
+//! Stoica et al. published it in 2001. <cite>Zave, Reasoning about identifier spaces: how to make
+//! Chord correct (2017)</cite> showed that no published version is correct. A node *stabilizes*
+//! from time to time: it asks its successor, moves on to that one's predecessor if that lies
+//! between them, and notifies it. In the corrected version, a node takes a whole list of successors
+//! whenever it takes one, also when it joins, and only from a node that has just answered.
+//!
+//! Guarantees, for three founders and one failure: each member always has a live successor, and in
+//! the end the ring is ideal. Failures are detected perfectly: a node that has crashed answers that
+//! it is gone.
+
+use serde::{Deserialize, Serialize};
+
+use seedbed::prelude::*;
+
+use crate::parts::worlds;
+
+const FOUNDERS: u8 = 3;
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    /// A node joins with one successor, and adopts a new one without asking it.
+    Published,
+    /// A node keeps its predecessor unless a closer one notifies it.
+    KeepsPredecessor,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Msg {
+    Ask,
+    /// The sender's predecessor and successors.
+    Knows(NodeId, Vec<NodeId>),
+    Gone,
+    Notify,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Chord {
+    /// Until the node is a member, this is whom it asks.
+    predecessor: NodeId,
+    /// Empty unless it is a member.
+    successors: Vec<NodeId>,
+    is_gone: bool,
+}
+
+const JOINS: Marker<NodeId> = Marker::new("a node joins");
+const SKIPS: Marker<NodeId> = Marker::new("a successor is gone");
+
+/// Whether a node lies between two others, clockwise. All lie between a node and itself.
+fn is_between(from: NodeId, node: NodeId, to: NodeId) -> bool {
+    if from < to { from < node && node < to } else { from < node || node < to }
+}
+
+impl Protocol for Chord {
+    // The configuration is the time of a node's turn. The disk says that the node has run before.
+    types!(Config = u32, Msg = Msg, Disk = bool, Ret = Option<NodeId>);
+
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        let (me, is_gone) = (ctx.me.0, *ctx.disk());
+        let founder = |ahead| NodeId((me + ahead) % FOUNDERS);
+        ctx.save(true);
+        ctx.sync();
+        if !is_gone {
+            ctx.arm((), *ctx.config * u32::from(me + 1));
+        }
+        let successors =
+            if me < FOUNDERS && !is_gone { vec![founder(1), founder(2)] } else { Vec::new() };
+        Chord { predecessor: founder(2), successors, is_gone }
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        let me = ctx.me;
+        match (input, self.successors.first().copied()) {
+            (Call(call, ()), successor) => ctx.reply(call, successor),
+            (Recv(from, Msg::Ask), _) if self.is_gone => ctx.send(from, Msg::Gone),
+            _ if self.is_gone => {}
+            (Fired(()), successor) => {
+                ctx.send(successor.unwrap_or(self.predecessor), Msg::Ask);
+                ctx.arm((), *ctx.config * ctx.nodes().len() as u32);
+            }
+            (Recv(from, Msg::Ask), Some(_)) => {
+                ctx.send(from, Msg::Knows(self.predecessor, self.successors.clone()))
+            }
+            (Recv(from, Msg::Knows(_, mut theirs)), None) if is_between(from, me, theirs[0]) => {
+                ctx.mark(JOINS, me);
+                theirs.truncate(if ctx.has(Bug::Published) { 1 } else { 2 });
+                (self.predecessor, self.successors) = (from, theirs);
+            }
+            (Recv(_, Msg::Knows(_, theirs)), None) => self.predecessor = theirs[0],
+            (Recv(from, Msg::Gone), None) => self.predecessor = NodeId((from.0 + 1) % FOUNDERS),
+            (Recv(from, Msg::Knows(before, theirs)), Some(next))
+                if from == next || is_between(me, from, next) =>
+            {
+                self.successors = vec![from, theirs[0]];
+                match is_between(me, before, from) {
+                    true if ctx.has(Bug::Published) => self.successors[0] = before,
+                    true => ctx.send(before, Msg::Ask),
+                    false => {}
+                }
+                ctx.send(self.successors[0], Msg::Notify);
+            }
+            (Recv(from, Msg::Gone), Some(next)) => {
+                if from == next {
+                    ctx.mark(SKIPS, from);
+                    self.successors.remove(0);
+                }
+                if from == self.predecessor && !ctx.has(Bug::KeepsPredecessor) {
+                    self.predecessor = me;
+                }
+            }
+            (Recv(from, Msg::Notify), Some(_)) if is_between(self.predecessor, from, me) => {
+                self.predecessor = from
+            }
+            (Recv(from, Msg::Notify), Some(_)) if from != self.predecessor => {
+                ctx.send(self.predecessor, Msg::Ask)
+            }
+            _ => {}
+        }
+    }
+}
+
+const CONNECTED: &str = "each member has a live successor";
+const IDEAL: &str = "the ring is ideal";
+
+/// A client asks for the successor of a founder.
+pub fn scenarios() -> Vec<Scenario<Chord>> {
+    let corrected = Scenario::<Chord>::new()
+        .named("chord/corrected")
+        .about("A node joins, any one fails, and the ring closes in order.")
+        .fifo()
+        .small(|world| worlds::timed(world).nodes(4).clients(0).crashes(1))
+        .large(|world| world.nodes(5).clients(1).calls(12))
+        .nodes_min(FOUNDERS.into())
+        .configure(|turn, world| *turn = worlds::timeout(world))
+        .workload(|_| (NodeId(FOUNDERS - 1), ()))
+        .always(CONNECTED, |system| {
+            let is_live = |node: &NodeId| system.state(*node).is_some_and(|it| !it.is_gone);
+            system.nodes().all(|it| it.successors.is_empty() || it.successors.iter().any(is_live))
+        })
+        .in_the_end(IDEAL, |system| {
+            let live: Vec<_> = system.nodes().filter(|it| !it.is_gone).collect();
+            let mut pairs = live.iter().zip(live.iter().cycle().skip(1));
+            pairs.all(|(one, next)| {
+                one.successors.first() == Some(&next.id) && next.predecessor == one.id
+            })
+        })
+        .covers([JOINS.name, SKIPS.name])
+        .deployable();
+    vec![
+        corrected.clone(),
+        corrected
+            .breaks(Bug::Published, CONNECTED)
+            .about("A new member's only successor fails, and it is cut off from the ring.")
+            .shows_bug(
+                "Chord https://arxiv.org/abs/1610.01140",
+                "As published, one join and one failure disconnect a member.",
+            ),
+        corrected
+            .breaks(Bug::KeepsPredecessor, IDEAL)
+            .about("A predecessor that has failed is never replaced."),
+    ]
+}

@@ -1,0 +1,132 @@
+//! Consistent hashing: routers that hear of nodes in different orders still agree where each key
+//! is.
+//!
+//! <cite>Karger et al., Consistent hashing and random trees (STOC 1997)</cite>. Each router has its
+//! own [`Ring`], and tells the others when a node joins or leaves. Two of the nodes' names have the
+//! same hash.
+//!
+//! Guarantees: every key has a node, unless there is none. A key moves only to a node that joins,
+//! or from one that leaves. Routers with the same members agree, in whatever order those came.
+
+use serde::{Deserialize, Serialize};
+
+use seedbed::prelude::*;
+
+use super::ring::{self, Ring, hash};
+
+pub const NODES: [&str; 5] = ["vn-xs4ibwwl", "vn-adwoqc8j", "node1", "node2", "node3"];
+const KEYS: [&str; 6] = ["data1", "data2", "data3", NODES[0], NODES[2], NODES[3]];
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    /// A sample program looks for a node `i` that is also node `(i + hash) mod n`.
+    NoRing,
+    Modulo,
+    DropsPoint,
+}
+
+/// A node of [`NODES`] joins or leaves.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Change {
+    Join(usize),
+    Leave(usize),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Router {
+    ring: Ring,
+    members: [bool; NODES.len()],
+    placed: [Option<&'static str>; KEYS.len()],
+    /// Whether the last change has moved a key between two other nodes.
+    has_shuffled: bool,
+}
+
+const COLLIDE: Marker<NodeId> = Marker::new("two points collide");
+
+impl Protocol for Router {
+    // The configuration is the number of points of each node.
+    types!(Config = u32, Msg = Change, Op = Change, Ret = Option<&'static str>);
+
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        let (members, placed, has_shuffled) = Default::default();
+        Router { ring: Ring::new(*ctx.config), members, placed, has_shuffled }
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        let (Call(_, change) | Recv(_, change)) = input else { return };
+        let (Change::Join(node) | Change::Leave(node)) = change;
+        let (name, joins) = (NODES[node], change == Change::Join(node));
+        if ctx.has(Bug::DropsPoint) {
+            self.ring.points.retain(|(place, _)| *place != hash(name));
+        }
+        if joins {
+            self.ring.join(name)
+        } else {
+            self.ring.leave(name)
+        }
+        self.members[node] = joins;
+        if self.members[0] && self.members[1] {
+            ctx.mark(COLLIDE, ctx.me);
+        }
+        let placed = KEYS.map(|key| self.node(key, ctx));
+        let mut moves = self.placed.into_iter().zip(placed).filter(|(old, new)| old != new);
+        self.has_shuffled = moves.any(|(old, new)| Some(name) != if joins { new } else { old });
+        self.placed = placed;
+        if let Call(call, _) = input {
+            ctx.broadcast(ctx.others(), change);
+            ctx.reply(call, placed[0]);
+        }
+    }
+}
+
+impl Router {
+    fn node(&self, key: &str, ctx: &Context<Self>) -> Option<&'static str> {
+        let nodes: Vec<_> =
+            NODES.into_iter().zip(self.members).filter(|it| it.1).map(|it| it.0).collect();
+        if ctx.has(Bug::NoRing) {
+            (0..nodes.len())
+                .find(|i| *i == (i + hash(key) as usize) % nodes.len())
+                .map(|i| nodes[i])
+        } else if ctx.has(Bug::Modulo) {
+            ring::modulo(key, &nodes)
+        } else {
+            nodes.into_iter().find(|node| self.ring.node(key) == Some(node))
+        }
+    }
+}
+
+const TOTAL: &str = "every key has a node";
+const FEW: &str = "keys move only with their node";
+const AGREE: &str = "the order of joining does not matter";
+
+/// Each client lets its own node join and leave.
+pub fn scenarios() -> Vec<Scenario<Router>> {
+    let ring = Scenario::<Router>::with_config(2)
+        .named("hash-ring/virtual-nodes")
+        .about("Points that collide both stay, and the least name counts.")
+        .fifo()
+        .small(|world| world.nodes(2).clients(4).calls(2))
+        .large(|world| world.nodes(3).clients(5).calls(4).partitions(2))
+        .workload(|it| {
+            let change = if it.number % 2 == 0 { Change::Join } else { Change::Leave };
+            (it.node(), change(usize::from(it.id) % NODES.len()))
+        })
+        .each_node(TOTAL, |it| !it.members.contains(&true) || !it.placed.contains(&None))
+        .each_node(FEW, |it| !it.has_shuffled)
+        .each_pair(AGREE, |one, other| one.members != other.members || one.placed == other.placed)
+        .covers([COLLIDE.name])
+        .deployable();
+    vec![
+        ring.clone(),
+        ring.breaks(Bug::Modulo, FEW).about("A key's node is its hash modulo the number of nodes."),
+        ring.breaks(Bug::NoRing, TOTAL)
+            .about("A sample program finds a node only if their number divides the hash.")
+            .shows_bug("Hash ring", "A ring finds no node for most hashes."),
+        ring.breaks(Bug::DropsPoint, AGREE)
+            .about("A point replaces another at its place.")
+            .shows_bug(
+                "stathat/consistent#5",
+                "After a collision, a key's node depends on the order of joining.",
+            ),
+    ]
+}

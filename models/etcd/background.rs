@@ -1,0 +1,111 @@
+//! A candidate whose campaign goes on in the background, while it takes other commands.
+//!
+//! Sample programs of <cite>etcd's `concurrency.Election`</cite> start `go elect(..)`, and go on
+//! reading commands. `Campaign` notes its key before it waits, and `Proclaim` only asks whether
+//! that key exists. So a candidate that still waits can proclaim, and is told that it has.
+//!
+//! Guarantees, if a client proclaims only after its campaign has returned: only the leader does.
+
+use seedbed::client::{self, AnyValue, Connection, Recipe};
+use seedbed::prelude::*;
+
+use super::api::{CompareTarget, Revision};
+use super::client::{Error, Etcd, Node, delete, is};
+use super::server::{Config, Server, scenario};
+
+const PREFIX: &str = "election/";
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    ProclaimsEarly,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Op {
+    /// Puts the client's key, and goes on with `Wait` in the background.
+    Elect,
+    Wait,
+    Proclaim,
+    Resign,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Candidate {
+    created: Revision,
+    leads: bool,
+    has_proclaimed: bool,
+}
+
+const PROCLAIMS: Marker<NodeId> = Marker::new("proclaims");
+const TOO_EARLY: Marker<NodeId> = Marker::new("is not elected yet");
+
+impl Recipe for Candidate {
+    type Service = Server;
+    type Op = Op;
+    /// Whether the client has proclaimed.
+    type Ret = Result<bool, Error>;
+
+    async fn run(&mut self, op: Op, server: &Connection<'_, Server>) -> Self::Ret {
+        let etcd = Etcd::new(server);
+        let key = etcd.key(PREFIX);
+        match op {
+            Op::Elect => {
+                self.created = etcd.txn([], [etcd.put(&key)], [], |txn| txn.revision).await?;
+                etcd.spawn(Op::Wait);
+            }
+            Op::Wait => etcd.wait_deletes(PREFIX, self.created - 1).await?,
+            Op::Proclaim if !self.leads && !etcd.has(Bug::ProclaimsEarly) => {
+                etcd.mark(TOO_EARLY, etcd.me)
+            }
+            Op::Proclaim => {
+                let is_mine = is(&key, CompareTarget::Create(self.created));
+                self.has_proclaimed =
+                    etcd.txn([is_mine], [etcd.put(&key)], [], |txn| txn.succeeded).await?;
+                etcd.mark(PROCLAIMS, etcd.me);
+            }
+            Op::Resign => {
+                *self = Candidate::default();
+                etcd.stop_background();
+                etcd.request(delete(&key), drop).await?;
+            }
+        }
+        Ok(self.has_proclaimed)
+    }
+
+    fn join(&mut self, waited: Self::Ret) {
+        self.leads = waited.is_ok();
+    }
+}
+
+const ONE: &str = "only the leader proclaims";
+
+pub fn scenarios() -> Vec<Scenario<Node>> {
+    let waits = scenario(Candidate::default(), Config::default())
+        .named("etcd-background/elected-first")
+        .about("A client proclaims only once its campaign in the background has returned.")
+        .prompt()
+        .calls(3)
+        .large(|world| world.clients(3).calls(9).pauses(2))
+        .workload(|it| {
+            (
+                it.node(),
+                AnyValue::new([Op::Elect, Op::Proclaim, Op::Resign][usize::from(it.number % 3)]),
+            )
+        })
+        .always(ONE, |system| {
+            let clients = client::clients::<Candidate>(system);
+            clients.filter(|(_, it, open)| it.has_proclaimed && open.is_none()).count() <= 1
+        })
+        .covers([PROCLAIMS.name, TOO_EARLY.name])
+        .deployable();
+    vec![
+        waits.clone(),
+        waits
+            .breaks(Bug::ProclaimsEarly, ONE)
+            .about("Proclaim succeeds while the campaign still waits.")
+            .shows_bug(
+                "Election client",
+                "With `go elect(..)`, a candidate proclaims before it leads.",
+            ),
+    ]
+}

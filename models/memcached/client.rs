@@ -1,0 +1,77 @@
+//! A client of some servers of memcached and of a database, with which recipes are written.
+//!
+//! The first nodes are the caches, and the next one is the database. As in gomemcache, the client
+//! alone decides where a key is: at the server whose place in its list is the key's CRC-32, modulo
+//! the length of the list. A server that is listed twice gets twice as many keys.
+
+use seedbed::client::{self, Connection, Either, Recipe, Unanswered};
+use seedbed::prelude::*;
+
+use super::database::{Data, Database, Query};
+use super::server::{Command, Config, Reply, Server};
+
+pub type Service = Either<Server, Database>;
+pub type Node = client::Node<Service>;
+pub type Link<'a> = Connection<'a, Service>;
+
+/// The server of a key.
+///
+/// # Errors
+/// If the list is empty, in the words of gomemcache.
+pub fn pick<'a, T>(key: &str, list: &'a [T]) -> Result<&'a T, &'static str> {
+    let place = (crc32fast::hash(key.as_bytes()) as usize).checked_rem(list.len());
+    place.map(|place| &list[place]).ok_or("no servers configured or available")
+}
+
+/// The server of a key, among so many.
+pub fn server_of(key: &str, servers: u8) -> NodeId {
+    *pick(key, &Vec::from_iter(NodeId::all(servers))).expect("a scenario has a cache")
+}
+
+/// Sends a command to the server of its key.
+pub async fn cache(link: &Link<'_>, key: &str, command: Command) -> Result<Reply, Unanswered> {
+    cache_at(link, (server_of(key, link.config.0), None), key, command).await
+}
+
+/// Sends a command to this server, and waits for its reply, perhaps only so long.
+pub async fn cache_at(
+    link: &Link<'_>,
+    (server, timeout): (NodeId, Option<u32>),
+    key: &str,
+    command: Command,
+) -> Result<Reply, Unanswered> {
+    let server = timeout.into_iter().fold(link.at([server]), |it, units| it.within(units));
+    server
+        .ask(Either::Left((key.to_owned(), command)), |it| it.left().expect("it is a cache"))
+        .await
+}
+
+pub async fn database(link: &Link<'_>, query: Query) -> Result<Data, Unanswered> {
+    let server = link.at([NodeId(link.config.0)]);
+    server.ask(Either::Right(query), |it| it.right().expect("it is the database")).await
+}
+
+/// The number in a reply, if it has one.
+pub fn number(reply: &Reply) -> Option<Data> {
+    let (Reply::Value(text) | Reply::Version(text, _)) = reply else { return None };
+    text.trim_end().parse().ok()
+}
+
+/// Clients with this recipe, so many caches, and the database.
+pub fn scenario(recipe: impl Recipe<Service = Service>, caches: u8) -> Scenario<Node> {
+    client::scenario(recipe, (caches, Config { capacity: 8, epoch: 1_800_000_000 }, false))
+        .servers(u32::from(caches) + 1)
+        .nodes(u32::from(caches) + 3)
+        .needs("a list with at least one server", |config, _| config.service.0 > 0)
+        .needs("a capacity of at least one item", |config, _| config.service.1.capacity > 0)
+        .deployable()
+}
+
+/// What the recipes return: a value, or none if they found none.
+pub type Ret = Result<Option<Data>, Unanswered>;
+
+/// The value that a call returns in this event.
+pub fn returned(event: &Event<'_, Node>) -> Option<Data> {
+    let Event::Ended(_, Outcome::Ok(ret)) = event else { return None };
+    ret.get::<Ret>().ok()?
+}

@@ -1,0 +1,71 @@
+//! Clients that count in one key of memcached.
+//!
+//! `gets` returns the version of an item, and `cas` stores only if that is still the version
+//! (<cite>memcached's protocol</cite>). A client that loses this race tries again. The first count
+//! is stored with `add`.
+//!
+//! Guarantees, as long as the item is not lost: no two clients get the same count.
+
+use std::ops::ControlFlow::{Break, Continue};
+
+use seedbed::client::{AnyValue, Recipe};
+use seedbed::prelude::*;
+
+use crate::memory::shared_counter::{ALL_COUNT, counts_once};
+
+use super::client::{Link, Node, Ret, Service, cache, number, returned, scenario};
+use super::server::{Command, Reply};
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    GetAndSet,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Raise;
+
+const RETRIES: Marker<NodeId> = Marker::new("another client was faster");
+
+impl Recipe for Raise {
+    type Service = Service;
+    type Op = Raise;
+    type Ret = Ret;
+
+    async fn run(&mut self, _: Raise, link: &Link<'_>) -> Ret {
+        let is_blind = link.has(Bug::GetAndSet);
+        link.repeat((), async |()| {
+            let found =
+                cache(link, "count", if is_blind { Command::Get } else { Command::Gets }).await?;
+            let count = number(&found).unwrap_or(0) + 1;
+            let store = match found {
+                _ if is_blind => Command::Set(count.to_string(), 0),
+                Reply::Version(_, version) => Command::Cas(count.to_string(), 0, version),
+                _ => Command::Add(count.to_string(), 0),
+            };
+            if cache(link, "count", store).await? == Reply::Done {
+                return Ok(Break(Some(count)));
+            }
+            link.mark(RETRIES, link.me);
+            Ok(Continue(()))
+        })
+        .await
+    }
+}
+
+pub fn scenarios() -> Vec<Scenario<Node>> {
+    let cas = scenario(Raise, 1)
+        .named("memcached/gets-and-cas")
+        .about("A count is stored only if nobody has changed it since it was read.")
+        .calls(2)
+        .large(|world| world.clients(3).calls(4).pauses(2))
+        .workload(|client| (client.node(), AnyValue::new(Raise)))
+        .monitor(ALL_COUNT, Default::default(), |counts, event| {
+            returned(event).map_or(Ok(()), |it| counts_once(counts, it))
+        })
+        .covers([RETRIES.name]);
+    vec![
+        cas.clone(),
+        cas.breaks(Bug::GetAndSet, ALL_COUNT)
+            .about("Two clients get the same count, and both set the next."),
+    ]
+}

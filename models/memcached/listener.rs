@@ -1,0 +1,94 @@
+//! One client writes, and the others wait for a key to exist.
+//!
+//! <cite>Kozyra, Mastering Concurrency in Go (2014), chapter 4</cite> suggests this against races.
+//! The writer stores a new version of the data, and then a key that announces it, perhaps on
+//! another server. A listener asks for that key until it is there, and then gets the data.
+//!
+//! Guarantees, with one writer and while no item is lost: a listener gets at least the announced
+//! version.
+
+use std::ops::ControlFlow::{Break, Continue};
+
+use seedbed::client::{AnyValue, Recipe, Unanswered};
+use seedbed::prelude::*;
+
+use super::client::{Link, Node, Ret, Service, cache, number, returned, scenario};
+use super::database::Data;
+use super::server::{Command, Reply};
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    AnnouncesFirst,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Op {
+    Publish(Data),
+    Await(Data),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Listener;
+
+const WAITS: Marker<Data> = Marker::new("a listener waits");
+
+impl Recipe for Listener {
+    type Service = Service;
+    type Op = Op;
+    type Ret = Ret;
+
+    async fn run(&mut self, op: Op, link: &Link<'_>) -> Ret {
+        let (Op::Publish(version) | Op::Await(version)) = op;
+        let ready = &*format!("ready-{version}");
+        if op == Op::Publish(version) {
+            for key in if link.has(Bug::AnnouncesFirst) { [ready, "data"] } else { ["data", ready] }
+            {
+                cache(link, key, Command::Set(version.to_string(), 0)).await?;
+            }
+            return Ok(None);
+        }
+        link.repeat((), async |()| {
+            if cache(link, ready, Command::Get).await? != Reply::NotFound {
+                return Ok::<_, Unanswered>(Break(()));
+            }
+            link.mark(WAITS, version);
+            link.sleep(10).await.map(Continue)
+        })
+        .await?;
+        Ok(number(&cache(link, "data", Command::Get).await?).or(Some(0)))
+    }
+}
+
+const ANNOUNCED: &str = "what is announced is there";
+
+/// The n-th call of each client is about version n + 1.
+fn with_writers(writers: u16) -> Scenario<Node> {
+    scenario(Listener, 2)
+        .named("memcached/one-writer")
+        .small(|world| world.clients(3).calls(2))
+        .large(|world| world.calls(4).pauses(2))
+        .workload(move |it| {
+            let op = if it.id < writers { Op::Publish } else { Op::Await };
+            (it.node(), AnyValue::new(op(Data::from(it.number) + 1)))
+        })
+        .monitor(ANNOUNCED, (), |(), event| match (event, returned(event)) {
+            (Event::Ended(call, _), Some(got)) if got <= call.number.into() => {
+                Err(format!("{call} gets version {got}"))
+            }
+            _ => Ok(()),
+        })
+        .covers([WAITS.name])
+}
+
+pub fn scenarios() -> Vec<Scenario<Node>> {
+    vec![
+        with_writers(1).about("The data is stored before the key that announces it."),
+        with_writers(1)
+            .breaks(Bug::AnnouncesFirst, ANNOUNCED)
+            .about("A listener sees the key before the data."),
+        with_writers(2)
+            .variant("two-writers")
+            .violates(ANNOUNCED)
+            .about("A second writer brings an old version back."),
+    ]
+}

@@ -1,0 +1,109 @@
+//! A lock that is a key of memcached, taken by `add` with an expiry.
+//!
+//! <cite>memcached's wiki</cite> has this recipe. The key may be evicted, expire while its holder
+//! pauses, or be deleted by any client, and then there are two holders. So the lock gives no mutual
+//! exclusion. The key's version is a fencing token, though. A holder releases the lock by a `cas`
+//! that expires at once, and so never deletes another's.
+//!
+//! Guarantees, if the database checks tokens and the server does not restart: writes land in the
+//! order of the grants.
+
+use seedbed::client::{AnyValue, Recipe};
+use seedbed::prelude::*;
+
+use crate::parts::worlds;
+
+use super::client::{Link, Node, Ret, Service, cache, database, scenario};
+use super::database::{Data, Query, REFUSES, WRITES};
+use super::server::{Command, EVICTS, EXPIRES, Reply};
+
+const KEY: &str = "lock";
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    Unfenced,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Op {
+    /// Tries to lock for so long, writes its token, and unlocks.
+    Write(i64),
+    /// What others may do meanwhile.
+    Crowd,
+    Delete,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Lock;
+
+impl Recipe for Lock {
+    type Service = Service;
+    type Op = Op;
+    type Ret = Ret;
+
+    async fn run(&mut self, op: Op, link: &Link<'_>) -> Ret {
+        let name = link.call.to_string();
+        let lease = match op {
+            Op::Write(lease) => lease,
+            Op::Crowd => return cache(link, "other", Command::Set(name, 0)).await.map(|_| None),
+            Op::Delete => return cache(link, KEY, Command::Delete).await.map(|_| None),
+        };
+        cache(link, KEY, Command::Add(name.clone(), lease)).await?;
+        let token = match cache(link, KEY, Command::Gets).await? {
+            Reply::Version(holder, token) if holder == name => token,
+            _ => return Ok(None),
+        };
+        let data = token as Data;
+        let write =
+            if link.has(Bug::Unfenced) { Query::Write(data) } else { Query::Fenced(token, data) };
+        let written = database(link, write).await;
+        cache(link, KEY, Command::Cas(name, -1, token)).await?;
+        written.map(Some)
+    }
+}
+
+const ORDER: &str = "writes land in grant order";
+
+/// Two clients write. Others take these operations in turn. Without a fault, no lease is too short.
+fn lock(name: &str, others: &'static [Op]) -> Scenario<Node> {
+    scenario(Lock, 1)
+        .named(format!("memcached/{name}"))
+        .steady_servers()
+        .with(|config| config.service.1.capacity = 1)
+        .small(|world| worlds::timed(world).clients(if others.is_empty() { 2 } else { 4 }))
+        .large(|world| world.calls(10).delay(0..=2))
+        .workload(move |client| {
+            let write = Op::Write((2 * worlds::timeout(client.params)).into());
+            let op =
+                usize::from(client.id).checked_sub(2).map_or(Some(&write), |n| others.get(n))?;
+            Some((client.node(), AnyValue::new(*op)))
+        })
+        .monitor(ORDER, 0, |newest, event| match event {
+            Event::Marked(_, mark) if let Some(token) = mark.of(WRITES) => {
+                match std::mem::replace(newest, token) {
+                    newer if newer > token => {
+                        Err(format!("a write of grant {token} lands after one of {newer}"))
+                    }
+                    _ => Ok(()),
+                }
+            }
+            _ => Ok(()),
+        })
+}
+
+pub fn scenarios() -> Vec<Scenario<Node>> {
+    let paused = |name| lock(name, &[]).pauses(1).large(|world| world.pauses(4));
+    let unfenced = |it: Scenario<Node>| it.with_bug(Bug::Unfenced).violates(ORDER);
+    vec![
+        lock("lock", &[Op::Crowd, Op::Delete])
+            .about("The key is evicted or deleted, and the database refuses the old holder.")
+            .covers([EVICTS.name, REFUSES.name]),
+        unfenced(lock("lock-evicted", &[Op::Crowd]))
+            .about("The key is evicted, and a second holder writes first."),
+        unfenced(lock("lock-deleted", &[Op::Delete])).about("Another client deletes the key."),
+        paused("lock-paused")
+            .about("The key expires during a pause, and the late write is refused.")
+            .covers([EXPIRES.name, REFUSES.name]),
+        unfenced(paused("lock-expired")).about("The key expires while its holder pauses."),
+    ]
+}

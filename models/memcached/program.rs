@@ -1,0 +1,138 @@
+//! A program that sets the key `data` to 30 on four servers, and gets it again.
+//!
+//! It is from <cite>Kozyra, Mastering Concurrency in Go (2014), chapter 4</cite>, which says that
+//! all servers share mirrored memory. They don't: each key is on one server, and only clients with
+//! the same list agree on which.
+//!
+//! Guarantees: while nothing is lost, clients with one list see a linearizable register. An item
+//! may expire, be evicted, or be lost in a crash. So the program must go on after a miss, with a
+//! value of its own.
+
+use seedbed::client::{AnyValue, Recipe};
+use seedbed::judge::object::{Register, register};
+use seedbed::prelude::*;
+
+use crate::services::persistent;
+
+use super::client::{Link, Node, Ret, Service, cache_at, number, returned, scenario, server_of};
+use super::database::Data;
+use super::server::{Command, EVICTS, EXPIRES};
+
+const KEY: &str = "data";
+const VALUE: Data = 30;
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    OtherList,
+    Mirrored,
+    /// The error of a miss is dropped, and the empty item is used.
+    DropsError,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Op {
+    Set(Data),
+    Get,
+    /// Sets the value with this expiry, and gets it.
+    Both(i64),
+    /// Sets another key on the same server.
+    Crowd,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Program;
+
+const HITS: Marker<NodeId> = Marker::new("the item is there");
+const MISSES: Marker<NodeId> = Marker::new("the item is not there");
+
+impl Recipe for Program {
+    type Service = Service;
+    type Op = Op;
+    type Ret = Ret;
+
+    async fn run(&mut self, op: Op, link: &Link<'_>) -> Ret {
+        let server = match op {
+            Op::Get if link.has(Bug::Mirrored) => NodeId(0),
+            Op::Get if link.has(Bug::OtherList) => server_of(KEY, link.config.0 - 1),
+            _ => server_of(KEY, link.config.0),
+        };
+        let set = |key, data: Data, expiry| {
+            cache_at(link, (server, None), key, Command::Set(data.to_string(), expiry))
+        };
+        match op {
+            Op::Set(data) => return set(KEY, data, 0).await.map(|_| None),
+            Op::Crowd => return set("other", 0, 0).await.map(|_| None),
+            Op::Both(expiry) => _ = set(KEY, VALUE, expiry).await?,
+            Op::Get => {}
+        }
+        let found = number(&cache_at(link, (server, None), KEY, Command::Get).await?);
+        link.mark(if found.is_some() { HITS } else { MISSES }, server);
+        Ok(found.or(Some(if op == Op::Get || link.has(Bug::DropsError) { 0 } else { VALUE })))
+    }
+}
+
+const GOES_ON: &str = "the program goes on with 30";
+const BOOK: &str = "memcached sample";
+
+/// The first client runs the program with this expiry. The second does something else, or the same.
+fn volatile(name: &str, expiry: i64, second: Op) -> Scenario<Node> {
+    scenario(Program, 4)
+        .named(format!("memcached/{name}"))
+        .with(|config| config.service.1.capacity = 1)
+        .large(|world| world.calls(4))
+        .adapt(persistent)
+        .workload(move |it| {
+            (it.node(), AnyValue::new(if it.id == 0 { Op::Both(expiry) } else { second }))
+        })
+        .monitor(GOES_ON, (), |(), event| match returned(event) {
+            None | Some(VALUE) => Ok(()),
+            Some(other) => Err(format!("it goes on with {other}")),
+        })
+}
+
+pub fn scenarios() -> Vec<Scenario<Node>> {
+    let shared = scenario(Program, 4)
+        .named("memcached/same-list")
+        .about("Clients with the same list find a key on the same one of four servers.")
+        .calls(2)
+        .large(|world| world.clients(4).calls(6).pauses(2))
+        .workload(|it| {
+            (
+                it.node(),
+                AnyValue::new(if it.id % 2 == 0 {
+                    Op::Set(VALUE - 1 + it.unique())
+                } else {
+                    Op::Get
+                }),
+            )
+        })
+        .linearizable_as(Register::default(), |op, ret| match op.get::<Op>() {
+            Op::Set(data) => Some((register::Op::Write(*data), ret.map(|_| register::Ret::Done))),
+            _ => Some((register::Op::Read, Some(register::Ret::Value(ret?.get::<Ret>().ok()??)))),
+        })
+        .covers([HITS.name, MISSES.name]);
+    let crashes =
+        |name| volatile(name, 0, Op::Both(0)).clients(1).crashes(1).large(|world| world.crashes(4));
+    let drops = |it: Scenario<Node>| it.with_bug(Bug::DropsError).violates(GOES_ON);
+    vec![
+        shared.clone(),
+        shared
+            .breaks(Bug::OtherList, "linearizable")
+            .about("A reader lists three of the four servers, and misses the key."),
+        shared
+            .breaks(Bug::Mirrored, "linearizable")
+            .about("A reader asks any server, as if they were mirrors.")
+            .shows_bug(BOOK, "The servers are taken for mirrors, but each key is on one of them."),
+        volatile("volatile", 5, Op::Crowd)
+            .about("The item expires or is evicted, and the program goes on without it.")
+            .covers([EXPIRES.name, EVICTS.name, MISSES.name]),
+        drops(volatile("expired", 5, Op::Both(5)))
+            .about("The item expires, and the miss is not noticed.")
+            .shows_bug(BOOK, "The error of `Get` is dropped, so a miss is used as an item."),
+        drops(volatile("evicted", 0, Op::Crowd)).about("An item that never expires is evicted."),
+        crashes("crashes")
+            .about("A crash empties the server, and the program goes on.")
+            .covers([MISSES.name]),
+        drops(crashes("emptied")).about("A crash takes the item between set and get."),
+    ]
+}

@@ -1,0 +1,95 @@
+//! A server of memcached, as a pure state machine.
+//!
+//! What each command does to its item is in [`seedbed::judge::object::memcached`]. The server adds
+//! what its `doc/protocol.txt` says of time, and a capacity: the least recently used item goes
+//! first. It has no disk, so a crash empties it, and its versions begin again with 1. Servers know
+//! nothing of each other. `tests/memcached.rs` compares it with the real one.
+
+use seedbed::judge::object::memcached::{Expiry, Item, is_valid};
+use seedbed::prelude::*;
+
+pub use seedbed::judge::object::memcached::{Command, Reply};
+
+/// A longer expiry is a date.
+pub const THIRTY_DAYS: Expiry = 30 * 24 * 60 * 60;
+
+#[derive(Clone, Debug)]
+pub struct Config {
+    /// The most items.
+    pub capacity: usize,
+    /// The Unix time at which the server's clock shows 0. A unit of time is a second.
+    pub epoch: i64,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Expire(pub String);
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Server {
+    /// The least recently used is first.
+    items: Vec<(String, Item)>,
+    versions: u64,
+}
+
+pub const EVICTS: Marker<NodeId> = Marker::new("an item is evicted");
+pub const EXPIRES: Marker<NodeId> = Marker::new("an item expires");
+
+impl Protocol for Server {
+    types!(Config = Config, Timer = Expire, Op = (String, Command), Ret = Reply);
+
+    fn boot(_: &mut Context<Self>) -> Self {
+        Server::default()
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        match input {
+            Call(call, (_, Command::FlushAll)) => {
+                self.items.drain(..).for_each(|(key, _)| ctx.disarm(Expire(key)));
+                ctx.reply(call, Reply::Done);
+            }
+            Call(call, (key, _)) if !is_valid(&key) => ctx.reply(call, Reply::ClientError),
+            Call(call, (key, command)) => {
+                let reply = self.apply(key, &command, ctx);
+                ctx.reply(call, reply);
+            }
+            Fired(Expire(key)) => {
+                ctx.mark(EXPIRES, ctx.me);
+                self.items.retain(|it| it.0 != key);
+            }
+            Recv(..) | Cancel(_) => {}
+        }
+    }
+}
+
+impl Server {
+    pub fn value(&self, key: &str) -> Option<&str> {
+        self.items.iter().find(|it| it.0 == key).map(|(_, (value, _))| value.as_str())
+    }
+
+    fn apply(&mut self, key: String, command: &Command, ctx: &mut Context<Self>) -> Reply {
+        let mut item = self.items.extract_if(.., |it| it.0 == key).next().map(|it| it.1);
+        let reply = command.apply(&mut item, self.versions + 1);
+        self.versions = self.versions.max(item.as_ref().map_or(0, |it| it.1));
+        match command.expiry().filter(|_| reply == Reply::Done) {
+            None => {}
+            Some(0) => ctx.disarm(Expire(key.clone())),
+            Some(expiry) => {
+                let now =
+                    if expiry > THIRTY_DAYS { ctx.config.epoch + i64::from(ctx.now()) } else { 0 };
+                match expiry - now {
+                    ..=0 => item = None,
+                    left => ctx.arm(Expire(key.clone()), u32::try_from(left).unwrap_or(u32::MAX)),
+                }
+            }
+        }
+        match item {
+            Some(item) => self.items.push((key, item)),
+            None => ctx.disarm(Expire(key)),
+        }
+        if self.items.len() > ctx.config.capacity {
+            ctx.mark(EVICTS, ctx.me);
+            ctx.disarm(Expire(self.items.remove(0).0));
+        }
+        reply
+    }
+}

@@ -1,0 +1,95 @@
+//! A register on a majority of three replicas, written as a recipe.
+//!
+//! This is the register of <cite>Attiya, Bar-Noy and Dolev (JACM 1995)</cite> with many writers, as
+//! in `memory/abd.rs`. Here the replicas only answer, and the client asks all and waits for two.
+//!
+//! Guarantees: it is linearizable under losses, duplicates, pauses and crashes.
+
+use seedbed::client::{self, AnyValue, Connection, Recipe, Unanswered};
+use seedbed::judge::object::Register;
+use seedbed::prelude::*;
+
+use crate::memory::abd::{Op, Ret, Stamp, Stamped};
+
+use super::{Node, persistent};
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    NoWriteBack,
+}
+
+/// Keeps the newest value that it is offered, or says which that is.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Replica;
+
+impl Protocol for Replica {
+    types!(Disk = Stamped, Op = Option<Stamped>, Ret = Stamped);
+
+    fn boot(_: &mut Context<Self>) -> Self {
+        Replica
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        let Call(request, offered) = input else { return };
+        if let Some(newer) = offered.filter(|it| it > ctx.disk()) {
+            ctx.save(newer);
+            ctx.sync();
+        }
+        ctx.reply(request, offered.unwrap_or(*ctx.disk()));
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Majority;
+
+impl Recipe for Majority {
+    type Service = Replica;
+    type Op = Op;
+    type Ret = Result<Ret, Unanswered>;
+
+    async fn run(&mut self, op: Op, service: &Connection<'_, Replica>) -> Self::Ret {
+        let newest = |all: Vec<(NodeId, Stamped)>| all[0].1.max(all[1].1);
+        let found = service.at(NodeId::all(3)).gather(2, None, newest).await?;
+        let stamp = Stamp { number: found.stamp.number + 1, writer: service.call.process.0.into() };
+        let (value, ret) = match op {
+            Op::Write(data) => (Stamped { stamp, data }, Ret::Done),
+            Op::Read if service.has(Bug::NoWriteBack) => return Ok(Ret::Value(found.data)),
+            Op::Read => (found, Ret::Value(found.data)),
+        };
+        service.at(NodeId::all(3)).gather(2, Some(value), |_| ret).await
+    }
+
+    fn is_unknown(ret: &Self::Ret) -> bool {
+        ret.is_err()
+    }
+}
+
+/// The calls are those of `abd/single-writer`: one client writes, and the other reads twice as
+/// often.
+pub fn scenarios() -> Vec<Scenario<Node<Replica>>> {
+    let register = client::scenario(Majority, ())
+        .named("majority/two-phases")
+        .about("A client asks three replicas, and goes on with two answers, twice.")
+        .servers(3)
+        .prompt()
+        .calls(2)
+        .large(|world| super::rough(world).clients(4).calls(6).pauses(2))
+        .adapt(persistent)
+        .workload(|client| {
+            let writes = client.id % 3 == 0;
+            let op = if writes { Op::Write(client.unique()) } else { Op::Read };
+            (!writes || u32::from(client.number) < client.params.calls / 2)
+                .then(|| (client.node(), AnyValue::new(op)))
+        })
+        .linearizable_as(Register::default(), |op, ret| {
+            let ret = ret.and_then(|ret| ret.get::<Result<Ret, Unanswered>>().ok());
+            Some((*op.get::<Op>(), ret))
+        })
+        .deployable();
+    vec![
+        register.clone(),
+        register
+            .breaks(Bug::NoWriteBack, "linearizable")
+            .about("Without its second phase, a read returns a new value and the next an old one."),
+    ]
+}

@@ -1,0 +1,240 @@
+//! ZooKeeper's lock: each client creates a sequential node, and waits until few enough are before
+//! it.
+//!
+//! This is the mutex, the read-write lock and the semaphore of <cite>ZooKeeper's recipes and Apache
+//! Curator</cite>. A client that loses its connection does not know whether its node was created.
+//! It syncs, and looks for a node of its call and its session. Or it gives the session up: it
+//! closes that, and begins again.
+//!
+//! Guarantees: of the clients whose sessions are alive, no more hold the lock than it has permits,
+//! unless all of them only read; and nobody waits for ever. A client whose session has expired may
+//! still believe that it holds the lock.
+
+use std::ops::ControlFlow::{self, Break, Continue};
+
+use seedbed::client::{self, AnyValue, Connection, Recipe, Unanswered};
+use seedbed::prelude::*;
+
+use super::store::{EXPIRES, GOES_ON, LOSES, Node, Request, Store, Znode, scenario};
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    HoldsOn,
+    OldNode,
+    Orphan,
+    NoSync,
+    MissedWatch,
+    KeepsPermit,
+    NoIndex,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Op {
+    /// Waits for the lock; `true` to share it with other readers.
+    Acquire(bool),
+    /// Makes a request while it holds the lock.
+    Work,
+    Release,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Ret {
+    Done(Option<u32>),
+    /// A fault of the client's own code.
+    Thrown,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Lock {
+    pub permits: usize,
+    /// Whether a client gives its session up when the connection is lost.
+    pub is_impatient: bool,
+    session: u8,
+    mine: Option<Znode>,
+}
+
+type Link<'a> = Connection<'a, Store>;
+
+const WAITS: Marker<NodeId> = Marker::new("a client waits");
+const SHARES: Marker<NodeId> = Marker::new("a client enters beside another");
+
+impl Recipe for Lock {
+    type Service = Store;
+    type Op = Op;
+    type Ret = Result<Ret, Unanswered>;
+
+    async fn run(&mut self, op: Op, link: &Link<'_>) -> Self::Ret {
+        let request = match (op, self.mine) {
+            (Op::Acquire(is_shared), _) => {
+                let turn = async |it: Lock| match it.turn(is_shared, link).await {
+                    // It goes on in a new session, and will find that its node is gone.
+                    Err(Unanswered::Failed) => Ok(Continue(Lock { session: it.session + 1, ..it })),
+                    other => other,
+                };
+                let Some(holder) = link.repeat(*self, turn).await? else { return Ok(Ret::Thrown) };
+                *self = holder;
+                return Ok(Ret::Done(self.mine.map(|it| it.number)));
+            }
+            (Op::Release, Some(mine)) => Request::Delete(mine.number),
+            _ => Request::Sync,
+        };
+        let has_expired = self.ask(link, request).await == Err(Unanswered::Failed);
+        self.session += u8::from(has_expired);
+        self.mine.take_if(|_| op == Op::Release || has_expired && !link.has(Bug::HoldsOn));
+        Ok(Ret::Done(None))
+    }
+}
+
+impl Lock {
+    async fn ask(&self, link: &Link<'_>, request: Request) -> Result<Vec<Znode>, Unanswered> {
+        link.ask(((link.me, self.session), request), |nodes| nodes).await
+    }
+
+    fn owns(&self, node: &Znode, link: &Link<'_>) -> bool {
+        node.call == link.call && (node.owner.1 == self.session || link.has(Bug::OldNode))
+    }
+
+    /// One step towards the lock.
+    async fn turn(
+        self,
+        is_shared: bool,
+        link: &Link<'_>,
+    ) -> Result<ControlFlow<Option<Lock>, Lock>, Unanswered> {
+        let Some(mine) = self.mine else { return self.create(is_shared, link).await.map(Continue) };
+        let all = self.ask(link, Request::Children).await?;
+        let Some(place) = all.iter().position(|it| *it == mine && self.owns(it, link)) else {
+            let throws = is_shared && link.has(Bug::NoIndex);
+            return Ok(if throws { Break(None) } else { Continue(Lock { mine: None, ..self }) });
+        };
+        let before = all[..place].iter().rev().filter(|it| !(is_shared && it.is_shared));
+        let before: Vec<_> = before.take(self.permits).map(|it| it.number).collect();
+        if before.len() < self.permits {
+            all[..place].first().inspect(|_| link.mark(SHARES, link.me));
+            return Ok(Break(Some(self)));
+        }
+        link.mark(WAITS, link.me);
+        let watch = if link.has(Bug::MissedWatch) {
+            Request::WatchChildren(None)
+        } else {
+            Request::WatchNodes(before)
+        };
+        self.ask(link, watch).await.map(|_| Continue(self))
+    }
+
+    async fn create(mut self, is_shared: bool, link: &Link<'_>) -> Result<Lock, Unanswered> {
+        match self.ask(link, Request::Create(link.call, is_shared)).await {
+            Err(Unanswered::TimedOut) if link.has(Bug::Orphan) => return Ok(self),
+            Err(Unanswered::TimedOut) => {}
+            created => return Ok(Lock { mine: created?.pop(), ..self }),
+        }
+        if self.is_impatient {
+            if !link.has(Bug::KeepsPermit) {
+                self.ask(link, Request::Close).await?;
+            }
+            self.session += 1;
+        } else if !link.has(Bug::NoSync) {
+            self.ask(link, Request::Sync).await?;
+        }
+        let all = self.ask(link, Request::Children).await?;
+        Ok(Lock { mine: all.into_iter().find(|it| self.owns(it, link)), ..self })
+    }
+}
+
+const FEW: &str = "no more live holders than permits";
+const CLEAN: &str = "no call throws";
+
+fn are_few(system: &System<'_, Node>) -> bool {
+    let is_live = |session| client::servers(system).all(|store| !store.ended.contains(&session));
+    let clients = client::clients::<Lock>(system);
+    let live =
+        clients.filter(|(node, it, op)| is_live((*node, it.session)) && *op != Some(&Op::Release));
+    let holders: Vec<_> = live.filter_map(|(_, it, _)| Some((it.mine?, it.permits))).collect();
+    holders.iter().all(|(node, permits)| node.is_shared || holders.len() <= *permits)
+}
+
+/// Each client acquires, works and releases. The first so many only read.
+fn lock(name: &str, (permits, readers): (usize, u16), losses: u8) -> Scenario<Node> {
+    scenario(Lock { permits, is_impatient: false, session: 0, mine: None }, losses)
+        .named(format!("zookeeper-lock/{name}"))
+        .prompt()
+        .calls(3)
+        .large(|world| world.clients(3).calls(6).pauses(2))
+        .workload(move |it| {
+            let round = [Op::Acquire(it.id < readers), Op::Work, Op::Release];
+            (it.node(), AnyValue::new(round[usize::from(it.number % 3)]))
+        })
+        .always(FEW, are_few)
+        .monitor(CLEAN, (), |(), event| match event {
+            Event::Ended(call, Outcome::Ok(ret)) if ret.is(&Ok::<_, Unanswered>(Ret::Thrown)) => {
+                Err(format!("{call} throws"))
+            }
+            _ => Ok(()),
+        })
+}
+
+pub fn scenarios() -> Vec<Scenario<Node>> {
+    let impatient =
+        |it: Scenario<Node>| it.with(|config| config.recipe::<Lock>().is_impatient = true);
+    let mutex = lock("mutex", (1, 0), 1)
+        .about("After a lost connection, a client finds its own node.")
+        .covers([LOSES.name, WAITS.name]);
+    let anew = impatient(mutex.variant("new-session"))
+        .about("After a lost connection, a client closes its session and begins again.");
+    let expiry = lock("expiry", (1, 1), 0)
+        .rare_timers(1)
+        .about("A reader or a writer loses its session, and so the lock or its place.")
+        .covers([EXPIRES.name, WAITS.name]);
+    let semaphore = impatient(lock("semaphore", (2, 0), 2))
+        .clients(3)
+        .about("Two permits: a session that is given up returns its own.")
+        .unaffected(["reordering"], "a client has one request in flight at a time")
+        .covers([SHARES.name, WAITS.name]);
+    vec![
+        mutex.clone(),
+        mutex
+            .breaks(Bug::Orphan, GOES_ON)
+            .about("A client creates a second node, and waits behind its first.")
+            .shows_bug(
+                "apache/curator#835",
+                "A create is repeated after a lost connection, and leaves an orphan.",
+            ),
+        mutex
+            .breaks(Bug::NoSync, GOES_ON)
+            .about("A client looks for its node at a follower that lags."),
+        mutex
+            .breaks(Bug::MissedWatch, GOES_ON)
+            .about("The lock is released between the look and the wait.")
+            .shows_bug("apache/curator#1046", "A notification comes before the wait for it."),
+        anew.clone(),
+        anew.breaks(Bug::OldNode, FEW)
+            .about("A client takes the node of its closed session for its own.")
+            .shows_bug(
+                "apache/curator#1018",
+                "A protected create finds the node of a session that is closing.",
+            ),
+        expiry.clone(),
+        expiry
+            .breaks(Bug::HoldsOn, FEW)
+            .about("A client goes on in a new session, with the lock of the old one.")
+            .shows_bug(
+                "apache/curator#727",
+                "Two clients hold a lock after one has lost its session.",
+            ),
+        expiry
+            .breaks(Bug::NoIndex, CLEAN)
+            .about("A reader does not expect that its node is gone.")
+            .shows_bug(
+                "apache/curator#827",
+                "A read lock throws if its node was lost with the session.",
+            ),
+        lock("readers", (1, 2), 0)
+            .clients(3)
+            .about("Two readers share the lock, and a writer has it alone.")
+            .covers([SHARES.name, WAITS.name]),
+        semaphore.clone(),
+        semaphore
+            .breaks(Bug::KeepsPermit, GOES_ON)
+            .about("A session that was given up lives on, with its permit.")
+            .shows_bug("apache/curator#1112", "The permits of a lost session are not released."),
+    ]
+}

@@ -1,0 +1,13 @@
+//! ZooKeeper: a small store with sessions, and its clients' recipes.
+
+pub mod barrier;
+pub mod lock;
+pub mod session_move;
+pub mod store;
+
+use seedbed::scenario::{AnyScenario, any};
+
+/// The scenarios of this folder's protocols.
+pub fn scenarios() -> Vec<AnyScenario> {
+    [any(lock::scenarios()), any(barrier::scenarios()), any(session_move::scenarios())].concat()
+}

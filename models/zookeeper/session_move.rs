@@ -1,0 +1,114 @@
+//! A session moves to another server, and the leader takes requests only from the one that has it.
+//!
+//! This is the revalidation of sessions in <cite>ZooKeeper</cite>. Node 0 is the leader, nodes 1
+//! and 2 are servers, and node 3 is the client. If its first server is slow to take the session
+//! over, it turns to the second. Each takeover has the number of its attempt, and the leader
+//! ignores an older one.
+//!
+//! Guarantees, over FIFO links with any delay: the server that the client is connected to is never
+//! refused.
+
+use serde::{Deserialize, Serialize};
+
+use seedbed::prelude::*;
+
+const LEADER: NodeId = NodeId(0);
+const CLIENT: NodeId = NodeId(3);
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    LateTakeover,
+}
+
+/// A server passes each message on, to the leader or to the client.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Msg {
+    TakeOver(u8),
+    Connected(u8),
+    Request(CallId),
+    Answer(CallId, bool),
+}
+
+/// Attempt 1 goes to node 1, and attempt 2 to node 2.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Mover {
+    attempt: u8,
+    is_connected: bool,
+    waiting: Vec<CallId>,
+}
+
+const IGNORES: Marker<u8> = Marker::new("a late takeover is ignored");
+
+impl Protocol for Mover {
+    // A call returns its server, or nothing for "session moved".
+    types!(Msg = Msg, Ret = Option<NodeId>);
+
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        if ctx.me == CLIENT {
+            ctx.send(NodeId(1), Msg::TakeOver(1));
+            ctx.arm((), 5);
+        }
+        Mover { attempt: 1, ..Mover::default() }
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        match (ctx.me, input) {
+            (LEADER, Recv(_, Msg::TakeOver(attempt)))
+                if attempt < self.attempt && !ctx.has(Bug::LateTakeover) =>
+            {
+                ctx.mark(IGNORES, attempt)
+            }
+            (LEADER, Recv(server, Msg::TakeOver(attempt))) => {
+                self.attempt = attempt;
+                ctx.send(server, Msg::Connected(attempt));
+            }
+            (LEADER, Recv(server, Msg::Request(call))) => {
+                ctx.send(server, Msg::Answer(call, server.0 == self.attempt))
+            }
+            (CLIENT, Fired(())) if !self.is_connected => {
+                self.attempt = 2;
+                ctx.send(NodeId(2), Msg::TakeOver(2));
+            }
+            (CLIENT, Recv(_, Msg::Connected(attempt))) => {
+                self.is_connected |= attempt == self.attempt
+            }
+            (CLIENT, Recv(server, Msg::Answer(call, is_served))) => {
+                ctx.reply(call, is_served.then_some(server))
+            }
+            (_, Call(call, ())) => self.waiting.push(call),
+            (_, Recv(from, msg)) => ctx.send(if from == LEADER { CLIENT } else { LEADER }, msg),
+            _ => {}
+        }
+        for call in self.waiting.extract_if(.., |_| self.is_connected) {
+            ctx.send(NodeId(self.attempt), Msg::Request(call));
+        }
+    }
+}
+
+const SERVED: &str = "a connected client is served";
+
+pub fn scenarios() -> Vec<Scenario<Mover>> {
+    let numbered = Scenario::<Mover>::new()
+        .named("zookeeper-session/numbered")
+        .about("The leader ignores a takeover that is older than the last.")
+        .servers(3)
+        .fifo()
+        .small(|world| world.nodes(4).clients(1).calls(2))
+        .large(|world| world.calls(6).partitions(2).pauses(2))
+        .workload(|_| (CLIENT, ()))
+        .monitor(SERVED, (), |(), event| match event {
+            Event::Ended(call, Outcome::Ok(None)) => {
+                Err(format!("{call} is told that its session has moved"))
+            }
+            _ => Ok(()),
+        })
+        .covers([IGNORES.name])
+        .deployable();
+    vec![
+        numbered.clone(),
+        numbered
+            .breaks(Bug::LateTakeover, SERVED)
+            .about("The first server's takeover arrives last, and the second is refused for ever.")
+            .shows_bug("apache/zookeeper#353", "A late takeover wins a session back."),
+    ]
+}

@@ -1,0 +1,110 @@
+//! A service with servers of two kinds, such as a cache and a database.
+
+use std::fmt::{self, Debug, Formatter};
+
+use serde::{Deserialize, Serialize};
+
+use crate::prelude::*;
+use crate::protocol::{Effect, Layer};
+
+use Either::{Left, Right};
+
+/// A server of one of two protocols, and likewise its requests, answers, messages and timers.
+///
+/// The configuration is `(n, left, right)`: the first `n` servers are of the left kind. Traces
+/// don't show the kind, so the two protocols need different names for their messages and timers.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Either<L, R> {
+    /// The first kind.
+    Left(L),
+    /// The second kind.
+    Right(R),
+}
+
+impl<L, R> Either<L, R> {
+    /// What it holds, if it is of the first kind.
+    pub fn left(self) -> Option<L> {
+        if let Left(it) = self { Some(it) } else { None }
+    }
+
+    /// What it holds, if it is of the second kind.
+    pub fn right(self) -> Option<R> {
+        if let Right(it) = self { Some(it) } else { None }
+    }
+}
+
+impl<L: Debug, R: Debug> Debug for Either<L, R> {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            Left(it) => it.fmt(f),
+            Right(it) => it.fmt(f),
+        }
+    }
+}
+
+/// Runs a step of one kind, whose configuration and disk are at these places.
+macro_rules! within {
+    ($ctx:ident, $kind:ident: $protocol:ident, $config:tt, $disk:tt, $step:expr) => {{
+        let layer = Layer::<Self, $protocol> {
+            config: |config| &config.$config,
+            disk: |disk| &disk.$disk,
+            timer: |timer| if let $kind(timer) = timer { Some(timer) } else { None },
+        };
+        let (result, effects) = $ctx.within(&layer, $step);
+        for effect in effects {
+            $ctx.put(match effect {
+                Effect::Save(disk) => {
+                    let mut both = Self::Disk::default();
+                    both.$disk = disk;
+                    Effect::Save(both)
+                }
+                Effect::Sync => Effect::Sync,
+                Effect::Send(to, msg) => Effect::Send(to, $kind(msg)),
+                Effect::Arm(timer, delay) => Effect::Arm($kind(timer), delay),
+                Effect::Disarm(timer) => Effect::Disarm($kind(timer)),
+                Effect::Item(call, ret) => Effect::Item(call, $kind(ret)),
+                Effect::Reply(call, outcome) => Effect::Reply(call, outcome.map($kind)),
+                Effect::Mark(mark) => Effect::Mark(mark),
+            });
+        }
+        result
+    }};
+}
+
+/// An input as one of this kind.
+macro_rules! input {
+    ($input:ident, $kind:ident) => {
+        match $input {
+            Call(call, $kind(op)) => Call(call, op),
+            Recv(from, $kind(msg)) => Recv(from, msg),
+            Fired($kind(timer)) => Fired(timer),
+            Cancel(call) => Cancel(call),
+            other => panic!("{other:?} is for a server of the other kind"),
+        }
+    };
+}
+
+impl<L: Protocol, R: Protocol> Protocol for Either<L, R> {
+    types!(
+        Config = (u8, L::Config, R::Config),
+        Msg = Either<L::Msg, R::Msg>,
+        Timer = Either<L::Timer, R::Timer>,
+        Disk = (L::Disk, R::Disk),
+        Op = Either<L::Op, R::Op>,
+        Ret = Either<L::Ret, R::Ret>,
+    );
+
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        match ctx.me.0 < ctx.config.0 {
+            true => Left(within!(ctx, Left: L, 1, 0, L::boot)),
+            false => Right(within!(ctx, Right: R, 2, 1, R::boot)),
+        }
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        match self {
+            Left(it) => within!(ctx, Left: L, 1, 0, |ctx| it.step(input!(input, Left), ctx)),
+            Right(it) => within!(ctx, Right: R, 2, 1, |ctx| it.step(input!(input, Right), ctx)),
+        }
+    }
+}

@@ -1,0 +1,189 @@
+//! memcached, as its clients see it: a map that may lose any item at any time.
+//!
+//! The commands and replies are those of its text protocol (`doc/protocol.txt`), without flags. A
+//! history does not show evictions, restarts or the server's clock. So a reply that finds no item
+//! is always possible, and the item is gone from then on. The server also chooses the number of
+//! each version: the first `gets` that sees a version says which.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::Object;
+
+/// An empty cache.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Memcached;
+
+/// When an item expires: 0 is never, and a negative time is at once. Up to 30 days it is in seconds
+/// from now, and beyond that a Unix time.
+pub type Expiry = i64;
+
+/// A command, without its key.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum Command {
+    /// Reads the value.
+    Get,
+    /// Reads it with the number of its version.
+    Gets,
+    /// Stores a value.
+    Set(String, Expiry),
+    /// Stores it if there is none.
+    Add(String, Expiry),
+    /// Stores it if there is one.
+    Replace(String, Expiry),
+    /// Stores it if the version is still this one.
+    Cas(String, Expiry, u64),
+    /// Adds a text after the value.
+    Append(String),
+    /// Adds a text before it.
+    Prepend(String),
+    /// Adds to a number, which wraps around at 2⁶⁴.
+    Incr(u64),
+    /// Takes from a number, down to 0.
+    Decr(u64),
+    /// Sets the expiry.
+    Touch(Expiry),
+    /// Removes the item.
+    Delete,
+    /// Removes all items, whatever the key.
+    FlushAll,
+}
+
+/// The replies.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum Reply {
+    /// To `Get`.
+    Value(String),
+    /// To `Gets`.
+    Version(String, u64),
+    /// The new number.
+    Number(u64),
+    /// `STORED`, `TOUCHED`, `DELETED` or `OK`.
+    Done,
+    /// The condition of `Add`, `Replace`, `Append` or `Prepend` is not met.
+    NotStored,
+    /// The item has another version.
+    Exists,
+    /// There is no item: a miss.
+    NotFound,
+    /// The value is no number, or the key is not [valid](is_valid).
+    ClientError,
+}
+
+/// A value, and the number of its version.
+pub type Item = (String, u64);
+
+/// Whether a key has 1 to 250 bytes, and no space or control character.
+pub fn is_valid(key: &str) -> bool {
+    (1..=250).contains(&key.len()) && !key.bytes().any(|it| it == b' ' || it.is_ascii_control())
+}
+
+impl Command {
+    /// The expiry that it sets, if it is done.
+    pub fn expiry(&self) -> Option<Expiry> {
+        use Command::*;
+        match self {
+            Set(_, it) | Add(_, it) | Replace(_, it) | Cas(_, it, _) | Touch(it) => Some(*it),
+            _ => None,
+        }
+    }
+
+    /// Applies it to the item of its key. A new version gets this number.
+    pub fn apply(&self, item: &mut Option<Item>, version: u64) -> Reply {
+        use Command::*;
+        let (value, reply) = match (self, &*item) {
+            (Get, Some((value, _))) => return Reply::Value(value.clone()),
+            (Gets, Some((value, version))) => return Reply::Version(value.clone(), *version),
+            (Cas(.., wanted), Some((_, version))) if wanted != version => return Reply::Exists,
+            (Set(new, _), _) | (Add(new, _), None) | (Replace(new, _) | Cas(new, ..), Some(_)) => {
+                (Some(new.clone()), Reply::Done)
+            }
+            (Append(end), Some((old, _))) => (Some(format!("{old}{end}")), Reply::Done),
+            (Prepend(start), Some((old, _))) => (Some(format!("{start}{old}")), Reply::Done),
+            (Add(..) | Replace(..) | Append(_) | Prepend(_), _) => return Reply::NotStored,
+            (Incr(by) | Decr(by), Some((old, _))) => {
+                let number = old.split_ascii_whitespace().next().map(str::parse::<u64>);
+                let Some(Ok(number)) = number else { return Reply::ClientError };
+                let new = if *self == Incr(*by) {
+                    number.wrapping_add(*by)
+                } else {
+                    number.saturating_sub(*by)
+                };
+                // A number that gets shorter is filled up with spaces.
+                (Some(format!("{new:<0$}", old.len().min(u16::MAX.into()))), Reply::Number(new))
+            }
+            (Touch(0..), Some(_)) => return Reply::Done,
+            (Touch(_) | Delete, Some(_)) | (FlushAll, _) => (None, Reply::Done),
+            (_, None) => return Reply::NotFound,
+        };
+        *item = value.filter(|_| self.expiry().is_none_or(|it| it >= 0)).map(|it| (it, version));
+        reply
+    }
+}
+
+/// A call.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Op {
+    /// The key.
+    pub key: String,
+    /// The command.
+    pub command: Command,
+    /// Its reply, if that is known. It shows what the server has chosen.
+    pub shown: Option<Reply>,
+}
+
+/// The number of a version that nobody has read yet. No server uses it.
+const UNSEEN: u64 = u64::MAX;
+
+impl Object for Memcached {
+    type State = BTreeMap<String, Item>;
+    type Op = Op;
+    type Ret = Reply;
+    type Held = String;
+
+    fn init(&self) -> Self::State {
+        BTreeMap::new()
+    }
+
+    fn apply(&self, items: &mut Self::State, Op { key, command, shown }: &Op) -> Reply {
+        if *command == Command::FlushAll {
+            items.clear();
+        } else if !is_valid(key) {
+            return Reply::ClientError;
+        }
+        let mut item = items.remove(key);
+        match (command, shown, &mut item) {
+            (Command::Add(..), Some(Reply::NotStored), _) => {}
+            (Command::Add(..), ..) | (_, Some(Reply::NotFound | Reply::NotStored), _) => {
+                item = None
+            }
+            (_, Some(Reply::Version(_, seen)), Some((_, version @ UNSEEN))) => *version = *seen,
+            _ => {}
+        }
+        // Servers may leave out the spaces after a number.
+        if let (Some(Reply::Value(seen) | Reply::Version(seen, _)), Some((value, _))) =
+            (shown, &mut item)
+            && seen.parse::<u64>().is_ok()
+            && value.trim_end() == seen
+        {
+            value.clone_from(seen);
+        }
+        let reply = command.apply(&mut item, UNSEEN);
+        items.extend(item.map(|item| (key.clone(), item)));
+        reply
+    }
+
+    fn reads(&self, op: &Op) -> bool {
+        matches!(op.command, Command::Get | Command::Gets) && op.shown.is_none()
+    }
+
+    fn part(&self, op: &Op) -> Option<String> {
+        (op.command != Command::FlushAll).then(|| op.key.clone())
+    }
+
+    fn state_in_words(items: &Self::State) -> String {
+        let values = items.iter().map(|(key, (value, _))| format!("{key:?}: {value:?}"));
+        format!("{{{}}}", Vec::from_iter(values).join(", "))
+    }
+}
