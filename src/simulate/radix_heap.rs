@@ -44,7 +44,7 @@ impl RadixHeap {
     /// Adds an event that is due now or later.
     #[inline]
     pub fn add(&mut self, due: u64, created: u64, what: Due) {
-        debug_assert!(due >= self.now, "{what:?} comes too late");
+        assert!(due >= self.now, "{what:?} comes too late");
         if due == self.now && self.rows[0].last().is_some_and(|last| last.created > created) {
             // It is the copy of a message that is due now.
             self.overtake(due, created, what);
