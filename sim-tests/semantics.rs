@@ -10,6 +10,7 @@ mod partitions;
 mod resting;
 mod settings;
 mod time;
+mod topologies;
 
 /// Every test that the chapter names must exist.
 #[test]

@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 
 use seedbed::prelude::*;
-use seedbed::scenario::AnyScenario;
+use seedbed::scenario::{AnyScenario, Topology};
 use seedbed::testing::Verdict;
 use seedbed::world::{Clocks, settings};
 
 use crate::toys::{Toy, idle, listen, quiet, toys};
 
 /// Settings with a value, and the other settings that they need in a world of one node.
-const NEED_OTHERS: [(&str, &[&str]); 21] = [
+const NEED_OTHERS: [(&str, &[&str]); 22] = [
     ("calls=2", &["clients=1"]),
     ("scale=10", &["clocks=perfect"]),
     ("drift=1", &["clocks=bounded"]),
@@ -20,6 +20,7 @@ const NEED_OTHERS: [(&str, &[&str]); 21] = [
     ("jumps=1", &["clocks=perfect", "horizon=5", "jump=2"]),
     ("jump=2", &["clocks=perfect", "horizon=5", "jumps=1"]),
     ("links=fifo", &["nodes=2"]),
+    ("topology=ring", &["nodes=2"]),
     ("losses=1", &["nodes=2"]),
     ("duplicates=1", &["nodes=2"]),
     ("bandwidth=1", &["nodes=2", "clocks=perfect", "delay=[0,1]"]),
@@ -100,11 +101,12 @@ fn every_setting_is_listed() {
     let tested = rows.chain(NEED_THE_SCENARIO).chain(FREE);
     let tested: BTreeSet<_> = tested.filter_map(|setting| setting.split('=').next()).collect();
     let listed: BTreeSet<_> = settings::all().map(|setting| setting.name).collect();
-    let params = serde_json::to_value(Params::default()).expect("parameters are plain data");
+    let params =
+        serde_json::to_value(Params::default().topology(Topology::Ring)).expect("it is data");
     let known: BTreeSet<_> =
         params.as_object().expect("they are a table").keys().map(String::as_str).collect();
     assert_eq!((&tested, &listed), (&known, &known));
-    assert_eq!(settings::all().count(), 32);
+    assert_eq!(settings::all().count(), 33);
 }
 
 /// What is off needs nothing.

@@ -4,7 +4,6 @@
 use clap::builder::PossibleValuesParser;
 use clap::{Arg, Command, CommandFactory, ValueHint};
 use clap_complete::Shell;
-use serde_json::json;
 
 use crate::scenario::AnyScenario;
 use crate::world::Params;
@@ -44,7 +43,7 @@ fn scenarios(catalogue: &[AnyScenario]) -> Vec<String> {
 
 /// What `--set` may begin with: `nodes=`, and so on.
 fn settings() -> Vec<String> {
-    let table = json!(Params::default());
+    let table = Params::default().table();
     let keys = table.as_object().into_iter().flat_map(|table| table.keys());
     keys.map(|key| format!("{key}=")).collect()
 }

@@ -311,6 +311,8 @@ impl Node {
                 self.disk.sync().await?;
                 self.context.log.set_unsynced(self.context.me, false);
             }
+            // Nothing arrives without a link. Whoever checks the log finds the step ill-formed.
+            Effect::Send(to, _) if !self.context.instance.links(self.context.me, to) => {}
             Effect::Send(to, msg) => {
                 let me = self.context.me;
                 let number = self.context.log.next_sent(me, to);

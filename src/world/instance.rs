@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 use std::fmt;
 use std::sync::Arc;
 
-use crate::protocol::NodeId;
+use crate::protocol::{NodeId, Topology};
 
 use super::{
     Action, BadParam, Clocks, HistoryForm, Ignored, Links, Machine, Model, Numbered, Params,
@@ -184,6 +184,13 @@ impl Instance {
         Ok(())
     }
 
+    /// Whether there is a link between two nodes.
+    #[inline]
+    pub fn links(&self, one: NodeId, other: NodeId) -> bool {
+        let Params { topology, nodes, .. } = self.params;
+        topology == Topology::Full || topology.links(nodes as u8, one, other)
+    }
+
     /// Whether this node may crash, pause, and have a clock that jumps.
     pub fn may_fail(&self, node: NodeId) -> bool {
         u32::from(node.0) >= self.steady
@@ -331,6 +338,14 @@ impl Instance {
         let many = params.nodes > 16 && params.partition_kinds.contains(&PartitionKind::Split);
         if params.faults.partitions > 0 && (many || params.partition_kinds.iter().any(ordered)) {
             return Err("some partitions depend on the order of names".to_owned());
+        }
+        let keeps_links = |by: &Renaming| {
+            let links = |one| NodeId::all(self.nodes()).map(move |other| (one, other));
+            let mut pairs = NodeId::all(self.nodes()).flat_map(links);
+            pairs.all(|(a, b)| self.links(a, b) == self.links(by.node(a), by.node(b)))
+        };
+        if !self.renamings.iter().all(keeps_links) {
+            return Err("the links depend on the names".to_owned());
         }
         Ok(&self.renamings)
     }

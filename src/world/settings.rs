@@ -200,6 +200,14 @@ const CHOICES: &[Setting] = &[
         number: None,
     },
     Setting {
+        name: "topology",
+        sentence: "Which links exist: all (`full`), or those of a `star`, `line`, `ring`, `tree` \
+                   or `grid`.",
+        topic: Topic::Links,
+        needs: &[Need::Others],
+        number: None,
+    },
+    Setting {
         name: "partition_kinds",
         sentence: "The kinds of partition, as in `[split,isolate,one-way,bridge,ring]`.",
         topic: Topic::Partitions,
@@ -242,7 +250,8 @@ const CHOICES: &[Setting] = &[
 /// What a scenario may not declare in vain either, because somebody would believe that it happens.
 /// Other settings may stand there in advance: they describe faults that only some variants have, or
 /// bound the time of a trace.
-const CLAIMS: [(&str, Need); 8] = [
+const CLAIMS: [(&str, Need); 9] = [
+    ("topology", Need::Others),
     ("horizon", Need::Clocks),
     ("bandwidth", Need::Clocks),
     ("bandwidth", Need::Delay),

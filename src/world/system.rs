@@ -585,9 +585,10 @@ impl System {
                     node.durable = disk;
                 }
             }
-            Effect::Send(to, msg) if !self.exists(to) => {
+            Effect::Send(to, msg) if !self.exists(to) || !self.instance.links(me, to) => {
                 let msg = env.machine.words(msg);
-                self.ill_formed(format!("{me} sends {msg} to {to}, and there is no such node"));
+                let what = if self.exists(to) { "link" } else { "node" };
+                self.ill_formed(format!("{me} sends {msg} to {to}, and there is no such {what}"));
             }
             Effect::Send(to, msg) => {
                 self.tell(Event::Sent(me, to, msg));
