@@ -254,7 +254,9 @@ impl Cluster {
             if world.system.clients != clients {
                 (waited, span, clients) = (0, most, world.system.clients.clone());
             }
-            let prospect = world.prospect();
+            // The log has no partitions: its world would deliver what the network withholds.
+            let is_cut = self.instance.params.lasting && self.partitions > 0;
+            let prospect = if is_cut { Prospect::Unclear } else { world.prospect() };
             if waited >= ACTIONS_WAITED
                 || has_waited_enough(&self.instance, prospect, waited / most)
             {
