@@ -3,6 +3,7 @@
 pub mod bully;
 pub mod failover;
 pub mod leader_lease;
+pub mod raft_node;
 pub mod ring_election;
 pub mod stable_leader;
 pub mod term_election;
@@ -18,6 +19,7 @@ pub fn scenarios() -> Vec<AnyScenario> {
         any(failover::scenarios()),
         any(leader_lease::scenarios()),
         any(stable_leader::scenarios()),
+        any(raft_node::scenarios()),
     ]
     .concat()
 }

@@ -19,7 +19,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
-use seedbed::scenario::{CALLS_RETURN, Clocks};
+use seedbed::scenario::{CALLS_RETURN, Clocks, InFlight, PartitionKind, Topology};
 
 const LEADS: Marker<NodeId> = Marker::new("leads");
 const COMES_BACK: Marker<NodeId> = Marker::new("its number comes back");
@@ -145,6 +145,7 @@ pub fn scenarios() -> Vec<Scenario<RingElection>> {
     let ring = Scenario::<RingElection>::new()
         .named("ring-election/highest")
         .about("Only the highest number comes back: one leader, whatever is lost.")
+        .topology(Topology::Ring)
         .clocks(Clocks::Perfect)
         .small(|world| world.clients(2).losses(1).crashes(1).delay(0..=1))
         .large(|world| world.nodes(6).clients(6).calls(3).scale(10))
@@ -158,6 +159,13 @@ pub fn scenarios() -> Vec<Scenario<RingElection>> {
         .calls_return()
         .covers([LEADS.name])
         .deployable();
+    let broken = |name, kind| {
+        let lasting = ring.variant(name).losses(0).crashes(0).partitions(1).lasting();
+        let broken = lasting.in_flight(InFlight::Dropped).partition_kinds([kind]);
+        let broken = broken.large(|world| world.lasting(false)).violates(CALLS_RETURN);
+        let cuts = ["split", "isolate", "one-way", "bridge", "ring"];
+        broken.without("a whole ring").unaffected(cuts, "once it heals, the same node leads")
+    };
     vec![
         ring.clone(),
         ring.breaks(Bug::PassesAll, ONE_LEADER)
@@ -168,5 +176,8 @@ pub fn scenarios() -> Vec<Scenario<RingElection>> {
             .about("Every number comes back, and has met the highest one: one leader.")
             .with(|config| config.every_number = true)
             .covers([COMES_BACK.name]),
+        // Of a ring, a bridge cuts only the link from the last node to the first.
+        broken("lost-link", PartitionKind::Bridge).about("One link is lost, and nobody leads."),
+        broken("lost-node", PartitionKind::Isolate).about("One node is lost, and nobody leads."),
     ]
 }

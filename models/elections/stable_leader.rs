@@ -150,17 +150,7 @@ pub fn scenarios() -> Vec<Scenario<StableLeader>> {
         .large(|world| world.clients(1).calls(20).partitions(1))
         .workload(|client| (client.next_node(), HasLeader))
         .eventually(STAYS, |system| system.nodes().any(|node| node.heartbeats == TERM))
-        .deployable()
-        // These need a log, whose state decides who may lead.
-        .misses_bug(
-            "databendlabs/openraft#1839",
-            "A leader is told to stand for election, and its heartbeats hinder it.",
-        )
-        .misses_bug(
-            "cockroachdb/cockroach#142994",
-            "Nobody votes, because a deposed leader was heard.",
-        )
-        .misses_bug("databendlabs/openraft#2091", "A server that removed itself refuses its vote.");
+        .deployable();
     vec![
         pre_vote.clone(),
         pre_vote

@@ -159,7 +159,7 @@ impl Server {
     fn expire(&mut self, lease: LeaseId, ctx: &mut Context<Self>) {
         ctx.mark("expires", lease);
         let revoked = self.apply(ctx.me, &Request::LeaseRevoke(lease), ctx.config);
-        debug_assert!(revoked.is_ok(), "a lease expires once");
+        assert!(revoked.is_ok(), "a lease expires once");
     }
 
     /// Answers everybody who waited for what has now happened.

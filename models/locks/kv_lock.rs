@@ -7,7 +7,7 @@
 //!
 //! Guarantees: at most one client holds the lock, over every service that is a linearizable map.
 //! Clients may release even if their acquire failed, as a `finally` clause does. The recipe runs
-//! unchanged over a single server and a replicated log.
+//! unchanged over a single server, a log decided by Paxos, and Raft.
 
 use std::marker::PhantomData;
 
@@ -18,6 +18,8 @@ use seedbed::judge::object::{Kv, kv};
 use seedbed::prelude::*;
 use seedbed::scenario::{AnyScenario, any};
 
+use crate::consensus::raft::{self, Raft, Reads, Timing};
+use crate::parts::worlds;
 use crate::services::{
     MapService, OneServer, Replicated, one_server, persistent, replicated, rough,
 };
@@ -106,8 +108,7 @@ pub fn scenarios() -> Vec<AnyScenario> {
         .deployable();
     let looks = over_server
         .breaks(Bug::CheckThenSet, EXCLUSION)
-        .about("Reads the lock, and takes it in a second step.")
-        .shows_bug("Check, then set", "Two clients read that a lock is free, and both take it.");
+        .about("Reads the lock, and takes it in a second step.");
     let blind = over_server
         .breaks(Bug::BlindRelease, EXCLUSION)
         .about("Deletes the key without reading it: a refused client does.")
@@ -121,7 +122,24 @@ pub fn scenarios() -> Vec<AnyScenario> {
         .nodes(4)
         .large(|world| rough(world.nodes(6).clients(3).calls(6)))
         .deployable();
-    [any([over_server, looks, blind]), any([over_paxos])].concat()
+    [any([over_server, looks, blind]), any([over_paxos]), any([over_raft()])].concat()
+}
+
+/// In the small world, the servers of both clients have to lead in turn.
+fn over_raft() -> Scenario<Node<Raft<Kv>>> {
+    locks::<Raft<Kv>>(raft::Config { members: 3, ..Default::default() })
+        .named("kv-lock/over-raft")
+        .about("On Raft; seeds also crash its nodes, and lose and duplicate messages: holds.")
+        .servers(3)
+        .with(|config| config.servers = 3)
+        .small(|world| world.nodes(5).rare_timers(2))
+        .large(|world| rough(worlds::timed(world).delay(0..=1).rare_timers(0).calls(6)))
+        .configure(|config, world| config.service.timing = Timing::of(world, Reads::Logged))
+        .adapt(|scenario| match scenario.config.service.timing {
+            None => scenario.rare(|timer| matches!(timer, client::Timer::Own(_))).may_block(),
+            Some(_) => scenario,
+        })
+        .deployable()
 }
 
 /// Every client alternates between acquire and release, and releases even if its acquire failed.

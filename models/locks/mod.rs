@@ -1,12 +1,21 @@
-//! Locks: mutual exclusion, with leases and without.
+//! Locks: mutual exclusion, with leases and without, at a server or among peers.
 
+pub mod counter_lock;
+pub mod file_lock;
 pub mod kv_lock;
+pub mod lamport_mutex;
 pub mod lease_lock;
 pub mod lock_row;
 pub mod lock_server;
+pub mod maekawa;
+pub mod peers;
 pub mod quorum_lock;
+pub mod raymond;
+pub mod ricart_agrawala;
 pub mod session_lock;
 pub mod shared_session;
+pub mod suzuki_kasami;
+pub mod token_ring;
 
 use seedbed::prelude::*;
 use seedbed::scenario::{AnyScenario, any};
@@ -43,6 +52,14 @@ pub fn scenarios() -> Vec<AnyScenario> {
         any(session_lock::scenarios()),
         any(shared_session::scenarios()),
         kv_lock::scenarios(),
+        any(counter_lock::scenarios()),
+        any(file_lock::scenarios()),
+        any(lamport_mutex::scenarios()),
+        any(ricart_agrawala::scenarios()),
+        any(maekawa::scenarios()),
+        any(suzuki_kasami::scenarios()),
+        any(raymond::scenarios()),
+        any(token_ring::scenarios()),
     ]
     .concat()
 }

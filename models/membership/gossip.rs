@@ -304,14 +304,6 @@ fn push_pull() -> Scenario<Gossip> {
     .history(HistoryForm::RealTime)
     .covers([CHANGES.name, BREAKS_TIE.name])
     // These need a protocol about who is a member, and a ring of hashes.
-    .misses_bug(
-        "Lifeguard, 2017 https://arxiv.org/abs/1707.00788",
-        "A slow node declares others dead.",
-    )
-    .misses_bug(
-        "SWIM, 2002 https://www.cs.cornell.edu/projects/Quicksilver/public_pdfs/SWIM.pdf",
-        "Without incarnations, old gossip brings a dead node back.",
-    )
     .deployable()
 }
 

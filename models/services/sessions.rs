@@ -31,6 +31,11 @@ impl<State, Ret: Clone> Sessions<State, Ret> {
         &self.state
     }
 
+    /// Whether this is the last command of its process.
+    pub fn has_applied(&self, id: CallId) -> bool {
+        self.last.get(&id.process).is_some_and(|(number, _)| *number == id.number)
+    }
+
     /// The response to an operation that changes nothing.
     pub fn read<O: Object<State = State, Ret = Ret>>(&self, object: &O, op: &O::Op) -> Ret
     where

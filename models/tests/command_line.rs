@@ -267,11 +267,14 @@ fn a_simulated_failure_is_replayed() {
 fn a_shell_gets_its_completions() {
     let script = String::from_utf8(seedbed(&["completions", "bash"]).stdout).expect("it is text");
     assert!(script.contains("complete -F _seedbed") && script.contains("--until-failure"));
+    let folder = temporary();
+    let file = folder.path().join("seedbed.bash");
+    std::fs::write(&file, script).expect("it can be written");
     // What bash itself would offer for the last word.
     let offered = |words: &[&str]| {
         let (last, before) = (words[words.len() - 1], words[words.len() - 2]);
         let call = format!(
-            "{script}\nCOMP_WORDS=({}); COMP_CWORD={}; _seedbed seedbed '{last}' '{before}'\n\
+            ". {file:?}\nCOMP_WORDS=({}); COMP_CWORD={}; _seedbed seedbed '{last}' '{before}'\n\
              printf '%s ' \"${{COMPREPLY[@]}}\"",
             words.join(" "),
             words.len() - 1

@@ -42,7 +42,7 @@ fn the_old_fields_switch_bugs_on() {
     );
     breaks(
         mutex::scenarios(),
-        "etcd-mutex/corrected",
+        "etcd-mutex/current",
         |it| it.recipe::<mutex::Mutex>().bugs = vec![mutex::Bug::NoLastLook],
         "no phantom acquire",
     );

@@ -1,8 +1,17 @@
 //! Published state counts. They are constants, so no update changes them.
 
+mod specifications;
+
+use std::collections::HashSet;
+
 use models::scenarios;
-use seedbed::check::{CheckOptions, Verdict};
-use seedbed::scenario::named;
+use seedbed::check::{CheckOptions, Verdict, check};
+use seedbed::prelude::*;
+use seedbed::protocol::Checkable;
+use seedbed::scenario::{Node, named};
+use seedbed::world::{World, digest_of};
+
+use specifications::{Echo, LamportMutex, PaxosCommit, Phase, TwoPhase};
 
 /// stateright's Paxos example, reproduced by two independent searches: clients, states, transitions
 /// including the initial state, and depth with the initial state as 1. Three or more clients take
@@ -30,4 +39,52 @@ fn the_register_yardstick_has_its_published_count() {
     let yardstick = named(&catalogue, "abd/yardstick").expect("it is in the catalogue");
     let report = yardstick.check(&yardstick.small, CheckOptions::default()).expect("it fits");
     assert_eq!((report.verdict, report.states), (Verdict::Holds, 544));
+}
+
+/// The states of a full search in which nobody commits while another aborts.
+fn states<P: Checkable>(scenario: Scenario<P>, phase: fn(&P) -> Phase) -> usize {
+    let agrees = move |one: &Node<P>, other: &Node<P>| {
+        (phase(one), phase(other)) != (Phase::Committed, Phase::Aborted)
+    };
+    let scenario = scenario.clients(0).may_block().each_pair("all decide the same", agrees);
+    let found = check(&scenario.instance(), CheckOptions::full());
+    assert_eq!(found.verdict, Verdict::Holds);
+    found.states
+}
+
+/// TLC's count for 3 participants, and that of stateright's `examples/2pc.rs` for 3 and 5.
+#[test]
+fn two_phase_commit_has_its_published_counts() {
+    let with = |others: u32| states(Scenario::<TwoPhase>::new().nodes(others + 1), |it| it.0);
+    assert_eq!([with(3), with(5)], [288, 8_832]);
+}
+
+#[test]
+fn paxos_commit_has_its_published_count() {
+    let scenario = Scenario::<PaxosCommit>::new().nodes(6).servers(3).prompt();
+    assert_eq!(states(scenario, |it| it.phase), 1_321_761);
+}
+
+#[test]
+fn the_echo_algorithm_has_its_published_count() {
+    assert_eq!(states(Scenario::<Echo>::new(), |_| Phase::Working), 75);
+}
+
+/// TLC counts the states in which no clock is above 6. A check leaves no state out, so this search
+/// has only the world's own step relation.
+#[test]
+fn lamports_mutex_has_its_published_count() {
+    let instance = Scenario::<LamportMutex>::new().clients(0).fifo().instance();
+    let mut open: Vec<World> = World::starts(&instance).map(|(world, _)| world).collect();
+    let mut seen: HashSet<u64> = open.iter().map(digest_of).collect();
+    while let Some(world) = open.pop() {
+        for next in world.enabled().iter().map(|it| world.after(it).expect("it is enabled")) {
+            let system = System::<LamportMutex>::of(&next.system);
+            assert!(system.nodes().filter(|node| node.is_inside).count() <= 1);
+            if system.nodes().all(|node| node.clock <= 6) && seen.insert(digest_of(&next)) {
+                open.push(next);
+            }
+        }
+    }
+    assert_eq!(seen.len(), 724_274);
 }

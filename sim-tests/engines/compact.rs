@@ -98,8 +98,12 @@ fn the_engines_agree_on_the_catalogue() {
             continue;
         }
         let verdict = |verdict: &Verdict| with_whole_states(verdict.clone());
-        let verdicts = [&ours, &theirs].map(|r| (verdict(&r.verdict), r.trace.clone()));
+        let verdicts = [&ours, &theirs].map(|r| (verdict(&r.verdict), r.trace.len()));
         assert_eq!(verdicts[0], verdicts[1], "{name}");
+        // Of several starts, stateright takes the last one first.
+        if ours.trace.first() == theirs.trace.first() {
+            assert_eq!(ours.trace, theirs.trace, "{name}");
+        }
         if ours.verdict == Verdict::Holds {
             let counts = [&ours, &theirs].map(|r| (r.states, r.transitions, r.depth, r.histories));
             assert_eq!(counts[0], counts[1], "{name}");

@@ -20,7 +20,8 @@ use super::case::{Runner, Shrinking, Unsupported};
 pub const FOLDER: &str = "regressions";
 
 /// Finds a scenario of the same protocol for which the property holds; preferably one with the same
-/// small world.
+/// small world. Of several it takes the nearest before it in the list, where a variant follows its
+/// correct version.
 pub fn twin<'a>(
     catalogue: &'a [AnyScenario],
     scenario: &AnyScenario,
@@ -33,7 +34,9 @@ pub fn twin<'a>(
             && other.expect(small) == Expect::Holds
             && other.properties(small).contains(&property)
     };
-    let twins: Vec<_> = catalogue.iter().filter(holds).collect();
+    let place = catalogue.iter().position(|other| other.name == scenario.name);
+    let (before, after) = catalogue.split_at(place.unwrap_or(0));
+    let twins: Vec<_> = before.iter().rev().chain(after).filter(holds).collect();
     let same = twins.iter().find(|other| other.small == scenario.small);
     same.or(twins.first()).copied()
 }
@@ -144,7 +147,8 @@ pub fn replay_file(catalogue: &[AnyScenario], path: &Path) -> Result<String, Reg
         if let Some(violation) = followed.violation {
             return Err(bad(format!("{name}, which should be correct, violates {violation}")));
         }
-        if followed.trace.len() < 2 {
+        // The first step is the start.
+        if followed.trace.len() < 2 && file.trace.len() >= 2 {
             return Err(bad(format!("{name} can't take a single step of it")));
         }
     }

@@ -11,15 +11,14 @@ use crate::tables::{cells, written};
 
 const FILE: &str = "reports/bugs.md";
 
-/// Two elections must follow each other so closely that one seed in 3,000 finds it.
-const TOO_RARE: &str = "Jepsen on MongoDB";
-/// No finite run shows that leaders are deposed for ever.
-const ENDLESS: &str = "Cloudflare, 2020";
+/// The variants whose bugs need so many coincidences that 1,000 seeds don't find them.
+const TOO_RARE: [&str; 3] =
+    ["master-slave/promote-longest", "raft/changes-early", "raft/drops-all"];
 /// Bugs of sample programs, which have no page of their own.
 const WITHOUT_LINK: &[&str] = &[
     "A mutex makes data atomic",
-    "Check, then set",
     "Circuit sample",
+    "Counter and timestamp",
     "Election client",
     "Hash ring",
     "memcached sample",
@@ -50,7 +49,7 @@ pub fn the_list_is_current(all: &[Recorded]) {
         let Some(name) = &row.scenario else { continue };
         let Recorded { scenario, found, .. } = recorded(name);
         let correct = correct_version(&catalogue, scenario).expect("there is a correct version");
-        let (Found::Violates { steps, .. }, Found::Holds { states }) =
+        let (Found::Violates { steps, cycle, .. }, Found::Holds { states }) =
             (found, &recorded(&correct.name).found)
         else {
             panic!("{name} is not found and fixed")
@@ -58,7 +57,9 @@ pub fn the_list_is_current(all: &[Recorded]) {
         row.found_exhaustively = Some(steps.len());
         row.fixed_holds = Some(Fixed { scenario: correct.name.clone(), states: *states });
         row.found_by_seed = median(&list, name).map(|median| SeedsToFind { first: 0, median });
-        assert!(row.found_by_seed.is_some() || [TOO_RARE, ENDLESS].contains(&&*row.bug), "{row}");
+        // No finite run shows what happens for ever.
+        let is_excused = cycle.is_some() || TOO_RARE.contains(&&**name);
+        assert!(row.found_by_seed.is_some() || is_excused, "{row}");
     }
     assert!(known.bugs.iter().filter(|row| row.scenario.is_some()).count() >= 23);
     assert_current(FILE, &known.markdown());

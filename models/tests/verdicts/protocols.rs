@@ -12,8 +12,8 @@ use crate::recorded::{Found, Recorded};
 use crate::tables::written;
 
 /// What most readers come for.
-const IN_README: &str = "lease-lock quorum-lock term-election leader-lease sentinel paxos abd \
-                         causal etcd-mutex etcd-election";
+const IN_README: &str = "lease-lock quorum-lock term-election leader-lease sentinel paxos raft \
+                         abd causal etcd-mutex";
 
 const HEAD: &str = "| protocol | what it is | source | guarantees | first mistake | survives |\n\
                     |---|---|---|---|---|---|\n";

@@ -11,8 +11,23 @@ use crate::tables::{Report, assert_noticed, cells, rows};
 /// Worlds with at most this many states are searched again.
 const FEW: usize = 3_000;
 
+/// With their dead messages, these worlds are too large for `seedbed reduce`.
+const TOO_LARGE: [&str; 8] = [
+    "kv-lock/over-raft",
+    "multi-paxos/leader",
+    "raft/logs",
+    "raft/figure-8",
+    "raft/counts-old-entries",
+    "raft/map",
+    "raft/one-by-one",
+    "raft/shrinks",
+];
+
 fn is_current(report: &str, Recorded { scenario, found, .. }: &Recorded) -> bool {
     let (shown, worlds) = (rows(report, 0, &scenario.name), worlds(scenario));
+    if TOO_LARGE.contains(&scenario.name.as_str()) {
+        return shown.is_empty();
+    }
     let fits = |(row, settings): (&&str, &Vec<String>)| {
         let [title, verdict, states, dead, ..] = cells(row)[..] else { return false };
         let counts = [states, dead].map(|count| count.parse().unwrap_or(0));

@@ -1,0 +1,232 @@
+//! Multi-Paxos: a leader does the first phase once, for all slots of a log.
+//!
+//! <cite>Lamport, Paxos made simple (SIGACT News 2001)</cite>, section 3. A server that gets a call
+//! and does not lead asks for promises. Each comes with all votes of its sender. The new leader
+//! proposes the latest vote of each slot again, and fills the gaps between them with nothing. From
+//! then on a call takes one round trip, until a higher ballot is heard of. It returns its slot when
+//! that and all before it are chosen.
+//!
+//! Guarantees, under any timing, losses, duplicates and crashes: no slot has two values. Nothing is
+//! sent again, so calls end only if a majority gets each message.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use seedbed::prelude::*;
+
+use crate::parts::is_majority;
+
+use super::synod::{Ballot, Vote};
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    IgnoresVotes,
+    LeavesGaps,
+    PreparesAgain,
+}
+
+/// A slot has a call, or nothing.
+pub type Value = Option<CallId>;
+pub type Votes = BTreeMap<u32, Vote<Value>>;
+
+/// Each message comes after its ballot.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Msg {
+    Prepare,
+    Promise(Votes),
+    Accept(u32, Value),
+    Accepted(u32),
+    /// The sender has promised this higher ballot.
+    Refused,
+}
+
+/// The disk.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Acceptor {
+    promised: Ballot,
+    votes: Votes,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+enum Role {
+    Follower,
+    /// Who has promised, and the latest of their votes.
+    Preparing(BTreeSet<NodeId>, Votes),
+    /// The slots that it has proposed, and who has accepted each one that is not chosen.
+    Leader(BTreeMap<u32, (Value, Option<BTreeSet<NodeId>>)>),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct MultiPaxos {
+    role: Role,
+    open: BTreeSet<CallId>,
+}
+
+const CHOSEN: Marker<u32> = Marker::new("a slot is chosen");
+const FILLS: Marker<u32> = Marker::new("a gap is filled");
+const KEEPS: Marker<u32> = Marker::new("a leader skips the first phase");
+const PREPARES_AGAIN: Marker<NodeId> = Marker::new("a leader asks for promises");
+
+impl Protocol for MultiPaxos {
+    types!(Msg = (Ballot, Msg), Disk = Acceptor, Ret = u32);
+
+    fn boot(_: &mut Context<Self>) -> Self {
+        MultiPaxos { role: Role::Follower, open: BTreeSet::new() }
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        let promised = ctx.disk().promised;
+        match input {
+            Call(call, ()) => {
+                self.open.insert(call);
+                match &self.role {
+                    Role::Preparing(..) => {}
+                    Role::Leader(slots) if !ctx.has(Bug::PreparesAgain) => {
+                        let slot = slots.last_key_value().map_or(0, |(last, _)| last + 1);
+                        ctx.mark(KEEPS, slot);
+                        self.propose(slot, Some(call), ctx);
+                    }
+                    _ => self.prepare(ctx),
+                }
+            }
+            Recv(from, (ballot, Msg::Prepare)) if ballot < promised => {
+                ctx.send(from, (promised, Msg::Refused));
+            }
+            Recv(from, (ballot, msg)) if ballot >= promised => {
+                if ballot > promised {
+                    save(Acceptor { promised: ballot, ..ctx.disk().clone() }, ctx);
+                    self.role = Role::Follower;
+                    std::mem::take(&mut self.open).into_iter().for_each(|call| ctx.give_up(call));
+                }
+                match msg {
+                    Msg::Prepare => {
+                        ctx.send(from, (ballot, Msg::Promise(ctx.disk().votes.clone())))
+                    }
+                    Msg::Promise(votes) => self.promised(from, votes, ctx),
+                    Msg::Accept(slot, value) => {
+                        vote(slot, value, ctx);
+                        ctx.send(from, (ballot, Msg::Accepted(slot)));
+                    }
+                    Msg::Accepted(slot) => self.accepted(from, slot, ctx),
+                    Msg::Refused => {}
+                }
+            }
+            Cancel(call) => drop(self.open.remove(&call)),
+            Recv(..) | Fired(()) => {}
+        }
+    }
+}
+
+fn save(acceptor: Acceptor, ctx: &mut Context<MultiPaxos>) {
+    ctx.save(acceptor);
+    ctx.sync();
+}
+
+fn vote(slot: u32, value: Value, ctx: &mut Context<MultiPaxos>) {
+    let mut acceptor = ctx.disk().clone();
+    acceptor.votes.insert(slot, (acceptor.promised, value));
+    save(acceptor, ctx);
+}
+
+impl MultiPaxos {
+    fn prepare(&mut self, ctx: &mut Context<Self>) {
+        if matches!(self.role, Role::Leader(_)) {
+            ctx.mark(PREPARES_AGAIN, ctx.me);
+        }
+        let Acceptor { promised, votes } = ctx.disk().clone();
+        let promised = Ballot { round: promised.round + 1, proposer: ctx.me };
+        save(Acceptor { promised, votes: votes.clone() }, ctx);
+        ctx.broadcast(ctx.others(), (promised, Msg::Prepare));
+        self.role = Role::Preparing(BTreeSet::new(), Votes::new());
+        self.promised(ctx.me, votes, ctx);
+    }
+
+    fn promised(&mut self, from: NodeId, votes: Votes, ctx: &mut Context<Self>) {
+        let Role::Preparing(by, latest) = &mut self.role else { return };
+        by.insert(from);
+        for (slot, vote) in votes.into_iter().filter(|_| !ctx.has(Bug::IgnoresVotes)) {
+            latest.entry(slot).and_modify(|known| *known = vote.max(*known)).or_insert(vote);
+        }
+        if !is_majority(by.len(), ctx.nodes().len()) {
+            return;
+        }
+        let latest = std::mem::take(latest);
+        let next = latest.last_key_value().map_or(0, |(last, _)| last + 1);
+        self.role = Role::Leader(BTreeMap::new());
+        for slot in 0..next {
+            match latest.get(&slot) {
+                Some((_, value)) => self.propose(slot, *value, ctx),
+                None if ctx.has(Bug::LeavesGaps) => {}
+                None => {
+                    ctx.mark(FILLS, slot);
+                    self.propose(slot, None, ctx);
+                }
+            }
+        }
+        (next..).zip(self.open.clone()).for_each(|(slot, it)| self.propose(slot, Some(it), ctx));
+    }
+
+    fn propose(&mut self, slot: u32, value: Value, ctx: &mut Context<Self>) {
+        let Role::Leader(slots) = &mut self.role else { return };
+        slots.insert(slot, (value, Some(BTreeSet::new())));
+        vote(slot, value, ctx);
+        ctx.broadcast(ctx.others(), (ctx.disk().promised, Msg::Accept(slot, value)));
+        self.accepted(ctx.me, slot, ctx);
+    }
+
+    fn accepted(&mut self, from: NodeId, slot: u32, ctx: &mut Context<Self>) {
+        let Role::Leader(slots) = &mut self.role else { return };
+        let Some((_, voters)) = slots.get_mut(&slot) else { return };
+        voters.iter_mut().for_each(|by| by.extend([from]));
+        if voters.take_if(|by| is_majority(by.len(), ctx.nodes().len())).is_some() {
+            ctx.mark(CHOSEN, slot);
+        }
+        let chosen = (0..).map_while(|slot| Some((slot, slots.get(&slot)?)));
+        for (slot, (value, _)) in chosen.take_while(|(_, it)| it.1.is_none()) {
+            value.filter(|call| self.open.remove(call)).inspect(|call| ctx.reply(*call, slot));
+        }
+    }
+}
+
+const AGREE: &str = "no slot has two values";
+const WHOLE: &str = "a leader leaves no slot open";
+const ONCE: &str = "a leader keeps its first phase";
+
+/// Two clients call node 0, and the others the next nodes.
+pub fn scenarios() -> Vec<Scenario<MultiPaxos>> {
+    let leader = Scenario::<MultiPaxos>::new()
+        .named("multi-paxos/leader")
+        .about("A leader proposes two slots at once, and the next one finishes its work.")
+        .clients(3)
+        .large(|world| world.nodes(5).clients(4).calls(6).duplicates(3).crashes(2).pauses(2))
+        .workload(|it| (NodeId((u32::from(it.id.saturating_sub(1)) % it.params.nodes) as u8), ()))
+        .monitor_nodes(AGREE, BTreeMap::new(), |chosen, event, node| {
+            let (Event::Marked(_, mark), Some(node)) = (event, node) else { return Ok(()) };
+            let Some(slot) = mark.of(CHOSEN) else { return Ok(()) };
+            let (_, value) = node.disk().votes[&slot];
+            match *chosen.entry(slot).or_insert(value) {
+                first if first != value => Err(format!("slot {slot} has {first:?} and {value:?}")),
+                _ => Ok(()),
+            }
+        })
+        .monitor(ONCE, (), |(), event| match event {
+            Event::Marked(node, mark) if mark.of(PREPARES_AGAIN).is_some() => {
+                Err(format!("{node} leads, and asks for promises again"))
+            }
+            _ => Ok(()),
+        })
+        .may_block()
+        .each_node(WHOLE, |node| match &node.role {
+            Role::Leader(slots) => slots.keys().copied().eq(0..slots.len() as u32),
+            _ => true,
+        })
+        .covers([FILLS.name, KEEPS.name])
+        .deployable();
+    vec![
+        leader.clone(),
+        leader.breaks(Bug::IgnoresVotes, AGREE).about("A new leader begins with an empty log."),
+        leader.breaks(Bug::LeavesGaps, WHOLE).about("A slot stays empty, and all later ones wait."),
+        leader.breaks(Bug::PreparesAgain, ONCE).about("Each call takes two round trips."),
+    ]
+}

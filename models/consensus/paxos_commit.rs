@@ -1,0 +1,218 @@
+//! Paxos Commit: each vote of a transaction is chosen by Paxos, so no coordinator can block.
+//!
+//! <cite>Gray and Lamport, Consensus on transaction commit (TODS 2006)</cite>. Every node is an
+//! acceptor. A participant proposes its own vote in ballot 0, without a first phase, and node 0
+//! learns the results. Whoever waits too long leads a higher ballot for all votes. It proposes what
+//! the acceptors have, and *aborted* where they have nothing. The transaction commits if *prepared*
+//! is chosen for every participant.
+//!
+//! Guarantees, under losses, partitions and crashes: all decide the same. If a majority is
+//! connected, nobody in it stays in doubt.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use seedbed::prelude::*;
+
+use crate::parts::is_majority;
+
+use super::commit::{self, AGREE, COMMITS, Commit, DECIDES, Phase};
+use super::synod::Ballot;
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    IgnoresVotes,
+    OneLeader,
+}
+
+/// For some participants: whether it is prepared, and in which ballot that was accepted.
+pub type Votes = BTreeMap<NodeId, (Ballot, bool)>;
+
+/// Each message comes after its ballot.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Msg {
+    Begin,
+    Prepare,
+    Promise(Votes),
+    Accept(Votes),
+    Accepted(Votes),
+    Decide(Phase),
+    Refused,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Disk {
+    phase: Phase,
+    promised: Ballot,
+    votes: Votes,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct PaxosCommit {
+    call: Option<CallId>,
+    /// The promises for this node's ballot, as long as they are too few.
+    promises: Option<BTreeMap<NodeId, Votes>>,
+    /// Who has accepted each participant's vote in the promised ballot.
+    accepted: BTreeMap<(NodeId, bool), BTreeSet<NodeId>>,
+}
+
+const RECOVERS: Marker<NodeId> = Marker::new("a new leader has its promises");
+
+impl Protocol for PaxosCommit {
+    types!(Config = u32, Msg = (Ballot, Msg), Disk = Disk, Ret = Phase);
+
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        if ctx.disk().phase == Phase::Prepared {
+            wait(ctx);
+        }
+        PaxosCommit::default()
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        let Disk { phase, promised, .. } = *ctx.disk();
+        let is_decided = matches!(phase, Phase::Committed | Phase::Aborted);
+        match input {
+            Call(call, ()) => {
+                self.call = Some(call);
+                ctx.broadcast(ctx.others(), (Ballot::default(), Msg::Begin));
+                wait(ctx);
+            }
+            Recv(from, (_, Msg::Prepare | Msg::Accept(_))) if is_decided && from != ctx.me => {
+                ctx.send(from, (promised, Msg::Decide(phase)));
+            }
+            _ if is_decided => {}
+            Recv(_, (_, Msg::Decide(decision))) => self.decide(decision, ctx),
+            Recv(_, (first, Msg::Begin)) if phase == Phase::Working => {
+                // Who votes no knows the decision.
+                if commit::says_no(ctx) {
+                    return self.announce(Phase::Aborted, ctx);
+                }
+                save(Disk { phase: Phase::Prepared, ..ctx.disk().clone() }, ctx);
+                wait(ctx);
+                self.broadcast(first, Msg::Accept([(ctx.me, (first, true))].into()), ctx);
+            }
+            Fired(()) if ctx.me.0 > 0 && ctx.has(Bug::OneLeader) => wait(ctx),
+            Fired(()) => {
+                wait(ctx);
+                // A ballot is asked for again as long as it has proposed nothing.
+                let round = promised.round + u16::from(self.promises.is_none());
+                let ballot = Ballot { round, proposer: ctx.me };
+                self.promise(ballot, ctx);
+                self.promises.get_or_insert_default();
+                self.broadcast(ballot, Msg::Prepare, ctx);
+            }
+            Recv(from, (ballot, msg)) => self.hear(from, ballot, msg, ctx),
+            Cancel(_) => self.call = None,
+        }
+    }
+}
+
+/// The nodes wait for different times, so that one of them leads alone.
+fn wait(ctx: &mut Context<PaxosCommit>) {
+    ctx.arm((), *ctx.config * (1 + u32::from(ctx.me.0)));
+}
+
+fn save(disk: Disk, ctx: &mut Context<PaxosCommit>) {
+    ctx.save(disk);
+    ctx.sync();
+}
+
+impl PaxosCommit {
+    /// A node's own answer needs no message.
+    fn send(&mut self, to: NodeId, ballot: Ballot, msg: Msg, ctx: &mut Context<Self>) {
+        if to == ctx.me { self.hear(to, ballot, msg, ctx) } else { ctx.send(to, (ballot, msg)) }
+    }
+
+    fn broadcast(&mut self, ballot: Ballot, msg: Msg, ctx: &mut Context<Self>) {
+        self.hear(ctx.me, ballot, msg.clone(), ctx);
+        ctx.broadcast(ctx.others(), (ballot, msg));
+    }
+
+    fn promise(&mut self, promised: Ballot, ctx: &mut Context<Self>) {
+        if promised > ctx.disk().promised {
+            (self.promises, self.accepted) = Default::default();
+            save(Disk { promised, ..ctx.disk().clone() }, ctx);
+        }
+    }
+
+    fn hear(&mut self, from: NodeId, ballot: Ballot, msg: Msg, ctx: &mut Context<Self>) {
+        self.promise(ballot, ctx);
+        let (mut disk, nodes) = (ctx.disk().clone(), ctx.nodes().len());
+        match msg {
+            Msg::Prepare if ballot < disk.promised => ctx.send(from, (disk.promised, Msg::Refused)),
+            _ if ballot < disk.promised => {}
+            Msg::Prepare => self.send(from, ballot, Msg::Promise(disk.votes), ctx),
+            Msg::Promise(votes) => {
+                self.promises.iter_mut().for_each(|all| all.extend([(from, votes.clone())]));
+                let Some(all) = self.promises.take_if(|all| is_majority(all.len(), nodes)) else {
+                    return;
+                };
+                ctx.mark(RECOVERS, ctx.me);
+                let known = all.values().filter(|_| !ctx.has(Bug::IgnoresVotes));
+                let latest = |node| known.clone().filter_map(|votes| votes.get(&node)).max();
+                let vote = |node| (node, (ballot, latest(node).is_some_and(|vote| vote.1)));
+                self.broadcast(ballot, Msg::Accept(ctx.nodes().skip(1).map(vote).collect()), ctx);
+            }
+            Msg::Accept(votes) => {
+                disk.votes.extend(votes.clone());
+                save(disk, ctx);
+                self.send(ballot.proposer, ballot, Msg::Accepted(votes), ctx);
+            }
+            Msg::Accepted(votes) => {
+                for (node, (_, is_prepared)) in votes {
+                    self.accepted.entry((node, is_prepared)).or_default().insert(from);
+                }
+                let chosen = self.accepted.iter().filter(|(_, by)| is_majority(by.len(), nodes));
+                match Vec::from_iter(chosen.map(|((_, is_prepared), _)| *is_prepared)) {
+                    all if all.contains(&false) => self.announce(Phase::Aborted, ctx),
+                    all if all.len() == nodes - 1 => self.announce(Phase::Committed, ctx),
+                    _ => {}
+                }
+            }
+            Msg::Begin | Msg::Decide(_) | Msg::Refused => {}
+        }
+    }
+
+    fn announce(&mut self, decision: Phase, ctx: &mut Context<Self>) {
+        self.decide(decision, ctx);
+        ctx.broadcast(ctx.others(), (Ballot::default(), Msg::Decide(decision)));
+    }
+
+    /// From now on the node answers with the decision, so it may forget all else.
+    fn decide(&mut self, phase: Phase, ctx: &mut Context<Self>) {
+        save(Disk { phase, ..Disk::default() }, ctx);
+        ctx.disarm(());
+        if phase == Phase::Committed {
+            ctx.mark(COMMITS, ctx.me);
+        }
+        std::mem::take(self).call.into_iter().for_each(|call| ctx.reply(call, phase));
+    }
+}
+
+impl Commit for PaxosCommit {
+    fn phase(disk: &Disk) -> Phase {
+        disk.phase
+    }
+}
+
+pub fn scenarios() -> Vec<Scenario<PaxosCommit>> {
+    let base = commit::scenario::<PaxosCommit>()
+        .named("paxos-commit/majority")
+        .nodes_min(3)
+        .covers([COMMITS.name, RECOVERS.name])
+        .deployable();
+    let majority = commit::cut_off(base.clone())
+        .about("Any one node is gone for good, and the others still decide.");
+    vec![
+        majority.clone(),
+        majority
+            .breaks(Bug::IgnoresVotes, AGREE)
+            .about("A new leader aborts what node 0 has committed."),
+        majority.breaks(Bug::OneLeader, DECIDES).about("Only node 0 may lead, and it is gone."),
+        base.variant("crashes")
+            .about("A node crashes, and comes back with its promise and its votes.")
+            .small(|world| world.crashes(1))
+            .large(|world| world.nodes(5).crashes(2).losses(4)),
+    ]
+}

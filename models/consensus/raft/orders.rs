@@ -1,0 +1,108 @@
+//! What an operator has the leader of Raft do: change the members, hand over, or stand again.
+//!
+//! If one server joins or leaves, any old majority meets any new one. A greater change goes through
+//! *joint* members, where both sets must agree. A leader begins a change only when the last one is
+//! committed, and an entry of its own term, too: else it may not know of an earlier leader's
+//! change, and the two majorities need not meet. A leader that has removed itself then steps down.
+
+use std::collections::BTreeSet;
+
+use seedbed::prelude::*;
+
+use super::log::{Command, Members};
+use super::properties::{CHANGES, HANDS_OVER};
+use super::{Bug, Machine, Msg, Raft, Role, Timer};
+
+/// An order reaches a leader at some time while it fits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Order {
+    /// If the first ones are the members, the second ones shall be.
+    Change(&'static [u8], &'static [u8]),
+    /// The leader of the first term hands over to this server.
+    HandOver(u8),
+    /// The leader of the first term stands for election.
+    Stand,
+}
+
+fn set(servers: &[u8]) -> BTreeSet<NodeId> {
+    servers.iter().copied().map(NodeId).collect()
+}
+
+impl<O: Machine> Raft<O> {
+    pub(super) fn members_at(&self, length: usize, ctx: &Context<Self>) -> Members {
+        let first = || Members(vec![NodeId::all(ctx.config.members).collect()]);
+        self.log.members(length).cloned().unwrap_or_else(first)
+    }
+
+    pub(super) fn members(&self, ctx: &Context<Self>) -> Members {
+        let known = if ctx.has(Bug::ChangesLate) { self.committed } else { self.log.length() };
+        self.members_at(known, ctx)
+    }
+
+    pub(super) fn others(&self, ctx: &Context<Self>) -> BTreeSet<NodeId> {
+        self.members(ctx).all().filter(|it| *it != ctx.me).collect()
+    }
+
+    /// Whether no change is under way.
+    pub(super) fn is_settled(&self) -> bool {
+        self.log.members(self.committed) == self.log.members(self.log.length())
+    }
+
+    fn fits(&self, order: Order, ctx: &Context<Self>) -> bool {
+        match order {
+            Order::Change(old, _) => self.members(ctx).0 == [set(old)],
+            Order::HandOver(to) => self.log.term == 1 && to != ctx.me.0,
+            Order::Stand => self.log.term == 1,
+        }
+    }
+
+    pub(super) fn expect_orders(&self, ctx: &mut Context<Self>) {
+        for (n, order) in ctx.config.orders.iter().enumerate() {
+            if self.fits(*order, ctx) {
+                ctx.arm(Timer::Order(n), 1);
+            }
+        }
+    }
+
+    pub(super) fn obey(&mut self, n: usize, ctx: &mut Context<Self>) {
+        let (order, Role::Leader(office)) = (ctx.config.orders[n], &self.role) else { return };
+        let is_ready = self.is_settled() && (self.is_established() || ctx.has(Bug::ChangesEarly));
+        match order {
+            // It comes again when more is committed.
+            _ if !is_ready || !self.fits(order, ctx) => {}
+            Order::Change(old, new) => {
+                let is_small = set(old).symmetric_difference(&set(new)).count() == 1;
+                let is_direct = is_small || ctx.has(Bug::SkipsJoint);
+                self.name(if is_direct { vec![set(new)] } else { vec![set(old), set(new)] }, ctx);
+            }
+            Order::HandOver(to) if office.have.get(&NodeId(to)) == Some(&self.log.length()) => {
+                ctx.mark(HANDS_OVER, NodeId(to));
+                self.send(NodeId(to), Msg::TakeOver, ctx);
+                self.step_down(ctx);
+            }
+            // It waits until the other has the whole log.
+            Order::HandOver(_) => ctx.arm(Timer::Order(n), 1),
+            Order::Stand => self.campaign(ctx),
+        }
+    }
+
+    fn name(&mut self, sets: Vec<BTreeSet<NodeId>>, ctx: &mut Context<Self>) {
+        ctx.mark(CHANGES, ctx.me);
+        self.log.entries.push((self.log.term, Command::Members(Members(sets))));
+        self.replicate(ctx);
+    }
+
+    /// The leader has committed more.
+    pub(super) fn go_on_with_change(&mut self, ctx: &mut Context<Self>) {
+        let began = |(term, command): &(_, _)| {
+            *term == self.log.term && matches!(command, Command::Members(_))
+        };
+        let goes_on = !ctx.has(Bug::StaysJoint) || self.log.entries.iter().any(began);
+        match &self.members(ctx).0[..] {
+            _ if !self.is_settled() => {}
+            [_, new] if goes_on => self.name(vec![new.clone()], ctx),
+            [members] if !members.contains(&ctx.me) => self.step_down(ctx),
+            _ => self.expect_orders(ctx),
+        }
+    }
+}

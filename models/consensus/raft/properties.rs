@@ -1,0 +1,98 @@
+//! What Raft guarantees, and the marks that show which cases a scenario has reached.
+//!
+//! The five properties are those of figure 3 of the paper. Four compare two running servers, and so
+//! add nothing to the states of a search. A monitor watches the fifth. A snapshot still knows the
+//! term of its last entry, and that is compared, too: else a lost entry would look like a kept one.
+
+use seedbed::judge::object::Kv;
+use seedbed::prelude::*;
+
+use super::log::Term;
+use super::{Raft, Role};
+
+pub const ELECTED: Marker<Term> = Marker::new("a leader is elected");
+pub const STEPS_DOWN: Marker<NodeId> = Marker::new("a leader steps down");
+pub const OVERWRITES: Marker<NodeId> = Marker::new("an entry is overwritten");
+pub const INSTALLS: Marker<NodeId> = Marker::new("a snapshot is installed");
+pub const COMES_AGAIN: Marker<CallId> = Marker::new("a request is in the log twice");
+pub const CONFIRMED: Marker<CallId> = Marker::new("a read is confirmed");
+pub const BY_LEASE: Marker<CallId> = Marker::new("a read is answered by lease");
+pub const CHANGES: Marker<NodeId> = Marker::new("the members change");
+pub const HANDS_OVER: Marker<NodeId> = Marker::new("a leader hands over");
+
+pub const ONE_LEADER: &str = "one leader in each term";
+pub const APPEND_ONLY: &str = "a leader never overwrites its log";
+pub const MATCHING: &str = "logs with the same entry are the same up to there";
+pub const COMPLETE: &str = "a leader has all that is committed";
+pub const SAME: &str = "servers apply the same commands";
+pub const ENDS: &str = "a joint change ends";
+pub const STAYS: &str = "a leader stays in the end";
+
+type Server = Raft<Kv>;
+
+impl Server {
+    /// Whether both logs have so many entries, and the same ones.
+    fn agrees(&self, other: &Self, length: usize) -> bool {
+        let (one, other) = (&self.log, &other.log);
+        let is_same = |place| match (one.entry(place), other.entry(place)) {
+            (Some(one), Some(other)) => one == other,
+            _ => one.end(place + 1).zip(other.end(place + 1)).is_none_or(|(a, b)| a == b),
+        };
+        let first = one.start().length.max(other.start().length).saturating_sub(1);
+        length <= one.length().min(other.length()) && (first..length).all(is_same)
+    }
+
+    fn matches(&self, other: &Self) -> bool {
+        let ends = |length: &usize| (self.log.end(*length), other.log.end(*length));
+        let mut lengths = self.log.start().length..=self.log.length();
+        let last = lengths.rfind(|length| ends(length).0 == ends(length).1);
+        last.is_none_or(|length| self.agrees(other, length))
+    }
+}
+
+/// Adds the five properties.
+pub fn safe(scenario: Scenario<Server>) -> Scenario<Server> {
+    scenario
+        .each_pair(ONE_LEADER, |one, other| {
+            !(one.leads() && other.leads() && one.log.term == other.log.term)
+        })
+        .monitor_nodes(APPEND_ONLY, (), |(), event, node| match (event, node) {
+            (Event::Marked(_, mark), Some(node))
+                if mark.of(OVERWRITES).is_some() && node.leads() =>
+            {
+                Err(format!("{} leads term {}, and cuts its log", node.id, node.log.term))
+            }
+            _ => Ok(()),
+        })
+        .each_pair(MATCHING, |one, other| one.matches(other))
+        .each_pair(COMPLETE, |one, other| {
+            !one.leads() || one.log.term < other.log.term || one.agrees(other, other.committed)
+        })
+        .each_pair(SAME, |one, other| one.agrees(other, one.committed.min(other.committed)))
+}
+
+/// A leader that has committed all of its log is not between two sets of members.
+pub fn ends_changes(scenario: Scenario<Server>) -> Scenario<Server> {
+    scenario.each_node(ENDS, |it| {
+        let is_joint = it.log.members(it.committed).is_some_and(|members| members.0.len() > 1);
+        !(it.leads() && it.committed == it.log.length() && is_joint)
+    })
+}
+
+/// Whenever no leader is in touch with a majority, one comes to be. A world with finitely many
+/// states has finitely many terms, so the last of these leaders stays.
+pub fn live(scenario: Scenario<Server>) -> Scenario<Server> {
+    let is_led = |system: &System<'_, Server>| {
+        let nodes = system.nodes.len() as u8;
+        system.nodes().filter(|it| it.leads() && it.is_established()).any(|leader| {
+            let follows = |id: &NodeId| {
+                let is_heard = system.partition.is_none_or(|it| !it.blocks(nodes, *id, leader.id));
+                let role = system.state(*id).map(|it| &it.role);
+                *id == leader.id || is_heard && role == Some(&Role::Follower(Some(leader.id)))
+            };
+            let first = super::log::Members(vec![NodeId::all(leader.config.members).collect()]);
+            leader.log.members(leader.committed).unwrap_or(&first).agree(follows)
+        })
+    };
+    scenario.leads_to(STAYS, move |system| !is_led(system), is_led)
+}

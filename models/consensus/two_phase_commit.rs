@@ -1,0 +1,136 @@
+//! Two-phase commit: a coordinator collects the votes, and commits if all are yes.
+//!
+//! <cite>Gray, Notes on data base operating systems (1978)</cite>, section 5.8.3. The coordinator
+//! saves its decision before it sends it. It aborts if a vote is late, or if it is asked and knows
+//! of no decision (*presumed abort*). A participant in doubt asks the coordinator again and again.
+//!
+//! Guarantees, under losses and crashes: all decide the same, and nobody stays in doubt. But if the
+//! coordinator is gone for good, it *blocks* the others. `paxos_commit.rs` mends that.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use seedbed::prelude::*;
+
+use super::commit::{self, AGREE, COMMITS, COORDINATOR, Commit, DECIDES, Phase};
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    Impatient,
+    GivesUp,
+    Forgetful,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Msg {
+    Prepare,
+    Vote(Phase),
+    Ask,
+    Decide(Phase),
+}
+
+/// A node has its phase on disk. The coordinator also has its call, and who has voted yes.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct TwoPhaseCommit {
+    open: Option<(CallId, BTreeSet<NodeId>)>,
+}
+
+const ASKS: Marker<NodeId> = Marker::new("a participant in doubt asks");
+
+impl Protocol for TwoPhaseCommit {
+    types!(Config = u32, Msg = Msg, Disk = Phase, Ret = Phase);
+
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        if *ctx.disk() == Phase::Prepared {
+            ctx.arm((), *ctx.config);
+        }
+        TwoPhaseCommit::default()
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        match (input, *ctx.disk()) {
+            (Call(call, ()), _) => {
+                self.open = Some((call, BTreeSet::new()));
+                ctx.broadcast(ctx.others(), Msg::Prepare);
+                ctx.arm((), *ctx.config);
+            }
+            (Recv(_, Msg::Prepare), Phase::Working) => {
+                let vote = if commit::says_no(ctx) { Phase::Aborted } else { Phase::Prepared };
+                enter(vote, ctx);
+                ctx.send(COORDINATOR, Msg::Vote(vote));
+            }
+            (Recv(from, Msg::Vote(Phase::Prepared)), _) if let Some((_, yes)) = &mut self.open => {
+                yes.insert(from);
+                if yes.len() == ctx.others().count() || ctx.has(Bug::Impatient) {
+                    self.decide(Phase::Committed, ctx);
+                }
+            }
+            (Recv(_, Msg::Vote(_) | Msg::Ask) | Fired(()), Phase::Working) => {
+                self.decide(Phase::Aborted, ctx);
+            }
+            (Recv(from, Msg::Ask), decision) => ctx.send(from, Msg::Decide(decision)),
+            (Fired(()), Phase::Prepared) if ctx.has(Bug::GivesUp) => enter(Phase::Aborted, ctx),
+            (Fired(()), Phase::Prepared) => {
+                ctx.mark(ASKS, ctx.me);
+                ctx.send(COORDINATOR, Msg::Ask);
+                ctx.arm((), *ctx.config);
+            }
+            (Recv(_, Msg::Decide(decision)), Phase::Working | Phase::Prepared) => {
+                enter(decision, ctx);
+            }
+            _ => {}
+        }
+    }
+}
+
+fn enter(phase: Phase, ctx: &mut Context<TwoPhaseCommit>) {
+    if ctx.me != COORDINATOR || phase != Phase::Committed || !ctx.has(Bug::Forgetful) {
+        ctx.save(phase);
+        ctx.sync();
+    }
+    if phase == Phase::Prepared {
+        ctx.arm((), *ctx.config)
+    } else {
+        ctx.disarm(())
+    }
+    if phase == Phase::Committed {
+        ctx.mark(COMMITS, ctx.me);
+    }
+}
+
+impl TwoPhaseCommit {
+    fn decide(&mut self, decision: Phase, ctx: &mut Context<Self>) {
+        enter(decision, ctx);
+        ctx.broadcast(ctx.others(), Msg::Decide(decision));
+        self.open.take().into_iter().for_each(|(call, _)| ctx.reply(call, decision));
+    }
+}
+
+impl Commit for TwoPhaseCommit {
+    fn phase(disk: &Phase) -> Phase {
+        *disk
+    }
+}
+
+pub fn scenarios() -> Vec<Scenario<TwoPhaseCommit>> {
+    let logged = commit::scenario::<TwoPhaseCommit>()
+        .named("two-phase-commit/presumed-abort")
+        .about("Whoever crashes comes back with its vote or its decision.")
+        .small(|world| world.nodes(4).losses(1).crashes(1))
+        .large(|world| world.losses(4).crashes(3))
+        .covers([COMMITS.name, ASKS.name])
+        .deployable();
+    vec![
+        logged.clone(),
+        logged.breaks(Bug::Impatient, AGREE).about("The coordinator commits at the first yes."),
+        logged.breaks(Bug::GivesUp, AGREE).about("A participant in doubt aborts by itself."),
+        logged
+            .breaks(Bug::Forgetful, AGREE)
+            .about("The coordinator does not save that it commits, and later presumes an abort."),
+        commit::cut_off(logged.variant("blocks").nodes(3))
+            .violates(DECIDES)
+            .without("a coordinator that comes back")
+            .about("The coordinator is gone, and a participant asks for ever."),
+    ]
+}

@@ -1,0 +1,99 @@
+//! The `RaftNode` of a post: three peers, and a loop that looks at its own vote every 100 ms.
+//!
+//! In <cite>a post on the consistency of caches in Go</cite>, the loop has three branches. Without
+//! a vote the node becomes a candidate, with its own it becomes the leader, and with another's a
+//! follower. All three are empty, so nobody ever leads. The obvious way to fill them is that a
+//! candidate votes for itself, and then everybody leads.
+//!
+//! Here a candidate also asks its peers, and needs a majority. Guarantees, if no message is lost
+//! and the loops begin at different times: one node leads. All else is in `consensus/raft.rs`.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use seedbed::prelude::*;
+
+use crate::parts::{is_majority, worlds};
+
+/// The period of the loop, in units of 25 ms.
+const PERIOD: u32 = 4;
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    AsItStands,
+    VotesForItself,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Msg {
+    RequestVote,
+    Vote,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct RaftNode {
+    vote_for: Option<NodeId>,
+    votes: BTreeSet<NodeId>,
+    leads: bool,
+}
+
+impl Protocol for RaftNode {
+    // A call asks whether the node leads.
+    types!(Msg = Msg, Ret = bool);
+
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        ctx.arm((), u32::from(ctx.me.0) % PERIOD);
+        RaftNode::default()
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        match input {
+            Fired(()) => {
+                ctx.arm((), PERIOD);
+                match self.vote_for {
+                    _ if ctx.has(Bug::AsItStands) => {}
+                    None if ctx.has(Bug::VotesForItself) => self.vote_for = Some(ctx.me),
+                    None => {
+                        self.vote_for = Some(ctx.me);
+                        ctx.broadcast(ctx.others(), Msg::RequestVote);
+                    }
+                    Some(node) if node == ctx.me => {
+                        let is_elected = is_majority(self.votes.len() + 1, ctx.nodes().len());
+                        self.leads = is_elected || ctx.has(Bug::VotesForItself);
+                    }
+                    Some(_) => self.leads = false,
+                }
+            }
+            Recv(from, Msg::RequestVote) if self.vote_for.is_none() => {
+                self.vote_for = Some(from);
+                ctx.send(from, Msg::Vote);
+            }
+            Recv(from, Msg::Vote) => self.votes.extend([from]),
+            Call(call, ()) => ctx.reply(call, self.leads),
+            Recv(..) | Cancel(_) => {}
+        }
+    }
+}
+
+const ONE: &str = "one leader";
+const LEADS: &str = "somebody leads";
+
+pub fn scenarios() -> Vec<Scenario<RaftNode>> {
+    let asks = Scenario::<RaftNode>::new()
+        .named("raft-node/asks-peers")
+        .about("A candidate asks its peers, and leads with a majority.")
+        .small(|world| worlds::timed(world).clients(0).delay(0..=1))
+        .large(|world| world.clients(2).calls(10))
+        .workload(|client| (client.next_node(), ()))
+        .each_pair(ONE, |one, other| !(one.leads && other.leads))
+        .in_the_end(LEADS, |system| system.nodes().any(|node| node.leads))
+        .deployable();
+    vec![
+        asks.clone(),
+        asks.breaks(Bug::AsItStands, LEADS)
+            .about("The three branches are empty, and the program waits for ever.")
+            .shows_bug("RaftNode", "A node is a candidate for ever."),
+        asks.breaks(Bug::VotesForItself, ONE).about("Each node votes for itself, and leads."),
+    ]
+}

@@ -1,0 +1,109 @@
+//! Lamport's mutual exclusion: every node keeps the queue of all requests, ordered by logical time.
+//!
+//! <cite>Lamport, Time, clocks, and the ordering of events in a distributed system (CACM
+//! 1978)</cite>. A node sends its request to all others, which queue and acknowledge it. It enters
+//! when all have done so and its request is the first of its own queue. It tells all when it
+//! leaves.
+//!
+//! Guarantees, if links are FIFO and lose nothing: one node is inside, nobody waits for ever, and
+//! requests are granted in the order of their stamps, with 3 (n - 1) messages each. On FIFO links
+//! an acknowledgement shows that no earlier request of its sender is still on the way.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use seedbed::prelude::*;
+use seedbed::scenario::Links;
+
+use super::peers::{self, CHEAP, CONTENDS, ENTERS, IN_ORDER, ONE, Op, Stamp};
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    OldClock,
+    NoAcks,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Msg {
+    Request(u32),
+    Ack,
+    Release,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct LamportMutex {
+    clock: u32,
+    queue: BTreeSet<Stamp>,
+    /// The call that waits, and who has acknowledged its request.
+    waiting: Option<(CallId, BTreeSet<NodeId>)>,
+}
+
+impl Protocol for LamportMutex {
+    types!(Msg = Msg, Op = Op, Ret = Op);
+
+    fn boot(_: &mut Context<Self>) -> Self {
+        LamportMutex::default()
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        match input {
+            Call(call, Op::Acquire) => {
+                self.clock += 1;
+                self.queue.insert(Stamp(self.clock, ctx.me));
+                self.waiting = Some((call, BTreeSet::new()));
+                ctx.broadcast(ctx.others(), Msg::Request(self.clock));
+            }
+            Call(call, Op::Release) => {
+                self.dequeue(ctx.me);
+                ctx.broadcast(ctx.others(), Msg::Release);
+                ctx.reply(call, Op::Release);
+            }
+            Recv(from, Msg::Request(clock)) => {
+                if !ctx.has(Bug::OldClock) {
+                    self.clock = self.clock.max(clock);
+                }
+                self.waiting.as_ref().inspect(|_| ctx.mark(CONTENDS, from));
+                self.queue.insert(Stamp(clock, from));
+                ctx.send(from, Msg::Ack);
+            }
+            Recv(from, Msg::Ack) => self.waiting.iter_mut().for_each(|it| it.1.extend([from])),
+            Recv(from, Msg::Release) => self.dequeue(from),
+            Fired(()) | Cancel(_) => {}
+        }
+        let Some(first) = self.queue.first().filter(|stamp| stamp.1 == ctx.me) else { return };
+        let needed = if ctx.has(Bug::NoAcks) { 0 } else { ctx.others().count() };
+        if let Some((call, _)) = self.waiting.take_if(|(_, acks)| acks.len() >= needed) {
+            ctx.mark(ENTERS, *first);
+            ctx.reply(call, Op::Acquire);
+        }
+    }
+}
+
+impl LamportMutex {
+    fn dequeue(&mut self, node: NodeId) {
+        self.queue.retain(|stamp| stamp.1 != node);
+    }
+}
+
+pub fn scenarios() -> Vec<Scenario<LamportMutex>> {
+    let fifo = peers::scenario::<LamportMutex>(|world| 3 * (world.nodes - 1))
+        .named("lamport-mutex/fifo")
+        .about("All nodes queue all requests, and the first one enters.")
+        .fifo()
+        .monitor(IN_ORDER, None, peers::in_order)
+        .deployable();
+    vec![
+        fifo.clone(),
+        fifo.variant("unordered")
+            .small(|world| world.nodes(2).clients(2).links(Links::Unordered))
+            .violates(ONE)
+            .without("FIFO links")
+            .about("An acknowledgement overtakes the request of its sender."),
+        fifo.breaks(Bug::NoAcks, ONE).about("Each of two nodes is first in its own queue."),
+        fifo.breaks(Bug::OldClock, IN_ORDER)
+            .about("A clock ignores what it hears, and a later request has an earlier stamp."),
+        peers::lossy(&fifo),
+        peers::duplicated(&fifo, CHEAP).about("A request comes twice, and is acknowledged twice."),
+    ]
+}

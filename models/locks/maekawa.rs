@@ -1,0 +1,194 @@
+//! Maekawa's mutual exclusion: a node needs the votes of its quorum only, and any two quorums meet.
+//!
+//! <cite>Maekawa, A √N algorithm for mutual exclusion in decentralized systems (TOCS 1985)</cite>.
+//! Each node has one vote, and queues the other requests. Nodes that each hold some votes would
+//! wait for each other. So a voter that gets an earlier request *inquires* whether it can have its
+//! vote back, and the holder yields it once it has *failed* to get another. As published, a voter
+//! does not tell a request that it has failed when an earlier one overtakes it in the queue.
+//! Sanders (TOCS 1987) added that message.
+//!
+//! Guarantees, if links are FIFO and lose nothing: one node is inside, and nobody waits for ever.
+//! Without contention, an entry takes 3 messages for each voter.
+
+use std::collections::BTreeSet;
+use std::mem::take;
+
+use serde::{Deserialize, Serialize};
+
+use seedbed::prelude::*;
+use seedbed::scenario::{CALLS_RETURN, Links};
+
+use super::peers::{self, CHEAP, CONTENDS, GOES_ON, ONE, Op, Stamp};
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    NoInquiry,
+    Published,
+    QuorumsApart,
+    AsksAll,
+}
+
+/// The quorum of node `i` has the nodes `i + d` for these `d`, modulo their number. Without any, it
+/// is [`offsets`].
+pub type Offsets = Vec<u8>;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Msg {
+    Request(u32),
+    Vote,
+    Failed,
+    Inquire,
+    Yield,
+    Release,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Maekawa {
+    clock: u32,
+    waiting: Option<Waiting>,
+    /// Whom this node votes for, and the requests that wait for its vote.
+    vote: Option<Stamp>,
+    queue: BTreeSet<Stamp>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Waiting {
+    call: CallId,
+    votes: BTreeSet<NodeId>,
+    inquiries: BTreeSet<NodeId>,
+    has_failed: bool,
+}
+
+const YIELDS: Marker<NodeId> = Marker::new("a vote is given back");
+
+impl Protocol for Maekawa {
+    types!(Config = Offsets, Msg = Msg, Op = Op, Ret = Op);
+
+    fn boot(_: &mut Context<Self>) -> Self {
+        Maekawa::default()
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        match (input, &mut self.waiting) {
+            (Call(call, Op::Acquire), waiting) => {
+                let (votes, inquiries) = Default::default();
+                *waiting = Some(Waiting { call, votes, inquiries, has_failed: false });
+                self.clock += 1;
+                ctx.broadcast(quorum(ctx), Msg::Request(self.clock));
+            }
+            (Call(call, Op::Release), _) => {
+                ctx.broadcast(quorum(ctx), Msg::Release);
+                ctx.reply(call, Op::Release);
+            }
+            (Recv(from, Msg::Request(clock)), _) => self.enqueue(Stamp(clock, from), ctx),
+            (Recv(_, Msg::Yield), _) => self.queue.extend(self.vote.take()),
+            (Recv(_, Msg::Release), _) => self.vote = None,
+            (Recv(from, Msg::Vote), Some(waiting)) => waiting.votes.extend([from]),
+            (Recv(_, Msg::Failed), Some(waiting)) => waiting.has_failed = true,
+            (Recv(from, Msg::Inquire), Some(waiting)) if waiting.votes.contains(&from) => {
+                waiting.inquiries.insert(from);
+            }
+            _ => {}
+        }
+        if self.vote.is_none() {
+            self.vote = self.queue.pop_first().inspect(|first| ctx.send(first.1, Msg::Vote));
+        }
+        if let Some(Waiting { call, .. }) = self.waiting.take_if(|it| it.votes == quorum(ctx)) {
+            ctx.reply(call, Op::Acquire);
+        }
+        if let Some(waiting) = self.waiting.as_mut().filter(|it| it.has_failed) {
+            for voter in take(&mut waiting.inquiries) {
+                waiting.votes.remove(&voter);
+                ctx.mark(YIELDS, voter);
+                ctx.send(voter, Msg::Yield);
+            }
+        }
+    }
+}
+
+impl Maekawa {
+    fn enqueue(&mut self, request: Stamp, ctx: &mut Context<Self>) {
+        self.clock = self.clock.max(request.0);
+        let first = self.queue.first().copied();
+        self.queue.insert(request);
+        let Some(holder) = self.vote else { return };
+        ctx.mark(CONTENDS, request.1);
+        match first.filter(|first| *first < holder) {
+            _ if request > holder || first.is_some_and(|first| request > first) => {
+                ctx.send(request.1, Msg::Failed);
+            }
+            // The holder was asked for the sake of that one.
+            Some(overtaken) if !ctx.has(Bug::Published) => ctx.send(overtaken.1, Msg::Failed),
+            None if !ctx.has(Bug::NoInquiry) => ctx.send(holder.1, Msg::Inquire),
+            _ => {}
+        }
+    }
+}
+
+fn quorum(ctx: &Context<Maekawa>) -> BTreeSet<NodeId> {
+    let (nodes, left_out) = (ctx.nodes().len() as u8, usize::from(ctx.has(Bug::QuorumsApart)));
+    let voters = ctx.config.iter().skip(left_out).map(|it| NodeId((ctx.me.0 + it % nodes) % nodes));
+    if ctx.has(Bug::AsksAll) { ctx.nodes().collect() } else { voters.collect() }
+}
+
+/// The least distance between two nodes whose quorums don't meet.
+fn gap(offsets: &[u8], nodes: u32) -> Option<u32> {
+    let all = || offsets.iter().map(|it| u32::from(*it) % nodes);
+    (0..nodes).find(|gap| !all().any(|one| all().any(|other| (one + gap) % nodes == other)))
+}
+
+/// Small quorums that meet. For 3 and for 7 nodes they are the lines of a projective plane.
+pub fn offsets(nodes: u32) -> Offsets {
+    let mut offsets = Offsets::new();
+    while let Some(gap) = gap(&offsets, nodes) {
+        offsets.push(((u32::from(offsets.last().copied().unwrap_or(0)) + gap) % nodes) as u8);
+    }
+    offsets
+}
+
+pub fn scenarios() -> Vec<Scenario<Maekawa>> {
+    let mut inquiries = peers::scenario::<Maekawa>(|world| 3 * offsets(world.nodes).len() as u32)
+        .named("maekawa/inquiries")
+        .about("A node that has failed gives its votes back when it is asked.")
+        .fifo()
+        .configure(|given, world| {
+            if given.is_empty() {
+                *given = offsets(world.nodes);
+            }
+        })
+        .needs("quorums that meet", |offsets, world| gap(offsets, world.nodes).is_none())
+        .covers([YIELDS.name])
+        .deployable();
+    let alone = inquiries
+        .variant("alone")
+        .about("Without contention, each voter costs a request, a vote and a release.")
+        .small(|world| world.nodes(7).clients(1))
+        .large(|world| world.clients(1).calls(2))
+        .covers([]);
+    inquiries.properties.retain(|property| property.name() != CHEAP);
+    let mut crowded = inquiries
+        .variant("crowded")
+        .about("Three requests meet at one voter, which tells the overtaken one that it failed.")
+        .nodes(4)
+        .calls_return();
+    // To bring each of its states to rest would take ten times as long.
+    crowded.properties.retain(|property| property.name() != GOES_ON);
+    vec![
+        inquiries.clone(),
+        inquiries.breaks(Bug::NoInquiry, GOES_ON).about("Each of three nodes holds one vote."),
+        inquiries.breaks(Bug::QuorumsApart, ONE).about("Two quorums have no voter in common."),
+        inquiries
+            .variant("unordered")
+            .links(Links::Unordered)
+            .violates(GOES_ON)
+            .without("FIFO links")
+            .about("An inquiry overtakes its vote, and is ignored."),
+        peers::lossy(&inquiries),
+        crowded.clone(),
+        crowded
+            .breaks(Bug::Published, CALLS_RETURN)
+            .about("A request that was overtaken does not know it, and keeps its votes."),
+        alone.clone(),
+        alone.breaks(Bug::AsksAll, CHEAP).about("A node asks all others, and not its quorum."),
+    ]
+}

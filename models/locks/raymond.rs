@@ -1,0 +1,116 @@
+//! Raymond's mutual exclusion: a token moves in a tree, and each node knows the way to it.
+//!
+//! <cite>Raymond, A tree-based algorithm for distributed mutual exclusion (TOCS 1989)</cite>. A
+//! node queues its own request and those of its neighbours, and asks once for all of them. It hands
+//! the token to the first of its queue, and asks for it back if more are waiting.
+//!
+//! Guarantees, if links neither lose nor duplicate, in whatever order they deliver: one node is
+//! inside, and nobody waits for ever. An entry takes at most two messages for each link on the
+//! longest way through the tree.
+
+use serde::{Deserialize, Serialize};
+
+use seedbed::prelude::*;
+use seedbed::scenario::Topology;
+
+use super::peers::{self, CHEAP, CONTENDS, GOES_ON, ONE, Op};
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    StillAsked,
+    AsksAgain,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Msg {
+    Request,
+    Token,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Raymond {
+    /// The neighbour towards the token, or this node if it has it.
+    holder: NodeId,
+    queue: Vec<NodeId>,
+    has_asked: bool,
+    waiting: Option<CallId>,
+    is_inside: bool,
+}
+
+impl Protocol for Raymond {
+    types!(Msg = Msg, Op = Op, Ret = Op);
+
+    /// Node 0 has the token. In each tree, the way there leads to ever lower numbers.
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        let holder = ctx.neighbours().fold(ctx.me, NodeId::min);
+        Raymond { holder, queue: Vec::new(), has_asked: false, waiting: None, is_inside: false }
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        match input {
+            Call(call, Op::Acquire) => {
+                self.waiting = Some(call);
+                self.queue.push(ctx.me);
+            }
+            Call(call, Op::Release) => {
+                self.is_inside = false;
+                ctx.reply(call, Op::Release);
+            }
+            Recv(from, Msg::Request) => {
+                self.queue.first().inspect(|_| ctx.mark(CONTENDS, from));
+                self.has_asked &= self.queue.contains(&from) || !ctx.has(Bug::AsksAgain);
+                self.queue.push(from);
+            }
+            Recv(_, Msg::Token) => self.holder = ctx.me,
+            Fired(()) | Cancel(_) => {}
+        }
+        if self.holder == ctx.me && !self.is_inside && !self.queue.is_empty() {
+            self.holder = self.queue.remove(0);
+            self.has_asked &= ctx.has(Bug::StillAsked);
+            match self.waiting.take_if(|_| self.holder == ctx.me) {
+                Some(call) => {
+                    self.is_inside = true;
+                    ctx.reply(call, Op::Acquire);
+                }
+                None => ctx.send(self.holder, Msg::Token),
+            }
+        }
+        if self.holder != ctx.me && !self.queue.is_empty() && !self.has_asked {
+            self.has_asked = true;
+            ctx.send(self.holder, Msg::Request);
+        }
+    }
+}
+
+/// The most links between two nodes.
+fn diameter(world: &Params) -> u32 {
+    let nodes = world.nodes as u8;
+    let farthest = |from| {
+        let (mut reached, mut links) = (vec![from], 0);
+        while reached.len() < nodes.into() {
+            let is_near =
+                |it: &NodeId| reached.iter().any(|to| world.topology.links(nodes, *it, *to));
+            (reached, links) = (NodeId::all(nodes).filter(is_near).collect(), links + 1);
+        }
+        links
+    };
+    NodeId::all(nodes).map(farthest).max().unwrap_or(0)
+}
+
+pub fn scenarios() -> Vec<Scenario<Raymond>> {
+    let tree = peers::scenario::<Raymond>(|world| 2 * diameter(world))
+        .named("raymond/tree")
+        .about("Each node asks once for all who wait behind it.")
+        .small(|world| world.nodes(4).clients(4).calls(2).topology(Topology::Tree))
+        .needs("a topology without a cycle", |(), world| world.topology.is_tree(world.nodes as u8))
+        .deployable();
+    vec![
+        tree.clone(),
+        tree.breaks(Bug::StillAsked, GOES_ON)
+            .about("A node that has passed the token on believes that it has asked for it."),
+        tree.breaks(Bug::AsksAgain, CHEAP)
+            .about("A node asks again for each neighbour, and the token goes where nobody waits."),
+        peers::lossy(&tree),
+        peers::duplicated(&tree, ONE).about("The token arrives twice."),
+    ]
+}

@@ -1,0 +1,115 @@
+//! Suzuki and Kasami's mutual exclusion: who has the token may enter, and all hear who wants it.
+//!
+//! <cite>Suzuki and Kasami, A distributed mutual exclusion algorithm (TOCS 1985)</cite>. A node
+//! without the token sends a numbered request to all others. The token says how many requests of
+//! each node were served, so its holder can tell a new request from an old one. It also carries the
+//! queue of those who wait.
+//!
+//! Guarantees, if links neither lose nor duplicate, in whatever order they deliver: one node is
+//! inside, and nobody waits for ever. An entry takes n messages, or none.
+
+use serde::{Deserialize, Serialize};
+
+use seedbed::prelude::*;
+
+use super::peers::{self, CHEAP, CONTENDS, GOES_ON, ONE, Op};
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    ServesAgain,
+    ForgetsRequests,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Token {
+    /// For each node, the number of its last request that was served.
+    served: Vec<u32>,
+    queue: Vec<NodeId>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Msg {
+    Request(u32),
+    Token(Token),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct SuzukiKasami {
+    /// For each node, the number of its last request that was heard.
+    heard: Vec<u32>,
+    token: Option<Token>,
+    waiting: Option<CallId>,
+    is_inside: bool,
+}
+
+impl Protocol for SuzukiKasami {
+    types!(Msg = Msg, Op = Op, Ret = Op);
+
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        let heard = vec![0; ctx.nodes().len()];
+        let token = (ctx.me.0 == 0).then(|| Token { served: heard.clone(), queue: Vec::new() });
+        SuzukiKasami { heard, token, waiting: None, is_inside: false }
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        let me = ctx.me.index();
+        match input {
+            Call(call, Op::Acquire) => {
+                self.waiting = Some(call);
+                if self.token.is_none() {
+                    self.heard[me] += 1;
+                    ctx.broadcast(ctx.others(), Msg::Request(self.heard[me]));
+                }
+            }
+            Call(call, Op::Release) => {
+                self.is_inside = false;
+                ctx.reply(call, Op::Release);
+            }
+            Recv(from, Msg::Request(_)) if self.is_inside && ctx.has(Bug::ForgetsRequests) => {
+                ctx.mark(CONTENDS, from);
+            }
+            Recv(from, Msg::Request(number)) => {
+                self.heard[from.index()] = number.max(self.heard[from.index()]);
+                match &mut self.token {
+                    Some(_) if self.is_inside => ctx.mark(CONTENDS, from),
+                    Some(token) if ctx.has(Bug::ServesAgain) => token.queue.push(from),
+                    _ => {}
+                }
+            }
+            Recv(_, Msg::Token(token)) => self.token = Some(token),
+            Fired(()) | Cancel(_) => {}
+        }
+        let Some(token) = self.token.as_mut().filter(|_| !self.is_inside) else { return };
+        token.served[me] = self.heard[me];
+        if let Some(call) = self.waiting.take() {
+            self.is_inside = true;
+            return ctx.reply(call, Op::Acquire);
+        }
+        for node in ctx.others() {
+            let waits = self.heard[node.index()] > token.served[node.index()];
+            token.queue.extend((waits && !token.queue.contains(&node)).then_some(node));
+        }
+        if let Some(mut token) = self.token.take_if(|token| !token.queue.is_empty()) {
+            ctx.send(token.queue.remove(0), Msg::Token(token));
+        }
+    }
+}
+
+pub fn scenarios() -> Vec<Scenario<SuzukiKasami>> {
+    let numbered = peers::scenario::<SuzukiKasami>(|world| world.nodes)
+        .named("suzuki-kasami/numbered")
+        .about("The token goes to each request once.")
+        .calls(4)
+        .deployable();
+    vec![
+        numbered.clone(),
+        numbered
+            .breaks(Bug::ForgetsRequests, GOES_ON)
+            .about("A request reaches the holder while it is inside, and is forgotten."),
+        numbered
+            .breaks(Bug::ServesAgain, CHEAP)
+            .about("A late request gets the token, although it was served long ago."),
+        peers::lossy(&numbered),
+        peers::duplicated(&numbered, ONE).about("The token arrives twice."),
+    ]
+}

@@ -1,0 +1,144 @@
+//! A broadcast that collects its answers, on any topology.
+//!
+//! <cite>Chang, Echo algorithms (IEEE TSE 1982)</cite>. Node 0 sends a wave to its neighbours. A
+//! node's *parent* is the one from which it hears the wave first, and it passes the wave on to all
+//! others. Once it has heard from each of them, it tells its parent how many nodes are behind it.
+//! The links to parents are a spanning tree.
+//!
+//! Guarantees, if no message is lost and no node crashes: every node is reached, and counted once.
+//! If one link is lost, a ring still reaches everybody, and a tree does not. In both, node 0 waits
+//! for ever.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use seedbed::prelude::*;
+use seedbed::scenario::{InFlight, PartitionKind, Topology};
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    AnswersEarly,
+}
+
+/// Each message comes after its call.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Msg {
+    Wave,
+    Echo(usize),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Wave {
+    parent: Option<NodeId>,
+    awaited: BTreeSet<NodeId>,
+    count: usize,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Echo {
+    waves: BTreeMap<CallId, Wave>,
+}
+
+const CROSSES: Marker<NodeId> = Marker::new("the wave comes by a second way");
+
+impl Protocol for Echo {
+    // A call returns the number of nodes that it has reached.
+    types!(Msg = (CallId, Msg), Ret = usize);
+
+    fn boot(_: &mut Context<Self>) -> Self {
+        Echo::default()
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        let (call, from, msg) = match input {
+            Call(call, ()) => (call, None, Msg::Wave),
+            Recv(from, (call, msg)) => (call, Some(from), msg),
+            Fired(()) | Cancel(_) => return,
+        };
+        let wave = match (self.waves.get_mut(&call), msg, from) {
+            (None, Msg::Wave, parent) => {
+                let awaited =
+                    BTreeSet::from_iter(ctx.neighbours().filter(|it| Some(*it) != parent));
+                ctx.broadcast(awaited.clone(), (call, Msg::Wave));
+                let waits = parent.is_none() || !ctx.has(Bug::AnswersEarly);
+                let awaited = if waits { awaited } else { BTreeSet::new() };
+                self.waves.entry(call).or_insert(Wave { parent, awaited, count: 1 })
+            }
+            (Some(wave), _, Some(from)) if wave.awaited.contains(&from) => {
+                match msg {
+                    Msg::Wave => ctx.mark(CROSSES, from),
+                    Msg::Echo(count) => wave.count += count,
+                }
+                wave.awaited.remove(&from);
+                wave
+            }
+            _ => return,
+        };
+        match wave.parent {
+            _ if !wave.awaited.is_empty() => {}
+            Some(parent) => ctx.send(parent, (call, Msg::Echo(wave.count))),
+            None => ctx.reply(call, wave.count),
+        }
+    }
+}
+
+const REACHES: &str = "the wave reaches everybody";
+const COUNTS: &str = "each node is counted once";
+const ENDS: &str = "the echo comes back";
+
+fn base(name: &str, topology: Topology) -> Scenario<Echo> {
+    Scenario::<Echo>::new()
+        .named(format!("echo/{name}"))
+        .topology(topology)
+        .small(|world| world.nodes(6).clients(1))
+        .large(|world| world.nodes(9).calls(4).pauses(2))
+        .workload(|_| (NodeId(0), ()))
+        .may_block()
+        .in_the_end(REACHES, |system| system.nodes().all(|node| !node.waves.is_empty()))
+        .unaffected(["pause", "reordering"], "each call returns the same, only later")
+        .deployable()
+}
+
+fn whole(name: &str, topology: Topology) -> Scenario<Echo> {
+    base(name, topology)
+        .always(COUNTS, |system| match system.last(0) {
+            Some((_, Outcome::Ok(count))) => *count == system.nodes.len(),
+            _ => true,
+        })
+        .in_the_end(ENDS, |system| system.clients.iter().all(|it| it.open.is_none()))
+}
+
+/// A link is lost for ever. A bridge cuts only one of a ring, that from the last node to the first.
+fn cut(scenario: Scenario<Echo>) -> Scenario<Echo> {
+    let lasting = scenario.partitions(1).lasting().in_flight(InFlight::Dropped);
+    lasting.partition_kinds([PartitionKind::Bridge]).large(|world| world.calls(1))
+}
+
+pub fn scenarios() -> Vec<Scenario<Echo>> {
+    let tree = whole("tree", Topology::Tree).about("Each node answers for those behind it.");
+    let grid = whole("grid", Topology::Grid)
+        .about("Where two ways meet, the waves answer each other.")
+        .covers([CROSSES.name]);
+    let links = "links that last";
+    vec![
+        tree.clone(),
+        tree.breaks(Bug::AnswersEarly, COUNTS).about("A node answers before those behind it."),
+        cut(tree.variant("tree-lost-link"))
+            .violates(REACHES)
+            .without(links)
+            .about("In a tree, a lost link cuts off all nodes behind it."),
+        tree.variant("lost-node")
+            .crashes(1)
+            .violates(ENDS)
+            .without("nodes that never crash")
+            .about("A node crashes, and its parent waits for ever."),
+        grid,
+        cut(base("ring-lost-link", Topology::Ring))
+            .about("A ring loses a link, and the wave goes round the other way."),
+        cut(whole("ring-waits", Topology::Ring))
+            .violates(ENDS)
+            .without(links)
+            .about("The ends of the lost link wait for each other for ever."),
+    ]
+}

@@ -1,0 +1,103 @@
+//! Heartbeats with a fixed time-out: whoever is silent for too long is held dead.
+//!
+//! Each node sends to all others in every period, so a cluster needs n (n - 1) messages for that.
+//! In the terms of <cite>Chandra and Toueg, Unreliable failure detectors for reliable distributed
+//! systems (JACM 1996)</cite>, this detector is perfect where delays are bounded.
+//!
+//! Guarantees: it is complete, and never wrong unless a node pauses. Then it is accurate in the
+//! end, because the next heartbeat takes the verdict back.
+
+use std::collections::BTreeSet;
+
+use seedbed::prelude::*;
+
+use super::detector::{self, ACCURATE, COMPLETE, Detector};
+
+const PERIOD: u32 = 2;
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    WaitsForFirst,
+    Final,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Timer {
+    Beat,
+    Silence(NodeId),
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Heartbeat {
+    dead: BTreeSet<NodeId>,
+}
+
+const SUSPECTS: Marker<NodeId> = Marker::new("a node is held dead");
+
+impl Protocol for Heartbeat {
+    // The configuration is the time-out.
+    types!(Config = u32, Timer = Timer, Ret = BTreeSet<NodeId>);
+
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        ctx.arm(Timer::Beat, PERIOD);
+        if !ctx.has(Bug::WaitsForFirst) {
+            ctx.others().for_each(|other| ctx.arm(Timer::Silence(other), *ctx.config));
+        }
+        Heartbeat::default()
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        match input {
+            Fired(Timer::Beat) => {
+                ctx.broadcast(ctx.others(), ());
+                ctx.arm(Timer::Beat, PERIOD);
+            }
+            Recv(from, ()) => {
+                self.dead.retain(|dead| *dead != from || ctx.has(Bug::Final));
+                ctx.arm(Timer::Silence(from), *ctx.config);
+            }
+            Fired(Timer::Silence(node)) => {
+                ctx.mark(SUSPECTS, node);
+                self.dead.insert(node);
+            }
+            Call(call, ()) => ctx.reply(call, self.dead()),
+            Cancel(_) => {}
+        }
+    }
+}
+
+impl Detector for Heartbeat {
+    fn dead(&self) -> BTreeSet<NodeId> {
+        self.dead.clone()
+    }
+}
+
+const RIGHT: &str = "no living node is held dead";
+
+pub fn scenarios() -> Vec<Scenario<Heartbeat>> {
+    let base = detector::scenario::<Heartbeat>()
+        .named("heartbeat/fixed")
+        .configure(|timeout, world| *timeout = PERIOD + world.longest_delay() + 1)
+        .covers([SUSPECTS.name])
+        .deployable();
+    let fixed = detector::dying(base.clone())
+        .about("A node dies: all notice it, and nobody is wrong.")
+        .always(RIGHT, detector::is_accurate);
+    let pausing = |world: Params| world.pauses(1).pause(2);
+    let paused = detector::accurate(base.variant("paused"))
+        .about("A node pauses: it is held dead, until its next heartbeat.")
+        .small(pausing)
+        .large(|world| world.pauses(3).pause(10));
+    vec![
+        fixed.clone(),
+        fixed
+            .breaks(Bug::WaitsForFirst, COMPLETE)
+            .about("The time-out begins with the first heartbeat, and a node dies before it."),
+        (base.variant("false-alarm").small(pausing).always(RIGHT, detector::is_accurate))
+            .violates(RIGHT)
+            .without("nodes that never pause")
+            .about("No fixed time-out tells a slow node from a dead one."),
+        paused.clone(),
+        paused.breaks(Bug::Final, ACCURATE).about("A node that was slow once is dead for ever."),
+    ]
+}

@@ -1,0 +1,255 @@
+//! SWIM: each node probes one other in a period, and gossips what it believes of all.
+//!
+//! <cite>Das, Gupta and Motivala, SWIM (DSN 2002)</cite>. If a probe is not answered, the node asks
+//! the others to probe for it. If that fails, too, it *suspects* the silent node, and holds it dead
+//! some time later. A node that hears such a rumour of itself refutes it with a new *incarnation*.
+//! Of two beliefs, that of the later incarnation wins, and then the worse one.
+//!
+//! A slow observer misses answers that have long arrived. So, as in Lifeguard (Dadgar, Phillips and
+//! Currey, 2017), a suspicion lasts long until a second node confirms it, and the suspect is told.
+//!
+//! Guarantees: it is complete, and accurate in the end. A dead incarnation stays dead. An observer
+//! that pauses, for less than the long suspicion in all, holds no healthy node dead.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use seedbed::prelude::*;
+
+use crate::parts::worlds;
+
+use super::detector::{self, ACCURATE, COMPLETE, Detector};
+
+#[derive(Debug, PartialEq)]
+pub enum Bug {
+    NoLifeguard,
+    /// A node that is held dead is forgotten, and so whoever says that it lives is believed.
+    NoIncarnations,
+    NoRefutation,
+    OneTarget,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Config {
+    /// How long an answer may take. A period is three times as long.
+    pub timeout: u32,
+    /// How much longer a suspicion lasts that nobody confirms.
+    pub patience: u32,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum Health {
+    Alive,
+    /// By this node alone.
+    Suspected(NodeId),
+    /// By two nodes.
+    Confirmed,
+    Dead,
+}
+
+/// A node's incarnation, and what is believed of it.
+pub type Belief = (u32, Health);
+
+/// Each message comes before the sender's beliefs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Msg {
+    /// For the sake of this node.
+    Ping(NodeId),
+    /// For the first node: the second one has answered.
+    Ack(NodeId, NodeId),
+    PingFor(NodeId),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Timer {
+    Period,
+    Silence,
+    Suspicion(NodeId),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Swim {
+    beliefs: Vec<Belief>,
+    target: NodeId,
+    has_answered: bool,
+}
+
+const REFUTES: Marker<NodeId> = Marker::new("a node refutes a rumour");
+const CONFIRMS: Marker<NodeId> = Marker::new("a suspicion is confirmed");
+const RETURNS: Marker<NodeId> = Marker::new("a dead node has a new incarnation");
+const REVIVES: Marker<NodeId> = Marker::new("an old incarnation lives again");
+
+impl Protocol for Swim {
+    types!(Config = Config, Msg = (Msg, Vec<Belief>), Timer = Timer, Ret = BTreeSet<NodeId>);
+
+    /// The periods of the nodes begin one after the other.
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        ctx.arm(Timer::Period, (3 - u32::from(ctx.me.0) % 3) * ctx.config.timeout);
+        let beliefs = vec![(0, Health::Alive); ctx.nodes().len()];
+        Swim { beliefs, target: ctx.me, has_answered: true }
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        let (me, target) = (ctx.me, self.target);
+        match input {
+            Fired(Timer::Period) => {
+                if !self.has_answered {
+                    let (incarnation, _) = self.beliefs[target.index()];
+                    self.believe(me, target, (incarnation, Health::Suspected(me)), ctx);
+                }
+                let next = ctx.others().find(|it| *it > target && !ctx.has(Bug::OneTarget));
+                self.target = next.or(ctx.others().next()).unwrap_or(me);
+                self.has_answered = false;
+                self.send(self.target, Msg::Ping(me), ctx);
+                ctx.arm(Timer::Silence, ctx.config.timeout);
+                ctx.arm(Timer::Period, 3 * ctx.config.timeout);
+            }
+            Fired(Timer::Silence) => {
+                let helpers = ctx.others().filter(|it| *it != target);
+                helpers.for_each(|helper| self.send(helper, Msg::PingFor(target), ctx));
+            }
+            Fired(Timer::Suspicion(node)) => self.beliefs[node.index()].1 = Health::Dead,
+            Recv(from, (msg, beliefs)) => {
+                ctx.nodes().zip(beliefs).for_each(|(node, it)| self.believe(from, node, it, ctx));
+                match msg {
+                    Msg::Ping(asker) => self.send(from, Msg::Ack(asker, me), ctx),
+                    Msg::PingFor(node) => self.send(node, Msg::Ping(from), ctx),
+                    Msg::Ack(asker, _) if asker != me => self.send(asker, msg, ctx),
+                    Msg::Ack(_, node) if node == target => {
+                        self.has_answered = true;
+                        ctx.disarm(Timer::Silence);
+                    }
+                    Msg::Ack(..) => {}
+                }
+            }
+            Call(call, ()) => ctx.reply(call, self.dead()),
+            Cancel(_) => {}
+        }
+    }
+}
+
+impl Swim {
+    fn send(&self, to: NodeId, msg: Msg, ctx: &mut Context<Self>) {
+        ctx.send(to, (msg, self.beliefs.clone()));
+    }
+
+    fn believe(&mut self, from: NodeId, node: NodeId, heard: Belief, ctx: &mut Context<Self>) {
+        let old = self.beliefs[node.index()];
+        let new = match (old.1, heard.1) {
+            (Health::Dead, Health::Alive) if from != node && ctx.has(Bug::NoIncarnations) => heard,
+            (Health::Suspected(one), Health::Suspected(two)) if old.0 == heard.0 && one != two => {
+                (old.0, Health::Confirmed)
+            }
+            _ => old.max(heard),
+        };
+        if new == old || node == ctx.me && ctx.has(Bug::NoRefutation) {
+            return;
+        }
+        if node == ctx.me {
+            ctx.mark(REFUTES, node);
+            return self.beliefs[node.index()] = (new.0 + 1, Health::Alive);
+        }
+        self.beliefs[node.index()] = new;
+        let Config { timeout, patience } = *ctx.config;
+        match new.1 {
+            Health::Suspected(_) => {
+                let patience = if ctx.has(Bug::NoLifeguard) { 0 } else { patience };
+                ctx.arm(Timer::Suspicion(node), timeout + patience);
+                self.send(node, Msg::Ping(ctx.me), ctx);
+            }
+            Health::Confirmed => {
+                ctx.mark(CONFIRMS, node);
+                ctx.arm(Timer::Suspicion(node), timeout);
+                self.send(node, Msg::Ping(ctx.me), ctx);
+            }
+            Health::Alive | Health::Dead => ctx.disarm(Timer::Suspicion(node)),
+        }
+        if old.1 == Health::Dead && new.1 != Health::Dead {
+            ctx.mark(if new.0 > old.0 { RETURNS } else { REVIVES }, node);
+        }
+    }
+}
+
+impl Detector for Swim {
+    fn dead(&self) -> BTreeSet<NodeId> {
+        let beliefs = NodeId::all(self.beliefs.len() as u8).zip(&self.beliefs);
+        beliefs.filter(|(_, belief)| belief.1 == Health::Dead).map(|(node, _)| node).collect()
+    }
+}
+
+const STAYS_DEAD: &str = "a dead incarnation stays dead";
+const SPARED: &str = "no healthy node is held dead";
+
+fn base(name: &str) -> Scenario<Swim> {
+    detector::scenario::<Swim>()
+        .named(format!("swim/{name}"))
+        .configure(|config, world| {
+            config.timeout = worlds::timeout(world);
+            config.patience = 4 * config.timeout + world.faults.pauses * world.pause;
+        })
+        .deployable()
+}
+
+/// Node 2 probes node 0, pauses for the whole period, suspects it, and pauses again.
+fn two_pauses() -> Vec<String> {
+    let steps = "tick 1; n2's timer Period fires; n2 pauses; n0 gets (Ping(n2), ..) from n2; \
+        tick 1; n1's timer Period fires; tick 1; n0's timer Period fires; \
+        n1 gets (Ping(n0), ..) from n0; n0 gets (Ack(n0, n1), ..) from n1; \
+        n1's timer Silence fires; n0 gets (PingFor(n2), ..) from n1; tick 1; n2 resumes; \
+        n2's timer Period fires; n2 pauses";
+    let beliefs = format!("{:?}", [(0, Health::Alive); 3]);
+    steps.split("; ").map(|step| step.replace("..", &beliefs)).collect()
+}
+
+pub fn scenarios() -> Vec<Scenario<Swim>> {
+    let dying = detector::dying(base("suspicion"))
+        .about("A node dies: the others suspect it, and then hold it dead for good.")
+        .crashes(1)
+        .monitor(STAYS_DEAD, (), |(), event| match event {
+            Event::Marked(node, mark) if let Some(dead) = mark.of(REVIVES) => {
+                Err(format!("{node} believes that {dead} lives again"))
+            }
+            _ => Ok(()),
+        })
+        .covers([CONFIRMS.name]);
+    let healed = detector::accurate(base("healed"))
+        .about("A node was cut off and is held dead: it comes back with a new incarnation.")
+        .small(worlds::cut)
+        .unaffected(["ring"], "a neighbour passes each probe on")
+        .covers([REFUTES.name, RETURNS.name]);
+    let slow = base("lifeguard")
+        .about("Guided: an observer pauses twice, and waits for a second opinion.")
+        .servers(2)
+        .steady_servers()
+        .small(|world| world.pauses(2).pause(3))
+        .begins_with(two_pauses())
+        .large(|world| world.nodes(3).pauses(20).pause(20))
+        .each_node(SPARED, |node| node.dead().iter().all(|dead| dead.0 >= 2))
+        .unaffected(["pause"], "nobody is held dead for it, which is the point")
+        .covers([REFUTES.name]);
+    vec![
+        dying.clone(),
+        dying
+            .breaks(Bug::NoIncarnations, STAYS_DEAD)
+            .about("A node restarts with an old list, and its gossip revives a dead one.")
+            .shows_bug(
+                "SWIM, 2002 https://www.cs.cornell.edu/projects/Quicksilver/public_pdfs/SWIM.pdf",
+                "Without incarnations, old gossip brings a dead node back.",
+            ),
+        dying
+            .breaks(Bug::OneTarget, COMPLETE)
+            .about("Each node probes the first of its list, and nobody the last."),
+        healed.clone(),
+        healed
+            .breaks(Bug::NoRefutation, ACCURATE)
+            .about("A node lets a rumour of its death stand."),
+        slow.clone(),
+        slow.breaks(Bug::NoLifeguard, SPARED)
+            .about("After a pause, an observer's time-outs come before the answers.")
+            .shows_bug(
+                "Lifeguard, 2017 https://arxiv.org/abs/1707.00788",
+                "A slow node declares others dead.",
+            ),
+    ]
+}
