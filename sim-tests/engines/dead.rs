@@ -167,6 +167,19 @@ fn verdicts_and_traces_are_those_of_the_full_search() {
     assert!(violated > 100 && smaller > 100, "{violated} are violated, {smaller} are smaller");
 }
 
+/// In this world a call makes a message dead. So the call must not sleep after that is lost.
+#[test]
+fn sleep_sets_leave_out_no_state_in_which_a_dead_message_was_lost() {
+    let mut rng = ChaCha8Rng::seed_from_u64(45);
+    let instance = (0..=5_719).map(|_| random_instance(&mut rng)).last().expect("there is one");
+    let found = [Reduce::None, Reduce::Dead, Reduce::All].map(|by| {
+        let found = found(&instance, by, InjectedBug::None);
+        assert_eq!(found.verdict, Verdict::Holds);
+        found.states
+    });
+    assert_eq!(found, [227, 120, 120]);
+}
+
 /// The states of all nodes that can be reached, by `enabled` and `apply` alone.
 #[expect(clippy::mutable_key_type, reason = "the read set is no part of a world")]
 fn plain_search(instance: &Arc<Instance>) -> Option<BTreeSet<String>> {

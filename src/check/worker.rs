@@ -254,9 +254,12 @@ impl<'a> Worker<'a> {
                 self.successors += self.steps.cache.steps(asked.enabled.span).count();
                 continue;
             }
+            // A message can be lost before the step that makes it dead, but not after it.
+            let may_vanish =
+                self.records.dead.is_some() && matches!(asked.enabled.topic, Topic::Link(_));
             let after = |worker: &Self, at| {
                 let step = worker.steps.cache.step(at);
-                if all_matter {
+                if all_matter || may_vanish {
                     0
                 } else {
                     sleep.after(asleep, asked, step, |it| inbox(worker, it))
