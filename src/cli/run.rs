@@ -245,7 +245,7 @@ fn one(scenario: &AnyScenario, progress: bool, options: &Run) -> Result<Guarante
     let largest = Effort::of(options).compared_states;
     if let Some(found) = check.as_mut().filter(|found| found.states <= largest) {
         // stateright is the oracle: an independent engine searches the same world. It keeps dead
-        // messages, which can make that world a thousand times as large.
+        // messages, which can make that world many times as large.
         let states_max = Some(STATES_MAX.min(10 * largest));
         let how = CheckOptions { states_max, progress, ..CheckOptions::default() };
         let difference = scenario.second_opinion(&scenario.small, found, how)?;
