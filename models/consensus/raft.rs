@@ -30,7 +30,7 @@ use seedbed::prelude::*;
 
 use crate::services::sessions::{Sessions, SessionsOf};
 
-use log::{End, Entry, Log, Snapshot, Term};
+use log::{Command, End, Entry, Log, Snapshot, Term};
 pub use orders::Order;
 
 #[derive(Debug, PartialEq)]
@@ -247,8 +247,18 @@ impl<O: Machine> Protocol for Raft<O> {
 }
 
 impl<O: Machine> Raft<O> {
-    fn leads(&self) -> bool {
+    pub fn leads(&self) -> bool {
         matches!(self.role, Role::Leader(_))
+    }
+
+    /// The object, after all that this server has applied.
+    pub fn state(&self) -> &O::State {
+        self.state.state()
+    }
+
+    /// For properties: whether its log has this request, committed or not.
+    pub fn has_logged(&self, op: &O::Op) -> bool {
+        self.log.entries.iter().any(|(_, it)| matches!(it, Command::Do(_, it) if it == op))
     }
 
     /// Whether it has committed an entry of its own term, and so all of earlier ones.

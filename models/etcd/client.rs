@@ -2,7 +2,7 @@
 //!
 //! It has the requests of `clientv3` that recipes need, and a session. The session is a lease, and
 //! its name is a part of the session's keys. The store grants it before the first call. A request
-//! fails if the store refuses it, or if the call is cancelled; connections never break.
+//! fails if the store refuses it, or if the call is cancelled or times out.
 
 use std::ops::ControlFlow::{Break, Continue};
 use std::ops::Deref;
@@ -63,8 +63,8 @@ impl<'a> Etcd<'a> {
     ) -> Result<T, Error> {
         match self.connection.ask(question, keep).await {
             Ok(kept) => kept.map_err(Error::Refused),
-            Err(Unanswered::Cancelled) => Err(Error::Cancelled),
-            Err(why) => unreachable!("the store answers, and nobody is in a hurry: {why:?}"),
+            Err(Unanswered::Cancelled | Unanswered::TimedOut) => Err(Error::Cancelled),
+            Err(Unanswered::Failed) => unreachable!("the store refuses with an answer"),
         }
     }
 

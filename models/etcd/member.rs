@@ -3,10 +3,9 @@
 //!
 //! [`server`](super::server) stands for a whole cluster that never fails. Here, members crash and
 //! restart from their disks, messages are lost, and some members lag behind. The log is a small
-//! Raft: each term has one leader, and a new one takes the newest log of a majority. The log of
-//! [`services::replicated`](crate::services::replicated) has no leader, but etcd's reads and leases
-//! need one. To keep worlds small, members lead in turn, the leader always sends its whole log, and
-//! elections have a budget.
+//! Raft: each term has one leader, and a new one takes the newest log of a majority. To keep worlds
+//! small, members lead in turn, the leader always sends its whole log, and elections have a budget.
+//! [`over_raft`](super::over_raft) has the whole Raft, for recipes.
 //!
 //! - The leader writes each change into the log. Each member applies what a majority has, and
 //!   answers its own clients.

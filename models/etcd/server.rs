@@ -17,7 +17,9 @@ use seedbed::judge::object::Object;
 use seedbed::prelude::*;
 use seedbed::scenario::{self, Event, Property};
 
-use super::api::{self, LeaseId, Request, Response, Revision, Watch, WatchResponse, get, grant};
+use super::api::{
+    self, KeyRange, LeaseId, Request, Response, Revision, Watch, WatchResponse, grant,
+};
 use super::store::{Etcd, Store};
 
 /// The system that recipes run in.
@@ -81,8 +83,7 @@ pub struct Server {
     store: Store,
     /// Who opened the session of each lease that is alive. Only properties read it.
     sessions: BTreeMap<LeaseId, NodeId>,
-    /// What each client waits for.
-    waiting: BTreeMap<NodeId, (CallId, Question)>,
+    waiting: Waiting,
 }
 
 impl Protocol for Server {
@@ -111,23 +112,13 @@ impl Protocol for Server {
                     ctx.disarm(Timer::Expire(lease));
                 }
             }
-            Call(id, mut question) => {
-                if let Question::AwaitEvent(watch) = &mut question
-                    && watch.start_revision == 0
-                {
-                    watch.start_revision = self.store.revision() + 1;
-                }
-                // A client waits for one thing. A late question of a cancelled call does not
-                // replace a new one.
-                let client = client::node_of(id);
-                if self.waiting.get(&client).is_none_or(|(before, _)| *before < id) {
-                    self.waiting.insert(client, (id, question));
-                }
-            }
+            Call(id, question) => question.enqueue(id, &self.store, &mut self.waiting),
             Fired(Timer::Expire(lease)) => self.expire(lease, ctx),
             _ => {}
         }
-        self.answer_waiting(ctx);
+        for (id, reply) in Question::answered(&mut self.waiting, &self.store) {
+            ctx.reply(id, reply);
+        }
     }
 }
 
@@ -162,32 +153,49 @@ impl Server {
         assert!(revoked.is_ok(), "a lease expires once");
     }
 
-    /// Answers everybody who waited for what has now happened.
-    fn answer_waiting(&mut self, ctx: &mut Context<Self>) {
-        for (client, (id, mut question)) in std::mem::take(&mut self.waiting) {
-            match self.outcome(&mut question) {
-                Some(reply) => ctx.reply(id, reply),
-                None => {
-                    self.waiting.insert(client, (id, question));
-                }
-            }
+    pub fn store(&self) -> &Store {
+        &self.store
+    }
+}
+
+/// What each client waits for.
+pub(super) type Waiting = BTreeMap<NodeId, (CallId, Question)>;
+
+impl Question {
+    /// A client waits for one thing. A late question of a cancelled call does not replace a new one.
+    pub(super) fn enqueue(mut self, id: CallId, store: &Store, waiting: &mut Waiting) {
+        if let Question::AwaitEvent(watch) = &mut self
+            && watch.start_revision == 0
+        {
+            watch.start_revision = store.revision() + 1;
+        }
+        let client = client::node_of(id);
+        if waiting.get(&client).is_none_or(|(before, _)| *before < id) {
+            waiting.insert(client, (id, self));
         }
     }
 
-    /// The answer to who waits, if what he waits for has happened.
-    fn outcome(&mut self, question: &mut Question) -> Option<Reply> {
-        match question {
+    /// The answers to all who waited for what has now happened.
+    pub(super) fn answered(waiting: &mut Waiting, store: &Store) -> Vec<(CallId, Reply)> {
+        let mut answers = Vec::new();
+        waiting.retain(|_, (id, question)| {
+            question.outcome(store).map(|reply| answers.push((*id, reply))).is_none()
+        });
+        answers
+    }
+
+    fn outcome(&mut self, store: &Store) -> Option<Reply> {
+        match self {
             // A key existed at a revision and was deleted since: this is so if and only if it does
             // not exist now, or was created later. So the present tells what a watch from that
             // revision would see, and the store needs no past.
             Question::AwaitDeletion(key, revision) => {
-                let Ok(Response::Range(found)) = self.store.apply(&get(key)) else {
-                    unreachable!("a key can always be read")
-                };
-                let is_there = found.kvs.iter().any(|kv| kv.create_revision <= *revision);
-                (!is_there).then_some(Reply::Deleted)
+                let key = KeyRange::one(key.clone());
+                let is_there =
+                    store.find(&key, Revision::MAX).any(|kv| kv.create_revision <= *revision);
+                (!is_there && store.revision() >= *revision).then_some(Reply::Deleted)
             }
-            Question::AwaitEvent(watch) => match self.store.watch(watch) {
+            Question::AwaitEvent(watch) => match store.watch(watch) {
                 Ok(seen) if seen.events.is_empty() && seen.compact_revision.is_none() => {
                     // What it has seen may be compacted.
                     watch.start_revision = watch.start_revision.max(seen.revision + 1);
@@ -198,10 +206,6 @@ impl Server {
             },
             Question::Do(_) => unreachable!("it was done at once"),
         }
-    }
-
-    pub fn store(&self) -> &Store {
-        &self.store
     }
 }
 

@@ -36,6 +36,7 @@ use super::api::{
 };
 use super::client::{Error, Etcd, Node, delete, get, get_at, is};
 use super::server::{Config, Question, Server, scenario};
+use super::store::Store;
 use super::transactions::{Transaction, first_committer_wins, opaque, strict_serializable};
 
 /// The mark of a transaction whose commit finds a conflict.
@@ -295,6 +296,12 @@ pub enum Op {
 /// What the attempts read and wrote.
 type Ret = Result<Vec<Transaction>, Error>;
 
+impl Bank {
+    pub fn new(isolation: Isolation) -> Self {
+        Bank { options: Options { isolation, bug: None } }
+    }
+}
+
 impl Recipe for Bank {
     type Service = Server;
     type Op = Op;
@@ -361,7 +368,7 @@ fn money(balance: &str) -> usize {
     balance.parse().unwrap_or_default()
 }
 
-const SUM: &str = "the sum is constant";
+pub(super) const SUM: &str = "the sum is constant";
 const STRICT: &str = "strict serializable";
 const OPAQUE: &str = "every attempt sees a snapshot";
 const NO_SPIN: &str = "no commit fails without a conflict";
@@ -452,8 +459,7 @@ pub fn scenarios() -> Vec<Scenario<Node>> {
 }
 
 fn world(isolation: Isolation) -> Scenario<Node> {
-    let options = Options { isolation, bug: None };
-    scenario(Bank { options }, Config { keeps_past: true, ..Config::default() })
+    scenario(Bank::new(isolation), Config { keeps_past: true, ..Config::default() })
         .small(|world| world.nodes(3).clients(2).calls(3))
         .covers([RUNS_AGAIN])
         .deployable()
@@ -482,12 +488,13 @@ pub fn bank(isolation: Isolation) -> Scenario<Node> {
 
 /// Whether the accounts have 500 together. Before they are opened, they have nothing.
 pub fn keeps_sum(system: &System<'_, Node>) -> bool {
+    client::servers(system).all(|server: &Server| has_sum(server.store()))
+}
+
+pub(super) fn has_sum(store: &Store) -> bool {
     let accounts = KeyRange::prefix("accounts/");
-    client::servers(system).all(|server: &Server| {
-        let found = server.store().find(&accounts, Revision::MAX);
-        let sum: usize = found.map(|kv| money(&kv.value)).sum();
-        [0, 100 * ACCOUNTS].contains(&sum)
-    })
+    let sum: usize = store.find(&accounts, Revision::MAX).map(|kv| money(&kv.value)).sum();
+    [0, 100 * ACCOUNTS].contains(&sum)
 }
 
 /// One client notes a balance, and another one deletes the note.

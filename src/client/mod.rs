@@ -14,7 +14,7 @@
 //!
 //! [`Connection::at`] names the servers of a request, and waits for the first answer or for enough
 //! of them. [`Either`] is a service with servers of two kinds. With [`Connection::spawn`], a call
-//! goes on in the background.
+//! goes on in the background. [`Over`] runs a recipe over another service with the same requests.
 //!
 //! A recipe must do the same when it is told the same, so it reads no clock and draws no random
 //! numbers. One that does not repeat itself panics, and a panic is a violation like any other.
@@ -78,6 +78,7 @@
 mod either;
 mod log;
 mod node;
+mod over;
 mod recipe;
 mod servers;
 mod task;
@@ -86,6 +87,7 @@ mod value;
 pub use either::Either;
 pub use log::{Connection, Unanswered};
 pub use node::{Client, Config, Msg, Node, Timer, client, clients, last, node_of, servers};
+pub use over::{Over, StandsFor};
 pub use recipe::{AnyRecipe, Recipe};
 pub use servers::Servers;
 pub use value::AnyValue;

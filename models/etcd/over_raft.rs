@@ -1,0 +1,260 @@
+//! etcd's store behind the log of [Raft](crate::consensus::raft), as a service for etcd's recipes.
+//!
+//! This is how <cite>etcd</cite> is built. Every request is an entry of the log, and each member
+//! applies it to its own store. A member answers a watch from that store, which may lag behind. The
+//! leader alone measures the time of leases, and revokes them through the log. The recipes are the
+//! same ones that run over a single [server](super::server), put [`Over`] this service.
+//!
+//! Guarantees: what a recipe guarantees over one server that never fails, it guarantees here while
+//! leaders change and members crash. Shown for the mutex and for transactions. Reads without the
+//! log, and renewals of leases, are in [`cluster`](super::cluster).
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use seedbed::client::{self, AnyValue, Over, Recipe, StandsFor, clients, last};
+use seedbed::judge::object::Object;
+use seedbed::prelude::*;
+use seedbed::protocol::{Effect, Layer, ProcessId};
+use seedbed::scenario::Client;
+
+use crate::consensus::raft::{self, Raft, Reads, Timing, properties::ELECTED};
+use crate::parts::worlds;
+
+use super::api::{Error, LeaseId, Request, Response, grant};
+use super::mutex::{self, Mutex, ONE_HOLDER, WAITS};
+use super::server::{self, Question, Reply, Server, Waiting};
+use super::stm::{self, Bank, Isolation, SUM};
+use super::store::Store;
+
+/// The system that recipes run in.
+pub type Node = client::Node<Member>;
+
+const EXPIRES: &str = "expires";
+
+/// The leader revokes a lease as this process, and the lease's number. No client has one of them.
+const REVOKES: u16 = 0xff00;
+
+/// The store, in which these leases are granted before the first call.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Granted(Vec<LeaseId>);
+
+impl Object for Granted {
+    type State = Store;
+    type Op = Request;
+    type Ret = Result<Response, Error>;
+    type Held = ();
+
+    fn init(&self) -> Store {
+        let mut store = Store::new();
+        self.0.iter().for_each(|lease| drop(store.apply(&grant(*lease))));
+        store
+    }
+
+    fn apply(&self, store: &mut Store, request: &Request) -> Self::Ret {
+        store.apply(request)
+    }
+
+    fn reads(&self, request: &Request) -> bool {
+        request.reads()
+    }
+}
+
+type Log = Raft<Granted>;
+
+#[derive(Clone, Debug, Default)]
+pub struct Config {
+    pub raft: raft::Config<Granted>,
+    /// What the recipes see.
+    pub etcd: server::Config,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Timer {
+    Raft(raft::Timer),
+    Expire(LeaseId),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Member {
+    log: Log,
+    waiting: Waiting,
+    /// While it leads: the leases whose time it measures. One without keys does not expire.
+    timed: BTreeSet<LeaseId>,
+}
+
+impl Protocol for Member {
+    types!(
+        Config = Config,
+        Msg = <Log as Protocol>::Msg,
+        Timer = Timer,
+        Disk = <Log as Protocol>::Disk,
+        Op = Question,
+        Ret = Reply,
+    );
+
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        Member { log: in_log(ctx, Log::boot), waiting: Waiting::new(), timed: BTreeSet::new() }
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        let for_log = match input {
+            Call(id, Question::Do(request)) => Some(Call(id, request)),
+            Call(id, question) => {
+                question.enqueue(id, self.log.state(), &mut self.waiting);
+                None
+            }
+            Fired(Timer::Expire(lease)) => {
+                ctx.mark(EXPIRES, lease);
+                let process = ProcessId(REVOKES + lease as u16);
+                let id = CallId { process, number: self.store().revision() as u16 };
+                Some(Call(id, Request::LeaseRevoke(lease)))
+            }
+            Fired(Timer::Raft(timer)) => Some(Fired(timer)),
+            Recv(from, msg) => Some(Recv(from, msg)),
+            Cancel(id) => Some(Cancel(id)),
+        };
+        if let Some(input) = for_log {
+            in_log(ctx, |ctx| self.log.step(input, ctx));
+        }
+        self.keep_time(ctx);
+        for (id, reply) in Question::answered(&mut self.waiting, self.log.state()) {
+            ctx.reply(id, reply);
+        }
+    }
+}
+
+impl StandsFor<Server> for Member {
+    fn config(own: &Config) -> &server::Config {
+        &own.etcd
+    }
+}
+
+impl Member {
+    pub fn store(&self) -> &Store {
+        self.log.state()
+    }
+
+    /// A new leader gives each lease its full time.
+    fn keep_time(&mut self, ctx: &mut Context<Self>) {
+        for &lease in &ctx.config.raft.object.0 {
+            if !self.log.leads() || self.store().keys_of(lease).next().is_none() {
+                self.timed.take(&lease).inspect(|_| ctx.disarm(Timer::Expire(lease)));
+            } else if self.timed.insert(lease) {
+                ctx.arm(Timer::Expire(lease), 1..=100);
+            }
+        }
+    }
+}
+
+/// Runs a step of Raft, and performs its effects.
+fn in_log<T>(ctx: &mut Context<Member>, step: impl FnOnce(&mut Context<Log>) -> T) -> T {
+    let layer = Layer::<Member, Log> {
+        config: |config| &config.raft,
+        disk: |disk| disk,
+        timer: |timer| if let Timer::Raft(timer) = timer { Some(timer) } else { None },
+    };
+    let (result, effects) = ctx.within(&layer, step);
+    for effect in effects {
+        ctx.put(match effect {
+            Effect::Save(disk) => Effect::Save(disk),
+            Effect::Sync => Effect::Sync,
+            Effect::Send(to, msg) => Effect::Send(to, msg),
+            Effect::Arm(timer, delay) => Effect::Arm(Timer::Raft(timer), delay),
+            Effect::Disarm(timer) => Effect::Disarm(Timer::Raft(timer)),
+            Effect::Reply(id, _) if id.process.0 >= REVOKES => continue,
+            Effect::Reply(id, outcome) => Effect::Reply(id, outcome.map(Reply::Done)),
+            Effect::Item(id, ret) => Effect::Item(id, Reply::Done(ret)),
+            Effect::Mark(mark) => Effect::Mark(mark),
+        });
+    }
+    result
+}
+
+/// Clients of a cluster with one of etcd's recipes. Each node without a client is a member.
+///
+/// In a world without clocks, `rare_timers` is the number of elections and of leases that expire,
+/// and a request waits until its member leads. With clocks it counts only the leases.
+pub fn scenario(recipe: impl Recipe<Service = Server>) -> Scenario<Node> {
+    client::scenario(Over::<_, Member>::new(recipe), Config::default())
+        .small(|world| world.nodes(4).clients(2).rare_timers(3))
+        .large(|world| {
+            let world = worlds::timed(world).delay(0..=1).nodes(6).clients(3).calls(3);
+            worlds::crashing(world).losses(3).duplicates(3)
+        })
+        .adapt(|scenario| {
+            let Params { nodes, clients, .. } = scenario.params;
+            let members = nodes.saturating_sub(clients).max(1);
+            let timing = Timing::of(&scenario.params, Reads::Logged);
+            let scenario = scenario.servers(members).with(|config| {
+                (config.servers, config.distinct) = (members as u8, true);
+                config.resends = if timing.is_some() { 6 } else { 0 };
+                let object = Granted((members..members + clients).map(LeaseId::from).collect());
+                config.service.raft =
+                    raft::Config { object, members: members as u8, timing, ..Default::default() };
+            });
+            scenario.rare(move |timer| match timer {
+                client::Timer::Own(Timer::Raft(_)) => timing.is_none(),
+                other => matches!(other, client::Timer::Own(_)),
+            })
+        })
+        .may_block()
+        .covers([ELECTED.name])
+        .deployable()
+}
+
+pub fn scenarios() -> Vec<Scenario<Node>> {
+    let mutex = scenario(Mutex::default())
+        .named("etcd-over-raft/mutex")
+        .about("Leaders change and leases expire: the corrected mutex has one live holder.")
+        .small(|world| world.calls(1))
+        .workload(lock_or_unlock)
+        .always(ONE_HOLDER, has_one_holder)
+        .covers([WAITS, EXPIRES]);
+    let bank = scenario(Bank::new(Isolation::RepeatableReads))
+        .named("etcd-over-raft/transactions")
+        .about("Clients of different members move money: each member has the whole sum.")
+        .small(|world| world.calls(2))
+        .large(|world| world.calls(2))
+        .workload(|client| {
+            let op = match (usize::from(client.id), client.number) {
+                (0, 0) => stm::Op::Open,
+                (1, 1..) if client.params.clients == 2 => return None,
+                (id, _) => stm::Op::Transfer(id % 3, (id + 1) % 3),
+            };
+            Some((client.node(), AnyValue::new(op)))
+        })
+        .always(SUM, |system| client::servers(system).all(|it| stm::has_sum(it.store())));
+    vec![
+        mutex.clone(),
+        mutex
+            .breaks(raft::Bug::CountsNoVotes, ONE_HOLDER)
+            .about("Two members lead in one term, and each gives the lock to its client."),
+        bank.clone(),
+        bank.variant("read-committed")
+            .with(|it| it.recipe::<Over<Bank, Member>>().0 = Bank::new(Isolation::ReadCommitted))
+            .violates(SUM)
+            .about("A commit compares nothing: one log does not prevent a lost update."),
+    ]
+}
+
+fn lock_or_unlock(client: &Client<'_, Node>) -> (NodeId, AnyValue) {
+    let op = match last::<Over<Mutex, Member>>(client) {
+        Some((mutex::Op::Lock, Outcome::Ok(Ok(())))) => mutex::Op::Unlock,
+        _ => mutex::Op::Lock,
+    };
+    (client.node(), AnyValue::new(op))
+}
+
+/// Of the clients that believe that they hold the lock, at most one has a session that no member's
+/// log revokes. A member that has restarted has applied nothing yet, so its store would not tell.
+fn has_one_holder(system: &System<'_, Node>) -> bool {
+    let is_revoked = |client: NodeId| {
+        let revoke = Request::LeaseRevoke(client.0.into());
+        client::servers(system).any(|member| member.log.has_logged(&revoke))
+    };
+    let holders = clients::<Over<Mutex, Member>>(system)
+        .filter(|(client, mutex, open)| mutex.0.holds(*open) && !is_revoked(*client));
+    holders.count() <= 1
+}
