@@ -1,4 +1,4 @@
-//! etcd's store behind the log of [Raft](crate::consensus::raft), as a service for etcd's recipes.
+//! etcd's store behind the log of Raft, as a service for etcd's recipes.
 //!
 //! This is how <cite>etcd</cite> is built. Every request is an entry of the log, and each member
 //! applies it to its own store. A member answers a watch from that store, which may lag behind. The

@@ -346,13 +346,15 @@ pub struct New {
 #[derive(Clone, Debug, clap::Args)]
 #[command(after_long_help = meanings())]
 pub struct Judge {
-    /// The file with the recorded history; `-` for the standard input
-    pub file: PathBuf,
-    /// The type of object: register, cas-register, kv, queue, mutex, channel:64, ...
+    /// The files with the recorded history, or folders of them; `-` for the standard input
+    #[arg(required = true)]
+    pub files: Vec<PathBuf>,
+    /// The type of object: register, kv, queue, mutex, list-append, ...; `--help` lists all
     #[arg(long)]
     pub object: String,
-    /// The consistency models, or `k-atomicity` and `delta-atomicity`; `all` for every one
-    #[arg(long, default_value = "linearizable")]
+    /// The consistency models, or `k-atomicity` and `delta-atomicity`; `all` for every one. By
+    /// default `linearizable`, and for transactions `all`
+    #[arg(long, value_delimiter = ',')]
     pub model: Vec<String>,
     /// The lock that guards a key, for the model `entry`
     #[arg(long, value_name = "KEY=LOCK", value_parser = guard)]
@@ -363,11 +365,17 @@ pub struct Judge {
     /// The file's format; by default it is detected
     #[arg(long)]
     pub format: Option<String>,
+    /// Where a record for each call has what, as in `call=Start,f=Input.Op:get/put/append`. The
+    /// roles are process, call, return, f, key, value, from, to, result, ok, exists and unknown
+    #[arg(long, value_name = "ROLE=NAME,..")]
+    pub fields: Option<judge::history::records::Fields>,
     /// Whether each value is a pair of a key and the value, as jepsen.independent writes them; then
     /// each key is judged by itself. By default it is detected
     #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
     pub keys: Option<bool>,
-    /// What the register held before the first call: a value, or `unknown`; by default nil
+    /// The state before the first call. Of a register a value, or `unknown`; of a kv a map, or what
+    /// stands for no value; of a queue, stack or set a list; of a counter a number; of a bank a
+    /// map; of a lock its holder; of a semaphore the permits that are taken
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
     pub initial: Option<String>,
     /// What a completed read of nil returned: the initial value, or an unknown one
@@ -382,9 +390,13 @@ pub struct Judge {
     /// Writes the history in Jepsen's EDN, for other checkers, into this file
     #[arg(long)]
     pub edn: Option<PathBuf>,
-    /// The maximum number of steps for each model
-    #[arg(long, default_value_t = judge::BUDGET)]
-    pub budget: u64,
+    /// The maximum number of steps for each model; by default there is no limit
+    #[arg(long)]
+    pub budget: Option<u64>,
+    /// Stops when the process uses so much memory, such as 500M or 4G; by default two thirds of
+    /// what is free
+    #[arg(long, value_name = "SIZE", value_parser = size)]
+    pub memory: Option<u64>,
     /// Stops after so many seconds and prints what is known by then; 0 for no limit
     #[arg(long, value_name = "SECONDS", default_value = "10")]
     pub timeout: u32,
@@ -405,6 +417,21 @@ fn guard(text: &str) -> Result<(String, String), String> {
     let both = text.split_once('=').filter(|(key, lock)| !key.is_empty() && !lock.is_empty());
     let (key, lock) = both.ok_or("a guard is KEY=LOCK, as in x=l")?;
     Ok((key.to_owned(), lock.to_owned()))
+}
+
+/// Bytes. A number alone counts megabytes.
+fn size(text: &str) -> Result<u64, String> {
+    let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
+    let power = match unit.to_uppercase().trim_end_matches('B').trim_end_matches('I') {
+        "K" => Some(10),
+        "" if unit.is_empty() => Some(20),
+        "M" => Some(20),
+        "G" => Some(30),
+        _ => None,
+    };
+    let number = number.trim().parse::<f64>().ok().filter(|number| *number > 0.0);
+    let bytes = number.zip(power).map(|(number, power)| (number * f64::from(1 << power)) as u64);
+    bytes.ok_or_else(|| "a size is a number with K, M or G, such as 500M".to_owned())
 }
 
 fn yes_or_no(text: &str) -> Result<bool, String> {
@@ -439,8 +466,13 @@ fn threads(text: &str) -> Result<usize, String> {
 fn meanings() -> String {
     let models = judge::models().iter().map(|model| (model.name, model.about));
     let all = models.chain(MEASURES.iter().map(|measure| (measure.name, measure.about)));
-    let lines = all.map(|(name, about)| format!("  {name:20} {about}\n"));
-    format!("Models, the strongest first:\n{}", lines.collect::<String>())
+    let lines: String = all.map(|(name, about)| format!("  {name:20} {about}\n")).collect();
+    let levels = judge::transactions::MODELS.map(|it| format!("  {:33} {}\n", it.name, it.about));
+    let objects = Vec::from_iter(judge::recorded::object_names()).join(", ");
+    format!(
+        "Objects: {objects}\n\nModels, the strongest first:\n{lines}\nModels of transactions:\n{}",
+        levels.concat()
+    )
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use crate::history::{Clock, History, Mark};
 use crate::linearizable::{self, Effort};
 use crate::memory::{Assumptions, Memory};
 use crate::object::Object;
-use crate::subject::{Subject, Typed};
+use crate::subject::{Subject, Typed, Words};
 use crate::verdict::Verdict;
 use crate::{interleave, witness};
 
@@ -20,6 +20,7 @@ pub struct Calls<'a> {
     clock: Option<&'a Clock>,
     assumptions: Assumptions,
     threads: usize,
+    bytes: Option<usize>,
     until: Option<Instant>,
     memory: OnceLock<Result<Memory, String>>,
 }
@@ -40,7 +41,17 @@ impl<'a> Calls<'a> {
         history: &'a History<O::Op, O::Ret>,
         assumptions: Assumptions,
     ) -> Self {
-        Calls::of(Typed::worded(object, history.calls(), O::in_words), history, assumptions)
+        Calls::worded(object, history, assumptions, O::in_words)
+    }
+
+    /// The same with calls that are shown in these words.
+    pub(crate) fn worded<O: Object>(
+        object: &'a O,
+        history: &'a History<O::Op, O::Ret>,
+        assumptions: Assumptions,
+        words: Words<O>,
+    ) -> Self {
+        Calls::of(Typed::worded(object, history.calls(), words), history, assumptions)
     }
 
     fn of<O: Object>(
@@ -54,6 +65,7 @@ impl<'a> Calls<'a> {
             clock: history.clock(),
             assumptions,
             threads: 1,
+            bytes: None,
             until: None,
             memory: OnceLock::new(),
         }
@@ -62,6 +74,11 @@ impl<'a> Calls<'a> {
     /// Sets how many threads may search at once. The verdict does not depend on it.
     pub fn threads(self, threads: usize) -> Self {
         Calls { threads, ..self }
+    }
+
+    /// Sets about how much memory the searches for linearizability may use.
+    pub fn bytes(self, bytes: usize) -> Self {
+        Calls { bytes: Some(bytes), ..self }
     }
 
     /// Sets when the searches for linearizability give up. Then the verdict depends on the machine.
@@ -107,6 +124,7 @@ impl<'a> Calls<'a> {
     /// Decides linearizability. A second checker confirms the witness.
     pub fn linearized(&self, budget: u64) -> Verdict {
         let effort = Effort { threads: self.threads, until: self.until, ..Effort::steps(budget) };
+        let effort = Effort { bytes: self.bytes.unwrap_or(effort.bytes), ..effort };
         let all: Vec<usize> = (0..self.subject.size()).collect();
         confirmed(linearizable::judge(self.subject(), effort), |order| {
             witness::explains(self.subject(), &all, order)

@@ -4,18 +4,18 @@
 //! ones that hold and the weakest that fail. [`Judgement::in_full`] shows every model.
 
 use std::fmt::{self, Display};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde::ser::{Serialize, SerializeStruct, Serializer};
 
-use crate::model::{Model, model_named};
 use crate::report::profile::Profile;
 use crate::staleness::Amount;
 use crate::subject::{Lines, counted};
+use crate::transactions::anomaly::Anomaly;
 use crate::verdict::Verdict;
 
 /// The results for one history.
-#[derive(Clone, Debug, PartialEq, serde::Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, serde::Serialize)]
 pub struct Judgement {
     /// The file.
     pub file: PathBuf,
@@ -38,7 +38,44 @@ pub struct Judgement {
     /// The strongest models that hold, and why no stronger one does. Present if several models were
     /// judged.
     pub profile: Option<Profile>,
+    /// What violates the models of transactions, that of the strongest model first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub anomalies: Vec<Anomaly>,
+    /// The order that explains the history, of the strongest model that holds and has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub order: Option<Order>,
+    /// Warnings and hints.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
+    /// What each model means.
+    #[serde(skip)]
+    pub meanings: Vec<Meaning>,
 }
+
+/// The order in which calls took effect. Those of unknown outcome may be missing.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
+pub struct Order {
+    /// The model that it proves.
+    pub model: &'static str,
+    /// The calls by their numbers from 0, in which failed ones don't count. Transactions are
+    /// numbered as they end, and all of them count.
+    pub calls: Vec<usize>,
+    /// The lines of their invocations.
+    pub lines: Vec<Option<usize>>,
+}
+
+/// What a model promises.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Meaning {
+    /// The model.
+    pub model: &'static str,
+    /// Its promise.
+    pub about: &'static str,
+    /// All weaker models.
+    pub implies: Vec<&'static str>,
+}
+
+pub(crate) const NO_TIME: &str = "the time ran out before there was a verdict";
 
 /// The result for one history and one model.
 #[derive(Clone, Debug, PartialEq)]
@@ -85,6 +122,41 @@ pub struct CoreCall {
 }
 
 impl Judgement {
+    /// A judgement of no calls by these models, which are all unknown.
+    pub(crate) fn unknown(file: &Path, object: &str, meanings: Vec<Meaning>) -> Judgement {
+        let unknown = |it: &Meaning| {
+            let verdict = Verdict::unknown(NO_TIME);
+            ModelResult { model: it.model, verdict, core: Vec::new(), seconds: 0.0 }
+        };
+        let models = meanings.iter().map(unknown).collect();
+        Judgement {
+            file: file.into(),
+            object: object.into(),
+            models,
+            meanings,
+            ..Judgement::default()
+        }
+    }
+
+    pub(crate) fn implies(&self, model: &str, weaker: &str) -> bool {
+        self.meanings.iter().any(|it| it.model == model && it.implies.contains(&weaker))
+    }
+
+    /// The strongest model that is violated, or else every verdict.
+    pub(crate) fn in_a_line(&self) -> String {
+        let word = |result: &ModelResult| format!("{}: {}", result.model, result.verdict);
+        match self.models.iter().find(|it| matches!(it.verdict, Verdict::Violated(_))) {
+            Some(violated) => format!("not {}", violated.model),
+            None => self.models.iter().map(word).collect::<Vec<_>>().join(", "),
+        }
+    }
+
+    /// A model with its meaning.
+    fn meaning(&self, name: &str) -> String {
+        let found = self.meanings.iter().find(|it| it.model == name);
+        found.map_or(name.to_owned(), |it| format!("{name}: {}", it.about))
+    }
+
     /// The exit status of the command: 0 if every applicable model holds, 1 if one is violated, 3
     /// if one is unknown or none is applicable. A staleness measure counts as violated only if no
     /// number is enough.
@@ -161,7 +233,12 @@ impl Judgement {
 
     fn heading(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (file, object) = (self.file.display(), &self.object);
-        let calls = counted(self.operations, "call", "calls");
+        let calls = match object.as_str() {
+            "list-append" | "rw-register" => {
+                counted(self.operations, "transaction", "transactions")
+            }
+            _ => counted(self.operations, "call", "calls"),
+        };
         let processes = counted(self.processes, "process", "processes");
         writeln!(f, "{file}: {object}, {calls}, {processes}")?;
         if let Some(keys) = self.keys {
@@ -201,13 +278,13 @@ impl Judgement {
             [] => writeln!(f, "No model that was asked for is known to hold.")?,
             _ => writeln!(f, "The strongest models that hold:")?,
         }
-        profile.strongest.iter().try_for_each(|model| writeln!(f, "  {}", meaning(model)))?;
+        profile.strongest.iter().try_for_each(|model| writeln!(f, "  {}", self.meaning(model)))?;
         let violated = reasons(self.weakest_violated());
         if !violated.is_empty() {
             writeln!(f, "The weakest models that are violated:")?;
         }
         for Reason { models, why, core } in violated {
-            models.into_iter().try_for_each(|model| writeln!(f, "  {}", meaning(model)))?;
+            models.into_iter().try_for_each(|model| writeln!(f, "  {}", self.meaning(model)))?;
             write_reason(f, "    ", &why, core)?;
         }
         let unknown = self.models.iter().filter(|one| matches!(one.verdict, Verdict::Unknown(_)));
@@ -230,10 +307,7 @@ impl Judgement {
     fn weakest_violated(&self) -> impl Iterator<Item = &ModelResult> {
         let violated = self.models.iter().filter(|one| matches!(one.verdict, Verdict::Violated(_)));
         let names: Vec<&str> = violated.clone().map(|one| one.model).collect();
-        violated.filter(move |one| {
-            let implied = model_named(one.model).map_or(Vec::new(), Model::implied);
-            implied.iter().all(|weaker| !names.contains(&weaker.name))
-        })
+        violated.filter(move |one| names.iter().all(|other| !self.implies(one.model, other)))
     }
 }
 
@@ -257,11 +331,6 @@ fn reasons<'a>(results: impl Iterator<Item = &'a ModelResult>) -> Vec<Reason<'a>
     found
 }
 
-/// A model with its meaning.
-fn meaning(name: &str) -> String {
-    model_named(name).map_or(name.to_owned(), |model| format!("{name}: {}", model.about))
-}
-
 fn write_reason(
     f: &mut fmt::Formatter<'_>,
     indent: &str,
@@ -277,8 +346,9 @@ impl Display for Judgement {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.heading(f)?;
         match &self.profile {
-            Some(profile) => self.most_important(profile, f),
-            None => self.every_model(f),
+            Some(profile) => self.most_important(profile, f)?,
+            None => self.every_model(f)?,
         }
+        self.notes.iter().try_for_each(|note| writeln!(f, "{note}"))
     }
 }

@@ -17,6 +17,7 @@
 //! | [`model`] | one file per consistency model |
 //! | [`staleness`] | how stale reads are, as numbers |
 //! | [`report`] | drawings, pages and profiles |
+//! | [`transactions`] | isolation levels, and their anomalies |
 //! | [`files`] | output files, which stay what they are |
 
 pub mod calls;
@@ -37,6 +38,7 @@ pub mod search;
 pub mod spelling;
 pub mod staleness;
 pub mod subject;
+pub mod transactions;
 pub mod verdict;
 pub mod witness;
 

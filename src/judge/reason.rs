@@ -26,6 +26,9 @@ pub struct Edge {
     pub cycle: bool,
 }
 
+/// The name of the procedure whose edges are between transactions.
+pub(crate) const DEPENDENCIES: &str = "dependencies";
+
 /// The greatest size of a core that is explained.
 const MOST: usize = 64;
 
@@ -193,7 +196,7 @@ impl<'a> Order<'a> {
             let others = (1..self.nodes.len()).filter(|writer| *writer != reader);
             let mut writers = others.filter(wrote);
             let source = match (value == INITIAL, writers.next(), writers.next()) {
-                (true, None, None) => 0,
+                (true, None, None) if !self.is_written_again(reader) => 0,
                 (false, Some(writer), None) => writer,
                 (false, None, _) => {
                     let why = self.missing(reader, "written", |op| left(op) == Some(value));
@@ -231,6 +234,17 @@ impl<'a> Order<'a> {
                 }
             }
         }
+    }
+
+    /// Whether any call of the history, on the same part as this one, writes the initial value.
+    fn is_written_again(&self, node: usize) -> bool {
+        let history = self.subject.numbered();
+        let part = self.nodes[node].call.and_then(|call| history.part_of(call));
+        let mut calls = history.calls.iter().enumerate();
+        let by = self.nodes[node].to;
+        calls.any(|(at, it)| {
+            left(it.op) == Some(INITIAL) && it.from <= by && history.part_of(at) == part
+        })
     }
 
     /// Says that something that a call needs was not done by then. A core leaves out what came

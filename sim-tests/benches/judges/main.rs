@@ -2,9 +2,11 @@
 //! always busy clients with values used once, from a thousand calls to a million; the general
 //! search on what real systems recorded; and both beside what others have (see `peers.rs`). At the
 //! end, what the project aims at, and what was measured. Ratios are within one run, so that the
-//! machine cancels out. With the word `stream`, `grows`, `peers` or `recorded`, only that is run.
+//! machine cancels out. With the word `stream`, `grows`, `peers`, `recorded` or `sizes`, only that
+//! is run. `SEEDBED_KEEP` names a folder that keeps the files of `sizes`.
 
 mod peers;
+mod sizes;
 
 use std::hint::black_box;
 use std::path::{Path, PathBuf};
@@ -32,7 +34,12 @@ const SIZES: [usize; 4] = [1_000, 10_000, 100_000, 1_000_000];
 type Aim = (&'static str, f64, f64);
 
 fn main() {
-    let parts = ["stream", "grows", "peers", "recorded"];
+    if let [_, word, file, object, model] = &Vec::from_iter(std::env::args())[..]
+        && word == "judge"
+    {
+        return sizes::judge(file, object, model);
+    }
+    let parts = ["stream", "grows", "peers", "recorded", "sizes"];
     let asked: Vec<String> = std::env::args().filter(|arg| parts.contains(&&**arg)).collect();
     let runs = |part: &str| asked.is_empty() || asked.iter().any(|one| one == part);
     let mut aims: Vec<Aim> = Vec::new();
@@ -47,6 +54,9 @@ fn main() {
     }
     if runs("recorded") {
         recorded(&mut aims);
+    }
+    if runs("sizes") {
+        sizes::all();
     }
     println!("\n{:<64} {:>8} {:>10}", "milliseconds", "aim", "measured");
     for (what, aim, measured) in aims {

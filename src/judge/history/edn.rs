@@ -2,6 +2,7 @@
 //! ends. The crate `clojure-reader` parses them. Size and depth are limited, so that no input can
 //! exhaust the memory or the stack.
 
+use std::borrow::Cow;
 use std::mem::take;
 
 use clojure_reader::edn::{Edn, read};
@@ -29,7 +30,7 @@ pub enum Form {
     Vector(Vec<Form>),
     /// Values in round brackets.
     List(Vec<Form>),
-    /// A value that no object decodes: a map, a set, a symbol, a tagged value, another number.
+    /// Any other value: a map, a set, a symbol, a tagged value, another number.
     Other(Edn<'static>),
 }
 
@@ -49,6 +50,58 @@ impl From<Edn<'_>> for Form {
     }
 }
 
+impl From<Form> for Edn<'static> {
+    fn from(value: Form) -> Self {
+        let all = |values: Vec<Form>| values.into_iter().map(Edn::from).collect();
+        match value {
+            Form::Nil => Edn::Nil,
+            Form::Boolean(truth) => Edn::Bool(truth),
+            Form::Integer(number) => Edn::Int(number),
+            Form::String(text) => Edn::string(text),
+            Form::Keyword(name) => Edn::key(name),
+            Form::Vector(values) => Edn::Vector(all(values)),
+            Form::List(values) => Edn::List(all(values)),
+            Form::Other(value) => value,
+        }
+    }
+}
+
+impl Form {
+    /// The values of a vector, a list or a set.
+    pub fn items(&self) -> Option<Cow<'_, [Form]>> {
+        match self {
+            Form::Vector(values) | Form::List(values) => Some(values.into()),
+            Form::Other(Edn::Set(values)) => Some(values.iter().cloned().map(Form::from).collect()),
+            _ => None,
+        }
+    }
+
+    /// The keys and values of a map.
+    pub fn entries(&self) -> Option<Vec<(Form, Form)>> {
+        let Form::Other(Edn::Map(map)) = self else { return None };
+        Some(map.iter().map(|(key, value)| (key.clone().into(), value.clone().into())).collect())
+    }
+
+    /// What a map has under a keyword.
+    pub fn field(&self, name: &str) -> Option<Form> {
+        let Form::Other(Edn::Map(map)) = self else { return None };
+        map.get(&Edn::key(name.to_owned())).cloned().map(Form::from)
+    }
+
+    /// A map.
+    pub fn map(entries: impl IntoIterator<Item = (Form, Form)>) -> Form {
+        Form::Other(Edn::Map(entries.into_iter().map(|(k, v)| (k.into(), v.into())).collect()))
+    }
+
+    /// A text or a keyword without its marks; any other value as EDN.
+    pub fn name(&self) -> String {
+        match self {
+            Form::String(name) | Form::Keyword(name) => name.clone(),
+            other => emit_str(other),
+        }
+    }
+}
+
 /// Writes a value as EDN.
 pub fn emit_str(value: &Form) -> String {
     let all = |values: &[Form]| values.iter().map(emit_str).collect::<Vec<_>>().join(" ");
@@ -64,33 +117,153 @@ pub fn emit_str(value: &Form) -> String {
     }
 }
 
-/// Reads one EDN value.
+/// Reads one EDN value. A number that has no place in 64 bits is kept as it is written.
 pub fn parse(line: usize, text: &str) -> Result<Form, Fault> {
-    match plain(text) {
+    match Plain::all(text, true) {
         Some(value) => Ok(value),
         None => read_one(line, text).map(Form::from),
     }
 }
 
-/// Parses the most frequent values without the full parser: nil, a number, or a few numbers in a
-/// vector. Returns `None` for everything else.
+/// Parses the most frequent values without the full parser: nil, numbers, keywords and texts
+/// without escapes, and vectors of these. Returns `None` for everything else.
 pub fn plain(text: &str) -> Option<Form> {
-    if let Some(inner) = text.strip_prefix('[') {
-        let words = inner.strip_suffix(']')?.split(' ').filter(|word| !word.is_empty());
-        return words.map(plain_word).collect::<Option<_>>().map(Form::Vector);
-    }
-    plain_word(text)
+    Plain::all(text, false)
 }
 
-fn plain_word(word: &str) -> Option<Form> {
-    let digits = word.strip_prefix('-').unwrap_or(word);
-    let is_number = (1..=18).contains(&digits.len())
-        && digits.bytes().all(|byte| byte.is_ascii_digit())
-        && (word == "0" || !digits.starts_with('0'));
-    match word {
-        "nil" => Some(Form::Nil),
-        _ if is_number => word.parse().ok().map(Form::Integer),
-        _ => None,
+/// Reads the plain values of a text, several times as fast as the parser, and passes over others.
+/// Its methods return `None` where the parser has to look.
+pub(super) struct Plain<'a> {
+    text: &'a [u8],
+    /// How much is read.
+    pub at: usize,
+    /// Whether it reads numbers that the parser refuses.
+    lenient: bool,
+}
+
+fn ends_word(byte: u8) -> bool {
+    matches!(
+        byte,
+        b' ' | b',' | b'\t'..=b'\r' | b'[' | b']' | b'{' | b'}' | b'(' | b')' | b'"' | b';'
+    )
+}
+
+impl<'a> Plain<'a> {
+    pub fn new(text: &'a [u8]) -> Self {
+        Plain { text, at: 0, lenient: true }
+    }
+
+    fn all(text: &str, lenient: bool) -> Option<Form> {
+        let mut plain = Plain { lenient, ..Plain::new(text.as_bytes()) };
+        plain.value(0).filter(|_| plain.peek().is_none())
+    }
+
+    /// The next byte that is not blank.
+    pub fn peek(&mut self) -> Option<u8> {
+        while matches!(self.text.get(self.at)?, b' ' | b',' | b'\t' | b'\n' | b'\r') {
+            self.at += 1;
+        }
+        Some(self.text[self.at])
+    }
+
+    pub fn word(&mut self) -> &'a [u8] {
+        let rest = &self.text[self.at..];
+        let length = rest.iter().position(|byte| ends_word(*byte)).unwrap_or(rest.len());
+        self.at += length;
+        &rest[..length]
+    }
+
+    pub fn value(&mut self, depth: usize) -> Option<Form> {
+        match self.peek()? {
+            b'[' if depth < DEEPEST => {
+                self.at += 1;
+                let mut values = Vec::new();
+                while self.peek()? != b']' {
+                    let number = self.number().map(Form::Integer);
+                    values.push(number.or_else(|| self.value(depth + 1))?);
+                }
+                self.at += 1;
+                Some(Form::Vector(values))
+            }
+            b'"' => {
+                let rest = &self.text[self.at + 1..];
+                let length = rest.iter().position(|byte| matches!(byte, b'"' | b'\\'))?;
+                self.at += length + 2;
+                let text = str::from_utf8(&rest[..length]).ok().filter(|_| rest[length] == b'"');
+                text.map(|text| Form::String(text.to_owned()))
+            }
+            _ => self.number().map(Form::Integer).or_else(|| {
+                let word = str::from_utf8(self.word()).ok()?;
+                self.atom(word)
+            }),
+        }
+    }
+
+    /// A number of at most 18 digits, of which the first is not 0.
+    #[inline]
+    fn number(&mut self) -> Option<i64> {
+        let first = self.at + usize::from(self.text[self.at] == b'-');
+        let (mut end, mut number) = (first, 0_i64);
+        while let Some(digit @ b'0'..=b'9') = self.text.get(end) {
+            number = number.wrapping_mul(10).wrapping_add(i64::from(digit - b'0'));
+            end += 1;
+        }
+        let is_plain = (1..=18).contains(&(end - first))
+            && (self.text[first] != b'0' || end == self.at + 1)
+            && self.text.get(end).is_none_or(|next| ends_word(*next));
+        let sign = if first > self.at { -1 } else { 1 };
+        self.at = if is_plain { end } else { return None };
+        Some(sign * number)
+    }
+
+    fn atom(&self, word: &str) -> Option<Form> {
+        let is_letter = |byte: &u8| byte.is_ascii_alphanumeric() || b"-_".contains(byte);
+        match word.as_bytes() {
+            b"nil" => Some(Form::Nil),
+            b"true" | b"false" => Some(Form::Boolean(word == "true")),
+            [b':', b'a'..=b'z', rest @ ..] if rest.iter().all(is_letter) => {
+                Some(Form::Keyword(word[1..].to_owned()))
+            }
+            _ if !self.lenient => None,
+            b"##Inf" | b"##-Inf" | b"##NaN" => Some(Form::Other(Edn::symbol(word.to_owned()))),
+            [b'1'..=b'9', ..] | [b'0', b'.' | b'N' | b'M', ..] | [b'-', b'0'..=b'9', ..] => {
+                let number = word.trim_end_matches(['N', 'M']);
+                let is_whole = number[1..].bytes().all(|byte| byte.is_ascii_digit());
+                let is_refused = is_whole || number != word && number.parse::<f64>().is_ok();
+                let written = |_| Form::Other(Edn::symbol(number.to_owned()));
+                is_refused.then(|| number.parse().map_or_else(written, Form::Integer))
+            }
+            _ => None,
+        }
+    }
+
+    /// Passes over the next value, whatever it is, and returns its text.
+    pub fn skip(&mut self) -> Option<&'a [u8]> {
+        self.peek()?;
+        let (start, mut scanner, mut depth) = (self.at, Scanner::default(), 0_usize);
+        match self.text[start..] {
+            [b'#', b'a'..=b'z', ..] => {
+                self.word();
+                self.peek().filter(|next| *next != b'#')?;
+                self.skip()?;
+            }
+            [b'[' | b'{' | b'(' | b'"', ..] | [b'#', b'{', ..] => loop {
+                match scanner.step(*self.text.get(self.at)?) {
+                    Step::Opens => depth += 1,
+                    Step::Closes => depth = depth.checked_sub(1)?,
+                    Step::Tag if b"([".contains(&self.text[self.at]) => return None,
+                    _ => (),
+                }
+                self.at += 1;
+                if depth == 0 && scanner.within == ScanState::Plain {
+                    break;
+                }
+            },
+            [b'#', b'#', ..] => drop(self.word()),
+            [b'#' | b'\\' | b'^', ..] => return None,
+            _ => (!self.word().is_empty()).then_some(())?,
+        }
+        Some(&self.text[start..self.at])
     }
 }
 

@@ -108,6 +108,11 @@ impl EncodedCall {
         EncodedCall { function, key: None, value: value.into(), refused: false }
     }
 
+    /// Encodes a function and any value.
+    pub fn with(function: &'static str, value: Form) -> EncodedCall {
+        EncodedCall { function, key: None, value, refused: false }
+    }
+
     /// Encodes a refused attempt.
     pub fn refused(function: &'static str) -> EncodedCall {
         EncodedCall { function, key: None, value: Form::Boolean(false), refused: true }

@@ -6,6 +6,7 @@
 //! refused attempt (a compare-and-set, a lock) is written as `:fail`, as Jepsen does, and reads
 //! back as a call that did not happen.
 
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 use super::edn::{Form, emit_str};
@@ -62,6 +63,17 @@ fn events<'a, O: Import>(
         }
         event::<O>(kind, time, call, encoded)
     };
+    let mut unknown = BTreeMap::new();
+    for call in history.calls().iter().filter(|call| call.returned.is_none()) {
+        unknown.entry(call.process).or_insert_with(Vec::new).push(call);
+    }
+    // A process that goes on has given up its call.
+    for later in history.calls().iter().chain(history.failed()) {
+        let Some(calls) = unknown.get_mut(&later.process) else { continue };
+        for call in calls.extract_if(.., |call| call.invoked < later.invoked) {
+            events.push(event(Kind::Info, call.invoked, call, O::encoded(&call.op, None)));
+        }
+    }
     for call in history.calls() {
         events.push(event(Kind::Invoke, call.invoked, call, O::encoded(&call.op, None)));
         let encoded = match &call.ret {

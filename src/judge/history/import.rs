@@ -7,80 +7,19 @@
 //!
 //! Any input gives either a history or an error with file, line and reason.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::{self, BufRead, BufReader, Cursor, Read, Seek, stdin};
-use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
-
-use thiserror::Error;
+use std::io::BufRead;
+use std::path::Path;
 
 use super::edn::{Form, emit_str};
-use super::event::{EncodedCall, Event, Kind, Process};
-use super::text::{Fault, faulty, unreadable};
-use super::{
-    Call, History, HistoryError, Recorder, SystemEvent, jepsen_edn, jepsen_log, json_lines,
-};
+use super::event::{EncodedCall, Event, Kind, Labels, Process};
+use super::files::{Files, Sink, events};
+use super::text::{Fault, faulty};
+use super::times::Times;
+use super::{Call, History, HistoryError, Recorder, SystemEvent};
 use crate::object::{ANYONE, AbstractOp, Object};
 
-/// Why a file can't be read as a history.
-#[derive(Debug, Error)]
-#[error("{}: {reason}", place(file, *line))]
-pub struct ImportError {
-    /// The file.
-    pub file: PathBuf,
-    /// The line, from 1; 0 for the whole file.
-    pub line: usize,
-    /// What is wrong there.
-    pub reason: String,
-}
-
-/// A file, with a line if it is known.
-fn place(file: &Path, line: usize) -> String {
-    match line {
-        0 => file.display().to_string(),
-        line => format!("{}:{line}", file.display()),
-    }
-}
-
-/// The formats of recorded histories.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Format {
-    /// Lines of a log: `INFO  jepsen.util - 0 :invoke :read nil`.
-    JepsenLog,
-    /// EDN maps: `{:process 0, :type :invoke, :f :read, :value nil}`.
-    JepsenEdn,
-    /// JSON objects, one per line: `{"process":0,"type":"invoke","f":"read"}`.
-    JsonLines,
-}
-
-impl Format {
-    /// All formats with their names.
-    pub const ALL: [(&'static str, Format); 3] = [
-        ("jepsen-log", Format::JepsenLog),
-        ("jepsen-edn", Format::JepsenEdn),
-        ("json-lines", Format::JsonLines),
-    ];
-
-    /// Detects the format from the first bytes that are not blank: `{"` begins an object in JSON,
-    /// also in an array.
-    pub fn detect(input: impl Read) -> io::Result<Format> {
-        let (mut brace, mut vector) = (false, false);
-        for byte in BufReader::new(input).bytes() {
-            match byte? {
-                b'"' if brace => return Ok(Format::JsonLines),
-                byte if brace && !byte.is_ascii_whitespace() => return Ok(Format::JepsenEdn),
-                b'{' => brace = true,
-                b'[' if !vector => vector = true,
-                b'[' | b'(' | b'#' | b';' => return Ok(Format::JepsenEdn),
-                byte if byte.is_ascii_whitespace() || byte == b',' => (),
-                _ => break,
-            }
-        }
-        Ok(if brace || vector { Format::JepsenEdn } else { Format::JepsenLog })
-    }
-}
+pub use super::files::{Format, ImportError, standard_input};
 
 /// The meaning of a completed read of `nil`. For registers it is unknown in EDN, and a value in
 /// logs and JSON. For other objects it is always a value.
@@ -151,32 +90,36 @@ impl Keys {
             return Ok(());
         };
         let (key, value) = match (self.apart, &event.key) {
-            (true, Some(key)) => (key, &event.value),
+            (true, Some(key)) => (key.clone(), event.value.clone()),
             (true, None) if event.kind == Kind::Ok => return Ok(()),
             (true, None) => return Err("other calls have a key, and this one has none".to_owned()),
-            (false, _) => key_and_value(&event.value)
+            (false, _) => key_and_value(event)
                 .ok_or_else(|| format!("{} is no pair [key value]", emit_str(&event.value)))?,
         };
         let next = self.names.len() as u32;
-        let number = *self.numbers.entry(emit_str(key)).or_insert(next);
+        let number = *self.numbers.entry(emit_str(&key)).or_insert(next);
         if number == next {
             self.names.push(key.clone());
         }
         if event.kind == Kind::Invoke {
             self.open.insert(process, number);
         } else if self.open.get(&process).is_some_and(|open| *open != number) {
-            return Err(format!("a call on another key than {} returns", emit_str(key)));
+            return Err(format!("a call on another key than {} returns", emit_str(&key)));
         }
-        let (key, value) = (key.clone(), value.clone());
         event.key.get_or_insert(key);
         event.value = value;
         Ok(())
     }
 }
 
-fn key_and_value(value: &Form) -> Option<(&Form, &Form)> {
-    match value {
-        Form::Vector(pair) | Form::List(pair) if pair.len() == 2 => Some((&pair[0], &pair[1])),
+/// The key within a value, and the rest. A compare-and-set may also be written `[key from to]`.
+fn key_and_value(event: &Event) -> Option<(Form, Form)> {
+    let (Form::Vector(parts) | Form::List(parts)) = &event.value else { return None };
+    match &parts[..] {
+        [key, value] => Some((key.clone(), value.clone())),
+        [key, both @ ..] if both.len() == 2 && event.function == "cas" => {
+            Some((key.clone(), Form::Vector(both.to_vec())))
+        }
         _ => None,
     }
 }
@@ -200,7 +143,7 @@ impl<Op: Clone, Ret: Clone> Recorded<Op, Ret> {
         let (calls, failed) = (of_key(self.history.calls()), of_key(self.history.failed()));
         let part = |((calls, failed), key)| {
             let marks = self.history.marks().to_vec();
-            let history = History::new(calls)?.with_failed_and_marks(failed, marks);
+            let history = History::of_recorded(calls).with_failed_and_marks(failed, marks);
             let history = match self.history.clock() {
                 Some(clock) => history.measured(clock.clone()),
                 None => history,
@@ -225,6 +168,18 @@ pub trait Import: Object {
 
     /// Notes in an operation what only its response shows, if the object makes choices of its own.
     fn complete(_op: &mut Self::Op, _ret: &Self::Ret) {}
+
+    /// The calls that lead from the object's first state to the one that `--initial` names: for
+    /// each its function, and the values of its invocation and of its return. By default there is
+    /// no other state.
+    fn leading_to(_state: &Form) -> Option<Vec<(EncodedCall, Form)>> {
+        None
+    }
+
+    /// What can be said of these calls, whatever their verdict.
+    fn summary(_calls: &[Call<Self::Op, Self::Ret>]) -> Option<String> {
+        None
+    }
 
     /// The holder whom an operation on a lock names, or [`ANYONE`]. By default there is none.
     fn holder(_op: &mut Self::Op) -> Option<&mut u32> {
@@ -252,6 +207,24 @@ pub trait Import: Object {
     }
 }
 
+/// An operation, and its response if that is known.
+pub(crate) type Answered<O> = (<O as Object>::Op, Option<<O as Object>::Ret>);
+
+/// The calls that lead to an initial state, if it is one of this object.
+pub(crate) fn first_calls<O: Import>(state: &Form) -> Option<Vec<Answered<O>>> {
+    let call = |(EncodedCall { function, key, value, .. }, returned)| {
+        let (process, kind, labels) =
+            (Process::Client(ANYONE - 1), Kind::Invoke, Labels::default());
+        let event = Event { line: 0, process, kind, function: function.into(), key, value, labels };
+        let mut op = O::op(&event).ok()?;
+        let event = Event { kind: Kind::Ok, value: returned, ..event };
+        let ret = O::ret(&op, &event, NilReads::Value).ok()?;
+        ret.iter().for_each(|ret| O::complete(&mut op, ret));
+        Some((op, ret))
+    };
+    O::leading_to(state)?.into_iter().map(call).collect()
+}
+
 /// Names the holder where a call on a lock names nobody.
 pub(crate) fn name_holders<O: Import>(
     history: &mut History<O::Op, O::Ret>,
@@ -274,58 +247,6 @@ fn names_holders<O: Import>(history: &mut History<O::Op, O::Ret>) -> bool {
 /// The greatest number of calls in a history. More would need gigabytes of memory.
 pub const MOST_CALLS: usize = 10_000_000;
 
-/// The whole standard input. The first call waits for its end.
-pub fn standard_input() -> io::Result<&'static [u8]> {
-    static TEXT: OnceLock<Vec<u8>> = OnceLock::new();
-    if let Some(text) = TEXT.get() {
-        return Ok(text);
-    }
-    let mut text = Vec::new();
-    stdin().lock().read_to_end(&mut text)?;
-    Ok(TEXT.get_or_init(|| text))
-}
-
-/// A file, or a text that can be read only once.
-enum Source {
-    File(File),
-    Text(Cursor<Cow<'static, [u8]>>),
-}
-
-impl Source {
-    /// Opens a file; `-` is the standard input.
-    fn open(file: &Path) -> io::Result<Source> {
-        if file == Path::new("-") {
-            return Ok(Source::Text(Cursor::new(standard_input()?.into())));
-        }
-        let mut opened = File::open(file)?;
-        // A pipe can't be read again from the beginning.
-        if opened.metadata()?.is_file() {
-            return Ok(Source::File(opened));
-        }
-        let mut text = Vec::new();
-        opened.read_to_end(&mut text)?;
-        Ok(Source::Text(Cursor::new(text.into())))
-    }
-
-    /// Returns to the beginning.
-    fn again(&mut self) -> io::Result<&mut Self> {
-        match self {
-            Source::File(file) => file.rewind()?,
-            Source::Text(text) => text.set_position(0),
-        }
-        Ok(self)
-    }
-}
-
-impl Read for Source {
-    fn read(&mut self, room: &mut [u8]) -> io::Result<usize> {
-        match self {
-            Source::File(file) => file.read(room),
-            Source::Text(text) => text.read(room),
-        }
-    }
-}
-
 /// Reads a file. Without a format, the format is detected.
 pub fn read_file<O: Import>(
     file: &Path,
@@ -340,117 +261,148 @@ pub fn read_recorded<O: Import>(
     file: &Path,
     reading: &Reading,
 ) -> Result<Recorded<O::Op, O::Ret>, ImportError> {
-    let error = |fault: Fault| ImportError {
-        file: file.to_owned(),
-        line: fault.line,
-        reason: fault.reason,
-    };
-    let unreadable = |failed: io::Error| error(unreadable(0, &failed));
-    let mut source = Source::open(file).map_err(unreadable)?;
-    let format = match reading.format {
-        Some(format) => format,
-        None => Format::detect(&mut source).map_err(unreadable)?,
-    };
-    let keys = match reading.keys {
-        Some(keys) => keys,
-        None => has_keys(BufReader::new(source.again().map_err(unreadable)?), format),
-    };
-    let text = BufReader::with_capacity(1 << 16, source.again().map_err(unreadable)?);
-    read_all::<O>(text, format, keys, reading).map_err(error)
+    let files = Files::open(&[file.to_owned()], reading.format, None)?;
+    read_files::<O>(&files, reading, None, &mut Vec::new())
+}
+
+/// Reads a history, and notes what its user should know. Where a value is `absent`, it is nil.
+pub(crate) fn read_files<O: Import>(
+    files: &Files,
+    reading: &Reading,
+    absent: Option<&Form>,
+    notes: &mut Vec<String>,
+) -> Result<Recorded<O::Op, O::Ret>, ImportError> {
+    let keys = reading.keys.unwrap_or_else(|| has_keys(files, O::HAS_KEYS));
+    let mut reader = Reader::<O>::new(files.format(), keys, reading, absent);
+    notes.extend(files.events(&mut |event| reader.take(event))?);
+    notes.extend(reader.times.note());
+    reader.finish().map_err(|fault| files.error(fault))
 }
 
 /// Whether the values of a history are those of `jepsen.independent`: every call has a pair, and
 /// some pair has a key without a value, or with the two values of a compare-and-set. A history
-/// without such a call means the same either way.
-fn has_keys(input: impl BufRead, format: Format) -> bool {
+/// without such a call means the same either way, unless its object needs keys.
+fn has_keys(files: &Files, needs_keys: bool) -> bool {
     let mut sure = false;
-    let all = events(input, format, |event| {
+    let mut look = |event: Event| {
         if event.process == Process::Other || !matches!(event.kind, Kind::Invoke | Kind::Ok) {
-            return Ok(());
+            return Some(());
         }
-        // Any error ends the reading.
-        let pair = key_and_value(&event.value).ok_or_else(|| faulty(event.line, "no pair"))?;
-        let two = key_and_value(pair.1).is_some();
-        if event.function == "cas" && !two && event.kind == Kind::Invoke {
-            return Err(faulty(event.line, "no pair"));
+        let is_cas = event.function == "cas";
+        let (_, value) = key_and_value(&event).filter(|_| event.key.is_none())?;
+        if event.kind == Kind::Invoke {
+            (!is_cas || value.items()?.len() == 2).then_some(())?;
+            sure |= value == Form::Nil || is_cas || needs_keys;
         }
-        sure |= event.kind == Kind::Invoke && (*pair.1 == Form::Nil || event.function == "cas");
-        Ok(())
-    });
+        Some(())
+    };
+    // Any error ends the reading.
+    let all = files.events(&mut |event| look(event).ok_or_else(|| faulty(0, "no pair")));
     sure && all.is_ok()
-}
-
-fn events(
-    input: impl BufRead,
-    format: Format,
-    sink: impl FnMut(Event) -> Result<(), Fault>,
-) -> Result<(), Fault> {
-    match format {
-        Format::JepsenLog => jepsen_log::events(input, sink),
-        Format::JepsenEdn => jepsen_edn::events(input, sink),
-        Format::JsonLines => json_lines::events(input, sink),
-    }
 }
 
 /// Reads a text.
 pub fn read<O: Import>(
-    input: impl BufRead,
+    mut input: impl BufRead,
     format: Format,
 ) -> Result<History<O::Op, O::Ret>, Fault> {
-    read_all::<O>(input, format, false, &Reading::default()).map(|recorded| recorded.history)
+    let reading = Reading::default();
+    let mut reader = Reader::<O>::new(format, false, &reading, None);
+    let sink: Sink<'_> = &mut |event| reader.take(event);
+    events(&mut input, format, sink)?;
+    reader.finish().map(|recorded| recorded.history)
 }
 
-fn read_all<O: Import>(
-    input: impl BufRead,
-    format: Format,
-    keys: bool,
-    reading: &Reading,
-) -> Result<Recorded<O::Op, O::Ret>, Fault> {
-    let mut calls = Recorder::default();
-    let (mut last, mut clients, mut keys) = (0, false, keys.then(Keys::default));
-    events(input, format, |mut event| {
-        last = event.line;
-        clients |= event.process != Process::Other;
-        let fault = |reason| faulty(last, reason);
-        if !O::HAS_KEYS && event.key.is_some() && keys.is_none() {
-            if !calls.is_empty() {
-                return Err(fault("other calls have no key, and this one has one".to_owned()));
-            }
-            keys = Some(Keys { apart: true, ..Keys::default() });
-        }
-        if let Some(keys) = &mut keys {
-            keys.take(&mut event).map_err(fault)?;
-        }
+/// Turns events into calls.
+struct Reader<'a, O: Import> {
+    calls: Recorder<O::Op, O::Ret>,
+    keys: Option<Keys>,
+    times: Times,
+    reading: &'a Reading,
+    nil: NilReads,
+    absent: Option<&'a Form>,
+    /// The line of the last event.
+    last: usize,
+}
+
+impl<'a, O: Import> Reader<'a, O> {
+    fn new(format: Format, keys: bool, reading: &'a Reading, absent: Option<&'a Form>) -> Self {
         let nil = reading.nil_reads.unwrap_or(match format {
             Format::JepsenLog | Format::JsonLines => NilReads::Value,
             Format::JepsenEdn => NilReads::Unknown,
         });
+        let (calls, keys) = (Recorder::default(), keys.then(Keys::default));
+        Reader { calls, keys, times: Times::default(), reading, nil, absent, last: 0 }
+    }
+
+    fn take(&mut self, mut event: Event) -> Result<(), Fault> {
+        let Reader { calls, keys, reading, nil, .. } = self;
+        self.last = event.line;
+        let fault = |reason| faulty(self.last, reason);
+        self.times.take(&mut event);
+        if !O::HAS_KEYS && event.key.is_some() && keys.is_none() {
+            if !calls.is_empty() {
+                return Err(fault("other calls have no key, and this one has one".to_owned()));
+            }
+            *keys = Some(Keys { apart: true, ..Keys::default() });
+        }
+        if let Some(keys) = keys {
+            keys.take(&mut event).map_err(fault)?;
+        }
+        if let Some(absent) = self.absent {
+            as_nil(absent, &mut event).map_err(fault)?;
+        }
         let reads_nil = reading.nil_reads.is_some() && NilReads::concerns(&event);
-        let unknown = reads_nil && nil == NilReads::Unknown;
+        let unknown = reads_nil && *nil == NilReads::Unknown;
         if let Some(initial) = reading.initial.as_ref().filter(|_| reads_nil && !unknown)
             && event.kind == Kind::Ok
         {
             event.value = initial.clone();
         }
-        record::<O>(&mut calls, &event, nil, unknown).map_err(fault)?;
+        record::<O>(calls, &event, *nil, unknown)
+            .map_err(|reason| fault(explained(reason, &event)))?;
         if let (Some(keys), Process::Client(process), Kind::Invoke) =
-            (&mut keys, event.process, event.kind)
+            (keys, event.process, event.kind)
         {
             let invoked = calls.open(process).map_err(|error| fault(error.to_string()))?.invoked;
             keys.calls.push((invoked, keys.open[&process]));
         }
         Ok(())
-    })?;
-    // A history in which every call failed is a history. A text without calls is not.
-    match clients {
-        true => {
-            let mut history = calls.finish().map_err(|error| faulty(last, error.to_string()))?;
-            if names_holders::<O>(&mut history) {
-                name_holders::<O>(&mut history, |call| call.process);
-            }
-            Ok(Recorded { history, keys })
+    }
+
+    fn finish(self) -> Result<Recorded<O::Op, O::Ret>, Fault> {
+        // A history in which every call failed is a history. A text without calls is not.
+        if self.calls.is_empty() {
+            return Err(faulty(self.last, "there are no calls, so there is nothing to judge"));
         }
-        false => Err(faulty(last, "there are no calls, so there is nothing to judge")),
+        self.times.check()?;
+        let mut history = self.calls.finish().map_err(|it| faulty(self.last, it.to_string()))?;
+        if names_holders::<O>(&mut history) {
+            name_holders::<O>(&mut history, |call| call.process);
+        }
+        Ok(Recorded { history, keys: self.keys })
+    }
+}
+
+/// Puts nil in the place of the value that stands for none.
+fn as_nil(absent: &Form, event: &mut Event) -> Result<(), String> {
+    let values = match (event.function.as_str(), &mut event.value) {
+        ("append", _) if matches!(absent, Form::String(text) if !text.is_empty()) => {
+            return Err("with appends, `--initial` is a map of keys and their texts".to_owned());
+        }
+        ("append", _) => &mut [],
+        ("cas", Form::Vector(pair) | Form::List(pair)) => &mut pair[..],
+        (_, value) => std::slice::from_mut(value),
+    };
+    values.iter_mut().filter(|value| *value == absent).for_each(|value| *value = Form::Nil);
+    Ok(())
+}
+
+/// The reason why an event is refused, unless it belongs to another kind of history.
+fn explained(reason: String, event: &Event) -> String {
+    match event.function.as_str() {
+        "txn" => "this is a transaction: see `--object list-append` and `rw-register`".to_owned(),
+        _ => reason,
     }
 }
 

@@ -9,10 +9,16 @@ use std::io::BufRead;
 
 use clojure_reader::edn::Edn;
 
-use super::edn::{DEEPEST, Form, Scanner, Step, read_one};
+use super::edn::{self, DEEPEST, Form, Plain, Scanner, Step, emit_str, read_one};
 use super::event::{Event, Kind, Labels, Process, Watch};
 use super::text::{Fault, LONGEST, faulty, unreadable};
 use super::{Sync, SyncKind};
+
+/// The fields that are read. Others may hold anything.
+const FIELDS: [&str; 10] =
+    ["process", "type", "f", "value", "index", "time", "key", "session", "node", "sync"];
+
+type Fields = [Option<Form>; FIELDS.len()];
 
 /// Hands every event of a text to `sink`, in order.
 pub fn events(
@@ -20,48 +26,89 @@ pub fn events(
     mut sink: impl FnMut(Event) -> Result<(), Fault>,
 ) -> Result<(), Fault> {
     let (mut forms, mut watch) = (Forms::new(input), Watch::default());
-    while let Some((line, text)) = forms.next_form()? {
+    loop {
+        if let Some((line, fields)) = forms.next_plain()? {
+            sink(event(line, fields, &mut watch)?)?;
+            continue;
+        }
+        let Some((line, text)) = forms.next_form()? else { return Ok(()) };
         let text = String::from_utf8(text).map_err(|_| faulty(line, "the event is not UTF-8"))?;
-        match text.strip_prefix("#_") {
-            None => sink(event(line, read_one(line, &text)?, &mut watch)?)?,
-            Some(dropped) if dropped.trim_start().starts_with('{') => (),
-            Some(_) => return Err(faulty(line, "here only a map may be dropped")),
+        match (text.strip_prefix("#_"), plain_fields(text.as_bytes())) {
+            (None, Some((fields, _))) => sink(event(line, fields, &mut watch)?)?,
+            (None, None) => sink(event(line, parsed_fields(line, &text)?, &mut watch)?)?,
+            (Some(dropped), _) if dropped.trim_start().starts_with('{') => (),
+            (Some(_), _) => return Err(faulty(line, "here only a map may be dropped")),
         }
     }
-    Ok(())
 }
 
-fn event(line: usize, mut value: Edn<'_>, watch: &mut Watch) -> Result<Event, Fault> {
+/// The fields of the map with which a text begins, and its length, unless that takes the parser.
+fn plain_fields(text: &[u8]) -> Option<(Fields, usize)> {
+    let (mut plain, mut fields) = (Plain::new(text), Fields::default());
+    if let [b'#', b'a'..=b'z', ..] = text {
+        plain.word();
+    }
+    plain.peek().filter(|next| *next == b'{')?;
+    plain.at += 1;
+    while plain.peek()? != b'}' {
+        let name = plain.word().strip_prefix(b":")?;
+        let Some(place) = FIELDS.iter().position(|known| known.as_bytes() == name) else {
+            plain.skip()?;
+            continue;
+        };
+        let start = plain.at;
+        let value = plain.value(1).or_else(|| {
+            plain.at = start;
+            edn::parse(0, str::from_utf8(plain.skip()?).ok()?).ok()
+        });
+        fields[place].replace(value?).is_none().then_some(())?;
+    }
+    Some((fields, plain.at + 1))
+}
+
+fn parsed_fields(line: usize, text: &str) -> Result<Fields, Fault> {
+    let mut value = read_one(line, text)?;
     let tagged = if let Edn::Tagged(_, inner) = &mut value { inner } else { &mut value };
     let Edn::Map(map) = tagged else { return Err(faulty(line, "an event is a map")) };
-    let mut take = |name: &'static str| map.remove(&Edn::key(name));
-    let sync = take("sync").map(|label| sync(line, label)).transpose()?;
-    let mut take = |name| take(name).map(Form::from);
-    let mut need = |name: &'static str| {
-        take(name).ok_or_else(|| faulty(line, format!("the event has no :{name}")))
+    Ok(FIELDS.map(|name| map.remove(&Edn::key(name)).map(Form::from)))
+}
+
+fn event(line: usize, fields: Fields, watch: &mut Watch) -> Result<Event, Fault> {
+    let [who, what, f, value, index, time, key, session, at, label] = fields;
+    let missing = |name| faulty(line, format!("the event has no :{name}"));
+    let process = process(line, &who.ok_or_else(|| missing("process"))?)?;
+    let kind = kind(line, &what.ok_or_else(|| missing("type"))?)?;
+    let value = value.unwrap_or(Form::Nil);
+    let function = match f {
+        Some(Form::Keyword(name)) if !name.contains('/') => name,
+        None | Some(Form::Nil) => implied(&value).ok_or_else(|| missing("f"))?,
+        Some(other) => name(line, ":f", &other)?,
     };
-    let process = process(line, &need("process")?)?;
-    let kind = kind(line, &need("type")?)?;
-    let function = name(line, ":f", &need("f")?)?;
-    let (key, value) = (take("key"), take("value").unwrap_or(Form::Nil));
-    let index = if let Some(Form::Integer(index)) = take("index") { Some(index) } else { None };
-    let time = take("time").map(|time| number(line, "time", &time)).transpose()?;
+    let index = if let Some(Form::Integer(index)) = index { Some(index) } else { None };
+    let time = time.map(|time| number(line, "time", &time)).transpose()?;
     let labels = Labels {
         time: watch.time(index, time),
-        session: take("session").map(|session| number(line, "session", &session)).transpose()?,
-        node: take("node").as_ref().and_then(node),
-        sync,
+        session: session.map(|session| number(line, "session", &session)).transpose()?,
+        node: at.as_ref().and_then(node),
+        sync: label.map(|label| sync(line, label.into())).transpose()?,
     };
     Ok(Event { line, process, kind, function, key, value, labels })
 }
 
-fn number<N: TryFrom<i64>>(line: usize, what: &str, value: &Form) -> Result<N, Fault> {
+/// A transaction needs no function.
+pub(super) fn implied(value: &Form) -> Option<String> {
+    let is_step = |step: &Form| step.items().is_some_and(|parts| parts.len() == 3);
+    value.items()?.iter().all(is_step).then(|| "txn".to_owned())
+}
+
+pub(super) fn number<N: TryFrom<i64>>(line: usize, what: &str, value: &Form) -> Result<N, Fault> {
     let number = if let Form::Integer(number) = value { N::try_from(*number).ok() } else { None };
-    number.ok_or_else(|| faulty(line, format!("the {what} is no number, or out of range")))
+    let found = || format!("the {what} is no whole number, or out of range: {}", emit_str(value));
+    number.ok_or_else(|| faulty(line, found()))
 }
 
 /// A node is a number, or a name that ends with one. Other names are ignored.
-fn node(value: &Form) -> Option<u32> {
+pub(super) fn node(value: &Form) -> Option<u32> {
     match value {
         Form::Integer(number) => u32::try_from(*number).ok(),
         Form::String(name) => {
@@ -93,19 +140,22 @@ fn sync(line: usize, mut value: Edn<'_>) -> Result<Sync, Fault> {
 
 /// Decodes a process: a client is a number, anything else a keyword.
 pub fn process(line: usize, value: &Form) -> Result<Process, Fault> {
-    match value {
-        Form::Integer(number) => match u32::try_from(*number) {
-            Ok(number) => Ok(Process::Client(number)),
-            Err(_) => Err(faulty(line, format!("{number} is out of range for a process"))),
-        },
-        Form::Keyword(_) => Ok(Process::Other),
-        _ => Err(faulty(line, "a process is a number, or a keyword such as :nemesis")),
-    }
+    let number = match value {
+        Form::Integer(number) => u32::try_from(*number).ok(),
+        Form::String(text) if text.parse::<u32>().is_ok() => text.parse().ok(),
+        Form::Other(Edn::Double(it)) => (f64::from(it.0 as u32) == it.0).then_some(it.0 as u32),
+        Form::Keyword(_) | Form::String(_) => return Ok(Process::Other),
+        _ => None,
+    };
+    let taken = "a process is a number from 0 on, or a name such as :nemesis";
+    let found = || format!("{} is out of range: {taken}", emit_str(value));
+    number.map(Process::Client).ok_or_else(|| faulty(line, found()))
 }
 
 /// Decodes an event's type.
 pub fn kind(line: usize, value: &Form) -> Result<Kind, Fault> {
-    match name(line, ":type", value)?.as_str() {
+    let Form::Keyword(name) = value else { return Err(faulty(line, "the :type is not a keyword")) };
+    match name.as_str() {
         "invoke" => Ok(Kind::Invoke),
         "ok" => Ok(Kind::Ok),
         "fail" => Ok(Kind::Fail),
@@ -140,6 +190,20 @@ impl<R: BufRead> Forms<R> {
         let Some(&byte) = buffer.first() else { return Ok(None) };
         self.input.consume(1);
         Ok(Some(byte))
+    }
+
+    /// The next event, if it is plain and all of it is in the buffer.
+    fn next_plain(&mut self) -> Result<Option<(usize, Fields)>, Fault> {
+        let buffer = self.input.fill_buf().map_err(|error| unreadable(self.line, &error))?;
+        let (blank, text) = buffer.split_at(buffer.len() - buffer.trim_ascii_start().len());
+        let Some((fields, length)) = plain_fields(&text[..text.len().min(LONGEST)]) else {
+            return Ok(None);
+        };
+        let lines = |text: &[u8]| text.iter().filter(|byte| **byte == b'\n').count();
+        let (line, length) = (self.line + lines(blank), blank.len() + length);
+        self.line += lines(&buffer[..length]);
+        self.input.consume(length);
+        Ok(Some((line, fields)))
     }
 
     fn next_form(&mut self) -> Result<Option<(usize, Vec<u8>)>, Fault> {

@@ -1,56 +1,92 @@
 //! The log lines of Jepsen's runs: `INFO  jepsen.util - 0 :invoke :read nil`, or with the dash
-//! before `jepsen.util`. The four fields after that are separated by tabs: process, type, function,
-//! value.
+//! before `jepsen.util`, or the four fields alone, as in `history.txt`: process, type, function and
+//! value, between tabs or blanks.
 //!
-//! Lines of other loggers may stand between them. A line that is not a log line is an error: it may
-//! be a damaged event, and skipping that could falsify the verdict.
+//! Other lines are counted and skipped, such as those of other loggers or of a stack trace. But one
+//! that looks like an event is an error: skipping it could falsify the verdict.
 
 use std::io::BufRead;
 
-use super::edn;
-use super::event::{Event, Kind, Labels};
+use super::edn::{self, Form, Plain};
+use super::event::{Event, Kind, Labels, Process};
 use super::jepsen_edn;
 use super::text::{Fault, LineReader, faulty};
 
 /// The text before the fields of an event.
 const MARKS: [&str; 3] = ["jepsen.util - ", "jepsen.util: ", " - jepsen.util "];
 
-/// How a log line begins.
-const LEVELS: [&str; 5] = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR"];
+const TYPES: [&str; 4] = [":invoke", ":ok", ":fail", ":info"];
 
 /// Hands every event of a log to `sink`, in order.
 pub fn events(
     input: impl BufRead,
     mut sink: impl FnMut(Event) -> Result<(), Fault>,
 ) -> Result<(), Fault> {
-    let mut lines = LineReader::new(input);
-    while let Some((line, text)) = lines.next_line()? {
-        if let Some(event) = event(line, text.trim_end())? {
-            sink(event)?;
-        }
-    }
-    Ok(())
+    events_and_skipped(input, &mut sink).map(drop)
 }
 
-fn event(line: usize, text: &str) -> Result<Option<Event>, Fault> {
-    let Some(fields) = MARKS.iter().find_map(|mark| Some(text.split_once(mark)?.1)) else {
-        let is_log = LEVELS.iter().any(|level| text.starts_with(level));
-        return if text.is_empty() || (is_log && text.contains(" - ")) {
-            Ok(None)
-        } else {
-            Err(faulty(line, "this is not a line of a Jepsen log"))
-        };
-    };
-    let mut fields = fields.split('\t');
+/// The same, and returns how many lines are no events.
+pub(super) fn events_and_skipped(
+    input: impl BufRead,
+    sink: &mut dyn FnMut(Event) -> Result<(), Fault>,
+) -> Result<usize, Fault> {
+    let (mut lines, mut skipped) = (LineReader::new(input), 0);
+    while let Some((line, text)) = lines.next_line()? {
+        match fields_of(line, text.trim())? {
+            Some(fields) => sink(event(line, fields)?)?,
+            None => skipped += usize::from(!text.trim().is_empty()),
+        }
+    }
+    Ok(skipped)
+}
+
+fn is_process(word: &str) -> bool {
+    word == ":nemesis" || !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+/// The part of a line that has the fields of an event.
+fn fields_of(line: usize, text: &str) -> Result<Option<&str>, Fault> {
+    let marked = MARKS.iter().find_map(|mark| Some(text.split_once(mark)?.1));
+    let fields = marked.unwrap_or(text);
+    let mut words = fields.split_whitespace();
+    let (first, second) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
+    let has_type = TYPES.contains(&second) && first != ":type" && !first.starts_with(['{', '[']);
+    if has_type || is_process(first) && (marked.is_some() || second.starts_with(':')) {
+        return Ok(Some(fields));
+    }
+    let words: Vec<&str> = text.split_whitespace().collect();
+    match words.windows(2).find(|two| is_process(two[0]) && TYPES.contains(&two[1])) {
+        Some(two) => {
+            let taken = "an event begins its line, or follows `jepsen.util - `";
+            Err(faulty(line, format!("`{}` looks like an event, but {taken}", two.join(" "))))
+        }
+        None => Ok(None),
+    }
+}
+
+fn event(line: usize, mut rest: &str) -> Result<Event, Fault> {
+    let missing = |name: &str| faulty(line, format!("the event has no {name}"));
     let mut field = |name: &str| {
-        let field = fields.next().map(str::trim).filter(|field| !field.is_empty());
-        field.ok_or_else(|| faulty(line, format!("the event has no {name}")))
+        let text = rest.trim_start();
+        let field;
+        (field, rest) = text.split_once(char::is_whitespace).unwrap_or((text, ""));
+        if field.is_empty() { Err(missing(name)) } else { Ok(field) }
     };
     let process = jepsen_edn::process(line, &edn::parse(line, field("process")?)?)?;
     let kind = kind(line, field("type")?)?;
     let function = function(line, field("function")?)?;
-    let value = edn::parse(line, field("value")?)?;
-    Ok(Some(Event { line, process, kind, function, key: None, value, labels: Labels::default() }))
+    let text = rest.trim_start().split('\t').next().unwrap_or_default().trim_end();
+    let value = match (text, edn::parse(line, text)) {
+        ("", _) => return Err(missing("value")),
+        (_, Ok(value)) => value,
+        // What went wrong is said in any words.
+        _ if process == Process::Other || matches!(kind, Kind::Fail | Kind::Info) => {
+            let first = Plain::new(text.as_bytes()).value(0).filter(|_| process != Process::Other);
+            first.unwrap_or_else(|| Form::String(text.to_owned()))
+        }
+        (_, Err(fault)) => return Err(fault),
+    };
+    Ok(Event { line, process, kind, function, key: None, value, labels: Labels::default() })
 }
 
 /// Decodes the usual keywords without the parser.

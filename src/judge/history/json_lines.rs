@@ -1,53 +1,43 @@
 //! Histories in JSON lines, seedbed's own format: one event per line, an object with the fields of
-//! Jepsen's events. `docs/histories.md` describes it. One array of such objects is read, too.
-//!
-//! Every line ends with a line feed, including the last one. So a truncated file is detected
-//! instead of being judged without its end.
+//! Jepsen's events. `docs/histories.md` describes it. The objects may also take several lines each,
+//! or stand in an array.
 
+use std::borrow::Cow;
+use std::fmt;
 use std::io::{self, BufRead, Write};
 
-use serde::{Deserialize, Serialize};
+use clojure_reader::edn::Edn;
+use serde::de::{self, IgnoredAny, MapAccess, SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value as Json;
 
 use super::Sync;
 use super::edn::{Form, emit_str};
 use super::event::{Event, ExportedEvent, Kind, Labels, Process, Watch};
-use super::json_array::elements;
-use super::text::{Fault, LineReader, faulty, unreadable};
+use super::jepsen_edn;
+use super::json_objects::{not_parsed, objects};
+use super::text::{Fault, faulty};
 use crate::spelling::closest;
 
 /// One line of the file.
-#[derive(Debug, Deserialize, Serialize)]
-#[serde(deny_unknown_fields)]
-struct Line {
-    process: Name,
-    r#type: Type,
-    f: String,
-    #[serde(default, skip_serializing_if = "Json::is_null")]
-    key: Json,
-    #[serde(default, skip_serializing_if = "Json::is_null")]
-    value: Json,
+#[derive(Debug, Default, Serialize)]
+struct Line<V> {
+    process: Option<V>,
+    r#type: Option<Type>,
+    f: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    time: Option<u64>,
+    key: Option<V>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    value: Option<V>,
+    time: Option<V>,
     #[serde(skip_serializing_if = "Option::is_none")]
     session: Option<u32>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    node: Option<u32>,
+    node: Option<V>,
     #[serde(skip_serializing_if = "Option::is_none")]
     sync: Option<Sync>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    index: Option<i64>,
-}
-
-/// The fields of a line.
-const FIELDS: [&str; 10] =
-    ["process", "type", "f", "key", "value", "time", "session", "node", "sync", "index"];
-
-#[derive(Debug, Deserialize, Serialize)]
-#[serde(untagged, expecting = "a process is a number from 0 on, or a text")]
-enum Name {
-    Client(u32),
-    Other(String),
+    #[serde(skip)]
+    index: Option<V>,
 }
 
 #[derive(Clone, Copy, Debug, Deserialize, Serialize)]
@@ -61,108 +51,166 @@ enum Type {
 
 /// Hands every event of a text to `sink`, in order.
 pub fn events(
-    mut input: impl BufRead,
+    input: impl BufRead,
     mut sink: impl FnMut(Event) -> Result<(), Fault>,
 ) -> Result<(), Fault> {
     let mut watch = Watch::default();
-    if begins_with_bracket(&mut input).map_err(|error| unreadable(1, &error))? {
-        return elements(input, |line, text| sink(event(line, text, &mut watch)?));
-    }
-    let mut lines = LineReader::new(input);
-    while let Some((line, text)) = lines.next_line()? {
-        if !text.ends_with('\n') {
-            return Err(faulty(line, "the last line has no end: the file may be cut off"));
-        }
-        if !text.trim().is_empty() {
-            sink(event(line, text.trim_end(), &mut watch)?)?;
-        }
-    }
-    Ok(())
-}
-
-/// Whether the text begins with a bracket. Only the first buffer is considered.
-fn begins_with_bracket(input: &mut impl BufRead) -> io::Result<bool> {
-    let first = input.fill_buf()?.iter().find(|byte| !byte.is_ascii_whitespace());
-    Ok(first == Some(&b'['))
-}
-
-/// Reads a line. Fields that it does not know are ignored, unless they look like a typing error.
-fn line_of(text: &str) -> serde_json::Result<Line> {
-    serde_json::from_str(text).or_else(|error| {
-        if !error.to_string().starts_with("unknown field") {
-            return Err(error);
-        }
-        let mut fields: serde_json::Map<String, Json> = serde_json::from_str(text)?;
-        let is_known =
-            |name: &str| FIELDS.contains(&name) || closest(name, FIELDS.into_iter()).is_some();
-        fields.retain(|name, _| is_known(name));
-        serde_json::from_value(Json::Object(fields)).map_err(|_| error)
-    })
+    objects(input, &mut |line, text| sink(event(line, text, &mut watch)?))
 }
 
 fn event(line: usize, text: &str, watch: &mut Watch) -> Result<Event, Fault> {
-    let fields = line_of(text)
-        .map_err(|error| faulty(line, format!("this is no event: {}", in_one_line(&error))))?;
-    let Line { process, r#type, f: function, key, value, time, session, node, sync, index } =
-        fields;
-    let time = watch.time(index, time);
-    let process = match process {
-        Name::Client(number) => Process::Client(number),
-        Name::Other(name) if name.is_empty() => return Err(faulty(line, "a process has a name")),
-        Name::Other(_) => Process::Other,
+    let fields = serde_json::Deserializer::from_str(text).deserialize_map(Line::default());
+    let Line { process, r#type, f, key, value, time, session, node, sync, index } =
+        fields.map_err(|error| not_parsed(line, "event", &error))?;
+    let missing = |name| faulty(line, format!("this is no event: missing field `{name}`"));
+    let process = match process.ok_or_else(|| missing("process"))?.0 {
+        Form::String(name) if name.is_empty() => return Err(faulty(line, "a process has a name")),
+        Form::String(name) => name.parse().map_or(Process::Other, Process::Client),
+        other => jepsen_edn::process(line, &other)?,
     };
-    let kind = match r#type {
+    let kind = match r#type.ok_or_else(|| missing("type"))? {
         Type::Invoke => Kind::Invoke,
         Type::Ok => Kind::Ok,
         Type::Fail => Kind::Fail,
         Type::Info => Kind::Info,
     };
-    let key = Some(as_edn(line, key)?).filter(|key| *key != Form::Nil);
-    let labels = Labels { time, session, node, sync };
-    Ok(Event { line, process, kind, function, key, value: as_edn(line, value)?, labels })
+    let value = value.map_or(Form::Nil, |value| value.0);
+    let function = f.or_else(|| jepsen_edn::implied(&value)).ok_or_else(|| missing("f"))?;
+    let time = time.map(|time| jepsen_edn::number(line, "time", &time.0)).transpose()?;
+    let index = index.and_then(|index| jepsen_edn::number(line, "index", &index.0).ok());
+    let node = node.and_then(|node| jepsen_edn::node(&node.0));
+    let labels = Labels { time: watch.time(index, time), session, node, sync };
+    Ok(Event { line, process, kind, function, key: key.map(|key| key.0), value, labels })
 }
 
-/// The reason without the line number, which is that of one line alone.
-fn in_one_line(error: &serde_json::Error) -> String {
-    let text = error.to_string();
-    let column = error.column();
-    let reason = text.rsplit_once(" at line ").map_or(text.as_str(), |(reason, _)| reason);
-    format!("{reason}, at column {column}")
-}
+/// A text that is copied only if it has escapes.
+#[derive(Deserialize)]
+struct Name<'a>(#[serde(borrow)] Cow<'a, str>);
 
-fn as_edn(line: usize, value: Json) -> Result<Form, Fault> {
-    Ok(match value {
-        Json::Null => Form::Nil,
-        Json::Bool(truth) => Form::Boolean(truth),
-        Json::String(text) => Form::String(text),
-        Json::Number(number) => match number.as_i64() {
-            Some(number) => Form::Integer(number),
-            None => return Err(faulty(line, format!("{number} is no integer of 64 bits"))),
-        },
-        Json::Array(values) => {
-            let values = values.into_iter().map(|value| as_edn(line, value));
-            Form::Vector(values.collect::<Result<_, _>>()?)
+/// Other fields are ignored, unless one looks like a typing error for a field that is not there.
+impl<'a> Visitor<'a> for Line<AsEdn> {
+    type Value = Self;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an object")
+    }
+
+    fn visit_map<M: MapAccess<'a>>(mut self, mut map: M) -> Result<Self, M::Error> {
+        let mut others = Vec::new();
+        while let Some(Name(name)) = map.next_key()? {
+            match &*name {
+                "process" => self.process = map.next_value()?,
+                "type" => self.r#type = map.next_value()?,
+                "f" => self.f = map.next_value()?,
+                "key" => self.key = map.next_value()?,
+                "value" => self.value = Some(map.next_value()?),
+                "time" => self.time = map.next_value()?,
+                "session" => self.session = map.next_value()?,
+                "node" => self.node = map.next_value()?,
+                "sync" => self.sync = map.next_value()?,
+                "index" => self.index = map.next_value()?,
+                _ => others.push((name, map.next_value::<IgnoredAny>()?)),
+            }
         }
-        Json::Object(_) => return Err(faulty(line, "an object is no value")),
-    })
+        let absent = [("value", &self.value), ("time", &self.time), ("key", &self.key)];
+        for (name, _) in others {
+            let absent =
+                absent.iter().filter(|(known, it)| it.is_none() && known.len() == name.len());
+            if let Some(meant) = closest(&name, absent.map(|(known, _)| *known)) {
+                return Err(de::Error::custom(format!("unknown field `{name}`, for `{meant}`?")));
+            }
+        }
+        Ok(self)
+    }
+}
+
+/// A value of JSON as one of EDN. The names in an object are numbers or keywords.
+#[derive(Debug)]
+pub(crate) struct AsEdn(pub Form);
+
+impl Default for AsEdn {
+    fn default() -> Self {
+        AsEdn(Form::Nil)
+    }
+}
+
+impl<'a> Deserialize<'a> for AsEdn {
+    fn deserialize<D: Deserializer<'a>>(json: D) -> Result<Self, D::Error> {
+        json.deserialize_any(AsEdn::default()).map(AsEdn)
+    }
+}
+
+impl<'a> Visitor<'a> for AsEdn {
+    type Value = Form;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a value")
+    }
+
+    fn visit_unit<E>(self) -> Result<Form, E> {
+        Ok(Form::Nil)
+    }
+
+    fn visit_bool<E>(self, truth: bool) -> Result<Form, E> {
+        Ok(Form::Boolean(truth))
+    }
+
+    fn visit_i64<E>(self, number: i64) -> Result<Form, E> {
+        Ok(Form::Integer(number))
+    }
+
+    fn visit_u64<E>(self, number: u64) -> Result<Form, E> {
+        let big = |_| Form::Other(Edn::symbol(number.to_string()));
+        Ok(i64::try_from(number).map_or_else(big, Form::Integer))
+    }
+
+    /// Many writers of JSON can't tell 1 from 1.0.
+    fn visit_f64<E>(self, number: f64) -> Result<Form, E> {
+        let is_whole = number.fract() == 0.0 && number.abs() < i64::MAX as f64;
+        Ok(if is_whole {
+            Form::Integer(number as i64)
+        } else {
+            Form::Other(Edn::Double(number.into()))
+        })
+    }
+
+    fn visit_str<E>(self, text: &str) -> Result<Form, E> {
+        Ok(Form::String(text.to_owned()))
+    }
+
+    fn visit_seq<S: SeqAccess<'a>>(self, mut list: S) -> Result<Form, S::Error> {
+        let mut values = Vec::new();
+        while let Some(AsEdn(value)) = list.next_element()? {
+            values.push(value);
+        }
+        Ok(Form::Vector(values))
+    }
+
+    fn visit_map<M: MapAccess<'a>>(self, mut map: M) -> Result<Form, M::Error> {
+        let mut entries = std::collections::BTreeMap::new();
+        while let Some((name, AsEdn(value))) = map.next_entry::<String, _>()? {
+            entries.insert(name.parse().map_or_else(|_| Edn::key(name), Edn::Int), value.into());
+        }
+        Ok(Form::Other(Edn::Map(entries)))
+    }
 }
 
 /// Writes an event.
 pub(super) fn write(event: &ExportedEvent<'_>, out: &mut impl Write) -> io::Result<()> {
     let line = Line {
-        process: event.process.map_or(Name::Other("nemesis".to_owned()), Name::Client),
-        r#type: match event.kind {
+        process: Some(event.process.map_or("nemesis".into(), Json::from)),
+        r#type: Some(match event.kind {
             Kind::Invoke => Type::Invoke,
             Kind::Ok => Type::Ok,
             Kind::Fail => Type::Fail,
             Kind::Info => Type::Info,
-        },
-        f: event.encoded.function.to_owned(),
-        key: event.encoded.key.as_ref().map_or(Json::Null, as_json),
-        value: as_json(&event.encoded.value),
-        time: Some(event.time),
+        }),
+        f: Some(event.encoded.function.to_owned()),
+        key: event.encoded.key.as_ref().map(as_json).filter(|key| !key.is_null()),
+        value: Some(as_json(&event.encoded.value)).filter(|value| !value.is_null()),
+        time: Some(event.time.into()),
         session: event.session,
-        node: event.node,
+        node: event.node.map(Json::from),
         sync: event.sync.cloned(),
         index: None,
     };
@@ -178,6 +226,11 @@ fn as_json(value: &Form) -> Json {
         Form::String(text) => Json::String(text.clone()),
         Form::Integer(number) => Json::from(*number),
         Form::Vector(values) | Form::List(values) => values.iter().map(as_json).collect(),
+        Form::Other(Edn::Double(number)) if number.is_finite() => Json::from(number.0),
+        Form::Other(Edn::Map(_)) => {
+            let entries = value.entries().into_iter().flatten();
+            entries.map(|(name, value)| (name.name(), as_json(&value))).collect()
+        }
         other => Json::String(emit_str(other)),
     }
 }

@@ -4,6 +4,7 @@
 use super::edn::{Form, emit_str};
 use super::event::{EncodedCall, Event, Value};
 use super::import::{Import, NilReads};
+use super::vocabulary::each_entry;
 use crate::object::memcached::{Command, Memcached, Op, Reply};
 
 const COMMANDS: &str = "get, gets, set, add, replace, cas, append, prepend, incr, decr, touch, \
@@ -93,6 +94,10 @@ impl Import for Memcached {
                 ));
             }
         }))
+    }
+
+    fn leading_to(state: &Form) -> Option<Vec<(EncodedCall, Form)>> {
+        each_entry("set", state)
     }
 
     fn complete(op: &mut Op, ret: &Reply) {

@@ -8,21 +8,28 @@
 //! A failed call did not happen, so it is not in the history. A call of unknown outcome never
 //! returns: it may take effect at any time after its invocation, or never.
 
+mod accounts;
 mod clock;
+mod collections;
 pub mod edn;
 pub mod event;
 pub mod export;
+pub mod files;
 pub mod import;
 pub mod jepsen_edn;
 pub mod jepsen_log;
-mod json_array;
 pub mod json_lines;
+pub(crate) mod json_objects;
 pub mod label;
+mod locks;
 mod memcached;
+pub mod records;
+mod revisions;
 pub mod text;
+pub(crate) mod times;
 mod vocabulary;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 
 use serde::{Deserialize, Serialize};
@@ -165,6 +172,28 @@ impl<Op, Ret> History<Op, Ret> {
         Ok(History { calls, failed: Vec::new(), marks: Vec::new(), clock: None })
     }
 
+    /// A history of calls that a [`Recorder`] has seen in this order. There a process may go on
+    /// after a call that it has given up.
+    pub(crate) fn of_recorded(calls: Vec<Call<Op, Ret>>) -> Self {
+        History { calls, failed: Vec::new(), marks: Vec::new(), clock: None }
+    }
+
+    /// The same history after some other calls, which one more process makes before all others.
+    /// Its times measure nothing.
+    pub fn after(mut self, first: Vec<(Op, Option<Ret>)>) -> Self {
+        let later = 2 * first.len() as u64;
+        let mut process = 0;
+        for call in self.calls.iter_mut().chain(&mut self.failed) {
+            call.invoked += later;
+            call.returned = call.returned.map(|returned| returned + later);
+            process = process.max(call.process.max(call.session).saturating_add(1));
+        }
+        self.marks.iter_mut().for_each(|mark| mark.time += later);
+        let call = |(n, (op, ret)): (u64, _)| Call::done(process, op, ret, 2 * n, 2 * n + 1);
+        self.calls.splice(..0, (0..).zip(first).map(call));
+        History { clock: None, ..self }
+    }
+
     /// Adds what judges of calls ignore: failed calls and system events. Both are sorted by time.
     pub fn with_failed_and_marks(mut self, failed: Vec<Call<Op, Ret>>, marks: Vec<Mark>) -> Self {
         (self.failed, self.marks) = (failed, marks);
@@ -255,6 +284,8 @@ pub struct Recorder<Op, Ret> {
     marks: Vec<Mark>,
     /// For each process its pending call.
     open: BTreeMap<u32, usize>,
+    /// The pending calls that their processes no longer wait for.
+    given_up: BTreeSet<usize>,
     now: u64,
     /// The last time that the clock showed.
     last_time: Option<u64>,
@@ -268,7 +299,8 @@ impl<Op, Ret> Default for Recorder<Op, Ret> {
     fn default() -> Self {
         let (calls, failed, marks) = (Vec::new(), Vec::new(), Vec::new());
         let (open, clock) = (BTreeMap::new(), Some(Clock::default()));
-        Recorder { calls, failed, marks, open, now: 0, last_time: None, has_time: false, clock }
+        let (given_up, last_time) = (BTreeSet::new(), None);
+        Recorder { calls, failed, marks, open, given_up, now: 0, last_time, has_time: false, clock }
     }
 }
 
@@ -280,7 +312,7 @@ impl<Op, Ret> Recorder<Op, Ret> {
         op: Op,
         line: Option<usize>,
     ) -> Result<&mut Call<Op, Ret>, HistoryError> {
-        if let Some(open) = self.open.get(&process) {
+        if let Some(open) = self.open.get(&process).filter(|open| !self.given_up.remove(open)) {
             return Err(HistoryError::TwoOpenCalls(process, self.calls[*open].place()));
         }
         let (invoked, index) = (self.tick(), self.calls.len());
@@ -318,11 +350,13 @@ impl<Op, Ret> Recorder<Op, Ret> {
         Ok(())
     }
 
-    /// Records that the outcome of the process's pending call stays unknown. The process makes no
-    /// other call.
+    /// Records that the outcome of the process's pending call stays unknown. The process may go on
+    /// with other calls, and this one may still take effect after them.
     pub fn gives_up(&mut self, process: u32) -> Result<(), HistoryError> {
         self.has_time = false;
-        self.open(process).map(|_| ())
+        let index = self.open.get(&process).ok_or(HistoryError::ReturnWithoutCall(process))?;
+        self.given_up.insert(*index);
+        Ok(())
     }
 
     /// Records a system event.
@@ -341,7 +375,7 @@ impl<Op, Ret> Recorder<Op, Ret> {
         };
         // In place, because the calls take most of a long history's memory.
         let failed = self.calls.extract_if(.., fails).collect();
-        let history = History::new(self.calls)?.with_failed_and_marks(failed, self.marks);
+        let history = History::of_recorded(self.calls).with_failed_and_marks(failed, self.marks);
         Ok(match self.clock {
             Some(clock) => history.measured(clock),
             None => history,

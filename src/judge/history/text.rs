@@ -3,7 +3,7 @@
 use std::io::{self, BufRead, Read};
 
 /// The greatest length of one event, in bytes.
-pub const LONGEST: usize = 1 << 20;
+pub const LONGEST: usize = 1 << 24;
 
 /// An error in a text, without the file's name.
 #[derive(Clone, Debug, PartialEq, Eq)]

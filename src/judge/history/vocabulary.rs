@@ -1,5 +1,5 @@
 //! How each object's calls are written in recorded histories, in all formats: a function and a
-//! value, and a key if the object has parts. `docs/histories.md` describes the same for users.
+//! value, and a key if the object has parts. `docs/objects.md` describes the same for users.
 
 use super::edn::{Form, emit_str};
 use super::event::{EncodedCall, Event, Value};
@@ -19,12 +19,28 @@ fn echoes<O: Import>(op: &O::Op, event: &Event, returned: O::Op) -> Result<(), S
 }
 
 /// Reports a return whose function differs from that of the call.
-fn mismatch<O: Import, T>(op: &O::Op, event: &Event) -> Result<T, String> {
+pub(super) fn mismatch<O: Import, T>(op: &O::Op, event: &Event) -> Result<T, String> {
     Err(format!("the call was {}, but {} returns", O::encoded(op, None), event.function))
 }
 
-fn unknown_function<T>(event: &Event, known: &str) -> Result<T, String> {
+pub(super) fn unknown_function<T>(event: &Event, known: &str) -> Result<T, String> {
     Err(format!("the object has no operation {}, it has {known}", event.function))
+}
+
+pub(super) fn number(value: &Form) -> Result<i64, String> {
+    value.name().parse().map_err(|_| format!("{} is no whole number", emit_str(value)))
+}
+
+/// One call for each value of a list.
+pub(super) fn each(function: &'static str, values: &Form) -> Option<Vec<(EncodedCall, Form)>> {
+    let call = |value: &Form| (EncodedCall::with(function, value.clone()), Form::Nil);
+    Some(values.items()?.iter().map(call).collect())
+}
+
+/// One call for each key and value of a map.
+pub(super) fn each_entry(function: &'static str, map: &Form) -> Option<Vec<(EncodedCall, Form)>> {
+    let call = |(key, value)| EncodedCall { key: Some(key), ..EncodedCall::with(function, value) };
+    Some(map.entries()?.into_iter().map(|entry| (call(entry), Form::Nil)).collect())
 }
 
 /// The two values of a compare-and-set.
@@ -140,15 +156,16 @@ fn name(key: &Form) -> Result<String, String> {
     }
 }
 
+pub(super) fn key_of(event: &Event) -> Result<String, String> {
+    name(event.key.as_ref().ok_or(NO_KEY)?)
+}
+
 /// In these histories a missing key reads as "", so a put of "" is a deletion.
 impl Import for Kv {
     const HAS_KEYS: bool = true;
 
     fn op(event: &Event) -> Result<Self::Op, String> {
-        let key = match &event.key {
-            Some(key) => name(key)?,
-            None => return Err(NO_KEY.to_owned()),
-        };
+        let key = key_of(event)?;
         let value = text(&event.value);
         let act = match event.function.as_str() {
             "get" | "read" => kv::Act::Get,
@@ -209,6 +226,10 @@ impl Import for Kv {
             value,
             ..EncodedCall::of(function, &Value::Nil)
         }
+    }
+
+    fn leading_to(state: &Form) -> Option<Vec<(EncodedCall, Form)>> {
+        each_entry("put", state)
     }
 }
 
@@ -279,6 +300,10 @@ macro_rules! import_pool {
             fn encoded(op: &Self::Op, ret: Option<&Self::Ret>) -> EncodedCall {
                 encode_pool($functions, op, ret)
             }
+
+            fn leading_to(state: &Form) -> Option<Vec<(EncodedCall, Form)>> {
+                each($functions[0], state)
+            }
         }
     };
 }
@@ -321,6 +346,10 @@ impl Import for Set<Value> {
             }
             None => EncodedCall::of(function, value),
         }
+    }
+
+    fn leading_to(state: &Form) -> Option<Vec<(EncodedCall, Form)>> {
+        each("add", state)
     }
 }
 
@@ -387,6 +416,11 @@ impl Import for Mutex {
     fn holder(op: &mut Self::Op) -> Option<&mut u32> {
         let (mutex::Op::Lock(who) | mutex::Op::Unlock(who)) = op;
         Some(who)
+    }
+
+    fn leading_to(state: &Form) -> Option<Vec<(EncodedCall, Form)>> {
+        let who = if state.name() == "held" { Form::Nil } else { state.clone() };
+        Some(vec![(EncodedCall::with("acquire", who), Form::Nil)])
     }
 }
 
@@ -511,5 +545,9 @@ impl Import for Channel<Value> {
             Some(Ret::Item(item)) => EncodedCall::of(function, item),
             Some(Ret::Done) | None => encoded,
         }
+    }
+
+    fn leading_to(state: &Form) -> Option<Vec<(EncodedCall, Form)>> {
+        each("send", state)
     }
 }

@@ -4,14 +4,17 @@
 //! answer is a certificate that is checked here, so a wrong one only costs time. The second checker
 //! replays an order. The general search confirms that contradictory calls have no order. If no
 //! procedure applies, one pass looks for a value that nobody could have produced. If there is none,
-//! or a certificate is refuted, the general search decides.
+//! or a certificate is refuted, the general search decides; for a long history of a register,
+//! the frontier.
+
+use std::collections::BTreeSet;
 
 use super::certificate::Certificate;
-use super::{contradiction, origins, pairing, priority_queue, queue, set, stack, zones};
-use crate::object::Kind;
+use super::{contradiction, frontier, origins, pairing, priority_queue, queue, set, stack, zones};
+use crate::object::{AbstractOp, Kind, Shortcut};
 use crate::search::{Constraint, Found, Limits, OutOfBudget, PreparedHistory};
 use crate::subject::Subject;
-use crate::subject::numbered::PartHistory;
+use crate::subject::numbered::{PartHistory, TimedOp};
 use crate::verdict::Core;
 use crate::witness;
 
@@ -29,6 +32,21 @@ pub const PROCEDURES: [Procedure; 5] = [
 
 /// The general search. It is always complete, given enough budget.
 pub const SEARCH: &str = "wing-gong-lowe";
+
+/// What an object decides itself.
+pub const SHORTCUT: &str = "one pass";
+
+/// From so many calls on, a history is long.
+const LONG: usize = 500;
+
+/// The steps for each call in which the general search finds an order if it need not turn back far.
+const STRAIGHT: u64 = 12;
+
+/// The same if calls of unknown outcome take effect soon, or never.
+const SOON: u64 = 5_000;
+
+/// The steps that confirm a contradiction among a few calls, whatever the budget.
+const FEW_STEPS: u64 = 2_000_000;
 
 /// The decision about one part.
 #[derive(Debug)]
@@ -56,6 +74,9 @@ pub enum Decided {
 
 /// Judges the calls of one part.
 pub fn decide(subject: &dyn Subject, part: &[usize], limits: Limits) -> Decision {
+    if let Some(decided) = by_shortcut(subject, part) {
+        return Decision { procedure: SHORTCUT, decided, steps: 0, refuted: None };
+    }
     let history = subject.numbered();
     let known = PROCEDURES.iter().find(|(_, kind, _)| *kind == history.kind);
     let mut room = Vec::new();
@@ -73,18 +94,81 @@ pub fn decide(subject: &dyn Subject, part: &[usize], limits: Limits) -> Decision
         matches!(found, Certificate::Order(_)).then_some((*name, found))
     });
     let (procedure, decided) = match certificate {
+        None if part.len() >= LONG => return if_long(subject, part, &judged, limits),
         None => return by_search(subject, part, limits, None),
-        Some((name, Certificate::Order(order))) => {
-            let confirmed = witness::explains(subject, part, &order).is_ok();
-            (name, confirmed.then_some(Decided::Order(order)))
-        }
-        Some((name, Certificate::Contradiction(suspects))) => {
-            (name, core_among(subject, part, suspects, limits).map(Decided::Core))
-        }
+        Some((name, certificate)) => (name, confirmed(subject, part, certificate, limits)),
     };
     match decided {
         Some(decided) => Decision { procedure, decided, steps: 0, refuted: None },
         None => by_search(subject, part, limits, Some(procedure)),
+    }
+}
+
+/// What the object itself sees. Its contradictions rest on its own argument.
+fn by_shortcut(subject: &dyn Subject, part: &[usize]) -> Option<Decided> {
+    match subject.shortcut(part)? {
+        Shortcut::Order(order) => {
+            witness::explains(subject, part, &order).is_ok().then_some(Decided::Order(order))
+        }
+        Shortcut::Contradiction(calls, why) => {
+            let calls = BTreeSet::from_iter(calls).into_iter().map(|call| part[call]).collect();
+            Some(Decided::Core(Box::new(Core { calls, explanation: vec![why], ..Core::default() })))
+        }
+    }
+}
+
+/// Judges a long history. If all outcomes are known, the general search is the fastest way to an
+/// order, so it has the first try. It also has the last word, if the others have none.
+fn if_long(
+    subject: &dyn Subject,
+    part: &[usize],
+    history: &PartHistory<'_>,
+    limits: Limits,
+) -> Decision {
+    let is_register = subject.numbered().kind == Kind::Memory
+        && history.calls.iter().all(|call| call.op != AbstractOp::Other);
+    let prepared = || PreparedHistory::new(subject, part);
+    let first = match (history.calls.iter().any(TimedOp::open), is_register) {
+        (false, true) => {
+            let steps = limits.steps.min(STRAIGHT * part.len() as u64);
+            match prepared()
+                .search(&vec![Constraint::Bound; part.len()], Limits { steps, ..limits })
+            {
+                (Found::Order(order), _) => Some((SEARCH, Certificate::Order(order))),
+                _ => None,
+            }
+        }
+        (true, false) => {
+            let steps = limits.steps.min(SOON * part.len() as u64);
+            prepared()
+                .soon_or_never(Limits { steps, ..limits })
+                .map(|it| (SEARCH, Certificate::Order(it)))
+        }
+        _ => None,
+    };
+    let second =
+        || Some((frontier::NAME, is_register.then(|| frontier::decide(history, limits))??));
+    let decision = first.or_else(second).and_then(|(procedure, certificate)| {
+        let decided = confirmed(subject, part, certificate, limits)?;
+        Some(Decision { procedure, decided, steps: 0, refuted: None })
+    });
+    decision.unwrap_or_else(|| by_search(subject, part, limits, None))
+}
+
+/// What a certificate says, unless it is refuted.
+fn confirmed(
+    subject: &dyn Subject,
+    part: &[usize],
+    certificate: Certificate,
+    limits: Limits,
+) -> Option<Decided> {
+    match certificate {
+        Certificate::Order(order) => {
+            witness::explains(subject, part, &order).is_ok().then_some(Decided::Order(order))
+        }
+        Certificate::Contradiction(suspects) => {
+            core_among(subject, part, suspects, limits).map(Decided::Core)
+        }
     }
 }
 
@@ -98,10 +182,21 @@ fn core_among(
     suspects.sort_unstable();
     suspects.dedup();
     let few: Vec<usize> = suspects.into_iter().map(|call| part[call]).collect();
-    match by_search(subject, &few, limits, None).decided {
-        Decided::Core(core) => Some(core),
-        _ => None,
+    let steps = limits.steps.max(FEW_STEPS);
+    let (mut history, all) =
+        (PreparedHistory::new(subject, &few), vec![Constraint::Bound; few.len()]);
+    let (Found::Stuck(stuck), steps) = history.search(&all, Limits { steps, ..limits }) else {
+        return None;
+    };
+    // The longer the history, the more a small core is worth.
+    let steps = steps + if part.len() >= LONG { 2 * FEW_STEPS } else { 0 };
+    let mut core =
+        Box::new(contradiction::explain(&mut history, subject, stuck.call, steps, limits.until));
+    // The states that these calls leave are not those of the object.
+    if let Some(stuck) = core.stuck.as_mut().filter(|_| few.len() < part.len()) {
+        stuck.states.clear();
     }
+    Some(core)
 }
 
 /// Judges calls of any object by the general search.

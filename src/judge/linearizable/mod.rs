@@ -10,18 +10,21 @@
 mod certificate;
 pub mod classifier;
 mod contradiction;
+pub mod frontier;
 pub mod origins;
 mod pairing;
 mod parts;
 mod pools;
 mod priority_queue;
 mod queue;
+mod register;
 mod set;
 mod stack;
 pub mod stream;
 mod trees;
 mod zones;
 
+pub use certificate::Certificate;
 pub use parts::judge;
 
 use std::time::Instant;

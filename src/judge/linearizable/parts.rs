@@ -1,8 +1,9 @@
 //! Judges the parts of an object one after the other, and the expensive ones in parallel.
 //!
 //! First every part gets a small share of the steps, in this thread, which is enough for most. The
-//! undecided parts then share the rest of the budget evenly and are spread over the threads. So the
-//! budget of each part, and with it the verdict, is the same for any number of threads.
+//! undecided parts then get more and more, in rounds, and are spread over the threads. So a hard
+//! part does not hide a violated one, and the budget of each part, and with it the verdict, is the
+//! same for any number of threads.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -21,6 +22,9 @@ type Part = (Option<u32>, Vec<usize>);
 
 /// The steps that every part gets at first.
 const FIRST_STEPS: u64 = 20_000;
+
+/// Each round gives so many times the steps of the one before.
+const GROWTH: u64 = 8;
 
 /// The greatest number of parallel searches. They share the memory.
 const MOST_THREADS: usize = 16;
@@ -65,16 +69,24 @@ fn judge_by(
             return violated;
         }
     }
-    let limits = Limits {
-        steps: (effort.steps - judging.found.steps) / undecided.len().max(1) as u64,
-        bytes: effort.bytes / undecided.len().clamp(1, MOST_THREADS),
-        until: effort.until,
-    };
-    let threads = effort.threads.clamp(1, MOST_THREADS).min(undecided.len());
-    let decisions = in_parallel(&undecided, threads, |part| decide(subject, &part.1, limits));
-    for (part, decision) in undecided.into_iter().zip(decisions) {
-        if let Some(violated) = judging.record(part, decision) {
-            return violated;
+    let mut steps = moment.steps;
+    while !undecided.is_empty() {
+        let share = effort.steps.saturating_sub(judging.found.steps) / undecided.len() as u64;
+        let is_last = undecided.len() == 1 || steps.saturating_mul(GROWTH * GROWTH) > share;
+        steps = if is_last { share } else { steps * GROWTH };
+        let threads = effort.threads.clamp(1, MOST_THREADS).min(undecided.len());
+        let bytes = effort.bytes / undecided.len().min(MOST_THREADS);
+        let limits = Limits { steps, bytes, until: effort.until };
+        let decisions = in_parallel(&undecided, threads, |part| decide(subject, &part.1, limits));
+        for (part, decision) in std::mem::take(&mut undecided).into_iter().zip(decisions) {
+            if !is_last
+                && matches!(&decision.decided, Decided::OutOfBudget(it) if it.spent == Spent::Steps)
+            {
+                judging.found.steps += decision.steps;
+                undecided.push(part);
+            } else if let Some(violated) = judging.record(part, decision) {
+                return violated;
+            }
         }
     }
     judging.finish()

@@ -8,33 +8,45 @@
 //! tests in this file check every object against its declarations.
 
 pub mod abstract_op;
+pub mod bank;
 pub mod cas_register;
 pub mod channel;
+pub mod counter;
 pub mod kv;
+pub mod lock;
 pub mod memcached;
 pub mod mutex;
 pub mod pool;
 pub mod priority_queue;
 pub mod queue;
 pub mod register;
+pub mod revisions;
 pub mod rw_lock;
 pub mod semaphore;
 pub mod set;
 pub mod stack;
+pub mod unordered_queue;
+pub mod whole_set;
 
 pub use abstract_op::{AbstractOp, Kind};
+pub use bank::Bank;
 pub use cas_register::CasRegister;
 pub use channel::Channel;
+pub use counter::Counter;
 pub use kv::Kv;
+pub use lock::{Lock, Permits};
 pub use memcached::Memcached;
 pub use mutex::Mutex;
 pub use priority_queue::PriorityQueue;
 pub use queue::Queue;
 pub use register::Register;
+pub use revisions::RevisionKv;
 pub use rw_lock::RwLock;
 pub use semaphore::Semaphore;
 pub use set::Set;
 pub use stack::Stack;
+pub use unordered_queue::UnorderedQueue;
+pub use whole_set::WholeSet;
 
 use std::fmt::Debug;
 use std::hash::Hash;
@@ -66,6 +78,29 @@ pub struct Visit {
     pub who: Option<u32>,
     /// True for an entry, false for an exit.
     pub enters: bool,
+}
+
+/// What an object sees of its calls without a search. Calls are named by their index.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Shortcut {
+    /// An order that may explain them and respect real time. The second checker decides.
+    Order(Vec<usize>),
+    /// No order does. These calls show it, and the sentence says how.
+    Contradiction(Vec<usize>, String),
+}
+
+/// Changes a state into one that stands for all that no call can tell from it.
+pub type Blur<'a, State> = Box<dyn Fn(&mut State) + 'a>;
+
+/// The events of some calls in their order: the call, and whether it returns.
+fn events<Op, Ret>(calls: &[&Call<Op, Ret>]) -> Vec<(usize, bool)> {
+    let mut events = Vec::new();
+    for (place, call) in calls.iter().enumerate() {
+        events.push((call.invoked, false, place));
+        events.extend(call.returned.map(|time| (time, true, place)));
+    }
+    events.sort_unstable();
+    events.into_iter().map(|(_, returns, place)| (place, returns)).collect()
 }
 
 /// A sequential object.
@@ -150,6 +185,17 @@ pub trait Object: Clone + Debug + Send + Sync + 'static {
         &self,
         _calls: &mut dyn Iterator<Item = &Call<Self::Op, Self::Ret>>,
     ) -> Option<usize> {
+        None
+    }
+
+    /// Decides linearizability without a search, if the object knows how. The calls touch one part
+    /// of it and are ordered by invocation.
+    fn shortcut(&self, _calls: &[&Call<Self::Op, Self::Ret>]) -> Option<Shortcut> {
+        None
+    }
+
+    /// For a search of these calls: which states they can't tell apart, now or after any others.
+    fn blur<'a>(&self, _calls: &[&'a Call<Self::Op, Self::Ret>]) -> Option<Blur<'a, Self::State>> {
         None
     }
 

@@ -30,7 +30,7 @@ pub enum Op<V> {
 pub struct Ret(pub bool);
 
 impl<V> Op<V> {
-    fn value(&self) -> &V {
+    pub(super) fn value(&self) -> &V {
         match self {
             Op::Add(value) | Op::Remove(value) | Op::Has(value) => value,
         }

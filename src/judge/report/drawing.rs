@@ -5,7 +5,7 @@ use std::fmt::Write;
 
 use crate::calls::Calls;
 use crate::history::SystemEvent;
-use crate::reason::describe;
+use crate::reason::{DEPENDENCIES, Edge, describe};
 use crate::subject::Shown;
 use crate::verdict::Core;
 
@@ -15,14 +15,17 @@ use super::markup::{escaped, shortened, svg as frame};
 const MOST: usize = 60;
 
 /// The greatest length of a call's text.
-const LONGEST: usize = 40;
+const LONGEST: usize = 60;
 
 /// The greatest length of a tooltip.
 const LONGEST_TIP: usize = 280;
 
 /// The greatest number of reasons below the drawing, and the greatest length of each.
-const REASONS: usize = 12;
-const REASON: usize = 180;
+const REASONS: usize = 20;
+const REASON: usize = 160;
+
+/// The greatest width of a drawing.
+const WIDEST: usize = 1_200;
 
 const STYLE: &str = "\
 .core{--paper:#fff;--ink:#1d2129;--soft:#6b7280;--line:#c9ced6;--edge:#2f6fde;--call:#d5e3fb;\
@@ -54,9 +57,11 @@ pub fn svg(calls: &Calls<'_>, core: &Core, words: &str) -> String {
     places.truncate(MOST);
     places.sort_unstable();
     let shown: Vec<Shown> = places.iter().map(|place| subject.shown(*place)).collect();
+    // The dependencies of transactions name their ends themselves.
+    let is_named = core.algorithm == DEPENDENCIES;
+    let said = |edge: &Edge| if is_named { edge.why.clone() } else { describe(edge, subject) };
     let reasons = core.cycle.iter().take(REASONS);
-    let mut reasons: Vec<String> =
-        reasons.map(|edge| shortened(&describe(edge, subject), REASON)).collect();
+    let mut reasons: Vec<String> = reasons.map(|edge| shortened(&said(edge), REASON)).collect();
     if reasons.is_empty() {
         let lines = core.explanation.iter().take(REASONS).flat_map(|line| wrapped(line));
         reasons = lines.take(REASONS).collect();
@@ -115,13 +120,14 @@ impl Stage {
         times.sort_unstable();
         times.dedup();
         let step = if times.len() > 30 { STEP } else { wide.max(STEP) };
+        let step = step.min((WIDEST - LEFT - 40) / (times.len() + 1));
         let longest = reasons.iter().map(|why| why.chars().count()).max().unwrap_or(0);
         Stage { processes, times, step, reasons: reasons.len(), longest }
     }
 
     fn width(&self) -> usize {
         let below = (self.longest + 4) * LETTER;
-        (LEFT + self.step * (self.times.len() + 1) + 40).max(below).max(720)
+        (LEFT + self.step * (self.times.len() + 1) + 40).max(below).clamp(720, WIDEST)
     }
 
     fn height(&self) -> usize {

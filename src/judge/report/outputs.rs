@@ -41,6 +41,18 @@ impl Outputs {
         core: &Core,
         edn: &dyn Fn(&mut dyn Write) -> io::Result<()>,
     ) -> Result<(), OutputError> {
+        self.write_with_order(from, calls, words, (core, &[]), edn)
+    }
+
+    /// The same with an order in which the calls took effect, as far as there is one.
+    pub fn write_with_order(
+        &self,
+        from: &Path,
+        calls: &Calls<'_>,
+        words: &str,
+        (core, order): (&Core, &[usize]),
+        edn: &dyn Fn(&mut dyn Write) -> io::Result<()>,
+    ) -> Result<(), OutputError> {
         if let Some(file) = &self.edn {
             write_to(file, edn)?;
         }
@@ -51,7 +63,8 @@ impl Outputs {
         if let Some(file) = &self.html {
             let lines = [words].into_iter().chain(core.explanation.iter().map(String::as_str));
             let words = lines.collect::<Vec<_>>().join("\n");
-            let page = page::html(&from.display().to_string(), calls, core, &words);
+            let page =
+                page::html_with_order(&from.display().to_string(), calls, (core, order), &words);
             write_to(file, &|out| out.write_all(page.as_bytes()))?;
         }
         Ok(())

@@ -1,11 +1,13 @@
 //! A whole history as one self-contained page: lanes that can be scrolled and zoomed, the core in
-//! red, faults as lines, and each call's text as a tooltip.
+//! red, faults as lines, a mark where each call took effect, and its text as a tooltip. It can be
+//! narrowed to some keys and processes.
 //!
 //! The page stays below two megabytes at 100,000 calls. So times are stored as differences, numbers
 //! as variable-length integers, and texts are truncated to the space that is left. Of a longer
 //! history the page shows the 100,000 calls around the core, and says so.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use serde_json::json;
 
@@ -20,11 +22,14 @@ use super::markup;
 /// The greatest number of calls on a page.
 const MOST_CALLS: usize = 100_000;
 
+/// The greatest number of keys that can be chosen.
+const MOST_KEYS: usize = 2_000;
+
 /// The size limit of a page in bytes.
 const LARGEST: usize = 2_000_000;
 
 /// The greatest total size of the calls' texts, and of the marks.
-const TEXTS: usize = 1_100_000;
+const TEXTS: usize = 950_000;
 const MARKS: usize = 100_000;
 
 /// The greatest size of a call's text, and the number of core calls that may have this size in any
@@ -41,9 +46,19 @@ const TEMPLATE: &str = include_str!("page.html");
 /// Renders a history with its core, which may be empty, and a summary of the result. If the page is
 /// too large, it shows fewer calls.
 pub fn html(title: &str, calls: &Calls<'_>, core: &Core, words: &str) -> String {
+    html_with_order(title, calls, (core, &[]), words)
+}
+
+/// The same with an order in which the calls took effect, as far as there is one.
+pub fn html_with_order(
+    title: &str,
+    calls: &Calls<'_>,
+    found: (&Core, &[usize]),
+    words: &str,
+) -> String {
     let mut most = MOST_CALLS;
     loop {
-        let page = page(title, calls, core, words, most);
+        let page = page(title, calls, found, words, most);
         if page.len() < LARGEST || most < 1_000 {
             return page;
         }
@@ -52,7 +67,13 @@ pub fn html(title: &str, calls: &Calls<'_>, core: &Core, words: &str) -> String 
 }
 
 /// Renders a page with at most `most` calls.
-fn page(title: &str, all: &Calls<'_>, core: &Core, words: &str, most: usize) -> String {
+fn page(
+    title: &str,
+    all: &Calls<'_>,
+    (core, order): (&Core, &[usize]),
+    words: &str,
+    most: usize,
+) -> String {
     let (subject, size) = (all.subject(), all.subject().size());
     let core: Vec<usize> = core.calls.iter().chain(&core.free).copied().collect();
     let shown = around(size, &core, most);
@@ -82,7 +103,11 @@ fn page(title: &str, all: &Calls<'_>, core: &Core, words: &str, most: usize) -> 
         space = space.saturating_sub(what.len() + 30);
         space > 0
     });
+    let (keys, of_calls) = keys(subject, shown.clone());
     let data = json!({
+        "keys": keys,
+        "of": base64(&varints(of_calls)),
+        "order": base64(&varints(steps(order, shown.clone()))),
         "processes": processes,
         "columns": base64(&columns(&calls, &processes, (begin, end))),
         "texts": texts.join("\n"),
@@ -99,8 +124,30 @@ fn page(title: &str, all: &Calls<'_>, core: &Core, words: &str, most: usize) -> 
     markup::page(TEMPLATE, &[("title", title), ("words", &words)], &data)
 }
 
+/// The names of the keys, and for each call its key's number from 1, or 0. Nothing without keys.
+fn keys(subject: &dyn Subject, shown: Range<usize>) -> (Vec<String>, Vec<u64>) {
+    let history = subject.numbered();
+    let parts = BTreeSet::from_iter(shown.clone().filter_map(|call| history.part_of(call)));
+    let parts = Vec::from_iter(parts.into_iter().take(MOST_KEYS));
+    let number = |call| parts.binary_search(&history.part_of(call)?).ok();
+    let numbers =
+        shown.filter(|_| !parts.is_empty()).map(|it| number(it).map_or(0, |at| at as u64 + 1));
+    let name = |part: &u32| markup::shortened(history.part_name(*part), LONGEST);
+    (parts.iter().map(name).collect(), numbers.collect())
+}
+
+/// An order as the steps from each shown call to the next: even forwards, odd backwards.
+fn steps(order: &[usize], shown: Range<usize>) -> Vec<u64> {
+    let mut before = shown.start;
+    let step = |call: &usize| {
+        let from = std::mem::replace(&mut before, *call);
+        2 * from.abs_diff(*call) as u64 + u64::from(*call < from)
+    };
+    order.iter().filter(|call| shown.contains(call)).map(step).collect()
+}
+
 /// The range of shown calls: all, or as many as allowed, with the core in the middle.
-fn around(calls: usize, core: &[usize], most: usize) -> std::ops::Range<usize> {
+fn around(calls: usize, core: &[usize], most: usize) -> Range<usize> {
     let (first, last) =
         (core.iter().min().copied().unwrap_or(0), core.iter().max().copied().unwrap_or(0));
     let spare = most.saturating_sub(last + 1 - first) / 2;
@@ -129,22 +176,23 @@ fn scaled(time: u64, begin: u64, end: u64) -> u64 {
 /// For each call: the index of its process, the time since the previous invocation, and its
 /// duration plus one, or 0 if it never returned.
 fn columns(calls: &[Span], processes: &[u32], (begin, end): (u64, u64)) -> Vec<u8> {
+    let mut before = 0;
+    varints(calls.iter().flat_map(|call| {
+        let from = scaled(call.invoked, begin, end);
+        let to = call.returned.map(|returned| scaled(returned, begin, end));
+        let lane = processes.partition_point(|process| *process < call.process) as u64;
+        [lane, from - std::mem::replace(&mut before, from), to.map_or(0, |to| to - from + 1)]
+    }))
+}
+
+fn varints(numbers: impl IntoIterator<Item = u64>) -> Vec<u8> {
     let mut bytes = Vec::new();
-    let mut number = |mut number: u64| {
+    for mut number in numbers {
         while number >= 0x80 {
             bytes.push(number as u8 | 0x80);
             number >>= 7;
         }
         bytes.push(number as u8);
-    };
-    let mut before = 0;
-    for call in calls {
-        let from = scaled(call.invoked, begin, end);
-        let to = call.returned.map(|returned| scaled(returned, begin, end));
-        number(processes.partition_point(|process| *process < call.process) as u64);
-        number(from - before);
-        number(to.map_or(0, |to| to - from + 1));
-        before = from;
     }
     bytes
 }

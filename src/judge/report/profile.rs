@@ -35,6 +35,19 @@ impl Profile {
             let model = model_named(one);
             model.is_some_and(|model| model.implied().iter().any(|weaker| weaker.name == other))
         };
+        let is_timed = |name: &str| {
+            let implied = model_named(name).map_or(Vec::new(), Model::implied);
+            implied.iter().any(|weaker| weaker.needs.contains(&Need::Timing))
+        };
+        Profile { numbers, ..Profile::among(found, &implies, &is_timed) }
+    }
+
+    /// The same for any models. To build on real time counts as implying one more.
+    pub(crate) fn among(
+        found: &[(&str, &Verdict)],
+        implies: &dyn Fn(&str, &str) -> bool,
+        is_timed: &dyn Fn(&str) -> bool,
+    ) -> Profile {
         let with = |wanted: fn(&Verdict) -> bool| -> Vec<&str> {
             found.iter().filter(|(_, verdict)| wanted(verdict)).map(|(name, _)| *name).collect()
         };
@@ -47,10 +60,8 @@ impl Profile {
             .map(|name| (*name).to_owned())
             .collect();
         failing.sort_by_key(|name| {
-            let implied = model_named(name).map_or(Vec::new(), Model::implied);
-            // To build on real time counts as one more.
-            let timed = implied.iter().any(|weaker| weaker.needs.contains(&Need::Timing));
-            (implied.len() + usize::from(timed), timed)
+            let implied = found.iter().filter(|(other, _)| implies(name, other)).count();
+            (implied + usize::from(is_timed(name)), is_timed(name))
         });
         let beyond = failing.iter().map(|name| {
             let weaker = failing.iter().find(|weaker| implies(name, weaker));
@@ -63,7 +74,7 @@ impl Profile {
             };
             NotSatisfied { model: (*name).to_owned(), why }
         });
-        Profile { strongest, beyond: beyond.collect(), numbers }
+        Profile { strongest, beyond: beyond.collect(), numbers: Vec::new() }
     }
 }
 

@@ -111,6 +111,33 @@ impl Limits {
 }
 
 impl PreparedHistory<'_> {
+    /// Looks for an order in which each call of unknown outcome takes effect soon after its
+    /// invocation, or never. Most do, and then hundreds of them need not be tried at each dead end.
+    /// If there is no such order, that proves nothing.
+    pub(crate) fn soon_or_never(mut self, limits: Limits) -> Option<Vec<usize>> {
+        let is_open = Vec::from_iter(self.calls.iter().map(|call| call.returned.is_none()));
+        let constraint =
+            |is_open: &bool| if *is_open { Constraint::Spare } else { Constraint::Bound };
+        let constraints = Vec::from_iter(is_open.iter().map(constraint));
+        let events = std::mem::take(&mut self.events);
+        let mut steps = limits.steps;
+        self.calls.iter_mut().for_each(|call| call.returned = call.returned.or(Some(u64::MAX)));
+        for soon in [32, 128, 512, 2_048] {
+            let late = |at: usize| {
+                events.get(at.checked_sub(soon)?).filter(|it| is_open[it.call as usize])
+            };
+            let both =
+                |at| [events.get(at).copied(), late(at).map(|it| Event { returns: true, ..*it })];
+            self.events = (0..events.len() + soon).flat_map(both).flatten().collect();
+            match self.search(&constraints, Limits { steps, ..limits }) {
+                (Found::Order(order), _) => return Some(order),
+                (Found::Stuck(_), spent) => steps -= spent,
+                (Found::OutOfBudget(_), _) => break,
+            }
+        }
+        None
+    }
+
     /// Searches for an order of the calls. `constraints` says how each call is treated. Also
     /// returns the number of steps.
     pub fn search(&mut self, constraints: &[Constraint], limits: Limits) -> (Found, u64) {

@@ -15,7 +15,7 @@ use std::sync::OnceLock;
 use self::interner::Interner;
 use self::numbered::{INITIAL, NEVER, NumberedHistory, TimedOp, ranks};
 use crate::history::Call;
-use crate::object::{Kind, Object, Visit};
+use crate::object::{Blur, Kind, Object, Shortcut, Visit};
 
 /// The absence of a number.
 pub const NONE: u32 = u32::MAX;
@@ -104,6 +104,11 @@ pub trait Subject: Sync {
     /// tell; see [`Object::unexplained`].
     fn unexplained(&self, places: &[usize]) -> Option<usize>;
 
+    /// What the object sees of these calls without a search; see [`Object::shortcut`].
+    fn shortcut(&self, _places: &[usize]) -> Option<Shortcut> {
+        None
+    }
+
     /// Prepares some calls for a search, together with the object's states.
     fn prepare(&self, places: &[usize]) -> (Vec<NumberedCall>, Box<dyn States + '_>);
 
@@ -165,6 +170,10 @@ impl<'a, O: Object> Typed<'a, O> {
     /// The same with calls that are shown in these words.
     pub fn worded(object: &'a O, calls: &'a [Call<O::Op, O::Ret>], words: Words<O>) -> Self {
         Typed { object, calls, words, read: OnceLock::new() }
+    }
+
+    fn among(&self, places: &[usize]) -> Vec<&'a Call<O::Op, O::Ret>> {
+        places.iter().map(|place| &self.calls[*place]).collect()
     }
 
     fn read(&self) -> Read<O::Held> {
@@ -236,6 +245,10 @@ impl<O: Object> Subject for Typed<'_, O> {
         self.object.unexplained(&mut places.iter().map(|place| &self.calls[*place]))
     }
 
+    fn shortcut(&self, places: &[usize]) -> Option<Shortcut> {
+        self.object.shortcut(&self.among(places))
+    }
+
     fn prepare(&self, places: &[usize]) -> (Vec<NumberedCall>, Box<dyn States + '_>) {
         let (mut ops, mut rets) = (Interner::new(0), Interner::new(0));
         let role = |place: &usize| {
@@ -256,6 +269,7 @@ impl<O: Object> Subject for Typed<'_, O> {
                 rets,
                 states,
                 goal: None,
+                blur: self.object.blur(&self.among(places)),
             }),
         )
     }
@@ -279,12 +293,14 @@ struct TypedStates<'a, O: Object> {
     rets: Interner<&'a O::Ret>,
     states: Interner<O::State>,
     goal: Option<O::State>,
+    blur: Option<Blur<'a, O::State>>,
 }
 
 impl<O: Object> States for TypedStates<'_, O> {
     fn play(&mut self, state: u32, op: u32) -> (u32, u32) {
         let mut after = self.states.values[state as usize].clone();
         let ret = self.object.apply(&mut after, self.ops[op as usize]);
+        self.blur.iter().for_each(|blur| blur(&mut after));
         (self.states.id(after), self.rets.find(&&ret).unwrap_or(NONE))
     }
 

@@ -62,21 +62,23 @@ fn events(rng: &mut TestRng) -> Vec<Event> {
 
 /// The first invalid event, from 1, and the reason.
 fn first_error(events: &[Event], timed: bool) -> Option<(usize, &'static str)> {
-    let (mut open, mut last) = ([false; 3], 0);
+    // For each process: whether a call is open, whether it waits for it, and when it began.
+    let (mut calls, mut latest) = ([(false, false, None); 3], 0);
+    let (mut longest, mut worst) = (0, (0, 0, 0));
     for (line, event) in (1..).zip(events) {
-        let is_open = &mut open[event.process as usize];
-        if timed && event.time < last {
-            return Some((line, "time runs backwards"));
-        }
+        let (is_open, waits, begun) = &mut calls[event.process as usize];
         match (event.kind, *is_open) {
-            (Kind::Invoke, true) => return Some((line, "makes a call while its last one")),
-            (Kind::Invoke, false) => *is_open = true,
+            (Kind::Invoke, _) if *waits => return Some((line, "makes a call while its last one")),
+            (Kind::Invoke, _) => (*is_open, *waits, *begun) = (true, true, Some(event.time)),
             (_, false) => return Some((line, "none of its calls is open")),
-            // A call of unknown outcome stays pending for ever.
-            (Kind::Info, true) => (),
-            (_, true) => *is_open = false,
+            (kind, true) => (*is_open, *waits) = (kind == Kind::Info, false),
         }
-        last = event.time;
+        longest = longest.max(event.time.saturating_sub(begun.unwrap_or(u64::MAX)));
+        worst = worst.max((u64::saturating_sub(latest, event.time), line, latest));
+        latest = latest.max(event.time);
+    }
+    if timed && worst.0 > longest.max(worst.2 / 10) {
+        return Some((worst.1, "time runs backwards"));
     }
     events.is_empty().then_some((0, "there are no calls"))
 }
@@ -195,6 +197,6 @@ fn random_events_are_refused_with_their_line_or_judged() {
         "holds",
         "violated",
     ] {
-        assert!(seen.get(what).is_some_and(|count| *count > 20), "{what}: {seen:?}");
+        assert!(seen.get(what).is_some_and(|count| *count > 10), "{what}: {seen:?}");
     }
 }

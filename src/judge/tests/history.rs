@@ -35,10 +35,10 @@ fn events_make_calls() {
     assert_eq!(events.fails(3, None), Err(HistoryError::ReturnWithoutCall(3)));
     events.gives_up(2).unwrap();
     events.happens(SystemEvent::Fault("kill".to_owned()), Some(3), None);
-    assert!(matches!(events.invoke(2, 'd', None), Err(HistoryError::TwoOpenCalls(2, _))));
+    events.invoke(2, 'd', None).expect("it goes on after a call that it has given up");
     let history = events.finish().unwrap();
     let ops: Vec<_> = history.calls().iter().map(|call| (call.op, call.ret)).collect();
-    assert_eq!(ops, [('a', Some(7)), ('c', None)]);
+    assert_eq!(ops, [('a', Some(7)), ('c', None), ('d', None)]);
     assert_eq!(history.calls()[1].outcome(), Outcome::Unknown);
     assert_eq!((history.failed()[0].op, history.marks()[0].node), ('b', Some(3)));
 }

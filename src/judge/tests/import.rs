@@ -222,15 +222,15 @@ fn errors_about_locks_and_channels_name_the_line() {
 fn errors_in_json_lines_name_the_line() {
     let call = "{\"process\":0,\"type\":\"invoke\",\"f\":\"write\",\"value\":1,\"time\":5}\n";
     for (line, reason, text) in [
-        (1, "the file may be cut off", call.trim_end().to_owned()),
-        (2, "this is no event: EOF", format!("{call}{}\n", &call[..30])),
+        (1, "the file may be cut off", call[..call.len() - 2].to_owned()),
+        (2, "this is no event: EOF", format!("{call}{}\n", &call[..29])),
         (1, "unknown field `tiem`", call.replace("time", "tiem")),
         (1, "missing field `f`", call.replace("\"f\":\"write\",", "")),
         (1, "unknown variant `ask`", call.replace("invoke", "ask")),
         (1, "a process is a number", call.replace(":0,", ":-1,")),
         (1, "a process has a name", call.replace(":0,", ":\"\",")),
-        (1, "no integer", call.replace("\"value\":1", "\"value\":1.5")),
-        (1, "an object is no value", call.replace("\"value\":1", "\"value\":{}")),
+        (1, "no whole number", call.replace(":5", ":5.5")),
+        (2, "an object, and not \"garbage\"", format!("{call}garbage\n{call}")),
         (2, "makes a call while its last one, of line 1,", format!("{call}{call}")),
         (2, "time runs backwards: 4 comes after 5", {
             format!("{call}{}", call.replace(":0,", ":1,").replace(":5", ":4"))
@@ -279,7 +279,7 @@ fn an_index_orders_events_whose_times_run_backwards() {
     let history = cas(edn.as_bytes(), Format::JepsenEdn).unwrap();
     assert!(history.calls()[1].invoked < history.calls()[0].returned.unwrap());
     assert!(history.clock().is_none(), "the times measure nothing");
-    let shuffled = edn.replace(":index 1", ":index 0");
+    let shuffled = edn.replace(":index 1", ":index 0").replace(":time 49", ":time 9");
     let fault = cas(shuffled.as_bytes(), Format::JepsenEdn).unwrap_err();
     assert!(fault.reason.contains("time runs backwards"), "{fault:?}");
 }
@@ -316,8 +316,8 @@ fn errors_in_edn_name_the_line() {
         (1, "a pair of values", call.replace(":write", ":cas")),
         (1, "out of range", call.replace("process 0", "process -1")),
         (1, "out of range", call.replace("process 0", "process 99999999999")),
-        (1, "64 bits", call.replace("process 0", "process 99999999999999999999")),
-        (1, "a process is a number", call.replace("process 0", "process \"0\"")),
+        (1, "out of range", call.replace("process 0", "process 99999999999999999999")),
+        (1, "a process is a number", call.replace("process 0", "process 0.5")),
         (1, "no :type", call.replace(":type", ":kind")),
         (1, "none of :invoke", call.replace(":invoke", ":ask")),
         (2, "here a map should begin", format!("{call}garbage")),
@@ -326,7 +326,7 @@ fn errors_in_edn_name_the_line() {
         (1, "never ends", format!("[{call}")),
         (2, "too deep", deep),
         (1, "too deep", tags),
-        (1, "too deep", long),
+        (1, "longer than", long),
         (1, "64 bits", "{:a 1e999999999M, 2M 1}".to_owned()),
         (1, "only a map may be dropped", "#_ 3 {:a 1}".to_owned()),
         (1, "a map", "#a [1]{}".to_owned()),
@@ -345,7 +345,7 @@ fn errors_in_logs_name_the_line() {
     let call = "INFO  jepsen.util - 0\t:invoke\t:write\t1\n";
     let log = |text: &[u8]| cas(text, Format::JepsenLog).unwrap_err();
     for (line, reason, text) in [
-        (2, "not a line of a Jepsen log", format!("{call}garbage")),
+        (2, "looks like an event", format!("{call}INFO  jepsen.ut 0 :ok :write 1")),
         (2, "has no value", format!("{call}INFO  jepsen.util - 0\t:ok\t:write\t")),
         (2, "has no type", format!("{call}INFO  jepsen.util - 0")),
         (1, "more than one value", call.replace("\t1", "\t1 2")),

@@ -1,0 +1,311 @@
+//! The files of a history, as people save them: in any format, compressed, with a byte-order mark
+//! or in UTF-16, one for all clients or one for each.
+//!
+//! One file of events is read as a stream. The events of several files are merged by their times.
+
+use std::borrow::Cow;
+use std::fs::{self, File};
+use std::io::{self, BufRead, BufReader, Cursor, Read, stdin};
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
+
+use flate2::bufread::MultiGzDecoder;
+use thiserror::Error;
+
+use super::event::Event;
+use super::records::{self, Fields};
+use super::text::{Fault, faulty, unreadable};
+use super::{jepsen_edn, jepsen_log, json_lines};
+use crate::subject::counted;
+
+/// Why a file can't be read as a history.
+#[derive(Debug, Error)]
+#[error("{}: {reason}", place(file, *line))]
+pub struct ImportError {
+    /// The file.
+    pub file: PathBuf,
+    /// The line, from 1; 0 for the whole file.
+    pub line: usize,
+    /// What is wrong there.
+    pub reason: String,
+}
+
+/// A file, with a line if it is known.
+fn place(file: &Path, line: usize) -> String {
+    match line {
+        0 => file.display().to_string(),
+        line => format!("{}:{line}", file.display()),
+    }
+}
+
+/// The formats of recorded histories.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Format {
+    /// Lines of a log: `INFO  jepsen.util - 0 :invoke :read nil`.
+    JepsenLog,
+    /// EDN maps: `{:process 0, :type :invoke, :f :read, :value nil}`.
+    JepsenEdn,
+    /// JSON objects, one per line: `{"process":0,"type":"invoke","f":"read"}`.
+    JsonLines,
+}
+
+impl Format {
+    /// All formats with their names.
+    pub const ALL: [(&'static str, Format); 3] = [
+        ("jepsen-log", Format::JepsenLog),
+        ("jepsen-edn", Format::JepsenEdn),
+        ("json-lines", Format::JsonLines),
+    ];
+
+    /// Detects the format from the first bytes that are not blank: `{"` begins an object in JSON,
+    /// also in an array.
+    pub fn detect(input: impl Read) -> io::Result<Format> {
+        let (mut brace, mut vector) = (false, false);
+        for byte in BufReader::new(input).bytes() {
+            match byte? {
+                b'"' if brace => return Ok(Format::JsonLines),
+                byte if brace && !byte.is_ascii_whitespace() => return Ok(Format::JepsenEdn),
+                b'{' => brace = true,
+                b'[' if !vector => vector = true,
+                b'[' | b'(' | b'#' | b';' => return Ok(Format::JepsenEdn),
+                byte if byte.is_ascii_whitespace() || byte == b',' => (),
+                // Such as `[INFO]`.
+                byte if byte.is_ascii_alphanumeric() => return Ok(Format::JepsenLog),
+                _ => break,
+            }
+        }
+        Ok(if brace || vector { Format::JepsenEdn } else { Format::JepsenLog })
+    }
+}
+
+/// The whole standard input. The first call waits for its end.
+pub fn standard_input() -> io::Result<&'static [u8]> {
+    static TEXT: OnceLock<Vec<u8>> = OnceLock::new();
+    if let Some(text) = TEXT.get() {
+        return Ok(text);
+    }
+    let mut text = Vec::new();
+    stdin().lock().read_to_end(&mut text)?;
+    Ok(TEXT.get_or_init(|| text))
+}
+
+/// What takes the events of a history.
+pub(crate) type Sink<'a> = &'a mut dyn FnMut(Event) -> Result<(), Fault>;
+
+/// Hands every event of a text to `sink`, and returns how many lines are skipped.
+pub(super) fn events(
+    text: &mut dyn BufRead,
+    format: Format,
+    sink: Sink<'_>,
+) -> Result<usize, Fault> {
+    match format {
+        Format::JepsenLog => jepsen_log::events_and_skipped(text, sink),
+        Format::JepsenEdn => jepsen_edn::events(text, sink).map(|()| 0),
+        Format::JsonLines => json_lines::events(text, sink).map(|()| 0),
+    }
+}
+
+/// One file, which can be read again and again.
+#[derive(Debug)]
+pub(crate) struct Source {
+    path: PathBuf,
+    /// The contents of a pipe.
+    kept: Option<Cow<'static, [u8]>>,
+}
+
+/// The greatest size of a text in UTF-16, which is converted as a whole.
+const LARGEST: u64 = 1 << 31;
+
+impl Source {
+    /// A file; `-` is the standard input.
+    fn open(path: &Path) -> io::Result<Source> {
+        let kept = match path == Path::new("-") {
+            true => Some(standard_input()?.into()),
+            false if fs::metadata(path)?.is_file() => None,
+            false => Some(fs::read(path)?.into()),
+        };
+        Ok(Source { path: path.to_owned(), kept })
+    }
+
+    /// Its text in UTF-8, from the beginning.
+    pub fn text(&self) -> Result<Box<dyn BufRead + '_>, ImportError> {
+        self.decoded().map_err(|error| self.error(unreadable(0, &error)))
+    }
+
+    fn decoded(&self) -> io::Result<Box<dyn BufRead + '_>> {
+        let mut text: Box<dyn BufRead> = match &self.kept {
+            Some(bytes) => Box::new(&**bytes),
+            None => Box::new(BufReader::with_capacity(1 << 18, File::open(&self.path)?)),
+        };
+        if text.fill_buf()?.starts_with(&[0x1f, 0x8b]) {
+            text = Box::new(BufReader::with_capacity(1 << 18, MultiGzDecoder::new(text)));
+        }
+        let unit = match text.fill_buf()? {
+            [0xef, 0xbb, 0xbf, ..] => {
+                text.consume(3);
+                return Ok(text);
+            }
+            [0xff, 0xfe, ..] | [1..0x80, 0, ..] => u16::from_le_bytes,
+            [0xfe, 0xff, ..] | [0, 1..0x80, ..] => u16::from_be_bytes,
+            [b'P', b'K', 3, 4, ..] | [0x28, 0xb5, 0x2f, 0xfd, ..] | [0xfd, b'7', b'z', ..] => {
+                return Err(io::Error::other("it is compressed, and not with gzip: unpack it"));
+            }
+            _ => return Ok(text),
+        };
+        let mut bytes = Vec::new();
+        if text.take(LARGEST).read_to_end(&mut bytes)? as u64 == LARGEST {
+            return Err(io::Error::other("it is in UTF-16 and has 2 GB or more: convert it"));
+        }
+        let units = bytes.as_chunks().0.iter().map(|two| unit(*two));
+        let text: Result<String, _> = char::decode_utf16(units).collect();
+        let text = text.map_err(|_| io::Error::other("it begins as UTF-16, but is none"))?;
+        let mark = if text.starts_with('\u{feff}') { 3 } else { 0 };
+        let mut text = Cursor::new(text);
+        text.set_position(mark);
+        Ok(Box::new(text))
+    }
+
+    pub fn error(&self, Fault { line, reason }: Fault) -> ImportError {
+        ImportError { file: self.path.clone(), line, reason }
+    }
+
+    fn format(&self) -> Result<Format, ImportError> {
+        Format::detect(self.text()?).map_err(|error| self.error(unreadable(0, &error)))
+    }
+}
+
+/// The files of one history.
+#[derive(Debug)]
+pub(crate) struct Files {
+    /// At least one.
+    pub sources: Vec<Source>,
+    format: Option<Format>,
+    /// The format of the first file that is not empty.
+    first: Format,
+    /// The names of the fields, if each call is one record.
+    fields: Option<Fields>,
+}
+
+impl Files {
+    /// Opens files, and all files in folders. What is not given is detected.
+    pub fn open(
+        paths: &[PathBuf],
+        format: Option<Format>,
+        fields: Option<Fields>,
+    ) -> Result<Files, ImportError> {
+        let mut sources = Vec::new();
+        for path in paths {
+            let before = sources.len();
+            add(path, 0, &mut sources)?;
+            if sources.len() == before {
+                let reason = "the folder has no files".to_owned();
+                return Err(ImportError { file: path.clone(), line: 0, reason });
+            }
+        }
+        let has_text = |source: &&Source| {
+            !source.text().is_ok_and(|mut text| text.fill_buf().is_ok_and(<[u8]>::is_empty))
+        };
+        let Some(source) = sources.iter().find(has_text).or(sources.first()) else {
+            return Err(ImportError { file: PathBuf::new(), line: 0, reason: "no file".into() });
+        };
+        let first = format.map_or_else(|| source.format(), Ok)?;
+        let has_records = first == Format::JsonLines && records::begin(source.text()?);
+        let fields = fields.or(has_records.then(Fields::default));
+        Ok(Files { sources, format, first, fields })
+    }
+
+    /// A text that is in no file.
+    pub fn of_text(text: &str) -> Files {
+        let kept = Some(text.as_bytes().to_vec().into());
+        let first = Format::detect(text.as_bytes()).unwrap_or(Format::JepsenLog);
+        let sources = vec![Source { path: "the text".into(), kept }];
+        Files { sources, format: Some(first), first, fields: None }
+    }
+
+    pub fn format(&self) -> Format {
+        self.first
+    }
+
+    /// An error of the whole history.
+    pub fn error(&self, fault: Fault) -> ImportError {
+        let line = if self.sources.len() == 1 { fault.line } else { 0 };
+        self.sources[0].error(Fault { line, ..fault })
+    }
+
+    /// Hands every event to `sink`, in order. Returns what the user should know.
+    pub fn events(&self, sink: Sink<'_>) -> Result<Vec<String>, ImportError> {
+        let (mut notes, mut skipped) = (Vec::new(), 0);
+        let (mut merged, mut calls) = (Vec::new(), Vec::new());
+        for (number, source) in self.sources.iter().enumerate() {
+            let mut keep = |event| {
+                merged.push((number, event));
+                Ok(())
+            };
+            let sink: Sink<'_> = if self.sources.len() == 1 { &mut *sink } else { &mut keep };
+            let format = self.format.map_or_else(|| source.format(), Ok)?;
+            let read = match &self.fields {
+                Some(fields) => fields.read(source.text()?, number, &mut calls).map(|()| 0),
+                None => events(&mut source.text()?, format, sink),
+            };
+            skipped += read.map_err(|fault| source.error(fault))?;
+        }
+        if self.fields.is_some() {
+            merged = records::events(calls, &mut notes);
+        } else if self.sources.len() > 1 {
+            notes.push(self.merge(&mut merged)?);
+        }
+        for (number, event) in merged {
+            sink(event).map_err(|fault| self.sources[number].error(fault))?;
+        }
+        if skipped > 0 {
+            let lines = counted(skipped, "line is no event", "lines are no events");
+            notes.push(format!("{lines}, and skipped."));
+        }
+        Ok(notes)
+    }
+
+    /// Orders the events of several files. At the same time, calls of different files overlap.
+    fn merge(&self, events: &mut [(usize, Event)]) -> Result<String, ImportError> {
+        let files = self.sources.len();
+        if events.iter().all(|(_, event)| event.labels.time.is_none()) {
+            return Ok(format!(
+                "Warning: the {files} files have no times, so each is taken to follow the one \
+                 before. If they were written side by side, use `--untimed`."
+            ));
+        }
+        let mut places = Vec::with_capacity(events.len());
+        let mut last = (usize::MAX, 0, false);
+        for (file, event) in &*events {
+            let reason = "files are merged by their times, and this event has none";
+            let time = event.labels.time;
+            let time = time.ok_or_else(|| self.sources[*file].error(faulty(event.line, reason)))?;
+            // Each file keeps its own order.
+            let place = (*file, time, event.kind != super::event::Kind::Invoke);
+            last = if last.0 == *file { last.max(place) } else { place };
+            places.push((last.1, last.2));
+        }
+        let mut places = places.into_iter();
+        events.sort_by_cached_key(|_| places.next());
+        Ok(format!("{files} files are merged by their times. Lines count within each file."))
+    }
+}
+
+/// Adds a file, or those of a folder in the order of their names, without hidden ones.
+fn add(path: &Path, depth: usize, sources: &mut Vec<Source>) -> Result<(), ImportError> {
+    let failed = |error| {
+        let Fault { line, reason } = unreadable(0, &error);
+        ImportError { file: path.to_owned(), line, reason }
+    };
+    if !path.is_dir() {
+        sources.push(Source::open(path).map_err(failed)?);
+        return Ok(());
+    }
+    if depth > 3 {
+        return Err(failed(io::Error::other("the folders are more than three deep")));
+    }
+    let entries = fs::read_dir(path).and_then(Iterator::collect::<io::Result<Vec<_>>>);
+    let mut names: Vec<_> = entries.map_err(failed)?.iter().map(fs::DirEntry::file_name).collect();
+    names.retain(|name| !name.as_encoded_bytes().starts_with(b"."));
+    names.sort_by_key(|name| (name.len(), name.clone()));
+    names.into_iter().try_for_each(|name| add(&path.join(name), depth + 1, sources))
+}

@@ -1,0 +1,101 @@
+//! Splits JSON into its objects, without reading it as a whole. They stand one after the other, on
+//! any number of lines, or in arrays.
+
+use std::io::BufRead;
+
+use super::text::{Fault, LONGEST, faulty, unreadable};
+
+/// Hands every object to `sink`, with the line on which it begins. One that has no end is handed
+/// over as far as it goes, so that its parser says what is wrong.
+pub fn objects(
+    mut input: impl BufRead,
+    sink: &mut dyn FnMut(usize, &str) -> Result<(), Fault>,
+) -> Result<(), Fault> {
+    let (mut line, mut in_array) = (1, false);
+    let (mut scan, mut begun) = (Scan::default(), Vec::new());
+    let mut hand_over = |line: &mut usize, text: &[u8]| {
+        sink(*line, str::from_utf8(text).map_err(|_| faulty(*line, "the event is not UTF-8"))?)?;
+        *line += text.iter().filter(|byte| **byte == b'\n').count();
+        Ok(())
+    };
+    loop {
+        let buffer = input.fill_buf().map_err(|error| unreadable(line, &error))?;
+        let length = match (buffer.first(), begun.is_empty()) {
+            (None, true) if in_array => {
+                return Err(faulty(line, "the array has no end: the file may be cut off"));
+            }
+            (None, true) => return Ok(()),
+            (None, false) => return hand_over(&mut line, &begun),
+            (Some(b'{'), _) | (_, false) => {
+                let end = scan.end_in(buffer);
+                let part = &buffer[..end.unwrap_or(buffer.len())];
+                if begun.len() + part.len() > LONGEST {
+                    let reason = format!("the event never ends, or is longer than {LONGEST} bytes");
+                    return Err(faulty(line, reason));
+                }
+                if end.is_some() && begun.is_empty() {
+                    hand_over(&mut line, part)?;
+                } else {
+                    begun.extend_from_slice(part);
+                    if end.is_some() {
+                        hand_over(&mut line, &std::mem::take(&mut begun))?;
+                    }
+                }
+                part.len()
+            }
+            (Some(&byte), true) => {
+                match byte {
+                    b'[' | b']' if in_array == (byte == b']') => in_array = !in_array,
+                    b'\n' => line += 1,
+                    b',' | b' ' | b'\t' | b'\r' => (),
+                    _ => return Err(faulty(line, unexpected(buffer))),
+                }
+                1
+            }
+        };
+        input.consume(length);
+    }
+}
+
+fn unexpected(rest: &[u8]) -> String {
+    let found = String::from_utf8_lossy(&rest[..rest.len().min(20)]);
+    let found = found.lines().next().unwrap_or_default();
+    format!("here an event should begin, an object, and not {found:?}")
+}
+
+/// A place within an object.
+#[derive(Default)]
+struct Scan {
+    depth: usize,
+    quoted: bool,
+    escaped: bool,
+}
+
+impl Scan {
+    /// How many of the next bytes belong to the object, if it ends among them.
+    fn end_in(&mut self, bytes: &[u8]) -> Option<usize> {
+        let last = bytes.iter().position(|byte| {
+            match byte {
+                _ if self.escaped => self.escaped = false,
+                b'"' => self.quoted = !self.quoted,
+                b'\\' => self.escaped = self.quoted,
+                b'{' if !self.quoted => self.depth += 1,
+                b'}' if !self.quoted => self.depth -= 1,
+                _ => (),
+            }
+            self.depth == 0
+        });
+        last.map(|last| last + 1)
+    }
+}
+
+/// An error of the parser in an object that begins on this line.
+pub fn not_parsed(line: usize, what: &str, error: &serde_json::Error) -> Fault {
+    let text = error.to_string();
+    let reason = text.rsplit_once(" at line ").map_or(text.as_str(), |(reason, _)| reason);
+    let reason = format!("this is no {what}: {reason}, at column {}", error.column());
+    match error.is_eof() {
+        true => faulty(line, format!("{reason}; the file may be cut off")),
+        false => faulty(line + error.line().saturating_sub(1), reason),
+    }
+}

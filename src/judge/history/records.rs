@@ -1,0 +1,248 @@
+//! Histories with one record for each call, as users of Porcupine keep them:
+//! `{"ClientId":0,"Input":{"Op":"put","Key":"x","Value":1},"Call":10,"Output":{},"Return":30}`.
+//!
+//! The records may stand in any order. Each becomes two events. As in Porcupine, a call that begins
+//! when another returns is concurrent with it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::BufRead;
+use std::str::FromStr;
+
+use serde::Deserialize;
+use serde_json::Value as Json;
+
+use super::edn::Form;
+use super::event::{Event, Kind, Labels, Process};
+use super::json_lines::AsEdn;
+use super::json_objects::{not_parsed, objects};
+use super::text::{Fault, faulty};
+use crate::spelling::hint;
+
+/// What a field can mean, and where it is looked for by default, in any case of letters.
+const ROLES: [(&str, &[&str]); 12] = [
+    ("process", &["ClientId", "client_id", "client", "process"]),
+    ("call", &["Call", "start"]),
+    ("return", &["Return", "end"]),
+    ("f", &["Input.Op", "Input.f", "Input.Type", "Input.Operation", "op", "f"]),
+    ("key", &["Input.Key", "key"]),
+    ("value", &["Input.Value", "value"]),
+    ("from", &["Input.From", "Input.Old", "Input.Expected"]),
+    ("to", &["Input.To", "Input.New", "Input.Value"]),
+    ("result", &["Output.Value", "Output.Result", "result", "Output"]),
+    ("ok", &["Output.Ok", "Output.Success"]),
+    ("exists", &["Output.Exists", "Output.Found"]),
+    ("unknown", &["Output.Unknown", "unknown"]),
+];
+
+/// The functions that return nothing, whatever a record has as their output.
+const SILENT: [&str; 8] =
+    ["put", "write", "append", "delete", "enqueue", "push", "insert", "transfer"];
+
+/// Where the records of a history have what. As text: `f=Input.Op:get/put/append,call=Start`. A
+/// dot leads into an object, and the names after the colon are those of the functions 0, 1 and 2.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Fields {
+    paths: BTreeMap<String, String>,
+    functions: Vec<String>,
+}
+
+impl FromStr for Fields {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let mut fields = Fields::default();
+        for part in text.split(',').map(str::trim) {
+            let (role, mut path) = part.split_once('=').ok_or("a field is ROLE=NAME")?;
+            if ROLES.iter().all(|(known, _)| *known != role) {
+                let hint = hint(role, "roles", ROLES.map(|(known, _)| known));
+                return Err(format!("no field has the role `{role}`; {hint}"));
+            }
+            if let ("f", Some((name, functions))) = (role, path.split_once(':')) {
+                (path, fields.functions) = (name, functions.split('/').map(Into::into).collect());
+            }
+            fields.paths.insert(role.to_owned(), path.to_owned());
+        }
+        Ok(fields)
+    }
+}
+
+/// One call.
+#[derive(Debug)]
+pub(super) struct Record {
+    file: usize,
+    process: u32,
+    invocation: Event,
+    invoked: i128,
+    /// When it returned, and what.
+    returned: Option<(i128, Form)>,
+}
+
+/// Whether JSON begins with a record, and not with an event.
+pub(super) fn begin(text: impl BufRead) -> bool {
+    let mut is_record = false;
+    let _ = objects(text, &mut |line, text| {
+        let first: Json = serde_json::from_str(text).unwrap_or_default();
+        let is_event = ["invoke", "ok", "fail", "info"].iter().any(|it| first["type"] == *it);
+        is_record = !is_event && Fields::default().find(&first, "call").is_some();
+        Err(faulty(line, "the first is enough"))
+    });
+    is_record
+}
+
+impl Fields {
+    fn find<'a>(&self, record: &'a Json, role: &str) -> Option<&'a Json> {
+        let inner = |json: &'a Json, name: &str| match json {
+            Json::Object(map) => Some(map.iter().find(|it| it.0.eq_ignore_ascii_case(name))?.1),
+            _ => json.get(name.parse::<usize>().ok()?),
+        };
+        let at = |path: &str| path.split('.').try_fold(record, inner);
+        match self.paths.get(role) {
+            Some(path) => at(path),
+            None => ROLES.iter().find(|it| it.0 == role)?.1.iter().find_map(|path| at(path)),
+        }
+    }
+
+    /// Reads the records of one file.
+    pub(super) fn read(
+        &self,
+        text: impl BufRead,
+        file: usize,
+        records: &mut Vec<Record>,
+    ) -> Result<(), Fault> {
+        objects(text, &mut |line, text| {
+            let json = serde_json::from_str(text).map_err(|it| not_parsed(line, "record", &it))?;
+            records.push(self.record(&json, file, line).map_err(|reason| faulty(line, reason))?);
+            Ok(())
+        })
+    }
+
+    fn record(&self, json: &Json, file: usize, line: usize) -> Result<Record, String> {
+        let find = |role| self.find(json, role).filter(|it| !it.is_null());
+        let form = |role| find(role).and_then(|it| AsEdn::deserialize(it).ok()).map(|it| it.0);
+        let says = |role, truth: bool| find(role).is_some_and(|it| *it == truth);
+        let function = self.function(find("f"))?;
+        let process = match form("process") {
+            None => file as u32,
+            Some(name) => name.name().parse().map_err(|_| lacks("process", "a number"))?,
+        };
+        let value = match (function.as_str(), form("value")) {
+            ("cas", pair @ Some(Form::Vector(_))) => pair,
+            ("cas", _) => {
+                Some(Form::Vector(["from", "to"].map(|it| form(it).unwrap_or(Form::Nil)).into()))
+            }
+            ("get" | "read" | "delete" | "dequeue" | "pop", _) => None,
+            (_, value) => value,
+        };
+        let result = match (function.as_str(), form("result")) {
+            (function, _) if SILENT.contains(&function) => None,
+            ("get" | "read", _) if says("exists", false) => None,
+            ("get" | "read", _) if self.is_unnamed(json) => return Err(lacks("result", "a value")),
+            ("get" | "read" | "dequeue" | "pop" | "add" | "remove" | "contains", it) => it,
+            (_, it) if says("ok", false) || it == Some(Form::Boolean(false)) => {
+                Some(Form::Boolean(false))
+            }
+            ("cas" | "release", _) | (_, Some(Form::Boolean(true))) => None,
+            (_, result) => result,
+        };
+        let invoked = find("call").and_then(time).ok_or_else(|| lacks("call", "a time"))?;
+        let returned = find("return").map(|it| time(it).ok_or_else(|| lacks("return", "a time")));
+        let is_known = |time: &i128| *time > 0 || *time >= invoked;
+        let returned = returned.transpose()?.filter(is_known).filter(|it| *it != NEVER);
+        if returned.is_some_and(|returned| returned < invoked) {
+            return Err("the call returns before it is made".to_owned());
+        }
+        let returned = returned.filter(|_| !says("unknown", true));
+        let (key, value) = (form("key"), value.unwrap_or(Form::Nil));
+        let (kind, labels) = (Kind::Invoke, Labels::default());
+        let invocation =
+            Event { line, process: Process::Other, kind, function, key, value, labels };
+        let returned = returned.map(|time| (time, result.unwrap_or(Form::Nil)));
+        Ok(Record { file, process, invocation, invoked, returned })
+    }
+
+    /// Whether the result is an object that has the value in some field of its own.
+    fn is_unnamed(&self, json: &Json) -> bool {
+        let result = self.find(json, "result").filter(|_| !self.paths.contains_key("result"));
+        result.is_some_and(|it| {
+            it.is_object()
+                && json.as_object().is_some_and(|all| all.values().any(|top| std::ptr::eq(top, it)))
+        })
+    }
+
+    fn function(&self, name: Option<&Json>) -> Result<String, String> {
+        let number = match name.ok_or_else(|| lacks("f", "a function"))? {
+            Json::String(name) => return Ok(name.to_lowercase()),
+            Json::Bool(truth) => Some(u64::from(*truth)),
+            other => other.as_u64(),
+        };
+        let name = number.and_then(|number| self.functions.get(number as usize));
+        let taken = "name the functions in their order, as in `--fields f=Input.Op:get/put/append`";
+        name.cloned().ok_or_else(|| format!("the function has a number without a name: {taken}"))
+    }
+}
+
+fn lacks(role: &str, what: &str) -> String {
+    format!(
+        "the record has no field for `{role}` that is {what}: name it with `--fields {role}=NAME`"
+    )
+}
+
+/// Times count in billionths, since some recorders write seconds with a fraction.
+const FINE: i128 = 1_000_000_000;
+
+/// The return of a call that has none.
+const NEVER: i128 = i64::MAX as i128 * FINE;
+
+fn time(json: &Json) -> Option<i128> {
+    let whole = json.as_i64().map(|time| i128::from(time) * FINE);
+    whole.or_else(|| Some(((json.as_f64()? * FINE as f64) as i128).min(NEVER)))
+}
+
+/// The events of all records in their order, each with its file.
+pub(super) fn events(mut records: Vec<Record>, notes: &mut Vec<String>) -> Vec<(usize, Event)> {
+    records.sort_by_key(|record| (record.invoked, record.returned.as_ref().map(|it| it.0)));
+    if overlap(&records) {
+        renumber(&mut records);
+        notes.push("Calls of one client overlap, so the processes are numbered anew.".to_owned());
+    }
+    let (mut events, mut last) = (Vec::new(), BTreeMap::new());
+    for Record { file, process, invocation, invoked, returned } in records {
+        let event = Event { process: Process::Client(process), ..invocation };
+        // At the same time, a call comes before the returns of others and after its client's own.
+        let own = last.get(&process).copied().unwrap_or((i128::MIN, 0));
+        let begins = (invoked, 0).max((own.0, own.1 + 1));
+        let (ends, kind, value) = match returned {
+            Some((time, value)) => ((time, 1).max((begins.0, begins.1 + 1)), Kind::Ok, value),
+            None => (begins, Kind::Info, Form::Nil),
+        };
+        last.insert(process, ends);
+        let end = Event { kind, value, ..event.clone() };
+        events.extend([(begins, file, event), (ends, file, end)]);
+    }
+    events.sort_by_key(|(place, ..)| *place);
+    let is_whole = events.iter().all(|((time, _), ..)| time % FINE == 0 && *time >= 0);
+    let timed = |((time, _), file, mut event): ((i128, u32), usize, Event)| {
+        event.labels.time = is_whole.then_some((time / FINE) as u64);
+        (file, event)
+    };
+    events.into_iter().map(timed).collect()
+}
+
+fn overlap(records: &[Record]) -> bool {
+    let mut busy = BTreeMap::new();
+    records.iter().any(|record| {
+        let until = record.returned.as_ref().map_or(record.invoked, |it| it.0);
+        busy.insert(record.process, until).is_some_and(|until| until > record.invoked)
+    })
+}
+
+/// Gives each call to a process that is idle.
+fn renumber(records: &mut [Record]) {
+    let mut busy: BTreeSet<(i128, u32)> = BTreeSet::new();
+    for record in records {
+        let idle = busy.first().copied().filter(|(until, _)| *until < record.invoked);
+        record.process = idle.map_or(busy.len() as u32, |(_, process)| process);
+        idle.inspect(|idle| _ = busy.remove(idle));
+        busy.insert((record.returned.as_ref().map_or(record.invoked, |it| it.0), record.process));
+    }
+}

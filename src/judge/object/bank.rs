@@ -1,0 +1,81 @@
+//! The bank: transfers move money between accounts, and a read returns all balances.
+//!
+//! Their sum stays the same. A history seldom says what the accounts had at first, so the first
+//! read that takes effect decides it. A balance may be negative: a transfer that was refused has
+//! failed.
+
+use std::collections::BTreeMap;
+use std::marker::PhantomData;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Object, Shortcut, Value};
+use crate::history::Call;
+
+/// A bank whose accounts have names of this type.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Bank<A>(PhantomData<A>);
+
+/// The balances that are not 0, in the order of their accounts.
+pub type Balances<A> = Vec<(A, i64)>;
+
+/// The operations.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum Op<A> {
+    /// Moves an amount from the first account to the second.
+    Transfer(A, A, i64),
+    /// Returns the balances. It names them once its response is known.
+    Read(Option<Balances<A>>),
+}
+
+/// The sum of some balances.
+pub fn sum<A>(balances: &Balances<A>) -> i128 {
+    balances.iter().map(|(_, balance)| i128::from(*balance)).sum()
+}
+
+impl<A: Value> Object for Bank<A> {
+    /// The balances, from the first read on.
+    type State = Option<Balances<A>>;
+    type Op = Op<A>;
+    type Ret = Option<Balances<A>>;
+    type Held = A;
+
+    fn init(&self) -> Self::State {
+        None
+    }
+
+    fn apply(&self, state: &mut Self::State, op: &Op<A>) -> Self::Ret {
+        match (op, &mut *state) {
+            (Op::Read(seen), None) => state.clone_from(seen),
+            (Op::Transfer(from, to, amount), Some(balances)) => {
+                let mut all: BTreeMap<A, i64> = balances.drain(..).collect();
+                for (account, change) in [(from, amount.wrapping_neg()), (to, *amount)] {
+                    let balance = all.entry(account.clone()).or_default();
+                    *balance = balance.wrapping_add(change);
+                }
+                balances.extend(all.into_iter().filter(|(_, balance)| *balance != 0));
+            }
+            _ => (),
+        }
+        matches!(op, Op::Read(_)).then(|| state.clone())?
+    }
+
+    fn reads(&self, op: &Op<A>) -> bool {
+        *op == Op::Read(None)
+    }
+
+    fn state_in_words(state: &Self::State) -> String {
+        let words = |all: &Balances<A>| format!("{:?}", BTreeMap::from_iter(all.iter().cloned()));
+        state.as_ref().map_or("any balances".to_owned(), words)
+    }
+
+    fn shortcut(&self, calls: &[&Call<Op<A>, Self::Ret>]) -> Option<Shortcut> {
+        let sums = calls.iter().enumerate();
+        let mut sums =
+            sums.filter_map(|(place, call)| Some((place, sum(call.ret.as_ref()?.as_ref()?))));
+        let (first, one) = sums.next()?;
+        let (second, other) = sums.find(|(_, sum)| *sum != one)?;
+        let why = format!("The sum of all balances is {one} in one read, and {other} in another.");
+        Some(Shortcut::Contradiction(vec![first, second], why))
+    }
+}

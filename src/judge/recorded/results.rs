@@ -1,0 +1,202 @@
+//! The result of one model or measure for a whole history, whose keys are judged one by one.
+//!
+//! The worst verdict counts. A key whose initial value is unknown satisfies a model if it does so
+//! for one of them.
+
+use std::time::Instant;
+
+use crate::calls::Calls;
+use crate::judgement::{CoreCall, MeasureResult, ModelResult, NO_TIME, Order};
+use crate::limit;
+use crate::model::Model;
+use crate::report::profile::Profile;
+use crate::staleness::{Amount, Measure};
+use crate::subject::Subject;
+use crate::verdict::Verdict;
+
+pub(super) fn out_of_time(measure: &Measure) -> Amount {
+    Amount::Unknown { at_least: measure.least, at_most: None, why: NO_TIME.to_owned() }
+}
+
+/// The history of one key, or the whole history.
+pub(super) struct Part<'a> {
+    pub key: Option<String>,
+    /// The calls, once for each object that may have had them.
+    pub calls: Vec<Calls<'a>>,
+}
+
+pub(super) fn profile(models: &[ModelResult], numbers: &[MeasureResult]) -> Profile {
+    let found = models.iter().map(|result| (result.model, &result.verdict));
+    let applies = |result: &&MeasureResult| !matches!(result.amount, Amount::NotApplicable(_));
+    let numbers = numbers.iter().filter(applies);
+    let numbers = numbers.map(|result| format!("{}: {}", result.measure, result.amount));
+    Profile::of(&found.collect::<Vec<_>>(), numbers.collect())
+}
+
+/// Why nothing follows from a history that contradicts no model.
+const VACUOUS: &str = "vacuous: no call returned";
+
+fn none_returned(parts: &[Part<'_>]) -> bool {
+    let mut subjects = parts.iter().map(|part| part.calls[0].subject());
+    subjects.all(|subject| (0..subject.size()).all(|place| subject.span(place).returned.is_none()))
+}
+
+/// Judges the history of each key against a model, up to the first violation. Also returns the
+/// calls that the verdict is about, and the order of all calls if there is one.
+pub(super) fn result<'a, 'b>(
+    parts: &'b [Part<'a>],
+    model: &Model,
+    budget: u64,
+    until: Option<Instant>,
+) -> (ModelResult, &'b Calls<'a>, Option<Order>) {
+    let started = Instant::now();
+    let (mut total, mut about, mut orders) = (None, &parts[0].calls[0], Vec::new());
+    for part in parts {
+        let (mut verdict, calls) = judge_part(part, model, budget, until);
+        if let Verdict::Holds(witness) = &verdict {
+            orders.push((calls.subject(), witness.order.clone()));
+        }
+        if let Some(key) = &part.key {
+            verdict.concerns(key);
+        }
+        let rank = |verdict: &Verdict| match verdict {
+            Verdict::Holds(_) => 0,
+            Verdict::NotApplicable(_) => 1,
+            Verdict::Unknown(_) => 2,
+            Verdict::Violated(_) => 3,
+        };
+        if total.as_ref().is_none_or(|total| rank(total) < rank(&verdict)) {
+            (total, about) = (Some(verdict), calls);
+        }
+        if matches!(total, Some(Verdict::Violated(_))) {
+            break;
+        }
+    }
+    let mut verdict = total.expect("a history has a part");
+    match &mut verdict {
+        Verdict::Holds(_) if none_returned(parts) => {
+            verdict = Verdict::NotApplicable(VACUOUS.to_owned());
+        }
+        Verdict::Holds(witness) if parts[0].key.is_some() => {
+            witness.explanation = match parts.len() {
+                1 => "It holds for the only key.".into(),
+                keys => format!("It holds for each of {keys} keys.").into(),
+            };
+        }
+        _ => (),
+    }
+    let core = match &verdict {
+        Verdict::Violated(core) => shown(about.subject(), &core.calls, &core.free),
+        _ => Vec::new(),
+    };
+    let seconds = started.elapsed().as_secs_f64();
+    let order = matches!(verdict, Verdict::Holds(_)).then(|| merged(model, &orders)).flatten();
+    (ModelResult { model: model.name, verdict, core, seconds }, about, order)
+}
+
+/// One order of the calls of all keys. Only linearizability is local, so only its orders merge:
+/// each call takes effect when it and all before it on its key are invoked.
+fn merged(model: &Model, orders: &[(&dyn Subject, Vec<usize>)]) -> Option<Order> {
+    let (mut invocations, mut points) = (Vec::new(), Vec::new());
+    for (subject, order) in orders {
+        invocations.extend((0..subject.size()).map(|call| subject.span(call).invoked));
+        let mut moment = 0;
+        points.extend(order.iter().map(|call| subject.call(*call)).map(|call| {
+            moment = moment.max(call.invoked);
+            (moment, call.invoked, call.line)
+        }));
+    }
+    if points.is_empty() || orders.len() > 1 && model.name != "linearizable" {
+        return None;
+    }
+    points.sort_by_key(|point| point.0);
+    invocations.sort();
+    let number = |invoked| invocations.partition_point(|other| *other < invoked);
+    let (calls, lines) = match orders {
+        [(_, order)] => (order.clone(), points.iter().map(|it| it.2).collect()),
+        _ => points.into_iter().map(|(_, invoked, line)| (number(invoked), line)).unzip(),
+    };
+    Some(Order { model: model.name, calls, lines })
+}
+
+/// Judges the history of one key. It satisfies the model if it does so for some initial value.
+fn judge_part<'a, 'b>(
+    part: &'b Part<'a>,
+    model: &Model,
+    budget: u64,
+    until: Option<Instant>,
+) -> (Verdict, &'b Calls<'a>) {
+    let mut found: Option<(Verdict, &Calls<'_>)> = None;
+    for calls in &part.calls {
+        let is_late = limit::is_over(until);
+        let verdict = if is_late { Verdict::unknown(NO_TIME) } else { model.judge(calls, budget) };
+        let decides = matches!(verdict, Verdict::Holds(_) | Verdict::NotApplicable(_));
+        if decides || is_late {
+            return (verdict, calls);
+        }
+        let undecided = matches!(verdict, Verdict::Unknown(_));
+        if found.is_none() || undecided {
+            found = Some((verdict, calls));
+        }
+    }
+    let (mut verdict, calls) = found.expect("an object has an initial value");
+    if let (Verdict::Violated(core), true) = (&mut verdict, part.calls.len() > 1) {
+        let why = "Whatever the object held at first, there is a contradiction. This one remains \
+                   if no call saw that value.";
+        core.explanation.insert(0, why.to_owned());
+    }
+    (verdict, calls)
+}
+
+/// Measures the staleness of a history's reads: the largest number of all keys.
+pub(super) fn measured(
+    parts: &[Part<'_>],
+    measure: &Measure,
+    budget: u64,
+    until: Option<Instant>,
+) -> MeasureResult {
+    let started = Instant::now();
+    let mut total: Option<(Amount, Vec<CoreCall>)> = None;
+    for part in parts {
+        let is_late = limit::is_over(until);
+        let amount = match &part.calls[..] {
+            _ if is_late => out_of_time(measure),
+            [calls] => measure.of(calls, budget),
+            _ => {
+                let why = "the history does not say what the object held at first";
+                Amount::NotApplicable(why.to_owned())
+            }
+        };
+        let core = shown(part.calls[0].subject(), amount.core(), &[]);
+        total = Some(match total {
+            Some((before, core)) if before.covers(&amount) => (before.and(&amount), core),
+            Some((before, _)) => (amount.and(&before), core),
+            None => (amount, core),
+        });
+    }
+    let (mut amount, core) = total.expect("a history has a part");
+    if matches!(amount, Amount::Exactly { .. }) && none_returned(parts) {
+        amount = Amount::NotApplicable(VACUOUS.to_owned());
+    }
+    let seconds = started.elapsed().as_secs_f64();
+    MeasureResult { measure: measure.name, amount, core, seconds }
+}
+
+fn shown(subject: &dyn Subject, bound: &[usize], free: &[usize]) -> Vec<CoreCall> {
+    let bound = bound.iter().map(|index| (*index, false));
+    let mut calls: Vec<_> = bound.chain(free.iter().map(|index| (*index, true))).collect();
+    // In the order in which they were invoked.
+    calls.sort_unstable();
+    let shown = calls.into_iter().map(|(index, free)| {
+        let call = subject.shown(index);
+        CoreCall {
+            process: call.process,
+            op: call.op,
+            ret: call.ret.filter(|_| !free),
+            line: call.line,
+            return_line: call.return_line,
+            free,
+        }
+    });
+    shown.collect()
+}

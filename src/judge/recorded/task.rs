@@ -1,0 +1,311 @@
+//! One judgement from start to end: the files are read, the models asked, and the outputs written.
+//!
+//! Only the reading depends on the object's types. After each model, whoever waits is told what is
+//! known so far.
+
+use std::io::{self, Write};
+use std::sync::Mutex;
+use std::thread;
+use std::time::Instant;
+
+use super::hints::hints;
+use super::initial::{Initial, initial_values, missing_value};
+use super::request::{BUDGET, JudgeError, Request, UNLIMITED};
+use super::results::{Part, measured, out_of_time, profile, result};
+use crate::calls::Calls;
+use crate::history::edn::{Form, emit_str};
+use crate::history::export::to_jepsen_edn_with_keys;
+use crate::history::files::Files;
+use crate::history::import::{Import, Recorded, first_calls, name_holders, read_files};
+use crate::history::text::faulty;
+use crate::history::{History, Value};
+use crate::judgement::{Judgement, Meaning, MeasureResult};
+use crate::limit;
+use crate::model::{Model, Need, models};
+use crate::object::{AbstractOp, Object};
+use crate::search::Limits;
+use crate::spelling::hint;
+use crate::staleness::{MEASURES, Measure};
+use crate::subject::numbered::TimedOp;
+use crate::subject::{Subject, counted};
+use crate::transactions::{self, Judge, Keys};
+use crate::verdict::{Core, Verdict};
+
+pub(super) struct Task<'a> {
+    pub request: &'a Request,
+    pub files: Files,
+    /// The name of the object.
+    pub name: &'a str,
+    pub until: Option<Instant>,
+    pub known: &'a Mutex<Option<Judgement>>,
+}
+
+type Chosen = (Vec<&'static Model>, Vec<&'static Measure>);
+
+/// The models and measures with these names, each once.
+fn named(names: &[String]) -> Result<Chosen, JudgeError> {
+    let is_named = |name: &str| names.iter().any(|one| one == name || one == "all");
+    let known = || {
+        let models = models().iter().map(|model| &model.name);
+        models.chain(MEASURES.iter().map(|measure| &measure.name)).chain(&["all"])
+    };
+    if let Some(unknown) = names.iter().find(|name| known().all(|other| other != name)) {
+        let hint = hint(unknown, "models", known().copied());
+        return Err(JudgeError::UnknownModel(unknown.clone(), hint));
+    }
+    let models = models().iter().copied().filter(|model| is_named(model.name));
+    let measures = MEASURES.into_iter().filter(|measure| is_named(measure.name));
+    Ok((models.collect(), measures.collect()))
+}
+
+/// Writes a history in Jepsen's EDN.
+type WriteEdn<'a> = &'a dyn Fn(&mut dyn Write) -> io::Result<()>;
+
+/// Gives the objects that may have had a history.
+type ObjectsOf<'a, O> = &'a dyn Fn(&History<<O as Object>::Op, <O as Object>::Ret>) -> Vec<O>;
+
+/// What is known of a history after it is read.
+#[derive(Default)]
+struct Read {
+    notes: Vec<String>,
+    /// Whether its first calls lead to an initial state.
+    is_primed: bool,
+}
+
+impl Task<'_> {
+    /// Judges calls on an object that is no register.
+    pub fn judge<O: Import>(&self, object: &O) -> Result<Judgement, JudgeError> {
+        let objects: ObjectsOf<'_, O> = &|_| vec![object.clone()];
+        let refused = || JudgeError::NoInitialValue(self.name.to_owned());
+        match &self.request.options.initial {
+            None => self.judge_as::<O>(objects, None, &[]),
+            Some(Initial::Known(absent)) if self.name == "kv" && absent.entries().is_none() => {
+                self.judge_as::<O>(objects, Some(absent), &[])
+            }
+            Some(Initial::Known(state)) => {
+                self.judge_as::<O>(objects, None, &first_calls::<O>(state).ok_or_else(refused)?)
+            }
+            Some(Initial::Unknown) => Err(refused()),
+        }
+    }
+
+    /// Judges calls on a register, whose initial value may be unknown.
+    pub fn judge_memory<O: Import<Held = Value>>(
+        &self,
+        make: &dyn Fn(Value) -> O,
+    ) -> Result<Judgement, JudgeError> {
+        let values = |history: &History<O::Op, O::Ret>| match &self.request.options.initial {
+            None => vec![missing_value(&make(Value::Nil), history).unwrap_or(Value::Nil)],
+            Some(Initial::Known(value)) => vec![value.into()],
+            Some(Initial::Unknown) => initial_values(&make(Value::Nil), history),
+        };
+        self.judge_as::<O>(&|history| values(history).into_iter().map(make).collect(), None, &[])
+    }
+
+    /// Reads and judges a history. `objects` gives the objects that may have had it, a value that
+    /// is `absent` stands for none, and the `first` calls come before all others.
+    fn judge_as<O: Import>(
+        &self,
+        objects: ObjectsOf<'_, O>,
+        absent: Option<&Form>,
+        first: &[(O::Op, Option<O::Ret>)],
+    ) -> Result<Judgement, JudgeError> {
+        let (options, chosen) = (&self.request.options, named(&self.request.models)?);
+        let (mut reading, mut read) = (options.reading.clone(), Read::default());
+        if let (Some(Initial::Known(value)), true) =
+            (&options.initial, self.name.ends_with("register"))
+        {
+            reading.initial = Some(value.clone());
+        }
+        let mut recorded = read_files::<O>(&self.files, &reading, absent, &mut read.notes)?;
+        if self.name.starts_with("owned-") {
+            name_holders::<O>(&mut recorded.history, |call| call.session);
+        }
+        if recorded.keys.is_none() && first.is_empty() {
+            read.notes.extend(O::summary(recorded.history.calls()));
+        }
+        let whole = options.outputs.edn.is_some().then(|| recorded.clone());
+        let edn = |mut out: &mut dyn Write| match &whole {
+            Some(Recorded { history, keys }) => {
+                to_jepsen_edn_with_keys::<O>(history, keys.as_ref(), &mut out)
+            }
+            None => Ok(()),
+        };
+        let parts = recorded.split().map_err(|it| self.files.error(faulty(0, it.to_string())))?;
+        read.is_primed = !first.is_empty();
+        if read.is_primed {
+            let calls = counted(first.len(), "call", "calls");
+            read.notes.push(format!(
+                "The initial state counts as {calls} of one more process, before all others."
+            ));
+        }
+        let part = |(key, history): (_, History<_, _>)| {
+            let history = if first.is_empty() { history } else { history.after(first.to_vec()) };
+            (key, objects(&history), history)
+        };
+        let parts: Vec<(Option<Form>, _, _)> = parts.into_iter().map(part).collect();
+        let part = parts.iter().map(|(key, objects, history)| {
+            let calls = |object| {
+                self.limited(Calls::recorded(object, history, options.assumptions.clone()))
+            };
+            Part { key: key.as_ref().map(emit_str), calls: objects.iter().map(calls).collect() }
+        });
+        self.judge_parts(&part.collect::<Vec<_>>(), &chosen, read, &edn)
+    }
+
+    fn limited<'a>(&self, calls: Calls<'a>) -> Calls<'a> {
+        let threads = thread::available_parallelism().map_or(1, usize::from);
+        let calls = calls.threads(threads).until(self.until);
+        if self.request.memory.is_some() { calls.bytes(usize::MAX) } else { calls }
+    }
+
+    /// The budgets of the rounds in which so many models are judged.
+    fn budgets(&self, models: usize) -> Vec<u64> {
+        match (self.request.options.budget, models) {
+            (UNLIMITED, 1) => vec![UNLIMITED >> 4],
+            (UNLIMITED, _) => (0..6).map(|round| BUDGET << (4 * round)).collect(),
+            (budget, _) => vec![budget],
+        }
+    }
+
+    /// Judges the history of each key by itself.
+    fn judge_parts(
+        &self,
+        parts: &[Part<'_>],
+        (models, measures): &Chosen,
+        Read { notes, is_primed }: Read,
+        edn: WriteEdn<'_>,
+    ) -> Result<Judgement, JudgeError> {
+        let mut judgement = Judgement { notes, ..self.nothing_known(parts, models, measures) };
+        // The calls and the core of the strongest violated model.
+        let mut violated: Option<(&Calls<'_>, Core)> = None;
+        for (round, budget) in self.budgets(models.len() + measures.len()).into_iter().enumerate() {
+            let is_open =
+                |word: &str| word == "unknown" && (round == 0 || !limit::is_over(self.until));
+            for (at, model) in models.iter().enumerate() {
+                if !is_open(judgement.models[at].verdict.word()) {
+                    continue;
+                }
+                self.publish(&judgement);
+                let (mut result, calls, order) = result(parts, model, budget, self.until);
+                if let (Verdict::Violated(core), None) = (&result.verdict, &violated) {
+                    judgement.notes.extend(hints(self.name, calls.subject(), core));
+                    violated = Some((calls, core.clone()));
+                }
+                if is_primed
+                    && !model.needs.contains(&Need::Timing)
+                    && result.verdict.word() == "holds"
+                {
+                    let why = "without real time, only a register has an initial state";
+                    result.verdict = Verdict::NotApplicable(why.to_owned());
+                }
+                (judgement.models[at], judgement.order) = (result, judgement.order.or(order));
+            }
+            if round == 0 {
+                self.write(parts, &judgement, violated.as_ref(), edn)?;
+            }
+            for (at, measure) in measures.iter().enumerate() {
+                if is_open(judgement.numbers[at].amount.word()) {
+                    self.publish(&judgement);
+                    judgement.numbers[at] = measured(parts, measure, budget, self.until);
+                }
+            }
+            let Judgement { models, numbers, .. } = &judgement;
+            judgement.profile = (models.len() > 1).then(|| profile(models, numbers));
+        }
+        Ok(judgement)
+    }
+
+    /// Writes the requested outputs: those of the violated key, or else of the first one.
+    fn write(
+        &self,
+        parts: &[Part<'_>],
+        judgement: &Judgement,
+        violated: Option<&(&Calls<'_>, Core)>,
+        edn: WriteEdn<'_>,
+    ) -> Result<(), JudgeError> {
+        let none = (&parts[0].calls[0], Core::default());
+        let (calls, core) = violated.unwrap_or(&none);
+        let order = judgement.models.iter().find_map(|it| match &it.verdict {
+            Verdict::Holds(witness) if it.model == "linearizable" => Some(&witness.order[..]),
+            _ => None,
+        });
+        let partial = core.stuck.as_ref().map(|stuck| &stuck.partial[..]);
+        let (shown, outputs) =
+            ((core, order.or(partial).unwrap_or_default()), &self.request.options.outputs);
+        Ok(outputs.write_with_order(&judgement.file, calls, &judgement.in_a_line(), shown, edn)?)
+    }
+
+    /// What is known before any model is judged.
+    fn nothing_known(
+        &self,
+        parts: &[Part<'_>],
+        models: &[&'static Model],
+        measures: &[&'static Measure],
+    ) -> Judgement {
+        let subjects = || parts.iter().map(|part| part.calls[0].subject());
+        let mut processes: Vec<u32> = subjects()
+            .flat_map(|subject| (0..subject.size()).map(|call| subject.span(call).process))
+            .collect();
+        processes.sort_unstable();
+        processes.dedup();
+        let meaning = |model: &&'static Model| {
+            let implies = model.implied().iter().map(|weaker| weaker.name).collect();
+            Meaning { model: model.name, about: model.about, implies }
+        };
+        let measure = |measure: &&'static Measure| MeasureResult {
+            measure: measure.name,
+            amount: out_of_time(measure),
+            core: Vec::new(),
+            seconds: 0.0,
+        };
+        Judgement {
+            operations: subjects().map(Subject::size).sum(),
+            processes: processes.len(),
+            keys: parts[0].key.is_some().then_some(parts.len()),
+            unknown_reads: subjects().map(unknown_reads).sum(),
+            numbers: measures.iter().map(measure).collect(),
+            ..Judgement::unknown(
+                &self.request.files[0],
+                self.name,
+                models.iter().map(meaning).collect(),
+            )
+        }
+    }
+
+    /// Reads and judges a history of transactions.
+    pub fn judge_transactions(&self, keys: Keys) -> Result<Judgement, JudgeError> {
+        let (options, mut notes) = (&self.request.options, Vec::new());
+        let models = transactions::report::named(&self.request.models);
+        let models = models.map_err(|(name, hint)| JudgeError::UnknownModel(name, hint))?;
+        let mut history = transactions::History::of_files(&self.files, keys, &mut notes)?;
+        match &options.initial {
+            Some(Initial::Known(value)) if keys == Keys::Registers => history.begin_with(value),
+            Some(_) => return Err(JudgeError::NoInitialValue(self.name.to_owned())),
+            None => (),
+        }
+        if options.assumptions.untimed {
+            history.untimed();
+        }
+        let mut judgement = Judgement { notes, ..history.nothing_known(self.name, &models) };
+        self.publish(&judgement);
+        let judge =
+            Judge::new(&history, Limits { until: self.until, ..Limits::steps(options.budget) })?;
+        history.judge_all(judge, &mut judgement, &|known| self.publish(known));
+        history.write(&options.outputs, &judgement)?;
+        Ok(judgement)
+    }
+
+    /// Shares what is known so far with whoever waits for it.
+    fn publish(&self, judgement: &Judgement) {
+        if self.until.is_some() || self.request.memory.is_some() {
+            *self.known.lock().expect("nobody panics with the lock") = Some(judgement.clone());
+        }
+    }
+}
+
+/// How many reads returned without a known value.
+fn unknown_reads(subject: &dyn Subject) -> usize {
+    let is_unknown = |call: &&TimedOp| matches!(call.op, AbstractOp::Read(None)) && !call.open();
+    subject.numbered().calls.iter().filter(is_unknown).count()
+}

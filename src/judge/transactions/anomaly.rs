@@ -1,0 +1,180 @@
+//! Anomalies by their usual names, and in words.
+//!
+//! A cycle is named by its dependencies, as Adya (1999) and Elle do. G0 has only writes, and G1c
+//! also reads from them. G-single has one read that missed a write, G-nonadjacent several of which
+//! none follows another, and G2-item any. `-process` or `-realtime` says that it needs that order.
+
+use serde::Serialize;
+
+use super::graph::{Link, Why};
+use super::history::{History, Keys};
+use crate::subject::NONE;
+
+/// What violates a model.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Anomaly {
+    /// Its name, such as `G-single`.
+    pub name: String,
+    /// The name of its special form, such as `write-skew`.
+    pub known_as: Option<&'static str>,
+    /// What it is, in a sentence.
+    pub about: String,
+    /// The transactions T1, T2 and so on.
+    pub transactions: Vec<Member>,
+    /// Why each of them comes before the next, and the last before the first. Empty if the anomaly
+    /// is no cycle.
+    pub cycle: Vec<Dependency>,
+}
+
+/// A transaction of an anomaly.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Member {
+    /// What the words call it.
+    pub name: String,
+    /// Its process, or session.
+    pub process: u32,
+    /// What it read and wrote.
+    pub steps: String,
+    /// The line of its invocation.
+    pub line: Option<usize>,
+    /// The line of its end.
+    pub return_line: Option<usize>,
+    #[serde(skip)]
+    pub(super) number: u32,
+}
+
+/// One transaction has to come before another.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Dependency {
+    /// The earlier one.
+    pub before: String,
+    /// The later one.
+    pub after: String,
+    /// `ww`, `wr`, `rw`, `process` or `realtime`.
+    pub kind: &'static str,
+    /// The key, for the first three kinds.
+    pub key: Option<String>,
+    /// The reason in words.
+    pub why: String,
+}
+
+const UNRECORDED: &str = " The order of these writes is not recorded, but every other order has a \
+                          forbidden cycle, too.";
+
+impl Anomaly {
+    pub(super) fn among(history: &History, name: &str, members: &[u32], about: String) -> Anomaly {
+        let member = |(n, &number): (usize, &u32)| {
+            let it = &history.transactions[number as usize];
+            let (name, steps) = (format!("T{}", n + 1), history.words(number));
+            Member {
+                name,
+                process: it.process,
+                steps,
+                line: it.line,
+                return_line: it.return_line,
+                number,
+            }
+        };
+        let transactions = members.iter().enumerate().map(member).collect();
+        Anomaly {
+            name: name.to_owned(),
+            known_as: None,
+            about: about + ".",
+            transactions,
+            cycle: Vec::new(),
+        }
+    }
+
+    pub(super) fn of_cycle(history: &History, mut cycle: Vec<Link>) -> Anomaly {
+        // It begins with its first transaction that is not in the middle of a session's run.
+        let size = cycle.len();
+        let is_inner =
+            |at: usize| [at, at + size - 1].iter().all(|at| cycle[at % size].why == Why::Process);
+        let first = (0..size).min_by_key(|at| (is_inner(*at), cycle[*at].from)).unwrap_or(0);
+        cycle.rotate_left(first);
+        cycle.dedup_by(|next, link| {
+            let is_one = next.why == Why::Process && link.why == Why::Process;
+            link.to = if is_one { next.to } else { link.to };
+            is_one
+        });
+        let (name, about) = kind(&cycle);
+        let has = |why| cycle.iter().any(|link| link.why == why);
+        let suffix = if has(Why::Realtime) {
+            "-realtime"
+        } else if has(Why::Process) {
+            "-process"
+        } else {
+            ""
+        };
+        let members = Vec::from_iter(cycle.iter().map(|link| link.from));
+        let mut anomaly =
+            Anomaly::among(history, &format!("{name}{suffix}"), &members, about.to_owned());
+        if cycle.iter().any(|link| link.assumed != NONE) {
+            anomaly.about += UNRECORDED;
+        }
+        anomaly.known_as = special_form(history, &cycle);
+        let names = |at: usize| [at, (at + 1) % cycle.len()].map(|at| format!("T{}", at + 1));
+        anomaly.cycle =
+            cycle.iter().enumerate().map(|(at, it)| dependency(history, it, names(at))).collect();
+        anomaly
+    }
+
+    /// Its names and what it is, and then each dependency.
+    pub fn sentences(&self) -> Vec<String> {
+        let also = self.known_as.map(|name| format!(" ({name})")).unwrap_or_default();
+        let cycle = self.cycle.iter().map(|it| format!("{}.", it.why));
+        [format!("{}{also}: {}", self.name, self.about)].into_iter().chain(cycle).collect()
+    }
+}
+
+fn kind(cycle: &[Link]) -> (&'static str, &'static str) {
+    let misses = |at: &usize| cycle[at % cycle.len()].why == Why::Rw;
+    let missing = Vec::from_iter((0..cycle.len()).filter(misses));
+    match missing.len() {
+        0 if cycle.iter().all(|link| link.why != Why::Wr) => ("G0", "a cycle of writes"),
+        0 => ("G1c", "information flows in a circle"),
+        1 => ("G-single", "a cycle in which one transaction missed a write"),
+        _ if missing.iter().any(|at| misses(&(at + 1))) => {
+            ("G2-item", "a cycle in which one transaction after another missed a write")
+        }
+        _ => ("G-nonadjacent", "a cycle in which transactions missed writes, no two in a row"),
+    }
+}
+
+fn special_form(history: &History, cycle: &[Link]) -> Option<&'static str> {
+    let count = |why| cycle.iter().filter(|link| link.why == why).count();
+    let is_one_key = cycle.iter().all(|link| link.key == cycle[0].key);
+    let all_write = cycle.iter().all(|link| history.written(link.from, link.key).next().is_some());
+    match (cycle.len(), count(Why::Rw), count(Why::Wr)) {
+        (_, 0, _) if is_one_key && all_write => Some("cyclic-versions"),
+        (_, 1.., 0) if is_one_key && all_write => Some("lost-update"),
+        (2, 1, 1) if is_one_key => Some("internal"),
+        (2, 1, 1) => Some("fractured-read"),
+        (2, 2, _) => Some("write-skew"),
+        (4, 2, 2) if kind(cycle).0 == "G-nonadjacent" => Some("long-fork"),
+        _ => None,
+    }
+}
+
+fn dependency(history: &History, link: &Link, [before, after]: [String; 2]) -> Dependency {
+    let key = (link.key != NONE).then(|| history.key_word(link.key));
+    let write = |by: u32, name: &str| {
+        let what = if history.kind == Keys::Lists { "append" } else { "write" };
+        let value = history.written(by, link.key).last().map(|value| history.word(value));
+        format!(
+            "{name}'s {what} of {} to {}",
+            value.unwrap_or_default(),
+            key.as_deref().unwrap_or_default()
+        )
+    };
+    let (kind, why) = match link.why {
+        Why::Ww => {
+            ("ww", format!("{} came after {}", write(link.to, &after), write(link.from, &before)))
+        }
+        Why::Wr => ("wr", format!("{after} saw {}", write(link.from, &before))),
+        Why::Rw => ("rw", format!("{before} did not see {}", write(link.to, &after))),
+        Why::Process => ("process", format!("their session ran {before} first")),
+        Why::Realtime | Why::Inner => ("realtime", format!("{before} ended before {after} began")),
+    };
+    Dependency { why: format!("{before} < {after}, because {why}"), before, after, kind, key }
+}

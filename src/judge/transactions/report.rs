@@ -1,0 +1,217 @@
+//! The findings about transactions as a [`Judgement`], a drawing and a page.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::time::Instant;
+
+use super::anomaly::Anomaly;
+use super::history::{History, Step};
+use super::judge::{Finding, Judge};
+use super::models::{MODELS, Model, model_named};
+use crate::calls::Calls;
+use crate::history::edn::Form;
+use crate::history::{self, Call, Outcome};
+use crate::judgement::{CoreCall, Judgement, Meaning, ModelResult, Order};
+use crate::memory::Assumptions;
+use crate::object::Object;
+use crate::reason::{DEPENDENCIES, Edge};
+use crate::report::outputs::{OutputError, Outputs};
+use crate::report::profile::Profile;
+use crate::spelling::hint;
+use crate::subject::Words;
+use crate::verdict::{Core, Verdict, Witness};
+
+/// The models with these names, each once; or an unknown name, and what may be meant.
+pub fn named(names: &[String]) -> Result<Vec<&'static Model>, (String, String)> {
+    let all: &'static [Model] = &MODELS;
+    if let Some(unknown) = names.iter().find(|it| *it != "all" && model_named(it).is_none()) {
+        let known = all.iter().map(|model| model.name).chain(["all"]);
+        return Err((unknown.clone(), hint(unknown, "models of transactions", known)));
+    }
+    let is_named = |model: &&Model| {
+        names.iter().any(|name| model_named(name).is_none_or(|it| it.name == model.name))
+    };
+    Ok(all.iter().filter(is_named).collect())
+}
+
+impl History {
+    /// Forgets when transactions began.
+    pub(crate) fn untimed(&mut self) {
+        self.transactions.iter_mut().for_each(|it| it.after = None);
+    }
+
+    /// A read of this value finds a register as it was at first.
+    pub(crate) fn begin_with(&mut self, value: &Form) {
+        let initial = self.name(value);
+        for step in &mut self.steps {
+            if let Step::Read(_, place) = step
+                && self.values[place.start as usize..place.end as usize] == [initial]
+            {
+                place.end = place.start;
+            }
+        }
+    }
+
+    /// What is known before any model is judged.
+    pub(crate) fn nothing_known(&self, object: &str, models: &[&'static Model]) -> Judgement {
+        let counted = || self.transactions.iter().filter(|it| it.outcome != Outcome::Failed);
+        let meaning = |model: &&'static Model| {
+            let weaker = models.iter().filter(|it| model.implies(it, self.is_of_sessions));
+            Meaning {
+                model: model.name,
+                about: model.about,
+                implies: weaker.map(|it| it.name).collect(),
+            }
+        };
+        Judgement {
+            operations: counted().count(),
+            processes: BTreeSet::from_iter(counted().map(|it| it.process)).len(),
+            ..Judgement::unknown(&self.file, object, models.iter().map(meaning).collect())
+        }
+    }
+
+    /// Judges one model after the other, and tells what is known after each.
+    pub(crate) fn judge_all(
+        &self,
+        mut judge: Judge<'_>,
+        judgement: &mut Judgement,
+        tell: &dyn Fn(&Judgement),
+    ) {
+        for at in 0..judgement.models.len() {
+            tell(judgement);
+            let (model, started) = (judgement.models[at].model, Instant::now());
+            let finding = judge.judge(model_named(model).expect("it was named"));
+            let (verdict, core) = self.verdict(&finding);
+            let seconds = started.elapsed().as_secs_f64();
+            match finding {
+                Finding::Holds(order) if !order.is_empty() && judgement.order.is_none() => {
+                    let calls = Vec::from_iter(order.into_iter().map(|it| it as usize));
+                    let lines = calls.iter().map(|it| self.transactions[*it].line).collect();
+                    judgement.order = Some(Order { model, calls, lines });
+                }
+                Finding::Violated(it) if !judgement.anomalies.contains(&it) => {
+                    judgement.anomalies.push(it)
+                }
+                _ => (),
+            }
+            judgement.models[at] = ModelResult { model, verdict, core, seconds };
+        }
+        let found = Vec::from_iter(judgement.models.iter().map(|it| (it.model, &it.verdict)));
+        let implies = |one: &str, other: &str| judgement.implies(one, other);
+        judgement.profile = (found.len() > 1).then(|| Profile::among(&found, &implies, &|_| false));
+    }
+
+    fn verdict(&self, finding: &Finding) -> (Verdict, Vec<CoreCall>) {
+        let verdict = match finding {
+            Finding::Holds(_) if self.with(Outcome::Ok).next().is_none() => {
+                Verdict::NotApplicable("vacuous: no transaction committed".to_owned())
+            }
+            Finding::Holds(order) => Verdict::Holds(Witness {
+                algorithm: DEPENDENCIES.into(),
+                explanation: "The writes have an order without a forbidden cycle.".into(),
+                order: order.iter().map(|it| *it as usize).collect(),
+            }),
+            Finding::Unknown => {
+                Verdict::unknown("the search for an order of the writes did not end")
+            }
+            Finding::NotApplicable => Verdict::NotApplicable(
+                "the history does not say when transactions began".to_owned(),
+            ),
+            Finding::Violated(anomaly) => {
+                let call = |it: &super::Member| CoreCall {
+                    process: it.process,
+                    op: format!("{} = {}", it.name, it.steps),
+                    ret: None,
+                    line: it.line,
+                    return_line: it.return_line,
+                    free: false,
+                };
+                let core = core(anomaly, &|it| it as usize);
+                return (Verdict::Violated(core), anomaly.transactions.iter().map(call).collect());
+            }
+        };
+        (verdict, Vec::new())
+    }
+
+    /// Writes the requested drawing and page, in which each transaction is a call.
+    pub(crate) fn write(
+        &self,
+        outputs: &Outputs,
+        judgement: &Judgement,
+    ) -> Result<(), OutputError> {
+        if outputs.svg.is_none() && outputs.html.is_none() && outputs.edn.is_none() {
+            return Ok(());
+        }
+        let (anomaly, mut calls) = (judgement.anomalies.first(), Vec::new());
+        for (it, transaction) in (0..).zip(&self.transactions) {
+            let member =
+                anomaly.and_then(|all| all.transactions.iter().find(|member| member.number == it));
+            let name = member.map(|it| format!("{} ", it.name)).unwrap_or_default();
+            let end = if transaction.outcome == Outcome::Failed { ", aborted" } else { "" };
+            // It is invoked just after the last one that has ended by then.
+            let invoked = 2 * u64::from(transaction.after.unwrap_or(it));
+            let call = Call::open(
+                transaction.process,
+                (it, format!("{name}{}{end}", self.words(it))),
+                invoked,
+            );
+            let returned =
+                (transaction.outcome != Outcome::Unknown).then_some(2 * u64::from(it) + 1);
+            calls.push(Call {
+                returned,
+                line: transaction.line,
+                return_line: transaction.return_line,
+                ..call
+            });
+        }
+        calls.sort_by_key(|call| call.invoked);
+        let mut places = vec![0; calls.len()];
+        calls.iter().enumerate().for_each(|(place, call)| places[call.op.0 as usize] = place);
+        let (core, history) = (
+            anomaly.map(|it| core(it, &|it| places[it as usize])),
+            history::History::of_recorded(calls),
+        );
+        let order = judgement.order.iter().flat_map(|it| &it.calls).map(|it| places[*it]);
+        let words: Words<Shown> = |_, op, _| (op.1.clone(), None);
+        let calls = Calls::worded(&Shown, &history, Assumptions::default(), words);
+        let edn = |_: &mut dyn io::Write| Err(io::Error::other("transactions are not exported"));
+        let shown = (&core.unwrap_or_default(), &Vec::from_iter(order)[..]);
+        outputs.write_with_order(&self.file, &calls, &judgement.in_a_line(), shown, &edn)
+    }
+}
+
+/// An anomaly as a core, whose calls have these places.
+fn core(anomaly: &Anomaly, place: &dyn Fn(u32) -> usize) -> Core {
+    let calls = Vec::from_iter(anomaly.transactions.iter().map(|it| place(it.number)));
+    let edge = |(at, it): (usize, &super::Dependency)| {
+        let (before, after) = (Some(calls[at]), Some(calls[(at + 1) % calls.len()]));
+        Edge { before, after, why: it.why.clone(), cycle: true }
+    };
+    let cycle = anomaly.cycle.iter().enumerate().map(edge).collect();
+    Core {
+        algorithm: DEPENDENCIES.into(),
+        explanation: anomaly.sentences(),
+        cycle,
+        calls,
+        ..Core::default()
+    }
+}
+
+/// Transactions as calls that are only shown: each has its number and its words.
+#[derive(Clone, Debug)]
+struct Shown;
+
+impl Object for Shown {
+    type State = ();
+    type Op = (u32, String);
+    type Ret = ();
+    type Held = ();
+
+    fn init(&self) {}
+
+    fn apply(&self, (): &mut (), _: &Self::Op) {}
+
+    fn reads(&self, _: &Self::Op) -> bool {
+        true
+    }
+}
