@@ -17,6 +17,7 @@ mod reducing;
 mod refining;
 mod regressions;
 mod resting;
+mod scale;
 mod shrinking;
 mod simulating;
 mod spaces;

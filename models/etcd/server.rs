@@ -162,7 +162,8 @@ impl Server {
 pub(super) type Waiting = BTreeMap<NodeId, (CallId, Question)>;
 
 impl Question {
-    /// A client waits for one thing. A late question of a cancelled call does not replace a new one.
+    /// A client waits for one thing. A late question of a cancelled call does not replace a new
+    /// one.
     pub(super) fn enqueue(mut self, id: CallId, store: &Store, waiting: &mut Waiting) {
         if let Question::AwaitEvent(watch) = &mut self
             && watch.start_revision == 0

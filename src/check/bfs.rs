@@ -12,6 +12,7 @@
 //! threads. So none of it counts, and the reason says from which depth on.
 
 use std::collections::HashSet;
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, OnceLock};
 
@@ -102,8 +103,16 @@ pub struct Found {
     pub ahead: Vec<Vec<u8>>,
 }
 
+impl Found {
+    /// Adds the findings of other states.
+    pub fn extend(&mut self, more: Found) {
+        self.here.extend(more.here);
+        self.ahead.extend(more.ahead);
+    }
+}
+
 /// The counts of a search.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Counts {
     /// Distinct states.
     pub states: usize,
@@ -134,7 +143,7 @@ pub struct Bfs {
 }
 
 /// States of one shard that are expanded in a row.
-struct Block {
+pub struct Block {
     shard: usize,
     /// Where their records begin and end.
     from: usize,
@@ -221,7 +230,16 @@ impl<'a> Keep<'a> {
 impl Bfs {
     /// Starts with the first level: the initial states.
     pub fn new(options: CheckOptions, starts: impl IntoIterator<Item = Vec<u8>>) -> Self {
-        let store = Store::new(options.threads, options.fingerprints);
+        Bfs::spilling(options, None, starts)
+    }
+
+    /// The same with a folder for its states.
+    fn spilling(
+        options: CheckOptions,
+        folder: Option<PathBuf>,
+        starts: impl IntoIterator<Item = Vec<u8>>,
+    ) -> Self {
+        let store = Store::new(options.threads, options.fingerprints, folder);
         let mut bfs = Bfs {
             ends: vec![store.ends()],
             store,
@@ -238,14 +256,20 @@ impl Bfs {
         let mut keep = Keep::new(&bfs);
         starts.into_iter().for_each(|record| keep.take(&record, ()));
         keep.finish();
+        bfs.end_level();
         bfs.go_on();
         bfs
     }
 
     /// Forgets all states, and starts with these. What was audited still counts.
-    pub fn begin(&mut self, options: CheckOptions, starts: impl IntoIterator<Item = Vec<u8>>) {
+    pub fn begin(
+        &mut self,
+        options: CheckOptions,
+        folder: Option<PathBuf>,
+        starts: impl IntoIterator<Item = Vec<u8>>,
+    ) {
         let audited_first = self.audited_first.saturating_sub(self.met().transitions);
-        *self = Bfs { audited_first, ..Bfs::new(options, starts) };
+        *self = Bfs { audited_first, ..Bfs::spilling(options, folder, starts) };
     }
 
     /// Starts the next level with the new states.
@@ -255,7 +279,8 @@ impl Bfs {
         self.before = self.met();
     }
 
-    fn met(&self) -> Counts {
+    /// The counts so far, with those of a level that is not whole.
+    pub fn met(&self) -> Counts {
         let transitions = self.met.load(Ordering::Relaxed);
         Counts { states: self.store.states(), transitions }
     }
@@ -270,7 +295,8 @@ impl Bfs {
         self.ends.len() - 1
     }
 
-    fn is_too_deep(&self) -> bool {
+    /// Whether the last level is not to be expanded.
+    pub fn is_too_deep(&self) -> bool {
         self.options.depth_max.is_some_and(|deepest| self.depth() >= deepest)
     }
 
@@ -284,9 +310,47 @@ impl Bfs {
         if self.is_too_deep() {
             return Found::default();
         }
-        let [.., begins, ends] = &self.ends[..] else { unreachable!("there is a level") };
-        let bytes = ends.iter().sum::<usize>() - begins.iter().sum::<usize>();
-        let blocks = self.blocks();
+        let found = self.expand_blocks(workers, &self.blocks());
+        self.end_level();
+        found
+    }
+
+    /// Says that all successors of the last level are added.
+    pub fn end_level(&self) {
+        if !self.has_stopped() {
+            self.store.settle();
+        }
+        self.store.failure().into_iter().for_each(|why| self.stop_at(why));
+    }
+
+    /// Adds states to the next level that were found elsewhere. They count as no transitions.
+    pub fn add(&self, each: impl FnOnce(&mut dyn FnMut(&[u8]))) {
+        let mut keep = Keep::new(self);
+        each(&mut |record| {
+            keep.take(record, ());
+            keep.met = 0;
+        });
+        keep.report();
+        keep.finish();
+    }
+
+    /// Counts transitions whose states are kept elsewhere.
+    pub fn count(&self, transitions: usize) {
+        self.met.fetch_add(transitions, Ordering::Relaxed);
+    }
+
+    /// The records of the states that the last level has led to.
+    pub fn newest(&self) -> Vec<u8> {
+        let bounds = self.ends.last().expect("there is a level").iter().zip(self.store.ends());
+        bounds.enumerate().fold(Vec::new(), |mut all, (shard, (begin, end))| {
+            all.extend_from_slice(&self.store.shard(shard).records(*begin, end));
+            all
+        })
+    }
+
+    /// Expands some blocks of the last level.
+    pub fn expand_blocks<W: Worker>(&self, workers: &mut [W], blocks: &[Block]) -> Found {
+        let bytes: usize = blocks.iter().map(|block| block.to - block.from).sum();
         let next = AtomicUsize::new(0);
         let work = |worker: &mut W| {
             let mut keep = Keep::new(self);
@@ -304,8 +368,7 @@ impl Bfs {
             running.into_iter().map(|thread| thread.join().expect("no worker panics")).collect()
         });
         founds.into_iter().fold(Found::default(), |mut all, found| {
-            all.here.extend(found.here);
-            all.ahead.extend(found.ahead);
+            all.extend(found);
             all
         })
     }
@@ -313,7 +376,7 @@ impl Bfs {
     /// The blocks of the last level, from all shards in turn. So states are expanded roughly in the
     /// order in which they were found. Neighbours are similar, and their cached results are still
     /// in the processor's cache.
-    fn blocks(&self) -> Vec<Block> {
+    pub fn blocks(&self) -> Vec<Block> {
         let mut turns = Vec::new();
         for (shard, end) in self.ends.last().expect("there is a level").iter().enumerate() {
             let (begins, asleep) = self.store.shard(shard).take_level();
@@ -342,8 +405,7 @@ impl Bfs {
             if self.is_sampled(block.from + end, keep.met)
                 && let Some(difference) = worker.audit(record)
             {
-                *self.impure.lock().expect("no thread panics with this") = Some(difference);
-                self.stop.store(true, Ordering::Relaxed);
+                self.distrust(difference);
             }
             if keep.met >= PATIENCE {
                 keep.report();
@@ -358,17 +420,43 @@ impl Bfs {
         end.is_multiple_of(AUDITED) || self.met.load(Ordering::Relaxed) + met < self.audited_first
     }
 
-    fn stop_at(&self, limit: String) {
+    /// Stops, because the model is not what it has to be.
+    pub fn distrust(&self, why: String) {
+        *self.impure.lock().expect("no thread panics with this") = Some(why);
+        self.stop.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether it has stopped within the last level.
+    pub fn has_stopped(&self) -> bool {
+        self.stop.load(Ordering::Relaxed)
+    }
+
+    /// Stops if so many transitions are too many, and says so.
+    pub fn stops_at(&self, transitions: usize) -> bool {
+        self.too_many(transitions).map(|limit| self.stop_at(limit)).is_some()
+    }
+
+    fn too_many(&self, transitions: usize) -> Option<String> {
+        let most = self.options.states_max.filter(|most| transitions >= *most)?;
+        Some(format!("it stopped at {most} states"))
+    }
+
+    /// Stops at a limit.
+    pub fn stop_at(&self, limit: String) {
         self.reached.get_or_init(|| limit);
         self.stop.store(true, Ordering::Relaxed);
     }
 
     /// The limit that is reached now, if any.
     fn limit(&self) -> Option<String> {
-        let CheckOptions { states_max, bytes_max, .. } = self.options;
-        let met = self.met.load(Ordering::Relaxed);
-        if let Some(most) = states_max.filter(|most| met >= *most) {
-            return Some(format!("it stopped at {most} states"));
+        if let Some(limit) = self.too_many(self.met.load(Ordering::Relaxed)) {
+            return Some(limit);
+        }
+        let bytes_max = self.options.bytes_max;
+        let is_short = |bytes| process::within_budget(bytes_max, 2 * bytes).is_err();
+        self.store.spill_if(|bytes| !process::interrupted() && is_short(bytes));
+        if let Some(failure) = self.store.failure() {
+            return Some(failure);
         }
         if self.store.is_full() {
             return Some("it stopped because its tables are full".to_owned());
@@ -404,7 +492,7 @@ impl Bfs {
         let [.., begins, ends] = &self.ends[..] else { unreachable!("there is a level") };
         let shards = begins.iter().zip(ends).enumerate();
         let links = shards.filter_map(|(shard, (begin, end))| {
-            worker.busiest_link(self.store.shard(shard).records(*begin, *end))
+            worker.busiest_link(&self.store.shard(shard).records(*begin, *end))
         });
         let (node, growth) = worker.most_varied();
         match links.max() {
@@ -414,6 +502,11 @@ impl Bfs {
             _ if growth.count < 2 => String::new(),
             _ => format!("; {node} has the most states, {growth}"),
         }
+    }
+
+    /// Says that another process has not expanded its part of the last level.
+    pub fn cut(&mut self) {
+        self.is_cut = true;
     }
 
     /// Whether the last level was expanded completely.
@@ -437,15 +530,18 @@ impl Bfs {
 
     /// The actions of the first of the shortest paths to one of these states of one level. `steps`
     /// lists the actions of a state with their successors, or the starts for `None`. The result is
-    /// `None` if the path can't be replayed, because the model is not deterministic.
+    /// `None` if the path can't be replayed, because the model is not deterministic. `union` adds
+    /// to some states of a level those of other processes.
     pub fn shortest<T, A, I: IntoIterator<Item = (A, T)>>(
         &self,
         worker: &mut impl Worker,
         goals: (usize, HashSet<Vec<u8>>),
         steps: impl Fn(Option<&T>) -> I,
         mut record_of: impl FnMut(&T) -> Vec<u8>,
+        union: &mut dyn FnMut(HashSet<Vec<u8>>) -> HashSet<Vec<u8>>,
     ) -> Option<Vec<A>> {
-        let (mut levels, mut path, mut here) = (self.levels_to(worker, goals), Vec::new(), None);
+        let (mut levels, mut path, mut here) =
+            (self.levels_to(worker, goals, union), Vec::new(), None);
         while let Some(level) = levels.pop() {
             let stays = |(_, next): &(A, T)| level.contains(&record_of(next));
             let (action, next) = steps(here.as_ref()).into_iter().find(stays)?;
@@ -460,6 +556,7 @@ impl Bfs {
         &self,
         worker: &mut impl Worker,
         (last, goals): (usize, HashSet<Vec<u8>>),
+        union: &mut dyn FnMut(HashSet<Vec<u8>>) -> HashSet<Vec<u8>>,
     ) -> Vec<HashSet<Vec<u8>>> {
         let mut levels = vec![goals];
         for level in self.ends[..=last].windows(2).rev() {
@@ -478,7 +575,7 @@ impl Bfs {
                     begin = end;
                 }
             }
-            levels.push(here);
+            levels.push(union(here));
         }
         levels
     }

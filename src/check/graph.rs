@@ -96,7 +96,9 @@ impl<'a> Graph<'a> {
         store: &'a Store,
         options: CheckOptions,
     ) -> Result<Self, String> {
-        if store.ends().iter().any(|end| u32::try_from(*end).is_err()) {
+        if store.is_spilled() {
+            return Err("that needs all states in memory, and they are on disk".to_owned());
+        } else if store.ends().iter().any(|end| u32::try_from(*end).is_err()) {
             return Err("there are too many states to look for cycles".to_owned());
         }
         let interner = shared.interner();
@@ -182,7 +184,7 @@ impl<'a> Graph<'a> {
         let (mut first, mut vector) = (0, StateVector::default());
         for (shard, end) in self.store.ends().into_iter().enumerate() {
             let shard = self.store.shard(shard);
-            let records = shard.records(0, end);
+            let records = &*shard.records(0, end);
             let (mut begins, mut begin) = (Vec::new(), 0);
             while begin < records.len() {
                 begins.push(begin as u32);

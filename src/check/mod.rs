@@ -20,6 +20,8 @@
 //! interchangeable names (`symmetry`). Partial-order reduction takes independent steps in one order
 //! only (`sleep`).
 //!
+//! A search can go beyond the memory of one process ([`scale`], `spill`).
+//!
 //! The interner follows SPIN's COLLAPSE compression (Holzmann, 1997), and the cache follows
 //! LTSmin's transition cache. The closest published work is Guerraoui and Yabandeh, "Model Checking
 //! a Networked System Without the Network" (2011).
@@ -42,10 +44,12 @@ mod lasso;
 mod names;
 mod records;
 pub mod reduce;
+pub mod scale;
 mod search;
 mod shared;
 pub(crate) mod sleep;
 pub mod space;
+mod spill;
 pub(crate) mod stages;
 mod steps;
 pub(crate) mod store;
@@ -126,6 +130,17 @@ impl CheckOptions {
     pub fn full() -> Self {
         CheckOptions { reduce: Reduce::None, ..CheckOptions::default() }
     }
+
+    /// The option that works only in the memory of one process, if it has one.
+    pub fn refuses_scale(&self) -> Option<&'static str> {
+        let refused = [
+            (self.search != Search::Compact, "an engine of stateright"),
+            (self.fingerprints, "a search by fingerprints"),
+            (self.reduce.symmetry(), "the reduction `symmetry`"),
+            (self.reduce.order(), "the reduction `order`"),
+        ];
+        refused.into_iter().find_map(|(is_there, name)| is_there.then_some(name))
+    }
 }
 
 /// The verdict of a search. As JSON it has the keys `verdict`, `property` and `reason`.
@@ -183,6 +198,20 @@ pub struct CountedCopies {
 /// If the options name one of stateright's searches: `crate::stateright::check` runs those.
 pub fn check(instance: &Arc<Instance>, options: CheckOptions) -> Checked {
     stages::decided(instance, options, search)
+}
+
+/// The same with more than the memory of one process. Each process of a search calls this, and gets
+/// the same result.
+///
+/// # Panics
+/// If the options are [refused](CheckOptions::refuses_scale).
+pub fn check_with(
+    instance: &Arc<Instance>,
+    options: CheckOptions,
+    scale: &scale::Scale,
+) -> Checked {
+    assert_eq!(options.refuses_scale(), None, "this needs one process and its memory");
+    stages::decided(instance, options, |space, options| search::search_with(space, options, scale))
 }
 
 /// The result of a search.

@@ -6,12 +6,14 @@ use std::time::Instant;
 use crate::world::verify::{self, Violation};
 use crate::world::{Action, Time, World};
 
-use super::bfs::{Bfs, omission};
+use super::bfs::{Bfs, Counts, Found, omission};
 use super::cycles::Hurried;
 use super::dead::{Dead, Proof};
 use super::graph::{Graph, State};
 use super::lasso::{self, Lasso};
 use super::reduce::{InjectedBug, needs_every_message};
+use super::scale::link::Scale;
+use super::scale::team::{self, Team};
 use super::shared::Shared;
 use super::space::Space;
 use super::vector::StateVector;
@@ -29,6 +31,11 @@ struct Search<'a> {
     shared: &'a Shared,
     bfs: Bfs,
     workers: Vec<Worker<'a>>,
+    /// The other processes. All take the same way through the search, and decide together.
+    team: Team<'a>,
+    /// The counts of all of them, in the levels that count, and the number of these.
+    counts: Counts,
+    levels: usize,
     proof: Proof,
     /// The marks and judged histories of the levels that count.
     marks: BTreeSet<&'static str>,
@@ -52,9 +59,14 @@ struct Search<'a> {
 /// # Panics
 /// If the options name one of stateright's searches.
 pub fn search(space: &Space, options: CheckOptions) -> Checked {
+    search_with(space, options, &Scale::default())
+}
+
+/// The same with more than the memory of one process.
+pub(super) fn search_with(space: &Space, options: CheckOptions, scale: &Scale) -> Checked {
     assert_eq!(options.search, super::Search::Compact, "another engine's search");
     let begin = Instant::now();
-    let (mut found, has_dropped) = search_once(&Shared::new(space, options), options);
+    let (mut found, has_dropped) = search_once(&Shared::new(space, options), options, scale);
     let needs_all = |it: &Violation| needs_every_message(&space.instance, &it.property);
     let is_unsure = match &found {
         Some(found) => has_dropped && found.verdict.violation().is_some_and(needs_all),
@@ -63,7 +75,7 @@ pub fn search(space: &Space, options: CheckOptions) -> Checked {
     if is_unsure && options.injected_bug != InjectedBug::TrustsTheEnd {
         let mut shared = Shared::new(space, options);
         shared.reductions.drops_dead = false;
-        (found, _) = search_once(&shared, options);
+        (found, _) = search_once(&shared, options, scale);
     }
     // Fingerprints can't be traced back, so an exact search finds the violation again.
     let found =
@@ -73,13 +85,16 @@ pub fn search(space: &Space, options: CheckOptions) -> Checked {
 
 /// The result of one search, or `None` for a violation by fingerprint; and whether it has dropped
 /// dead messages.
-fn search_once(shared: &Shared, options: CheckOptions) -> (Option<Checked>, bool) {
+fn search_once(shared: &Shared, options: CheckOptions, scale: &Scale) -> (Option<Checked>, bool) {
     let starts: Vec<_> = shared.space.starts().map(|(world, _)| world).collect();
     let marks = starts.iter().flat_map(|world| world.waiting.marks.iter());
     let mut search = Search {
         shared,
         bfs: Bfs::new(CheckOptions { progress: false, ..options }, []),
         workers: (0..options.threads.max(1)).map(|_| Worker::new(shared)).collect(),
+        team: Team::new(scale, shared),
+        counts: Counts::default(),
+        levels: 0,
         proof: Proof::default(),
         marks: marks.map(|(_, mark)| mark.name).collect(),
         histories: 0,
@@ -90,35 +105,21 @@ fn search_once(shared: &Shared, options: CheckOptions) -> (Option<Checked>, bool
         starts,
         exhausted: false,
     };
-    let (verdict, mut goals) = search.run(options);
+    let (verdict, goals) = search.run(options);
     let has_dropped = search.proof.has_dropped;
     if options.fingerprints && !goals.is_empty() {
         return (None, has_dropped);
     }
-    let mut level = search.bfs.depth() - 1;
-    let (first, still) = search.standing_still();
-    if !still.is_empty() && (goals.is_empty() || first < level) {
-        (level, goals) = (first, still);
-    } else if first == level {
-        goals.extend(still);
-    }
-    let doubt = shared.property_checker.doubt().map(|reason| Verdict::Incomplete { reason });
-    let (verdict, trace, cycle) = match doubt.unwrap_or(verdict) {
-        _ if !goals.is_empty() => {
-            let goals = (level, goals);
-            search.violated(goals, |world| shared.property_checker.examine(world))
-        }
-        Verdict::Holds => search.whole_runs(options),
-        verdict => (verdict, Vec::new(), None),
-    };
-    let counts = search.bfs.counts();
+    let depth = search.bfs.depth();
+    let (verdict, trace, cycle) = search.conclusion(verdict, goals, options);
+    let counts = search.counts;
     let found = Checked {
         verdict,
         exhausted: search.exhausted,
         states: counts.states,
         transitions: counts.transitions,
         reduction: shared.reductions.result(search.represented, has_dropped),
-        depth: search.bfs.depth(),
+        depth,
         histories: search.histories,
         has_standing: search.has_standing,
         liveness: None,
@@ -131,30 +132,82 @@ fn search_once(shared: &Shared, options: CheckOptions) -> (Option<Checked>, bool
     (Some(found), has_dropped)
 }
 
+/// A verdict, the path to its violation, and the number of steps before the cycle.
+type Conclusion = (Verdict, Vec<Action>, Option<usize>);
+
+fn incomplete(reason: String) -> Conclusion {
+    (Verdict::Incomplete { reason }, Vec::new(), None)
+}
+
 impl Search<'_> {
+    /// What follows from the levels, of which the last may have violating states.
+    fn conclusion(
+        &mut self,
+        verdict: Verdict,
+        mut goals: HashSet<Vec<u8>>,
+        options: CheckOptions,
+    ) -> Conclusion {
+        let mut level = self.bfs.depth() - 1;
+        let (first, still) = self.standing_still();
+        if !still.is_empty() && (goals.is_empty() || first < level) {
+            (level, goals) = (first, still);
+        } else if first == level {
+            goals.extend(still);
+        }
+        let (checker, scale) = (&self.shared.property_checker, self.team.scale);
+        let conclusion = match self.doubt().map_or(verdict, |reason| Verdict::Incomplete { reason })
+        {
+            _ if !goals.is_empty() => self.violated((level, goals), |world| checker.examine(world)),
+            Verdict::Holds => self.whole_runs(options),
+            verdict => (verdict, Vec::new(), None),
+        };
+        let Some(why) = scale.failure() else { return conclusion };
+        self.exhausted = false;
+        incomplete(format!("{why}; the last whole level is {}", self.levels))
+    }
+
+    /// What some process could not decide about a state.
+    fn doubt(&self) -> Option<String> {
+        self.team.scale.all(self.shared.property_checker.doubt()).into_iter().flatten().min()
+    }
+
+    /// The reason to stop after the last level, or within it, in any process.
+    fn cut_short(&mut self, found: &mut Found) -> Option<String> {
+        let own = self.bfs.cut_short(&self.workers[0], found);
+        let all = self.team.scale.all((self.bfs.is_whole(), own));
+        let (is_whole, reason) =
+            all.into_iter().min_by_key(|it| it.0).expect("this process is one");
+        if !is_whole || self.team.scale.failure().is_some() {
+            self.bfs.cut();
+            *found = Found::default();
+        }
+        reason.or_else(|| self.team.scale.failure().cloned())
+    }
+
     /// Runs until there are no new states, a property is violated, or a limit stops the search.
     /// Returns the violating states of the last level.
     fn run(&mut self, options: CheckOptions) -> (Verdict, HashSet<Vec<u8>>) {
         let (mut suspects, by_fingerprint) = (self.begin(options), options.fingerprints);
         loop {
-            let mut found = self.bfs.expand(&mut self.workers);
-            let stopped = self.bfs.cut_short(&self.workers[0], &mut found);
+            let mut found = self.team.expand(&self.bfs, &mut self.workers);
+            let stopped = self.cut_short(&mut found);
             if self.bfs.is_whole() && !self.proves_dead() {
                 suspects = self.begin(options);
                 continue;
             }
             suspects.extend(found.here.into_iter().map(|(_, record)| record));
             let broken = self.broken(suspects);
+            let broken = self.team.union(broken);
             if self.bfs.is_whole() || !broken.is_empty() {
                 self.commit_counts();
             }
             if !broken.is_empty() {
                 return (Verdict::Holds, broken);
             }
-            if let Some(reason) = stopped.or_else(|| self.shared.property_checker.doubt()) {
+            if let Some(reason) = stopped.or_else(|| self.doubt()) {
                 return (Verdict::Incomplete { reason }, HashSet::new());
             }
-            if self.bfs.is_done() {
+            if !self.team.scale.all(self.bfs.is_done()).contains(&false) {
                 self.exhausted = !by_fingerprint && !self.gives_up;
                 return (self.in_the_end(by_fingerprint), HashSet::new());
             }
@@ -174,7 +227,8 @@ impl Search<'_> {
         let records = &mut self.workers[0].records;
         let starts: Vec<_> = self.starts.iter().map(|it| records.of(it)).collect();
         self.proof.has_dropped = records.dead.as_ref().is_some_and(|it| !it.claims.is_empty());
-        self.bfs.begin(options, starts.iter().cloned());
+        let starts = self.team.own(starts);
+        self.bfs.begin(options, self.team.scale.spill.clone(), starts.iter().cloned());
         self.commit_counts();
         starts
     }
@@ -189,12 +243,13 @@ impl Search<'_> {
                 self.proof.add_claim(self.shared, claim);
             }
         }
-        self.proof.holds(&mut self.workers[0].records.names, self.bfs.counts().transitions)
+        let transitions = self.team.scale.all(self.bfs.counts().transitions).into_iter().sum();
+        self.proof.holds(&mut self.workers[0].records.names, transitions)
     }
 
     /// The states in which no time can pass any more, of the first level that has one. The search
     /// may never end because of them.
-    fn standing_still(&self) -> (usize, HashSet<Vec<u8>>) {
+    fn standing_still(&mut self) -> (usize, HashSet<Vec<u8>>) {
         let mut hurried = Hurried::default();
         for (step, next) in self.workers.iter().flat_map(|worker| &worker.steps.learnt.hurried) {
             hurried.entry(*step).or_default().extend(next);
@@ -213,7 +268,7 @@ impl Search<'_> {
     }
 
     /// The states of a level in which no time can pass any more. `left` says how many are asked.
-    fn standing_at(&self, level: usize, left: &mut usize) -> HashSet<Vec<u8>> {
+    fn standing_at(&mut self, level: usize, left: &mut usize) -> HashSet<Vec<u8>> {
         let parts = self.shared.parts();
         let (mut vector, mut still) = (StateVector::default(), HashSet::new());
         for records in self.bfs.level(level) {
@@ -229,7 +284,7 @@ impl Search<'_> {
                 (begin, *left) = (end, left.saturating_sub(cost));
             }
         }
-        still
+        self.team.union(still)
     }
 
     /// Counts everything that was found so far.
@@ -237,19 +292,29 @@ impl Search<'_> {
         self.marks.extend(
             self.workers.iter().flat_map(|worker| worker.steps.learnt.marks.iter().copied()),
         );
-        self.histories = self.shared.property_checker.histories();
-        self.drops_resends = self.workers.iter().any(|worker| worker.copies.drops_resends);
-        self.has_standing |= self.workers.iter().any(|worker| worker.copies.has_stood);
-        self.gives_up = self.workers.iter().any(|worker| worker.copies.gives_up);
-        self.represented = (0, self.starts.len());
-        for (states, transitions) in self.workers.iter().map(|worker| worker.represented) {
+        let (workers, histories) = (&self.workers, self.shared.property_checker.histories());
+        let own = (self.bfs.counts(), team::represented(workers), team::copies(workers), histories);
+        let all = self.team.scale.all(own);
+        if self.team.scale.failure().is_some() {
+            return;
+        }
+        (self.counts, self.represented) = (Counts::default(), (0, self.starts.len()));
+        for (counts, (states, transitions), ..) in &all {
+            self.counts.states += counts.states;
+            self.counts.transitions += counts.transitions;
             self.represented = (self.represented.0 + states, self.represented.1 + transitions);
         }
+        let any = |n: usize| all.iter().any(|it| it.2[n]);
+        (self.drops_resends, self.gives_up) = (any(0), any(2));
+        self.has_standing |= any(1);
+        self.histories = all.iter().map(|it| it.3).max().unwrap_or(0);
+        self.levels = self.bfs.depth();
         self.shared.interner_mut().commit_counts();
     }
 
     fn in_the_end(&self, by_fingerprint: bool) -> Verdict {
-        let reason = match self.shared.property_checker.undecided() {
+        let undecided = self.team.scale.all(self.shared.property_checker.undecided());
+        let reason = match undecided.into_iter().max().unwrap_or(0) {
             0 if self.gives_up => stages::too_much_stands(),
             0 if by_fingerprint => format!(
                 "no explored state violates a property, but states may be missing, with a \
@@ -315,7 +380,8 @@ impl Search<'_> {
                 None => space.starts().map(|(world, start)| (start, world)).collect(),
             }
         };
-        self.bfs.shortest(&mut self.workers[0], goals, steps, |world| records.of(world))
+        let union = &mut |records| self.team.union(records);
+        self.bfs.shortest(&mut self.workers[0], goals, steps, |world| records.of(world), union)
     }
 
     /// Judges what no single state shows: the liveness properties, and that every call can be
@@ -327,6 +393,9 @@ impl Search<'_> {
         let may_get_stuck = self.may_get_stuck();
         if !has_liveness && !may_get_stuck {
             return (Verdict::Holds, Vec::new(), None);
+        }
+        if !self.team.is_alone() {
+            return self.by_the_first(options);
         }
         let store = &self.bfs.store;
         let graph = match Graph::of(self.shared, &mut self.workers[0], store, options) {
@@ -354,6 +423,34 @@ impl Search<'_> {
         let goals = stuck.iter().filter(|state| level(state) == first);
         let goals = goals.map(|state| graph.record(*state)).collect();
         self.violated((first, goals), |world| Some(verify::unanswered(world)))
+    }
+
+    /// Whole runs need all states in one memory. So the first process searches once more, alone,
+    /// and tells the others the path by the places of its steps.
+    fn by_the_first(&mut self, options: CheckOptions) -> Conclusion {
+        let (space, scale) = (&self.shared.space, self.team.scale);
+        self.bfs = Bfs::new(CheckOptions { progress: false, ..options }, []);
+        let own = (scale.place().0 == 0).then(|| {
+            let found =
+                search_once(self.shared, options, &Scale::default()).0.expect("it has states");
+            let verdict = match found.verdict {
+                Verdict::Incomplete { reason } if !found.exhausted => {
+                    let why = "every state was judged, but not what runs come to: in one process";
+                    Verdict::Incomplete { reason: format!("{why} {reason}") }
+                }
+                verdict => verdict,
+            };
+            let mut actions = found.trace.iter();
+            let places = space.walk(|steps| {
+                actions.next().and_then(|next| steps.iter().position(|it| it == next))
+            });
+            (verdict, Vec::from_iter(places.into_iter().map(|it| it.0)), found.cycle)
+        });
+        let Some((verdict, places, cycle)) = scale.all(own).swap_remove(0) else {
+            return incomplete("process 0 has not answered".to_owned());
+        };
+        let mut places = places.into_iter();
+        (verdict, space.walk(|_| places.next()).into_iter().map(|it| it.1).collect(), cycle)
     }
 
     /// Whether a call may stay open for ever although no state is a deadlock. That takes a cycle.

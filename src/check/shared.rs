@@ -1,5 +1,6 @@
 //! What all threads of a search share.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, RwLock, RwLockReadGuard, RwLockWriteGuard};
@@ -7,7 +8,7 @@ use std::sync::{Arc, OnceLock, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use crate::process;
 use crate::protocol::NodeId;
 use crate::world::verify::PropertyChecker;
-use crate::world::{Instance, Links, Part, World};
+use crate::world::{ActionKind, Instance, Links, Part, World};
 
 use super::CheckOptions;
 use super::interner::Interner;
@@ -17,6 +18,8 @@ use super::vector::{Order, StateVector};
 
 /// An edge of the graph has a bit for so many marks.
 pub const MARKS_MAX: usize = 16;
+
+thread_local!(static NAMINGS: Cell<usize> = const { Cell::new(0) });
 
 /// The data that all workers share.
 pub struct Shared {
@@ -72,7 +75,18 @@ impl Shared {
 
     /// The same, to add some.
     pub fn interner_mut(&self) -> RwLockWriteGuard<'_, Interner> {
+        NAMINGS.set(NAMINGS.get() + 1);
         self.interner.write().expect("no thread panics with names")
+    }
+
+    /// How often this thread has asked for names that it did not know.
+    pub fn namings(&self) -> usize {
+        NAMINGS.get()
+    }
+
+    /// The number of a step that only takes messages away.
+    pub fn number_of(&self, did: ActionKind) -> u32 {
+        self.interner.write().expect("no thread panics with names").number_of(did, &[])
     }
 
     /// The number of parts of a state.

@@ -9,16 +9,26 @@
 //!
 //! By fingerprint, a slot is the hash of a record, and only the records of the last two levels are
 //! kept. Two states with the same hash then count as one, and the second is lost.
+//!
+//! With a folder, the shards can go to disk: see `spill`.
 
+use std::borrow::Cow;
+use std::cell::OnceCell;
 use std::hint::{black_box, select_unpredictable};
+use std::io;
+use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard};
 
 use crate::process::bytes_to_double;
 
 use super::sleep::SleepSet;
+use super::spill::Spilled;
 
 /// With several threads, the number of shards for each: enough that threads seldom wait.
 const SHARDS: usize = 4;
+
+/// The number of shards that may go to disk. One level of one of them has to fit into memory.
+const SPILLED: usize = 64;
 
 /// How many records of a shard are expanded in a row, before the next shard.
 pub const BLOCK: usize = 64;
@@ -58,11 +68,16 @@ pub struct Shard {
     blocks: Vec<usize>,
     /// For each state of the next level, where its record begins, and its sleep set.
     asleep: Vec<(usize, SleepSet)>,
+    /// All its records, once they are on disk; and why that has failed.
+    spilled: Option<Spilled>,
+    failure: OnceCell<io::Error>,
 }
 
 /// All states.
 pub struct Store {
     shards: Vec<Mutex<Shard>>,
+    /// Where they may go.
+    folder: Option<PathBuf>,
 }
 
 /// New states for one shard.
@@ -76,10 +91,40 @@ pub struct Batch {
 
 impl Store {
     /// An empty store for this many threads.
-    pub fn new(threads: usize, by_fingerprint: bool) -> Self {
+    pub fn new(threads: usize, by_fingerprint: bool, folder: Option<PathBuf>) -> Self {
         let shards = if threads > 1 { (SHARDS * threads).next_power_of_two() } else { 1 };
+        let shards = if folder.is_some() { shards.max(SPILLED) } else { shards };
         let shard = || Mutex::new(Shard { by_fingerprint, ..Shard::default() });
-        Store { shards: std::iter::repeat_with(shard).take(shards).collect() }
+        Store { shards: std::iter::repeat_with(shard).take(shards).collect(), folder }
+    }
+
+    /// Moves the shards to disk, if it has a folder, and their memory is not there once more.
+    pub fn spill_if(&self, is_short: impl FnOnce(u64) -> bool) {
+        let Some(folder) = &self.folder else { return };
+        let bytes = |shard: &Shard| 8 * shard.slots.len() + shard.records.capacity();
+        let bytes: usize = (0..self.shards()).map(|n| bytes(&self.shard(n))).sum();
+        if bytes > 0 && is_short(bytes as u64) {
+            (0..self.shards()).for_each(|n| self.shard(n).spill(folder));
+        }
+    }
+
+    /// Whether its states are on disk. Then single ones can't be looked up.
+    pub fn is_spilled(&self) -> bool {
+        self.shard(0).spilled.is_some()
+    }
+
+    /// Ends a level: on disk, only now is it known which of its successors are new.
+    pub fn settle(&self) {
+        (0..self.shards()).for_each(|n| self.shard(n).settle());
+    }
+
+    /// Why the disk has failed, if it has.
+    pub fn failure(&self) -> Option<String> {
+        let folder = self.folder.as_ref()?.display();
+        let failure = |n| {
+            self.shard(n).failure.get().map(|it| format!("{folder} can't keep the states: {it}"))
+        };
+        (0..self.shards()).find_map(failure)
     }
 
     /// Discards the records before these positions, if states are stored by fingerprint.
@@ -133,13 +178,44 @@ impl Store {
 
 impl Shard {
     /// The records between two positions.
-    pub fn records(&self, from: usize, to: usize) -> &[u8] {
-        &self.records[from - self.gone..to - self.gone]
+    pub fn records(&self, from: usize, to: usize) -> Cow<'_, [u8]> {
+        match &self.spilled {
+            None => self.records[from - self.gone..to - self.gone].into(),
+            Some(spilled) => self.or_fail(spilled.records(from, to)).unwrap_or_default().into(),
+        }
+    }
+
+    fn or_fail<T>(&self, result: io::Result<T>) -> Option<T> {
+        result.map_err(|error| self.failure.get_or_init(|| error)).ok()
+    }
+
+    fn spill(&mut self, folder: &Path) {
+        if self.spilled.is_some() || self.failure.get().is_some() {
+            return;
+        }
+        let mut begins =
+            Vec::from_iter(self.slots.iter().filter(|it| **it != 0).map(|it| begin_of(*it)));
+        begins.sort_unstable();
+        begins.push(self.records.len());
+        let records = begins.windows(2).map(|two| &self.records[two[0]..two[1]]);
+        self.spilled = self.or_fail(Spilled::new(folder, records));
+        if self.spilled.is_some() {
+            (self.gone, self.records, self.slots) = (self.end(), Vec::new(), Vec::new());
+        }
+    }
+
+    fn settle(&mut self) {
+        let lengths = self.spilled.as_mut().map(Spilled::settle);
+        for length in lengths.and_then(|it| self.or_fail(it)).unwrap_or_default() {
+            self.keep(&[]);
+            self.gone += length;
+        }
     }
 
     /// Fingerprints have no limit, because a slot has the whole hash.
     fn is_full(&self) -> bool {
-        let room = TAG as usize / 5 * 4 - FULL_BEFORE;
+        let room =
+            if self.spilled.is_some() { usize::MAX } else { TAG as usize / 5 * 4 - FULL_BEFORE };
         !self.by_fingerprint && (self.states > room || self.records.len() >> (BEGIN - 1) > 0)
     }
 
@@ -155,8 +231,16 @@ impl Shard {
 
     /// Adds the records that are new, and empties the batch.
     pub fn take(&mut self, batch: &mut Batch) {
-        self.look_ahead(batch);
         let mut from = 0;
+        if let Some(spilled) = &mut self.spilled {
+            let taken = batch.heads.iter().try_for_each(|(_, to)| {
+                spilled
+                    .take(&batch.records[std::mem::replace(&mut from, *to as usize)..*to as usize])
+            });
+            self.or_fail(taken);
+            return batch.clear();
+        }
+        self.look_ahead(batch);
         for (n, (hash, to)) in batch.heads.drain(..).enumerate() {
             let place = self.insert(hash, &batch.records[from..to as usize]);
             if let (Some(place), Some(asleep)) = (place, batch.asleep.get(n)) {
@@ -339,7 +423,7 @@ mod tests {
 
     #[test]
     fn the_blocks_of_a_level_have_its_states_in_the_order_of_discovery() {
-        let store = Store::new(1, false);
+        let store = Store::new(1, false, None);
         let mut shard = store.shard(0);
         let mut begin = 0;
         for level in [0..100, 100..101, 101..101 + 2 * BLOCK as u64] {
@@ -351,7 +435,7 @@ mod tests {
             let blocks: Vec<_> = (0..states).step_by(BLOCK).map(|n| begin + 3 * n).collect();
             assert_eq!(shard.take_level().0, blocks);
             let first = shard.records(begin, begin + 3);
-            assert_eq!(first, [level.start as u8, (level.start >> 8) as u8, 7]);
+            assert_eq!(*first, [level.start as u8, (level.start >> 8) as u8, 7]);
             begin = shard.end();
         }
         assert_eq!(shard.states, 101 + 2 * BLOCK);

@@ -88,6 +88,13 @@ impl StateVector {
     }
 }
 
+/// The numbers of a record. The first are those of its parts.
+#[inline]
+pub fn parts_in(record: &[u8]) -> impl Iterator<Item = u32> {
+    let mut place = 0;
+    std::iter::from_fn(move || (place < record.len()).then(|| pull(record, &mut place)))
+}
+
 /// The most bytes of a number.
 const LONGEST: usize = 5;
 

@@ -165,6 +165,24 @@ impl<'a> Worker<'a> {
         }
     }
 
+    /// A number that grows whenever it learns something that is not in its caches.
+    pub fn lessons(&self) -> usize {
+        let claims = self.records.dead.as_ref().map_or(0, |dead| dead.claims.len());
+        self.shared.namings() + self.steps.learnt.steps.len() + claims
+    }
+
+    /// Counts what the workers of an earlier run have found.
+    pub fn adopt(
+        &mut self,
+        (states, transitions): (usize, usize),
+        [drops, stood, gives_up]: [bool; 3],
+    ) {
+        self.represented = (self.represented.0 + states, self.represented.1 + transitions);
+        self.copies.drops_resends |= drops;
+        self.copies.has_stood |= stood;
+        self.copies.gives_up |= gives_up;
+    }
+
     /// Takes the steps of a topic. `asleep` gives the sleep set after each.
     #[inline]
     fn take_all(
@@ -235,7 +253,7 @@ impl<'a> Worker<'a> {
     /// The same after a step that only takes messages away.
     fn hand_over_after(&mut self, did: ActionKind, sink: &mut impl Sink<Sort>) {
         let is_owed = self.shared.instance.liveness().next().is_some();
-        let number = if is_owed { self.shared.interner_mut().number_of(did, &[]) } else { 1 };
+        let number = if is_owed { self.shared.number_of(did) } else { 1 };
         self.hand_over(Sort { number, ..Sort::default() }, sink);
     }
 

@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::path::PathBuf;
 
 use clap::{ColorChoice, Parser, Subcommand};
+use serde::{Deserialize, Serialize};
 
 use crate::check::Search;
 use crate::check::reduce::Reduce;
@@ -67,6 +68,8 @@ pub enum Command {
     /// Checks every interleaving of one scenario's small world
     #[command(after_long_help = settings())]
     Check(Check),
+    /// Reports on the shards of `simulate` or `run`, as if one command had done all the work
+    Merge(Merge),
     /// Serves the web explorer
     Explore(Explore),
     /// Shows a run, step by step
@@ -106,12 +109,16 @@ pub struct Run {
     /// largest worlds, too, and runs more seeds on madsim; this takes much longer
     #[arg(long)]
     pub thorough: bool,
+    /// Does one of N parts of the work, counted from 0, and writes it for `merge`. With N alone,
+    /// the part is `JOB_COMPLETION_INDEX` or `SLURM_ARRAY_TASK_ID`
+    #[arg(long, value_name = "I/N", value_parser = Shard::parse)]
+    pub shard: Option<Shard>,
 }
 
 impl Default for Run {
     fn default() -> Self {
         let many = BatchArgs { globs: Vec::new(), out: None, jobs: cores(), json: false };
-        Run { many, seeds: 0..1000, cell_seeds: 200, thorough: false }
+        Run { many, seeds: 0..1000, cell_seeds: 200, thorough: false, shard: None }
     }
 }
 
@@ -149,6 +156,37 @@ impl BatchArgs {
 
 #[derive(Debug, clap::Args)]
 pub struct Simulate {
+    #[command(flatten)]
+    pub job: Seeds,
+    /// The number of threads; it does not change the results
+    #[arg(long, default_value_t = cores(), value_parser = threads)]
+    pub jobs: usize,
+    /// Stops at the first seed that fails
+    #[arg(long)]
+    pub until_failure: bool,
+    /// Saves the trace of the first seed that fails; without a file name, shrinks it and adds it to
+    /// the regression corpus
+    #[arg(long, value_name = "FILE", num_args = 0..=1)]
+    pub save: Option<Option<PathBuf>>,
+    /// Does one of N parts of the work, counted from 0, and writes it for `merge`. With N alone,
+    /// the part is `JOB_COMPLETION_INDEX` or `SLURM_ARRAY_TASK_ID`
+    #[arg(long, value_name = "I/N", value_parser = Shard::parse)]
+    #[arg(conflicts_with_all = ["until_failure", "save"])]
+    pub shard: Option<Shard>,
+    /// The folder for the shard's file; by default the current one
+    #[arg(long, requires = "shard")]
+    pub out: Option<PathBuf>,
+    /// Leaves out the time of a simulation, so that equal results are equal bytes
+    #[arg(long)]
+    pub no_time: bool,
+    /// Prints one JSON object
+    #[arg(long)]
+    pub json: bool,
+}
+
+// The arguments of `simulate` on which its results depend.
+#[derive(Clone, Debug, PartialEq, clap::Args, Serialize, Deserialize)]
+pub struct Seeds {
     /// `protocol/variant`, a protocol for all its variants, or a pattern such as `abd/*`
     pub scenario: String,
     /// The seeds: one, or a range such as 0..100
@@ -157,25 +195,34 @@ pub struct Simulate {
     /// What runs the seeds
     #[arg(long, value_enum, default_value_t)]
     pub runner: Runner,
-    /// The number of threads; it does not change the results
-    #[arg(long, default_value_t = cores(), value_parser = threads)]
-    pub jobs: usize,
-    /// Stops at the first seed that fails
-    #[arg(long)]
-    pub until_failure: bool,
     /// Tests that every log refines the checker's model
     #[arg(long, alias = "lift")]
     pub refine: bool,
     /// Runs every seed twice, and reports the first event that differs
     #[arg(long)]
     pub check_determinism: bool,
-    /// Saves the trace of the first seed that fails; without a file name, shrinks it and adds it to
-    /// the regression corpus
-    #[arg(long, value_name = "FILE", num_args = 0..=1)]
-    pub save: Option<Option<PathBuf>>,
     /// Changes a setting, as in `--set crashes=2`; `--help` lists all
     #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,
+}
+
+#[derive(Debug, clap::Args)]
+pub struct Merge {
+    /// The files of all shards of one `simulate` or `run`
+    #[arg(required = true)]
+    pub files: Vec<PathBuf>,
+    /// The folder for the reports of `run`
+    #[arg(long)]
+    pub out: Option<PathBuf>,
+    /// The number of threads
+    #[arg(long, default_value_t = cores(), value_parser = threads)]
+    pub jobs: usize,
+    /// Saves the shortest trace of the seeds that fail like the first one
+    #[arg(long, value_name = "FILE")]
+    pub save: Option<PathBuf>,
+    /// Leaves out the time of a simulation, so that equal results are equal bytes
+    #[arg(long)]
+    pub no_time: bool,
     /// Prints one JSON object
     #[arg(long)]
     pub json: bool,
@@ -197,8 +244,8 @@ pub struct Check {
     /// The maximum depth
     #[arg(long)]
     pub max_depth: Option<usize>,
-    /// Stops when the process has used this many bytes of memory
-    #[arg(long)]
+    /// Stops when the process has used this many bytes of memory, or a size such as 250M
+    #[arg(long, value_parser = bytes)]
     pub max_bytes: Option<u64>,
     /// Stores only 64 bits of each state. The report says how likely a lost state is, and the
     /// verdict is never that a property holds
@@ -219,6 +266,34 @@ pub struct Check {
     /// Prints one JSON object
     #[arg(long)]
     pub json: bool,
+    #[command(flatten)]
+    pub scale: ScaleArgs,
+}
+
+#[derive(Debug, clap::Args)]
+#[command(next_help_heading = "Beyond the memory of one process")]
+pub struct ScaleArgs {
+    /// Divides the states among so many processes; without `--hosts`, starts them on this machine
+    #[arg(long, value_name = "N", default_value = "1", value_parser = threads)]
+    pub processes: usize,
+    /// Which of them this one is, counted from 0; process 0 prints the report
+    #[arg(long, value_name = "I", requires = "hosts")]
+    pub process: Option<usize>,
+    /// A file with a line `HOST:PORT` for each process. The links are not authenticated
+    #[arg(long, value_name = "FILE", requires = "process")]
+    pub hosts: Option<PathBuf>,
+    /// Saves each level of the search in this folder, which all processes share
+    #[arg(long, value_name = "DIR", conflicts_with = "resume")]
+    pub checkpoint: Option<PathBuf>,
+    /// Goes on from the checkpoint in this folder, and adds to it
+    #[arg(long, value_name = "DIR")]
+    pub resume: Option<PathBuf>,
+    /// Moves the states to this folder before the memory runs out
+    #[arg(long, value_name = "DIR")]
+    pub spill: Option<PathBuf>,
+    /// Process 0 has started this one, and speaks for it
+    #[arg(long, hide = true)]
+    pub started: bool,
 }
 
 #[derive(Debug, clap::Args)]
@@ -458,7 +533,7 @@ fn node(text: &str) -> Result<usize, String> {
 fn threads(text: &str) -> Result<usize, String> {
     match text.parse() {
         Ok(threads @ 1..=1024) => Ok(threads),
-        _ => Err("the number of threads must be from 1 to 1024".to_owned()),
+        _ => Err("the number must be from 1 to 1024".to_owned()),
     }
 }
 
@@ -490,5 +565,49 @@ mod tests {
     #[test]
     fn the_arguments_are_consistent() {
         <Args as clap::CommandFactory>::command().debug_assert();
+    }
+}
+
+/// A number of bytes, or a size with its unit.
+fn bytes(text: &str) -> Result<u64, String> {
+    text.parse().or_else(|_| size(text))
+}
+
+const SHARDS_MAX: usize = 1_000_000;
+
+/// One of several shards, counted from 0.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Shard {
+    pub index: usize,
+    pub of: usize,
+}
+
+impl Shard {
+    /// Reads `I/N`, or `N` alone where a scheduler has numbered this job.
+    pub fn parse(text: &str) -> Result<Shard, String> {
+        let number = |text: &str| text.trim().parse().map_err(|_| format!("`{text}` is no number"));
+        let variable = |name: &str| std::env::var(name).ok().map(|it| number(&it)).transpose();
+        let (index, of) = match text.split_once('/') {
+            Some((index, of)) => (Some(number(index)?), number(of)?),
+            None => {
+                let first: usize = variable("SLURM_ARRAY_TASK_MIN")?.unwrap_or(0);
+                let task =
+                    variable("SLURM_ARRAY_TASK_ID")?.map(|it: usize| it.saturating_sub(first));
+                (variable("JOB_COMPLETION_INDEX")?.or(task), number(text)?)
+            }
+        };
+        match index {
+            None => Err("say I/N, or set JOB_COMPLETION_INDEX or SLURM_ARRAY_TASK_ID".to_owned()),
+            Some(_) if of > SHARDS_MAX => Err(format!("there are at most {SHARDS_MAX} shards")),
+            Some(index) if index < of => Ok(Shard { index, of }),
+            Some(index) => Err(format!("there is no shard {index}: {of} are numbered from 0")),
+        }
+    }
+
+    /// Its part of some seeds.
+    pub fn seeds(self, all: &Range<u64>) -> Range<u64> {
+        let bound =
+            |index: usize| all.start + (all.end - all.start) * index as u64 / self.of as u64;
+        bound(self.index)..bound(self.index + 1)
     }
 }

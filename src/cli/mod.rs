@@ -7,17 +7,22 @@
 mod print;
 
 mod args;
+mod check;
 mod completions;
 mod cover;
 mod export;
 mod judge;
+mod merge;
 mod models;
 mod new;
 mod parallel;
+mod processes;
 mod reduce;
 mod replay;
 mod run;
+mod shards;
 mod shrink;
+mod simulate;
 mod verdicts;
 
 use std::fmt::Display;
@@ -28,20 +33,15 @@ use clap::Parser;
 use serde::Serialize;
 use serde_json::json;
 
-use crate::check::reduce::Reduce;
-use crate::check::{CheckOptions, Search, Verdict};
 use crate::judge::spelling::closest;
 use crate::process;
-use crate::report::case::Runner;
 use crate::report::known_bugs::TestedBug;
 use crate::report::regressions;
-use crate::report::{self, Agreement, CheckReport, SimulateReport};
+use crate::report::{self, Agreement};
 use crate::scenario::{AnyScenario, catalogue, named};
-use crate::simulate::SimulateOptions;
 use crate::trace::TraceFile;
-use crate::world::settings;
 
-use args::{Args, BatchArgs, Check, Command, Simulate};
+use args::{Args, BatchArgs, Command};
 use run::chosen;
 
 /// A usage error or bad input. The command prints the message and exits with status 2.
@@ -105,8 +105,9 @@ fn run_over(catalogue: &[AnyScenario], tested: &[TestedBug]) -> ExitCode {
             chosen(catalogue, &many.globs).and_then(|it| models::models(&it, &many))
         }
         Some(Command::List { globs, json }) => list(catalogue, &globs, json),
-        Some(Command::Check(options)) => check(named, &options),
-        Some(Command::Simulate(options)) => simulate(named, &options),
+        Some(Command::Check(options)) => check::check(named, &options),
+        Some(Command::Simulate(options)) => simulate::simulate(named, &options),
+        Some(Command::Merge(options)) => merge::merge((catalogue, named), tested, options),
         Some(Command::Explore(options)) => replay::explore(named, &options),
         Some(Command::Replay(options)) => replay::replay(named, &options),
         Some(Command::Export(options)) => export::export(named, &options),
@@ -182,56 +183,6 @@ fn repeated(settings: &[String]) -> String {
     settings.iter().map(|setting| format!(" --set '{setting}'")).collect()
 }
 
-/// The command that comes next after a check.
-fn next_after_check(
-    catalogue: &[AnyScenario],
-    report: &CheckReport,
-    options: &Check,
-) -> Option<String> {
-    let (name, set, program) = (&report.scenario, repeated(&options.set), program());
-    let from = options.from.as_ref().map(|file| format!(" --from {}", file.display()));
-    let set = set + &from.unwrap_or_default();
-    match (&report.verdict, &options.save) {
-        (Verdict::Holds, _) => {
-            let simulated = |setting: &&String| !settings::is_for_searches(setting);
-            let set: Vec<String> = options.set.iter().filter(simulated).cloned().collect();
-            // The large world may have no use for them.
-            named(catalogue, name)?.simulated_with(&set).ok()?;
-            Some(format!("{program} simulate {name}{}", repeated(&set)))
-        }
-        (Verdict::Violated(_), Some(file)) => Some(format!("{program} replay {}", file.display())),
-        (Verdict::Violated(_), None) => Some(format!(
-            "{program} check {name}{set} --save failure.json; {program} replay failure.json"
-        )),
-        (Verdict::Incomplete { .. } | Verdict::Vacuous { .. }, _) => None,
-    }
-}
-
-/// The command that comes next after a simulation: it shows a failure, or tries other seeds.
-fn next_after_simulate(report: &SimulateReport, options: &Simulate) -> Option<String> {
-    let (name, set, program) = (&report.scenario, repeated(&options.set), program());
-    let mut failed = report.violations.iter().map(|failure| failure.seed);
-    match failed.next() {
-        _ if options.runner == Runner::Madsim => None,
-        None => {
-            let end = options.seeds.end;
-            Some(format!(
-                "{program} simulate {name}{set} --seeds {end}..{}",
-                end.saturating_add(1_000)
-            ))
-        }
-        Some(seed) => {
-            let others: Vec<_> = failed.by_ref().take(9).map(|seed| seed.to_string()).collect();
-            let others = match (&others[..], failed.count()) {
-                ([], _) => String::new(),
-                (some, 0) => format!("  # or {}", some.join(", ")),
-                (some, more) => format!("  # or {} and {more} more", some.join(", ")),
-            };
-            Some(format!("{program} replay {name}{set} --seed {seed}{others}"))
-        }
-    }
-}
-
 /// Writes a report as JSON and Markdown into the folder for reports, if there is one, and prints
 /// one of the two.
 fn publish(
@@ -241,7 +192,7 @@ fn publish(
     markdown: &str,
 ) -> Result<(), UsageError> {
     if let Some(folder) = many.folder() {
-        run::write(&folder, name, &[("json", &report::json(report)), ("md", markdown)])?;
+        write(&folder, name, &[("json", &report::json(report)), ("md", markdown)])?;
     }
     if many.json {
         say!("{}", json!(report));
@@ -249,6 +200,25 @@ fn publish(
         say!("{}", markdown.trim_end());
     }
     Ok(())
+}
+
+/// Writes a report in several formats, each with its file ending. Each file is replaced atomically.
+fn write(out: &Path, name: &str, forms: &[(&str, &str)]) -> Result<(), UsageError> {
+    for (ending, text) in forms {
+        let path = out.join(name).with_extension(ending);
+        process::replace_file(&path, text).map_err(|error| unwritable(&path, &error))?;
+    }
+    Ok(())
+}
+
+fn unwritable(path: &Path, error: &std::io::Error) -> UsageError {
+    UsageError(format!("{} can't be written: {error}", path.display()))
+}
+
+/// Fails now rather than after minutes of work.
+fn may_write(out: &Path) -> Result<(), UsageError> {
+    let tried = std::fs::create_dir_all(out).and_then(|()| tempfile::NamedTempFile::new_in(out));
+    tried.map(drop).map_err(|error| unwritable(out, &error))
 }
 
 /// What follows for the scenarios whose turn had not come.
@@ -307,104 +277,6 @@ fn list(catalogue: &[AnyScenario], globs: &[String], as_json: bool) -> Status {
         say!("  simulated: {}", scenario.large);
     }
     Ok(0)
-}
-
-fn check(catalogue: &[AnyScenario], options: &Check) -> Status {
-    let mut reports: Vec<CheckReport> = Vec::new();
-    let scenarios = chosen(catalogue, std::slice::from_ref(&options.scenario))?;
-    let alone = scenarios.len() == 1;
-    may_save(options.save.as_deref(), alone)?;
-    if !matches!(options.reduce, Reduce::None | Reduce::Dead) && options.engine != Search::Compact {
-        return Err(UsageError(
-            "only the compact engine supports `--reduce`: leave out `--engine`".to_owned(),
-        ));
-    }
-    let from = options.from.as_deref().map(TraceFile::read).transpose()?;
-    let scenarios = scenarios.into_iter().filter(|scenario| alone || scenario.checkable());
-    let scenarios: Vec<_> = scenarios.collect();
-    for scenario in scenarios.iter().take_while(|_| !process::interrupted()) {
-        let world = from.as_ref().map_or(&scenario.small, |file| &file.params);
-        let (params, mut left_out) = scenario.settled(world, &options.set)?;
-        let how = CheckOptions {
-            search: options.engine,
-            threads: options.threads,
-            states_max: options.max_states,
-            depth_max: options.max_depth,
-            bytes_max: options.max_bytes,
-            fingerprints: options.fingerprints,
-            reduce: options.reduce,
-            progress: !options.json,
-            ..CheckOptions::default()
-        };
-        let mut report = match &from {
-            None => scenario.check(&params, how)?,
-            Some(file) => {
-                let file = TraceFile { params: params.clone(), hosted: None, ..file.clone() };
-                let (file, change) = scenario.adapted(&file)?;
-                left_out.extend(change.map(|change| change.to_string()));
-                scenario.check_from(&params, &file.trace, how)?
-            }
-        };
-        report.notes.extend(left_out);
-        if let Some(file) = report.file() {
-            report.in_time = scenario.in_time(&file);
-            if let Some(path) = &options.save {
-                save(path, &file)?;
-            }
-        }
-        reports.push(report);
-    }
-    print(&reports, options.json, |report| report.agreement.status());
-    if reports.len() < scenarios.len() {
-        return interrupted(reports.len(), scenarios.len(), "scenarios", UNCHECKED);
-    }
-    if let ([report], false) = (&reports[..], options.json)
-        && let Some(next) = next_after_check(catalogue, report, options)
-    {
-        say!("  next: {next}");
-    }
-    Ok(worst(reports.iter().map(|report| report.agreement)))
-}
-
-fn simulate(catalogue: &[AnyScenario], options: &Simulate) -> Status {
-    let mut reports: Vec<SimulateReport> = Vec::new();
-    let scenarios = chosen(catalogue, std::slice::from_ref(&options.scenario))?;
-    may_save(options.save.as_ref().and_then(Option::as_deref), scenarios.len() == 1)?;
-    for scenario in scenarios.iter().take_while(|_| !process::interrupted()) {
-        let (params, left_out) = scenario.simulated_with(&options.set)?;
-        let how = SimulateOptions {
-            seeds: options.seeds.clone(),
-            jobs: options.jobs,
-            until_failure: options.until_failure,
-            refine: if options.refine { u64::MAX } else { 0 },
-            check_determinism: options.check_determinism,
-            progress: !options.json,
-        };
-        let mut report = scenario.simulate(&params, options.runner, &how)?;
-        report.notes.extend(left_out);
-        if let (Some(path), Some(failure)) = (&options.save, report.violations.first()) {
-            let hosted = (options.runner == Runner::Madsim).then(|| report.params.clone());
-            let file = TraceFile { hosted, ..failure.file(&scenario.name) };
-            match path {
-                Some(path) => save(path, &file)?,
-                None => {
-                    let path = shrink::keep(catalogue, scenario, &file, failure.seed)?;
-                    warn!("the trace was saved as {}", path.display());
-                }
-            }
-        }
-        reports.push(report);
-    }
-    print(&reports, options.json, |report| report.agreement.status());
-    if reports.len() < scenarios.len() {
-        return interrupted(reports.len(), scenarios.len(), "scenarios", UNCHECKED);
-    }
-    if let ([report], false) = (&reports[..], options.json || process::interrupted())
-        && let Some(next) = next_after_simulate(report, options)
-    {
-        say!("  next: {next}");
-    }
-    Ok(worst(reports.iter().map(|report| report.agreement)))
 }
 
 /// Checks before the work that its result can be saved.

@@ -9,7 +9,7 @@ use serde_json::json;
 use wildmatch::WildMatch;
 
 use crate::check::CheckOptions;
-use crate::process::{self, Progress, replace_file};
+use crate::process::{self, Progress};
 use crate::report::case::Runner;
 use crate::report::fault_matrix::{Fault, FaultMatrixOptions};
 use crate::report::guarantees::{FIRST_SEEDS, Guarantee, Guarantees};
@@ -22,7 +22,8 @@ use crate::scenario::{AnyScenario, CALLS_RETURN};
 use crate::simulate::SimulateOptions;
 
 use super::args::{BatchArgs, Bugs, Run};
-use super::{Status, UsageError, interrupted, models, parallel, worst};
+use super::shards::{self, Job, Results};
+use super::{Status, UsageError, interrupted, may_write, models, parallel, worst, write};
 
 /// The name of the report's files.
 const REPORT: &str = "guarantees";
@@ -59,13 +60,49 @@ impl Effort {
 /// folder is `reports` for all scenarios, and none for a selection.
 pub fn run(catalogue: &[AnyScenario], tested: &[TestedBug], options: &Run) -> Status {
     let scenarios = chosen(catalogue, &options.many.globs)?;
-    let out = options.many.folder();
-    if let Some(out) = &out {
-        // Fails now rather than after minutes of work.
-        std::fs::create_dir_all(out).map_err(|error| unwritable(out, &error))?;
-        tempfile::NamedTempFile::new_in(out).map_err(|error| unwritable(out, &error))?;
+    if let Some(shard) = options.shard {
+        let Run { many, seeds, cell_seeds, thorough, .. } = options.clone();
+        let job = Job::Run { globs: many.globs, seeds, cell_seeds, thorough };
+        return shards::write(catalogue, (shard, many.out.as_deref()), job, || {
+            let own = Vec::from_iter(scenarios.into_iter().skip(shard.index).step_by(shard.of));
+            let results = Results { lines: all(&own, options)?, ..Results::default() };
+            Ok((!process::interrupted()).then_some(results))
+        });
     }
-    let (lines, rows): (Vec<Guarantee>, _) = all(&scenarios, options)?.into_iter().unzip();
+    options.many.folder().as_deref().map_or(Ok(()), may_write)?;
+    reported(catalogue, tested, options, all(&scenarios, options)?)
+}
+
+/// The same from the results of all shards.
+pub fn merged(
+    catalogue: &[AnyScenario],
+    tested: &[TestedBug],
+    options: &Run,
+    shards: Vec<Vec<(Guarantee, Row)>>,
+) -> Status {
+    options.many.folder().as_deref().map_or(Ok(()), may_write)?;
+    let (of, mut shards) = (shards.len(), Vec::from_iter(shards.into_iter().map(Vec::into_iter)));
+    let next = |(n, scenario): (usize, &AnyScenario)| {
+        let lacks = || UsageError(format!("shard {} lacks {}", n % of, scenario.name));
+        shards[n % of].next().filter(|it| it.0.scenario == scenario.name).ok_or_else(lacks)
+    };
+    let results = chosen(catalogue, &options.many.globs)?.into_iter().enumerate().map(next);
+    let results = results.collect::<Result<Vec<_>, _>>()?;
+    if !options.many.json {
+        results.iter().for_each(|(line, _)| say!("{line}"));
+    }
+    reported(catalogue, tested, options, results)
+}
+
+/// Measures the memories, and writes the reports.
+fn reported(
+    catalogue: &[AnyScenario],
+    tested: &[TestedBug],
+    options: &Run,
+    results: Vec<(Guarantee, Row)>,
+) -> Status {
+    let (scenarios, out) = (chosen(catalogue, &options.many.globs)?, options.many.folder());
+    let (lines, rows): (Vec<Guarantee>, _) = results.into_iter().unzip();
     let claiming = if options.many.globs.is_empty() { &scenarios[..] } else { &[] };
     let models = models::measured(claiming, &options.many)?;
     if lines.len() < scenarios.len() || process::interrupted() {
@@ -163,7 +200,7 @@ pub fn bugs(catalogue: &[AnyScenario], tested: &[TestedBug], options: Bugs) -> S
     let known = shown.iter().copied().filter(|scenario| !scenario.known_bugs.is_empty());
     let both = known.flat_map(|bug| [Some(bug), correct_version(catalogue, bug)]);
     let names: BTreeSet<&str> = both.flatten().map(|scenario| &*scenario.name).collect();
-    let options = Run { many, seeds, cell_seeds: 0, thorough: false };
+    let options = Run { many, seeds, cell_seeds: 0, thorough: false, shard: None };
     let needed: Vec<_> =
         catalogue.iter().filter(|scenario| names.contains(&*scenario.name)).collect();
     let each = Run { many: BatchArgs { jobs: 1, ..options.many.clone() }, ..options.clone() };
@@ -191,19 +228,6 @@ pub fn bugs(catalogue: &[AnyScenario], tested: &[TestedBug], options: Bugs) -> S
         known.bugs.iter().for_each(|row| say!("{row}"));
     }
     Ok(worst(found.scenarios.iter().map(|line| line.agreement)))
-}
-
-/// Writes a report in several formats, each with its file ending. Each file is replaced atomically.
-pub fn write(out: &Path, name: &str, forms: &[(&str, &str)]) -> Result<(), UsageError> {
-    for (ending, text) in forms {
-        let path = out.join(name).with_extension(ending);
-        replace_file(&path, text).map_err(|error| unwritable(&path, &error))?;
-    }
-    Ok(())
-}
-
-fn unwritable(path: &Path, error: &std::io::Error) -> UsageError {
-    UsageError(format!("{} can't be written: {error}", path.display()))
 }
 
 /// The results for one kind of fault at a time.

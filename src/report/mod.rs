@@ -275,6 +275,13 @@ pub struct SimulateReport {
 }
 
 impl SimulateReport {
+    /// The shortest of the runs that violate the same property as the first that fails.
+    pub fn smallest_failure(&self) -> Option<&FailedSeed> {
+        let property = &self.violations.first()?.violation.property;
+        let equal = self.violations.iter().filter(|it| it.violation.property == *property);
+        equal.min_by_key(|it| it.log.actions.len())
+    }
+
     /// The verdict about these seeds. A violation is that of the first seed that failed.
     pub(crate) fn verdict(&self, expect: Expect) -> Verdict {
         if let Some((seed, event)) = self.nondeterministic.first() {
@@ -424,16 +431,12 @@ impl std::fmt::Display for SimulateReport {
         let most = self.events_afterwards;
         writeln!(f, "  a run ends when nothing is pending, or {most} events after the last reply")?;
         let rate = self.messages as f64 / self.seconds.max(1e-9);
+        let [rate, time] = [format!(" ({rate:.0}/s)"), format!(" {:.2} s,", self.seconds)]
+            .map(|it| if self.seconds > 0.0 { it } else { String::new() });
         write!(
             f,
-            "  seeds {}, {} events, {} messages ({rate:.0}/s), {} refined, digest {}, {:.2} s, {}",
-            self.seeds,
-            self.events,
-            self.messages,
-            self.refined,
-            self.digest,
-            self.seconds,
-            self.runner
+            "  seeds {}, {} events, {} messages{rate}, {} refined, digest {},{time} {}",
+            self.seeds, self.events, self.messages, self.refined, self.digest, self.runner
         )
     }
 }

@@ -10,6 +10,8 @@ mod log;
 mod queue;
 mod radix_heap;
 pub(crate) mod run;
+#[cfg(feature = "cli")]
+pub(crate) mod shard;
 pub(crate) mod timers;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -108,27 +110,33 @@ pub fn simulate(
     host: impl Fn(&Arc<Instance>, u64) -> Run + Sync,
 ) -> Simulated {
     let begin = Instant::now();
-    let one = |seed: u64| {
-        let mut run = host(instance, seed);
-        let refined = (seed - options.seeds.start < options.refine).then(|| {
-            let refined = refine(&run.world, &run.trace());
-            refined.map(drop).map_err(|refused| refused.to_string())
-        });
-        let again = options.check_determinism || run::is_audited(seed);
-        let again = again.then(|| host(instance, seed));
-        let differs = again.and_then(|again| first_difference(&run, &again));
-        if let Some(reason) = run.world.machine.disagreement() {
-            run.undecided.get_or_insert(reason);
-        }
-        let changed_by_faults = run.changed_by_faults();
-        run.forget(instance);
-        Part { run, changed_by_faults, refined, differs }
-    };
-    let (parts, cut_short) = in_order_of_seeds(options, one);
+    let (parts, cut_short) = in_order_of_seeds(options, |it| part(instance, options, &host, it));
     let mut whole = gather(options.seeds.clone(), parts, options.until_failure);
     whole.cut_short = cut_short;
     whole.seconds = begin.elapsed().as_secs_f64();
     whole
+}
+
+fn part(
+    instance: &Arc<Instance>,
+    options: &SimulateOptions,
+    host: &impl Fn(&Arc<Instance>, u64) -> Run,
+    seed: u64,
+) -> Part {
+    let mut run = host(instance, seed);
+    let refined = (seed - options.seeds.start < options.refine).then(|| {
+        let refined = refine(&run.world, &run.trace());
+        refined.map(drop).map_err(|refused| refused.to_string())
+    });
+    let again = options.check_determinism || run::is_audited(seed);
+    let again = again.then(|| host(instance, seed));
+    let differs = again.and_then(|again| first_difference(&run, &again));
+    if let Some(reason) = run.world.machine.disagreement() {
+        run.undecided.get_or_insert(reason);
+    }
+    let changed_by_faults = run.changed_by_faults();
+    run.forget(instance);
+    Part { run, changed_by_faults, refined, differs }
 }
 
 /// Reads a range of seeds: `A..B` without its end, `A..=B` with it, or one seed.

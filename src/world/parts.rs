@@ -246,6 +246,19 @@ impl Content {
         matches!(self, Content::Ghosts(ghosts) if ghosts.broken.is_some())
     }
 
+    /// A digest of all that makes these contents what they are, which is the same in every process.
+    pub(crate) fn identity(&self, machine: &dyn Model) -> u64 {
+        let Content::Calls(calls) = self else { return self.digest(machine) };
+        let mut hasher = Digest::default();
+        calls.feed(machine, &mut hasher);
+        for Client { asked, next, .. } in &calls.clients {
+            let next = next.map(|(node, op)| (node, machine.digest_of(op)));
+            (asked.map(|op| machine.digest_of(op)), next).hash(&mut hasher);
+        }
+        calls.history.stage().hash(&mut hasher);
+        hasher.finish()
+    }
+
     /// A digest that depends on values, not on their numbers.
     pub fn digest(&self, machine: &dyn Model) -> u64 {
         let mut hasher = Digest::default();

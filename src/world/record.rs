@@ -68,6 +68,15 @@ impl Record {
         self.form
     }
 
+    /// What it keeps beside its entries, and how many each process has.
+    pub(super) fn stage(&self) -> impl std::hash::Hash {
+        let entries = self
+            .calls
+            .iter()
+            .map(|(process, all)| (*process, Vec::from_iter(all.iter().map(|it| it.items.len()))));
+        (self.epoch, self.returned, Vec::from_iter(entries))
+    }
+
     /// All calls, by process and then in program order.
     pub fn entries(&self) -> impl Iterator<Item = &Entry> {
         self.calls.values().flatten()

@@ -36,6 +36,14 @@ pub fn all() {
         std::fs::write(&file, text).expect("it is written");
         timed(what, &file, [object, model], aim);
     };
+    stores_and_registers(&row);
+    others(&row);
+}
+
+/// Writes a file, and prints what it costs to judge it: name, text, object, model and aim.
+type Row<'a> = &'a dyn Fn(&str, &[u8], &str, &str, f64);
+
+fn stores_and_registers(row: Row<'_>) {
     for (size, aim) in [(29_000, 1.0), (200_000, 5.0)] {
         for (unknown, is_wrong) in [(50, false), (16, false), (50, true)] {
             let end = if is_wrong { ", wrong at the end" } else { "" };
@@ -76,6 +84,9 @@ pub fn all() {
         4.0,
     );
     row("the same in EDN", &text, "register", "linearizable", 8.0);
+}
+
+fn others(row: Row<'_>) {
     let op = |n, choice: u64| {
         if choice.is_multiple_of(2) {
             pool::Op::Take

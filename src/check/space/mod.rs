@@ -130,6 +130,20 @@ impl Space {
         world
     }
 
+    /// A path whose start and steps are chosen by their places, as long as there is a choice.
+    pub(super) fn walk(
+        &self,
+        mut choose: impl FnMut(&[Action]) -> Option<usize>,
+    ) -> Vec<(usize, Action)> {
+        let (mut worlds, mut actions): (Vec<World>, Vec<Action>) = self.starts().unzip();
+        let mut path = Vec::new();
+        while let Some(place) = choose(&actions).filter(|place| *place < actions.len()) {
+            path.push((place, actions.swap_remove(place)));
+            (actions, worlds) = self.steps(&worlds.swap_remove(place)).unzip();
+        }
+        path
+    }
+
     /// Each action of a state, with the state after it.
     pub fn steps(&self, state: &World) -> impl Iterator<Item = (Action, World)> {
         self.actions(state).into_iter().map(move |action| {

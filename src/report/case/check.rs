@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use crate::check::guided::check_after;
 use crate::check::reduce::Reduce;
-use crate::check::{CheckOptions, Checked, Search, Verdict};
+use crate::check::scale::Scale;
+use crate::check::{CheckOptions, Checked, Search, Verdict, check_with};
 use crate::process::peak_bytes;
 use crate::report::{Agreement, CheckReport, check_agrees, counted};
 use crate::scenario::AnyScenario;
@@ -37,11 +38,8 @@ impl AnyScenario {
         &self,
         params: &Params,
         steps: &[String],
-        mut options: CheckOptions,
+        options: CheckOptions,
     ) -> Result<CheckReport, Unsupported> {
-        if self.in_full && options.reduce == Reduce::default() {
-            options.reduce = Reduce::None;
-        }
         #[cfg(feature = "stateright")]
         let check = crate::stateright::check;
         #[cfg(not(feature = "stateright"))]
@@ -49,12 +47,33 @@ impl AnyScenario {
             Search::Compact => crate::check::check,
             _ => return Err(Unsupported::NoStateright),
         };
-        self.checked_by(check, (params, steps), options)
+        self.checked_by(&check, (params, steps), self.own(options))
+    }
+
+    /// The same with more than the memory of one process: see [`check_with`]. Without steps, the
+    /// runs begin as the scenario says.
+    ///
+    /// # Errors
+    /// If the scenario can only be simulated, or a step is not possible.
+    pub fn check_with(
+        &self,
+        (params, steps): (&Params, Option<&[String]>),
+        options: CheckOptions,
+        scale: &Scale,
+    ) -> Result<CheckReport, Unsupported> {
+        let check = |instance: &Arc<Instance>, options| check_with(instance, options, scale);
+        self.checked_by(&check, (params, steps.unwrap_or(&self.guide)), self.own(options))
+    }
+
+    /// The options with the scenario's own default reduction.
+    fn own(&self, options: CheckOptions) -> CheckOptions {
+        let is_full = self.in_full && options.reduce == Reduce::default();
+        CheckOptions { reduce: if is_full { Reduce::None } else { options.reduce }, ..options }
     }
 
     fn checked_by(
         &self,
-        check: fn(&Arc<Instance>, CheckOptions) -> Checked,
+        check: &dyn Fn(&Arc<Instance>, CheckOptions) -> Checked,
         (params, steps): (&Params, &[String]),
         options: CheckOptions,
     ) -> Result<CheckReport, Unsupported> {
@@ -152,7 +171,7 @@ impl AnyScenario {
         options: CheckOptions,
     ) -> Result<Option<String>, Unsupported> {
         let options = CheckOptions { search: Search::StaterightBfs, ..options };
-        let found = self.checked_by(crate::stateright::search, (params, &self.guide), options)?;
+        let found = self.checked_by(&crate::stateright::search, (params, &self.guide), options)?;
         Ok(report.difference(&found))
     }
 }

@@ -3,6 +3,8 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use crate::report::{Agreement, FailedSeed, Log, SimulateReport, simulate_agrees};
 use crate::scenario::AnyScenario;
 use crate::simulate::{self, Failure, Run, SimulateOptions, Simulated};
@@ -12,8 +14,11 @@ use crate::world::{Instance, Params};
 use super::vacuity::{clocks_in_vain, look_at_clocks, vacuous};
 use super::{Unsupported, fine_grained};
 
+type Host = fn(&Arc<Instance>, u64) -> Run;
+
 /// What runs a seed.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 #[cfg_attr(feature = "cli", derive(clap::ValueEnum))]
 pub enum Runner {
     /// The plain event loop.
@@ -58,6 +63,17 @@ impl AnyScenario {
         runner: Runner,
         options: &SimulateOptions,
     ) -> Result<SimulateReport, Unsupported> {
+        let (instance, options, host) = self.hosted_by(params, runner, options)?;
+        Ok(self.report_of(&instance, runner, simulate::simulate(&instance, &options, host)))
+    }
+
+    /// The world that a runner runs, the options for it, and what runs a seed.
+    pub(crate) fn hosted_by(
+        &self,
+        params: &Params,
+        runner: Runner,
+        options: &SimulateOptions,
+    ) -> Result<(Arc<Instance>, SimulateOptions, Host), Unsupported> {
         let instance = self.instance(&fine_grained(params));
         // On madsim, nodes have clocks in every world.
         if runner == Runner::Fast {
@@ -66,7 +82,7 @@ impl AnyScenario {
         // A log of the runtime must refine the model, so all of them are tested.
         let refine = if runner == Runner::Madsim { u64::MAX } else { options.refine };
         let refines = SimulateOptions { refine, ..options.clone() };
-        let host: fn(&Arc<Instance>, u64) -> Run = match runner {
+        let host: Host = match runner {
             Runner::Fast => simulate::run,
             #[cfg(all(madsim, feature = "runtime"))]
             Runner::Madsim => crate::runtime::hosted,
@@ -79,9 +95,17 @@ impl AnyScenario {
         if refines.refine > 0 {
             self.searchable(Arc::clone(&instance))?;
         }
-        let found = simulate::simulate(&instance, &refines, host);
-        look_at_clocks(&instance, found.seeds.clone());
-        Ok(reported(&self.name, &instance, runner, found))
+        Ok((instance, refines, host))
+    }
+
+    pub(crate) fn report_of(
+        &self,
+        instance: &Arc<Instance>,
+        runner: Runner,
+        found: Simulated,
+    ) -> SimulateReport {
+        look_at_clocks(instance, found.seeds.clone());
+        reported(&self.name, instance, runner, found)
     }
 
     /// The run of one seed, as a trace of the checker's world.

@@ -168,7 +168,8 @@ impl<A: Acting, C: Sync, H: Past> Search<'_, A, C, H> {
         };
         let record_of = |system: &_| shared.record_of(system);
         let goals = (self.bfs.depth() - 1, goals);
-        let path = self.bfs.shortest(&mut self.workers[0], goals, steps, record_of)?;
+        let path =
+            self.bfs.shortest(&mut self.workers[0], goals, steps, record_of, &mut |it| it)?;
         Some(path.into_iter().flatten().collect())
     }
 }

@@ -1,0 +1,176 @@
+//! The commands for more than one process: `check --processes`, checkpoints, states on disk, and
+//! shards with `merge`.
+
+use std::fs;
+use std::net::TcpListener;
+use std::path::Path;
+use std::process::{Child, Output, Stdio};
+
+use serde_json::{Value, json};
+
+use crate::common::{command, temporary};
+
+const YARDSTICK: &str = "check paxos/yardstick --json";
+const COUNTS: [u64; 3] = [1_194_428, 2_420_477, 28];
+
+fn start(folder: &Path, line: &str) -> Child {
+    let mut command = command(&Vec::from_iter(line.split(' ')));
+    command.current_dir(folder).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap()
+}
+
+fn run(folder: &Path, line: &str) -> Output {
+    start(folder, line).wait_with_output().unwrap()
+}
+
+/// The report without time and memory.
+fn report(output: &Output) -> Value {
+    let mut report: Value = serde_json::from_slice(&output.stdout).expect("it is JSON");
+    (report["seconds"], report["peak_bytes"]) = (json!(0), json!(0));
+    report
+}
+
+fn counts(output: &Output) -> [u64; 3] {
+    ["states", "transitions", "depth"].map(|key| report(output)[key].as_u64().unwrap())
+}
+
+#[track_caller]
+fn assert_ends(output: &Output, status: i32, words: &str) {
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.code() == Some(status) && said.matches(words).count() == 1, "{output:?}");
+}
+
+/// Writes the file `hosts`, as an editor may save it.
+fn two_hosts(folder: &Path) {
+    let free = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
+    let [one, other] = free.map(|it| it.local_addr().unwrap());
+    fs::write(folder.join("hosts"), format!("\u{feff}# two\r\n{one} # first\r\n\r\n{other}"))
+        .unwrap();
+}
+
+#[test]
+fn processes_on_timely_report_what_one_reports() {
+    let folder = temporary();
+    for check in [YARDSTICK, "check lease-lock/unfenced --json"] {
+        let found = |all| report(&run(folder.path(), &format!("{check} --processes {all}")));
+        assert_eq!(found(1)["agreement"], "as-expected");
+        assert_eq!([found(2), found(3)], [found(1), found(1)]);
+    }
+}
+
+#[test]
+fn a_search_goes_on_after_a_process_was_killed() {
+    let (folder, check) = (temporary(), format!("{YARDSTICK} --set clients=3"));
+    let folder = folder.path();
+    two_hosts(folder);
+    let both = format!("{check} --checkpoint saved --processes 2 --hosts hosts");
+    let [first, mut second] = [0, 1].map(|n| start(folder, &format!("{both} --process {n}")));
+    while fs::metadata(folder.join("saved/run-0-process-1")).map_or(0, |it| it.len()) < 50_000 {
+        assert!(second.try_wait().unwrap().is_none(), "it has ended by itself");
+        std::thread::sleep(std::time::Duration::from_millis(1));
+    }
+    second.kill().and_then(|()| second.wait()).unwrap();
+    assert_ends(&first.wait_with_output().unwrap(), 3, "process 1 is lost; the last whole level");
+    assert_eq!(counts(&run(folder, &format!("{check} --resume saved --processes 3"))), COUNTS);
+
+    assert_ends(&run(folder, &format!("{check} --checkpoint saved")), 2, "has a checkpoint");
+    assert_ends(&run(folder, &format!("{YARDSTICK} --resume saved")), 2, "is of `paxos/yardstick");
+    let path = folder.join("saved/run-0-process-0");
+    let mut bytes = fs::read(&path).unwrap();
+    bytes[1_000] ^= 1;
+    for (bytes, words) in [(&bytes[..], "is damaged"), (&bytes[..9], "is half written")] {
+        fs::write(&path, bytes).unwrap();
+        assert_ends(&run(folder, &format!("{check} --resume saved --processes 2")), 2, words);
+        assert_eq!(fs::read(&path).unwrap(), bytes);
+    }
+}
+
+#[test]
+fn states_on_disk_are_all_there() {
+    let folder = temporary();
+    let check = format!("{YARDSTICK} --set clients=3");
+    let spilled = run(folder.path(), &format!("{check} --max-bytes 45M --spill states"));
+    assert_eq!((spilled.status.code(), counts(&spilled)), (Some(0), COUNTS));
+    assert_eq!(report(&spilled), report(&run(folder.path(), &check)));
+    let in_memory = run(folder.path(), &format!("{check} --max-bytes 45M"));
+    assert_eq!(report(&in_memory)["verdict"], "incomplete");
+    assert_eq!(fs::read_dir(folder.path().join("states")).unwrap().count(), 0);
+}
+
+#[test]
+fn processes_that_can_not_work_together_say_why() {
+    let folder = temporary();
+    let folder = folder.path();
+    two_hosts(folder);
+    let both = format!("{YARDSTICK} --processes 2 --hosts hosts --process");
+    for child in ["0", "1 --set clients=1"].map(|own| start(folder, &format!("{both} {own}"))) {
+        assert_ends(&child.wait_with_output().unwrap(), 2, "--set 'clients=1'");
+    }
+    for (options, words) in [
+        ("--processes 3 --hosts hosts --process 0", "has addresses for 2 of 3 processes"),
+        ("--processes 2 --hosts hosts --process 2", "there is no process 2"),
+        ("--processes 2 --fingerprints", "fingerprints does not work with `--processes`"),
+        ("--spill states --reduce symmetry", "`symmetry` does not work with `--spill`"),
+        ("--processes 2 --resume .", "has no checkpoint"),
+        ("--processes 2 --checkpoint hosts", "hosts can't be made"),
+    ] {
+        assert_ends(&run(folder, &format!("{YARDSTICK} {options}")), 2, words);
+    }
+}
+
+/// Runs a command in three shards, one for each way to number them, and merges them.
+fn merged(folder: &Path, line: &str, options: &str) -> Output {
+    assert_ends(&run(folder, &format!("{line} --shard 0/3")), 0, "shard-0-of-3.json");
+    let slurm = [("SLURM_ARRAY_TASK_ID", "3"), ("SLURM_ARRAY_TASK_MIN", "1")];
+    for variables in [&[("JOB_COMPLETION_INDEX", "1")][..], &slurm] {
+        let mut shard = command(&Vec::from_iter(line.split(' ').chain(["--shard", "3"])));
+        shard.current_dir(folder).env_remove("JOB_COMPLETION_INDEX").envs(variables.to_vec());
+        assert_ends(&shard.output().unwrap(), 0, "-of-3.json");
+    }
+    run(folder, &format!("merge shard-2-of-3.json shard-0-of-3.json shard-1-of-3.json {options}"))
+}
+
+#[test]
+fn merged_shards_are_the_bytes_of_one_command() {
+    let folder = temporary();
+    let folder = folder.path();
+    for (line, options) in [
+        ("simulate lease-lock --seeds 5..105", "--no-time"),
+        ("simulate abd/no-write-back --seeds 0..200 --refine", "--no-time --json"),
+        ("simulate lease-lock/fenced --seeds 0..2 --runner madsim", "--no-time"),
+        ("run lease-lock/*fenced term-election/forgets-vote --seeds 0..20", "--out reports"),
+    ] {
+        let written = || fs::read(folder.join("reports/guarantees.json")).ok();
+        let (merged, written_by_merge) = (merged(folder, line, options), written());
+        assert!(merged.stdout.len() > 300, "{merged:?}");
+        assert_eq!(merged, run(folder, &format!("{line} {options}")), "{line}");
+        assert_eq!(written_by_merge, written());
+    }
+}
+
+#[test]
+fn merge_takes_all_shards_of_one_command_and_nothing_else() {
+    let (folder, line) = (temporary(), "simulate lease-lock/unfenced --seeds 0..300");
+    let folder = folder.path();
+    let all = report(&merged(folder, line, "--json --save smallest.json"));
+    let saved: Value =
+        serde_json::from_slice(&fs::read(folder.join("smallest.json")).unwrap()).unwrap();
+    let steps = |run: &Value| run["trace"].as_array().unwrap().len();
+    assert!(steps(&saved) < steps(&all["violations"][0]));
+
+    let last = fs::read_to_string(folder.join("shard-2-of-3.json")).unwrap();
+    for (text, words) in [
+        (last.replace(r#""index":2"#, r#""index":1"#), "overlap: both are shard 1"),
+        (last.replace(r#""of":3"#, r#""of":4"#), "overlap: one is of 3 shards"),
+        (last.replace(r#""refine":false"#, r#""refine":true"#), "are of different commands"),
+        (last.replace(r#""version":1"#, r#""version":2"#), "has version 2"),
+        (last.replace(r#""program":""#, r#""program":"1"#), "of the program"),
+        (last.replace(r#""start":200"#, r#""start":201"#), "lack seed 200"),
+        (last.replace(r#""failed":["#, r#""failed":[7,"#), "seed 7 gives another run"),
+        (last[..last.len() / 2].to_owned(), "half written"),
+    ] {
+        fs::write(folder.join("other"), text).unwrap();
+        assert_ends(&run(folder, "merge shard-0-of-3.json shard-1-of-3.json other"), 2, words);
+    }
+    assert_ends(&run(folder, "merge shard-0-of-3.json shard-2-of-3.json"), 2, "1 of 3 is missing");
+    assert_ends(&run(folder, &format!("{line} --shard 3/3")), 2, "there is no shard 3");
+}

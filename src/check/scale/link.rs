@@ -1,0 +1,94 @@
+//! What a process of a search has beside its own memory: links to the others, a checkpoint, and a
+//! folder for its states.
+//!
+//! If one of them fails, the search goes on alone to its next stop, and says why.
+
+use std::cell::{OnceCell, RefCell};
+use std::path::PathBuf;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::checkpoint::Checkpoint;
+
+/// The links of one process to all of a search.
+pub trait Link {
+    /// The number of this process, and how many there are.
+    fn place(&self) -> (usize, usize);
+
+    /// Sends one packet to each process, and returns the one from each when all have come.
+    ///
+    /// # Errors
+    /// Which process is lost.
+    fn exchange(&mut self, packets: Vec<Vec<u8>>) -> Result<Vec<Vec<u8>>, String>;
+}
+
+/// The means of one process. The default has none.
+#[derive(Default)]
+pub struct Scale {
+    link: Option<RefCell<Box<dyn Link>>>,
+    pub(super) checkpoint: Option<RefCell<Checkpoint>>,
+    pub(crate) spill: Option<PathBuf>,
+    failure: OnceCell<String>,
+}
+
+impl Scale {
+    /// The same as one of several processes, which all check the same with the same options.
+    #[must_use]
+    pub fn linked(self, link: impl Link + 'static) -> Scale {
+        Scale { link: Some(RefCell::new(Box::new(link))), ..self }
+    }
+
+    /// The same with a checkpoint after each level. It goes on from the levels that this one has.
+    #[must_use]
+    pub fn saved(self, checkpoint: Checkpoint) -> Scale {
+        Scale { checkpoint: Some(RefCell::new(checkpoint)), ..self }
+    }
+
+    /// The same with a folder, to which the states go before the memory runs out.
+    #[must_use]
+    pub fn spilling(self, folder: PathBuf) -> Scale {
+        Scale { spill: Some(folder), ..self }
+    }
+
+    /// The number of this process, and how many there are.
+    pub fn place(&self) -> (usize, usize) {
+        self.link.as_ref().map_or((0, 1), |link| link.borrow().place())
+    }
+
+    /// Why a link or the checkpoint has failed, if one has.
+    pub fn failure(&self) -> Option<&String> {
+        self.failure.get()
+    }
+
+    pub(super) fn fail(&self, why: String) {
+        self.failure.get_or_init(|| why);
+    }
+
+    /// Sends one packet to each process, and returns theirs; none after a failure.
+    pub(super) fn exchange(&self, packets: Vec<Vec<u8>>) -> Vec<Vec<u8>> {
+        let Some(link) = &self.link else { return packets };
+        if self.failure().is_some() {
+            return Vec::new();
+        }
+        link.borrow_mut().exchange(packets).map_err(|why| self.fail(why)).unwrap_or_default()
+    }
+
+    /// Tells all processes a value, and returns theirs in their order; after a failure its own.
+    pub fn all<T: Serialize + DeserializeOwned>(&self, own: T) -> Vec<T> {
+        if self.link.is_none() {
+            return vec![own];
+        }
+        let packet = serde_json::to_vec(&own).expect("it is plain data");
+        let packets = self.exchange(vec![packet; self.place().1]);
+        match packets.iter().map(|it| serde_json::from_slice(it)).collect::<Result<Vec<T>, _>>() {
+            Ok(all) if !all.is_empty() => all,
+            _ => {
+                self.fail(OUT_OF_STEP.to_owned());
+                vec![own]
+            }
+        }
+    }
+}
+
+pub(super) const OUT_OF_STEP: &str = "the processes are out of step: are they the same program?";

@@ -1,0 +1,171 @@
+//! `seedbed check`: searches the small worlds of some scenarios, in one process or in several.
+
+use crate::check::reduce::Reduce;
+use crate::check::scale::Scale;
+use crate::check::{CheckOptions, Search, Verdict};
+use crate::process;
+use crate::report::CheckReport;
+use crate::scenario::{AnyScenario, named};
+use crate::trace::TraceFile;
+use crate::world::settings;
+
+use super::args::Check;
+use super::processes::Processes;
+use super::{
+    Status, UNCHECKED, UsageError, chosen, interrupted, may_save, print, program, repeated, save,
+    shards, worst,
+};
+
+pub fn check(catalogue: &[AnyScenario], options: &Check) -> Status {
+    let status = all(catalogue, options);
+    if options.scale.started { status.or(Ok(2)) } else { status }
+}
+
+fn all(catalogue: &[AnyScenario], options: &Check) -> Status {
+    let mut scenarios = chosen(catalogue, std::slice::from_ref(&options.scenario))?;
+    let (alone, is_first) = (scenarios.len() == 1, options.scale.process.unwrap_or(0) == 0);
+    may_save(options.save.as_deref().filter(|_| is_first), alone)?;
+    if !matches!(options.reduce, Reduce::None | Reduce::Dead) && options.engine != Search::Compact {
+        return Err(UsageError(
+            "only the compact engine supports `--reduce`: leave out `--engine`".to_owned(),
+        ));
+    }
+    let from = options.from.as_deref().map(TraceFile::read).transpose()?;
+    scenarios.retain(|scenario| alone || scenario.checkable());
+    let processes = joined(&scenarios, from.as_ref(), options)?;
+    let scale = processes.as_ref().map(|it| &it.scale);
+    let failure = || scale.and_then(Scale::failure);
+    let stops = || match scale {
+        Some(scale) => scale.all(process::interrupted()).contains(&true) || failure().is_some(),
+        None => process::interrupted(),
+    };
+    let mut reports: Vec<CheckReport> = Vec::new();
+    for scenario in scenarios.iter().take_while(|_| !stops()) {
+        let mut report = one(scenario, from.as_ref(), options, scale)?;
+        if let Some(file) = report.file().filter(|_| is_first) {
+            report.in_time = scenario.in_time(&file);
+            options.save.as_ref().map_or(Ok(()), |path| save(path, &file))?;
+        }
+        reports.push(report);
+    }
+    if let Some(failure) = failure() {
+        let told = match reports.last().map(|report| &report.verdict) {
+            Some(Verdict::Incomplete { reason }) if reason.contains(failure) => reason,
+            _ => failure,
+        };
+        if !failure.ends_with(" is lost") {
+            return Err(UsageError(told.clone()));
+        } else if !options.scale.started || failure.starts_with("process 0 ") {
+            warn!("seedbed: {told}");
+        }
+    }
+    let is_whole = reports.len() == scenarios.len();
+    let status = if is_whole { worst(reports.iter().map(|report| report.agreement)) } else { 3 };
+    if !is_first {
+        return Ok(status);
+    }
+    print(&reports, options.json, |report| report.agreement.status());
+    if !is_whole && failure().is_none() {
+        return interrupted(reports.len(), scenarios.len(), "scenarios", UNCHECKED);
+    }
+    if let ([report], false) = (&reports[..], options.json)
+        && let Some(next) = next_after_check(catalogue, report, options)
+    {
+        say!("  next: {next}");
+    }
+    Ok(status)
+}
+
+fn how(options: &Check) -> CheckOptions {
+    CheckOptions {
+        search: options.engine,
+        threads: options.threads,
+        states_max: options.max_states,
+        depth_max: options.max_depth,
+        bytes_max: options.max_bytes,
+        fingerprints: options.fingerprints,
+        reduce: options.reduce,
+        progress: !options.json && options.scale.process.unwrap_or(0) == 0,
+        ..CheckOptions::default()
+    }
+}
+
+/// The processes of the search, if it has more than the memory of one.
+fn joined(
+    scenarios: &[&AnyScenario],
+    from: Option<&TraceFile>,
+    options: &Check,
+) -> Result<Option<Processes>, UsageError> {
+    let scale = &options.scale;
+    let flags = [
+        (scale.checkpoint.is_some(), "--checkpoint"),
+        (scale.resume.is_some(), "--resume"),
+        (scale.processes > 1 || scale.hosts.is_some(), "--processes"),
+        (scale.spill.is_some(), "--spill"),
+    ];
+    let Some((_, flag)) = flags.into_iter().find(|it| it.0) else { return Ok(None) };
+    if let Some(refused) = how(options).refuses_scale() {
+        return Err(UsageError(format!("{refused} does not work with `{flag}`")));
+    } else if scenarios.len() > 1 && (flags[0].0 || flags[1].0) {
+        return Err(UsageError(format!("`{flag}` needs a single scenario: name one variant")));
+    }
+    for scenario in scenarios {
+        scenario.settled(from.map_or(&scenario.small, |file| &file.params), &options.set)?;
+    }
+    let start = from.map(|file| (file.params.to_string(), &file.trace));
+    let version = shards::version(scenarios.iter().copied(), start);
+    let (set, reduce) = (repeated(&options.set), format!("{:?}", options.reduce).to_lowercase());
+    let search = format!("{}{set} --reduce {reduce} in version {version}", options.scenario);
+    let limits = [(options.max_states, "states"), (options.max_depth, "levels")];
+    let limits = limits.map(|(most, what)| most.map(|most| format!(", up to {most} {what}")));
+    Processes::join(scale, &search, &String::from_iter(limits.into_iter().flatten())).map(Some)
+}
+
+fn one(
+    scenario: &AnyScenario,
+    from: Option<&TraceFile>,
+    options: &Check,
+    scale: Option<&Scale>,
+) -> Result<CheckReport, UsageError> {
+    let world = from.map_or(&scenario.small, |file| &file.params);
+    let (params, mut left_out) = scenario.settled(world, &options.set)?;
+    let mut steps = None;
+    if let Some(file) = from {
+        let file = TraceFile { params: params.clone(), hosted: None, ..file.clone() };
+        let (file, change) = scenario.adapted(&file)?;
+        left_out.extend(change.map(|change| change.to_string()));
+        steps = Some(file.trace);
+    }
+    let mut report = match (scale, steps.as_deref()) {
+        (Some(scale), steps) => scenario.check_with((&params, steps), how(options), scale)?,
+        (None, Some(steps)) => scenario.check_from(&params, steps, how(options))?,
+        (None, None) => scenario.check(&params, how(options))?,
+    };
+    report.notes.extend(left_out);
+    Ok(report)
+}
+
+/// The command that comes next after a check.
+fn next_after_check(
+    catalogue: &[AnyScenario],
+    report: &CheckReport,
+    options: &Check,
+) -> Option<String> {
+    let (name, set, program) = (&report.scenario, repeated(&options.set), program());
+    let from = options.from.as_ref().map(|file| format!(" --from {}", file.display()));
+    let set = set + &from.unwrap_or_default();
+    match (&report.verdict, &options.save) {
+        (Verdict::Holds, _) => {
+            let simulated = |setting: &&String| !settings::is_for_searches(setting);
+            let set: Vec<String> = options.set.iter().filter(simulated).cloned().collect();
+            // The large world may have no use for them.
+            named(catalogue, name)?.simulated_with(&set).ok()?;
+            Some(format!("{program} simulate {name}{}", repeated(&set)))
+        }
+        (Verdict::Violated(_), Some(file)) => Some(format!("{program} replay {}", file.display())),
+        (Verdict::Violated(_), None) => Some(format!(
+            "{program} check {name}{set} --save failure.json; {program} replay failure.json"
+        )),
+        (Verdict::Incomplete { .. } | Verdict::Vacuous { .. }, _) => None,
+    }
+}

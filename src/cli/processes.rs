@@ -1,0 +1,142 @@
+//! The processes of one `check`: who they are, whether they agree, and what they have on disk.
+
+use std::net::TcpListener;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+
+use tempfile::NamedTempFile;
+
+use crate::check::scale::{Checkpoint, Scale};
+
+use super::UsageError;
+use super::args::ScaleArgs;
+
+/// The means of this process. The fields are dropped in this order: the links end first.
+pub struct Processes {
+    pub scale: Scale,
+    _started: Option<Started>,
+}
+
+impl Processes {
+    /// Joins the other processes, or starts them. All must say the same of what is searched, and
+    /// within which limits; a checkpoint is good for other limits.
+    pub fn join(options: &ScaleArgs, search: &str, limits: &str) -> Result<Self, UsageError> {
+        let place @ (me, all) = (options.process.unwrap_or(0), options.processes);
+        if me >= all {
+            return Err(UsageError(format!("there is no process {me}: {all} are numbered from 0")));
+        }
+        let mut checkpoint = opened(options, search, place);
+        let (mut scale, mut started) = (Scale::default(), None);
+        if let Some(hosts) = &options.hosts {
+            scale = linked(&addresses(hosts, all)?, me)?;
+        } else if all > 1 {
+            checkpoint = Ok(checkpoint.map_err(UsageError)?);
+            let hosts = started.insert(Started::all(all)?).hosts.path();
+            scale = linked(&addresses(hosts, all)?, me)?;
+        }
+        let size = checkpoint.as_ref().map(|it| it.as_ref().map(Checkpoint::size));
+        let own = (format!("{search}{limits}"), size.map_err(String::clone));
+        for (other, (search, size)) in scale.all(own.clone()).into_iter().enumerate() {
+            let differs = if search != own.0 {
+                format!("process {other} checks `{search}`, and process {me} `{}`", own.0)
+            } else if let Err(why) = own.1.as_ref().and(size.as_ref()) {
+                why.clone()
+            } else if size != own.1 {
+                format!("processes {other} and {me} have other checkpoints: all need one folder")
+            } else {
+                continue;
+            };
+            drop(scale);
+            return Err(UsageError(differs));
+        }
+        if let Ok(Some(checkpoint)) = checkpoint {
+            scale = scale.saved(checkpoint);
+        }
+        if let Some(folder) = &options.spill {
+            scale = scale.spilling(folder.clone());
+        }
+        Ok(Processes { scale, _started: started })
+    }
+}
+
+/// Opens the checkpoint, and tries the folder for states.
+fn opened(
+    options: &ScaleArgs,
+    search: &str,
+    place: (usize, usize),
+) -> Result<Option<Checkpoint>, String> {
+    if let Some(folder) = &options.spill {
+        let tried = std::fs::create_dir_all(folder).and_then(|()| tempfile::tempfile_in(folder));
+        tried.map_err(|error| format!("{} can't be written: {error}", folder.display()))?;
+    }
+    match (&options.resume, &options.checkpoint) {
+        (Some(folder), _) => Checkpoint::resume(folder, search, place).map(Some),
+        (_, Some(folder)) => Checkpoint::create(folder, search, place).map(Some),
+        _ => Ok(None),
+    }
+}
+
+/// The first addresses of a file, which has `HOST:PORT` on each line that is no comment.
+fn addresses(path: &Path, all: usize) -> Result<Vec<String>, UsageError> {
+    let wrong = |what: String| UsageError(format!("{} {what}", path.display()));
+    let text =
+        std::fs::read_to_string(path).map_err(|why| wrong(format!("can't be read: {why}")))?;
+    let lines = text.trim_start_matches('\u{feff}').lines();
+    let lines = lines.map(|line| line.split('#').next().unwrap_or_default().trim());
+    let address = |(n, line): (usize, &str)| match line.rsplit_once(':') {
+        Some((_, port)) if port.parse::<u16>().is_ok() => Ok(line.to_owned()),
+        _ => Err(wrong(format!("has `{line}` in line {n}, where HOST:PORT is taken"))),
+    };
+    let found = (1..).zip(lines).filter(|it| !it.1.is_empty()).take(all).map(address);
+    match found.collect::<Result<Vec<_>, _>>()? {
+        found if found.len() == all => Ok(found),
+        found => Err(wrong(format!("has addresses for {} of {all} processes", found.len()))),
+    }
+}
+
+#[cfg(feature = "timely")]
+fn linked(addresses: &[String], me: usize) -> Result<Scale, UsageError> {
+    let link = crate::check::scale::Timely::connect(addresses, me).map_err(UsageError)?;
+    Ok(Scale::default().linked(link))
+}
+
+#[cfg(not(feature = "timely"))]
+fn linked(_: &[String], _: usize) -> Result<Scale, UsageError> {
+    Err(UsageError("several processes need seedbed's feature `timely`".to_owned()))
+}
+
+/// The processes that this one has started, with the same arguments. None outlives it by design.
+struct Started {
+    children: Vec<Child>,
+    hosts: NamedTempFile,
+}
+
+impl Started {
+    fn all(all: usize) -> std::io::Result<Started> {
+        let free = (0..all).map(|_| TcpListener::bind("127.0.0.1:0"));
+        let free = free.collect::<Result<Vec<_>, _>>()?;
+        let lines = free.into_iter().map(|it| Ok(format!("{}\n", it.local_addr()?)));
+        let mut started = Started { children: Vec::new(), hosts: NamedTempFile::new()? };
+        std::fs::write(started.hosts.path(), lines.collect::<std::io::Result<String>>()?)?;
+        for process in 1..all {
+            let mut command = Command::new(std::env::current_exe()?);
+            command.args(std::env::args_os().skip(1)).stdin(Stdio::null()).stdout(Stdio::null());
+            command.args(["--started", "--process", &process.to_string(), "--hosts"]);
+            started.children.push(command.arg(started.hosts.path()).spawn()?);
+        }
+        Ok(started)
+    }
+}
+
+impl Drop for Started {
+    fn drop(&mut self) {
+        let until = Instant::now() + Duration::from_secs(2);
+        for child in &mut self.children {
+            while Instant::now() < until && matches!(child.try_wait(), Ok(None)) {
+                std::thread::sleep(Duration::from_millis(2));
+            }
+            let _ = child.kill().and_then(|()| child.wait());
+        }
+    }
+}

@@ -1,0 +1,132 @@
+//! The files of `--shard I/N`, each with a part of the work, and whether some of them are all
+//! parts.
+//!
+//! A shard of `simulate` is a range of the seeds. A shard of `run` is every N-th scenario.
+
+use std::hash::{Hash, Hasher};
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::report::guarantees::Guarantee;
+use crate::report::matrix::Row;
+use crate::scenario::AnyScenario;
+use crate::simulate::shard::Tally;
+use crate::world::Digest;
+
+use super::args::{Seeds, Shard};
+use super::{Status, UsageError, may_write, write as write_forms};
+
+/// The version of the files.
+const FORMAT: u64 = 1;
+
+/// The work that all shards share.
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Job {
+    Simulate(Seeds),
+    Run { globs: Vec<String>, seeds: Range<u64>, cell_seeds: u64, thorough: bool },
+}
+
+/// The results of a shard, for each scenario. Those of the other command are empty.
+#[derive(Default, Serialize, Deserialize)]
+pub struct Results {
+    pub tallies: Vec<Tally>,
+    pub lines: Vec<(Guarantee, Row)>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct File {
+    version: u64,
+    program: String,
+    shard: Shard,
+    job: Job,
+    results: Results,
+}
+
+/// The version of this program, with a digest of some scenarios and of what else matters.
+pub fn version<'a>(
+    scenarios: impl IntoIterator<Item = &'a AnyScenario>,
+    more: impl Hash,
+) -> String {
+    let mut digest = Digest::default();
+    for it in scenarios {
+        digest.write(serde_json::json!((&it.name, &it.small, &it.large)).to_string().as_bytes());
+    }
+    more.hash(&mut digest);
+    format!("{}+{:08x}", env!("CARGO_PKG_VERSION"), digest.finish() >> 32)
+}
+
+fn program(catalogue: &[AnyScenario]) -> String {
+    version(catalogue.iter().filter(|it| it.model.is_none()), ())
+}
+
+/// Does the work of a shard, and writes its file. What its results mean is known after the merge.
+pub fn write(
+    catalogue: &[AnyScenario],
+    (shard, folder): (Shard, Option<&Path>),
+    job: Job,
+    work: impl FnOnce() -> Result<Option<Results>, UsageError>,
+) -> Status {
+    let (folder, Shard { index, of }) = (folder.unwrap_or(Path::new(".")), shard);
+    may_write(folder)?;
+    let Some(results) = work()? else {
+        warn!("seedbed: interrupted, so shard {index} was not written");
+        return Ok(3);
+    };
+    let file = File { version: FORMAT, program: program(catalogue), shard, job, results };
+    let name = format!("shard-{index}-of-{of}");
+    write_forms(folder, &name, &[("json", &(serde_json::to_string(&file)? + "\n"))])?;
+    warn!("the shard was saved as {}.json", folder.join(name).display());
+    Ok(0)
+}
+
+fn read(path: &Path, program: &str) -> Result<File, UsageError> {
+    let wrong = |what: String| UsageError(format!("{} {what}", path.display()));
+    let no_shard = |why| wrong(format!("is no shard, or half written: {why}"));
+    let text =
+        std::fs::read_to_string(path).map_err(|why| wrong(format!("can't be read: {why}")))?;
+    let value: Value =
+        serde_json::from_str(text.trim_start_matches('\u{feff}')).map_err(no_shard)?;
+    match (value["version"].as_u64(), value["program"].as_str()) {
+        (Some(version), Some(_)) if version != FORMAT => {
+            Err(wrong(format!("has version {version}, and this program reads {FORMAT}")))
+        }
+        (_, Some(other)) if other != program => {
+            Err(wrong(format!("is of version {other} of the program, and this is {program}")))
+        }
+        _ => serde_json::from_value(value).map_err(no_shard),
+    }
+}
+
+/// The job of these files and their results in order, if they are all of its shards.
+pub fn all(
+    catalogue: &[AnyScenario],
+    paths: &[PathBuf],
+) -> Result<(Job, Vec<Results>), UsageError> {
+    let program = &program(catalogue);
+    let files = paths.iter().map(|path| Ok((read(path, program)?, path.display())));
+    let mut files = files.collect::<Result<Vec<_>, UsageError>>()?;
+    files.sort_by_key(|(file, _)| file.shard.index);
+    for ((one, first), (other, second)) in files.iter().zip(&files[1..]) {
+        let why = if one.job != other.job {
+            "are of different commands, seeds or settings".to_owned()
+        } else if one.shard.of != other.shard.of {
+            format!("overlap: one is of {} shards, one of {}", one.shard.of, other.shard.of)
+        } else if one.shard == other.shard {
+            format!("overlap: both are shard {}", one.shard.index)
+        } else {
+            continue;
+        };
+        return Err(UsageError(format!("{first} and {second} {why}")));
+    }
+    let of = files[0].0.shard.of.max(files.len());
+    if let Some(gap) = (0..of).find(|n| files.get(*n).is_none_or(|it| it.0.shard.index != *n)) {
+        return Err(UsageError(format!("shard {gap} of {of} is missing")));
+    }
+    let (mut jobs, results): (Vec<_>, _) =
+        files.into_iter().map(|(it, _)| (it.job, it.results)).unzip();
+    Ok((jobs.swap_remove(0), results))
+}

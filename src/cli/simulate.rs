@@ -1,0 +1,129 @@
+//! `seedbed simulate`: runs seeds of the large worlds of some scenarios, all of them or a shard.
+
+use crate::process;
+use crate::report::case::Runner;
+use crate::report::{FailedSeed, SimulateReport};
+use crate::scenario::AnyScenario;
+use crate::simulate::SimulateOptions;
+use crate::simulate::shard::{Tally, sum};
+use crate::trace::TraceFile;
+use crate::world::Params;
+
+use super::args::{Seeds, Simulate};
+use super::shards::{self, Job, Results};
+use super::{
+    Status, UNCHECKED, UsageError, chosen, interrupted, may_save, print, program, repeated, save,
+    shrink, worst,
+};
+
+pub fn simulate(catalogue: &[AnyScenario], options: &Simulate) -> Status {
+    let (job, how) = (&options.job, how(options));
+    let Some(shard) = options.shard else {
+        let one = |it: &AnyScenario, params: &_| Ok(it.simulate(params, job.runner, &how)?);
+        return reported(catalogue, options, one, |report| report.violations.first());
+    };
+    let scenarios = chosen(catalogue, std::slice::from_ref(&job.scenario))?;
+    let own = SimulateOptions { seeds: shard.seeds(&job.seeds), ..how };
+    shards::write(catalogue, (shard, options.out.as_deref()), Job::Simulate(job.clone()), || {
+        let mut results = Results::default();
+        for scenario in scenarios {
+            let (params, _) = scenario.simulated_with(&job.set)?;
+            let (instance, how, host) = scenario.hosted_by(&params, job.runner, &own)?;
+            let Some(tally) = Tally::of(&instance, &how, host) else { return Ok(None) };
+            results.tallies.push(tally);
+        }
+        Ok(Some(results))
+    })
+}
+
+/// The same from the tallies of all shards.
+pub fn merged(catalogue: &[AnyScenario], options: &Simulate, shards: Vec<Vec<Tally>>) -> Status {
+    let (runner, mut shards) =
+        (options.job.runner, Vec::from_iter(shards.into_iter().map(Vec::into_iter)));
+    let one = |scenario: &AnyScenario, params: &_| {
+        let (instance, how, host) = scenario.hosted_by(params, runner, &how(options))?;
+        let found =
+            sum(&instance, &how, host, shards.iter_mut().filter_map(Iterator::next).collect());
+        let found = found.map_err(|why| UsageError(format!("{}: {why}", scenario.name)))?;
+        Ok(scenario.report_of(&instance, runner, found))
+    };
+    reported(catalogue, options, one, SimulateReport::smallest_failure)
+}
+
+fn how(options: &Simulate) -> SimulateOptions {
+    SimulateOptions {
+        seeds: options.job.seeds.clone(),
+        jobs: options.jobs,
+        until_failure: options.until_failure,
+        refine: if options.job.refine { u64::MAX } else { 0 },
+        check_determinism: options.job.check_determinism,
+        progress: !options.json,
+    }
+}
+
+/// Prints the report of each scenario. `kept` chooses the failure for `--save`.
+fn reported(
+    catalogue: &[AnyScenario],
+    options: &Simulate,
+    mut one: impl FnMut(&AnyScenario, &Params) -> Result<SimulateReport, UsageError>,
+    kept: fn(&SimulateReport) -> Option<&FailedSeed>,
+) -> Status {
+    let mut reports = Vec::new();
+    let scenarios = chosen(catalogue, std::slice::from_ref(&options.job.scenario))?;
+    may_save(options.save.as_ref().and_then(Option::as_deref), scenarios.len() == 1)?;
+    for scenario in scenarios.iter().take_while(|_| !process::interrupted()) {
+        let (params, left_out) = scenario.simulated_with(&options.job.set)?;
+        let mut report = one(scenario, &params)?;
+        report.notes.extend(left_out);
+        if options.no_time {
+            report.seconds = 0.0;
+        }
+        if let (Some(path), Some(failure)) = (&options.save, kept(&report)) {
+            let hosted = (options.job.runner == Runner::Madsim).then(|| report.params.clone());
+            let file = TraceFile { hosted, ..failure.file(&scenario.name) };
+            match path {
+                Some(path) => save(path, &file)?,
+                None => {
+                    let path = shrink::keep(catalogue, scenario, &file, failure.seed)?;
+                    warn!("the trace was saved as {}", path.display());
+                }
+            }
+        }
+        reports.push(report);
+    }
+    print(&reports, options.json, |report| report.agreement.status());
+    if reports.len() < scenarios.len() {
+        return interrupted(reports.len(), scenarios.len(), "scenarios", UNCHECKED);
+    }
+    if let ([report], false) = (&reports[..], options.json || process::interrupted())
+        && let Some(next) = next_after_simulate(report, &options.job)
+    {
+        say!("  next: {next}");
+    }
+    Ok(worst(reports.iter().map(|report| report.agreement)))
+}
+
+/// The command that comes next after a simulation: it shows a failure, or tries other seeds.
+fn next_after_simulate(report: &SimulateReport, options: &Seeds) -> Option<String> {
+    let (name, set, program) = (&report.scenario, repeated(&options.set), program());
+    let mut failed = report.violations.iter().map(|failure| failure.seed);
+    match failed.next() {
+        _ if options.runner == Runner::Madsim => None,
+        None => {
+            let end = options.seeds.end;
+            Some(format!(
+                "{program} simulate {name}{set} --seeds {end}..{}",
+                end.saturating_add(1_000)
+            ))
+        }
+        Some(seed) => {
+            let others: Vec<_> = failed.by_ref().take(9).map(|seed| seed.to_string()).collect();
+            let others = match (&others[..], failed.count()) {
+                ([], _) => String::new(),
+                (some, 0) => format!("  # or {}", some.join(", ")),
+                (some, more) => format!("  # or {} and {more} more", some.join(", ")),
+            };
+            Some(format!("{program} replay {name}{set} --seed {seed}{others}"))
+        }
+    }
+}
