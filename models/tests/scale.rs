@@ -51,7 +51,11 @@ fn two_hosts(folder: &Path) {
 fn processes_on_timely_report_what_one_reports() {
     let folder = temporary();
     for check in [YARDSTICK, "check lease-lock/unfenced --json"] {
-        let found = |all| report(&run(folder.path(), &format!("{check} --processes {all}")));
+        let found = |all| {
+            let output = run(folder.path(), &format!("{check} --processes {all}"));
+            assert!(output.status.success() && output.stderr.is_empty(), "{output:?}");
+            report(&output)
+        };
         assert_eq!(found(1)["agreement"], "as-expected");
         assert_eq!([found(2), found(3)], [found(1), found(1)]);
     }
@@ -85,12 +89,13 @@ fn a_search_goes_on_after_a_process_was_killed() {
 }
 
 #[test]
-fn states_on_disk_are_all_there() {
+fn states_on_disk_or_collapsed_are_all_there() {
     let folder = temporary();
     let check = format!("{YARDSTICK} --set clients=3");
     let spilled = run(folder.path(), &format!("{check} --max-bytes 45M --spill states"));
     assert_eq!((spilled.status.code(), counts(&spilled)), (Some(0), COUNTS));
     assert_eq!(report(&spilled), report(&run(folder.path(), &check)));
+    assert_eq!(report(&spilled), report(&run(folder.path(), &format!("{check} --collapse"))));
     let in_memory = run(folder.path(), &format!("{check} --max-bytes 45M"));
     assert_eq!(report(&in_memory)["verdict"], "incomplete");
     assert_eq!(fs::read_dir(folder.path().join("states")).unwrap().count(), 0);

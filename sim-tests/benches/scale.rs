@@ -1,5 +1,6 @@
 //! What a state of the Paxos yardstick costs with several threads, with several processes on
-//! timely, and on disk; and what it costs as there are more of them. `docs/scale.md` has the model.
+//! timely, collapsed and on disk; and what it costs as there are more of them. `docs/scale.md` has
+//! the model.
 //!
 //! Each process is one of this program, so that its CPU seconds and its memory are its own.
 //! `CLIENTS=3,6,20 cargo bench --bench scale` says which sizes the second table has.
@@ -24,6 +25,7 @@ struct Way {
     threads: usize,
     /// The budget, beyond which states go to disk.
     megabytes: Option<u64>,
+    collapses: bool,
 }
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
@@ -54,6 +56,8 @@ fn search((way, me, addresses): (Way, usize, Vec<String>)) -> Cost {
     }
     if way.megabytes.is_some() {
         scale = scale.spilling(env!("CARGO_TARGET_TMPDIR").into());
+    } else if way.collapses {
+        scale = scale.collapsed();
     }
     let bytes_max = way.megabytes.map(|it| it << 20);
     let options = CheckOptions { threads: way.threads, bytes_max, ..CheckOptions::default() };
@@ -106,7 +110,7 @@ fn main() {
     }
     let head = "| | states | seconds | CPU s | times one's | CPU ns a state | bytes sent a state | \
                 MB a process |\n|---|---|---|---|---|---|---|---|";
-    let one = Way { clients: 6, processes: 1, threads: 1, megabytes: None };
+    let one = Way { clients: 6, processes: 1, threads: 1, megabytes: None, collapses: false };
     let alone = measured(one);
     println!("{head}");
     row("1 process", alone, alone);
@@ -114,6 +118,7 @@ fn main() {
         row(&format!("{n} threads"), measured(Way { threads: n, ..one }), alone);
         row(&format!("{n} processes"), measured(Way { processes: n, ..one }), alone);
     }
+    row("collapsed", measured(Way { collapses: true, ..one }), alone);
     for budget in [230, 45] {
         let cost = measured(Way { megabytes: Some(budget), ..one });
         row(&format!("on disk beyond {budget} MB"), cost, alone);

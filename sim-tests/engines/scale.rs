@@ -1,4 +1,4 @@
-//! A search in several processes, from a checkpoint or on disk finds what the plain search finds.
+//! A search in several processes, from a checkpoint or collapsed finds what the plain search finds.
 //! Here the processes are threads that share nothing but their links.
 
 use std::cell::Cell;
@@ -83,6 +83,7 @@ fn processes_find_what_one_finds_under_each_kind_of_fault() {
         };
         let (alone, all) = (found(Scale::default()), 2 + n % 3);
         states += alone.0;
+        assert_eq!(found(Scale::default().collapsed()), alone, "{time}, {kind}, {links:?}");
         assert_eq!(on(all, found), vec![alone; all], "{time}, {kind}, {links:?}");
     }
     assert!(states > 10_000, "{states} states are few");
@@ -96,6 +97,7 @@ fn processes_report_what_one_reports() {
         let found = |scale| report(scenario, CheckOptions::default(), &scale);
         let alone = found(Scale::default());
         assert_eq!(alone["agreement"], "as-expected");
+        assert_eq!(on(2, |scale| found(scale.collapsed()))[1], alone, "{name}, collapsed");
         assert_eq!(on(3, found), vec![alone; 3], "{name}");
     }
 }

@@ -12,7 +12,6 @@
 //! threads. So none of it counts, and the reason says from which depth on.
 
 use std::collections::HashSet;
-use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, OnceLock};
 
@@ -21,7 +20,7 @@ use crate::process::{self, Progress};
 use super::CheckOptions;
 use super::growth::Growth;
 use super::sleep::SleepSet;
-use super::store::{BLOCK, Batch, HEAVY, Store};
+use super::store::{BLOCK, Batch, HEAVY, Keeping, Store};
 use super::vector::hash_of;
 
 /// The size in bytes from which a level is expanded by several threads.
@@ -230,16 +229,16 @@ impl<'a> Keep<'a> {
 impl Bfs {
     /// Starts with the first level: the initial states.
     pub fn new(options: CheckOptions, starts: impl IntoIterator<Item = Vec<u8>>) -> Self {
-        Bfs::spilling(options, None, starts)
+        Bfs::keeping(options, Keeping::Whole, starts)
     }
 
-    /// The same with a folder for its states.
-    fn spilling(
+    /// The same with another way to keep its states.
+    fn keeping(
         options: CheckOptions,
-        folder: Option<PathBuf>,
+        keeping: Keeping,
         starts: impl IntoIterator<Item = Vec<u8>>,
     ) -> Self {
-        let store = Store::new(options.threads, options.fingerprints, folder);
+        let store = Store::new(options.threads, options.fingerprints, keeping);
         let mut bfs = Bfs {
             ends: vec![store.ends()],
             store,
@@ -265,11 +264,11 @@ impl Bfs {
     pub fn begin(
         &mut self,
         options: CheckOptions,
-        folder: Option<PathBuf>,
+        keeping: Keeping,
         starts: impl IntoIterator<Item = Vec<u8>>,
     ) {
         let audited_first = self.audited_first.saturating_sub(self.met().transitions);
-        *self = Bfs { audited_first, ..Bfs::spilling(options, folder, starts) };
+        *self = Bfs { audited_first, ..Bfs::keeping(options, keeping, starts) };
     }
 
     /// Starts the next level with the new states.

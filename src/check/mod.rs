@@ -20,7 +20,7 @@
 //! interchangeable names (`symmetry`). Partial-order reduction takes independent steps in one order
 //! only (`sleep`).
 //!
-//! A search can go beyond the memory of one process ([`scale`], `spill`).
+//! A search can go beyond the memory of one process ([`scale`], `collapse`, `spill`).
 //!
 //! The interner follows SPIN's COLLAPSE compression (Holzmann, 1997), and the cache follows
 //! LTSmin's transition cache. The closest published work is Guerraoui and Yabandeh, "Model Checking
@@ -30,6 +30,7 @@
 
 pub(crate) mod bfs;
 pub(crate) mod cache;
+mod collapse;
 pub(crate) mod components;
 mod copies;
 mod cycles;

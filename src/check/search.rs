@@ -228,7 +228,8 @@ impl Search<'_> {
         let starts: Vec<_> = self.starts.iter().map(|it| records.of(it)).collect();
         self.proof.has_dropped = records.dead.as_ref().is_some_and(|it| !it.claims.is_empty());
         let starts = self.team.own(starts);
-        self.bfs.begin(options, self.team.scale.spill.clone(), starts.iter().cloned());
+        let keeping = self.team.scale.keeping(self.shared.parts(), self.shared.order);
+        self.bfs.begin(options, keeping, starts.iter().cloned());
         self.commit_counts();
         starts
     }
@@ -394,7 +395,7 @@ impl Search<'_> {
         if !has_liveness && !may_get_stuck {
             return (Verdict::Holds, Vec::new(), None);
         }
-        if !self.team.is_alone() {
+        if !self.team.is_alone() || self.team.scale.collapses {
             return self.by_the_first(options);
         }
         let store = &self.bfs.store;
@@ -425,8 +426,8 @@ impl Search<'_> {
         self.violated((first, goals), |world| Some(verify::unanswered(world)))
     }
 
-    /// Whole runs need all states in one memory. So the first process searches once more, alone,
-    /// and tells the others the path by the places of its steps.
+    /// Whole runs need all states whole in one memory. So the first process searches once more,
+    /// alone, and tells the others the path by the places of its steps.
     fn by_the_first(&mut self, options: CheckOptions) -> Conclusion {
         let (space, scale) = (&self.shared.space, self.team.scale);
         self.bfs = Bfs::new(CheckOptions { progress: false, ..options }, []);

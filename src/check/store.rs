@@ -10,7 +10,7 @@
 //! By fingerprint, a slot is the hash of a record, and only the records of the last two levels are
 //! kept. Two states with the same hash then count as one, and the second is lost.
 //!
-//! With a folder, the shards can go to disk: see `spill`.
+//! There are two other ways to keep states: `collapse` and `spill`.
 
 use std::borrow::Cow;
 use std::cell::OnceCell;
@@ -21,8 +21,10 @@ use std::sync::{Mutex, MutexGuard};
 
 use crate::process::bytes_to_double;
 
+use super::collapse::Collapsed;
 use super::sleep::SleepSet;
 use super::spill::Spilled;
+use super::vector::Order;
 
 /// With several threads, the number of shards for each: enough that threads seldom wait.
 const SHARDS: usize = 4;
@@ -51,6 +53,16 @@ const TAG: u64 = (1 << (u64::BITS - BEGIN)) - 1;
 /// checked from time to time.
 const FULL_BEFORE: usize = 1 << 22;
 
+/// How states are kept.
+pub enum Keeping {
+    /// As records in memory.
+    Whole,
+    /// The same, until the memory is short; then in this folder.
+    Spilling(PathBuf),
+    /// As numbers of pieces, for records of so many parts.
+    Collapsed(usize, Order),
+}
+
 /// One part of the states.
 #[derive(Default)]
 pub struct Shard {
@@ -71,6 +83,8 @@ pub struct Shard {
     /// All its records, once they are on disk; and why that has failed.
     spilled: Option<Spilled>,
     failure: OnceCell<io::Error>,
+    /// All its states, if they are collapsed. A position is then the number of a state.
+    collapsed: Option<Box<Collapsed>>,
 }
 
 /// All states.
@@ -91,7 +105,17 @@ pub struct Batch {
 
 impl Store {
     /// An empty store for this many threads.
-    pub fn new(threads: usize, by_fingerprint: bool, folder: Option<PathBuf>) -> Self {
+    pub fn new(threads: usize, by_fingerprint: bool, keeping: Keeping) -> Self {
+        let folder = match keeping {
+            Keeping::Whole => None,
+            Keeping::Spilling(folder) => Some(folder),
+            Keeping::Collapsed(parts, order) => {
+                // Each of several shards would have almost all pieces.
+                let collapsed = Some(Box::new(Collapsed::new(parts, order)));
+                let shards = vec![Mutex::new(Shard { collapsed, ..Shard::default() })];
+                return Store { shards, folder: None };
+            }
+        };
         let shards = if threads > 1 { (SHARDS * threads).next_power_of_two() } else { 1 };
         let shards = if folder.is_some() { shards.max(SPILLED) } else { shards };
         let shard = || Mutex::new(Shard { by_fingerprint, ..Shard::default() });
@@ -179,9 +203,12 @@ impl Store {
 impl Shard {
     /// The records between two positions.
     pub fn records(&self, from: usize, to: usize) -> Cow<'_, [u8]> {
-        match &self.spilled {
-            None => self.records[from - self.gone..to - self.gone].into(),
-            Some(spilled) => self.or_fail(spilled.records(from, to)).unwrap_or_default().into(),
+        match (&self.collapsed, &self.spilled) {
+            (Some(collapsed), _) => collapsed.records(from, to).into(),
+            (_, None) => self.records[from - self.gone..to - self.gone].into(),
+            (_, Some(spilled)) => {
+                self.or_fail(spilled.records(from, to)).unwrap_or_default().into()
+            }
         }
     }
 
@@ -206,14 +233,21 @@ impl Shard {
 
     fn settle(&mut self) {
         let lengths = self.spilled.as_mut().map(Spilled::settle);
-        for length in lengths.and_then(|it| self.or_fail(it)).unwrap_or_default() {
-            self.keep(&[]);
-            self.gone += length;
-        }
+        let lengths = lengths.and_then(|it| self.or_fail(it)).unwrap_or_default();
+        lengths.into_iter().for_each(|length| self.count(length));
+    }
+
+    /// Counts a state that is kept elsewhere, where it takes so many positions.
+    fn count(&mut self, length: usize) {
+        self.keep(&[]);
+        self.gone += length;
     }
 
     /// Fingerprints have no limit, because a slot has the whole hash.
     fn is_full(&self) -> bool {
+        if let Some(collapsed) = &self.collapsed {
+            return collapsed.is_full();
+        }
         let room =
             if self.spilled.is_some() { usize::MAX } else { TAG as usize / 5 * 4 - FULL_BEFORE };
         !self.by_fingerprint && (self.states > room || self.records.len() >> (BEGIN - 1) > 0)
@@ -221,6 +255,9 @@ impl Shard {
 
     /// A table that is almost full is replaced by one of twice its size, and so are the records.
     fn bytes_ahead(&self) -> u64 {
+        if let Some(collapsed) = &self.collapsed {
+            return collapsed.bytes_ahead();
+        }
         let slots = bytes_to_double::<u64>(self.states / 4 * 5, self.slots.len());
         slots.max(bytes_to_double::<u8>(self.records.len() + HEAVY, self.records.capacity()))
     }
@@ -231,15 +268,15 @@ impl Shard {
 
     /// Adds the records that are new, and empties the batch.
     pub fn take(&mut self, batch: &mut Batch) {
-        let mut from = 0;
         if let Some(spilled) = &mut self.spilled {
-            let taken = batch.heads.iter().try_for_each(|(_, to)| {
-                spilled
-                    .take(&batch.records[std::mem::replace(&mut from, *to as usize)..*to as usize])
-            });
+            let taken = batch.each().try_for_each(|record| spilled.take(record));
             self.or_fail(taken);
             return batch.clear();
+        } else if let Some(collapsed) = &mut self.collapsed {
+            (0..collapsed.take(batch.each())).for_each(|_| self.count(1));
+            return batch.clear();
         }
+        let mut from = 0;
         self.look_ahead(batch);
         for (n, (hash, to)) in batch.heads.drain(..).enumerate() {
             let place = self.insert(hash, &batch.records[from..to as usize]);
@@ -379,6 +416,11 @@ impl Batch {
         self.asleep.push(asleep);
     }
 
+    fn each(&self) -> impl Iterator<Item = &[u8]> {
+        let (ends, mut from) = (self.heads.iter().map(|it| it.1 as usize), 0);
+        ends.map(move |to| &self.records[std::mem::replace(&mut from, to)..to])
+    }
+
     /// Whether the batch should be added to its shard.
     pub fn is_full(&self) -> bool {
         self.heads.len() >= BATCH || self.bytes() >= HEAVY
@@ -423,7 +465,7 @@ mod tests {
 
     #[test]
     fn the_blocks_of_a_level_have_its_states_in_the_order_of_discovery() {
-        let store = Store::new(1, false, None);
+        let store = Store::new(1, false, Keeping::Whole);
         let mut shard = store.shard(0);
         let mut begin = 0;
         for level in [0..100, 100..101, 101..101 + 2 * BLOCK as u64] {

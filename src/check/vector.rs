@@ -96,10 +96,11 @@ pub fn parts_in(record: &[u8]) -> impl Iterator<Item = u32> {
 }
 
 /// The most bytes of a number.
-const LONGEST: usize = 5;
+pub const LONGEST: usize = 5;
 
+/// Writes a number.
 #[inline]
-fn put(mut number: u32, record: &mut [u8], place: &mut usize) {
+pub fn put(mut number: u32, record: &mut [u8], place: &mut usize) {
     while number >= 0x80 {
         record[*place] = number as u8 | 0x80;
         *place += 1;
@@ -109,8 +110,9 @@ fn put(mut number: u32, record: &mut [u8], place: &mut usize) {
     *place += 1;
 }
 
+/// Reads a number.
 #[inline]
-fn pull(record: &[u8], place: &mut usize) -> u32 {
+pub fn pull(record: &[u8], place: &mut usize) -> u32 {
     let mut byte = record[*place];
     *place += 1;
     let mut number = u32::from(byte & 0x7f);
@@ -125,23 +127,24 @@ fn pull(record: &[u8], place: &mut usize) -> u32 {
 }
 
 /// A hash of a record.
+#[inline]
 pub fn hash_of(record: &[u8]) -> u64 {
     const KEYS: [u64; 3] = [0x9e37_79b9_7f4a_7c15, 0xd1b5_4a32_d192_ed03, 0x8cb9_2ba7_2f3d_8dd7];
     let mix = |a: u64, b: u64| {
         let product = u128::from(a) * u128::from(b);
         (product >> 64) as u64 ^ product as u64
     };
-    let mut hash = KEYS[0] ^ record.len() as u64;
-    let (pairs, rest) = record.as_chunks::<16>();
-    for pair in pairs {
-        let (one, two) = pair.split_at(8);
-        let word = |bytes: &[u8]| u64::from_le_bytes(bytes.try_into().expect("it is a word"));
-        hash = mix(word(one) ^ hash, word(two) ^ KEYS[1]);
-    }
-    let mut last = [0; 16];
-    last[..rest.len()].copy_from_slice(rest);
-    let word = |bytes: &[u8]| u64::from_le_bytes(bytes.try_into().expect("it is a word"));
-    hash = mix(word(&last[..8]) ^ hash, word(&last[8..]) ^ KEYS[1]);
+    let add = |hash: u64, pair: &[u8]| match (pair.first_chunk(), pair.last_chunk()) {
+        (Some(one), Some(two)) => {
+            mix(u64::from_le_bytes(*one) ^ hash, u64::from_le_bytes(*two) ^ KEYS[1])
+        }
+        _ => mix(pair.iter().fold(0, |word, it| word << 8 | u64::from(*it)) ^ hash, KEYS[1]),
+    };
+    // The last bytes overlap those before them: a padded copy would cost more than the hash.
+    let pairs = record[..record.len().saturating_sub(1)].as_chunks::<16>().0;
+    let hash = KEYS[0].wrapping_mul(record.len() as u64 + 1);
+    let hash = pairs.iter().fold(hash, |hash, pair| add(hash, pair));
+    let hash = add(hash, &record[record.len().saturating_sub(16)..]);
     mix(hash, KEYS[2])
 }
 

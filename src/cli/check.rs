@@ -102,6 +102,7 @@ fn joined(
         (scale.resume.is_some(), "--resume"),
         (scale.processes > 1 || scale.hosts.is_some(), "--processes"),
         (scale.spill.is_some(), "--spill"),
+        (scale.collapse, "--collapse"),
     ];
     let Some((_, flag)) = flags.into_iter().find(|it| it.0) else { return Ok(None) };
     if let Some(refused) = how(options).refuses_scale() {
@@ -116,9 +117,16 @@ fn joined(
     let version = shards::version(scenarios.iter().copied(), start);
     let (set, reduce) = (repeated(&options.set), format!("{:?}", options.reduce).to_lowercase());
     let search = format!("{}{set} --reduce {reduce} in version {version}", options.scenario);
+    // Collapsed states take another way to liveness, and all processes have to take the same.
+    let collapsed = scale.collapse.then(|| ", collapsed".to_owned());
     let limits = [(options.max_states, "states"), (options.max_depth, "levels")];
     let limits = limits.map(|(most, what)| most.map(|most| format!(", up to {most} {what}")));
-    Processes::join(scale, &search, &String::from_iter(limits.into_iter().flatten())).map(Some)
+    Processes::join(
+        scale,
+        &search,
+        &String::from_iter(limits.into_iter().chain([collapsed]).flatten()),
+    )
+    .map(Some)
 }
 
 fn one(

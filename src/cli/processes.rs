@@ -55,6 +55,8 @@ impl Processes {
         }
         if let Some(folder) = &options.spill {
             scale = scale.spilling(folder.clone());
+        } else if options.collapse {
+            scale = scale.collapsed();
         }
         Ok(Processes { scale, _started: started })
     }

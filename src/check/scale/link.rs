@@ -9,6 +9,9 @@ use std::path::PathBuf;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use crate::check::store::Keeping;
+use crate::check::vector::Order;
+
 use super::checkpoint::Checkpoint;
 
 /// The links of one process to all of a search.
@@ -28,7 +31,8 @@ pub trait Link {
 pub struct Scale {
     link: Option<RefCell<Box<dyn Link>>>,
     pub(super) checkpoint: Option<RefCell<Checkpoint>>,
-    pub(crate) spill: Option<PathBuf>,
+    spill: Option<PathBuf>,
+    pub(crate) collapses: bool,
     failure: OnceCell<String>,
 }
 
@@ -48,7 +52,22 @@ impl Scale {
     /// The same with a folder, to which the states go before the memory runs out.
     #[must_use]
     pub fn spilling(self, folder: PathBuf) -> Scale {
-        Scale { spill: Some(folder), ..self }
+        Scale { spill: Some(folder), collapses: false, ..self }
+    }
+
+    /// The same with collapsed states in memory instead, which is smaller and slower.
+    #[must_use]
+    pub fn collapsed(self) -> Scale {
+        Scale { spill: None, collapses: true, ..self }
+    }
+
+    /// How records of so many parts are kept.
+    pub(crate) fn keeping(&self, parts: usize, order: Order) -> Keeping {
+        match &self.spill {
+            Some(folder) => Keeping::Spilling(folder.clone()),
+            None if self.collapses => Keeping::Collapsed(parts, order),
+            None => Keeping::Whole,
+        }
     }
 
     /// The number of this process, and how many there are.

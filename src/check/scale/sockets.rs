@@ -11,6 +11,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use timely::communication::allocator::zero_copy::stream::Stream;
+use timely::communication::networking::MessageHeader;
 
 use crate::process;
 
@@ -38,6 +39,8 @@ pub struct Socket {
     stream: TcpStream,
     peer: usize,
     watch: Arc<Watch>,
+    /// How many of the last bytes that were read are 0. timely ends with a header of zeros.
+    zeros: usize,
 }
 
 impl Socket {
@@ -64,8 +67,13 @@ impl Read for Socket {
         loop {
             match self.stream.read(room) {
                 Err(error) if error.kind() == ErrorKind::Interrupted => (),
+                Ok(0) if self.zeros >= size_of::<MessageHeader>() => return Ok(0),
                 Ok(0) | Err(_) => break,
-                read => return read,
+                Ok(read) => {
+                    let zeros = room[..read].iter().rev().take_while(|it| **it == 0).count();
+                    self.zeros = if zeros == read { self.zeros + zeros } else { zeros };
+                    return Ok(read);
+                }
             }
         }
         self.lose();
@@ -91,6 +99,7 @@ impl Stream for Socket {
             stream: self.stream.try_clone()?,
             peer: self.peer,
             watch: Arc::clone(&self.watch),
+            zeros: 0,
         })
     }
 
@@ -140,6 +149,7 @@ pub fn connect(
             stream,
             peer,
             watch: Arc::clone(watch),
+            zeros: 0,
         });
         Some((data, beats))
     };
