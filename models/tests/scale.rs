@@ -88,6 +88,16 @@ fn a_search_goes_on_after_a_process_was_killed() {
     }
 }
 
+/// These levels have so many bytes that the limits are checked while they are read.
+#[test]
+fn large_levels_of_a_checkpoint_count_as_before() {
+    let (folder, check) = (temporary(), format!("{YARDSTICK} --set clients=4"));
+    for options in ["--checkpoint saved", "--resume saved"] {
+        let output = run(folder.path(), &format!("{check} {options}"));
+        assert_eq!(counts(&output), [2_372_188, 4_807_983, 28]);
+    }
+}
+
 #[test]
 fn states_on_disk_or_collapsed_are_all_there() {
     let folder = temporary();

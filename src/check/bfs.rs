@@ -165,6 +165,20 @@ struct Keep<'a> {
 impl<S: Step> Sink<S> for Keep<'_> {
     #[inline]
     fn take(&mut self, record: &[u8], step: S) {
+        self.met += 1;
+        self.state(record, step);
+    }
+}
+
+impl<'a> Keep<'a> {
+    fn new(bfs: &'a Bfs) -> Self {
+        let batches = std::iter::repeat_with(Batch::default).take(bfs.store.shards()).collect();
+        Keep { bfs, batches, found: Found::default(), met: 0, bytes: 0 }
+    }
+
+    /// Keeps a state, and counts no transition.
+    #[inline]
+    fn state(&mut self, record: &[u8], step: impl Step) {
         let hash = hash_of(record);
         let shard = self.bfs.store.shard_of(hash);
         let batch = &mut self.batches[shard];
@@ -173,20 +187,12 @@ impl<S: Step> Sink<S> for Keep<'_> {
         } else {
             batch.push(hash, record);
         }
-        self.met += 1;
         if batch.is_full() {
             self.add(shard);
         }
         if step.is_suspect() {
             self.found.ahead.push(record.to_vec());
         }
-    }
-}
-
-impl<'a> Keep<'a> {
-    fn new(bfs: &'a Bfs) -> Self {
-        let batches = std::iter::repeat_with(Batch::default).take(bfs.store.shards()).collect();
-        Keep { bfs, batches, found: Found::default(), met: 0, bytes: 0 }
     }
 
     /// Adds a full batch to its shard. Long records need a look at the limits at once, and none is
@@ -325,10 +331,7 @@ impl Bfs {
     /// Adds states to the next level that were found elsewhere. They count as no transitions.
     pub fn add(&self, each: impl FnOnce(&mut dyn FnMut(&[u8]))) {
         let mut keep = Keep::new(self);
-        each(&mut |record| {
-            keep.take(record, ());
-            keep.met = 0;
-        });
+        each(&mut |record| keep.state(record, ()));
         keep.report();
         keep.finish();
     }

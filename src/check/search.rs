@@ -174,8 +174,9 @@ impl Search<'_> {
     /// The reason to stop after the last level, or within it, in any process.
     fn cut_short(&mut self, found: &mut Found) -> Option<String> {
         let own = self.bfs.cut_short(&self.workers[0], found);
-        let all = self.team.scale.all((self.bfs.is_whole(), own));
-        let (is_whole, reason) =
+        let all = self.team.scale.all((self.bfs.is_whole(), own, self.bfs.store.failure()));
+        all.iter().filter_map(|it| it.2.clone()).for_each(|why| self.team.scale.fail(why));
+        let (is_whole, reason, _) =
             all.into_iter().min_by_key(|it| it.0).expect("this process is one");
         if !is_whole || self.team.scale.failure().is_some() {
             self.bfs.cut();

@@ -75,12 +75,12 @@ impl Scale {
         self.link.as_ref().map_or((0, 1), |link| link.borrow().place())
     }
 
-    /// Why a link or the checkpoint has failed, if one has.
+    /// Why a link, the checkpoint or the folder has failed, if one has.
     pub fn failure(&self) -> Option<&String> {
         self.failure.get()
     }
 
-    pub(super) fn fail(&self, why: String) {
+    pub(crate) fn fail(&self, why: String) {
         self.failure.get_or_init(|| why);
     }
 
