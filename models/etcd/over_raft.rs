@@ -3,7 +3,7 @@
 //! This is how <cite>etcd</cite> is built. Every request is an entry of the log, and each member
 //! applies it to its own store. A member answers a watch from that store, which may lag behind. The
 //! leader alone measures the time of leases, and revokes them through the log. The recipes are the
-//! same ones that run over a single [server](super::server), put [`Over`] this service.
+//! same ones that run over a single [server], put [`Over`] this service.
 //!
 //! Guarantees: what a recipe guarantees over one server that never fails, it guarantees here while
 //! leaders change and members crash. Shown for the mutex and for transactions. Reads without the
