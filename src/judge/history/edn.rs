@@ -8,7 +8,7 @@ use std::mem::take;
 use clojure_reader::edn::{Edn, read};
 use clojure_reader::error::{Code, Error};
 
-use super::text::{Fault, LONGEST, faulty};
+use super::text::{Fault, LONGEST, beginning, faulty};
 
 /// The greatest nesting depth of collections and tags in one event.
 pub const DEEPEST: usize = 64;
@@ -188,9 +188,13 @@ impl<'a> Plain<'a> {
             b'"' => {
                 let rest = &self.text[self.at + 1..];
                 let length = rest.iter().position(|byte| matches!(byte, b'"' | b'\\'))?;
+                if rest[length] == b'\\' {
+                    // JSON has the escapes of Clojure, of which the parser lacks some.
+                    let text = self.skip().filter(|_| self.lenient)?;
+                    return serde_json::from_slice(text).ok().map(Form::String);
+                }
                 self.at += length + 2;
-                let text = str::from_utf8(&rest[..length]).ok().filter(|_| rest[length] == b'"');
-                text.map(|text| Form::String(text.to_owned()))
+                str::from_utf8(&rest[..length]).ok().map(|text| Form::String(text.to_owned()))
             }
             _ => self.number().map(Form::Integer).or_else(|| {
                 let word = str::from_utf8(self.word()).ok()?;
@@ -247,7 +251,7 @@ impl<'a> Plain<'a> {
                 self.peek().filter(|next| *next != b'#')?;
                 self.skip()?;
             }
-            [b'[' | b'{' | b'(' | b'"', ..] | [b'#', b'{', ..] => loop {
+            [b'[' | b'{' | b'(' | b'"', ..] | [b'#', b'{' | b'"', ..] => loop {
                 match scanner.step(*self.text.get(self.at)?) {
                     Step::Opens => depth += 1,
                     Step::Closes => depth = depth.checked_sub(1)?,
@@ -259,6 +263,7 @@ impl<'a> Plain<'a> {
                     break;
                 }
             },
+            [b'#', b'<', ref rest @ ..] => self.at += 3 + rest.iter().position(|it| *it == b'>')?,
             [b'#', b'#', ..] => drop(self.word()),
             [b'#' | b'\\' | b'^', ..] => return None,
             _ => (!self.word().is_empty()).then_some(())?,
@@ -293,7 +298,10 @@ pub fn read_one(line: usize, text: &str) -> Result<Edn<'_>, Fault> {
             // The parser also counts a lone carriage return as the end of a line.
             let before = error.ptr.and_then(|at| text.as_bytes().get(..at)).unwrap_or_default();
             let lines = before.iter().filter(|byte| **byte == b'\n').count();
-            Err(faulty(line + lines, reason))
+            let begin = before.iter().rposition(|it| ends_word(*it)).map_or(0, |last| last + 1);
+            let column = begin - before.iter().rposition(|it| *it == b'\n').map_or(0, |it| it + 1);
+            let found = beginning(&text.as_bytes()[begin..]);
+            Err(faulty(line + lines, format!("{reason}, at column {}: {found}", column + 1)))
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::fmt::{self, Debug, Display};
 
+use clojure_reader::edn::Edn;
 use serde::{Deserialize, Serialize};
 
 use super::Sync;
@@ -67,9 +68,34 @@ pub struct Labels {
 pub(super) struct Watch {
     index: Option<i64>,
     time: u64,
+    has_fractions: bool,
 }
 
+/// Why a time is refused that may be read in another way.
+pub(super) const FRACTION: &str =
+    "the time is no whole number: that is taken only if a file's first events have such times";
+
 impl Watch {
+    /// If times have fractions, it counts them in millionths.
+    pub fn new(has_fractions: bool) -> Watch {
+        Watch { has_fractions, ..Watch::default() }
+    }
+
+    /// Decodes a time.
+    pub fn read(&self, time: &Form) -> Result<u64, String> {
+        let parts = if self.has_fractions { 1_000_000 } else { 1 };
+        let number = match time {
+            Form::Integer(time) => u64::try_from(*time).ok().and_then(|it| it.checked_mul(parts)),
+            Form::Other(Edn::Double(_)) if !self.has_fractions => return Err(FRACTION.to_owned()),
+            Form::Other(Edn::Double(time)) => {
+                let time = (time.0 * parts as f64).round();
+                (0.0..u64::MAX as f64).contains(&time).then_some(time as u64)
+            }
+            _ => None,
+        };
+        number.ok_or_else(|| format!("the time is no number, or out of range: {}", emit_str(time)))
+    }
+
     /// The time of the next event; `None` if only its index says when it happened.
     pub fn time(&mut self, index: Option<i64>, time: Option<u64>) -> Option<u64> {
         let is_next = index.is_some() && self.index < index;

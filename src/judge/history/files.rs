@@ -4,6 +4,7 @@
 //! One file of events is read as a stream. The events of several files are merged by their times.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Cursor, Read, stdin};
 use std::path::{Path, PathBuf};
@@ -12,8 +13,8 @@ use std::sync::OnceLock;
 use flate2::bufread::MultiGzDecoder;
 use thiserror::Error;
 
-use super::event::Event;
-use super::records::{self, Fields};
+use super::event::{Event, FRACTION, Process, Watch};
+use super::records::{self, Fields, Records};
 use super::text::{Fault, faulty, unreadable};
 use super::{jepsen_edn, jepsen_log, json_lines};
 use crate::subject::counted;
@@ -95,13 +96,13 @@ pub(crate) type Sink<'a> = &'a mut dyn FnMut(Event) -> Result<(), Fault>;
 /// Hands every event of a text to `sink`, and returns how many lines are skipped.
 pub(super) fn events(
     text: &mut dyn BufRead,
-    format: Format,
+    (format, watch): (Format, Watch),
     sink: Sink<'_>,
 ) -> Result<usize, Fault> {
     match format {
         Format::JepsenLog => jepsen_log::events_and_skipped(text, sink),
-        Format::JepsenEdn => jepsen_edn::events(text, sink).map(|()| 0),
-        Format::JsonLines => json_lines::events(text, sink).map(|()| 0),
+        Format::JepsenEdn => jepsen_edn::watched(text, watch, sink).map(|()| 0),
+        Format::JsonLines => json_lines::watched(text, watch, sink).map(|()| 0),
     }
 }
 
@@ -172,7 +173,21 @@ impl Source {
     fn format(&self) -> Result<Format, ImportError> {
         Format::detect(self.text()?).map_err(|error| self.error(unreadable(0, &error)))
     }
+
+    /// Whether one of its first events has a time with a fraction.
+    fn has_fractions(&self, format: Option<Format>) -> bool {
+        let (Ok(format), Ok(mut text)) = (format.map_or_else(|| self.format(), Ok), self.text())
+        else {
+            return false;
+        };
+        let mut first = 0..FIRST_EVENTS;
+        let sink: Sink<'_> = &mut |_| first.next().map(drop).ok_or_else(|| faulty(0, "enough"));
+        events(&mut text, (format, Watch::default()), sink).is_err_and(|it| it.reason == FRACTION)
+    }
 }
+
+/// So many events of a file say whether its times have fractions.
+const FIRST_EVENTS: usize = 1_000;
 
 /// The files of one history.
 #[derive(Debug)]
@@ -184,6 +199,9 @@ pub(crate) struct Files {
     first: Format,
     /// The names of the fields, if each call is one record.
     fields: Option<Fields>,
+    has_fractions: bool,
+    /// Of several files that were read: each process with each file that has events of it.
+    homes: OnceLock<BTreeSet<(u32, usize)>>,
 }
 
 impl Files {
@@ -211,7 +229,8 @@ impl Files {
         let first = format.map_or_else(|| source.format(), Ok)?;
         let has_records = first == Format::JsonLines && records::begin(source.text()?);
         let fields = fields.or(has_records.then(Fields::default));
-        Ok(Files { sources, format, first, fields })
+        let has_fractions = fields.is_none() && sources.iter().any(|it| it.has_fractions(format));
+        Ok(Files { sources, format, first, fields, has_fractions, homes: OnceLock::new() })
     }
 
     /// A text that is in no file.
@@ -219,11 +238,29 @@ impl Files {
         let kept = Some(text.as_bytes().to_vec().into());
         let first = Format::detect(text.as_bytes()).unwrap_or(Format::JepsenLog);
         let sources = vec![Source { path: "the text".into(), kept }];
-        Files { sources, format: Some(first), first, fields: None }
+        let (has_fractions, homes) = (sources[0].has_fractions(Some(first)), OnceLock::new());
+        Files { sources, format: Some(first), first, fields: None, has_fractions, homes }
     }
 
     pub fn format(&self) -> Format {
         self.first
+    }
+
+    /// Whether a path leads to one of the files.
+    pub fn has(&self, path: &Path) -> bool {
+        let real = |path: &Path| fs::canonicalize(path).ok();
+        let mut files = self.sources.iter().filter(|source| source.kept.is_none());
+        real(path).is_some_and(|path| files.any(|it| real(&it.path).as_ref() == Some(&path)))
+    }
+
+    /// Says in which of several files the lines of these processes are.
+    pub fn homes_of(&self, processes: &BTreeSet<u32>) -> Option<String> {
+        let homes = self.homes.get()?.iter().filter(|it| processes.contains(&it.0));
+        let home = |(process, file): &(u32, usize)| {
+            format!("process {process} in {}", self.sources[*file].path.display())
+        };
+        let homes = Vec::from_iter(homes.map(home));
+        (!homes.is_empty()).then(|| format!("The lines are those of {}.", homes.join(", of ")))
     }
 
     /// An error of the whole history.
@@ -235,7 +272,10 @@ impl Files {
     /// Hands every event to `sink`, in order. Returns what the user should know.
     pub fn events(&self, sink: Sink<'_>) -> Result<Vec<String>, ImportError> {
         let (mut notes, mut skipped) = (Vec::new(), 0);
-        let (mut merged, mut calls) = (Vec::new(), Vec::new());
+        let (mut merged, mut calls) = (Vec::new(), Records::default());
+        if self.has_fractions {
+            notes.push("Times have fractions, so they count in millionths.".to_owned());
+        }
         for (number, source) in self.sources.iter().enumerate() {
             let mut keep = |event| {
                 merged.push((number, event));
@@ -245,14 +285,22 @@ impl Files {
             let format = self.format.map_or_else(|| source.format(), Ok)?;
             let read = match &self.fields {
                 Some(fields) => fields.read(source.text()?, number, &mut calls).map(|()| 0),
-                None => events(&mut source.text()?, format, sink),
+                None => events(&mut source.text()?, (format, Watch::new(self.has_fractions)), sink),
             };
             skipped += read.map_err(|fault| source.error(fault))?;
         }
-        if self.fields.is_some() {
+        if let Some(fields) = &self.fields {
+            notes.extend(fields.doubts(&calls).map_err(|why| self.error(faulty(0, why)))?);
             merged = records::events(calls, &mut notes);
         } else if self.sources.len() > 1 {
             notes.push(self.merge(&mut merged)?);
+        }
+        if self.sources.len() > 1 {
+            let home = |(file, event): &(usize, Event)| match event.process {
+                Process::Client(process) => Some((process, *file)),
+                Process::Other => None,
+            };
+            self.homes.get_or_init(|| merged.iter().filter_map(home).collect());
         }
         for (number, event) in merged {
             sink(event).map_err(|fault| self.sources[number].error(fault))?;

@@ -12,7 +12,7 @@ use std::io::BufRead;
 use std::path::Path;
 
 use super::edn::{Form, emit_str};
-use super::event::{EncodedCall, Event, Kind, Labels, Process};
+use super::event::{EncodedCall, Event, Kind, Labels, Process, Watch};
 use super::files::{Files, Sink, events};
 use super::text::{Fault, faulty};
 use super::times::Times;
@@ -211,7 +211,8 @@ pub trait Import: Object {
 pub(crate) type Answered<O> = (<O as Object>::Op, Option<<O as Object>::Ret>);
 
 /// The calls that lead to an initial state, if it is one of this object.
-pub(crate) fn first_calls<O: Import>(state: &Form) -> Option<Vec<Answered<O>>> {
+pub(crate) fn first_calls<O: Import>(object: &O, state: &Form) -> Option<Vec<Answered<O>>> {
+    let mut now = object.init();
     let call = |(EncodedCall { function, key, value, .. }, returned)| {
         let (process, kind, labels) =
             (Process::Client(ANYONE - 1), Kind::Invoke, Labels::default());
@@ -220,7 +221,8 @@ pub(crate) fn first_calls<O: Import>(state: &Form) -> Option<Vec<Answered<O>>> {
         let event = Event { kind: Kind::Ok, value: returned, ..event };
         let ret = O::ret(&op, &event, NilReads::Value).ok()?;
         ret.iter().for_each(|ret| O::complete(&mut op, ret));
-        Some((op, ret))
+        let possible = object.apply(&mut now, &op);
+        ret.as_ref().is_none_or(|ret| *ret == possible).then_some((op, ret))
     };
     O::leading_to(state)?.into_iter().map(call).collect()
 }
@@ -309,7 +311,7 @@ pub fn read<O: Import>(
     let reading = Reading::default();
     let mut reader = Reader::<O>::new(format, false, &reading, None);
     let sink: Sink<'_> = &mut |event| reader.take(event);
-    events(&mut input, format, sink)?;
+    events(&mut input, (format, Watch::default()), sink)?;
     reader.finish().map(|recorded| recorded.history)
 }
 
@@ -419,10 +421,7 @@ fn record<O: Import>(
     }
     let line = Some(event.line);
     let Process::Client(process) = event.process else {
-        if event.kind != Kind::Info && O::op(event).is_ok() {
-            let call = &event.function;
-            return Err(format!("a process that makes calls, such as {call}, has a number"));
-        }
+        is_no_call(event, || O::op(event).is_ok())?;
         let what = match event.function.as_str() {
             "quiescence" => SystemEvent::Quiescence,
             _ => SystemEvent::Fault(said(event)),
@@ -449,6 +448,15 @@ fn record<O: Import>(
     call.node = event.labels.node.or(call.node);
     if let Some(sync) = &event.labels.sync {
         call.sync = Some(Box::new(sync.clone()));
+    }
+    Ok(())
+}
+
+/// Refuses a call of a process with a name, which would else be taken for a fault.
+pub(crate) fn is_no_call(event: &Event, is_op: impl FnOnce() -> bool) -> Result<(), String> {
+    let call = event.function.as_str();
+    if event.kind != Kind::Info && (matches!(call, "read" | "txn") || is_op()) {
+        return Err(format!("a process that makes calls, such as {call}, has a number"));
     }
     Ok(())
 }

@@ -11,7 +11,7 @@ use clojure_reader::edn::Edn;
 
 use super::edn::{self, DEEPEST, Form, Plain, Scanner, Step, emit_str, read_one};
 use super::event::{Event, Kind, Labels, Process, Watch};
-use super::text::{Fault, LONGEST, faulty, unreadable};
+use super::text::{FOUND, Fault, LONGEST, beginning, faulty, unreadable};
 use super::{Sync, SyncKind};
 
 /// The fields that are read. Others may hold anything.
@@ -25,7 +25,16 @@ pub fn events(
     input: impl BufRead,
     mut sink: impl FnMut(Event) -> Result<(), Fault>,
 ) -> Result<(), Fault> {
-    let (mut forms, mut watch) = (Forms::new(input), Watch::default());
+    watched(input, Watch::default(), &mut sink)
+}
+
+/// The same with another way to read times.
+pub(super) fn watched(
+    input: impl BufRead,
+    mut watch: Watch,
+    sink: &mut dyn FnMut(Event) -> Result<(), Fault>,
+) -> Result<(), Fault> {
+    let mut forms = Forms::new(input);
     loop {
         if let Some((line, fields)) = forms.next_plain()? {
             sink(event(line, fields, &mut watch)?)?;
@@ -85,7 +94,7 @@ fn event(line: usize, fields: Fields, watch: &mut Watch) -> Result<Event, Fault>
         Some(other) => name(line, ":f", &other)?,
     };
     let index = if let Some(Form::Integer(index)) = index { Some(index) } else { None };
-    let time = time.map(|time| number(line, "time", &time)).transpose()?;
+    let time = time.map(|time| watch.read(&time)).transpose().map_err(|why| faulty(line, why))?;
     let labels = Labels {
         time: watch.time(index, time),
         session: session.map(|session| number(line, "session", &session)).transpose()?,
@@ -154,13 +163,14 @@ pub fn process(line: usize, value: &Form) -> Result<Process, Fault> {
 
 /// Decodes an event's type.
 pub fn kind(line: usize, value: &Form) -> Result<Kind, Fault> {
-    let Form::Keyword(name) = value else { return Err(faulty(line, "the :type is not a keyword")) };
+    let wrong = |what: &str| Err(faulty(line, format!("{what}: it is {}", emit_str(value))));
+    let Form::Keyword(name) = value else { return wrong("the :type is not a keyword") };
     match name.as_str() {
         "invoke" => Ok(Kind::Invoke),
         "ok" => Ok(Kind::Ok),
         "fail" => Ok(Kind::Fail),
         "info" => Ok(Kind::Info),
-        _ => Err(faulty(line, "the type is none of :invoke, :ok, :fail and :info")),
+        _ => wrong("the type is none of :invoke, :ok, :fail and :info"),
     }
 }
 
@@ -168,7 +178,7 @@ pub fn kind(line: usize, value: &Form) -> Result<Kind, Fault> {
 pub fn name(line: usize, what: &str, value: &Form) -> Result<String, Fault> {
     match value {
         Form::Keyword(name) if !name.contains('/') => Ok(name.clone()),
-        _ => Err(faulty(line, format!("the {what} is not a keyword"))),
+        _ => Err(faulty(line, format!("the {what} is not a keyword: it is {}", emit_str(value)))),
     }
 }
 
@@ -221,7 +231,12 @@ impl<R: BufRead> Forms<R> {
                 (_, b'[' | b'(') if self.vector.is_none() => self.vector = Some(self.line),
                 (_, b']' | b')') if self.vector.is_some() => self.vector = None,
                 (_, b'{' | b'#') => return self.rest_of_form(scanner, byte).map(Some),
-                _ => return Err(faulty(self.line, "here a map should begin, an event")),
+                _ => {
+                    let rest = self.input.fill_buf().unwrap_or_default();
+                    let found = beginning(&[&[byte], &rest[..rest.len().min(FOUND)]].concat());
+                    let reason = format!("here a map should begin, an event, and not {found}");
+                    return Err(faulty(self.line, reason));
+                }
             }
             self.line += usize::from(byte == b'\n');
         }
@@ -233,7 +248,11 @@ impl<R: BufRead> Forms<R> {
         let mut depth = usize::from(first == b'{');
         loop {
             let Some(byte) = self.byte()? else {
-                return Err(faulty(start, "the event that begins here never ends"));
+                let found = beginning(&text);
+                return Err(faulty(
+                    start,
+                    format!("the event that begins here never ends: {found}"),
+                ));
             };
             self.line += usize::from(byte == b'\n');
             text.push(byte);

@@ -5,6 +5,7 @@
 //! Other lines are counted and skipped, such as those of other loggers or of a stack trace. But one
 //! that looks like an event is an error: skipping it could falsify the verdict.
 
+use std::borrow::Cow;
 use std::io::BufRead;
 
 use super::edn::{self, Form, Plain};
@@ -32,12 +33,20 @@ pub(super) fn events_and_skipped(
 ) -> Result<usize, Fault> {
     let (mut lines, mut skipped) = (LineReader::new(input), 0);
     while let Some((line, text)) = lines.next_line()? {
+        let text = without_colours(text);
         match fields_of(line, text.trim())? {
             Some(fields) => sink(event(line, fields)?)?,
             None => skipped += usize::from(!text.trim().is_empty()),
         }
     }
     Ok(skipped)
+}
+
+/// A line without the codes with which a terminal colours it.
+fn without_colours(text: &str) -> Cow<'_, str> {
+    let Some((first, rest)) = text.split_once("\x1b[") else { return text.into() };
+    let rest = rest.split("\x1b[").map(|part| part.split_once('m').map_or(part, |it| it.1));
+    String::from_iter([first].into_iter().chain(rest)).into()
 }
 
 fn is_process(word: &str) -> bool {
@@ -51,8 +60,15 @@ fn fields_of(line: usize, text: &str) -> Result<Option<&str>, Fault> {
     let mut words = fields.split_whitespace();
     let (first, second) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
     let has_type = TYPES.contains(&second) && first != ":type" && !first.starts_with(['{', '[']);
-    if has_type || is_process(first) && (marked.is_some() || second.starts_with(':')) {
+    let may_be_type = || second.starts_with(':') || TYPES.iter().any(|it| it[1..] == *second);
+    if has_type || is_process(first) && (marked.is_some() || may_be_type()) {
         return Ok(Some(fields));
+    }
+    let is_map =
+        first.starts_with('{') && fields.contains(":process ") && fields.contains(":type ");
+    if is_map && marked.is_some() {
+        let taken = "in a log an event is its process, type, function and value, and no map";
+        return Err(faulty(line, format!("this looks like an event, but {taken}")));
     }
     let words: Vec<&str> = text.split_whitespace().collect();
     match words.windows(2).find(|two| is_process(two[0]) && TYPES.contains(&two[1])) {

@@ -54,7 +54,15 @@ pub fn events(
     input: impl BufRead,
     mut sink: impl FnMut(Event) -> Result<(), Fault>,
 ) -> Result<(), Fault> {
-    let mut watch = Watch::default();
+    watched(input, Watch::default(), &mut sink)
+}
+
+/// The same with another way to read times.
+pub(super) fn watched(
+    input: impl BufRead,
+    mut watch: Watch,
+    sink: &mut dyn FnMut(Event) -> Result<(), Fault>,
+) -> Result<(), Fault> {
     objects(input, &mut |line, text| sink(event(line, text, &mut watch)?))
 }
 
@@ -76,7 +84,7 @@ fn event(line: usize, text: &str, watch: &mut Watch) -> Result<Event, Fault> {
     };
     let value = value.map_or(Form::Nil, |value| value.0);
     let function = f.or_else(|| jepsen_edn::implied(&value)).ok_or_else(|| missing("f"))?;
-    let time = time.map(|time| jepsen_edn::number(line, "time", &time.0)).transpose()?;
+    let time = time.map(|time| watch.read(&time.0)).transpose().map_err(|why| faulty(line, why))?;
     let index = index.and_then(|index| jepsen_edn::number(line, "index", &index.0).ok());
     let node = node.and_then(|node| jepsen_edn::node(&node.0));
     let labels = Labels { time: watch.time(index, time), session, node, sync };

@@ -3,7 +3,7 @@
 
 use std::io::BufRead;
 
-use super::text::{Fault, LONGEST, faulty, unreadable};
+use super::text::{Fault, LONGEST, beginning, faulty, unreadable};
 
 /// Hands every object to `sink`, with the line on which it begins. One that has no end is handed
 /// over as far as it goes, so that its parser says what is wrong.
@@ -58,9 +58,7 @@ pub fn objects(
 }
 
 fn unexpected(rest: &[u8]) -> String {
-    let found = String::from_utf8_lossy(&rest[..rest.len().min(20)]);
-    let found = found.lines().next().unwrap_or_default();
-    format!("here an event should begin, an object, and not {found:?}")
+    format!("here an event should begin, an object, and not {}", beginning(rest))
 }
 
 /// A place within an object.

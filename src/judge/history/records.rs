@@ -66,9 +66,19 @@ impl FromStr for Fields {
     }
 }
 
+/// The records of all files.
+#[derive(Default)]
+pub(super) struct Records {
+    all: Vec<Record>,
+    /// The named roles that some record has.
+    roles: BTreeSet<String>,
+    /// The first line with a result and no return.
+    endless: Option<usize>,
+}
+
 /// One call.
 #[derive(Debug)]
-pub(super) struct Record {
+struct Record {
     file: usize,
     process: u32,
     invocation: Event,
@@ -107,13 +117,43 @@ impl Fields {
         &self,
         text: impl BufRead,
         file: usize,
-        records: &mut Vec<Record>,
+        records: &mut Records,
     ) -> Result<(), Fault> {
         objects(text, &mut |line, text| {
             let json = serde_json::from_str(text).map_err(|it| not_parsed(line, "record", &it))?;
-            records.push(self.record(&json, file, line).map_err(|reason| faulty(line, reason))?);
+            records.all.push(self.record(&json, file, line).map_err(|why| faulty(line, why))?);
+            for role in self.paths.keys().filter(|role| self.find(&json, role).is_some()) {
+                if !records.roles.contains(role) {
+                    records.roles.insert(role.clone());
+                }
+            }
+            let is_said =
+                |it: &Json| it.is_number() || it.as_str().is_some_and(|it| !it.is_empty());
+            if self.find(&json, "return").is_none()
+                && self.find(&json, "result").is_some_and(is_said)
+            {
+                records.endless.get_or_insert(line);
+            }
             Ok(())
         })
+    }
+
+    /// What may be a typing error. Some fields are left out where they are false or unused.
+    pub(super) fn doubts(&self, records: &Records) -> Result<Vec<String>, String> {
+        let mut notes = Vec::from_iter(records.endless.map(|line| {
+            format!(
+                "Warning: a record has a result and no time of return, first on line {line}. Its \
+                 outcome counts as unknown."
+            )
+        }));
+        for (role, path) in self.paths.iter().filter(|it| !records.roles.contains(it.0)) {
+            let lacks = format!("no record has `{path}`, which `--fields` names for `{role}`");
+            if !["from", "to", "ok", "exists", "unknown"].contains(&role.as_str()) {
+                return Err(lacks);
+            }
+            notes.push(format!("Warning: {lacks}."));
+        }
+        Ok(notes)
     }
 
     fn record(&self, json: &Json, file: usize, line: usize) -> Result<Record, String> {
@@ -199,7 +239,8 @@ fn time(json: &Json) -> Option<i128> {
 }
 
 /// The events of all records in their order, each with its file.
-pub(super) fn events(mut records: Vec<Record>, notes: &mut Vec<String>) -> Vec<(usize, Event)> {
+pub(super) fn events(records: Records, notes: &mut Vec<String>) -> Vec<(usize, Event)> {
+    let mut records = records.all;
     records.sort_by_key(|record| (record.invoked, record.returned.as_ref().map(|it| it.0)));
     if overlap(&records) {
         renumber(&mut records);

@@ -19,6 +19,15 @@ pub fn faulty(line: usize, reason: impl Into<String>) -> Fault {
     Fault { line, reason: reason.into() }
 }
 
+/// So many bytes are shown of what was found.
+pub(super) const FOUND: usize = 20;
+
+/// The beginning of what was found, in quotes.
+pub(super) fn beginning(rest: &[u8]) -> String {
+    let found = String::from_utf8_lossy(&rest[..rest.len().min(FOUND)]);
+    format!("{:?}", found.lines().next().unwrap_or_default())
+}
+
 /// Reports that reading failed.
 pub fn unreadable(line: usize, error: &io::Error) -> Fault {
     faulty(line, format!("can't be read: {error}"))

@@ -2,7 +2,8 @@
 //!
 //! Which value comes out is the queue's choice, so a take names it once its response is known. A
 //! take of unknown outcome may have removed any value. It can take effect as late as it likes, so
-//! it is kept as a credit until the queue has to be empty.
+//! it is kept as a credit until the queue has to be empty. A drain is a loop of takes, so one of
+//! unknown outcome is a credit without end.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::marker::PhantomData;
@@ -11,6 +12,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{Object, Shortcut, Value};
 use crate::history::Call;
+
+/// The credit after a drain of unknown outcome.
+const ENDLESS: usize = usize::MAX;
 
 /// A queue that starts empty.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -53,8 +57,8 @@ impl<V: Value> Object for UnorderedQueue<V> {
     fn apply(&self, (values, credit): &mut Self::State, op: &Op<V>) -> Option<Vec<V>> {
         match op {
             Op::Put(value) => *values.entry(value.clone()).or_default() += 1,
-            Op::Take(None) => *credit += 1,
-            Op::Drain(None) => values.clear(),
+            Op::Take(None) => *credit = credit.saturating_add(1),
+            Op::Drain(None) => *credit = ENDLESS,
             Op::Take(_) | Op::Drain(_) => (),
         }
         let (taken, empties) = op.taken().unwrap_or_default();
@@ -63,7 +67,8 @@ impl<V: Value> Object for UnorderedQueue<V> {
             values.extend((times > 1).then(|| (value, times - 1)));
         }
         if empties {
-            *credit = credit.checked_sub(values.values().sum())?;
+            let lost = if *credit == ENDLESS { 0 } else { values.values().sum() };
+            *credit = credit.checked_sub(lost)?;
             values.clear();
         }
         Some(taken.to_vec())
@@ -78,7 +83,7 @@ impl<V: Value> Object for UnorderedQueue<V> {
         for (place, call) in calls.iter().enumerate() {
             match &call.op {
                 Op::Put(value) => puts.insert(value, place).is_none().then_some(())?,
-                Op::Take(None) if call.returned.is_some() => return None,
+                Op::Take(None) | Op::Drain(None) if call.returned.is_some() => return None,
                 _ => (),
             }
         }
@@ -113,10 +118,11 @@ struct Sweep<'a, V> {
     is_placed: Vec<bool>,
     /// The puts whose values are in the queue.
     inside: BTreeSet<usize>,
-    /// The calls that wait for their place, and the takes and drains of unknown outcome.
+    /// The calls that wait for their place, and the takes of unknown outcome.
     waiting: Vec<usize>,
     credit: Vec<usize>,
-    drains: Vec<usize>,
+    /// Whether a drain of unknown outcome has begun.
+    is_draining: bool,
 }
 
 impl<'a, V: Value> Sweep<'a, V> {
@@ -125,9 +131,9 @@ impl<'a, V: Value> Sweep<'a, V> {
         puts: &'a BTreeMap<&'a V, usize>,
         takers: &'a [Option<usize>],
     ) -> Self {
-        let [order, waiting, credit, drains] = Default::default();
+        let [order, waiting, credit] = Default::default();
         let (is_placed, inside) = (vec![false; calls.len()], BTreeSet::new());
-        Sweep { calls, puts, takers, order, is_placed, inside, waiting, credit, drains }
+        Sweep { calls, puts, takers, order, is_placed, inside, waiting, credit, is_draining: false }
     }
 
     fn run(mut self) -> Option<Shortcut> {
@@ -135,17 +141,20 @@ impl<'a, V: Value> Sweep<'a, V> {
         for (call, returns) in super::events(self.calls) {
             match (&self.calls[call].op, returns) {
                 (Op::Put(_), true) => self.put(call),
-                (_, true) if self.is_placed[call] || self.takes(call, invoked, true) => (),
+                (_, true) if self.is_placed[call] || self.takes(call, invoked) => (),
                 (_, true) => return self.lost(call),
                 (Op::Take(None), false) => self.credit.push(call),
-                (Op::Drain(None), false) => self.drains.push(call),
+                (Op::Drain(None), false) => {
+                    self.order.push(call);
+                    self.is_draining = true;
+                }
                 (Op::Put(_), false) => (),
                 (_, false) => self.waiting.push(call),
             }
             invoked += usize::from(!returns);
             while let Some(next) = (0..self.waiting.len()).find(|next| {
                 let call = self.waiting[*next];
-                self.is_placed[call] || self.takes(call, invoked, false)
+                self.is_placed[call] || self.takes(call, invoked)
             }) {
                 self.waiting.remove(next);
             }
@@ -160,24 +169,19 @@ impl<'a, V: Value> Sweep<'a, V> {
         }
     }
 
-    /// Places a take or a drain, if it is legal after so many invocations. Only one that is `due`
-    /// uses a drain of unknown outcome.
-    fn takes(&mut self, call: usize, invoked: usize, is_due: bool) -> bool {
+    /// Places a take or a drain, if it is legal after so many invocations.
+    fn takes(&mut self, call: usize, invoked: usize) -> bool {
         let (values, empties) = self.calls[call].op.taken().unwrap_or_default();
         let puts = values.iter().map(|value| self.puts[value]);
         let others = || self.inside.iter().filter(|put| self.takers[**put] != Some(call));
         if empties && others().any(|put| self.takers[*put].is_some()) {
             return false;
         }
-        let lost = if empties { others().count() } else { 0 };
-        let by_drain = is_due && self.inside.len() == lost && !self.drains.is_empty();
-        if lost > self.credit.len() && !by_drain || puts.clone().any(|put| put >= invoked) {
+        let lost = if empties && !self.is_draining { others().count() } else { 0 };
+        if lost > self.credit.len() || puts.clone().any(|put| put >= invoked) {
             return false;
         }
-        match self.credit.len().checked_sub(lost) {
-            Some(left) => self.order.extend(self.credit.drain(left..)),
-            None => self.order.extend(self.drains.pop()),
-        }
+        self.order.extend(self.credit.drain(self.credit.len() - lost..));
         for put in puts {
             self.put(put);
             self.inside.remove(&put);

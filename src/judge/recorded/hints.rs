@@ -5,13 +5,74 @@
 
 use std::collections::BTreeSet;
 
+use crate::history::edn::{self, Form, emit_str};
 use crate::object::AbstractOp;
-use crate::subject::Subject;
 use crate::subject::numbered::INITIAL;
+use crate::subject::{Shown, Subject};
+use crate::transactions::{self, Keys};
 use crate::verdict::Core;
 
 /// What might be wrong instead of the system.
 pub(super) fn hints(object: &str, subject: &dyn Subject, core: &Core) -> Option<String> {
+    match object {
+        "set" | "unordered-queue" => of_a_collection(subject, core),
+        "counter" => of_a_counter(subject),
+        _ => of_values(object, subject, core),
+    }
+}
+
+/// The same for transactions.
+pub(super) fn of_transactions(history: &transactions::History, keys: Keys) -> Option<String> {
+    let (word, written) = history.garbage()?;
+    let initial = || format!("Hint: if {word} is the initial value: `--initial '{word}'`.");
+    of_types(&word, written.into_iter()).or_else(|| (keys == Keys::Registers).then(initial))
+}
+
+/// A word without what only shows its type.
+fn bare(word: &str) -> String {
+    word.trim_matches(['"', ':']).trim_end_matches(".0").to_owned()
+}
+
+/// Says so if one of the written values differs from one that is read only by its type.
+fn of_types(word: &str, mut written: impl Iterator<Item = String>) -> Option<String> {
+    let other = written.find(|it| it != word && bare(it) == bare(word))?;
+    Some(format!("Hint: {word} is read and {other} is written: they differ only by their type."))
+}
+
+fn was_there(word: &str) -> String {
+    format!("Hint: if {word} was there before the first call: `--initial '[{word}]'`.")
+}
+
+/// These objects number no values, so the words of their calls are compared.
+fn of_a_collection(subject: &dyn Subject, core: &Core) -> Option<String> {
+    let given = |call| {
+        let op = subject.shown(call).op;
+        ["add ", "enqueue "].iter().find_map(|it| op.strip_prefix(it)).map(str::to_owned)
+    };
+    let written = BTreeSet::from_iter((0..subject.size()).filter_map(given));
+    let found = |call: &usize| {
+        let Shown { op, ret, .. } = subject.shown(*call);
+        let found = edn::parse(0, &ret?).ok()?;
+        match op.split_once(' ') {
+            Some(("contains" | "remove", it)) if found == Form::Boolean(true) => {
+                Some(vec![it.into()])
+            }
+            None if op == "dequeue" => (found != Form::Nil).then(|| vec![emit_str(&found)]),
+            _ => Some(found.items()?.iter().map(emit_str).collect()),
+        }
+    };
+    let word = core.calls.iter().filter_map(found).flatten().find(|it| !written.contains(it))?;
+    of_types(&word, written.into_iter()).or_else(|| Some(was_there(&word)))
+}
+
+fn of_a_counter(subject: &dyn Subject) -> Option<String> {
+    let Shown { op, ret, .. } = subject.shown(0);
+    let is_alone = (1..subject.size()).all(|it| subject.call(0).precedes(&subject.call(it)));
+    let sum = ret.filter(|sum| is_alone && op == "read" && sum != "0")?;
+    Some(format!("Hint: {sum} is read before anything is added: `--initial {sum}`."))
+}
+
+fn of_values(object: &str, subject: &dyn Subject, core: &Core) -> Option<String> {
     let history = subject.numbered();
     let gives = |op| match op {
         AbstractOp::Write(value) | AbstractOp::Put(value) => Some(value),
@@ -33,12 +94,9 @@ pub(super) fn hints(object: &str, subject: &dyn Subject, core: &Core) -> Option<
     let mut found = found.filter(|(_, value)| *value != INITIAL);
     let (call, value) = found.clone().find(|it| !is_written[it.1 as usize]).or(found.next())?;
     let word = subject.word(value);
-    let bare = |word: &str| word.trim_matches(['"', ':']).trim_end_matches(".0").to_owned();
     let written = (0..).zip(&is_written).filter(|it| *it.1 && !is_written[value as usize]);
-    if let Some(other) = written.map(|it| subject.word(it.0)).find(|it| bare(it) == bare(&word)) {
-        return Some(format!(
-            "Hint: {word} is read and {other} is written: they differ only by their type."
-        ));
+    if let Some(hint) = of_types(&word, written.map(|it| subject.word(it.0))) {
+        return Some(hint);
     }
     let before = history.calls.iter().enumerate().filter(|(other, it)| {
         history.part_of(*other) == history.part_of(call)
@@ -62,7 +120,7 @@ pub(super) fn hints(object: &str, subject: &dyn Subject, core: &Core) -> Option<
         (0..subject.size()).filter(|call| matches!(history.calls[*call].op, AbstractOp::Take(_)));
     let consumers = BTreeSet::from_iter(takes.map(|call| subject.span(call).process)).len();
     if !is_written[value as usize] {
-        Some(format!("Hint: if {word} was there before the first call: `--initial '[{word}]'`."))
+        Some(was_there(&word))
     } else {
         let hint = "Hint: a queue with several consumers may promise no order: \
                     `--object unordered-queue`.";

@@ -8,7 +8,7 @@ use std::sync::Mutex;
 use std::thread;
 use std::time::Instant;
 
-use super::hints::hints;
+use super::hints::{self, hints};
 use super::initial::{Initial, initial_values, missing_value};
 use super::request::{BUDGET, JudgeError, Request, UNLIMITED};
 use super::results::{Part, measured, out_of_time, profile, result};
@@ -83,7 +83,7 @@ impl Task<'_> {
                 self.judge_as::<O>(objects, Some(absent), &[])
             }
             Some(Initial::Known(state)) => {
-                self.judge_as::<O>(objects, None, &first_calls::<O>(state).ok_or_else(refused)?)
+                self.judge_as::<O>(objects, None, &first_calls(object, state).ok_or_else(refused)?)
             }
             Some(Initial::Unknown) => Err(refused()),
         }
@@ -292,6 +292,9 @@ impl Task<'_> {
         let judge =
             Judge::new(&history, Limits { until: self.until, ..Limits::steps(options.budget) })?;
         history.judge_all(judge, &mut judgement, &|known| self.publish(known));
+        if judgement.anomalies.iter().any(|it| it.name == "garbage-read") {
+            judgement.notes.extend(hints::of_transactions(&history, keys));
+        }
         history.write(&options.outputs, &judgement)?;
         Ok(judgement)
     }

@@ -16,6 +16,7 @@ use super::task::Task;
 use crate::history::files::{Files, ImportError, standard_input};
 use crate::judgement::Judgement;
 use crate::limit;
+use crate::report::outputs::Outputs;
 use crate::verdict::Verdict;
 
 type Judged = Result<Judgement, JudgeError>;
@@ -48,7 +49,7 @@ pub(super) fn watched(
         let task =
             files.map(|files| Task { request: &own, files, name: &name, until, known: &shared });
         // Nobody listens if the time is over.
-        let _ = sender.send(task.map_err(JudgeError::from).and_then(|task| judge(&task)));
+        let _ = sender.send(task.map_err(JudgeError::from).and_then(|task| whole(&task, judge)));
     };
     let thread = thread::Builder::new().stack_size(STACK).spawn(work).expect("a thread starts");
     let (mut full, mut end) = (None, None);
@@ -73,6 +74,19 @@ pub(super) fn watched(
         }
     };
     judged.map(|judgement| advised(judgement, &request, full, until))
+}
+
+/// Guards the files before a judgement, and names them after it.
+fn whole(task: &Task<'_>, judge: impl FnOnce(&Task<'_>) -> Judged) -> Judged {
+    let Outputs { svg, html, edn } = &task.request.options.outputs;
+    if let Some(file) = [svg, html, edn].into_iter().flatten().find(|it| task.files.has(it)) {
+        let reason = "this is the history: name another file for the output".to_owned();
+        return Err(ImportError { file: file.clone(), line: 0, reason }.into());
+    }
+    let mut judgement = judge(task)?;
+    let blamed = judgement.models.iter().flat_map(|it| &it.core).map(|call| call.process);
+    judgement.notes.extend(task.files.homes_of(&blamed.collect()));
+    Ok(judgement)
 }
 
 const MORE_MEMORY: &str = "`--memory` gives more";

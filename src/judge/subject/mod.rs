@@ -33,8 +33,8 @@ pub struct Lines(pub Option<usize>, pub Option<usize>);
 impl Display for Lines {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (self.0, self.1) {
-            (Some(from), Some(to)) => write!(f, " (lines {from} to {to})"),
-            (Some(from), None) => write!(f, " (line {from})"),
+            (Some(from), Some(to)) if from != to => write!(f, " (lines {from} to {to})"),
+            (Some(from), _) => write!(f, " (line {from})"),
             (None, _) => Ok(()),
         }
     }

@@ -74,6 +74,10 @@ fn variants() -> Vec<(&'static str, Vec<Vec<u8>>)> {
         ("other fields", one(JSON.replace('}', ",\"code\":1e999,\"error\":{\"a\":[1.5]}}"))),
         ("processes as texts", one(JSON.replace(":0,", ":\"0\",").replace("ss\":1,", "ss\":1.0,"))),
         ("fractions", one(JSON.replace("ue\":1,", "ue\":1.5,"))),
+        ("times with fractions", one(JSON.replace(":50", ":5.0").replace("5.000", "5"))),
+        ("escapes", one(edn.replace("value 1", r#"value "caf\u00e9\f""#))),
+        ("no EDN in other fields", one(edn.replace('}', r#", :a #"\d+", :b #<Atom 1>}"#))),
+        ("a log in colours", one(log.replace("INFO", "\x1b[32mINFO").replace('\n', "\x1b[0m\n"))),
         ("times that run backwards", one(JSON.replace("5020", "4930"))),
         ("a file for each client", vec![of("ss\":0"), of("ss\":1")]),
         ("EDN", one(edn.clone())),
@@ -97,8 +101,11 @@ fn every_way_to_save_a_history_gives_its_verdict() {
             judged(&files, "register", |_| ()).unwrap_or_else(|why| panic!("{how}: {why}"));
         let found = (judged.operations, judged.processes, judged.models[0].core.len());
         assert_eq!(found, (3, 2, 3), "{how}: {judged}");
-        let warns = ["times that run backwards", "a log with blanks", "a file for each client"];
-        assert_eq!(judged.notes.len(), usize::from(warns.contains(&how)), "{how}: {judged}");
+        let warns = ["times that run", "times with", "a log with blanks", "a file for each"];
+        let warns = warns.iter().any(|it| how.starts_with(it));
+        let notes = usize::from(warns) + usize::from(files.len() > 1);
+        assert_eq!(judged.notes.len(), notes, "{how}: {judged}");
+        assert_eq!(judged.to_string().contains("/0, of process 1 in /"), files.len() > 1);
     }
 }
 
@@ -112,6 +119,32 @@ fn records_name_their_fields_and_functions() {
     assert_eq!(with(fields).unwrap().order.unwrap().lines, [Some(1), Some(2), Some(3)]);
     assert!(with(&fields.replace(":get/put", "")).unwrap_err().contains("`--fields f="));
     assert!(with(&fields.replace("t.0", "t.9")).unwrap_err().contains("`--fields call=NAME`"));
+    assert!(with(&fields.replace("=out", "=uot")).unwrap_err().contains("no record has `uot`"));
+    assert!(with(&format!("{fields},ok=done")).unwrap().notes[0].contains("no record has `done`"));
+}
+
+#[test]
+fn what_may_be_a_call_is_never_dropped_without_a_word() {
+    let named = |calls| events(calls).replace(":process 1", r#":process "c1""#);
+    let map = "jepsen.util - 0 :invoke :read nil\njepsen.util - {:process 0, :type :ok}";
+    for (object, text, expected) in [
+        ("set", &*named("0 add 1; 1 read -> [9]"), ":3: a process that makes calls"),
+        ("list-append", &named("0 txn []; 1 txn [[:r 1 [9]]]"), ":3: a process that makes calls"),
+        ("register", &TXT.replace(":ok\t:read", "ok\t:read"), ":6: the :type is not a keyword"),
+        ("register", map, ":2: this looks like an event"),
+        ("register", &RECORDS[0].replacen("Return", "Retrun", 1), "a result and no time of return"),
+        ("list-append", &events("0 txn [[:append 1 1]] -> [[:append 1 2]]"), "other steps"),
+        ("register", "{:process 0 :type :invoke :f :write :value 1x}", r#"column 44: "1x}""#),
+    ] {
+        let said = says(text, object, None);
+        assert!(said.contains(expected), "{text}\n{said}");
+    }
+}
+
+#[test]
+fn no_output_replaces_the_history() {
+    let page = |it: &mut Request| it.options.outputs.html = Some(it.files[0].join(".").join("0"));
+    assert!(judged(&[TXT.as_bytes()], "register", page).unwrap_err().contains("is the history"));
 }
 
 /// Calls one after the other, between semicolons: `0 write 1`, `1 read -> 1`, or `0 write 1 -> ?`
@@ -134,7 +167,7 @@ fn events(calls: &str) -> String {
 
 /// An object, calls, and what is said of them.
 #[rustfmt::skip]
-const SAID: [(&str, &str, &str); 33] = [
+const SAID: [(&str, &str, &str); 40] = [
     ("register", "0 write 1 -> ?; 0 write 2; 0 read -> 1", ": holds"),
     ("register", "0 write \"12\"; 1 read -> 12", "they differ only by their type"),
     ("register", "0 read -> 5; 0 write 6", "`--initial 5`"),
@@ -147,6 +180,13 @@ const SAID: [(&str, &str, &str); 33] = [
     ("unordered-queue", "0 enqueue 1; 0 enqueue 2; 2 drain -> [2]", "1 is lost"),
     ("unordered-queue", "0 enqueue 1; 1 dequeue -> ?; 2 drain -> []", ": holds"),
     ("unordered-queue", "0 enqueue 1; 1 dequeue -> 1; 2 drain -> [1]", "1 comes out twice"),
+    ("unordered-queue", "0 enqueue 1; 0 enqueue 2; 1 drain -> ?; 2 drain -> [2]", ": holds"),
+    ("unordered-queue", "0 enqueue 1; 1 dequeue -> \"1\"", "they differ only by their type"),
+    ("set", "0 add \"1\"; 1 read -> [\"1\" 1]", "they differ only by their type"),
+    ("set", "0 add 1; 1 contains 2 -> true", "`--initial '[2]'`"),
+    ("list-append", "0 txn [[:append 0 1]]; 1 txn [[:r 0 [\"1\"]]]", "only by their type"),
+    ("rw-register", "0 txn [[:r 1 0] [:w 1 1]]", "`--initial '0'`"),
+    ("counter", "0 read -> 5; 0 add 1", "`--initial 5`"),
     ("counter", "0 add 2; 1 add 3 -> ?; 0 read -> 2; 0 read -> 5", ": holds"),
     ("counter", "0 add 2; 1 add 3 -> ?; 0 read -> 6", "at least 2 and at most 5"),
     ("counter", "0 add 2; 1 add 3 -> ?; 0 read -> 5; 0 read -> 2", ": violated"),
@@ -197,7 +237,10 @@ fn every_object_has_an_initial_state() {
         let [without, with] = [None, Some(initial)].map(|it| says(&events(calls), object, it));
         assert!(without.contains(": violated") && with.contains(": holds"), "{without}{with}");
     }
-    assert!(says(&events("0 dequeue"), "queue", Some("1")).contains("no such initial value"));
+    for (object, initial, call) in [("queue", "1", "0 dequeue"), ("semaphore:3", "5", "0 release")]
+    {
+        assert!(says(&events(call), object, Some(initial)).contains("no such initial value"));
+    }
 }
 
 #[test]

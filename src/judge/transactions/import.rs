@@ -11,7 +11,7 @@ use crate::history::Outcome;
 use crate::history::edn::{Form, emit_str};
 use crate::history::event::{Event, Kind, Process};
 use crate::history::files::{Files, ImportError};
-use crate::history::import::MOST_CALLS;
+use crate::history::import::{MOST_CALLS, is_no_call};
 use crate::history::json_objects::not_parsed;
 use crate::history::text::{Fault, LineReader, faulty, unreadable};
 use crate::history::times::Times;
@@ -51,10 +51,16 @@ impl History {
                 "Every model respects the order of sessions, as is usual for this format.".into(),
             );
         } else {
-            let mut events =
-                Events { history: &mut history, open: Map::default(), times: Times::default() };
+            let (open, times) = Default::default();
+            let mut events = Events { history: &mut history, open, times, changed: None };
             notes.extend(files.events(&mut |event| events.take(event))?);
             notes.extend(events.times.note());
+            notes.extend(events.changed.map(|line| {
+                format!(
+                    "Warning: a transaction ends with other steps than it was invoked with, first \
+                     on line {line}. Its end counts."
+                )
+            }));
             events.finish().map_err(|fault| files.error(fault))?;
         }
         match history.transactions.is_empty() {
@@ -95,12 +101,16 @@ struct Events<'a> {
     /// For each process its invocation, and how many transactions had ended by then.
     open: Map<u32, (Event, u32)>,
     times: Times,
+    /// The first line on which a transaction has done something else than was asked.
+    changed: Option<usize>,
 }
 
 impl Events<'_> {
     fn take(&mut self, mut event: Event) -> Result<(), Fault> {
         self.times.take(&mut event);
-        let Process::Client(process) = event.process else { return Ok(()) };
+        let Process::Client(process) = event.process else {
+            return is_no_call(&event, || false).map_err(|why| faulty(event.line, why));
+        };
         let ended = self.history.transactions.len();
         if ended == MOST_CALLS || self.history.values.len() > i32::MAX as usize {
             return Err(faulty(
@@ -137,6 +147,9 @@ impl Events<'_> {
         let (first, last) = first.zip(last).expect("a transaction has an event");
         // Any other end may say in its value what went wrong.
         let told = if outcome == Outcome::Ok { last } else { first };
+        if self.changed.is_none() && !is_as_asked(&first.value, &told.value) {
+            self.changed = Some(told.line);
+        }
         let start = self.history.steps.len() as u32;
         self.steps(&told.value).map_err(|reason| faulty(told.line, reason))?;
         self.history.transactions.push(Transaction {
@@ -157,10 +170,12 @@ impl Events<'_> {
         let wrong = |found: &Form| {
             let (write, other) =
                 if is_list { ("append", "rw-register") } else { ("w", "list-append") };
+            let is_step = found.items().is_some_and(|parts| parts.len() == 3);
             let found = crate::report::markup::shortened(&emit_str(found), 60);
             let taken =
                 format!("a transaction is a list of [:r key value] and [:{write} key value]");
-            format!("{found} does not fit: {taken}. Is the object {other}?")
+            let hint = if is_step { format!(". Is the object {other}?") } else { String::new() };
+            format!("{found} does not fit: {taken}{hint}")
         };
         for step in &*value.items().ok_or_else(|| wrong(value))? {
             let parts = step.items().unwrap_or_default();
@@ -188,6 +203,17 @@ impl Events<'_> {
         let open = BTreeMap::from_iter(std::mem::take(&mut self.open));
         open.into_iter().try_for_each(|(process, begin)| self.end(process, Some(begin), None))?;
         self.times.check()
+    }
+}
+
+/// Whether an end differs from its invocation only where that has nil.
+fn is_as_asked(asked: &Form, done: &Form) -> bool {
+    match (asked, done) {
+        (Form::Vector(asked), _) if asked.is_empty() => true,
+        (Form::Vector(asked) | Form::List(asked), Form::Vector(done) | Form::List(done)) => {
+            asked.len() == done.len() && asked.iter().zip(done).all(|it| is_as_asked(it.0, it.1))
+        }
+        _ => *asked == Form::Nil || asked == done,
     }
 }
 

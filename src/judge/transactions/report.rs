@@ -52,6 +52,20 @@ impl History {
         }
     }
 
+    /// The first value that is read and that nobody wrote to its key, and those that were written.
+    pub(crate) fn garbage(&self) -> Option<(String, Vec<String>)> {
+        let write =
+            |step: &Step| if let Step::Write(key, it) = step { Some((*key, *it)) } else { None };
+        let written = BTreeSet::from_iter(self.steps.iter().filter_map(write));
+        let (key, value) =
+            self.with(Outcome::Ok).flat_map(|it| self.steps_of(it)).find_map(|step| {
+                let Step::Read(key, at) = step else { return None };
+                self.values_at(at).iter().map(|it| (*key, *it)).find(|it| !written.contains(it))
+            })?;
+        let others = written.range((key, 0)..=(key, u32::MAX)).map(|it| self.word(it.1));
+        Some((self.word(value), others.collect()))
+    }
+
     /// What is known before any model is judged.
     pub(crate) fn nothing_known(&self, object: &str, models: &[&'static Model]) -> Judgement {
         let counted = || self.transactions.iter().filter(|it| it.outcome != Outcome::Failed);
