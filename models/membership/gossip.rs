@@ -246,28 +246,28 @@ pub fn scenarios() -> Vec<Scenario<Gossip>> {
         push_pull.clone(),
         push_pull
             .breaks(Bug::NoTieBreak, AGREE)
-            .about("for two writes with equal times each replica keeps its own")
+            .about("Of two writes with equal times, each replica keeps its own.")
             .shows_bug(DEMERS, "The last writer wins, and two writes have the same time."),
         push_pull
             .breaks(Bug::Rumors, AGREE)
-            .about("gossip without anti-entropy stops before it reaches all")
+            .about("Gossip without anti-entropy stops before it reaches all.")
             .shows_bug(DEMERS, "Rumors die out before all know them."),
         skewed
             .clone()
             .violates(LATER_WINS)
-            .about("clocks differ by more than the assumed bound")
+            .about("Clocks differ by more than the assumed bound.")
             .shows_bug(
                 "Kingsbury, 2013 https://aphyr.com/posts/299-the-trouble-with-timestamps",
                 "A clock that is behind loses the later write.",
             ),
         skewed
             .variant("commit-wait")
-            .about("clocks differ, and writes wait for the difference")
+            .about("Clocks differ, and writes wait for the difference.")
             .configure(|config, world| config.uncertainty = world.skew + jumps(world)),
         tombstones.clone(),
         tombstones
             .breaks(Bug::NoTombstones, LATER_WINS)
-            .about("a deleted key comes back from a replica that still has it")
+            .about("A deleted key comes back from a replica that still has it.")
             .shows_bug(DEMERS, "A key that was deleted without a tombstone comes back."),
     ]
 }
@@ -289,7 +289,7 @@ fn push_pull() -> Scenario<Gossip> {
         ..Config::correct()
     })
     .named("gossip/push-pull")
-    .about("the last writer wins: replicas agree when gossip stops")
+    .about("The last writer wins: replicas agree when gossip stops.")
     .nodes_min(2)
     .clocks(Clocks::Perfect)
     .in_flight(InFlight::Dropped)
@@ -320,7 +320,7 @@ fn write_or(other: fn(Key) -> Op, client: &Client<'_, Gossip>) -> Op {
 fn tombstones(push_pull: &Scenario<Gossip>) -> Scenario<Gossip> {
     push_pull
         .variant("tombstones")
-        .about("a deleted key leaves a tombstone, which replaces older entries")
+        .about("A deleted key leaves a tombstone, which replaces older entries.")
         .small(|world| world.calls(2).horizon(3).losses(0).duplicates(0))
         .workload(|client| {
             // One deletion is enough for two writes.

@@ -4,29 +4,29 @@
 //! what a failover does to reads from slaves and to locks. In `master_slave.rs` an authority
 //! appoints it.
 //!
-//! Each machine runs a replica and a monitor, as Sentinel's documentation recommends. The master
+//! Each machine runs a replica and a sentinel, as Sentinel's documentation recommends. The master
 //! sends each write to its slaves, and heartbeats that name the length of its log. A slave that has
 //! a gap asks for what it lacks. Replicas answer reads from their own copies, and tell who wants to
-//! write where the master is. A monitor that misses the master asks the others for their votes, and
-//! gets those that miss it, too. With a majority it begins a new epoch, in which the most advanced
-//! replica of those that voted is the master. The old master is demoted when it hears of the epoch.
-//! Then it drops the writes that the new one does not have (Redis: partial resynchronization, with
-//! the former replication ID).
+//! write where the master is. A sentinel that misses the master asks the others for their votes,
+//! and gets those that miss it, too. With a majority it begins a new epoch, in which the most
+//! advanced replica of those that voted is the master. The old master is demoted when it hears of
+//! the epoch. Then it drops the writes that the new one does not have (Redis: partial
+//! resynchronization, with the former replication ID).
 //!
 //! A write is *committed*, which makes it visible, when enough slaves have saved it. With a
-//! majority (`semi-sync`) or with all slaves (`sync`), **acknowledged writes survive** a failover,
-//! and so does **what was read**. There is **one master per epoch**, and the **replicas agree**
-//! in the end. Messages may be lost when a link is cut, and nodes may crash. Reads may be old: they
-//! are local.
+//! majority (`semi-sync`; of three nodes that is one slave, as in MySQL) or with all slaves
+//! (`sync`), **acknowledged writes survive** a failover, and so does **what was read**. There is
+//! **one master per epoch**, and the **replicas agree** in the end. Messages may be lost when a
+//! link is cut, and nodes may crash. Reads may be old: they are local.
 //!
 //! **Redis does not guarantee this**, not even to a client that waits for a majority with `WAIT`.
 //! The documentation of [Sentinel] and of [`WAIT`] says so. Redis lacks three rules that are here:
-//! - The longest log wins. Sentinel first compares the `replica-priority` of the configuration, and
-//!   may promote a replica that lacks the write (`by-priority`).
-//! - A vote binds the replica: it refuses the old master from then on. Redis' replicas know nothing
-//!   of votes. They follow the old master until a Sentinel tells them of the new one, and so they
-//!   acknowledge writes that this one lacks (`follows-on`).
-//! - Nobody reads a write before it is committed (`after-commit`, also MySQL's default until 5.7).
+//! - The most advanced log wins, by its epoch and then its length. Sentinel first compares the
+//! `replica-priority` of the configuration, and   may promote a replica that lacks the write
+//! (`by-priority`). - A vote binds the replica: it refuses the old master from then on. Redis'
+//! replicas know nothing   of votes. They follow the old master until a Sentinel tells them of the
+//! new one, and so they   acknowledge writes that this one lacks (`follows-on`). - Nobody reads a
+//! write before it is committed (`after-commit`, also MySQL's default until 5.7).
 //!
 //! Many use such a store for **locks**: who writes his name first has the lock. The name is a write
 //! like any other, so a lock survives a failover here (`lock`), and in Redis it may not. With the
@@ -89,7 +89,7 @@ settings! {
     pub struct Config {
         /// The time between two heartbeats.
         pub heartbeat: u32,
-        /// How long a monitor waits for a heartbeat.
+        /// How long a sentinel waits for a heartbeat.
         pub silence: u32,
         pub mode: Mode,
         /// How long a write waits for slaves at most.
@@ -117,7 +117,7 @@ pub enum Msg {
     Sync(Epoch, usize, Vec<u16>, Committed),
     /// The length of this epoch's log that the slave has saved.
     Saved(Epoch, usize),
-    /// A monitor that misses the master asks for a vote in this epoch.
+    /// A sentinel that misses the master asks for a vote in this epoch.
     RequestVote(Epoch),
     /// The vote, and the position of the voter's replica.
     Vote(Epoch, Position),
@@ -133,7 +133,7 @@ pub type Committed = usize;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Timer {
     Heartbeat,
-    /// The monitor misses the master.
+    /// The sentinel misses the master.
     Silence,
     /// A write has waited long enough.
     Timeout(CallId),
@@ -172,14 +172,14 @@ pub struct Copy {
     pub log: Vec<u16>,
 }
 
-/// A replica and its monitor.
+/// A replica and its sentinel.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Replica {
     copy: Copy,
     committed: Committed,
-    /// The master that the monitor hears.
+    /// The master that the sentinel hears.
     master: Option<NodeId>,
-    /// The votes that the monitor has got, and its own.
+    /// The votes that the sentinel has got, and its own.
     votes: BTreeMap<NodeId, Position>,
     /// What only a master has.
     lead: Lead,
@@ -322,9 +322,9 @@ impl Replica {
     }
 }
 
-/// The monitor.
+/// The sentinel.
 impl Replica {
-    /// Waits for a heartbeat. No two monitors are equally patient, so one stands before the other.
+    /// Waits for a heartbeat. No two sentinels are equally patient, so one stands before the other.
     fn wait(&mut self, ctx: &mut Context<Self>) {
         self.master = None;
         self.votes.clear();
@@ -344,8 +344,8 @@ impl Replica {
         self.promote(ctx);
     }
 
-    /// Whether the monitor misses the master and has no vote in a later epoch. If it stands itself,
-    /// the later epoch goes first, and in the same one the lower node.
+    /// Whether the sentinel misses the master and has no vote in a later epoch. If it stands
+    /// itself, the later epoch goes first, and in the same one the lower node.
     fn votes_for(&self, candidate: NodeId, epoch: Epoch, ctx: &Context<Self>) -> bool {
         let misses = !self.copy.leads && self.master.is_none();
         let own = (self.copy.epoch + 1, Reverse(ctx.me));
@@ -518,7 +518,8 @@ fn master(client: &Client<'_, Replica>) -> NodeId {
     }
 }
 
-/// A second client reads while the first one writes.
+/// A second client reads while the first one writes. The name is MySQL's: with `AFTER_SYNC`, a
+/// write is visible only after slaves have it.
 fn after_sync(survives: &Scenario<Replica>) -> Scenario<Replica> {
     survives
         .variant("after-sync")
@@ -620,14 +621,14 @@ pub fn scenarios() -> Vec<Scenario<Replica>> {
             .about("Writes wait for a slave, but not for long."),
         semi_sync
             .breaks(Bug::OneVote, ONE_MASTER)
-            .about("A monitor needs no other to replace the master."),
+            .about("A sentinel needs no other to replace the master."),
         semi_sync
             .breaks(Bug::ByPriority, SURVIVE)
             .about("A replica without the write is promoted, because its priority is better.")
             .shows_bug(SENTINEL, "A better priority goes before a longer log."),
         semi_sync
             .breaks(Bug::FollowsOn, SURVIVE)
-            .about("A replica saves a write of the old master after its monitor has voted.")
+            .about("A replica saves a write of the old master after its sentinel has voted.")
             .shows_bug(SENTINEL, "A vote binds no replica, so that it acknowledges too late."),
         semi_sync
             .breaks(Bug::KeepsTail, AGREE)
