@@ -86,13 +86,18 @@ fn a_search_goes_on_after_a_process_was_killed() {
         assert_ends(&run(folder, &format!("{check} --resume saved --processes 2")), 2, words);
         assert_eq!(fs::read(&path).unwrap(), bytes);
     }
+    fs::copy(folder.join("saved/run-0-process-1"), &path).unwrap();
+    assert_ends(&run(folder, &format!("{check} --resume saved")), 2, "is the file of process 1");
+    fs::remove_file(&path).unwrap();
+    assert_ends(&run(folder, &format!("{check} --resume saved")), 2, "process-0 is missing");
 }
 
 /// These levels have so many bytes that the limits are checked while they are read.
 #[test]
 fn large_levels_of_a_checkpoint_count_as_before() {
     let (folder, check) = (temporary(), format!("{YARDSTICK} --set clients=4"));
-    for options in ["--checkpoint saved", "--resume saved"] {
+    // The second run sets what is set already.
+    for options in ["--checkpoint saved", "--set calls=2 --resume saved"] {
         let output = run(folder.path(), &format!("{check} {options}"));
         assert_eq!(counts(&output), [2_372_188, 4_807_983, 28]);
     }
@@ -102,8 +107,12 @@ fn large_levels_of_a_checkpoint_count_as_before() {
 fn states_on_disk_or_collapsed_are_all_there() {
     let folder = temporary();
     let check = format!("{YARDSTICK} --set clients=3");
-    let spilled = run(folder.path(), &format!("{check} --max-bytes 45M --spill states"));
-    assert_eq!((spilled.status.code(), counts(&spilled)), (Some(0), COUNTS));
+    let [spilled, _] = ["--checkpoint", "--resume"].map(|saved| {
+        let line = format!("{check} --max-bytes 45M --spill states {saved} saved");
+        let spilled = run(folder.path(), &line);
+        assert_eq!((spilled.status.code(), counts(&spilled)), (Some(0), COUNTS));
+        spilled
+    });
     assert_eq!(report(&spilled), report(&run(folder.path(), &check)));
     assert_eq!(report(&spilled), report(&run(folder.path(), &format!("{check} --collapse"))));
     let in_memory = run(folder.path(), &format!("{check} --max-bytes 45M"));
@@ -118,10 +127,16 @@ fn processes_that_can_not_work_together_say_why() {
     two_hosts(folder);
     let both = format!("{YARDSTICK} --processes 2 --hosts hosts --process");
     for child in ["0", "1 --set clients=1"].map(|own| start(folder, &format!("{both} {own}"))) {
-        assert_ends(&child.wait_with_output().unwrap(), 2, "--set 'clients=1'");
+        assert_ends(&child.wait_with_output().unwrap(), 2, "(nodes=5 clients=1");
     }
+    let apart = ["0 --checkpoint one", "1 --checkpoint other"];
+    for child in apart.map(|own| start(folder, &format!("{both} {own}"))) {
+        assert_ends(&child.wait_with_output().unwrap(), 2, "all need one folder");
+    }
+    fs::write(folder.join("twice"), "127.0.0.1:1\n127.0.0.1:1\n").unwrap();
     for (options, words) in [
         ("--processes 3 --hosts hosts --process 0", "has addresses for 2 of 3 processes"),
+        ("--processes 2 --hosts twice --process 0", "has `127.0.0.1:1` twice"),
         ("--processes 2 --hosts hosts --process 2", "there is no process 2"),
         ("--processes 2 --fingerprints", "fingerprints does not work with `--processes`"),
         ("--spill states --reduce symmetry", "`symmetry` does not work with `--spill`"),
@@ -160,6 +175,17 @@ fn merged_shards_are_the_bytes_of_one_command() {
         assert_eq!(merged, run(folder, &format!("{line} {options}")), "{line}");
         assert_eq!(written_by_merge, written());
     }
+}
+
+#[test]
+fn a_shard_is_the_same_bytes_on_any_number_of_threads() {
+    let (folder, line) = (temporary(), "simulate lease-lock/unfenced --shard 1/2 --no-time --json");
+    let [one, two] = [1, 2].map(|jobs| {
+        let said = report(&run(folder.path(), &format!("{line} --jobs {jobs}")));
+        fs::read(folder.path().join(said["file"].as_str().unwrap())).unwrap()
+    });
+    assert!(one == two);
+    assert_ends(&run(folder.path(), &format!("{line} --seeds 0..9")), 0, "of another command");
 }
 
 #[test]

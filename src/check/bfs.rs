@@ -56,6 +56,12 @@ impl Step for () {}
 pub trait Sink<S> {
     /// Takes the record of a successor, and the facts about the step.
     fn take(&mut self, record: &[u8], step: S);
+
+    /// The same from a worker that has the numbers of the successor's parts at hand.
+    #[inline]
+    fn take_with_parts(&mut self, record: &[u8], _parts: &[u32], step: S) {
+        self.take(record, step);
+    }
 }
 
 /// Expands states. Each thread has one worker with its own cache.
@@ -341,12 +347,14 @@ impl Bfs {
         self.met.fetch_add(transitions, Ordering::Relaxed);
     }
 
-    /// The records of the states that the last level has led to.
-    pub fn newest(&self) -> Vec<u8> {
-        let bounds = self.ends.last().expect("there is a level").iter().zip(self.store.ends());
-        bounds.enumerate().fold(Vec::new(), |mut all, (shard, (begin, end))| {
-            all.extend_from_slice(&self.store.shard(shard).records(*begin, end));
-            all
+    /// The records of the states that the last level has led to, so many blocks at a time.
+    pub fn newest(&self, blocks: usize) -> impl Iterator<Item = Vec<u8>> {
+        (0..self.store.shards()).flat_map(move |shard| {
+            let bounds = self.store.shard(shard).newest(blocks);
+            let records = move |n: usize| {
+                self.store.shard(shard).records(bounds[n - 1], *bounds.get(n)?).to_vec().into()
+            };
+            (1..).map_while(records)
         })
     }
 

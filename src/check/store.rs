@@ -298,6 +298,11 @@ impl Shard {
         }
     }
 
+    /// The bounds of the next level's states, after every so many blocks.
+    pub fn newest(&self, blocks: usize) -> Vec<usize> {
+        self.blocks.iter().step_by(blocks).copied().chain([self.end()]).collect()
+    }
+
     /// Starts the next level. Returns where each of its blocks begins, and the sleep sets of its
     /// states, with partial-order reduction.
     pub fn take_level(&mut self) -> (Vec<usize>, Vec<SleepSet>) {

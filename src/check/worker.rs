@@ -247,7 +247,7 @@ impl<'a> Worker<'a> {
         if by > 0 {
             sort.asleep = self.shared.sleep_set_under(by, sort.asleep);
         }
-        sink.take(&self.records.record, sort);
+        sink.take_with_parts(&self.records.record, &self.next.parts, sort);
     }
 
     /// The same after a step that only takes messages away.

@@ -7,7 +7,7 @@ use crate::process;
 use crate::report::CheckReport;
 use crate::scenario::{AnyScenario, named};
 use crate::trace::TraceFile;
-use crate::world::settings;
+use crate::world::{digest_of, settings};
 
 use super::args::Check;
 use super::processes::Processes;
@@ -110,23 +110,34 @@ fn joined(
     } else if scenarios.len() > 1 && (flags[0].0 || flags[1].0) {
         return Err(UsageError(format!("`{flag}` needs a single scenario: name one variant")));
     }
-    for scenario in scenarios {
-        scenario.settled(from.map_or(&scenario.small, |file| &file.params), &options.set)?;
-    }
-    let start = from.map(|file| (file.params.to_string(), &file.trace));
-    let version = shards::version(scenarios.iter().copied(), start);
-    let (set, reduce) = (repeated(&options.set), format!("{:?}", options.reduce).to_lowercase());
-    let search = format!("{}{set} --reduce {reduce} in version {version}", options.scenario);
+    let search = in_words(scenarios, from, options)?;
     // Collapsed states take another way to liveness, and all processes have to take the same.
     let collapsed = scale.collapse.then(|| ", collapsed".to_owned());
     let limits = [(options.max_states, "states"), (options.max_depth, "levels")];
     let limits = limits.map(|(most, what)| most.map(|most| format!(", up to {most} {what}")));
-    Processes::join(
-        scale,
-        &search,
-        &String::from_iter(limits.into_iter().chain([collapsed]).flatten()),
-    )
-    .map(Some)
+    let limits = String::from_iter(limits.into_iter().chain([collapsed]).flatten());
+    Processes::join(scale, &search, &limits).map(Some)
+}
+
+/// What is searched. One world has the same words, however it was set.
+fn in_words(
+    scenarios: &[&AnyScenario],
+    from: Option<&TraceFile>,
+    options: &Check,
+) -> Result<String, UsageError> {
+    let world = |it: &&AnyScenario| {
+        let (params, _) = it.settled(from.map_or(&it.small, |file| &file.params), &options.set)?;
+        Ok(params)
+    };
+    let worlds = scenarios.iter().map(world).collect::<Result<Vec<_>, UsageError>>()?;
+    let world = match (scenarios, &worlds[..]) {
+        ([scenario], [world]) => format!("{} ({world})", scenario.name),
+        _ => format!("{}{}", options.scenario, repeated(&options.set)),
+    };
+    let from = from.map(|file| format!(" --from the trace {:08x}", digest_of(&file.trace) >> 32));
+    let reduce = format!("{:?}", options.reduce).to_lowercase();
+    let version = shards::version(scenarios.iter().copied());
+    Ok(format!("{world}{} --reduce {reduce} in version {version}", from.unwrap_or_default()))
 }
 
 fn one(

@@ -1,7 +1,7 @@
 //! The processes of one `check`: who they are, whether they agree, and what they have on disk.
 
 use std::net::TcpListener;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
@@ -51,6 +51,8 @@ impl Processes {
             return Err(UsageError(differs));
         }
         if let Ok(Some(checkpoint)) = checkpoint {
+            let mut folder = options.resume.iter().chain(&options.checkpoint).filter(|_| all > 1);
+            folder.try_for_each(|folder| is_shared(&scale, folder))?;
             scale = scale.saved(checkpoint);
         }
         if let Some(folder) = &options.spill {
@@ -60,6 +62,19 @@ impl Processes {
         }
         Ok(Processes { scale, _started: started })
     }
+}
+
+/// Whether each process sees a file that each of the others makes in this folder.
+fn is_shared(scale: &Scale, folder: &Path) -> Result<(), UsageError> {
+    let file = NamedTempFile::new_in(folder);
+    let name = file.as_ref().map(|it| it.path().file_name().map(PathBuf::from).unwrap_or_default());
+    let names = scale.all(name.map_err(|why| format!("can't be written: {why}")));
+    let seen = names.into_iter().enumerate().try_for_each(|(other, name)| {
+        let differs = || format!("is another folder for process {other}: all need one folder");
+        folder.join(name?).exists().then_some(()).ok_or_else(differs)
+    });
+    let seen: Result<(), String> = seen.clone().and(scale.all(seen).into_iter().collect());
+    seen.map_err(|why| UsageError(format!("{} {why}", folder.display())))
 }
 
 /// Opens the checkpoint, and tries the folder for states.
@@ -91,9 +106,11 @@ fn addresses(path: &Path, all: usize) -> Result<Vec<String>, UsageError> {
         _ => Err(wrong(format!("has `{line}` in line {n}, where HOST:PORT is taken"))),
     };
     let found = (1..).zip(lines).filter(|it| !it.1.is_empty()).take(all).map(address);
-    match found.collect::<Result<Vec<_>, _>>()? {
-        found if found.len() == all => Ok(found),
-        found => Err(wrong(format!("has addresses for {} of {all} processes", found.len()))),
+    let found = found.collect::<Result<Vec<_>, _>>()?;
+    match (0..found.len()).find(|n| found[..*n].contains(&found[*n])) {
+        Some(n) => Err(wrong(format!("has `{}` twice: each process needs a port", found[n]))),
+        None if found.len() == all => Ok(found),
+        None => Err(wrong(format!("has addresses for {} of {all} processes", found.len()))),
     }
 }
 

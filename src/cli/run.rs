@@ -63,7 +63,7 @@ pub fn run(catalogue: &[AnyScenario], tested: &[TestedBug], options: &Run) -> St
     if let Some(shard) = options.shard {
         let Run { many, seeds, cell_seeds, thorough, .. } = options.clone();
         let job = Job::Run { globs: many.globs, seeds, cell_seeds, thorough };
-        return shards::write(catalogue, (shard, many.out.as_deref()), job, || {
+        return shards::write(catalogue, (shard, many.out.as_deref(), many.json), job, || {
             let own = Vec::from_iter(scenarios.into_iter().skip(shard.index).step_by(shard.of));
             let results = Results { lines: all(&own, options)?, ..Results::default() };
             Ok((!process::interrupted()).then_some(results))

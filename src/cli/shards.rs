@@ -3,7 +3,7 @@
 //!
 //! A shard of `simulate` is a range of the seeds. A shard of `run` is every N-th scenario.
 
-use std::hash::{Hash, Hasher};
+use std::hash::Hasher;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
@@ -46,27 +46,23 @@ struct File {
     results: Results,
 }
 
-/// The version of this program, with a digest of some scenarios and of what else matters.
-pub fn version<'a>(
-    scenarios: impl IntoIterator<Item = &'a AnyScenario>,
-    more: impl Hash,
-) -> String {
+/// The version of this program, with a digest of some scenarios.
+pub fn version<'a>(scenarios: impl IntoIterator<Item = &'a AnyScenario>) -> String {
     let mut digest = Digest::default();
     for it in scenarios {
         digest.write(serde_json::json!((&it.name, &it.small, &it.large)).to_string().as_bytes());
     }
-    more.hash(&mut digest);
     format!("{}+{:08x}", env!("CARGO_PKG_VERSION"), digest.finish() >> 32)
 }
 
 fn program(catalogue: &[AnyScenario]) -> String {
-    version(catalogue.iter().filter(|it| it.model.is_none()), ())
+    version(catalogue.iter().filter(|it| it.model.is_none()))
 }
 
 /// Does the work of a shard, and writes its file. What its results mean is known after the merge.
 pub fn write(
     catalogue: &[AnyScenario],
-    (shard, folder): (Shard, Option<&Path>),
+    (shard, folder, json): (Shard, Option<&Path>, bool),
     job: Job,
     work: impl FnOnce() -> Result<Option<Results>, UsageError>,
 ) -> Status {
@@ -78,8 +74,15 @@ pub fn write(
     };
     let file = File { version: FORMAT, program: program(catalogue), shard, job, results };
     let name = format!("shard-{index}-of-{of}");
+    let path = folder.join(format!("{name}.json"));
+    if read(&path, &file.program).is_ok_and(|old| old.job != file.job) {
+        warn!("seedbed: this replaces the shard of another command");
+    }
     write_forms(folder, &name, &[("json", &(serde_json::to_string(&file)? + "\n"))])?;
-    warn!("the shard was saved as {}.json", folder.join(name).display());
+    warn!("the shard was saved as {}", path.display());
+    if json {
+        say!("{}", serde_json::json!({ "shard": shard, "file": path.to_string_lossy() }));
+    }
     Ok(0)
 }
 

@@ -24,13 +24,14 @@ pub fn simulate(catalogue: &[AnyScenario], options: &Simulate) -> Status {
     };
     let scenarios = chosen(catalogue, std::slice::from_ref(&job.scenario))?;
     let own = SimulateOptions { seeds: shard.seeds(&job.seeds), ..how };
-    shards::write(catalogue, (shard, options.out.as_deref()), Job::Simulate(job.clone()), || {
+    let place = (shard, options.out.as_deref(), options.json);
+    shards::write(catalogue, place, Job::Simulate(job.clone()), || {
         let mut results = Results::default();
         for scenario in scenarios {
             let (params, _) = scenario.simulated_with(&job.set)?;
             let (instance, how, host) = scenario.hosted_by(&params, job.runner, &own)?;
             let Some(tally) = Tally::of(&instance, &how, host) else { return Ok(None) };
-            results.tallies.push(tally);
+            results.tallies.push(if options.no_time { tally.without_time() } else { tally });
         }
         Ok(Some(results))
     })

@@ -70,6 +70,12 @@ impl Tally {
         })
     }
 
+    /// The same as if it had taken no time.
+    #[must_use]
+    pub fn without_time(self) -> Tally {
+        Tally { seconds: 0.0, ..self }
+    }
+
     fn digest(&self, seed: u64) -> Option<u64> {
         self.digests.get(seed.checked_sub(self.seeds.start)? as usize).copied()
     }

@@ -2,9 +2,11 @@
 //!
 //! A *run* is one start of the processes. Its files are `run-R-process-I`, and begin with a line of
 //! JSON that says what is searched, by how many, and from which level on. Then come the levels,
-//! each after its length and digest. A level counts if all files of its run have it, so what a
+//! in *frames*, so that none has to be in memory as a whole. A frame follows its length, its
+//! digest, and whether it ends a level. A level counts if all files of its run have it, so what a
 //! killed process has half written is ignored. No file is ever changed by a later run.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::hash::Hasher;
 use std::io::{self, BufRead, BufReader, Read, Write};
@@ -16,26 +18,36 @@ use serde::{Deserialize, Serialize};
 use crate::world::Digest;
 
 /// The version of the files.
-const FORMAT: u32 = 1;
+const FORMAT: u32 = 2;
+
+/// The bytes before a frame.
+const HEAD: u64 = 24;
 
 #[derive(Serialize, Deserialize)]
 struct Header {
     format: u32,
     search: String,
     processes: usize,
+    #[serde(default)]
+    process: usize,
     /// How many levels the runs before it have.
     first: usize,
 }
 
-/// One level in one file.
+/// One frame in one file.
 #[derive(Clone, Debug)]
 pub(super) struct Saved {
     pub run: usize,
     pub process: usize,
+    /// Whether its level begins with it.
+    pub is_first: bool,
     begin: u64,
     length: u64,
     digest: u64,
 }
+
+/// The frames of a level.
+type Level = Vec<Saved>;
 
 /// The checkpoints of one check, in a folder that all its processes see.
 #[derive(Debug)]
@@ -46,7 +58,7 @@ pub struct Checkpoint {
     run: usize,
     place: (usize, usize),
     /// The whole levels of earlier runs, and how many are taken.
-    levels: Vec<Vec<Saved>>,
+    levels: Vec<Level>,
     taken: usize,
     file: Option<File>,
 }
@@ -103,40 +115,50 @@ impl Checkpoint {
         self.folder.join(format!("run-{run}-process-{process}"))
     }
 
-    fn runs(&self) -> Result<usize, String> {
+    /// The run and the process of each file, in order.
+    fn files(&self) -> Result<BTreeSet<(usize, usize)>, String> {
         let entries = fs::read_dir(&self.folder);
         let entries =
             entries.map_err(|error| format!("{} can't be read: {error}", self.folder.display()))?;
-        let run =
-            |name: &str| name.strip_prefix("run-")?.split_once("-process-")?.0.parse::<u16>().ok();
-        let runs = entries.flatten().filter_map(|entry| run(entry.file_name().to_str()?));
-        Ok(runs.max().map_or(0, |last| usize::from(last) + 1))
+        let numbers = |name: &str| {
+            let (run, process) = name.strip_prefix("run-")?.split_once("-process-")?;
+            Some((run.parse::<u16>().ok()?.into(), process.parse().ok()?))
+        };
+        Ok(entries.flatten().filter_map(|entry| numbers(entry.file_name().to_str()?)).collect())
+    }
+
+    fn runs(&self) -> Result<usize, String> {
+        Ok(self.files()?.last().map_or(0, |(run, _)| run + 1))
     }
 
     /// Adds the levels that all files of a run have.
     fn add(&mut self, run: usize) -> Result<(), String> {
-        let Some((header, first)) = self.scan(run, 0)? else { return Ok(()) };
-        let mut files = vec![first];
-        for process in 1..header.processes {
-            let Some((_, levels)) = self.scan(run, process)? else { return Ok(()) };
-            files.push(levels);
+        let processes = self.files()?.into_iter().filter(|it| it.0 == run);
+        let files = processes.filter_map(|(_, process)| self.scan(run, process).transpose());
+        let files = files.collect::<Result<Vec<_>, _>>()?;
+        let Some((header, _)) = files.first() else { return Ok(()) };
+        let is_missing = |process: &usize| files.iter().all(|it| it.0.process != *process);
+        if let Some(process) = (0..header.processes).find(is_missing) {
+            // No process writes its second level before all have written their first.
+            let was_there = files.iter().any(|(_, levels)| levels.len() > 1);
+            let missing = format!("{} is missing or empty", self.path(run, process).display());
+            return if was_there { Err(missing) } else { Ok(()) };
         }
         if header.first > self.levels.len() {
-            return Err(format!(
-                "{} lacks files or levels of a run before run {run}",
-                self.folder.display()
-            ));
+            let folder = self.folder.display();
+            return Err(format!("{folder} lacks files or levels of a run before run {run}"));
         }
         self.levels.truncate(header.first);
         let level = |n: usize| {
-            files.iter().map(|levels| levels.get(n).cloned()).collect::<Option<Vec<_>>>()
+            let parts = files.iter().map(|(_, levels)| levels.get(n).cloned());
+            Some(parts.collect::<Option<Vec<Level>>>()?.concat())
         };
         self.levels.extend((0..).map_while(level));
         Ok(())
     }
 
     /// The levels of a file, as far as they are written; `None` if its process did not come so far.
-    fn scan(&self, run: usize, process: usize) -> Result<Option<(Header, Vec<Saved>)>, String> {
+    fn scan(&self, run: usize, process: usize) -> Result<Option<(Header, Vec<Level>)>, String> {
         let path = self.path(run, process);
         let named = |what: String| format!("{} {what}", path.display());
         let unreadable = |error: io::Error| named(format!("can't be read: {error}"));
@@ -158,25 +180,30 @@ impl Checkpoint {
             )));
         } else if header.search != self.search {
             return Err(named(format!("is of `{}`, and this is `{}`", header.search, self.search)));
+        } else if header.process != process {
+            return Err(named(format!("is the file of process {}", header.process)));
         }
-        let (mut begin, mut levels, mut head) = (line.len() as u64 + 16, Vec::new(), [[0; 8]; 2]);
+        let (mut levels, mut level) = (Vec::new(), Vec::new());
+        let (mut begin, mut head) = (line.len() as u64 + HEAD, [[0; 8]; 3]);
         while begin <= size {
-            file.read_exact_at(head.as_flattened_mut(), begin - 16).map_err(unreadable)?;
-            let [length, digest] = head.map(u64::from_le_bytes);
-            levels.extend((length <= size - begin).then_some(Saved {
-                run,
-                process,
-                begin,
-                length,
-                digest,
-            }));
-            begin = begin.saturating_add(length).saturating_add(16);
+            file.read_exact_at(head.as_flattened_mut(), begin - HEAD).map_err(unreadable)?;
+            let [length, digest, is_last] = head.map(u64::from_le_bytes);
+            if is_last > 1 {
+                return Err(named(format!("is damaged, at byte {}", begin - HEAD)));
+            } else if length > size - begin {
+                break;
+            }
+            level.push(Saved { run, process, is_first: level.is_empty(), begin, length, digest });
+            if is_last == 1 {
+                levels.push(std::mem::take(&mut level));
+            }
+            begin += length + HEAD;
         }
         Ok(Some((header, levels)))
     }
 
-    /// The files of the next level of an earlier run.
-    pub(super) fn next_level(&mut self) -> Option<Vec<Saved>> {
+    /// The next level of an earlier run.
+    pub(super) fn next_level(&mut self) -> Option<Level> {
         let level = self.levels.get(self.taken)?.clone();
         self.taken += 1;
         Some(level)
@@ -192,14 +219,16 @@ impl Checkpoint {
     }
 
     /// Adds a level. It is on the disk when this returns.
-    pub(super) fn write(&mut self, level: &[u8]) -> Result<(), String> {
+    pub(super) fn write(&mut self, frames: impl Iterator<Item = Vec<u8>>) -> Result<(), String> {
         let path = self.path(self.run, self.place.0);
         let header = Header {
             format: FORMAT,
             search: self.search.clone(),
             processes: self.place.1,
+            process: self.place.0,
             first: self.levels.len(),
         };
+        let mut frames = frames.peekable();
         let mut append = || {
             let file = match &mut self.file {
                 Some(file) => file,
@@ -210,10 +239,11 @@ impl Checkpoint {
                     file
                 }
             };
-            file.write_all(
-                [level.len() as u64, digest(level)].map(u64::to_le_bytes).as_flattened(),
-            )?;
-            file.write_all(level)?;
+            while let Some(frame) = frames.next() {
+                let head = [frame.len() as u64, digest(&frame), frames.peek().is_none().into()];
+                file.write_all(head.map(u64::to_le_bytes).as_flattened())?;
+                file.write_all(&frame)?;
+            }
             file.sync_data()
         };
         append().map_err(|error| {

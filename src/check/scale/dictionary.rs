@@ -140,12 +140,14 @@ impl Foreign {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn name(&mut self, own: &Dictionary, table: usize, name: usize) -> Option<u32> {
-        let known = self.names.get_mut(table)?.get_mut(name)?;
-        if known.is_none() {
-            *known = own.names[table].get(&self.digests[table][name]).copied();
-        }
-        *known
+        self.names.get(table)?.get(name)?.or_else(|| self.find(own, table, name))
+    }
+
+    #[cold]
+    fn find(&mut self, own: &Dictionary, table: usize, name: usize) -> Option<u32> {
+        self.names[table][name] = own.names[table].get(&self.digests[table][name]).copied();
+        self.names[table][name]
     }
 }

@@ -1,5 +1,5 @@
 //! What a process of a search has beside its own memory: links to the others, a checkpoint, and a
-//! folder for its states.
+//! way to keep its states: collapsed, or in a folder.
 //!
 //! If one of them fails, the search goes on alone to its next stop, and says why.
 

@@ -10,13 +10,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::check::bfs::{self, Bfs, Found, Sink, Worker as _};
 use crate::check::cache::Sort;
-use crate::check::growth::Growth;
 use crate::check::shared::Shared;
-use crate::check::vector::{StateVector, parts_in};
+use crate::check::vector::StateVector;
 use crate::check::worker::Worker;
 
-use super::dictionary::{self, Dictionary, Digests, Foreign};
+use super::dictionary::{Dictionary, Digests, Foreign};
 use super::link::{OUT_OF_STEP, Scale};
+use super::sender::Sender;
 
 /// So many blocks of states are expanded in one round.
 const ROUND: usize = 512;
@@ -41,6 +41,12 @@ struct Packet {
     here: Vec<u8>,
     represented: (usize, usize),
     copies: [bool; 3],
+}
+
+impl Packet {
+    fn bytes(&self) -> Vec<u8> {
+        postcard::to_stdvec(self).expect("it is plain data")
+    }
 }
 
 mod bytes {
@@ -114,8 +120,7 @@ impl<'a> Team<'a> {
         let (me, digests) = (self.scale.place().0, self.dictionary.news(&mut self.told));
         let written = |(to, packet): (usize, Packet)| match to == me {
             true => Vec::new(),
-            false => postcard::to_stdvec(&Packet { digests: digests.clone(), ..packet })
-                .expect("it is plain data"),
+            false => Packet { digests: digests.clone(), ..packet }.bytes(),
         };
         let received = self.scale.exchange(packets.into_iter().enumerate().map(written).collect());
         let read = |(from, bytes): (usize, Vec<u8>)| {
@@ -155,11 +160,7 @@ impl<'a> Team<'a> {
             (Found::default(), Vec::new(), blocks.chunks(ROUND));
         loop {
             let (place, digests) = (self.scale.place(), &self.dictionary.digests);
-            let sender = |worker| Sender {
-                worker,
-                lessons: Vec::new(),
-                post: Post::new(self.shared, place, digests),
-            };
+            let sender = |worker| Sender::new(worker, place, digests);
             let mut senders: Vec<_> = workers.iter_mut().map(sender).collect();
             found.extend(bfs.expand_blocks(&mut senders, rounds.next().unwrap_or_default()));
             bfs.count(senders.iter().map(|it| it.post.sent).sum());
@@ -229,7 +230,6 @@ impl<'a> Team<'a> {
         let packet = Packet {
             digests: self.dictionary.news(&mut self.saved),
             lessons,
-            states: bfs.newest(),
             ahead: found.ahead.concat(),
             here: found.here.iter().flat_map(|it| &it.1).copied().collect(),
             transitions: bfs.met().transitions - before.0,
@@ -237,19 +237,20 @@ impl<'a> Team<'a> {
             copies: copies(workers),
             ..Packet::default()
         };
-        let saved =
-            checkpoint.borrow_mut().write(&postcard::to_stdvec(&packet).expect("it is plain data"));
+        let states = bfs.newest(ROUND).map(|states| Packet { states, ..Packet::default() });
+        let frames = std::iter::once(packet).chain(states).map(|packet| packet.bytes());
+        let saved = checkpoint.borrow_mut().write(frames);
         self.scale.all(saved.err()).into_iter().flatten().for_each(|why| self.scale.fail(why));
     }
 
-    /// The next level of the checkpoint, if it has one. Its files are read twice, one at a time.
+    /// The next level of the checkpoint, if it has one. The lessons of all files come first.
     fn resumed(&mut self, bfs: &Bfs, worker: &mut Worker<'_>) -> Option<Found> {
         let mut checkpoint = self.scale.checkpoint.as_ref()?.borrow_mut();
         let ((me, all), files, mut found) =
             (self.scale.place(), checkpoint.next_level()?, Found::default());
         for is_lesson in [true, false] {
             self.dictionary.update(self.shared);
-            for file in &files {
+            for file in files.iter().filter(|it| it.is_first || !is_lesson) {
                 let bytes = checkpoint.read(file).map_err(|why| self.scale.fail(why)).ok();
                 let Some(packet) = bytes.and_then(|it| postcard::from_bytes::<Packet>(&it).ok())
                 else {
@@ -322,110 +323,4 @@ struct Nowhere;
 
 impl Sink<Sort> for Nowhere {
     fn take(&mut self, _: &[u8], _: Sort) {}
-}
-
-/// Sorts successors by their owners.
-struct Post<'a> {
-    shared: &'a Shared,
-    place: (usize, usize),
-    /// The digests that were known before the round, and the others.
-    digests: &'a Digests,
-    new: HashMap<(usize, u32), u64>,
-    /// For each process its states, and those of them that are suspects.
-    out: Vec<[Vec<u8>; 2]>,
-    sent: usize,
-}
-
-impl<'a> Post<'a> {
-    fn new(shared: &'a Shared, place: (usize, usize), digests: &'a Digests) -> Self {
-        Post {
-            shared,
-            place,
-            digests,
-            new: HashMap::new(),
-            out: vec![Default::default(); place.1],
-            sent: 0,
-        }
-    }
-
-    /// The messages of a state don't count, so only the beginning of its record is read.
-    #[inline]
-    fn owner(&mut self, record: &[u8]) -> usize {
-        let shares = parts_in(record).zip(&self.digests[..self.digests.len() - 1]).enumerate();
-        let shares = shares.map(|(part, (name, known))| {
-            let new = || {
-                dictionary::digest(
-                    self.shared,
-                    &self.shared.interner().parts[part].values()[name as usize],
-                )
-            };
-            let digest = known.get(name as usize).copied();
-            dictionary::share(
-                part,
-                digest.unwrap_or_else(|| *self.new.entry((part, name)).or_insert_with(new)),
-            )
-        });
-        dictionary::owner(shares.fold(0, u64::wrapping_add), self.place.1)
-    }
-}
-
-struct Sorting<'a, 'b, S>(&'a mut Post<'b>, &'a mut S);
-
-impl<S: Sink<Sort>> Sink<Sort> for Sorting<'_, '_, S> {
-    #[inline]
-    fn take(&mut self, record: &[u8], step: Sort) {
-        let Sorting(post, own) = self;
-        let to = if post.place.1 == 1 { 0 } else { post.owner(record) };
-        if to == post.place.0 {
-            return own.take(record, step);
-        }
-        post.sent += 1;
-        post.out[to][..=usize::from(step.suspect)]
-            .iter_mut()
-            .for_each(|it| it.extend_from_slice(record));
-    }
-}
-
-/// A worker that keeps only the successors that this process owns, and notes its lessons.
-struct Sender<'a, 'b> {
-    worker: &'a mut Worker<'b>,
-    post: Post<'a>,
-    lessons: Vec<u8>,
-}
-
-impl bfs::Worker for Sender<'_, '_> {
-    type Step = Sort;
-
-    fn expand(&mut self, records: &[u8], sink: &mut impl Sink<Sort>) -> usize {
-        let before = self.worker.lessons();
-        let end = self.worker.expand(records, &mut Sorting(&mut self.post, sink));
-        if self.worker.lessons() != before {
-            self.lessons.extend_from_slice(&records[..end]);
-        }
-        end
-    }
-
-    fn judge(&mut self, decides: impl FnMut(usize)) {
-        self.worker.judge(decides);
-    }
-
-    fn audit(&mut self, record: &[u8]) -> Option<String> {
-        self.worker.audit(record)
-    }
-
-    fn disagreement(&self) -> Option<String> {
-        self.worker.disagreement()
-    }
-
-    fn out_of_memory(&self) -> Option<&String> {
-        self.worker.out_of_memory()
-    }
-
-    fn most_varied(&self) -> (String, Growth) {
-        self.worker.most_varied()
-    }
-
-    fn busiest_link(&self, records: &[u8]) -> Option<(usize, String)> {
-        self.worker.busiest_link(records)
-    }
 }

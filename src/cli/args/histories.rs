@@ -1,0 +1,123 @@
+//! The options of `judge`.
+
+use std::path::PathBuf;
+
+use crate::judge;
+use crate::judge::history::import::NilReads;
+use crate::judge::staleness::MEASURES;
+
+use super::values::size;
+
+#[derive(Clone, Debug, clap::Args)]
+#[command(after_long_help = meanings())]
+pub struct Judge {
+    /// The files with the recorded history, or folders of them; `-` for the standard input
+    #[arg(required = true)]
+    pub files: Vec<PathBuf>,
+    /// The type of object: register, kv, queue, mutex, list-append, ...; `--help` lists all
+    #[arg(long)]
+    pub object: String,
+    /// The consistency models, or `k-atomicity` and `delta-atomicity`; `all` for every one. By
+    /// default `linearizable`, and for transactions `all`
+    #[arg(long, value_delimiter = ',')]
+    pub model: Vec<String>,
+    /// The lock that guards a key, for the model `entry`
+    #[arg(long, value_name = "KEY=LOCK", value_parser = guard)]
+    pub guard: Vec<(String, String)>,
+    /// Ignores the order of lines between calls of different sessions
+    #[arg(long)]
+    pub untimed: bool,
+    /// The file's format; by default it is detected
+    #[arg(long)]
+    pub format: Option<String>,
+    /// Where a record for each call has what, as in `call=Start,f=Input.Op:get/put/append`. The
+    /// roles are process, call, return, f, key, value, from, to, result, ok, exists and unknown
+    #[arg(long, value_name = "ROLE=NAME,..")]
+    pub fields: Option<judge::history::records::Fields>,
+    /// Whether each value is a pair of a key and the value, as jepsen.independent writes them; then
+    /// each key is judged by itself. By default it is detected
+    #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
+    pub keys: Option<bool>,
+    /// The state before the first call. Of a register a value, or `unknown`; of a kv a map, or what
+    /// stands for no value; of a queue, stack or set a list; of a counter a number; of a bank a
+    /// map; of a lock its holder; of a semaphore the permits that are taken
+    #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
+    pub initial: Option<String>,
+    /// What a completed read of nil returned: the initial value, or an unknown one
+    #[arg(long, value_name = "unknown|initial", value_parser = nil_reads)]
+    pub nil_reads: Option<NilReads>,
+    /// Draws the calls that contradict a model into this SVG file; of several models, the strongest
+    #[arg(long)]
+    pub svg: Option<PathBuf>,
+    /// Writes the whole history as an HTML page into this file
+    #[arg(long)]
+    pub html: Option<PathBuf>,
+    /// Writes the history in Jepsen's EDN, for other checkers, into this file
+    #[arg(long)]
+    pub edn: Option<PathBuf>,
+    /// The maximum number of steps for each model; by default there is no limit
+    #[arg(long)]
+    pub budget: Option<u64>,
+    /// Stops when the process uses so much memory, such as 500M or 4G; by default two thirds of
+    /// what is free
+    #[arg(long, value_name = "SIZE", value_parser = size)]
+    pub memory: Option<u64>,
+    /// Stops after so many seconds and prints what is known by then; 0 for no limit
+    #[arg(long, value_name = "SECONDS", default_value = "10")]
+    pub timeout: u32,
+    /// Prints the result for every model, not only for the strongest that hold and the weakest that
+    /// are violated
+    #[arg(long)]
+    pub full: bool,
+    /// Prints one JSON object
+    #[arg(long)]
+    pub json: bool,
+}
+
+fn guard(text: &str) -> Result<(String, String), String> {
+    let both = text.split_once('=').filter(|(key, lock)| !key.is_empty() && !lock.is_empty());
+    let (key, lock) = both.ok_or("a guard is KEY=LOCK, as in x=l")?;
+    Ok((key.to_owned(), lock.to_owned()))
+}
+
+fn yes_or_no(text: &str) -> Result<bool, String> {
+    match text {
+        "yes" => Ok(true),
+        "no" => Ok(false),
+        _ => Err("this is yes or no".to_owned()),
+    }
+}
+
+fn nil_reads(text: &str) -> Result<NilReads, String> {
+    match text {
+        "unknown" => Ok(NilReads::Unknown),
+        "initial" => Ok(NilReads::Value),
+        _ => Err("a read of nil returned the `initial` value or an `unknown` one".to_owned()),
+    }
+}
+
+/// What each model and measure means, for the command's help.
+fn meanings() -> String {
+    let models = judge::models().iter().map(|model| (model.name, model.about));
+    let all = models.chain(MEASURES.iter().map(|measure| (measure.name, measure.about)));
+    let lines: String = all.map(|(name, about)| format!("  {name:20} {about}\n")).collect();
+    let levels = judge::transactions::MODELS.map(|it| format!("  {:33} {}\n", it.name, it.about));
+    let objects = Vec::from_iter(judge::recorded::object_names()).join(", ");
+    format!(
+        "Objects: {objects}\n\nModels, the strongest first:\n{lines}\nModels of transactions:\n{}",
+        levels.concat()
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_guard_names_a_key_and_a_lock() {
+        assert_eq!(guard("x=l"), Ok(("x".to_owned(), "l".to_owned())));
+        for invalid in ["", "x", "=l", "x="] {
+            assert!(guard(invalid).is_err(), "{invalid} was accepted");
+        }
+    }
+}

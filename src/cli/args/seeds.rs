@@ -1,0 +1,127 @@
+//! The options of `simulate` and `merge`.
+
+use std::ops::Range;
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+
+use crate::report::case::Runner;
+use crate::simulate::parse_seeds;
+
+use super::values::{cores, threads};
+
+#[derive(Debug, clap::Args)]
+pub struct Simulate {
+    #[command(flatten)]
+    pub job: Seeds,
+    /// The number of threads; it does not change the results
+    #[arg(long, default_value_t = cores(), value_parser = threads)]
+    pub jobs: usize,
+    /// Stops at the first seed that fails
+    #[arg(long)]
+    pub until_failure: bool,
+    /// Saves the trace of the first seed that fails; without a file name, shrinks it and adds it to
+    /// the regression corpus
+    #[arg(long, value_name = "FILE", num_args = 0..=1)]
+    pub save: Option<Option<PathBuf>>,
+    /// Does one of N parts of the work, counted from 0, and writes it for `merge`. With N alone,
+    /// the part is `JOB_COMPLETION_INDEX` or `SLURM_ARRAY_TASK_ID`
+    #[arg(long, value_name = "I/N", value_parser = Shard::parse)]
+    #[arg(conflicts_with_all = ["until_failure", "save"])]
+    pub shard: Option<Shard>,
+    /// The folder for the shard's file; by default the current one
+    #[arg(long, requires = "shard")]
+    pub out: Option<PathBuf>,
+    /// Leaves out the time of a simulation, so that equal results are equal bytes
+    #[arg(long)]
+    pub no_time: bool,
+    /// Prints one JSON object
+    #[arg(long)]
+    pub json: bool,
+}
+
+// The arguments of `simulate` on which its results depend.
+#[derive(Clone, Debug, PartialEq, clap::Args, Serialize, Deserialize)]
+pub struct Seeds {
+    /// `protocol/variant`, a protocol for all its variants, or a pattern such as `abd/*`
+    pub scenario: String,
+    /// The seeds: one, or a range such as 0..100
+    #[arg(long, value_parser = parse_seeds, default_value = "0..100")]
+    pub seeds: Range<u64>,
+    /// What runs the seeds
+    #[arg(long, value_enum, default_value_t)]
+    pub runner: Runner,
+    /// Tests that every log refines the checker's model
+    #[arg(long, alias = "lift")]
+    pub refine: bool,
+    /// Runs every seed twice, and reports the first event that differs
+    #[arg(long)]
+    pub check_determinism: bool,
+    /// Changes a setting, as in `--set crashes=2`; `--help` lists all
+    #[arg(long, value_name = "KEY=VALUE")]
+    pub set: Vec<String>,
+}
+
+#[derive(Debug, clap::Args)]
+pub struct Merge {
+    /// The files of all shards of one `simulate` or `run`
+    #[arg(required = true)]
+    pub files: Vec<PathBuf>,
+    /// The folder for the reports of `run`
+    #[arg(long)]
+    pub out: Option<PathBuf>,
+    /// The number of threads
+    #[arg(long, default_value_t = cores(), value_parser = threads)]
+    pub jobs: usize,
+    /// Saves the shortest trace of the seeds that fail like the first one
+    #[arg(long, value_name = "FILE")]
+    pub save: Option<PathBuf>,
+    /// Leaves out the time of a simulation, so that equal results are equal bytes
+    #[arg(long)]
+    pub no_time: bool,
+    /// Prints one JSON object
+    #[arg(long)]
+    pub json: bool,
+}
+
+const SHARDS_MAX: usize = 1_000_000;
+
+/// One of several shards, counted from 0.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Shard {
+    pub index: usize,
+    pub of: usize,
+}
+
+impl Shard {
+    /// Reads `I/N`, or `N` alone where a scheduler has numbered this job.
+    pub fn parse(text: &str) -> Result<Shard, String> {
+        let number = |text: &str| text.trim().parse().map_err(|_| format!("`{text}` is no number"));
+        let variable = |name: &str| {
+            let value = std::env::var(name).ok().filter(|it| !it.trim().is_empty());
+            value.map(|it| number(&it).map_err(|why| format!("{name}: {why}"))).transpose()
+        };
+        let (index, of) = match text.split_once('/') {
+            Some((index, of)) => (Some(number(index)?), number(of)?),
+            None => {
+                let first: usize = variable("SLURM_ARRAY_TASK_MIN")?.unwrap_or(0);
+                let task =
+                    variable("SLURM_ARRAY_TASK_ID")?.map(|it: usize| it.saturating_sub(first));
+                (variable("JOB_COMPLETION_INDEX")?.or(task), number(text)?)
+            }
+        };
+        match index {
+            None => Err("say I/N, or set JOB_COMPLETION_INDEX or SLURM_ARRAY_TASK_ID".to_owned()),
+            Some(_) if of > SHARDS_MAX => Err(format!("there are at most {SHARDS_MAX} shards")),
+            Some(index) if index < of => Ok(Shard { index, of }),
+            Some(index) => Err(format!("there is no shard {index}: {of} are numbered from 0")),
+        }
+    }
+
+    /// Its part of some seeds.
+    pub fn seeds(self, all: &Range<u64>) -> Range<u64> {
+        let bound =
+            |index: usize| all.start + (all.end - all.start) * index as u64 / self.of as u64;
+        bound(self.index)..bound(self.index + 1)
+    }
+}
