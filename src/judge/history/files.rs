@@ -7,10 +7,8 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Cursor, Read, stdin};
-use std::panic::resume_unwind;
 use std::path::{Path, PathBuf};
-use std::sync::{OnceLock, mpsc};
-use std::thread;
+use std::sync::OnceLock;
 
 use flate2::bufread::MultiGzDecoder;
 use thiserror::Error;
@@ -176,26 +174,6 @@ impl Source {
         Format::detect(self.text()?).map_err(|error| self.error(unreadable(0, &error)))
     }
 
-    /// Hands every event to `sink`, while another thread parses the next ones. Returns how many
-    /// lines are skipped.
-    fn read_ahead(&self, how: (Format, Watch), sink: Sink<'_>) -> Result<usize, Fault> {
-        let (sender, batches) = mpsc::sync_channel(4);
-        let parse = move || {
-            let (mut text, mut batch) = (self.decoded().map_err(|it| unreadable(0, &it))?, vec![]);
-            let send = |batch| sender.send(batch).map_err(|_| faulty(0, "nobody takes more"));
-            let read = events(&mut text, how, &mut |event| {
-                batch.push(event);
-                if batch.len() < BATCH { Ok(()) } else { send(std::mem::take(&mut batch)) }
-            });
-            send(batch).and(read)
-        };
-        thread::scope(|scope| {
-            let parser = scope.spawn(parse);
-            batches.into_iter().flatten().try_for_each(sink)?;
-            parser.join().unwrap_or_else(|panic| resume_unwind(panic))
-        })
-    }
-
     /// Whether one of its first events has a time with a fraction.
     fn has_fractions(&self, format: Option<Format>) -> bool {
         let (Ok(format), Ok(mut text)) = (format.map_or_else(|| self.format(), Ok), self.text())
@@ -207,9 +185,6 @@ impl Source {
         events(&mut text, (format, Watch::default()), sink).is_err_and(|it| it.reason == FRACTION)
     }
 }
-
-/// So many events go from the parser to their reader at once.
-const BATCH: usize = 256;
 
 /// So many events of a file say whether its times have fractions.
 const FIRST_EVENTS: usize = 1_000;
@@ -306,12 +281,11 @@ impl Files {
                 merged.push((number, event));
                 Ok(())
             };
-            let watch = Watch::new(self.has_fractions);
             let sink: Sink<'_> = if self.sources.len() == 1 { &mut *sink } else { &mut keep };
             let format = self.format.map_or_else(|| source.format(), Ok)?;
             let read = match &self.fields {
                 Some(fields) => fields.read(source.text()?, number, &mut calls).map(|()| 0),
-                None => source.read_ahead((format, watch), sink),
+                None => events(&mut source.text()?, (format, Watch::new(self.has_fractions)), sink),
             };
             skipped += read.map_err(|fault| source.error(fault))?;
         }
