@@ -51,13 +51,15 @@ fn two_hosts(folder: &Path) {
 fn processes_on_timely_report_what_one_reports() {
     let folder = temporary();
     for check in [YARDSTICK, "check lease-lock/unfenced --json"] {
-        let found = |all| {
+        let found = |all: &str| {
             let output = run(folder.path(), &format!("{check} --processes {all}"));
             assert!(output.status.success() && output.stderr.is_empty(), "{output:?}");
             report(&output)
         };
-        assert_eq!(found(1)["agreement"], "as-expected");
-        assert_eq!([found(2), found(3)], [found(1), found(1)]);
+        assert_eq!(found("1")["agreement"], "as-expected");
+        for all in ["2", "3", "2 --place-by n0,n2"] {
+            assert_eq!(found(all), found("1"), "{all}");
+        }
     }
 }
 
@@ -74,7 +76,10 @@ fn a_search_goes_on_after_a_process_was_killed() {
     }
     second.kill().and_then(|()| second.wait()).unwrap();
     assert_ends(&first.wait_with_output().unwrap(), 3, "process 1 is lost; the last whole level");
-    assert_eq!(counts(&run(folder, &format!("{check} --resume saved --processes 3"))), COUNTS);
+    assert_eq!(
+        counts(&run(folder, &format!("{check} --resume saved --processes 3 --place-by 0"))),
+        COUNTS
+    );
 
     assert_ends(&run(folder, &format!("{check} --checkpoint saved")), 2, "has a checkpoint");
     assert_ends(&run(folder, &format!("{YARDSTICK} --resume saved")), 2, "is of `paxos/yardstick");
@@ -140,6 +145,8 @@ fn processes_that_can_not_work_together_say_why() {
         ("--processes 2 --hosts hosts --process 2", "there is no process 2"),
         ("--processes 2 --fingerprints", "fingerprints does not work with `--processes`"),
         ("--spill states --reduce symmetry", "`symmetry` does not work with `--spill`"),
+        ("--processes 2 --place-by n5", "has no node n5"),
+        ("--place-by n0", "needs `--processes`"),
         ("--processes 2 --resume .", "has no checkpoint"),
         ("--processes 2 --checkpoint hosts", "hosts can't be made"),
     ] {

@@ -12,6 +12,7 @@ use std::process::{Command, Stdio};
 use seedbed::check::scale::{Scale, Timely};
 use seedbed::check::{CheckOptions, Verdict};
 use seedbed::process::peak_bytes;
+use seedbed::protocol::NodeId;
 use seedbed::scenario::named;
 use serde::{Deserialize, Serialize};
 
@@ -26,6 +27,8 @@ struct Way {
     /// The budget, beyond which states go to disk.
     megabytes: Option<u64>,
     collapses: bool,
+    /// So many nodes decide who owns a state; with 0, all parts do.
+    deciding: u8,
 }
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
@@ -49,7 +52,7 @@ fn search((way, me, addresses): (Way, usize, Vec<String>)) -> Cost {
     let yardstick = named(&catalogue, "paxos/yardstick").expect("it is in the catalogue");
     let mut params = yardstick.small.clone();
     params.set(&format!("clients={}", way.clients)).expect("a yardstick has clients");
-    let (mut scale, mut meter) = (Scale::default(), None);
+    let (mut scale, mut meter) = (Scale::default().placed_by(NodeId::all(way.deciding)), None);
     if way.processes > 1 {
         let link = Timely::connect(&addresses, me).expect("the others come");
         (meter, scale) = (Some(link.meter()), scale.linked(link));
@@ -110,7 +113,14 @@ fn main() {
     }
     let head = "| | states | seconds | CPU s | times one's | CPU ns a state | bytes sent a state | \
                 MB a process |\n|---|---|---|---|---|---|---|---|";
-    let one = Way { clients: 6, processes: 1, threads: 1, megabytes: None, collapses: false };
+    let one = Way {
+        clients: 6,
+        processes: 1,
+        threads: 1,
+        megabytes: None,
+        collapses: false,
+        deciding: 0,
+    };
     let alone = measured(one);
     println!("{head}");
     row("1 process", alone, alone);
@@ -118,6 +128,8 @@ fn main() {
         row(&format!("{n} threads"), measured(Way { threads: n, ..one }), alone);
         row(&format!("{n} processes"), measured(Way { processes: n, ..one }), alone);
     }
+    let placed = measured(Way { processes: 2, deciding: 1, ..one });
+    row("2 processes, placed by n0", placed, alone);
     row("collapsed", measured(Way { collapses: true, ..one }), alone);
     for budget in [230, 45] {
         let cost = measured(Way { megabytes: Some(budget), ..one });

@@ -104,6 +104,9 @@ fn joined(
         (scale.spill.is_some(), "--spill"),
         (scale.collapse, "--collapse"),
     ];
+    if !scale.place_by.is_empty() && !flags[2].0 {
+        return Err(UsageError("`--place-by` needs `--processes`".to_owned()));
+    }
     let Some((_, flag)) = flags.into_iter().find(|it| it.0) else { return Ok(None) };
     if let Some(refused) = how(options).refuses_scale() {
         return Err(UsageError(format!("{refused} does not work with `{flag}`")));
@@ -115,7 +118,8 @@ fn joined(
     let collapsed = scale.collapse.then(|| ", collapsed".to_owned());
     let limits = [(options.max_states, "states"), (options.max_depth, "levels")];
     let limits = limits.map(|(most, what)| most.map(|most| format!(", up to {most} {what}")));
-    let limits = String::from_iter(limits.into_iter().chain([collapsed]).flatten());
+    let placed = (!scale.place_by.is_empty()).then(|| format!(", placed by {:?}", scale.place_by));
+    let limits = String::from_iter(limits.into_iter().chain([collapsed, placed]).flatten());
     Processes::join(scale, &search, &limits).map(Some)
 }
 
@@ -127,7 +131,10 @@ fn in_words(
 ) -> Result<String, UsageError> {
     let world = |it: &&AnyScenario| {
         let (params, _) = it.settled(from.map_or(&it.small, |file| &file.params), &options.set)?;
-        Ok(params)
+        match options.scale.place_by.iter().find(|node| **node >= params.nodes as usize) {
+            Some(node) => Err(UsageError(format!("`--place-by`: {} has no node n{node}", it.name))),
+            None => Ok(params),
+        }
     };
     let worlds = scenarios.iter().map(world).collect::<Result<Vec<_>, UsageError>>()?;
     let world = match (scenarios, &worlds[..]) {

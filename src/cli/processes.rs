@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use tempfile::NamedTempFile;
 
 use crate::check::scale::{Checkpoint, Scale};
+use crate::protocol::NodeId;
 
 use super::UsageError;
 use super::args::ScaleArgs;
@@ -60,6 +61,7 @@ impl Processes {
         } else if options.collapse {
             scale = scale.collapsed();
         }
+        scale = scale.placed_by(options.place_by.iter().map(|node| NodeId(*node as u8)));
         Ok(Processes { scale, _started: started })
     }
 }

@@ -23,6 +23,8 @@ const AMBIGUOUS: &str = "two different values have the same digest: processes te
 /// The values of this process.
 pub struct Dictionary {
     pub digests: Digests,
+    /// The parts that decide who owns a state.
+    pub deciding: Vec<usize>,
     names: Vec<HashMap<u64, u32, BuildHasherDefault<Digest>>>,
     /// Why names can't be translated, if that has shown.
     pub doubt: Option<&'static str>,
@@ -53,11 +55,12 @@ pub fn share(part: usize, digest: u64) -> u64 {
 }
 
 impl Dictionary {
-    pub fn new(shared: &Shared) -> Dictionary {
+    pub fn new(shared: &Shared, deciding: Vec<usize>) -> Dictionary {
         let tables = shared.parts() + 1;
         Dictionary {
             digests: vec![Vec::new(); tables],
             names: vec![HashMap::default(); tables],
+            deciding,
             doubt: None,
         }
     }
@@ -95,11 +98,8 @@ impl Dictionary {
     }
 
     pub fn owner(&self, state: &StateVector, processes: usize) -> usize {
-        let shares = state
-            .parts
-            .iter()
-            .enumerate()
-            .map(|(part, it)| share(part, self.digests[part][*it as usize]));
+        let digest = |part: usize| self.digests[part][state.parts[part] as usize];
+        let shares = self.deciding.iter().map(|part| share(*part, digest(*part)));
         owner(shares.fold(0, u64::wrapping_add), processes)
     }
 

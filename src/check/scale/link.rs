@@ -11,6 +11,8 @@ use serde::de::DeserializeOwned;
 
 use crate::check::store::Keeping;
 use crate::check::vector::Order;
+use crate::protocol::NodeId;
+use crate::world::Part;
 
 use super::checkpoint::Checkpoint;
 
@@ -33,6 +35,8 @@ pub struct Scale {
     pub(super) checkpoint: Option<RefCell<Checkpoint>>,
     spill: Option<PathBuf>,
     pub(crate) collapses: bool,
+    /// The nodes that decide who owns a state; if there is none, all parts do.
+    deciding: Vec<NodeId>,
     failure: OnceCell<String>,
 }
 
@@ -59,6 +63,23 @@ impl Scale {
     #[must_use]
     pub fn collapsed(self) -> Scale {
         Scale { spill: None, collapses: true, ..self }
+    }
+
+    /// The same where only the calls and these nodes decide which process owns a state. Fewer steps
+    /// then lead to another process, and the states may be divided less evenly.
+    #[must_use]
+    pub fn placed_by(self, nodes: impl IntoIterator<Item = NodeId>) -> Scale {
+        Scale { deciding: nodes.into_iter().collect(), ..self }
+    }
+
+    /// The parts that decide who owns a state of so many nodes.
+    pub(super) fn deciding(&self, nodes: u8) -> Vec<usize> {
+        let decides = |part: &Part| match part {
+            Part::Node(node) => self.deciding.contains(node),
+            other => *other == Part::Calls,
+        };
+        let parts = Part::all(nodes).filter(|part| self.deciding.is_empty() || decides(part));
+        parts.map(Part::index).collect()
     }
 
     /// How records of so many parts are kept.

@@ -9,7 +9,7 @@ use crate::check::shared::Shared;
 use crate::check::vector::parts_in;
 use crate::check::worker::Worker;
 
-use super::dictionary::{self, Digests};
+use super::dictionary::{self, Dictionary};
 
 /// A worker that keeps only the successors that this process owns, and notes its lessons.
 pub struct Sender<'a, 'b> {
@@ -19,13 +19,13 @@ pub struct Sender<'a, 'b> {
 }
 
 impl<'a, 'b> Sender<'a, 'b> {
-    /// For a process at a place, and the digests that it knows before the round.
-    pub fn new(worker: &'a mut Worker<'b>, place: (usize, usize), digests: &'a Digests) -> Self {
+    /// For a process at a place, and what it knows before the round.
+    pub fn new(worker: &'a mut Worker<'b>, place: (usize, usize), known: &'a Dictionary) -> Self {
         let shared = worker.records.names.shared;
         let post = Post {
             shared,
             place,
-            digests,
+            known,
             new: HashMap::new(),
             last: vec![(u32::MAX, 0); shared.parts()],
             sum: 0,
@@ -78,7 +78,7 @@ pub struct Post<'a> {
     shared: &'a Shared,
     place: (usize, usize),
     /// The digests that were known before the round, and the others.
-    digests: &'a Digests,
+    known: &'a Dictionary,
     new: HashMap<(usize, u32), u64>,
     /// The name and the share of each part of the last successor, and the sum of the shares.
     last: Vec<(u32, u64)>,
@@ -92,7 +92,8 @@ impl Post<'_> {
     /// The sum changes only by the parts in which a state differs from the one before it.
     #[inline]
     fn owner(&mut self, parts: &[u32]) -> usize {
-        for (part, (last, &name)) in self.last.iter_mut().zip(parts).enumerate() {
+        for &part in &self.known.deciding {
+            let (last, name) = (&mut self.last[part], parts[part]);
             if last.0 == name {
                 continue;
             }
@@ -100,7 +101,7 @@ impl Post<'_> {
             let new = || {
                 dictionary::digest(shared, &shared.interner().parts[part].values()[name as usize])
             };
-            let known = self.digests[part].get(name as usize).copied();
+            let known = self.known.digests[part].get(name as usize).copied();
             let digest = known.unwrap_or_else(|| *self.new.entry((part, name)).or_insert_with(new));
             let share = dictionary::share(part, digest);
             self.sum = self.sum.wrapping_sub(last.1).wrapping_add(share);

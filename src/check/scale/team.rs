@@ -77,7 +77,8 @@ impl<'a> Team<'a> {
     pub fn new(scale: &'a Scale, shared: &'a Shared) -> Self {
         let (earlier, told, saved) = Default::default();
         let others = vec![Foreign::default(); scale.place().1];
-        Team { scale, shared, dictionary: Dictionary::new(shared), others, earlier, told, saved }
+        let dictionary = Dictionary::new(shared, scale.deciding(shared.instance.nodes()));
+        Team { scale, shared, dictionary, others, earlier, told, saved }
     }
 
     pub fn is_alone(&self) -> bool {
@@ -159,8 +160,8 @@ impl<'a> Team<'a> {
         let (mut found, mut all_lessons, mut rounds) =
             (Found::default(), Vec::new(), blocks.chunks(ROUND));
         loop {
-            let (place, digests) = (self.scale.place(), &self.dictionary.digests);
-            let sender = |worker| Sender::new(worker, place, digests);
+            let place = self.scale.place();
+            let sender = |worker| Sender::new(worker, place, &self.dictionary);
             let mut senders: Vec<_> = workers.iter_mut().map(sender).collect();
             found.extend(bfs.expand_blocks(&mut senders, rounds.next().unwrap_or_default()));
             bfs.count(senders.iter().map(|it| it.post.sent).sum());

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use crate::check::Search;
 use crate::check::reduce::Reduce;
 
-use super::values::{bytes, threads};
+use super::values::{bytes, node, threads};
 
 #[derive(Debug, clap::Args)]
 pub struct Check {
@@ -61,6 +61,10 @@ pub struct ScaleArgs {
     /// A file with a line `HOST:PORT` for each process. The links are not authenticated
     #[arg(long, value_name = "FILE", requires = "process")]
     pub hosts: Option<PathBuf>,
+    /// Only the calls and these nodes decide which process owns a state, as in n0,n1. That saves
+    /// time, and divides the states less evenly
+    #[arg(long, value_name = "NODES", value_delimiter = ',', value_parser = node)]
+    pub place_by: Vec<usize>,
     /// Saves each level of the search in this folder, which all processes share
     #[arg(long, value_name = "DIR", conflicts_with = "resume")]
     pub checkpoint: Option<PathBuf>,

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use crate::trace::shrink::ShrinkOptions;
 use crate::trace::svg::Scale;
 
-use super::values::{cores, threads};
+use super::values::{cores, node, threads};
 
 #[derive(Debug, clap::Args)]
 pub struct Explore {
@@ -113,9 +113,4 @@ pub struct Shrink {
     /// Prints one JSON object
     #[arg(long)]
     pub json: bool,
-}
-
-/// A node: 1 or n1.
-fn node(text: &str) -> Result<usize, String> {
-    text.trim_start_matches('n').parse().map_err(|_| "a node is a number, as in n1".to_owned())
 }

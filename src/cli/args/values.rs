@@ -30,3 +30,8 @@ pub fn size(text: &str) -> Result<u64, String> {
 pub fn bytes(text: &str) -> Result<u64, String> {
     text.parse().or_else(|_| size(text))
 }
+
+/// A node: 1 or n1.
+pub fn node(text: &str) -> Result<usize, String> {
+    text.trim_start_matches('n').parse().map_err(|_| "a node is a number, as in n1".to_owned())
+}
