@@ -97,6 +97,18 @@ fn a_search_goes_on_after_a_process_was_killed() {
     assert_ends(&run(folder, &format!("{check} --resume saved")), 2, "process-0 is missing");
 }
 
+#[test]
+fn a_level_of_a_checkpoint_can_not_end_early() {
+    let (folder, check) = (temporary(), "check lock-server/forgets --json");
+    let path = folder.path().join("saved/run-0-process-0");
+    assert!(run(folder.path(), &format!("{check} --checkpoint saved")).status.success());
+    let mut bytes = fs::read(&path).unwrap();
+    let is_last = bytes.iter().position(|it| *it == b'\n').unwrap() + 1 + 16;
+    assert_eq!(std::mem::replace(&mut bytes[is_last], 1), 0);
+    fs::write(&path, bytes).unwrap();
+    assert_ends(&run(folder.path(), &format!("{check} --resume saved")), 2, "is damaged");
+}
+
 /// These levels have so many bytes that the limits are checked while they are read.
 #[test]
 fn large_levels_of_a_checkpoint_count_as_before() {

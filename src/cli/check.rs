@@ -1,5 +1,7 @@
 //! `seedbed check`: searches the small worlds of some scenarios, in one process or in several.
 
+use std::collections::BTreeSet;
+
 use crate::check::reduce::Reduce;
 use crate::check::scale::Scale;
 use crate::check::{CheckOptions, Search, Verdict};
@@ -118,7 +120,8 @@ fn joined(
     let collapsed = scale.collapse.then(|| ", collapsed".to_owned());
     let limits = [(options.max_states, "states"), (options.max_depth, "levels")];
     let limits = limits.map(|(most, what)| most.map(|most| format!(", up to {most} {what}")));
-    let placed = (!scale.place_by.is_empty()).then(|| format!(", placed by {:?}", scale.place_by));
+    let placed = (!scale.place_by.is_empty())
+        .then(|| format!(", placed by {:?}", BTreeSet::from_iter(&scale.place_by)));
     let limits = String::from_iter(limits.into_iter().chain([collapsed, placed]).flatten());
     Processes::join(scale, &search, &limits).map(Some)
 }

@@ -41,6 +41,7 @@ pub(super) struct Saved {
     pub process: usize,
     /// Whether its level begins with it.
     pub is_first: bool,
+    is_last: bool,
     begin: u64,
     length: u64,
     digest: u64,
@@ -60,11 +61,15 @@ pub struct Checkpoint {
     /// The whole levels of earlier runs, and how many are taken.
     levels: Vec<Level>,
     taken: usize,
+    /// The file of this process, and how many levels it has.
     file: Option<File>,
+    written: usize,
 }
 
-fn digest(bytes: &[u8]) -> u64 {
+/// The digest of a frame also covers its place: the number of its level, and whether it ends that.
+fn digest(bytes: &[u8], place: (usize, bool)) -> u64 {
     let mut digest = Digest::default();
+    digest.write_u64(2 * place.0 as u64 + u64::from(place.1));
     digest.write(bytes);
     digest.finish()
 }
@@ -103,7 +108,16 @@ impl Checkpoint {
 
     fn empty(folder: &Path, search: &str, place: (usize, usize)) -> Self {
         let (folder, search) = (folder.to_owned(), search.to_owned());
-        Checkpoint { folder, search, run: 0, place, levels: Vec::new(), taken: 0, file: None }
+        Checkpoint {
+            folder,
+            search,
+            run: 0,
+            place,
+            levels: Vec::new(),
+            taken: 0,
+            file: None,
+            written: 0,
+        }
     }
 
     /// How many levels it has from earlier runs, and how many runs there were.
@@ -193,8 +207,9 @@ impl Checkpoint {
             } else if length > size - begin {
                 break;
             }
-            level.push(Saved { run, process, is_first: level.is_empty(), begin, length, digest });
-            if is_last == 1 {
+            let (is_first, is_last) = (level.is_empty(), is_last == 1);
+            level.push(Saved { run, process, is_first, is_last, begin, length, digest });
+            if is_last {
                 levels.push(std::mem::take(&mut level));
             }
             begin += length + HEAD;
@@ -209,16 +224,18 @@ impl Checkpoint {
         Some(level)
     }
 
+    /// A frame of the level that was taken last.
     pub(super) fn read(&self, saved: &Saved) -> Result<Vec<u8>, String> {
         let (path, mut bytes) =
             (self.path(saved.run, saved.process), vec![0; saved.length as usize]);
         let read = File::open(&path).and_then(|file| file.read_exact_at(&mut bytes, saved.begin));
         read.map_err(|error| format!("{} can't be read: {error}", path.display()))?;
         let damaged = || format!("{} is damaged, at byte {}", path.display(), saved.begin);
-        (digest(&bytes) == saved.digest).then_some(bytes).ok_or_else(damaged)
+        let is_whole = digest(&bytes, (self.taken - 1, saved.is_last)) == saved.digest;
+        is_whole.then_some(bytes).ok_or_else(damaged)
     }
 
-    /// Adds a level. It is on the disk when this returns.
+    /// Adds a level, of one frame or more. It is on the disk when this returns.
     pub(super) fn write(&mut self, frames: impl Iterator<Item = Vec<u8>>) -> Result<(), String> {
         let path = self.path(self.run, self.place.0);
         let header = Header {
@@ -228,7 +245,8 @@ impl Checkpoint {
             process: self.place.0,
             first: self.levels.len(),
         };
-        let mut frames = frames.peekable();
+        let (mut frames, level) = (frames.peekable(), self.levels.len() + self.written);
+        self.written += 1;
         let mut append = || {
             let file = match &mut self.file {
                 Some(file) => file,
@@ -240,7 +258,8 @@ impl Checkpoint {
                 }
             };
             while let Some(frame) = frames.next() {
-                let head = [frame.len() as u64, digest(&frame), frames.peek().is_none().into()];
+                let is_last = frames.peek().is_none();
+                let head = [frame.len() as u64, digest(&frame, (level, is_last)), is_last.into()];
                 file.write_all(head.map(u64::to_le_bytes).as_flattened())?;
                 file.write_all(&frame)?;
             }
