@@ -22,11 +22,12 @@
 //! **Redis does not guarantee this**, not even to a client that waits for a majority with `WAIT`.
 //! The documentation of [Sentinel] and of [`WAIT`] says so. Redis lacks three rules that are here:
 //! - The most advanced log wins, by its epoch and then its length. Sentinel first compares the
-//! `replica-priority` of the configuration, and   may promote a replica that lacks the write
-//! (`by-priority`). - A vote binds the replica: it refuses the old master from then on. Redis'
-//! replicas know nothing   of votes. They follow the old master until a Sentinel tells them of the
-//! new one, and so they   acknowledge writes that this one lacks (`follows-on`). - Nobody reads a
-//! write before it is committed (`after-commit`, also MySQL's default until 5.7).
+//!   `replica-priority` of the configuration, and may promote a replica that lacks the write
+//!   (`by-priority`).
+//! - A vote binds the replica: it refuses the old master from then on. Redis' replicas know nothing
+//!   of votes. They follow the old master until a Sentinel tells them of the new one, and so they
+//!   acknowledge writes that this one lacks (`follows-on`).
+//! - Nobody reads a write before it is committed (`after-commit`, also MySQL's default until 5.7).
 //!
 //! Many use such a store for **locks**: who writes his name first has the lock. The name is a write
 //! like any other, so a lock survives a failover here (`lock`), and in Redis it may not. With the

@@ -121,8 +121,29 @@ pub fn emit_str(value: &Form) -> String {
 pub fn parse(line: usize, text: &str) -> Result<Form, Fault> {
     match Plain::all(text, true) {
         Some(value) => Ok(value),
-        None => read_one(line, text).map(Form::from),
+        None => read_one(line, &unescaped(text)).map(Form::from),
     }
+}
+
+/// Resolves the escapes in strings that Clojure has and the parser lacks. JSON has the same.
+pub(super) fn unescaped(text: &str) -> Cow<'_, str> {
+    let (mut done, mut rest, mut scanner) = (String::new(), 0, Scanner::default());
+    for (at, byte) in text.bytes().enumerate() {
+        if at >= rest && scanner.within == ScanState::TextEscape && b"ufb".contains(&byte) {
+            // A pair of surrogates is two escapes.
+            let read = |length: &usize| {
+                let escape = text.get(at - 1..at - 1 + length)?;
+                Some((*length, serde_json::from_str::<char>(&format!("\"{escape}\"")).ok()?))
+            };
+            if let Some((length, meant)) = [2, 6, 12].iter().find_map(read) {
+                done += &text[rest..at - 1];
+                done.extend(matches!(meant, '"' | '\\').then_some('\\').into_iter().chain([meant]));
+                rest = at - 1 + length;
+            }
+        }
+        scanner.step(byte);
+    }
+    if rest == 0 { text.into() } else { (done + &text[rest..]).into() }
 }
 
 /// Parses the most frequent values without the full parser: nil, numbers, keywords and texts
@@ -188,13 +209,9 @@ impl<'a> Plain<'a> {
             b'"' => {
                 let rest = &self.text[self.at + 1..];
                 let length = rest.iter().position(|byte| matches!(byte, b'"' | b'\\'))?;
-                if rest[length] == b'\\' {
-                    // JSON has the escapes of Clojure, of which the parser lacks some.
-                    let text = self.skip().filter(|_| self.lenient)?;
-                    return serde_json::from_slice(text).ok().map(Form::String);
-                }
                 self.at += length + 2;
-                str::from_utf8(&rest[..length]).ok().map(|text| Form::String(text.to_owned()))
+                let text = str::from_utf8(&rest[..length]).ok().filter(|_| rest[length] == b'"');
+                text.map(|text| Form::String(text.to_owned()))
             }
             _ => self.number().map(Form::Integer).or_else(|| {
                 let word = str::from_utf8(self.word()).ok()?;
@@ -299,7 +316,7 @@ pub fn read_one(line: usize, text: &str) -> Result<Edn<'_>, Fault> {
             let before = error.ptr.and_then(|at| text.as_bytes().get(..at)).unwrap_or_default();
             let lines = before.iter().filter(|byte| **byte == b'\n').count();
             let begin = before.iter().rposition(|it| ends_word(*it)).map_or(0, |last| last + 1);
-            let column = begin - before.iter().rposition(|it| *it == b'\n').map_or(0, |it| it + 1);
+            let column = text[..begin].rsplit('\n').next().map_or(0, |it| it.chars().count());
             let found = beginning(&text.as_bytes()[begin..]);
             Err(faulty(line + lines, format!("{reason}, at column {}: {found}", column + 1)))
         }

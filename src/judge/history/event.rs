@@ -68,32 +68,41 @@ pub struct Labels {
 pub(super) struct Watch {
     index: Option<i64>,
     time: u64,
-    has_fractions: bool,
+    /// If times may have fractions: in how many parts of their unit they count.
+    parts: Option<u64>,
+    /// The greatest time that was read, in its unit, and whether one had a fraction.
+    pub greatest: u64,
+    pub has_fraction: bool,
 }
 
-/// Why a time is refused that may be read in another way.
-pub(super) const FRACTION: &str =
-    "the time is no whole number: that is taken only if a file's first events have such times";
-
 impl Watch {
-    /// If times have fractions, it counts them in millionths.
-    pub fn new(has_fractions: bool) -> Watch {
-        Watch { has_fractions, ..Watch::default() }
+    /// For times that count in so many parts of their unit, or are whole.
+    pub fn new(parts: Option<u64>) -> Watch {
+        Watch { parts, ..Watch::default() }
     }
 
     /// Decodes a time.
-    pub fn read(&self, time: &Form) -> Result<u64, String> {
-        let parts = if self.has_fractions { 1_000_000 } else { 1 };
+    pub fn read(&mut self, time: &Form) -> Result<u64, String> {
+        let parts = self.parts.unwrap_or(1);
         let number = match time {
             Form::Integer(time) => u64::try_from(*time).ok().and_then(|it| it.checked_mul(parts)),
-            Form::Other(Edn::Double(_)) if !self.has_fractions => return Err(FRACTION.to_owned()),
             Form::Other(Edn::Double(time)) => {
+                self.has_fraction = true;
                 let time = (time.0 * parts as f64).round();
                 (0.0..u64::MAX as f64).contains(&time).then_some(time as u64)
             }
             _ => None,
         };
-        number.ok_or_else(|| format!("the time is no number, or out of range: {}", emit_str(time)))
+        let (found, most) = (|| emit_str(time), u64::MAX / parts);
+        let number = number.ok_or_else(|| {
+            format!("the time is no plain number, or out of range: {}, not 0 to {most}", found())
+        })?;
+        self.greatest = self.greatest.max(number / parts);
+        if self.has_fraction && self.parts.is_none() {
+            let taken = "that is taken only if a file's first events have such times";
+            return Err(format!("the time {} is no whole number: {taken}", found()));
+        }
+        Ok(number)
     }
 
     /// The time of the next event; `None` if only its index says when it happened.

@@ -7,13 +7,14 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Cursor, Read, stdin};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use flate2::bufread::MultiGzDecoder;
 use thiserror::Error;
 
-use super::event::{Event, FRACTION, Process, Watch};
+use super::event::{Event, Process, Watch};
 use super::records::{self, Fields, Records};
 use super::text::{Fault, faulty, unreadable};
 use super::{jepsen_edn, jepsen_log, json_lines};
@@ -96,7 +97,7 @@ pub(crate) type Sink<'a> = &'a mut dyn FnMut(Event) -> Result<(), Fault>;
 /// Hands every event of a text to `sink`, and returns how many lines are skipped.
 pub(super) fn events(
     text: &mut dyn BufRead,
-    (format, watch): (Format, Watch),
+    (format, watch): (Format, &mut Watch),
     sink: Sink<'_>,
 ) -> Result<usize, Fault> {
     match format {
@@ -174,16 +175,25 @@ impl Source {
         Format::detect(self.text()?).map_err(|error| self.error(unreadable(0, &error)))
     }
 
-    /// Whether one of its first events has a time with a fraction.
-    fn has_fractions(&self, format: Option<Format>) -> bool {
-        let (Ok(format), Ok(mut text)) = (format.map_or_else(|| self.format(), Ok), self.text())
-        else {
-            return false;
-        };
-        let mut first = 0..FIRST_EVENTS;
+    /// What its first events show of its times. An error comes again when it is read.
+    fn first_times(&self, format: Option<Format>) -> Watch {
+        let (mut watch, mut first) = (Watch::default(), 0..FIRST_EVENTS);
         let sink: Sink<'_> = &mut |_| first.next().map(drop).ok_or_else(|| faulty(0, "enough"));
-        events(&mut text, (format, Watch::default()), sink).is_err_and(|it| it.reason == FRACTION)
+        if let (Ok(format), Ok(mut text)) = (format.map_or_else(|| self.format(), Ok), self.text())
+        {
+            let _ = events(&mut text, (format, &mut watch), sink);
+        }
+        watch
     }
+}
+
+/// If times have fractions: in how many parts they count, as finely as their size allows.
+fn parts_of_times(sources: &[Source], format: Option<Format>) -> Option<u64> {
+    let seen = Vec::from_iter(sources.iter().map(|it| it.first_times(format)));
+    let greatest = seen.iter().map(|it| it.greatest).max()?;
+    let fits = |parts: &u64| greatest < u64::MAX / 4 / parts;
+    let parts = [1_000_000_000, 1_000_000, 1_000].into_iter().find(fits).unwrap_or(1);
+    seen.iter().any(|it| it.has_fraction).then_some(parts)
 }
 
 /// So many events of a file say whether its times have fractions.
@@ -199,7 +209,8 @@ pub(crate) struct Files {
     first: Format,
     /// The names of the fields, if each call is one record.
     fields: Option<Fields>,
-    has_fractions: bool,
+    /// See [`parts_of_times`].
+    parts: Option<u64>,
     /// Of several files that were read: each process with each file that has events of it.
     homes: OnceLock<BTreeSet<(u32, usize)>>,
 }
@@ -229,8 +240,8 @@ impl Files {
         let first = format.map_or_else(|| source.format(), Ok)?;
         let has_records = first == Format::JsonLines && records::begin(source.text()?);
         let fields = fields.or(has_records.then(Fields::default));
-        let has_fractions = fields.is_none() && sources.iter().any(|it| it.has_fractions(format));
-        Ok(Files { sources, format, first, fields, has_fractions, homes: OnceLock::new() })
+        let parts = if fields.is_none() { parts_of_times(&sources, format) } else { None };
+        Ok(Files { sources, format, first, fields, parts, homes: OnceLock::new() })
     }
 
     /// A text that is in no file.
@@ -238,8 +249,8 @@ impl Files {
         let kept = Some(text.as_bytes().to_vec().into());
         let first = Format::detect(text.as_bytes()).unwrap_or(Format::JepsenLog);
         let sources = vec![Source { path: "the text".into(), kept }];
-        let (has_fractions, homes) = (sources[0].has_fractions(Some(first)), OnceLock::new());
-        Files { sources, format: Some(first), first, fields: None, has_fractions, homes }
+        let (parts, homes) = (parts_of_times(&sources, Some(first)), OnceLock::new());
+        Files { sources, format: Some(first), first, fields: None, parts, homes }
     }
 
     pub fn format(&self) -> Format {
@@ -248,9 +259,12 @@ impl Files {
 
     /// Whether a path leads to one of the files.
     pub fn has(&self, path: &Path) -> bool {
-        let real = |path: &Path| fs::canonicalize(path).ok();
-        let mut files = self.sources.iter().filter(|source| source.kept.is_none());
-        real(path).is_some_and(|path| files.any(|it| real(&it.path).as_ref() == Some(&path)))
+        let read = |source: &Source| match source.path == Path::new("-") {
+            true => identity(Path::new("/dev/stdin")),
+            false => identity(&source.path),
+        };
+        let output = identity(path);
+        output.is_some() && self.sources.iter().any(|source| read(source) == output)
     }
 
     /// Says in which of several files the lines of these processes are.
@@ -273,8 +287,8 @@ impl Files {
     pub fn events(&self, sink: Sink<'_>) -> Result<Vec<String>, ImportError> {
         let (mut notes, mut skipped) = (Vec::new(), 0);
         let (mut merged, mut calls) = (Vec::new(), Records::default());
-        if self.has_fractions {
-            notes.push("Times have fractions, so they count in millionths.".to_owned());
+        if let Some(parts) = self.parts {
+            notes.push(format!("Times have fractions, so they count in 1/{parts} of their unit."));
         }
         for (number, source) in self.sources.iter().enumerate() {
             let mut keep = |event| {
@@ -285,7 +299,7 @@ impl Files {
             let format = self.format.map_or_else(|| source.format(), Ok)?;
             let read = match &self.fields {
                 Some(fields) => fields.read(source.text()?, number, &mut calls).map(|()| 0),
-                None => events(&mut source.text()?, (format, Watch::new(self.has_fractions)), sink),
+                None => events(&mut source.text()?, (format, &mut Watch::new(self.parts)), sink),
             };
             skipped += read.map_err(|fault| source.error(fault))?;
         }
@@ -336,6 +350,11 @@ impl Files {
         events.sort_by_cached_key(|_| places.next());
         Ok(format!("{files} files are merged by their times. Lines count within each file."))
     }
+}
+
+/// What is the same for all names of a regular file.
+fn identity(path: &Path) -> Option<(u64, u64)> {
+    fs::metadata(path).ok().filter(fs::Metadata::is_file).map(|file| (file.dev(), file.ino()))
 }
 
 /// Adds a file, or those of a folder in the order of their names, without hidden ones.

@@ -311,7 +311,7 @@ pub fn read<O: Import>(
     let reading = Reading::default();
     let mut reader = Reader::<O>::new(format, false, &reading, None);
     let sink: Sink<'_> = &mut |event| reader.take(event);
-    events(&mut input, (format, Watch::default()), sink)?;
+    events(&mut input, (format, &mut Watch::default()), sink)?;
     reader.finish().map(|recorded| recorded.history)
 }
 

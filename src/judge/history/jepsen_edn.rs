@@ -25,26 +25,26 @@ pub fn events(
     input: impl BufRead,
     mut sink: impl FnMut(Event) -> Result<(), Fault>,
 ) -> Result<(), Fault> {
-    watched(input, Watch::default(), &mut sink)
+    watched(input, &mut Watch::default(), &mut sink)
 }
 
 /// The same with another way to read times.
 pub(super) fn watched(
     input: impl BufRead,
-    mut watch: Watch,
+    watch: &mut Watch,
     sink: &mut dyn FnMut(Event) -> Result<(), Fault>,
 ) -> Result<(), Fault> {
     let mut forms = Forms::new(input);
     loop {
         if let Some((line, fields)) = forms.next_plain()? {
-            sink(event(line, fields, &mut watch)?)?;
+            sink(event(line, fields, watch)?)?;
             continue;
         }
         let Some((line, text)) = forms.next_form()? else { return Ok(()) };
         let text = String::from_utf8(text).map_err(|_| faulty(line, "the event is not UTF-8"))?;
         match (text.strip_prefix("#_"), plain_fields(text.as_bytes())) {
-            (None, Some((fields, _))) => sink(event(line, fields, &mut watch)?)?,
-            (None, None) => sink(event(line, parsed_fields(line, &text)?, &mut watch)?)?,
+            (None, Some((fields, _))) => sink(event(line, fields, watch)?)?,
+            (None, None) => sink(event(line, parsed_fields(line, &text)?, watch)?)?,
             (Some(dropped), _) if dropped.trim_start().starts_with('{') => (),
             (Some(_), _) => return Err(faulty(line, "here only a map may be dropped")),
         }
@@ -76,7 +76,8 @@ fn plain_fields(text: &[u8]) -> Option<(Fields, usize)> {
 }
 
 fn parsed_fields(line: usize, text: &str) -> Result<Fields, Fault> {
-    let mut value = read_one(line, text)?;
+    let text = edn::unescaped(text);
+    let mut value = read_one(line, &text)?;
     let tagged = if let Edn::Tagged(_, inner) = &mut value { inner } else { &mut value };
     let Edn::Map(map) = tagged else { return Err(faulty(line, "an event is a map")) };
     Ok(FIELDS.map(|name| map.remove(&Edn::key(name)).map(Form::from)))

@@ -44,8 +44,12 @@ pub(super) fn events_and_skipped(
 
 /// A line without the codes with which a terminal colours it.
 fn without_colours(text: &str) -> Cow<'_, str> {
-    let Some((first, rest)) = text.split_once("\x1b[") else { return text.into() };
-    let rest = rest.split("\x1b[").map(|part| part.split_once('m').map_or(part, |it| it.1));
+    let is_final = |it: char| ('@'..='~').contains(&it);
+    let Some((first, rest)) = text.split_once('\x1b') else { return text.into() };
+    let rest = rest.split('\x1b').map(|part| {
+        let after = part.strip_prefix(['[', '(']).and_then(|it| it.split_once(is_final));
+        after.map_or(part, |it| it.1)
+    });
     String::from_iter([first].into_iter().chain(rest)).into()
 }
 
@@ -60,7 +64,9 @@ fn fields_of(line: usize, text: &str) -> Result<Option<&str>, Fault> {
     let mut words = fields.split_whitespace();
     let (first, second) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
     let has_type = TYPES.contains(&second) && first != ":type" && !first.starts_with(['{', '[']);
-    let may_be_type = || second.starts_with(':') || TYPES.iter().any(|it| it[1..] == *second);
+    let is_no_prose = fields.contains('\t') || words.next().is_some_and(|it| it.starts_with(':'));
+    let may_be_type =
+        || second.starts_with(':') || is_no_prose && TYPES.iter().any(|it| it[1..] == *second);
     if has_type || is_process(first) && (marked.is_some() || may_be_type()) {
         return Ok(Some(fields));
     }

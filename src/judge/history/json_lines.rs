@@ -54,16 +54,16 @@ pub fn events(
     input: impl BufRead,
     mut sink: impl FnMut(Event) -> Result<(), Fault>,
 ) -> Result<(), Fault> {
-    watched(input, Watch::default(), &mut sink)
+    watched(input, &mut Watch::default(), &mut sink)
 }
 
 /// The same with another way to read times.
 pub(super) fn watched(
     input: impl BufRead,
-    mut watch: Watch,
+    watch: &mut Watch,
     sink: &mut dyn FnMut(Event) -> Result<(), Fault>,
 ) -> Result<(), Fault> {
-    objects(input, &mut |line, text| sink(event(line, text, &mut watch)?))
+    objects(input, &mut |line, text| sink(event(line, text, watch)?))
 }
 
 fn event(line: usize, text: &str, watch: &mut Watch) -> Result<Event, Fault> {

@@ -95,6 +95,7 @@ impl Import for Permits {
     }
 
     fn leading_to(taken: &Form) -> Option<Vec<(EncodedCall, Form)>> {
-        Some(vec![(EncodedCall::with("acquire", taken.clone()), Form::Nil)])
+        let acquire = (EncodedCall::with("acquire", taken.clone()), Form::Nil);
+        Some(Vec::from_iter((*taken != Form::Integer(0)).then_some(acquire)))
     }
 }

@@ -38,6 +38,9 @@ const ROLES: [(&str, &[&str]); 12] = [
 const SILENT: [&str; 8] =
     ["put", "write", "append", "delete", "enqueue", "push", "insert", "transfer"];
 
+/// The functions that take no value, whatever a record has as their input.
+const WITHOUT_VALUE: [&str; 5] = ["get", "read", "delete", "dequeue", "pop"];
+
 /// Where the records of a history have what. As text: `f=Input.Op:get/put/append,call=Start`. A
 /// dot leads into an object, and the names after the colon are those of the functions 0, 1 and 2.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -130,6 +133,7 @@ impl Fields {
             let is_said =
                 |it: &Json| it.is_number() || it.as_str().is_some_and(|it| !it.is_empty());
             if self.find(&json, "return").is_none()
+                && self.find(&json, "unknown").is_none_or(|it| *it != true)
                 && self.find(&json, "result").is_some_and(is_said)
             {
                 records.endless.get_or_insert(line);
@@ -148,10 +152,15 @@ impl Fields {
         }));
         for (role, path) in self.paths.iter().filter(|it| !records.roles.contains(it.0)) {
             let lacks = format!("no record has `{path}`, which `--fields` names for `{role}`");
-            if !["from", "to", "ok", "exists", "unknown"].contains(&role.as_str()) {
-                return Err(lacks);
+            let mut functions = records.all.iter().map(|it| it.invocation.function.as_str());
+            match role.as_str() {
+                "value" if functions.all(|it| WITHOUT_VALUE.contains(&it)) => (),
+                "result" if functions.all(|it| SILENT.contains(&it)) => (),
+                "from" | "to" | "ok" | "exists" | "unknown" => {
+                    notes.push(format!("Warning: {lacks}."))
+                }
+                _ => return Err(lacks),
             }
-            notes.push(format!("Warning: {lacks}."));
         }
         Ok(notes)
     }
@@ -170,7 +179,7 @@ impl Fields {
             ("cas", _) => {
                 Some(Form::Vector(["from", "to"].map(|it| form(it).unwrap_or(Form::Nil)).into()))
             }
-            ("get" | "read" | "delete" | "dequeue" | "pop", _) => None,
+            (function, _) if WITHOUT_VALUE.contains(&function) => None,
             (_, value) => value,
         };
         let result = match (function.as_str(), form("result")) {

@@ -25,7 +25,7 @@ pub(super) const FOUND: usize = 20;
 /// The beginning of what was found, in quotes.
 pub(super) fn beginning(rest: &[u8]) -> String {
     let found = String::from_utf8_lossy(&rest[..rest.len().min(FOUND)]);
-    format!("{:?}", found.lines().next().unwrap_or_default())
+    format!("{:?}", found.lines().next().unwrap_or_default().trim_end_matches('\u{fffd}'))
 }
 
 /// Reports that reading failed.

@@ -69,7 +69,9 @@ fn of_a_counter(subject: &dyn Subject) -> Option<String> {
     let Shown { op, ret, .. } = subject.shown(0);
     let is_alone = (1..subject.size()).all(|it| subject.call(0).precedes(&subject.call(it)));
     let sum = ret.filter(|sum| is_alone && op == "read" && sum != "0")?;
-    Some(format!("Hint: {sum} is read before anything is added: `--initial {sum}`."))
+    Some(format!(
+        "Hint: {sum} is read before anything is added. If it is the initial sum: `--initial {sum}`."
+    ))
 }
 
 fn of_values(object: &str, subject: &dyn Subject, core: &Core) -> Option<String> {

@@ -189,7 +189,7 @@ impl Task<'_> {
                 self.publish(&judgement);
                 let (mut result, calls, order) = result(parts, model, budget, self.until);
                 if let (Verdict::Violated(core), None) = (&result.verdict, &violated) {
-                    judgement.notes.extend(hints(self.name, calls.subject(), core));
+                    judgement.notes.extend(self.helpful(hints(self.name, calls.subject(), core)));
                     violated = Some((calls, core.clone()));
                 }
                 if is_primed
@@ -293,10 +293,15 @@ impl Task<'_> {
             Judge::new(&history, Limits { until: self.until, ..Limits::steps(options.budget) })?;
         history.judge_all(judge, &mut judgement, &|known| self.publish(known));
         if judgement.anomalies.iter().any(|it| it.name == "garbage-read") {
-            judgement.notes.extend(hints::of_transactions(&history, keys));
+            judgement.notes.extend(self.helpful(hints::of_transactions(&history, keys)));
         }
         history.write(&options.outputs, &judgement)?;
         Ok(judgement)
+    }
+
+    /// A hint, unless it is about an option that the user has given.
+    fn helpful(&self, hint: Option<String>) -> Option<String> {
+        hint.filter(|hint| self.request.options.initial.is_none() || !hint.contains("`--initial"))
     }
 
     /// Shares what is known so far with whoever waits for it.

@@ -75,9 +75,12 @@ fn variants() -> Vec<(&'static str, Vec<Vec<u8>>)> {
         ("processes as texts", one(JSON.replace(":0,", ":\"0\",").replace("ss\":1,", "ss\":1.0,"))),
         ("fractions", one(JSON.replace("ue\":1,", "ue\":1.5,"))),
         ("times with fractions", one(JSON.replace(":50", ":5.0").replace("5.000", "5"))),
-        ("escapes", one(edn.replace("value 1", r#"value "caf\u00e9\f""#))),
+        ("escapes", one(edn.replace("value 1", r#"value {:a "caf\u00e9\f\ud83d\ude00\u0022"}"#))),
         ("no EDN in other fields", one(edn.replace('}', r#", :a #"\d+", :b #<Atom 1>}"#))),
-        ("a log in colours", one(log.replace("INFO", "\x1b[32mINFO").replace('\n', "\x1b[0m\n"))),
+        (
+            "a log in colours",
+            one(log.replace("INFO", "\x1b[32mINFO").replace('\n', "\x1b[K\x1b(B\x1b[m\n")),
+        ),
         ("times that run backwards", one(JSON.replace("5020", "4930"))),
         ("a file for each client", vec![of("ss\":0"), of("ss\":1")]),
         ("EDN", one(edn.clone())),
@@ -133,11 +136,28 @@ fn what_may_be_a_call_is_never_dropped_without_a_word() {
         ("register", &TXT.replace(":ok\t:read", "ok\t:read"), ":6: the :type is not a keyword"),
         ("register", map, ":2: this looks like an event"),
         ("register", &RECORDS[0].replacen("Return", "Retrun", 1), "a result and no time of return"),
-        ("list-append", &events("0 txn [[:append 1 1]] -> [[:append 1 2]]"), "other steps"),
+        ("list-append", &events("0 txn [[:append 1 1]] -> [[:append 1 2]]"), "other writes"),
         ("register", "{:process 0 :type :invoke :f :write :value 1x}", r#"column 44: "1x}""#),
     ] {
         let said = says(text, object, None);
         assert!(said.contains(expected), "{text}\n{said}");
+    }
+}
+
+#[test]
+fn files_are_merged_by_all_digits_of_their_times() {
+    for start in ["1.000000", "1700000000000."] {
+        let file = |process, f, [from, to]: [u8; 2]| {
+            let event = |kind, time| {
+                format!(
+                    "{{:process {process} :type :{kind} :f :{f} :value 1 :time {start}{time}}}\n"
+                )
+            };
+            event("invoke", from) + &event("ok", to)
+        };
+        let files = [file(0, "write", [3, 4]), file(1, "read", [1, 2])];
+        let judged = judged(&files.each_ref().map(String::as_bytes), "register", |_| ()).unwrap();
+        assert_eq!(judged.models[0].verdict.word(), "violated", "{judged}");
     }
 }
 

@@ -57,7 +57,7 @@ impl History {
             notes.extend(events.times.note());
             notes.extend(events.changed.map(|line| {
                 format!(
-                    "Warning: a transaction ends with other steps than it was invoked with, first \
+                    "Warning: a transaction ends with other writes than it was invoked with, first \
                      on line {line}. Its end counts."
                 )
             }));
@@ -206,15 +206,22 @@ impl Events<'_> {
     }
 }
 
-/// Whether an end differs from its invocation only where that has nil.
+/// Whether an end has the writes of its invocation, if that names them.
 fn is_as_asked(asked: &Form, done: &Form) -> bool {
-    match (asked, done) {
-        (Form::Vector(asked), _) if asked.is_empty() => true,
-        (Form::Vector(asked) | Form::List(asked), Form::Vector(done) | Form::List(done)) => {
-            asked.len() == done.len() && asked.iter().zip(done).all(|it| is_as_asked(it.0, it.1))
-        }
-        _ => *asked == Form::Nil || asked == done,
+    fn writes(steps: &Form) -> impl Iterator<Item = (&Form, &Form)> {
+        list(steps).iter().filter_map(|step| match list(step) {
+            [Form::Keyword(name) | Form::String(name), key, value] => {
+                (!name.trim_start_matches(':').starts_with('r')).then_some((key, value))
+            }
+            _ => None,
+        })
     }
+    fn list(form: &Form) -> &[Form] {
+        if let Form::Vector(items) | Form::List(items) = form { items } else { &[] }
+    }
+    list(asked).is_empty()
+        || writes(asked).any(|it| *it.1 == Form::Nil)
+        || writes(asked).eq(writes(done))
 }
 
 /// The transactions of a format that has sessions, and no times.
