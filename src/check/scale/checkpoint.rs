@@ -34,9 +34,9 @@ struct Header {
     first: usize,
 }
 
-/// One frame in one file.
+/// Where a frame is.
 #[derive(Clone, Debug)]
-pub(super) struct Saved {
+pub(super) struct Frame {
     pub run: usize,
     pub process: usize,
     /// Whether its level begins with it.
@@ -48,7 +48,7 @@ pub(super) struct Saved {
 }
 
 /// The frames of a level.
-type Level = Vec<Saved>;
+type Level = Vec<Frame>;
 
 /// The checkpoints of one check, in a folder that all its processes see.
 #[derive(Debug)]
@@ -208,7 +208,7 @@ impl Checkpoint {
                 break;
             }
             let (is_first, is_last) = (level.is_empty(), is_last == 1);
-            level.push(Saved { run, process, is_first, is_last, begin, length, digest });
+            level.push(Frame { run, process, is_first, is_last, begin, length, digest });
             if is_last {
                 levels.push(std::mem::take(&mut level));
             }
@@ -225,13 +225,13 @@ impl Checkpoint {
     }
 
     /// A frame of the level that was taken last.
-    pub(super) fn read(&self, saved: &Saved) -> Result<Vec<u8>, String> {
+    pub(super) fn read(&self, frame: &Frame) -> Result<Vec<u8>, String> {
         let (path, mut bytes) =
-            (self.path(saved.run, saved.process), vec![0; saved.length as usize]);
-        let read = File::open(&path).and_then(|file| file.read_exact_at(&mut bytes, saved.begin));
+            (self.path(frame.run, frame.process), vec![0; frame.length as usize]);
+        let read = File::open(&path).and_then(|file| file.read_exact_at(&mut bytes, frame.begin));
         read.map_err(|error| format!("{} can't be read: {error}", path.display()))?;
-        let damaged = || format!("{} is damaged, at byte {}", path.display(), saved.begin);
-        let is_whole = digest(&bytes, (self.taken - 1, saved.is_last)) == saved.digest;
+        let damaged = || format!("{} is damaged, at byte {}", path.display(), frame.begin);
+        let is_whole = digest(&bytes, (self.taken - 1, frame.is_last)) == frame.digest;
         is_whole.then_some(bytes).ok_or_else(damaged)
     }
 

@@ -247,18 +247,18 @@ impl<'a> Team<'a> {
     /// The next level of the checkpoint, if it has one. The lessons of all files come first.
     fn resumed(&mut self, bfs: &Bfs, worker: &mut Worker<'_>) -> Option<Found> {
         let mut checkpoint = self.scale.checkpoint.as_ref()?.borrow_mut();
-        let ((me, all), files, mut found) =
+        let ((me, all), frames, mut found) =
             (self.scale.place(), checkpoint.next_level()?, Found::default());
         for is_lesson in [true, false] {
             self.dictionary.update(self.shared);
-            for file in files.iter().filter(|it| it.is_first || !is_lesson) {
-                let bytes = checkpoint.read(file).map_err(|why| self.scale.fail(why)).ok();
+            for frame in frames.iter().filter(|it| it.is_first || !is_lesson) {
+                let bytes = checkpoint.read(frame).map_err(|why| self.scale.fail(why)).ok();
                 let Some(packet) = bytes.and_then(|it| postcard::from_bytes::<Packet>(&it).ok())
                 else {
                     self.scale.fail(OUT_OF_STEP.to_owned());
                     return Some(found);
                 };
-                let from = self.earlier.entry((file.run, file.process)).or_default();
+                let from = self.earlier.entry((frame.run, frame.process)).or_default();
                 if is_lesson {
                     from.learn(&packet.digests);
                     learn(&mut self.dictionary, (from, &packet.lessons), worker);
@@ -271,7 +271,7 @@ impl<'a> Team<'a> {
                     Some((me, all)),
                     (bfs, &mut found),
                 );
-                if file.process % all == me {
+                if frame.process % all == me {
                     bfs.count(packet.transitions);
                     worker.adopt(packet.represented, packet.copies);
                 }

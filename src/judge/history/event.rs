@@ -62,8 +62,9 @@ pub struct Labels {
     pub sync: Option<Sync>,
 }
 
-/// Compares the times of events with their order. The workers of a test may have clocks of their
-/// own, so time may seem to run backwards. That is an error, unless an index confirms the order.
+/// Reads the times of events, and compares them with their order. The workers of a test may have
+/// clocks of their own, so time may seem to run backwards. Such a time is left out if an index
+/// confirms the order; `times` deals with the others.
 #[derive(Debug, Default)]
 pub(super) struct Watch {
     index: Option<i64>,

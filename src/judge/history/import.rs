@@ -421,7 +421,7 @@ fn record<O: Import>(
     }
     let line = Some(event.line);
     let Process::Client(process) = event.process else {
-        is_no_call(event, || O::op(event).is_ok())?;
+        refuse_call(event, || O::op(event).is_ok())?;
         let what = match event.function.as_str() {
             "quiescence" => SystemEvent::Quiescence,
             _ => SystemEvent::Fault(said(event)),
@@ -453,7 +453,7 @@ fn record<O: Import>(
 }
 
 /// Refuses a call of a process with a name, which would else be taken for a fault.
-pub(crate) fn is_no_call(event: &Event, is_op: impl FnOnce() -> bool) -> Result<(), String> {
+pub(crate) fn refuse_call(event: &Event, is_op: impl FnOnce() -> bool) -> Result<(), String> {
     let call = event.function.as_str();
     if event.kind != Kind::Info && (matches!(call, "read" | "txn") || is_op()) {
         return Err(format!("a process that makes calls, such as {call}, has a number"));

@@ -11,7 +11,7 @@ use crate::history::Outcome;
 use crate::history::edn::{Form, emit_str};
 use crate::history::event::{Event, Kind, Process};
 use crate::history::files::{Files, ImportError};
-use crate::history::import::{MOST_CALLS, is_no_call};
+use crate::history::import::{MOST_CALLS, refuse_call};
 use crate::history::json_objects::not_parsed;
 use crate::history::text::{Fault, LineReader, faulty, unreadable};
 use crate::history::times::Times;
@@ -109,7 +109,7 @@ impl Events<'_> {
     fn take(&mut self, mut event: Event) -> Result<(), Fault> {
         self.times.take(&mut event);
         let Process::Client(process) = event.process else {
-            return is_no_call(&event, || false).map_err(|why| faulty(event.line, why));
+            return refuse_call(&event, || false).map_err(|why| faulty(event.line, why));
         };
         let ended = self.history.transactions.len();
         if ended == MOST_CALLS || self.history.values.len() > i32::MAX as usize {
