@@ -334,7 +334,8 @@ impl<'j, 'a> Walk<'j, 'a> {
         let Judge { shared, graph, .. } = self.judge;
         let found = shared.space.steps(&self.world).find_map(|(action, next)| {
             let number = shared.interner_mut().step_of(&action, &next);
-            let to = graph.state_of(&next).expect("every state is stored");
+            // The world can lose a dead message, and the graph can't.
+            let to = graph.state_of(&next)?;
             let edge = Edge { to, step: number, marks: shared.liveness_marks(&next) };
             pick(self.state, &edge).then_some((action, next, edge))
         });
