@@ -18,6 +18,7 @@ mod refining;
 mod regressions;
 mod resting;
 mod scale;
+mod shortcuts;
 mod shrinking;
 mod simulating;
 mod spaces;

@@ -125,14 +125,14 @@ fn states_on_disk_or_collapsed_are_all_there() {
     let folder = temporary();
     let check = format!("{YARDSTICK} --set clients=3");
     let [spilled, _] = ["--checkpoint", "--resume"].map(|saved| {
-        let line = format!("{check} --max-bytes 45M --spill states {saved} saved");
+        let line = format!("{check} --max-bytes 60M --spill states {saved} saved");
         let spilled = run(folder.path(), &line);
         assert_eq!((spilled.status.code(), counts(&spilled)), (Some(0), COUNTS));
         spilled
     });
     assert_eq!(report(&spilled), report(&run(folder.path(), &check)));
     assert_eq!(report(&spilled), report(&run(folder.path(), &format!("{check} --collapse"))));
-    let in_memory = run(folder.path(), &format!("{check} --max-bytes 45M"));
+    let in_memory = run(folder.path(), &format!("{check} --max-bytes 60M"));
     assert_eq!(report(&in_memory)["verdict"], "incomplete");
     assert_eq!(fs::read_dir(folder.path().join("states")).unwrap().count(), 0);
 }

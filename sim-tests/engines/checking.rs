@@ -248,7 +248,7 @@ fn where_a_limit_ends_a_search_does_not_depend_on_the_threads() {
         (found.verdict, found.states, found.transitions, found.trace)
     };
     let limits = (28..=40).map(|n| 2_000 * n);
-    let found: Vec<_> = limits.map(|most| [1, 2, 2].map(|threads| found(threads, most))).collect();
+    let found: Vec<_> = limits.map(|most| [1, 2, 4].map(|threads| found(threads, most))).collect();
     assert!(found.iter().all(|[one, two, again]| one == two && two == again));
     let words: BTreeSet<_> = found.iter().map(|[(verdict, ..), ..]| verdict.word()).collect();
     assert_eq!(words, BTreeSet::from(["incomplete", "violated"]), "both cases were met");

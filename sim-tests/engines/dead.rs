@@ -252,12 +252,12 @@ fn what_is_dropped_does_not_depend_on_threads() {
     let catalogue = models::scenarios();
     for name in ["abd/single-writer", "paxos/single-decree", "term-election/majority"] {
         let scenario = seedbed::scenario::named(&catalogue, name).expect("it is listed");
-        let [one, two] = [1, 2].map(|threads| {
+        let [one, four] = [1, 4].map(|threads| {
             let options = CheckOptions { threads, ..CheckOptions::default() };
             let found = check(&scenario.instance(&scenario.small), options);
             (found.reduction.expect("something is dropped"), found.depth)
         });
-        assert_eq!(one, two, "{name}");
+        assert_eq!(one, four, "{name}");
     }
 }
 

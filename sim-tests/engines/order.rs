@@ -204,9 +204,9 @@ fn states_depths_and_traces_are_those_of_full_exploration() {
             assert_eq!((states, transitions), (full.states, full.transitions), "case {case}");
         }
         if case % 4 == 0 {
-            let two = found(&instance, Reduce::Order, InjectedBug::None, 2);
-            assert_eq!(gist(&two), gist(&full), "case {case} on two threads");
-            assert_eq!(two.transitions, lazy.transitions, "case {case} on two threads");
+            let four = found(&instance, Reduce::Order, InjectedBug::None, 4);
+            assert_eq!(gist(&four), gist(&full), "case {case} on four threads");
+            assert_eq!(four.transitions, lazy.transitions, "case {case} on four threads");
         }
         compared += 1;
         broken += u32::from(full.verdict != Verdict::Holds);

@@ -20,14 +20,14 @@ use crate::process::{self, Progress};
 use super::CheckOptions;
 use super::growth::Growth;
 use super::sleep::SleepSet;
-use super::store::{BLOCK, Batch, HEAVY, Keeping, Store};
+use super::store::{Batch, HEAVY, Keeping, Store};
 use super::vector::hash_of;
 
 /// The size in bytes from which a level is expanded by several threads.
 const SMALL_LEVEL: usize = 1 << 14;
 
 /// A thread checks the limits once for this many successors.
-const PATIENCE: usize = 1 << 12;
+const PATIENCE: usize = 1 << 13;
 
 /// One in this many states is audited: expanded again without the cache.
 const AUDITED: usize = 1_009;
@@ -58,7 +58,7 @@ pub trait Sink<S> {
     fn take(&mut self, record: &[u8], step: S);
 
     /// The same from a worker that has the numbers of the successor's parts at hand.
-    #[inline]
+    #[inline(always)]
     fn take_with_parts(&mut self, record: &[u8], _parts: &[u32], step: S) {
         self.take(record, step);
     }
@@ -135,6 +135,8 @@ pub struct Bfs {
     ends: Vec<Vec<usize>>,
     /// The transitions so far.
     met: AtomicUsize,
+    /// The batches so far.
+    batches: AtomicUsize,
     /// The counts before the last level was expanded.
     before: Counts,
     is_cut: bool,
@@ -161,6 +163,10 @@ pub struct Block {
 struct Keep<'a> {
     bfs: &'a Bfs,
     batches: Vec<Batch>,
+    /// The number of its worker.
+    worker: usize,
+    /// Whether states have sleep sets.
+    sleeps: bool,
     found: Found,
     /// Successors that are not yet in the shared count.
     met: usize,
@@ -169,7 +175,7 @@ struct Keep<'a> {
 }
 
 impl<S: Step> Sink<S> for Keep<'_> {
-    #[inline]
+    #[inline(always)]
     fn take(&mut self, record: &[u8], step: S) {
         self.met += 1;
         self.state(record, step);
@@ -177,42 +183,57 @@ impl<S: Step> Sink<S> for Keep<'_> {
 }
 
 impl<'a> Keep<'a> {
-    fn new(bfs: &'a Bfs) -> Self {
+    fn new(bfs: &'a Bfs, worker: usize) -> Self {
         let batches = std::iter::repeat_with(Batch::default).take(bfs.store.shards()).collect();
-        Keep { bfs, batches, found: Found::default(), met: 0, bytes: 0 }
+        Keep {
+            bfs,
+            batches,
+            worker,
+            sleeps: bfs.options.reduce.order(),
+            found: Found::default(),
+            met: 0,
+            bytes: 0,
+        }
     }
 
     /// Keeps a state, and counts no transition.
-    #[inline]
+    #[inline(always)]
     fn state(&mut self, record: &[u8], step: impl Step) {
         let hash = hash_of(record);
         let shard = self.bfs.store.shard_of(hash);
         let batch = &mut self.batches[shard];
-        if self.bfs.options.reduce.order() {
-            batch.push_asleep(hash, record, step.asleep());
-        } else {
-            batch.push(hash, record);
+        batch.push(hash, record);
+        if self.sleeps {
+            batch.push_asleep(step.asleep());
         }
         if batch.is_full() {
-            self.add(shard);
+            self.add(shard, true);
         }
         if step.is_suspect() {
-            self.found.ahead.push(record.to_vec());
+            self.suspect(record);
         }
     }
 
-    /// Adds a full batch to its shard. Long records need a look at the limits at once, and none is
-    /// kept beyond them.
-    fn add(&mut self, shard: usize) {
-        self.bytes += self.batches[shard].bytes();
-        if self.bytes >= HEAVY {
+    #[cold]
+    fn suspect(&mut self, record: &[u8]) {
+        self.found.ahead.push(record.to_vec());
+    }
+
+    /// Adds a batch to its shard, or leaves that for later if another thread is there. Long records
+    /// need a look at the limits at once, and none is kept beyond them.
+    #[inline(never)]
+    fn add(&mut self, n: usize, may_wait: bool) {
+        if self.bytes + self.batches[n].bytes() >= HEAVY {
             self.report();
         }
-        let batch = &mut self.batches[shard];
-        if self.bfs.stop.load(Ordering::Relaxed) {
-            batch.clear();
-        } else {
-            self.bfs.store.shard(shard).take(batch);
+        let (Bfs { store, stop, batches, .. }, batch) = (self.bfs, &mut self.batches[n]);
+        if stop.load(Ordering::Relaxed) {
+            return batch.clear();
+        }
+        let must = || (!may_wait || !batch.can_wait()).then(|| store.shard(n));
+        if let Some(mut shard) = store.free_shard(n).or_else(must) {
+            self.bytes += batch.bytes();
+            shard.take(batch, (self.worker, batches.fetch_add(1, Ordering::Relaxed)));
         }
     }
 
@@ -228,10 +249,10 @@ impl<'a> Keep<'a> {
     }
 
     fn finish(mut self) -> Found {
-        self.bfs.met.fetch_add(self.met, Ordering::Relaxed);
+        self.bfs.met.fetch_add(std::mem::take(&mut self.met), Ordering::Relaxed);
         for shard in 0..self.batches.len() {
             if !self.batches[shard].is_empty() {
-                self.add(shard);
+                self.add(shard, false);
             }
         }
         self.found
@@ -257,6 +278,7 @@ impl Bfs {
             options,
             progress: Progress::start("states", None, options.progress),
             met: AtomicUsize::new(0),
+            batches: AtomicUsize::new(0),
             before: Counts::default(),
             is_cut: false,
             audited_first: AUDITED_FIRST,
@@ -264,7 +286,7 @@ impl Bfs {
             reached: OnceLock::new(),
             impure: Mutex::default(),
         };
-        let mut keep = Keep::new(&bfs);
+        let mut keep = Keep::new(&bfs, 0);
         starts.into_iter().for_each(|record| keep.take(&record, ()));
         keep.finish();
         bfs.end_level();
@@ -336,7 +358,7 @@ impl Bfs {
 
     /// Adds states to the next level that were found elsewhere. They count as no transitions.
     pub fn add(&self, each: impl FnOnce(&mut dyn FnMut(&[u8]))) {
-        let mut keep = Keep::new(self);
+        let mut keep = Keep::new(self, 0);
         each(&mut |record| keep.state(record, ()));
         keep.report();
         keep.finish();
@@ -358,42 +380,44 @@ impl Bfs {
         })
     }
 
-    /// Expands some blocks of the last level.
+    /// Expands some blocks of the last level. Each worker begins with a share of its own, and then
+    /// helps the others.
     pub fn expand_blocks<W: Worker>(&self, workers: &mut [W], blocks: &[Block]) -> Found {
         let bytes: usize = blocks.iter().map(|block| block.to - block.from).sum();
-        let next = AtomicUsize::new(0);
-        let work = |worker: &mut W| {
-            let mut keep = Keep::new(self);
-            while let Some(block) = blocks.get(next.fetch_add(1, Ordering::Relaxed)) {
-                self.expand_block(worker, block, &mut keep);
+        let threads = if bytes < SMALL_LEVEL { 1 } else { workers.len() };
+        let shares = blocks.chunks(blocks.len().div_ceil(threads).max(1));
+        let shares = Vec::from_iter(shares.map(|share| (share, AtomicUsize::new(0))));
+        let work = |(n, worker): (usize, &mut W)| {
+            let mut keep = Keep::new(self, n);
+            for (share, next) in shares.iter().cycle().skip(n).take(shares.len()) {
+                while let Some(block) = share.get(next.fetch_add(1, Ordering::Relaxed)) {
+                    self.expand_block(worker, block, &mut keep);
+                }
             }
             keep.finish()
         };
-        if workers.len() == 1 || bytes < SMALL_LEVEL {
-            return work(&mut workers[0]);
-        }
-        let founds: Vec<Found> = std::thread::scope(|scope| {
-            let running: Vec<_> =
-                workers.iter_mut().map(|worker| scope.spawn(|| work(worker))).collect();
-            running.into_iter().map(|thread| thread.join().expect("no worker panics")).collect()
-        });
-        founds.into_iter().fold(Found::default(), |mut all, found| {
-            all.extend(found);
-            all
+        let mut workers = workers[..threads].iter_mut().enumerate();
+        let first = workers.next().expect("there is a worker");
+        std::thread::scope(|scope| {
+            let others = Vec::from_iter(workers.map(|worker| scope.spawn(|| work(worker))));
+            let mut found = work(first);
+            others.into_iter().for_each(|it| found.extend(it.join().expect("no worker panics")));
+            found
         })
     }
 
-    /// The blocks of the last level, from all shards in turn. So states are expanded roughly in the
-    /// order in which they were found. Neighbours are similar, and their cached results are still
-    /// in the processor's cache.
+    /// The blocks of the last level, worker by worker in the order in which they were found. So a
+    /// worker mostly expands what it has found itself. Neighbours are similar: it knows their
+    /// sites, and these are still in the cache of its processor.
     pub fn blocks(&self) -> Vec<Block> {
         let mut turns = Vec::new();
         for (shard, end) in self.ends.last().expect("there is a level").iter().enumerate() {
-            let (begins, asleep) = self.store.shard(shard).take_level();
-            let ends = begins.iter().skip(1).chain([end]);
-            for (turn, (from, to)) in begins.iter().zip(ends).enumerate() {
-                let asleep = asleep.chunks(BLOCK).nth(turn).unwrap_or_default().to_vec();
-                turns.push((turn, Block { shard, from: *from, to: *to, asleep }));
+            let (starts, asleep) = self.store.shard(shard).take_level();
+            for (n, start) in starts.iter().enumerate() {
+                let next = starts.get(n + 1);
+                let (to, last) = next.map_or((*end, asleep.len()), |it| (it.begin, it.state));
+                let asleep = asleep.get(start.state..last).unwrap_or_default().to_vec();
+                turns.push((start.turn, Block { shard, from: start.begin, to, asleep }));
             }
         }
         turns.sort_by_key(|(turn, _)| *turn);

@@ -12,7 +12,6 @@ use std::hash::BuildHasherDefault;
 use crate::world::{Digest, Part, Topic};
 
 use super::cycles::LocalStep;
-use super::vector::StateVector;
 
 /// The contents of the parts that a result depends on, if there are at most [`FEW`].
 type Key = (u64, u64);
@@ -24,8 +23,8 @@ const FEW: usize = 4;
 pub struct Change {
     /// The changed parts and their new contents.
     pub parts: Vec<(u8, u32)>,
-    /// How many copies of the subject message stay in flight.
-    pub copies: u8,
+    /// The nodes whose sites change, and the number of each one's edit.
+    pub edits: Vec<[u32; 2]>,
     /// The messages that were sent, in the world's order.
     pub sent: Vec<u32>,
     /// Other facts about the step.
@@ -34,9 +33,9 @@ pub struct Change {
 
 impl Change {
     /// The change as a local step from a state. `arrived` is the message that arrived, if any.
-    pub fn local_step(&self, state: &StateVector, arrived: Option<u32>) -> LocalStep {
+    pub fn local_step(&self, parts: &[u32], arrived: Option<u32>) -> LocalStep {
         let changes = self.parts.iter();
-        let changes = changes.map(|(part, to)| (*part, state.parts[usize::from(*part)], *to));
+        let changes = changes.map(|(part, to)| (*part, parts[usize::from(*part)], *to));
         LocalStep { changes: changes.collect(), arrived, sent: self.sent.clone() }
     }
 }
@@ -55,12 +54,12 @@ pub struct Sort {
 }
 
 /// A cached step, as consecutive words, since they are read together. The head has the number of
-/// changed parts and of sent messages, the copies and the sort. Then come the changed parts with
-/// their contents, and the sent messages.
+/// changed parts and of sent messages, the sort, and the number of edits. Then come the changed
+/// parts with their contents, the edits, and the sent messages.
 #[derive(Clone, Copy, Debug)]
 pub struct Step<'a> {
-    /// See [`Change::copies`].
-    pub copies: u8,
+    /// See [`Change::edits`].
+    pub edits: &'a [[u32; 2]],
     /// See [`Change::sort`].
     pub sort: Sort,
     parts: &'a [[u32; 2]],
@@ -101,10 +100,28 @@ impl Span {
 /// The steps about one topic in a state.
 #[derive(Clone, Copy, Debug)]
 pub struct Enabled {
+    /// A message is given by its name, not by its place.
     pub topic: Topic,
     pub span: Span,
     /// The part on which they always depend.
     pub base: Part,
+}
+
+impl Enabled {
+    /// The nodes that its steps depend on, one bit each. Only for worlds with few parts.
+    pub fn nodes(&self) -> u64 {
+        (1 << self.base.index() | self.span.reads) >> Part::FIXED
+    }
+
+    /// Whether its steps depend on a node.
+    pub fn reads(&self, node: usize) -> bool {
+        self.nodes() >> node & 1 == 1
+    }
+
+    /// Whether its steps are those of a node, not of a client or the network.
+    pub fn is_of(&self, node: usize) -> bool {
+        self.base.index() == Part::FIXED + node
+    }
 }
 
 /// The index of the results of a query; 0 if the query is new.
@@ -136,33 +153,33 @@ pub struct TransitionCache {
 }
 
 impl TransitionCache {
-    /// A cached step.
-    #[inline]
-    pub fn step(&self, at: u32) -> Step<'_> {
-        let words = &self.steps[at as usize..];
-        let [sizes, known, number, copies] = words[..HEAD] else {
-            unreachable!("a step has a head")
-        };
-        let (parts, sent) = (sizes as usize & 0xff, sizes as usize >> 8);
-        let sort = Sort { suspect: known >> 16 != 0, number, marks: known as u16, asleep: 0 };
-        let (parts, rest) = words[HEAD..].split_at(2 * parts);
-        let (parts, copies) = (parts.as_chunks().0, copies as u8);
-        Step { copies, sort, parts, sent: &rest[..sent] }
-    }
-
-    /// The next step of the same result.
-    #[inline]
-    pub fn after(&self, at: u32) -> u32 {
-        let sizes = self.steps[at as usize];
-        at + HEAD as u32 + 2 * (sizes & 0xff) + (sizes >> 8)
-    }
-
     /// The steps of a result.
-    pub fn steps(&self, span: Span) -> impl Iterator<Item = u32> {
-        let first = Some(span.first).filter(|first| *first < span.end);
-        std::iter::successors(first, move |at| {
-            Some(self.after(*at)).filter(|next| *next < span.end)
+    #[inline]
+    pub fn steps(&self, span: Span) -> impl Iterator<Item = Step<'_>> {
+        let mut words = &self.steps[span.first as usize..span.end as usize];
+        std::iter::from_fn(move || {
+            let (&[sizes, known, number, edits], rest) = words.split_first_chunk::<HEAD>()?;
+            let sort = Sort { suspect: known >> 16 != 0, number, marks: known as u16, asleep: 0 };
+            let (parts, rest) = rest.split_at(2 * (sizes as usize & 0xff));
+            let (edits, rest) = rest.split_at(2 * edits as usize);
+            let sent;
+            (sent, words) = rest.split_at(sizes as usize >> 8);
+            Some(Step { edits: edits.as_chunks().0, sort, parts: parts.as_chunks().0, sent })
         })
+    }
+
+    /// The only step of a query that reads no other part, if it is such a one.
+    #[inline]
+    pub fn only(&self, place: Place) -> Option<Span> {
+        let first = place.checked_sub(ALWAYS)?;
+        Some(Span { first, end: self.end(first), reads: 0 })
+    }
+
+    /// Where a step ends.
+    #[inline]
+    fn end(&self, at: u32) -> u32 {
+        let (sizes, edits) = (self.steps[at as usize], self.steps[at as usize + HEAD - 1]);
+        at + HEAD as u32 + 2 * (edits + (sizes & 0xff)) + (sizes >> 8)
     }
 
     fn keep(&mut self, change: &Change) {
@@ -170,23 +187,23 @@ impl TransitionCache {
         let Sort { suspect, number, marks, .. } = change.sort;
         let sizes = u32::from(parts) | (change.sent.len() as u32) << 8;
         let known = u32::from(marks) | u32::from(suspect) << 16;
-        self.steps.extend([sizes, known, number, change.copies.into()]);
+        self.steps.extend([sizes, known, number, change.edits.len() as u32]);
         self.steps.extend(change.parts.iter().flat_map(|(part, name)| [u32::from(*part), *name]));
+        self.steps.extend(change.edits.as_flattened());
         self.steps.extend(&change.sent);
     }
 
     /// Looks up the result of a query for a state, unless its index is [`NOTHING`].
     #[inline]
-    pub fn recall(&mut self, place: Place, state: &StateVector) -> Option<Span> {
-        if place >= ALWAYS {
-            let first = place - ALWAYS;
-            return Some(Span { first, end: self.after(first), reads: 0 });
+    pub fn recall(&mut self, place: Place, parts: &[u32]) -> Option<Span> {
+        if let Some(span) = self.only(place) {
+            return Some(span);
         }
         let answers = &mut self.answers[(place as usize).checked_sub(2)?];
         if answers.reads.len() > FEW {
-            return self.wide.get(&wide_key(place, &answers.reads, state)).copied();
+            return self.wide.get(&wide_key(place, &answers.reads, parts)).copied();
         }
-        let key = key_of(&answers.reads, state);
+        let key = key_of(&answers.reads, parts);
         if key != answers.last.0 {
             answers.last = (key, *answers.known.get(&key)?);
         }
@@ -198,7 +215,7 @@ impl TransitionCache {
     pub fn learn(
         &mut self,
         place: Place,
-        state: &StateVector,
+        parts: &[u32],
         reads: &[u8],
         changes: &[Change],
     ) -> (Place, Span) {
@@ -218,10 +235,10 @@ impl TransitionCache {
         let more: Vec<u8> = more.collect();
         answers.reads.extend(&more);
         if answers.reads.len() > FEW {
-            self.wide.insert(wide_key(place, &answers.reads, state), span);
+            self.wide.insert(wide_key(place, &answers.reads, parts), span);
             return (place, span);
         }
-        let before = std::mem::replace(&mut answers.last, (key_of(&answers.reads, state), span));
+        let before = std::mem::replace(&mut answers.last, (key_of(&answers.reads, parts), span));
         if more.is_empty() && !answers.reads.is_empty() {
             answers.known.extend([before, answers.last]);
         } else {
@@ -232,8 +249,8 @@ impl TransitionCache {
 }
 
 /// The indices of results by row and column. It is an array while that is small, and then a map.
-/// Mostly nothing is enabled, so each position also has a bit for that: the bits fit into the
-/// processor's cache, the indices do not.
+/// The search of actors asks for each message in each state, and mostly nothing is enabled. So each
+/// position also has a bit for that: the bits fit into the processor's cache, the indices do not.
 #[derive(Clone, Debug, Default)]
 pub struct CacheIndex {
     width: usize,
@@ -247,6 +264,7 @@ const DENSE: usize = 1 << 24;
 
 impl CacheIndex {
     /// Whether it is known that nothing is enabled there.
+    #[cfg(feature = "stateright")]
     #[inline]
     pub fn is_nothing(&self, row: u32, column: u32) -> bool {
         let at = row as usize * self.width + column as usize;
@@ -312,21 +330,23 @@ fn bits(parts: &[u8]) -> u64 {
 }
 
 #[inline]
-fn key_of(reads: &[u8], state: &StateVector) -> Key {
-    let names = reads.iter().map(|part| state.parts[usize::from(*part)]);
+fn key_of(reads: &[u8], parts: &[u32]) -> Key {
+    let names = reads.iter().map(|part| parts[usize::from(*part)]);
     names.fold((0, 0), |(one, other), name| (other, one << 32 | u64::from(name)))
 }
 
-fn wide_key(place: Place, reads: &[u8], state: &StateVector) -> Vec<u32> {
-    reads.iter().map(|part| state.parts[usize::from(*part)]).chain([place]).collect()
+fn wide_key(place: Place, reads: &[u8], parts: &[u32]) -> Vec<u32> {
+    reads.iter().map(|part| parts[usize::from(*part)]).chain([place]).collect()
 }
 
 /// What is known about a name, which is found out the first time.
-#[inline]
+#[inline(always)]
 pub fn recall<T: Copy>(known: &mut Vec<Option<T>>, name: u32, find: impl FnOnce() -> T) -> T {
-    let name = name as usize;
-    if name >= known.len() {
-        known.resize(name + 1, None);
+    #[cold]
+    fn learn<T: Copy>(known: &mut Vec<Option<T>>, name: usize, find: impl FnOnce() -> T) -> T {
+        known.resize(known.len().max(name + 1), None);
+        *known[name].insert(find())
     }
-    *known[name].get_or_insert_with(find)
+    let name = name as usize;
+    known.get(name).copied().flatten().unwrap_or_else(|| learn(known, name, find))
 }

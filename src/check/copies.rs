@@ -42,15 +42,37 @@ pub struct Copies {
 }
 
 impl Copies {
-    /// Marks what stands in a state, and removes the copies that are too many. If no part has
-    /// changed, that stands which stood before. Returns whether the search goes on there.
+    /// Whether a resend was not kept, a message stood, and a state was given up.
+    pub fn notes(&self) -> [bool; 3] {
+        [self.drops_resends, self.has_stood, self.gives_up]
+    }
+
+    /// Marks what stands in a state, and removes the copies that are too many, or not kept. If no
+    /// part has changed, that stands which stood before. Returns whether the search goes on there.
     pub fn keep(
         &mut self,
         names: &mut Names<'_>,
         state: &mut StateVector,
         has_changed: bool,
+        is_kept: impl Fn(&Names<'_>, u32) -> bool,
     ) -> bool {
-        let (StateVector { parts, flights }, space) = (state, &names.shared.space);
+        let mut flights = names.flights_of(state);
+        flights.retain(|name| is_kept(names, *name));
+        flights.sort_unstable();
+        let goes_on = self.keep_among(names, (&state.parts, &mut flights), has_changed);
+        if goes_on {
+            names.set_flights(state, &flights);
+        }
+        goes_on
+    }
+
+    fn keep_among(
+        &mut self,
+        names: &mut Names<'_>,
+        (parts, flights): (&[u32], &mut Vec<u32>),
+        has_changed: bool,
+    ) -> bool {
+        let space = &names.shared.space;
         if let Some(most) = space.counted.filter(|most| counted::has_more(flights, *most)) {
             let (all, resends) = (flights.len(), self.all(names, parts, Vec::new(), usize::MAX));
             keep_copies(flights, most, |name| resends.contains(name));

@@ -26,6 +26,13 @@ pub struct LocalStep {
     pub sent: Vec<u32>,
 }
 
+impl LocalStep {
+    /// Whether a message arrives, and nothing else happens. Such steps alone make no cycle.
+    pub fn only_takes_away(&self) -> bool {
+        self.arrived.is_some() && self.changes.is_empty() && self.sent.is_empty()
+    }
+}
+
 /// What can't wait after each step, because of it.
 pub type Hurried = HashMap<ActionKind, HashSet<ActionKind>, BuildHasherDefault<Digest>>;
 
@@ -55,12 +62,12 @@ impl<T: Eq + Hash> Numbers<T> {
     }
 }
 
-/// Whether a run that takes only these steps may come back to a state, with or without ticks.
-pub fn are_possible<'a>(
-    steps: impl Iterator<Item = &'a LocalStep>,
+/// Those of some steps by which a run may come back to a state, with or without ticks.
+pub fn steps_in<'a, I: Iterator<Item = &'a LocalStep>>(
+    steps: I,
     interner: &Interner,
     time_passes: bool,
-) -> bool {
+) -> impl Iterator<Item = &'a LocalStep> + use<'a, I> {
     let mut contents: Numbers<(u8, Content)> = Numbers(HashMap::new());
     let mut known: HashMap<(u8, u32), u32> = HashMap::new();
     let mut content = |part: u8, name: u32| {
@@ -74,21 +81,20 @@ pub fn are_possible<'a>(
         let flight = *interner.flights.values()[*name as usize];
         messages.of(InFlightMessage { wait: Interval::ANY_TIME, ..flight })
     };
-    let steps = steps.map(|step| LocalStep {
-        changes: step
-            .changes
-            .iter()
-            .map(|(part, from, to)| (*part, content(*part, *from), content(*part, *to)))
-            .collect(),
-        arrived: step.arrived.as_ref().map(&mut message),
-        sent: step.sent.iter().map(&mut message).collect(),
+    let steps = steps.map(|step| {
+        let changes = step.changes.iter();
+        let changes =
+            changes.map(|&(part, from, to)| (part, content(part, from), content(part, to)));
+        let arrived = step.arrived.as_ref().map(&mut message);
+        let sent = step.sent.iter().map(&mut message).collect();
+        (LocalStep { changes: changes.collect(), arrived, sent }, step)
     });
-    let mut steps: Vec<LocalStep> = steps.collect();
+    let mut steps: Vec<_> = steps.collect();
     loop {
-        let before = steps.len();
-        let component = components_of(&steps, contents.0.len());
-        let sent: HashSet<u32> = steps.iter().flat_map(|step| step.sent.iter().copied()).collect();
-        steps.retain(|step| {
+        let (before, all) = (steps.len(), || steps.iter().map(|it| &it.0));
+        let component = components_of(all(), contents.0.len());
+        let sent: HashSet<u32> = all().flat_map(|step| step.sent.iter().copied()).collect();
+        steps.retain(|(step, _)| {
             let returns = |(_, from, to): &(u8, u32, u32)| {
                 component[*from as usize] == component[*to as usize]
             };
@@ -96,15 +102,15 @@ pub fn are_possible<'a>(
                 && step.arrived.is_none_or(|arrived| sent.contains(&arrived))
         });
         if steps.is_empty() || steps.len() == before {
-            return !steps.is_empty();
+            return steps.into_iter().map(|it| it.1);
         }
     }
 }
 
 /// For each content, the strongly connected component in the graph of all changes.
-fn components_of(steps: &[LocalStep], contents: usize) -> Vec<u32> {
+fn components_of<'a>(steps: impl Iterator<Item = &'a LocalStep>, contents: usize) -> Vec<u32> {
     let mut next = vec![Vec::new(); contents];
-    for (_, from, to) in steps.iter().flat_map(|step| &step.changes) {
+    for (_, from, to) in steps.flat_map(|step| &step.changes) {
         next[*from as usize].push(*to);
     }
     let (mut component, mut count) = (vec![0; contents], 0);

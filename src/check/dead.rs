@@ -29,6 +29,7 @@ use super::cache::{CacheIndex, recall};
 use super::names::Names;
 use super::reduce::InjectedBug;
 use super::shared::Shared;
+use super::sites::Site;
 use super::vector::StateVector;
 
 /// A node's part, and the name of its contents.
@@ -121,8 +122,13 @@ pub struct Dead {
     /// For each part and phase, by contents and message: [`ALIVE`], or [`DEAD`] with what was over
     /// in all claims, or 0.
     known: Vec<[CacheIndex; 2]>,
+    /// For each node and its site, in each phase: what its claims need to be over, and the site
+    /// without its dead messages.
+    live: Vec<Vec<[(u32, u32); 2]>>,
+    /// Room for an inbox.
+    alive: Vec<u32>,
     /// What is over, by the name of the calls and by that of the budgets.
-    over: [Vec<Option<Over>>; 2],
+    over: [Vec<Option<Option<Over>>>; 2],
     /// The claims that the proof has not seen yet.
     pub claims: Vec<Claim>,
 }
@@ -130,7 +136,15 @@ pub struct Dead {
 impl Dead {
     pub fn new(shared: &Shared, refuted: [Refuted; 2]) -> Dead {
         let known = vec![Default::default(); shared.parts()];
-        Dead { refuted, known, over: Default::default(), claims: Vec::new() }
+        let live = vec![Vec::new(); shared.form.nodes];
+        Dead {
+            refuted,
+            known,
+            live,
+            alive: Vec::new(),
+            over: Default::default(),
+            claims: Vec::new(),
+        }
     }
 
     /// Another one that drops the same.
@@ -141,32 +155,61 @@ impl Dead {
     /// Removes the dead messages from a state.
     #[inline]
     pub fn drop_from(&mut self, names: &mut Names<'_>, state: &mut StateVector) {
-        let StateVector { parts, flights } = state;
-        let has_faults =
-            |it: &Content| matches!(it, Content::Left(it) if it.losses | it.duplicates > 0);
-        if names.shared.reductions.shows_budgets && has_faults(names.content(parts, Part::Left)) {
-            return;
+        let Some(over) = self.over_in(names, &state.parts) else { return };
+        for (node, site) in state.sites.iter_mut().enumerate() {
+            *site = self.live(names, (node, *site), over);
         }
-        let mut over = Over(0);
-        for (known, part) in self.over.iter_mut().zip([Part::Calls, Part::Left]) {
-            over.0 |= recall(known, parts[part.index()], || Over::of(names.content(parts, part))).0;
-        }
-        flights.retain(|name| {
-            let flight = names.flight(*name);
-            let row = parts[flight.receiver()];
-            match self.known[flight.receiver()][over.phase()].get(row, flight.column) {
-                ALIVE => true,
-                known if known & !over.0 == DEAD => false,
-                known => {
-                    !self.claim(names, ((Part::Node(flight.value.to), row), *name, over), known)
-                }
-            }
-        });
     }
 
-    /// Makes a claim, unless it is known to be wrong.
+    /// What is over in a state; `None` if its dead messages stay.
+    #[inline]
+    pub fn over_in(&mut self, names: &mut Names<'_>, parts: &[u32]) -> Option<Over> {
+        let mut of = |n: usize, part: Part| {
+            recall(&mut self.over[n], parts[part.index()], || {
+                let (shows, it) =
+                    (names.shared.reductions.shows_budgets, names.content(parts, part));
+                let has_faults =
+                    matches!(&**it, Content::Left(it) if it.losses | it.duplicates > 0);
+                (!shows || !has_faults).then(|| Over::of(it))
+            })
+        };
+        Some(Over(of(0, Part::Calls)?.0 | of(1, Part::Left)?.0))
+    }
+
+    /// A site without its dead messages.
+    #[inline(always)]
+    pub fn live(&mut self, names: &mut Names<'_>, (node, site): (usize, u32), over: Over) -> u32 {
+        match self.live[node].get(site as usize).map(|it| it[over.phase()]) {
+            Some((needs, live)) if needs & !over.0 == 0 => live,
+            _ => self.drop_at(names, node, site, over),
+        }
+    }
+
+    #[inline(never)]
+    fn drop_at(&mut self, names: &mut Names<'_>, node: usize, site: u32, over: Over) -> u32 {
+        let Site { contents, inbox } = names.site(node, site);
+        let (part, all, mut needs) = (Part::Node(NodeId(node as u8)), inbox.len(), 0);
+        let mut alive = std::mem::take(&mut self.alive);
+        inbox.clone_into(&mut alive);
+        alive.retain(|name| {
+            let column = names.flight(*name).column;
+            let mut known = self.known[part.index()][over.phase()].get(contents, column);
+            if known != ALIVE && known & !over.0 != DEAD {
+                known = self.claim(names, ((part, contents), *name, over), known);
+            }
+            needs |= known & !(ALIVE | DEAD);
+            known == ALIVE
+        });
+        let live = if alive.len() < all { names.name_site(node, contents, &alive) } else { site };
+        let known = &mut self.live[node];
+        known.resize(known.len().max(site as usize + 1), [(u32::MAX, 0); 2]);
+        (known[site as usize][over.phase()], self.alive) = ((needs, live), alive);
+        live
+    }
+
+    /// Makes a claim, unless it is known to be wrong. Returns what is known then.
     #[cold]
-    fn claim(&mut self, names: &mut Names<'_>, claim: Claim, known: u32) -> bool {
+    fn claim(&mut self, names: &mut Names<'_>, claim: Claim, known: u32) -> u32 {
         let (local, name, over) = claim;
         let known = match known {
             0 if self.refuted[over.phase()].has(names, name) || !is_ignored(names, local, name) => {
@@ -177,7 +220,7 @@ impl Dead {
         };
         self.known[local.0.index()][over.phase()].set(local.1, names.flight(name).column, known);
         self.claims.extend((known != ALIVE).then_some(claim));
-        known != ALIVE
+        known
     }
 }
 

@@ -17,7 +17,7 @@ use super::components;
 use super::records::Records;
 use super::shared::Shared;
 use super::store::Store;
-use super::vector::{StateVector, hash_of};
+use super::vector::hash_of;
 use super::worker::Worker;
 
 /// The number of a state.
@@ -107,7 +107,7 @@ impl<'a> Graph<'a> {
         drop(interner);
         let (begins, first, edges, calls) = (Vec::new(), vec![0], Vec::new(), Vec::new());
         let (deeds, duties) = (Vec::new(), Vec::new());
-        let records = RefCell::new(worker.records.twin());
+        let records = RefCell::new(worker.next.records.twin());
         let mut graph =
             Graph { shared, store, records, begins, first, edges, calls, open, deeds, duties };
         graph.number();
@@ -180,15 +180,14 @@ impl<'a> Graph<'a> {
     }
 
     fn number(&mut self) {
-        let parts = self.shared.parts();
-        let (mut first, mut vector) = (0, StateVector::default());
+        let (mut first, mut vector) = (0, self.shared.form.vector());
         for (shard, end) in self.store.ends().into_iter().enumerate() {
             let shard = self.store.shard(shard);
             let records = &*shard.records(0, end);
             let (mut begins, mut begin) = (Vec::new(), 0);
             while begin < records.len() {
                 begins.push(begin as u32);
-                begin += vector.read(parts, self.shared.order, &records[begin..]);
+                begin += self.shared.form.read(&records[begin..], &mut vector);
                 self.calls.push(vector.parts[Part::Calls.index()]);
             }
             let states = begins.len() as State;

@@ -6,8 +6,6 @@ use std::fmt::{self, Display};
 
 use crate::world::value::{difference, parse};
 
-use super::vector::{Order, StateVector};
-
 /// The states of one node.
 #[derive(Debug, Default)]
 pub struct Growth {
@@ -54,22 +52,20 @@ fn shortened(text: &str) -> String {
     format!("{begin}... ({} characters) ...{end}", chars.len())
 }
 
-/// The greatest number of messages on one link in one of these states, and the link. `link_of`
-/// gives the link of a message.
+/// The greatest number of messages on one link in one of some states, and the link. `states` has
+/// the messages of each, and `link_of` gives the link of a message.
 pub fn busiest_link<L: Ord>(
-    records: &[u8],
-    (parts, order): (usize, Order),
+    states: impl Iterator<Item = Vec<u32>>,
     link_of: impl Fn(u32) -> L,
 ) -> Option<(usize, L)> {
-    let (mut vector, mut begin, mut busiest) = (StateVector::default(), 0, None);
-    while begin < records.len() {
-        begin += vector.read(parts, order, &records[begin..]);
-        if busiest.as_ref().is_some_and(|(most, _)| vector.flights.len() < *most) {
+    let mut busiest = None;
+    for flights in states {
+        if busiest.as_ref().is_some_and(|(most, _)| flights.len() < *most) {
             continue;
         }
         let mut links = BTreeMap::new();
-        for flight in &vector.flights {
-            *links.entry(link_of(*flight)).or_insert(0) += 1;
+        for flight in flights {
+            *links.entry(link_of(flight)).or_insert(0) += 1;
         }
         busiest = links.into_iter().map(|(link, count)| (count, link)).chain(busiest).max();
     }

@@ -14,7 +14,7 @@ use crate::world::{
 };
 
 use super::growth::{self, Growth};
-use super::vector::{Order, StateVector};
+use super::vector::{NAMES_MAX, Order};
 
 /// The values of one type, with their names.
 pub struct Table<T> {
@@ -36,7 +36,8 @@ impl<T: Eq + Hash> Table<T> {
         if let Some(name) = self.names.get(&value) {
             return *name;
         }
-        let name = u32::try_from(self.values.len()).expect("there are fewer values than numbers");
+        assert!(self.values.len() < NAMES_MAX, "there are fewer values than numbers");
+        let name = self.values.len() as u32;
         let value = Arc::new(value);
         self.values.push(Arc::clone(&value));
         self.names.insert(value, name);
@@ -101,11 +102,9 @@ impl Interner {
         }
     }
 
-    /// A world as a vector.
-    pub fn vector_of(&mut self, world: &World) -> StateVector {
-        let parts = Part::all(self.instance.nodes());
-        let parts = parts.map(|part| self.name_of_part(world, part)).collect();
-        StateVector { parts, flights: self.names_of_flights(world) }
+    /// The names of the contents of a world's parts.
+    pub fn names_of_parts(&mut self, world: &World) -> Vec<u32> {
+        Part::all(self.instance.nodes()).map(|part| self.name_of_part(world, part)).collect()
     }
 
     /// The name of the contents of a part.
@@ -113,7 +112,7 @@ impl Interner {
         self.parts[part.index()].name(world.content(part))
     }
 
-    /// The names of the messages in flight, in the vector's order.
+    /// The names of the messages in flight, in the order of an inbox.
     pub fn names_of_flights(&mut self, world: &World) -> Vec<u32> {
         let flights = world.waiting.flights.iter();
         let mut names: Vec<u32> = flights.map(|flight| self.flights.name(*flight)).collect();
@@ -160,9 +159,7 @@ impl Interner {
         let contents = tables.map(|(table, name)| &*table.values[*name as usize]);
         let flights = flights.iter().map(|name| *self.flights.values[*name as usize]);
         let mut flights: Vec<InFlightMessage> = flights.collect();
-        if self.order == Order::ByName {
-            flights.sort_by(|one, other| self.instance.order_of_flights(one, other));
-        }
+        flights.sort_by(|one, other| self.instance.order_of_flights(one, other));
         World::assemble(&self.instance, contents, flights)
     }
 }

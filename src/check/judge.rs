@@ -10,42 +10,28 @@ use crate::protocol::NodeId;
 use crate::world::panics::caught;
 use crate::world::{Content, Digest, Instance, Kind, Part, Renaming, World};
 
+use super::names::Names;
+use super::pairs::Pairs;
 use super::shared::Shared;
 use super::vector::StateVector;
 
 /// The states that are known to violate nothing.
 pub struct Judge {
-    nodes: usize,
-    has_pairs: bool,
     has_systems: bool,
     has_quiescent: bool,
-    /// For each two nodes, the pairs of states that violate nothing.
-    pairs: Vec<Pairs>,
+    /// The ids of two nodes' contents that violate nothing together, if there is such a property.
+    pairs: Option<Pairs>,
     systems: HashSet<Box<[u32]>, BuildHasherDefault<Digest>>,
 }
-
-/// A set of pairs of numbers. It is a bit matrix while that is small, and then a hash set.
-#[derive(Clone, Debug, Default)]
-struct Pairs {
-    width: usize,
-    dense: Vec<u64>,
-    sparse: HashSet<(u32, u32)>,
-}
-
-/// The maximum size of the bit matrix, in words.
-const DENSE: usize = 1 << 20;
 
 impl Judge {
     /// A judge without any results.
     pub fn new(instance: &Instance) -> Self {
-        let nodes = usize::from(instance.nodes());
         let has = |kind: Kind| instance.properties.iter().any(|property| property.kind == kind);
         Judge {
-            nodes,
-            has_pairs: has(Kind::EachPair),
             has_systems: has(Kind::System),
             has_quiescent: has(Kind::Quiescent),
-            pairs: vec![Pairs::default(); nodes * nodes],
+            pairs: has(Kind::EachPair).then(Pairs::default),
             systems: HashSet::default(),
         }
     }
@@ -56,40 +42,54 @@ impl Judge {
         suspects(shared, part, content) || images.any(|(part, it)| suspects(shared, part, &it))
     }
 
-    /// Whether a changed node may violate a property together with another.
-    #[inline]
-    pub fn suspects_pairs(&mut self, state: &StateVector, changed: usize, shared: &Shared) -> bool {
-        if !self.has_pairs {
-            return false;
-        }
-        let name = |node: usize| state.parts[Part::FIXED + node];
-        for other in (0..self.nodes).filter(|other| *other != changed) {
-            let (one, two) = (changed.min(other), changed.max(other));
-            let known = &mut self.pairs[one * self.nodes + two];
-            if known.has(name(one), name(two)) {
+    /// Whether it is known that the contents of a node violate no property together with any of
+    /// these, by their [ids](Names::id).
+    #[inline(always)]
+    pub fn trusts(&self, id: u32, others: &[u32]) -> bool {
+        self.pairs.as_ref().is_none_or(|pairs| pairs.has_all(id, others))
+    }
+
+    /// Whether a changed node may violate a property together with another. `before` is the id that
+    /// it had.
+    pub fn suspects_pairs(
+        &mut self,
+        names: &mut Names<'_>,
+        parts: &[u32],
+        (changed, before): (usize, u32),
+    ) -> bool {
+        let (shared, Some(pairs)) = (names.shared, &mut self.pairs) else { return false };
+        let nodes = &parts[Part::FIXED..];
+        let ours = names.id(changed, nodes[changed]);
+        for (other, contents) in nodes.iter().enumerate() {
+            let theirs = if other == changed { before } else { names.id(other, *contents) };
+            if pairs.has(ours, theirs) {
                 continue;
+            } else if other != changed {
+                let [one, two] = [changed.min(other), changed.max(other)].map(|node| {
+                    let part = Part::Node(NodeId(node as u8));
+                    (part, Arc::clone(names.content(parts, part)))
+                });
+                let mut images = shared.images(one.0, &one.1).zip(shared.images(two.0, &two.1));
+                if !are_fine(shared, (one.0, &one.1), (two.0, &two.1))
+                    || images.any(|(one, two)| !are_fine(shared, (one.0, &one.1), (two.0, &two.1)))
+                {
+                    return true;
+                }
             }
-            let part = |node: usize| Part::Node(NodeId(node as u8));
-            let [first, second] = [one, two].map(|node| {
-                Arc::clone(
-                    &shared.interner().parts[Part::FIXED + node].values()[name(node) as usize],
-                )
-            });
-            let pair = ((part(one), &*first), (part(two), &*second));
-            let images = shared.images(pair.0.0, pair.0.1);
-            let mut images = images.zip(shared.images(pair.1.0, pair.1.1));
-            if !are_fine(shared, pair.0, pair.1)
-                || images.any(|(one, two)| !are_fine(shared, (one.0, &one.1), (two.0, &two.1)))
-            {
-                return true;
-            }
-            known.add(name(one), name(two));
+            pairs.add(ours, theirs);
+            pairs.add(theirs, ours);
         }
         false
     }
 
     /// Whether a state may violate a property of the system, or one that is judged at rest.
-    pub fn suspects_system(&mut self, state: &StateVector, shared: &Shared) -> bool {
+    #[inline]
+    pub fn suspects_system(&mut self, names: &mut Names<'_>, state: &StateVector) -> bool {
+        (self.has_systems || self.has_quiescent) && self.suspects_whole(names, state)
+    }
+
+    fn suspects_whole(&mut self, names: &mut Names<'_>, state: &StateVector) -> bool {
+        let shared = names.shared;
         let Shared { property_checker, instance, .. } = shared;
         let renamings = &shared.reductions.renamings;
         let world = |flights: &[u32]| shared.interner().world_of(&state.parts, flights);
@@ -104,7 +104,7 @@ impl Judge {
             self.systems.insert(state.parts.clone().into());
         }
         let is_broken = |world: &World| property_checker.at_rest(world).is_some();
-        self.has_quiescent && under_any_name(renamings, &world(&state.flights), is_broken)
+        self.has_quiescent && under_any_name(renamings, &world(&names.flights_of(state)), is_broken)
     }
 }
 
@@ -123,7 +123,7 @@ fn suspects(shared: &Shared, part: Part, content: &Content) -> bool {
 }
 
 /// Whether two nodes violate no property together.
-fn are_fine(
+pub fn are_fine(
     shared: &Shared,
     (one, first): (Part, &Content),
     (two, second): (Part, &Content),
@@ -139,43 +139,4 @@ fn are_fine(
 /// Whether a predicate holds for a world or one of its images.
 fn under_any_name(renamings: &[Renaming], world: &World, is_so: impl Fn(&World) -> bool) -> bool {
     is_so(world) || renamings.iter().any(|by| is_so(&world.renamed(by)))
-}
-
-impl Pairs {
-    #[inline]
-    fn has(&self, row: u32, column: u32) -> bool {
-        let (at, bit) = (row as usize * self.width, column as usize);
-        if bit / 64 < self.width && at + bit / 64 < self.dense.len() {
-            return self.dense[at + bit / 64] >> (bit % 64) & 1 == 1;
-        }
-        !self.sparse.is_empty() && self.sparse.contains(&(row, column))
-    }
-
-    fn add(&mut self, row: u32, column: u32) {
-        let (at, bit) = (row as usize, column as usize);
-        if bit / 64 >= self.width {
-            self.widen((bit / 64 + 1).next_power_of_two());
-        }
-        if bit / 64 < self.width && (at + 1) * self.width <= DENSE {
-            if self.dense.len() < (at + 1) * self.width {
-                self.dense.resize((at + 1) * self.width, 0);
-            }
-            self.dense[at * self.width + bit / 64] |= 1 << (bit % 64);
-        } else {
-            self.sparse.insert((row, column));
-        }
-    }
-
-    fn widen(&mut self, width: usize) {
-        let rows = self.dense.len().checked_div(self.width).unwrap_or(0);
-        if (rows + 1) * width > DENSE {
-            return;
-        }
-        let mut wider = vec![0; rows * width];
-        for row in 0..rows {
-            let old = &self.dense[row * self.width..(row + 1) * self.width];
-            wider[row * width..row * width + self.width].copy_from_slice(old);
-        }
-        (self.width, self.dense) = (width, wider);
-    }
 }

@@ -54,6 +54,14 @@ pub fn broken<'a>(shared: &'a Shared, graph: &'a Graph<'a>) -> Result<Option<Las
     }
 }
 
+/// Whether a fair run may stay where it owes something. That needs no path in the world, so the
+/// graph may lack states.
+pub fn has_trap<'a>(shared: &'a Shared, graph: &'a Graph<'a>) -> bool {
+    let mut judges = shared.instance.liveness().map(|it| Judge::new(shared, graph, it));
+    shared.liveness_mark_count() > MARKS_MAX
+        || judges.any(|judge| judge.traps().iter().any(|trap| *trap > 0))
+}
+
 /// Why a liveness property that no run violates means nothing, if one does: no run asks for it.
 pub fn vacuous(shared: &Shared, graph: &Graph<'_>) -> Option<String> {
     let machine = &shared.instance.machine;

@@ -4,10 +4,11 @@
 //!
 //! Most steps in a distributed world happen at one node. One node has few states, few messages and
 //! few histories, but they combine into many worlds. So the search stores each distinct part of a
-//! world once and refers to it by number (`interner`). A state is a short vector of such numbers
-//! (`vector`), stored whole (`store`). The interpreter in `crate::world` runs a step only once for
-//! each state of its node, and the result is cached together with the parts of the world that the
-//! step read (`steps`, `ticks`, `copies`). A `worker` puts successors together from these results,
+//! world once and refers to it by number (`interner`), and so each node together with the messages
+//! on their way to it (`sites`). A state is a short vector of such numbers (`vector`), stored whole
+//! (`store`). The interpreter in `crate::world` runs a step only once for each state of its node,
+//! and the result is cached together with the parts of the world that the step read (`steps`,
+//! `menus`, `ticks`, `copies`). A `worker` puts `successors` together from these results (`edits`),
 //! and on a sample of the states an audit compares them with those of the space.
 //!
 //! The search is breadth first, level by level (`search` and `bfs`). A level is the same set of
@@ -18,7 +19,9 @@
 //! By default, messages that nobody will ever notice are dropped (`dead`).
 //! Two reductions are optional. Symmetry reduction keeps one of all states that differ only in
 //! interchangeable names (`symmetry`). Partial-order reduction takes independent steps in one order
-//! only (`sleep`).
+//! only (`sleep`). Two more are *shortcuts*, which leave out states and can only prove that nothing
+//! is violated: the steps of one node go first (`persistent`), or answers wait for a majority
+//! (`quorum`).
 //!
 //! A search can go beyond the memory of one process ([`scale`], `collapse`, `spill`).
 //!
@@ -36,24 +39,34 @@ mod copies;
 mod cycles;
 mod dead;
 mod deprecated;
+mod edits;
 mod graph;
 pub(crate) mod growth;
 pub(crate) mod guided;
+mod index;
 pub(crate) mod interner;
 mod judge;
 mod lasso;
+mod learnt;
+mod menus;
 mod names;
+mod pairs;
+mod persistent;
+mod quorum;
 mod records;
 pub mod reduce;
 pub mod scale;
 mod search;
 mod shared;
+mod sites;
 pub(crate) mod sleep;
+mod slots;
 pub mod space;
 mod spill;
 pub(crate) mod stages;
 mod steps;
 pub(crate) mod store;
+mod successors;
 mod symmetry;
 mod ticks;
 pub(crate) mod vector;
@@ -139,6 +152,8 @@ impl CheckOptions {
             (self.fingerprints, "a search by fingerprints"),
             (self.reduce.symmetry(), "the reduction `symmetry`"),
             (self.reduce.order(), "the reduction `order`"),
+            (self.reduce == Reduce::Persistent, "the reduction `persistent`"),
+            (self.reduce == Reduce::Quorum, "the reduction `quorum`"),
         ];
         refused.into_iter().find_map(|(is_there, name)| is_there.then_some(name))
     }

@@ -4,13 +4,16 @@ use std::collections::HashMap;
 use std::hash::BuildHasherDefault;
 use std::sync::Arc;
 
+use crate::protocol::NodeId;
 use crate::world::{
-    Content, Digest, Fate, InFlight, InFlightMessage, Part, World, goes_after, is_newest,
+    Content, Digest, Fate, Faults, InFlight, InFlightMessage, Part, World, goes_after, is_newest,
 };
 
-use super::cache::CacheIndex;
+use super::cache::{CacheIndex, recall};
+use super::reduce::InjectedBug;
 use super::shared::Shared;
-use super::vector::Order;
+use super::sites::{Site, Sites};
+use super::vector::{NAMES_MAX, Order, StateVector};
 
 /// A message in flight, and its number among the messages to its receiver.
 #[derive(Clone, Copy)]
@@ -32,6 +35,11 @@ pub struct Names<'a> {
     pub shared: &'a Shared,
     contents: Vec<Vec<Arc<Content>>>,
     flights: Vec<Flight>,
+    /// For each node its sites, and room for the words of another.
+    sites: Vec<Sites>,
+    words: Vec<u32>,
+    /// For each node, by the name of its contents; and how many have an id.
+    ids: (Vec<Vec<Option<u32>>>, u32),
     /// For each node, the number of messages to it.
     columns: Vec<u32>,
     /// What becomes of messages. There is a table for each time on the clocks and each node.
@@ -39,6 +47,9 @@ pub struct Names<'a> {
     /// Whether one message comes before another one on their link.
     before: HashMap<(u32, u32), bool, BuildHasherDefault<Digest>>,
 }
+
+/// An inbox with more messages needs so much memory that the limit is checked after each.
+pub const MANY_MESSAGES: usize = 1_000;
 
 const FATES: [Fate; 4] = [Fate::Waits, Fate::InVain, Fate::ByChance, Fate::Noticed];
 
@@ -48,6 +59,9 @@ impl<'a> Names<'a> {
             shared,
             contents: vec![Vec::new(); shared.parts()],
             flights: Vec::new(),
+            sites: vec![Sites::default(); shared.form.nodes],
+            words: Vec::new(),
+            ids: (vec![Vec::new(); shared.form.nodes], 0),
             columns: vec![0; shared.instance.nodes().into()],
             fates: Vec::new(),
             before: HashMap::default(),
@@ -55,13 +69,20 @@ impl<'a> Names<'a> {
     }
 
     /// The contents of a part.
-    pub fn content(&mut self, parts: &[u32], part: Part) -> &Content {
+    pub fn content(&mut self, parts: &[u32], part: Part) -> &Arc<Content> {
         let (known, name) = (&mut self.contents[part.index()], parts[part.index()] as usize);
         if name >= known.len() {
             let interner = self.shared.interner();
             known.extend_from_slice(&interner.parts[part.index()].values()[known.len()..]);
         }
         &known[name]
+    }
+
+    /// The *id* of a node's contents: a number that those of no other node have in this thread.
+    #[inline]
+    pub fn id(&mut self, node: usize, contents: u32) -> u32 {
+        let (ids, count) = &mut self.ids;
+        recall(&mut ids[node], contents, || std::mem::replace(count, *count + 1))
     }
 
     /// Learns these messages, which another thread may have named.
@@ -94,6 +115,64 @@ impl<'a> Names<'a> {
         name
     }
 
+    /// A site of a node. Another thread may have named it.
+    #[inline]
+    pub fn site(&mut self, node: usize, name: u32) -> Site<'_> {
+        if name as usize >= self.sites[node].count() {
+            self.fetch_sites(node);
+        }
+        self.sites[node].get(name)
+    }
+
+    #[cold]
+    fn fetch_sites(&mut self, node: usize) {
+        self.sites[node].catch_up(&self.shared.sites(node).sites);
+        self.fetch_flights();
+    }
+
+    /// The inbox of a site that was met.
+    #[inline]
+    pub fn inbox(&self, node: usize, site: u32) -> &[u32] {
+        self.sites[node].get(site).inbox
+    }
+
+    /// The name of a site.
+    #[inline]
+    pub fn name_site(&mut self, node: usize, contents: u32, inbox: &[u32]) -> u32 {
+        self.words.clear();
+        self.words.push(contents);
+        self.words.extend_from_slice(inbox);
+        let name = self.shared.sites(node).name(&self.words);
+        if inbox.len() > MANY_MESSAGES {
+            // The table and this copy of it grow at the same time.
+            self.shared.is_out_of_memory(2 * self.sites[node].bytes_ahead());
+        }
+        assert!((name as usize) < NAMES_MAX, "there are fewer sites than numbers");
+        if name as usize == self.sites[node].count() {
+            self.sites[node].push(&self.words);
+        }
+        name
+    }
+
+    /// The messages in flight in a state, inbox by inbox.
+    pub fn flights_of(&mut self, state: &StateVector) -> Vec<u32> {
+        let mut flights = Vec::new();
+        for (node, site) in state.sites.iter().enumerate() {
+            flights.extend(self.site(node, *site).inbox);
+        }
+        flights
+    }
+
+    /// Gives a state the sites that its nodes have with these messages in flight.
+    pub fn set_flights(&mut self, state: &mut StateVector, flights: &[u32]) {
+        self.meet(flights);
+        for (node, site) in state.sites.iter_mut().enumerate() {
+            let is_ours = |name: &u32| self.flight(*name).value.to.index() == node;
+            let inbox = Vec::from_iter(flights.iter().copied().filter(is_ours));
+            *site = self.name_site(node, state.parts[Part::FIXED + node], &inbox);
+        }
+    }
+
     /// The world with these parts and these messages in flight.
     pub fn world(&self, parts: &[u32], flights: &[u32]) -> World {
         self.shared.interner().world_of(parts, flights)
@@ -110,21 +189,35 @@ impl<'a> Names<'a> {
         self.flight(one).value.what() == self.flight(other).value.what()
     }
 
+    /// The common parts that never change again, one bit each, if no fault is left and no partition
+    /// lasts.
+    pub fn lasting(&mut self, parts: &[u32]) -> Option<u64> {
+        let Content::Left(left) = &**self.content(parts, Part::Left) else { return None };
+        // These two only say how a crash may go.
+        let is_spent = Faults { torn: 0, lost_saves: 0, ..*left } == Faults::default();
+        let is_whole =
+            matches!(**self.content(parts, Part::Partition), Content::Partition(None, _));
+        let is_over = is_spent && is_whole
+            || self.shared.reductions.injected_bug == InjectedBug::NoFaultComes;
+        is_over.then_some(1 << Part::Left.index() | 1 << Part::Partition.index())
+    }
+
     /// Whether a call is open.
     pub fn is_called(&mut self, parts: &[u32]) -> bool {
         self.content(parts, Part::Calls).calls().is_some_and(|(_, open)| open)
     }
 
-    /// Whether a partition blocks a message's link, and does this with what is in flight there.
-    pub fn is_cut(&mut self, parts: &[u32], name: u32, how: InFlight) -> bool {
-        let (instance, flight) = (&self.shared.instance, self.flight(name).value);
-        let Content::Partition(Some(cut), _) = self.content(parts, Part::Partition) else {
+    /// Whether a partition blocks a link, and does this with what is in flight there.
+    pub fn is_cut(&mut self, parts: &[u32], (from, to): (NodeId, NodeId), how: InFlight) -> bool {
+        let instance = &self.shared.instance;
+        let Content::Partition(Some(cut), _) = &**self.content(parts, Part::Partition) else {
             return false;
         };
-        instance.params.in_flight == how && cut.blocks(instance.nodes(), flight.from, flight.to)
+        instance.params.in_flight == how && cut.blocks(instance.nodes(), from, to)
     }
 
-    /// Whether the message at this place has to wait for another one: see [`goes_after`].
+    /// Whether the message at this place of an inbox has to wait for another one: see
+    /// [`goes_after`].
     #[inline]
     pub fn waits(&self, flights: &[u32], n: usize) -> bool {
         let name = flights[n];
@@ -151,7 +244,7 @@ impl<'a> Names<'a> {
         }
     }
 
-    /// Puts a message among those in flight, where the world would.
+    /// Puts a message into an inbox, where the world would.
     pub fn send(&mut self, flights: &mut Vec<u32>, sent: u32) {
         let new = self.flight(sent).value;
         let place = flights.partition_point(|other| {

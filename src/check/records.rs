@@ -14,8 +14,8 @@ use super::vector::StateVector;
 /// Writes records. Each thread has its own.
 pub struct Records<'a> {
     pub names: Names<'a>,
-    /// The last record.
-    pub record: Vec<u8>,
+    /// Room for a record.
+    room: Vec<u8>,
     pub dead: Option<Dead>,
     /// For each partition, the first that is equal to it.
     partitions: Vec<Option<u32>>,
@@ -26,7 +26,7 @@ impl<'a> Records<'a> {
     pub fn new(shared: &'a Shared) -> Self {
         Records {
             names: Names::new(shared),
-            record: Vec::new(),
+            room: shared.form.room(),
             dead: shared.reductions.drops_dead.then(|| Dead::new(shared, Default::default())),
             partitions: Vec::new(),
             orbits: Orbits::new(shared),
@@ -39,9 +39,9 @@ impl<'a> Records<'a> {
         Records { dead: self.dead.as_ref().map(|dead| dead.twin(shared)), ..Records::new(shared) }
     }
 
-    /// Writes the record of a state. Returns the index of the renaming to its representative.
+    /// The record of a state, and the index of the renaming to its representative.
     #[inline]
-    pub fn write(&mut self, state: &mut StateVector) -> usize {
+    pub fn write(&mut self, state: &mut StateVector) -> (&[u8], usize) {
         let shared = self.names.shared;
         if let Some(dead) = &mut self.dead {
             dead.drop_from(&mut self.names, state);
@@ -53,29 +53,30 @@ impl<'a> Records<'a> {
         }
         let (least, by) = match &mut self.orbits {
             Some(orbits) => {
-                let (_, by) = orbits.find(shared, state);
+                let (_, by) = orbits.find(&mut self.names, state);
                 (&orbits.representative, by)
             }
             None => (&*state, 0),
         };
-        least.write(shared.order, &mut self.record);
-        by
+        (shared.form.write(least, &mut self.room), by)
     }
 
     /// The record of a world.
     pub fn of(&mut self, world: &World) -> Vec<u8> {
         let shared = self.names.shared;
         NodeId::all(shared.instance.nodes()).for_each(|node| shared.note_repeats(world, node));
-        let mut vector = shared.interner_mut().vector_of(world);
-        self.names.meet(&vector.flights);
-        self.write(&mut vector);
-        self.record.clone()
+        let mut interner = shared.interner_mut();
+        let (parts, flights) = (interner.names_of_parts(world), interner.names_of_flights(world));
+        drop(interner);
+        let mut state = StateVector { parts, ..shared.form.vector() };
+        self.names.set_flights(&mut state, &flights);
+        self.write(&mut state).0.to_vec()
     }
 
     /// The number of states that differ from this one only in names, itself included.
     #[inline]
     pub fn orbit(&mut self, state: &StateVector) -> usize {
-        self.orbits.as_mut().map_or(1, |orbits| orbits.find(self.names.shared, state).0)
+        self.orbits.as_mut().map_or(1, |orbits| orbits.find(&mut self.names, state).0)
     }
 }
 
@@ -83,7 +84,7 @@ impl<'a> Records<'a> {
 #[cold]
 fn first_equal(names: &mut Names<'_>, parts: &[u32]) -> u32 {
     let (shared, nodes) = (names.shared, names.shared.instance.nodes());
-    let mut content = names.content(parts, Part::Partition).clone();
+    let mut content = Content::clone(names.content(parts, Part::Partition));
     if let Content::Partition(Some(ours), _) = &mut content {
         let mut all = Partition::all(&shared.instance.params.partition_kinds, nodes).into_iter();
         *ours = all.find(|other| other.equals(*ours, nodes)).unwrap_or(*ours);

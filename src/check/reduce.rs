@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::world::{CALLS_RETURN, Instance, Kind, Links, Partition, Renaming, World};
+use crate::world::{
+    CALLS_RETURN, Instance, Kind, Links, Liveness, Partition, Property, Renaming, World,
+};
 
 /// The most nodes and clients for sleep sets. Each of them, and each part of the world, has one
 /// bit.
@@ -29,12 +31,26 @@ pub enum Reduce {
     Dead,
     /// All of these.
     All,
+    /// `dead`, and persistent sets: where the others can make no difference to a node, it goes
+    /// first.
+    Persistent,
+    /// `dead`, and quorum steps: a node that waits for answers takes enough of them at once.
+    Quorum,
 }
 
 impl Reduce {
     /// Whether this drops dead messages.
     pub fn dead(self) -> bool {
-        matches!(self, Reduce::Dead | Reduce::All)
+        matches!(self, Reduce::Dead | Reduce::All | Reduce::Persistent | Reduce::Quorum)
+    }
+
+    /// The name of its shortcut, if it has one. A shortcut can only prove that nothing is violated.
+    fn shortcut(self) -> Option<&'static str> {
+        match self {
+            Reduce::Persistent => Some("persistent sets"),
+            Reduce::Quorum => Some("quorum steps"),
+            _ => None,
+        }
     }
 
     /// Whether this includes symmetry reduction.
@@ -71,6 +87,22 @@ pub enum InjectedBug {
     NobodyReadsBudgets,
     /// A counterexample that depends on all messages in flight is taken without the dead ones.
     TrustsTheEnd,
+    /// A shortcut is taken although a fault can still happen.
+    NoFaultComes,
+    /// A node goes first although its steps read the calls or the monitors.
+    ReadsNothingShared,
+    /// It goes first although a later state of another node sends it a message.
+    SeesOneStepAhead,
+    /// It goes first although a message could be used up before it acts.
+    NoneUsedUp,
+    /// It goes first although its state could violate a property with that of another node.
+    NoPairSees,
+    /// It goes first although its steps may be in a cycle.
+    NoProviso,
+    /// The states after silent arrivals are not judged.
+    NobodySeesSilence,
+    /// Silent arrivals wait although they could lead to a deadlock.
+    NoSilenceBlocks,
 }
 
 /// The reductions that a search makes: those that were requested and are sound in its world.
@@ -80,6 +112,8 @@ pub(super) struct Reductions {
     pub renamings: Vec<Renaming>,
     /// Whether partial-order reduction is on.
     pub sleeps: bool,
+    /// [`Reduce::Persistent`] or [`Reduce::Quorum`], if one of them is on.
+    pub shortcut: Option<Reduce>,
     pub drops_dead: bool,
     /// Whether a property may see that a dead message was lost or duplicated, by what is left of
     /// the budgets. Then it stays in flight as long as that can happen.
@@ -103,10 +137,9 @@ impl Reductions {
             renamings.map_err(|why| refused.push(format!("symmetry: {why}"))).unwrap_or_default();
         let few = instance.params.nodes + instance.params.clients <= ACTORS_MAX;
         let sleeps = requested.order() && few && !by_fingerprint;
+        let needs = format!("it needs whole states, and at most {ACTORS_MAX} nodes and clients");
         if requested.order() && !sleeps {
-            refused.push(format!(
-                "order: it needs whole states, and at most {ACTORS_MAX} nodes and clients"
-            ));
+            refused.push(format!("order: {needs}"));
         }
         let obstacle = keeps_dead(instance);
         if let Some(why) = obstacle.filter(|_| requested == Reduce::All) {
@@ -116,7 +149,7 @@ impl Reductions {
         // No budget is left at rest.
         let shows_budgets =
             properties.any(|it| matches!(it.kind, Kind::System | Kind::Liveness(_)));
-        Reductions {
+        let mut reductions = Reductions {
             drops_dead: requested.dead() && obstacle.is_none(),
             shows_budgets: shows_budgets && injected_bug != InjectedBug::NobodyReadsBudgets,
             // Which of equal partitions is the first depends on names.
@@ -126,9 +159,32 @@ impl Reductions {
             requested,
             renamings,
             sleeps,
+            shortcut: requested.shortcut().map(|_| requested),
             injected_bug,
             refused,
+        };
+        if !few || by_fingerprint {
+            reductions.give_up_shortcut(&needs);
+        } else if let Some(why) = bars_shortcut(instance, reductions.persists()) {
+            reductions.give_up_shortcut(why);
         }
+        reductions
+    }
+
+    pub fn persists(&self) -> bool {
+        self.shortcut == Some(Reduce::Persistent)
+    }
+
+    /// Whether the topics of a state that have no steps matter, too.
+    #[inline]
+    pub fn lists_all(&self) -> bool {
+        self.sleeps || self.shortcut.is_some()
+    }
+
+    /// Goes without the shortcut.
+    pub fn give_up_shortcut(&mut self, why: &str) {
+        let name = self.shortcut.take().and_then(Reduce::shortcut);
+        self.refused.extend(name.map(|name| format!("{name}: {why}")));
     }
 
     /// The result, if a reduction was requested, or the default one has left something out. The
@@ -138,7 +194,7 @@ impl Reductions {
         (states, transitions): (usize, usize),
         has_dropped: bool,
     ) -> Option<Reduction> {
-        let is_requested = self.requested.symmetry() || self.requested.order();
+        let is_requested = !matches!(self.requested, Reduce::None | Reduce::Dead);
         (is_requested || has_dropped || self.merges_partitions).then(|| Reduction {
             reduce: self.requested,
             names: self.renamings.len() + 1,
@@ -146,6 +202,29 @@ impl Reductions {
             transitions,
             refused: self.refused.clone(),
         })
+    }
+}
+
+/// Why a world has no shortcut: by persistent sets, or else by quorum steps.
+fn bars_shortcut(instance: &Instance, persists: bool) -> Option<&'static str> {
+    let params = &instance.params;
+    let sees_all = |it: &Property| match it.kind {
+        Kind::System => true,
+        Kind::Liveness(liveness) => {
+            it.name != CALLS_RETURN && !matches!(liveness, Liveness::InfinitelyOften(_))
+        }
+        _ => false,
+    };
+    if instance.timed() {
+        Some("with clocks, each tick is a step of all nodes")
+    } else if !persists {
+        instance.liveness().next().map(|_| "liveness properties owe each arrival")
+    } else if instance.properties.iter().any(sees_all) {
+        Some("a property sees all nodes at once")
+    } else if judges_rest(instance) && (params.prompt || params.lasting || !instance.uses_up()) {
+        Some("the way to rest is no path of the search")
+    } else {
+        None
     }
 }
 
@@ -171,7 +250,7 @@ pub(super) fn needs_every_message(instance: &Instance, property: &str) -> bool {
     judges_rest(instance) || instance.liveness().any(|(_, name, _)| name == property)
 }
 
-fn judges_rest(instance: &Instance) -> bool {
+pub(super) fn judges_rest(instance: &Instance) -> bool {
     instance.properties.iter().any(|it| it.kind == Kind::Quiescent)
 }
 
@@ -228,7 +307,10 @@ impl std::fmt::Display for Reduction {
                 f,
                 "  dead messages and equal partitions are left out; `--reduce none` keeps them"
             )?;
-            if self.reduce == Reduce::Dead {
+            if let Some(name) = self.reduce.shortcut().filter(|_| refused.is_empty()) {
+                write!(f, "\n  {name} have left out what no property depends on")?;
+            }
+            if self.reduce != Reduce::All {
                 return Ok(());
             }
             writeln!(f)?;

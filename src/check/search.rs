@@ -1,8 +1,10 @@
 //! The search: finds the violations of each level, and the verdict.
 
 use std::collections::{BTreeSet, HashSet};
+use std::sync::Arc;
 use std::time::Instant;
 
+use crate::process;
 use crate::world::verify::{self, Violation};
 use crate::world::{Action, Time, World};
 
@@ -11,12 +13,12 @@ use super::cycles::Hurried;
 use super::dead::{Dead, Proof};
 use super::graph::{Graph, State};
 use super::lasso::{self, Lasso};
-use super::reduce::{InjectedBug, needs_every_message};
+use super::persistent::{Futures, Persistent};
+use super::reduce::{InjectedBug, judges_rest, needs_every_message};
 use super::scale::link::Scale;
 use super::scale::team::{self, Team};
 use super::shared::Shared;
 use super::space::Space;
-use super::vector::StateVector;
 use super::worker::Worker;
 use super::{CheckOptions, Checked, Verdict, cycles, stages};
 
@@ -25,6 +27,9 @@ const STATES_STANDING: usize = 20_000;
 
 /// A state for which that can't be decided counts for so many.
 const UNDECIDED: usize = 2_500;
+
+/// Why a search with a shortcut gives no counterexample: it would not be a shortest one.
+const NO_PROOF: &str = "they can only prove, and something may be violated";
 
 /// A running search.
 struct Search<'a> {
@@ -37,6 +42,9 @@ struct Search<'a> {
     counts: Counts,
     levels: usize,
     proof: Proof,
+    /// What persistent sets rely on, and whether that has changed since the search last began.
+    futures: Arc<Futures>,
+    has_learnt: bool,
     /// The marks and judged histories of the levels that count.
     marks: BTreeSet<&'static str>,
     histories: usize,
@@ -66,14 +74,25 @@ pub fn search(space: &Space, options: CheckOptions) -> Checked {
 pub(super) fn search_with(space: &Space, options: CheckOptions, scale: &Scale) -> Checked {
     assert_eq!(options.search, super::Search::Compact, "another engine's search");
     let begin = Instant::now();
-    let (mut found, has_dropped) = search_once(&Shared::new(space, options), options, scale);
+    let (mut shared, mut why) = (Shared::new(space, options), String::new());
+    let (mut found, mut has_dropped) = search_once(&shared, options, scale);
+    let verdict = found.as_ref().map(|it| &it.verdict).filter(|it| **it != Verdict::Holds);
+    if let Some(verdict) = verdict.filter(|_| shared.reductions.shortcut.is_some())
+        && !process::interrupted()
+    {
+        why = if let Verdict::Incomplete { reason } = verdict { reason } else { NO_PROOF }.into();
+        shared = Shared::new(space, options);
+        shared.reductions.give_up_shortcut(&why);
+        (found, has_dropped) = search_once(&shared, options, scale);
+    }
     let needs_all = |it: &Violation| needs_every_message(&space.instance, &it.property);
     let is_unsure = match &found {
         Some(found) => has_dropped && found.verdict.violation().is_some_and(needs_all),
         None => false,
     };
     if is_unsure && options.injected_bug != InjectedBug::TrustsTheEnd {
-        let mut shared = Shared::new(space, options);
+        shared = Shared::new(space, options);
+        shared.reductions.give_up_shortcut(&why);
         shared.reductions.drops_dead = false;
         (found, _) = search_once(&shared, options, scale);
     }
@@ -96,6 +115,8 @@ fn search_once(shared: &Shared, options: CheckOptions, scale: &Scale) -> (Option
         counts: Counts::default(),
         levels: 0,
         proof: Proof::default(),
+        futures: Arc::default(),
+        has_learnt: false,
         marks: marks.map(|(_, mark)| mark.name).collect(),
         histories: 0,
         drops_resends: false,
@@ -208,7 +229,13 @@ impl Search<'_> {
             if let Some(reason) = stopped.or_else(|| self.doubt()) {
                 return (Verdict::Incomplete { reason }, HashSet::new());
             }
-            if !self.team.scale.all(self.bfs.is_done()).contains(&false) {
+            let is_done = !self.team.scale.all(self.bfs.is_done()).contains(&false);
+            if let Some(reason) = self.bars_shortcut(is_done) {
+                return (Verdict::Incomplete { reason: reason.to_owned() }, HashSet::new());
+            } else if self.learns_futures(is_done) && is_done {
+                suspects = self.begin(options);
+                continue;
+            } else if is_done {
                 self.exhausted = !by_fingerprint && !self.gives_up;
                 return (self.in_the_end(by_fingerprint), HashSet::new());
             }
@@ -219,20 +246,52 @@ impl Search<'_> {
 
     /// Begins with the initial states, or begins again. Returns their records.
     fn begin(&mut self, options: CheckOptions) -> Vec<Vec<u8>> {
+        self.has_learnt = false;
         for worker in &mut self.workers {
             worker.represented = (0, 0);
-            if let Some(dead) = &mut worker.records.dead {
+            if let Some(dead) = &mut worker.next.records.dead {
                 *dead = Dead::new(self.shared, self.proof.refuted.clone());
             }
         }
-        let records = &mut self.workers[0].records;
+        let records = &mut self.workers[0].next.records;
         let starts: Vec<_> = self.starts.iter().map(|it| records.of(it)).collect();
         self.proof.has_dropped = records.dead.as_ref().is_some_and(|it| !it.claims.is_empty());
         let starts = self.team.own(starts);
-        let keeping = self.team.scale.keeping(self.shared.parts(), self.shared.order);
+        let keeping = self.team.scale.keeping(&self.shared.form);
         self.bfs.begin(options, keeping, starts.iter().cloned());
         self.commit_counts();
         starts
+    }
+
+    /// Why the shortcut proves nothing in this world, if the search has shown that.
+    fn bars_shortcut(&self, is_done: bool) -> Option<&'static str> {
+        let (shared, instance) = (self.shared, &self.shared.instance);
+        shared.reductions.shortcut?;
+        let needs_ends = if shared.reductions.persists() {
+            judges_rest(instance)
+        } else {
+            instance.wants_answers()
+        };
+        if shared.sends_again() {
+            Some("a node sends something again and again")
+        } else {
+            (is_done && needs_ends && self.may_cycle(false))
+                .then_some("it matters where runs end, and some may never end")
+        }
+    }
+
+    /// Tells the persistent sets of the local steps that are new, at the end or if they are many.
+    /// Returns whether this search has relied on less than is known.
+    fn learns_futures(&mut self, is_done: bool) -> bool {
+        let learnt = Vec::from_iter(self.workers.iter().map(|worker| &worker.steps.learnt));
+        let renewed = || self.futures.renewed(self.shared, &learnt, is_done);
+        if let Some(futures) = self.shared.reductions.persists().then(renewed).flatten() {
+            (self.futures, self.has_learnt) = (Arc::new(futures), true);
+            for worker in &mut self.workers {
+                worker.persistent = Some(Persistent::new(&self.futures));
+            }
+        }
+        self.has_learnt
     }
 
     /// Whether all messages that were dropped so far are dead, by all local steps so far.
@@ -241,12 +300,12 @@ impl Search<'_> {
             for step in worker.steps.learnt.moves.drain(..) {
                 self.proof.add_step(self.shared, step);
             }
-            for claim in worker.records.dead.iter_mut().flat_map(|it| it.claims.drain(..)) {
+            for claim in worker.next.records.dead.iter_mut().flat_map(|it| it.claims.drain(..)) {
                 self.proof.add_claim(self.shared, claim);
             }
         }
         let transitions = self.team.scale.all(self.bfs.counts().transitions).into_iter().sum();
-        self.proof.holds(&mut self.workers[0].records.names, transitions)
+        self.proof.holds(&mut self.workers[0].next.records.names, transitions)
     }
 
     /// The states in which no time can pass any more, of the first level that has one. The search
@@ -271,20 +330,16 @@ impl Search<'_> {
 
     /// The states of a level in which no time can pass any more. `left` says how many are asked.
     fn standing_at(&mut self, level: usize, left: &mut usize) -> HashSet<Vec<u8>> {
-        let parts = self.shared.parts();
-        let (mut vector, mut still) = (StateVector::default(), HashSet::new());
-        for records in self.bfs.level(level) {
-            let mut begin = 0;
-            while begin < records.len() && *left > 0 {
-                let end = begin + vector.read(parts, self.shared.order, &records[begin..]);
-                let time =
-                    self.shared.property_checker.time(&self.shared.world_of(&records[begin..end]));
-                if time == Time::StandsStill {
-                    still.insert(records[begin..end].to_vec());
-                }
-                let cost = if time == Time::Undecided { UNDECIDED } else { 1 };
-                (begin, *left) = (end, left.saturating_sub(cost));
+        let (shared, mut still) = (self.shared, HashSet::new());
+        for record in self.bfs.level(level).iter().flat_map(|records| shared.form.each(records)) {
+            if *left == 0 {
+                break;
             }
+            let time = shared.property_checker.time(&shared.world_of(record));
+            if time == Time::StandsStill {
+                still.insert(record.to_vec());
+            }
+            *left = left.saturating_sub(if time == Time::Undecided { UNDECIDED } else { 1 });
         }
         self.team.union(still)
     }
@@ -300,11 +355,16 @@ impl Search<'_> {
         if self.team.scale.failure().is_some() {
             return;
         }
+        let before = self.represented;
         (self.counts, self.represented) = (Counts::default(), (0, self.starts.len()));
         for (counts, (states, transitions), ..) in &all {
             self.counts.states += counts.states;
             self.counts.transitions += counts.transitions;
             self.represented = (self.represented.0 + states, self.represented.1 + transitions);
+        }
+        if !self.bfs.is_whole() {
+            // How far the last level has come depends on the threads.
+            self.represented = before;
         }
         let any = |n: usize| all.iter().any(|it| it.2[n]);
         (self.drops_resends, self.gives_up) = (any(0), any(2));
@@ -357,6 +417,9 @@ impl Search<'_> {
         goals: (usize, HashSet<Vec<u8>>),
         violation: impl Fn(&World) -> Option<Violation>,
     ) -> (Verdict, Vec<Action>, Option<usize>) {
+        if self.shared.reductions.shortcut.is_some() {
+            return incomplete(NO_PROOF.to_owned());
+        }
         let trace = self.shortest(goals);
         let end = trace.as_ref().and_then(|trace| self.shared.space.end_of(trace));
         match (end.as_ref().and_then(violation), trace) {
@@ -375,7 +438,7 @@ impl Search<'_> {
 
     /// The first of the shortest paths to one of these states of one level.
     fn shortest(&mut self, goals: (usize, HashSet<Vec<u8>>)) -> Option<Vec<Action>> {
-        let (space, mut records) = (&self.shared.space, self.workers[0].records.twin());
+        let (space, mut records) = (&self.shared.space, self.workers[0].next.records.twin());
         let steps = |world: Option<&World>| -> Vec<_> {
             match world {
                 Some(world) => space.steps(world).collect(),
@@ -407,7 +470,12 @@ impl Search<'_> {
                 return (Verdict::Incomplete { reason }, Vec::new(), None);
             }
         };
-        let lasso = if has_liveness { lasso::broken(self.shared, &graph) } else { Ok(None) };
+        let lasso = match self.shared.reductions.shortcut {
+            _ if !has_liveness => Ok(None),
+            None => lasso::broken(self.shared, &graph),
+            Some(_) if lasso::has_trap(self.shared, &graph) => Err(NO_PROOF.to_owned()),
+            Some(_) => Ok(None),
+        };
         match lasso {
             Ok(None) => (),
             Ok(Some(Lasso { violation, trace, cycle })) => {
@@ -466,6 +534,6 @@ impl Search<'_> {
         let interner = self.shared.interner();
         let is_known =
             self.shared.reductions.renamings.is_empty() && !self.shared.space.has_batches();
-        !is_known || cycles::are_possible(steps, &interner, time_passes)
+        !is_known || cycles::steps_in(steps, &interner, time_passes).next().is_some()
     }
 }

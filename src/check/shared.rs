@@ -3,18 +3,19 @@
 use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use crate::process;
 use crate::protocol::NodeId;
 use crate::world::verify::PropertyChecker;
-use crate::world::{ActionKind, Instance, Links, Part, World};
+use crate::world::{ActionKind, Instance, Kind, Links, Part, World};
 
 use super::CheckOptions;
 use super::interner::Interner;
 use super::reduce::Reductions;
+use super::sites::SiteTable;
 use super::space::{Space, standing};
-use super::vector::{Order, StateVector};
+use super::vector::{Form, Order, StateVector};
 
 /// An edge of the graph has a bit for so many marks.
 pub const MARKS_MAX: usize = 16;
@@ -31,7 +32,10 @@ pub struct Shared {
     /// Decides whether a suspect violates a property.
     pub property_checker: PropertyChecker,
     interner: RwLock<Interner>,
-    /// The order of messages in vectors.
+    /// The sites of each node.
+    sites: Vec<Mutex<SiteTable>>,
+    pub form: Form,
+    /// The order of the messages in an inbox.
     pub order: Order,
     /// Whether a node was met that may send something again and again without any other change.
     /// Nearly all of what is done for such messages is left out until then.
@@ -60,6 +64,8 @@ impl Shared {
             reductions: Reductions::new(instance, reduce, fingerprints, injected_bug),
             property_checker: PropertyChecker::new(instance),
             interner: RwLock::new(Interner::new(instance, order)),
+            sites: NodeId::all(instance.nodes()).map(|_| Mutex::default()).collect(),
+            form: Form::of(instance),
             order,
             sends_again: AtomicBool::new(false),
             liveness: marks.collect::<BTreeSet<_>>().into_iter().collect(),
@@ -94,11 +100,39 @@ impl Shared {
         Part::FIXED + usize::from(self.instance.nodes())
     }
 
+    /// Whether a property is about each two nodes.
+    pub fn has_pairs(&self) -> bool {
+        self.instance.properties.iter().any(|it| it.kind == Kind::EachPair)
+    }
+
+    /// Whether it matters which local steps may be in a cycle.
+    pub fn asks_for_cycles(&self) -> bool {
+        self.instance.wants_answers() || self.instance.timed() || self.reductions.persists()
+    }
+
+    /// The sites of a node.
+    #[inline]
+    pub fn sites(&self, node: usize) -> MutexGuard<'_, SiteTable> {
+        self.sites[node].lock().expect("no thread panics with sites")
+    }
+
+    /// The state of a record, and its messages in flight.
+    pub fn read(&self, record: &[u8]) -> (StateVector, Vec<u32>) {
+        let (mut state, mut flights) = (self.form.vector(), Vec::new());
+        self.form.read(record, &mut state);
+        for (node, name) in state.sites.iter().enumerate() {
+            let table = self.sites(node);
+            let site = table.sites.get(*name);
+            state.parts[Part::FIXED + node] = site.contents;
+            flights.extend(site.inbox);
+        }
+        (state, flights)
+    }
+
     /// The world of a record.
     pub fn world_of(&self, record: &[u8]) -> World {
-        let mut vector = StateVector::default();
-        vector.read(self.parts(), self.order, record);
-        self.interner().world_of(&vector.parts, &vector.flights)
+        let (state, flights) = self.read(record);
+        self.interner().world_of(&state.parts, &flights)
     }
 
     /// Notes whether a node may send something again, before another thread meets this node.
@@ -115,9 +149,9 @@ impl Shared {
         self.sends_again.load(Ordering::Relaxed)
     }
 
-    /// Whether the limit on memory is reached.
-    pub fn is_out_of_memory(&self) -> bool {
-        if let Err(limit) = process::within_budget(self.bytes_max, 0) {
+    /// Whether the limit on memory is reached, or would be with so many more bytes.
+    pub fn is_out_of_memory(&self, more: u64) -> bool {
+        if let Err(limit) = process::within_budget(self.bytes_max, more) {
             self.out_of_memory.get_or_init(|| limit);
         }
         self.out_of_memory.get().is_some()

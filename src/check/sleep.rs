@@ -17,10 +17,6 @@
 //! paths of equal length lead to a state, its sleep set is the intersection of theirs, and shorter
 //! paths come first.
 //!
-//! Persistent (or ample) sets would save states too. They need to know which nodes may ever send
-//! something to a node before it acts. In worlds where every node talks to every other, and where
-//! histories and monitors are part of the state, this is rarely known.
-//!
 //! Either all steps of an actor sleep or none. The passing of time, partitions and link faults
 //! never sleep. With symmetry reduction the argument is the same: the actors are those of the
 //! representative from which a step is taken, and are renamed together with its successor.
@@ -75,12 +71,12 @@ impl Sleep {
     }
 
     /// Starts with a new state. A node's steps depend at least on the node, and a client's on the
-    /// calls. `receiver` gives that of the message at a place.
+    /// calls. `receiver` gives that of a message.
     pub fn begin(
         &mut self,
         cache: &TransitionCache,
         all: &[Enabled],
-        receiver: impl Fn(usize) -> u8,
+        receiver: impl Fn(u32) -> u8,
     ) {
         self.asked.clear();
         self.reads.fill(1 << Part::Calls.index());
@@ -91,7 +87,7 @@ impl Sleep {
         for &enabled in all {
             let Enabled { topic, span, base } = enabled;
             let inbox = match topic {
-                Topic::Arrival(n) | Topic::Link(n) => Some(receiver(n)),
+                Topic::Arrival(n) | Topic::Link(n) => Some(receiver(n as u32)),
                 _ => None,
             };
             // The read set is that of this result alone: what the cache has learnt from other
@@ -99,7 +95,7 @@ impl Sleep {
             let (actor, reads) = (self.actor_of(topic, inbox), 1 << base.index() | span.reads);
             if let Some(all) = self.reads.get_mut(actor as usize) {
                 *all |= reads;
-                let steps = cache.steps(span).map(|at| cache.step(at));
+                let steps = cache.steps(span);
                 self.writes[actor as usize] |= steps.fold(0, |writes, step| writes | changed(step));
             }
             self.asked.push(Deferred { enabled, actor, reads, inbox });

@@ -1,7 +1,7 @@
 //! The store of all states. Each state is a short string of bytes, its record, and stored whole.
 //!
-//! The store consists of shards. With one thread there is one shard: states are then expanded in
-//! the order in which they were found, which keeps similar states close in the processor's cache. A
+//! The store consists of shards. With few threads there is one: states are then expanded in the
+//! order in which they were found, which keeps similar states close in the processor's cache. A
 //! shard has the string of all its records, in the order in which they came, and a hash table of
 //! where they begin. A record determines its own end, so nothing else is stored. Each slot of the
 //! table also has 28 bits of the record's hash, to avoid most comparisons. Only a full comparison
@@ -23,20 +23,25 @@ use crate::process::bytes_to_double;
 
 use super::collapse::Collapsed;
 use super::sleep::SleepSet;
+use super::slots::Slots;
 use super::spill::Spilled;
-use super::vector::Order;
+use super::vector::{Form, SHORT};
 
-/// With several threads, the number of shards for each: enough that threads seldom wait.
-const SHARDS: usize = 4;
+/// So many threads have one shard. A thread needs it for a fifth of its time, and each further
+/// shard mixes up the order of states.
+const THREADS: usize = 2;
 
 /// The number of shards that may go to disk. One level of one of them has to fit into memory.
 const SPILLED: usize = 64;
 
 /// How many records of a shard are expanded in a row, before the next shard.
-pub const BLOCK: usize = 64;
+const BLOCK: usize = 64;
 
 /// How many new states are added to a shard at once.
-const BATCH: usize = 128;
+const BATCH: usize = 256;
+
+/// How many may wait for a shard that another thread has.
+const WAITING: usize = 1 << 16;
 
 /// The size in bytes from which a batch is full even if it has fewer states, and after which the
 /// limits are checked.
@@ -59,8 +64,20 @@ pub enum Keeping {
     Whole,
     /// The same, until the memory is short; then in this folder.
     Spilling(PathBuf),
-    /// As numbers of pieces, for records of so many parts.
-    Collapsed(usize, Order),
+    /// Packed, for records of this form.
+    Collapsed(Form),
+}
+
+/// When states were found: by which worker, and after how many batches of all workers.
+pub type Turn = (usize, usize);
+
+/// The first state of a block.
+pub struct Start {
+    /// Where its record begins.
+    pub begin: usize,
+    /// How many states of its level and shard come before it.
+    pub state: usize,
+    pub turn: Turn,
 }
 
 /// One part of the states.
@@ -69,15 +86,17 @@ pub struct Shard {
     by_fingerprint: bool,
     /// 0 for an empty slot. Otherwise the lowest bits of the hash, followed by the start of the
     /// record plus one; or the fingerprint.
-    slots: Vec<u64>,
+    slots: Slots,
     /// How many bytes of records were discarded.
     gone: usize,
     records: Vec<u8>,
     states: usize,
     /// The number of states in the next level.
     fresh: usize,
-    /// Where each block of the next level begins.
-    blocks: Vec<usize>,
+    /// The blocks of the next level, the room in the last of them, and the turn of the last batch.
+    blocks: Vec<Start>,
+    room: usize,
+    turn: Turn,
     /// For each state of the next level, where its record begins, and its sleep set.
     asleep: Vec<(usize, SleepSet)>,
     /// All its records, once they are on disk; and why that has failed.
@@ -109,14 +128,13 @@ impl Store {
         let folder = match keeping {
             Keeping::Whole => None,
             Keeping::Spilling(folder) => Some(folder),
-            Keeping::Collapsed(parts, order) => {
-                // Each of several shards would have almost all pieces.
-                let collapsed = Some(Box::new(Collapsed::new(parts, order)));
+            Keeping::Collapsed(form) => {
+                let collapsed = Some(Box::new(Collapsed::new(form)));
                 let shards = vec![Mutex::new(Shard { collapsed, ..Shard::default() })];
                 return Store { shards, folder: None };
             }
         };
-        let shards = if threads > 1 { (SHARDS * threads).next_power_of_two() } else { 1 };
+        let shards = (threads / THREADS).next_power_of_two();
         let shards = if folder.is_some() { shards.max(SPILLED) } else { shards };
         let shard = || Mutex::new(Shard { by_fingerprint, ..Shard::default() });
         Store { shards: std::iter::repeat_with(shard).take(shards).collect(), folder }
@@ -125,7 +143,7 @@ impl Store {
     /// Moves the shards to disk, if it has a folder, and their memory is not there once more.
     pub fn spill_if(&self, is_short: impl FnOnce(u64) -> bool) {
         let Some(folder) = &self.folder else { return };
-        let bytes = |shard: &Shard| 8 * shard.slots.len() + shard.records.capacity();
+        let bytes = |shard: &Shard| 8 * shard.slots.count() + shard.records.capacity();
         let bytes: usize = (0..self.shards()).map(|n| bytes(&self.shard(n))).sum();
         if bytes > 0 && is_short(bytes as u64) {
             (0..self.shards()).for_each(|n| self.shard(n).spill(folder));
@@ -179,6 +197,11 @@ impl Store {
         self.shards[n].lock().expect("no thread panics with a shard")
     }
 
+    /// The same, unless another thread has it.
+    pub fn free_shard(&self, n: usize) -> Option<MutexGuard<'_, Shard>> {
+        self.shards[n].try_lock().ok()
+    }
+
     /// The number of states.
     pub fn states(&self) -> usize {
         (0..self.shards()).map(|n| self.shard(n).states).sum()
@@ -220,14 +243,13 @@ impl Shard {
         if self.spilled.is_some() || self.failure.get().is_some() {
             return;
         }
-        let mut begins =
-            Vec::from_iter(self.slots.iter().filter(|it| **it != 0).map(|it| begin_of(*it)));
+        let mut begins = Vec::from_iter(self.slots.used().map(begin_of));
         begins.sort_unstable();
         begins.push(self.records.len());
         let records = begins.windows(2).map(|two| &self.records[two[0]..two[1]]);
         self.spilled = self.or_fail(Spilled::new(folder, records));
         if self.spilled.is_some() {
-            (self.gone, self.records, self.slots) = (self.end(), Vec::new(), Vec::new());
+            (self.gone, self.records, self.slots) = (self.end(), Vec::new(), Slots::default());
         }
     }
 
@@ -258,7 +280,7 @@ impl Shard {
         if let Some(collapsed) = &self.collapsed {
             return collapsed.bytes_ahead();
         }
-        let slots = bytes_to_double::<u64>(self.states / 4 * 5, self.slots.len());
+        let slots = bytes_to_double::<u64>(self.states / 4 * 5, self.slots.count());
         slots.max(bytes_to_double::<u8>(self.records.len() + HEAVY, self.records.capacity()))
     }
 
@@ -267,7 +289,10 @@ impl Shard {
     }
 
     /// Adds the records that are new, and empties the batch.
-    pub fn take(&mut self, batch: &mut Batch) {
+    pub fn take(&mut self, batch: &mut Batch, turn: Turn) {
+        if std::mem::replace(&mut self.turn, turn).0 != turn.0 {
+            self.room = 0;
+        }
         if let Some(spilled) = &mut self.spilled {
             let taken = batch.each().try_for_each(|record| spilled.take(record));
             self.or_fail(taken);
@@ -276,17 +301,23 @@ impl Shard {
             (0..collapsed.take(batch.each())).for_each(|_| self.count(1));
             return batch.clear();
         }
-        let mut from = 0;
-        self.look_ahead(batch);
-        for (n, (hash, to)) in batch.heads.drain(..).enumerate() {
-            let place = self.insert(hash, &batch.records[from..to as usize]);
-            if let (Some(place), Some(asleep)) = (place, batch.asleep.get(n)) {
-                self.note_asleep(place, *asleep);
-            }
-            from = to as usize;
+        while (self.states + batch.heads.len()) * 5 >= self.slots.count() * 4 {
+            self.grow();
         }
-        batch.records.clear();
-        batch.asleep.clear();
+        self.look_ahead(batch);
+        let (mut table, mut from) = (std::mem::take(&mut self.slots), 0);
+        let slots = table.all_mut();
+        for (n, &(hash, to)) in batch.heads.iter().enumerate() {
+            let record = &batch.records[std::mem::replace(&mut from, to as usize)..to as usize];
+            if self.by_fingerprint {
+                self.insert_fingerprint(slots, hash.max(1), record);
+                continue;
+            }
+            let place = self.insert(slots, hash, record);
+            batch.asleep.get(n).into_iter().for_each(|asleep| self.note_asleep(place, *asleep));
+        }
+        self.slots = table;
+        batch.clear();
     }
 
     /// Updates the sleep set of a state in the next level: the intersection over all paths to it.
@@ -300,34 +331,39 @@ impl Shard {
 
     /// The bounds of the next level's states, after every so many blocks.
     pub fn newest(&self, blocks: usize) -> Vec<usize> {
-        self.blocks.iter().step_by(blocks).copied().chain([self.end()]).collect()
+        self.blocks.iter().step_by(blocks).map(|it| it.begin).chain([self.end()]).collect()
     }
 
-    /// Starts the next level. Returns where each of its blocks begins, and the sleep sets of its
+    /// Starts the next level. Returns the starts of its blocks, and the sleep sets of its
     /// states, with partial-order reduction.
-    pub fn take_level(&mut self) -> (Vec<usize>, Vec<SleepSet>) {
-        self.fresh = 0;
+    pub fn take_level(&mut self) -> (Vec<Start>, Vec<SleepSet>) {
+        (self.fresh, self.room) = (0, 0);
         let asleep = std::mem::take(&mut self.asleep).into_iter().map(|(_, asleep)| asleep);
         (std::mem::take(&mut self.blocks), asleep.collect())
     }
 
+    #[inline(always)]
     fn keep(&mut self, record: &[u8]) {
-        if self.fresh.is_multiple_of(BLOCK) {
-            self.blocks.push(self.end());
+        if self.room == 0 {
+            self.blocks.push(Start { begin: self.end(), state: self.fresh, turn: self.turn });
+            self.room = BLOCK;
         }
+        self.room -= 1;
         self.fresh += 1;
         self.states += 1;
-        self.records.extend_from_slice(record);
+        append(&mut self.records, record);
     }
 
     /// Reads all memory that the batch needs at once, so that cache misses overlap.
     fn look_ahead(&self, batch: &Batch) {
-        let Some(mask) = self.slots.len().checked_sub(1) else { return };
-        let slot = |hash: u64, ahead: usize| self.slots[((hash & TAG) as usize + ahead) & mask];
+        let slots = self.slots.all();
+        let slot = |hash: u64, ahead: usize| {
+            u64::from_ne_bytes(slots[((hash & TAG) as usize + ahead) & (slots.len() - 1)])
+        };
         let hashes = || batch.heads.iter().map(|(hash, _)| *hash);
         // A search for a slot often goes on into the next line of the cache.
         black_box(hashes().fold(0, |all, hash| all ^ slot(hash, 0) ^ slot(hash, 7)));
-        if !self.by_fingerprint {
+        if !self.by_fingerprint && self.states > 0 {
             let record = |hash: u64| {
                 let slot = slot(hash, 0);
                 // Without a branch, so that the reads don't wait for each other.
@@ -339,37 +375,32 @@ impl Shard {
     }
 
     /// Adds a state that is stored whole. Returns where its record begins, and whether it is new.
-    fn insert(&mut self, hash: u64, record: &[u8]) -> Option<(usize, bool)> {
-        if self.states * 5 >= self.slots.len() * 4 {
-            self.grow();
-        }
-        if self.by_fingerprint {
-            self.insert_fingerprint(hash.max(1), record);
-            return None;
-        }
-        let (place, found) = self.look_up(hash, record);
+    #[inline(always)]
+    fn insert(&mut self, slots: &mut [[u8; 8]], hash: u64, record: &[u8]) -> (usize, bool) {
+        let (place, found) = self.look_up(slots, hash, record);
         if let Some(begin) = found {
-            return Some((begin, false));
+            return (begin, false);
         }
         let begin = self.records.len();
         assert!(begin < (1 << BEGIN) - 1, "nothing is added to a full shard");
-        self.slots[place] = hash << BEGIN | (begin as u64 + 1);
+        slots[place] = (hash << BEGIN | (begin as u64 + 1)).to_ne_bytes();
         self.keep(record);
-        Some((begin, true))
+        (begin, true)
     }
 
     /// The slot of a record, or the empty slot for it; and where the record begins, if it is
     /// stored.
-    fn look_up(&self, hash: u64, record: &[u8]) -> (usize, Option<usize>) {
-        let (tag, mask) = (hash & TAG, self.slots.len() - 1);
+    #[inline(always)]
+    fn look_up(&self, slots: &[[u8; 8]], hash: u64, record: &[u8]) -> (usize, Option<usize>) {
+        let (tag, mask) = (hash & TAG, slots.len() - 1);
         let mut place = tag as usize & mask;
         loop {
-            let slot = self.slots[place];
+            let slot = u64::from_ne_bytes(slots[place]);
             if slot == 0 {
                 return (place, None);
             }
             let begin = begin_of(slot);
-            if slot >> BEGIN == tag && self.records[begin..].starts_with(record) {
+            if slot >> BEGIN == tag && starts_with(&self.records[begin..], record) {
                 return (place, Some(begin));
             }
             place = (place + 1) & mask;
@@ -378,46 +409,48 @@ impl Shard {
 
     /// Where the record of a state begins, if it is stored whole.
     pub fn find(&self, hash: u64, record: &[u8]) -> Option<usize> {
-        if self.slots.is_empty() { None } else { self.look_up(hash, record).1 }
+        if self.slots.count() == 0 { None } else { self.look_up(self.slots.all(), hash, record).1 }
     }
 
-    fn insert_fingerprint(&mut self, hash: u64, record: &[u8]) {
-        let mask = self.slots.len() - 1;
+    fn insert_fingerprint(&mut self, slots: &mut [[u8; 8]], hash: u64, record: &[u8]) {
+        let mask = slots.len() - 1;
         let mut place = hash as usize & mask;
-        while self.slots[place] != 0 {
-            if self.slots[place] == hash {
+        while slots[place] != [0; 8] {
+            if slots[place] == hash.to_ne_bytes() {
                 return;
             }
             place = (place + 1) & mask;
         }
-        self.slots[place] = hash;
+        slots[place] = hash.to_ne_bytes();
         self.keep(record);
     }
 
+    #[cold]
     fn grow(&mut self) {
-        let size = (self.slots.len() * 2).max(16);
-        let old = std::mem::replace(&mut self.slots, vec![0; size]);
-        for slot in old.into_iter().filter(|slot| *slot != 0) {
+        let size = (self.slots.count() * 2).max(16);
+        let old = std::mem::replace(&mut self.slots, Slots::new(size));
+        let slots = self.slots.all_mut();
+        for slot in old.used() {
             let hash = if self.by_fingerprint { slot } else { slot >> BEGIN };
             let mut place = hash as usize & (size - 1);
-            while self.slots[place] != 0 {
+            while slots[place] != [0; 8] {
                 place = (place + 1) & (size - 1);
             }
-            self.slots[place] = slot;
+            slots[place] = slot.to_ne_bytes();
         }
     }
 }
 
 impl Batch {
     /// Adds a record.
+    #[inline(always)]
     pub fn push(&mut self, hash: u64, record: &[u8]) {
-        self.records.extend_from_slice(record);
+        append(&mut self.records, record);
         self.heads.push((hash, self.records.len() as u32));
     }
 
-    /// Adds a record and the sleep set of its state.
-    pub fn push_asleep(&mut self, hash: u64, record: &[u8], asleep: SleepSet) {
-        self.push(hash, record);
+    /// Adds the sleep set of the last state.
+    pub fn push_asleep(&mut self, asleep: SleepSet) {
         self.asleep.push(asleep);
     }
 
@@ -427,11 +460,18 @@ impl Batch {
     }
 
     /// Whether the batch should be added to its shard.
+    #[inline]
     pub fn is_full(&self) -> bool {
-        self.heads.len() >= BATCH || self.bytes() >= HEAVY
+        self.heads.len().is_multiple_of(BATCH) || self.bytes() >= HEAVY
+    }
+
+    /// Whether it may grow some more.
+    pub fn can_wait(&self) -> bool {
+        self.heads.len() < WAITING && self.bytes() < HEAVY
     }
 
     /// The size of its records.
+    #[inline]
     pub fn bytes(&self) -> usize {
         self.records.len()
     }
@@ -446,6 +486,28 @@ impl Batch {
     /// Whether the batch is empty.
     pub fn is_empty(&self) -> bool {
         self.heads.is_empty()
+    }
+}
+
+/// Most records are short, and are copied without a call.
+#[inline(always)]
+fn append(records: &mut Vec<u8>, record: &[u8]) {
+    match <&[u8; SHORT]>::try_from(record) {
+        Ok(short) => records.extend_from_slice(short),
+        Err(_) => append_any(records, record),
+    }
+}
+
+#[inline(never)]
+fn append_any(records: &mut Vec<u8>, record: &[u8]) {
+    records.extend_from_slice(record);
+}
+
+#[inline(always)]
+fn starts_with(records: &[u8], record: &[u8]) -> bool {
+    match <&[u8; SHORT]>::try_from(record) {
+        Ok(short) => records.first_chunk() == Some(short),
+        Err(_) => records.starts_with(record),
     }
 }
 
@@ -475,12 +537,12 @@ mod tests {
         let mut begin = 0;
         for level in [0..100, 100..101, 101..101 + 2 * BLOCK as u64] {
             let states = (level.end - level.start) as usize;
-            for from in level.clone().step_by(BATCH / 2) {
-                shard.take(&mut batch_of(from..(from + BATCH as u64 / 2).min(level.end)));
+            for from in level.clone().step_by(50) {
+                shard.take(&mut batch_of(from..(from + 50).min(level.end)), (0, 0));
             }
-            shard.take(&mut batch_of(0..BATCH as u64 / 2));
+            shard.take(&mut batch_of(0..50), (0, 0));
             let blocks: Vec<_> = (0..states).step_by(BLOCK).map(|n| begin + 3 * n).collect();
-            assert_eq!(shard.take_level().0, blocks);
+            assert_eq!(Vec::from_iter(shard.take_level().0.iter().map(|it| it.begin)), blocks);
             let first = shard.records(begin, begin + 3);
             assert_eq!(*first, [level.start as u8, (level.start >> 8) as u8, 7]);
             begin = shard.end();

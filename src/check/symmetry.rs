@@ -29,8 +29,10 @@ use crate::world::{
 };
 
 use super::cache::recall;
+use super::names::Names;
 use super::reduce::InjectedBug;
 use super::shared::Shared;
+use super::sites::Site;
 use super::sleep::SleepSet;
 use super::space::prompt;
 use super::vector::{Order, StateVector};
@@ -42,57 +44,41 @@ struct Image {
     name: u32,
 }
 
-/// The image of a state under a renaming.
-#[derive(Default)]
-struct Images {
-    parts: Vec<Image>,
-    flights: Vec<Image>,
-}
-
-/// Computes the least images of states. The images of parts are cached. Each thread has its own.
+/// Computes the least images of states. The images of parts and sites are cached. Each thread has
+/// its own.
 pub struct Orbits {
-    injected_bug: InjectedBug,
-    /// For each renaming, starting with the identity: the images by part and name.
+    /// For each renaming, starting with the identity: the images of the common parts and then of
+    /// the sites, by name.
     parts: Vec<Vec<Vec<Option<Image>>>>,
-    /// For each renaming: the images by name.
-    flights: Vec<Vec<Option<Image>>>,
-    /// The least image of the last state.
+    /// For each renaming: the images of the contents of each node, and last of the messages.
+    pieces: Vec<Vec<Vec<Option<Image>>>>,
+    /// The least image of the last state. It lacks the contents of its nodes.
     pub representative: StateVector,
-    tried: Images,
-    least: Images,
+    tried: Vec<Image>,
+    least: Vec<Image>,
 }
 
 impl Orbits {
     /// Starts with an empty cache; `None` if nothing is interchangeable.
     pub fn new(shared: &Shared) -> Option<Self> {
-        if shared.reductions.renamings.is_empty() {
-            return None;
-        }
         let renamings = shared.reductions.renamings.len() + 1;
-        let parts = shared.parts();
-        Some(Orbits {
-            injected_bug: shared.reductions.injected_bug,
-            parts: vec![vec![Vec::new(); parts]; renamings],
-            flights: vec![Vec::new(); renamings],
-            representative: StateVector::default(),
-            tried: Images::default(),
-            least: Images::default(),
+        let images = vec![Image { digest: 0, name: 0 }; shared.parts()];
+        (renamings > 1).then(|| Orbits {
+            parts: vec![vec![Vec::new(); shared.parts()]; renamings],
+            pieces: vec![vec![Vec::new(); shared.form.nodes + 1]; renamings],
+            representative: shared.form.vector(),
+            tried: images.clone(),
+            least: images,
         })
     }
 
     /// Finds the representative of a state. Returns the size of the orbit, and the index of the
     /// renaming that leads there.
-    pub fn find(&mut self, shared: &Shared, state: &StateVector) -> (usize, usize) {
+    pub fn find(&mut self, names: &mut Names<'_>, state: &StateVector) -> (usize, usize) {
         let (mut equal, mut by) = (0, 0);
         for n in 0..self.parts.len() {
-            self.rename_parts(shared, state, n);
-            let parts =
-                if n == 0 { Ordering::Less } else { self.tried.parts.cmp(&self.least.parts) };
-            if parts == Ordering::Greater {
-                continue;
-            }
-            self.rename_flights(shared, state, n);
-            match parts.then_with(|| self.compare_flights()) {
+            self.rename(names, state, n);
+            match if n == 0 { Ordering::Less } else { self.compare(names.shared) } {
                 Ordering::Less => (equal, by) = (1, n),
                 Ordering::Equal => {
                     equal += 1;
@@ -102,47 +88,62 @@ impl Orbits {
             }
             std::mem::swap(&mut self.tried, &mut self.least);
         }
-        let StateVector { parts, flights } = &mut self.representative;
-        for (names, images) in [(parts, &self.least.parts), (flights, &self.least.flights)] {
-            names.clear();
-            names.extend(images.iter().map(|image| image.name));
-        }
-        if shared.order == Order::ByName {
-            self.representative.flights.sort_unstable();
-        }
+        let StateVector { parts, sites } = &mut self.representative;
+        let slots = parts[..Part::FIXED].iter_mut().chain(sites);
+        slots.zip(&self.least).for_each(|(name, image)| *name = image.name);
         (self.parts.len() / equal, by)
     }
 
-    fn compare_flights(&self) -> Ordering {
-        match self.injected_bug {
-            InjectedBug::RoughImage => Ordering::Greater,
-            _ => self.tried.flights.cmp(&self.least.flights),
+    fn compare(&self, shared: &Shared) -> Ordering {
+        if shared.reductions.injected_bug != InjectedBug::RoughImage {
+            return self.tried.cmp(&self.least);
         }
+        let [tried, least] = [&self.tried, &self.least].map(|it| it.iter().map(|it| it.digest));
+        tried.cmp(least).then(Ordering::Greater)
     }
 
-    fn rename_parts(&mut self, shared: &Shared, state: &StateVector, n: usize) {
-        let by = shared.renaming(n);
-        self.tried.parts.resize(state.parts.len(), Image { digest: 0, name: 0 });
-        for part in Part::all(shared.instance.nodes()) {
-            let name = state.parts[part.index()];
-            let known = &mut self.parts[n][part.index()];
-            let image = recall(known, name, || shared.image_of_part(part, name, by));
-            let target = by.map_or(part, |by| by.part(part));
-            self.tried.parts[target.index()] = image;
+    fn rename(&mut self, names: &mut Names<'_>, state: &StateVector, n: usize) {
+        let (shared, by) = (names.shared, names.shared.renaming(n));
+        let slots = state.parts[..Part::FIXED].iter().chain(&state.sites);
+        for (part, name) in Part::all(shared.instance.nodes()).zip(slots) {
+            let find = || match part {
+                Part::Node(node) => image_of_site(names, &mut self.pieces[n], (node, *name), by),
+                _ => shared.image_of_part(part, *name, by),
+            };
+            let image = recall(&mut self.parts[n][part.index()], *name, find);
+            self.tried[by.map_or(part, |by| by.part(part)).index()] = image;
         }
     }
+}
 
-    fn rename_flights(&mut self, shared: &Shared, state: &StateVector, n: usize) {
-        let by = shared.renaming(n);
-        self.tried.flights.clear();
-        for name in &state.flights {
-            let image = recall(&mut self.flights[n], *name, || shared.image_of_flight(*name, by));
-            self.tried.flights.push(image);
-        }
-        match shared.order {
-            Order::ByName => self.tried.flights.sort_unstable(),
-            Order::AsInTheWorld => shared.put_in_order(&mut self.tried.flights),
-        }
+/// The image of a site. `pieces` has those of contents and messages.
+#[cold]
+fn image_of_site(
+    names: &mut Names<'_>,
+    pieces: &mut [Vec<Option<Image>>],
+    (node, site): (NodeId, u32),
+    by: Option<&Renaming>,
+) -> Image {
+    let (shared, Site { contents, inbox }) = (names.shared, names.site(node.index(), site));
+    let find = || shared.image_of_part(Part::Node(node), contents, by);
+    let contents = recall(&mut pieces[node.index()], contents, find);
+    let flights = &mut pieces[shared.form.nodes];
+    let image = |name: &u32| recall(flights, *name, || shared.image_of_flight(*name, by));
+    let mut images = Vec::from_iter(inbox.iter().map(image));
+    match shared.order {
+        Order::ByName => images.sort_unstable(),
+        Order::AsInTheWorld => shared.put_in_order(&mut images),
+    }
+    let (digests, mut inbox): (Vec<u64>, Vec<u32>) =
+        images.iter().map(|image| (image.digest, image.name)).unzip();
+    if shared.order == Order::ByName {
+        inbox.sort_unstable();
+    }
+    names.meet(&inbox);
+    let name = names.name_site(by.map_or(node, |by| by.node(node)).index(), contents.name, &inbox);
+    match shared.reductions.injected_bug {
+        InjectedBug::RoughImage => Image { name, ..contents },
+        _ => Image { digest: digest_of(&(contents.digest, digests)), name },
     }
 }
 

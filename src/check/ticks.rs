@@ -11,6 +11,9 @@ use super::names::Names;
 use super::shared::Shared;
 use super::vector::{Order, StateVector};
 
+/// Whether the inbox of a site allows a tick, and the site after one, once that was needed.
+type Later = (bool, Option<u32>);
+
 /// What one tick does.
 pub struct Ticks {
     /// The number of this step.
@@ -19,6 +22,8 @@ pub struct Ticks {
     parts: Vec<Vec<Option<Option<u32>>>>,
     /// Each message after a tick.
     flights: Vec<Option<u32>>,
+    /// By the node, its site and the partition.
+    sites: HashMap<(u32, u32, u32), Later, BuildHasherDefault<Digest>>,
     /// Whether an urgent message must arrive first, by the message, its receiver and the partition.
     urgent: HashMap<(u32, u32, u32), bool, BuildHasherDefault<Digest>>,
 }
@@ -30,6 +35,7 @@ impl Ticks {
             number: shared.interner_mut().number_of(ActionKind::Tick(1), &[]),
             parts: vec![Vec::new(); shared.parts()],
             flights: Vec::new(),
+            sites: HashMap::default(),
             urgent: HashMap::default(),
         })
     }
@@ -41,9 +47,18 @@ impl Ticks {
         state: &StateVector,
         next: &mut StateVector,
     ) -> bool {
-        let StateVector { parts, flights } = state;
-        if flights.iter().any(|name| self.arrives_first(names, parts, *name)) {
-            return false;
+        let (parts, mut is_known) = (&state.parts, true);
+        let key = |node: usize| (node as u32, state.sites[node], parts[Part::Partition.index()]);
+        for (node, site) in state.sites.iter().enumerate() {
+            let (allows, later) = self.sites.get(&key(node)).copied().unwrap_or_else(|| {
+                let mut inbox = names.inbox(node, *site).iter();
+                let allows = !inbox.any(|name| self.arrives_first(names, parts, *name));
+                *self.sites.entry(key(node)).or_insert((allows, None))
+            });
+            if !allows {
+                return false;
+            }
+            (next.sites[node], is_known) = (later.unwrap_or(0), is_known && later.is_some());
         }
         for part in Part::all(names.shared.instance.nodes()) {
             let known = &mut self.parts[part.index()];
@@ -52,16 +67,32 @@ impl Ticks {
                 None => return false,
             }
         }
-        next.flights.clear();
-        for name in flights {
-            let flight = names.flight(*name).value;
-            let later = || names.name(InFlightMessage { wait: flight.wait.after(1), ..flight });
-            next.flights.push(recall(&mut self.flights, *name, later));
-        }
-        if names.shared.order == Order::ByName {
-            next.flights.sort_unstable();
+        for (node, site) in state.sites.iter().enumerate().filter(|_| !is_known) {
+            next.sites[node] =
+                self.site_later(names, (node, *site), next.parts[Part::FIXED + node]);
+            self.sites.insert(key(node), (true, Some(next.sites[node])));
         }
         next != state
+    }
+
+    /// A site after a tick, after which its node has these contents.
+    #[cold]
+    fn site_later(
+        &mut self,
+        names: &mut Names<'_>,
+        (node, site): (usize, u32),
+        contents: u32,
+    ) -> u32 {
+        let mut inbox = names.inbox(node, site).to_vec();
+        for name in &mut inbox {
+            let flight = names.flight(*name).value;
+            let later = || names.name(InFlightMessage { wait: flight.wait.after(1), ..flight });
+            *name = recall(&mut self.flights, *name, later);
+        }
+        if names.shared.order == Order::ByName {
+            inbox.sort_unstable();
+        }
+        names.name_site(node, contents, &inbox)
     }
 
     fn arrives_first(&mut self, names: &Names<'_>, parts: &[u32], name: u32) -> bool {

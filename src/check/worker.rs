@@ -1,41 +1,48 @@
 //! Expands states: puts their successors together from cached local steps.
 
+use std::ops::Range;
+
 use crate::protocol::NodeId;
 use crate::world::{ActionKind, Fate, InFlight, Part, Topic};
 
 use super::bfs::{self, All, Sink, Worker as Expands};
-use super::cache::{Enabled, Sort};
-use super::copies::Copies;
+use super::cache::{Enabled, Sort, Step, recall};
 use super::cycles::LocalStep;
+use super::edits::{Edit, Subject};
 use super::growth::{Growth, busiest_link};
-use super::judge::Judge;
-use super::records::Records;
+use super::names::Names;
+use super::persistent::Persistent;
+use super::quorum::{Quorum, is_silent};
+use super::reduce::Reduce;
 use super::shared::Shared;
 use super::sleep::{Sleep, SleepSet};
 use super::space::Space;
 use super::space::standing::{OLD_COPIES_USED_UP, STANDING_MAX};
 use super::steps::Steps;
+use super::successors::Successors;
 use super::ticks::Ticks;
-use super::vector::{Order, StateVector};
+use super::vector::{Draft, Order, StateVector};
 
 /// Expands states. Each thread has one worker with its own caches.
 pub struct Worker<'a> {
     shared: &'a Shared,
-    pub records: Records<'a>,
     pub steps: Steps,
-    pub copies: Copies,
+    pub next: Successors<'a>,
     ticks: Option<Ticks>,
-    judge: Judge,
     sleep: Option<Sleep>,
+    pub persistent: Option<Persistent>,
+    quorum: Option<Quorum>,
+    /// Whether the record after a plain step may be a copy of the one before it.
+    may_copy: bool,
     state: StateVector,
-    /// A state after a step. Between steps its parts equal those of `state`.
-    next: StateVector,
+    /// Whether the interpreter alone has expanded it.
+    is_unlisted: bool,
     /// The parts after a tick; empty if none is enabled.
     later: Vec<u32>,
     /// The sleep set of the next state to expand.
     asleep: SleepSet,
-    /// The number of successors of the last state, including those of sleeping steps.
-    successors: usize,
+    /// By the name of a message, the edit that takes it away.
+    removals: Vec<Option<u32>>,
     /// The states and transitions that the expanded states represent.
     pub represented: (usize, usize),
 }
@@ -54,30 +61,33 @@ impl Expands for Worker<'_> {
     type Step = Sort;
 
     fn expand(&mut self, records: &[u8], sink: &mut impl Sink<Sort>) -> usize {
-        let (shared, names) = (self.shared, &mut self.records.names);
-        let end = self.state.read(shared.parts(), shared.order, records);
-        names.meet(&self.state.flights);
-        self.next.parts.clone_from(&self.state.parts);
-        self.successors = 0;
-        let marks = self.state.flights.iter().filter(|name| names.stands(**name));
-        let marks = if shared.sends_again() { marks.count() } else { 0 };
+        let (shared, names) = (self.shared, &mut self.next.records.names);
+        let end = shared.form.read(records, &mut self.state);
+        self.steps.begin(names, &mut self.state);
+        (self.next.count, self.is_unlisted) = (0, false);
+        let marks = if shared.sends_again() { self.marks() } else { 0 };
         if shared.space.has_batches() || marks > STANDING_MAX {
             self.expand_plainly(sink);
             return end;
         }
-        self.steps.list(names, &self.state);
+        let Worker { steps, next, state, .. } = self;
+        steps.list(&mut next.records.names, state);
+        // A step that was new may have shown that something is sent again.
+        let may_copy = self.may_copy && !shared.sends_again();
+        let draft = if may_copy { Draft::of(&records[..end]) } else { None };
+        match draft.as_ref().filter(|_| shared.reductions.shortcut.is_none()) {
+            Some(draft) => next.take_plain((state, draft), steps, sink),
+            None => steps.list_plain(state),
+        }
         if self.sleep.is_some() {
             self.take_awake_steps(marks > 0, sink);
-        } else {
-            for n in 0..self.steps.enabled.len() {
-                self.take_all(self.steps.enabled[n], |_, _| 0, sink);
-            }
+        } else if shared.reductions.shortcut.is_some() && self.takes_shortcut(&draft, sink) {
+            return end;
+        } else if !self.steps.enabled.is_empty() {
+            self.take_listed(&draft, |_, _| true, sink);
         }
         self.pass_time(sink);
-        // Where messages keep an order of their own, each arrival is among the steps.
-        if shared.space.uses_up && shared.order == Order::ByName {
-            self.use_up(sink);
-        }
+        self.use_up(0..shared.form.nodes, sink);
         if marks > 0 {
             self.use_up_old_copies(sink);
         }
@@ -91,15 +101,14 @@ impl Expands for Worker<'_> {
     /// This engine does not distinguish properties, so the number is always 0.
     #[inline]
     fn judge(&mut self, mut decides: impl FnMut(usize)) {
-        let states = self.records.orbit(&self.state);
+        let states = self.next.records.orbit(&self.state);
         self.represented.0 += states;
-        self.represented.1 += states * self.successors;
-        let goes_on = |it: &Enabled| !it.span.is_empty() && !it.topic.is_fault();
+        self.represented.1 += states * self.next.count;
         let is_stuck = !self.shared.instance.may_block
             && self.later.is_empty()
-            && !self.steps.enabled.iter().any(goes_on)
-            && self.records.names.is_called(&self.state.parts);
-        if is_stuck || self.judge.suspects_system(&self.state, self.shared) {
+            && (self.is_unlisted || !self.steps.goes_on())
+            && self.next.records.names.is_called(&self.state.parts);
+        if is_stuck || self.next.judge.suspects_system(&mut self.next.records.names, &self.state) {
             decides(0);
         }
     }
@@ -108,13 +117,21 @@ impl Expands for Worker<'_> {
     /// state and its input. They would also if a step read a part that the interpreter did not
     /// note.
     fn audit(&mut self, record: &[u8]) -> Option<String> {
-        let mut remembered = All::default();
+        // Beyond a shortcut lie states that the search leaves out, so they make no claims.
+        let has_shortcut = self.shared.reductions.shortcut.is_some();
+        let twin = self.next.records.dead.as_ref().filter(|_| has_shortcut);
+        let twin = twin.map(|dead| dead.twin(self.shared));
+        let dead = twin.and_then(|twin| self.next.records.dead.replace(twin));
+        let (shortcuts, mut remembered) =
+            ((self.persistent.take(), self.quorum.take()), All::default());
         self.expand(record, &mut remembered);
+        (self.persistent, self.quorum) = shortcuts;
         let (space, world) = (&self.shared.space, self.shared.world_of(record));
         let steps = space.steps(&world).filter(|(_, next)| !space.gives_up(next));
-        let steps = steps.map(|(action, next)| (action, self.records.of(&next)));
-        let difference = remembered.difference(steps, |action| space.instance.words(action))?;
-        Some(format!("a handler is not pure: {difference}"))
+        let steps = steps.map(|(action, next)| (action, self.next.records.of(&next)));
+        let difference = remembered.difference(steps, |action| space.instance.words(action));
+        dead.into_iter().for_each(|dead| self.next.records.dead = Some(dead));
+        difference.map(|it| format!("a handler is not pure: {it}"))
     }
 
     fn disagreement(&self) -> Option<String> {
@@ -131,13 +148,13 @@ impl Expands for Worker<'_> {
     }
 
     fn busiest_link(&self, records: &[u8]) -> Option<(usize, String)> {
-        let interner = self.shared.interner();
+        let (shared, interner) = (self.shared, self.shared.interner());
         let link_of = |flight: u32| {
             let flight = &interner.flights.values()[flight as usize];
             (flight.from, flight.to)
         };
-        let form = (self.shared.parts(), self.shared.order);
-        let (count, (from, to)) = busiest_link(records, form, link_of)?;
+        let states = shared.form.each(records).map(|record| shared.read(record).1);
+        let (count, (from, to)) = busiest_link(states, link_of)?;
         Some((count, format!("from {from} to {to}")))
     }
 }
@@ -150,24 +167,26 @@ impl<'a> Worker<'a> {
             || Sleep::new((params.nodes, params.clients), shared.order, reductions.injected_bug);
         Worker {
             shared,
-            records: Records::new(shared),
             steps: Steps::new(shared),
-            copies: Copies::default(),
+            next: Successors::new(shared),
             ticks: Ticks::new(shared),
-            judge: Judge::new(&shared.instance),
             sleep: reductions.sleeps.then(sleep),
-            state: StateVector::default(),
-            next: StateVector::default(),
+            persistent: reductions.persists().then(Persistent::default),
+            quorum: (reductions.shortcut == Some(Reduce::Quorum))
+                .then(|| Quorum::new(shared.form.vector())),
+            may_copy: !reductions.sleeps && reductions.renamings.is_empty(),
+            state: shared.form.vector(),
+            is_unlisted: false,
             later: Vec::new(),
             asleep: 0,
-            successors: 0,
+            removals: Vec::new(),
             represented: (0, 0),
         }
     }
 
     /// A number that grows whenever it learns something that is not in its caches.
     pub fn lessons(&self) -> usize {
-        let claims = self.records.dead.as_ref().map_or(0, |dead| dead.claims.len());
+        let claims = self.next.records.dead.as_ref().map_or(0, |dead| dead.claims.len());
         self.shared.namings() + self.steps.learnt.steps.len() + claims
     }
 
@@ -178,186 +197,201 @@ impl<'a> Worker<'a> {
         [drops, stood, gives_up]: [bool; 3],
     ) {
         self.represented = (self.represented.0 + states, self.represented.1 + transitions);
-        self.copies.drops_resends |= drops;
-        self.copies.has_stood |= stood;
-        self.copies.gives_up |= gives_up;
+        let copies = &mut self.next.copies;
+        copies.drops_resends |= drops;
+        copies.has_stood |= stood;
+        copies.gives_up |= gives_up;
     }
 
-    /// Takes the steps of a topic. `asleep` gives the sleep set after each.
-    #[inline]
-    fn take_all(
+    /// Takes those of the listed steps that are wanted.
+    #[inline(never)]
+    fn take_listed(
         &mut self,
-        Enabled { topic, span, .. }: Enabled,
-        asleep: impl Fn(&Self, u32) -> SleepSet,
+        draft: &Option<Draft>,
+        is_wanted: impl Fn(&Enabled, Step<'_>) -> bool,
         sink: &mut impl Sink<Sort>,
     ) {
-        let mut at = span.first;
-        while at < span.end {
-            if let Some(sort) = self.take(topic, at) {
-                self.hand_over(Sort { asleep: asleep(self, at), ..sort }, sink);
+        let Steps { cache, edits, enabled, menus, .. } = &mut self.steps;
+        for it in &*enabled {
+            for step in cache.steps(it.span).filter(|step| is_wanted(it, *step)) {
+                self.next.take((&self.state, draft), (it.topic, step), (&menus.ids, edits), sink);
             }
-            for (part, _) in self.steps.cache.step(at).parts() {
-                self.next.parts[part] = self.state.parts[part];
-            }
-            at = self.steps.cache.after(at);
         }
     }
 
-    /// Makes `next` the state after a step; `None` if the search does not enter it.
-    #[inline]
-    fn take(&mut self, topic: Topic, at: u32) -> Option<Sort> {
-        let Worker { shared, state, next, records: Records { names, .. }, .. } = self;
-        let step = self.steps.cache.step(at);
-        step.parts().for_each(|(part, name)| next.parts[part] = name);
-        let changes = step.parts().next().is_some();
-        let (subject, may_be_repeated) = match topic {
-            Topic::Arrival(n) => (Some(n), !changes && names.stands(state.flights[n])),
-            Topic::Link(n) => (Some(n), false),
-            _ => (None, !changes && matches!(topic, Topic::Timers(_))),
+    /// Takes only a persistent set, or quorum steps, if the state has such a shortcut.
+    #[inline(never)]
+    fn takes_shortcut(&mut self, draft: &Option<Draft>, sink: &mut impl Sink<Sort>) -> bool {
+        let Worker { steps, next, state, persistent, quorum, .. } = self;
+        let names = &mut next.records.names;
+        if let Some(node) = persistent.as_mut().and_then(|it| it.node(names, steps, state)) {
+            self.take_some(draft, &|it, _| it.is_of(node), node..node + 1, sink);
+            return true;
+        }
+        let Some(quorum) = quorum.take_if(|it| it.can_wait(steps, next, state)) else {
+            return false;
         };
-        if may_be_repeated && shared.sends_again() && shared.space.standing.is_some() {
-            // What it sends stands already.
-            next.flights.clone_from(&state.flights);
-            return Some(step.sort);
-        }
-        next.take_flights(state, (subject, step.copies));
-        match shared.order {
-            Order::ByName => next.merge(step.sent),
-            Order::AsInTheWorld => {
-                step.sent.iter().for_each(|it| names.send(&mut next.flights, *it))
+        let is_loud = |it: &Enabled, step: Step<'_>| !is_silent(it, step, quorum.lasting);
+        for (node, sites) in quorum.sites.iter().enumerate().filter(|it| it.1.len() > 1) {
+            for site in sites.iter().rev() {
+                self.state.sites[node] = *site;
+                self.steps.list_anew(&mut self.next.records.names, &mut self.state);
+                if *site != sites[0] {
+                    let is_wanted =
+                        |it: &Enabled, step: Step<'_>| it.reads(node) && is_loud(it, step);
+                    self.take_some(&None, &is_wanted, node..node + 1, sink);
+                }
             }
         }
-        if topic == Topic::Partition {
-            next.flights.retain(|name| !names.is_cut(&next.parts, *name, InFlight::Dropped));
-        }
-        if shared.sends_again() && !self.copies.keep(names, next, changes) {
-            return None;
-        }
-        let mut nodes = step.parts().filter_map(|(part, _)| part.checked_sub(Part::FIXED));
-        let suspect =
-            step.sort.suspect || nodes.any(|node| self.judge.suspects_pairs(next, node, shared));
-        Some(Sort { suspect, ..step.sort })
+        self.take_some(draft, &is_loud, 0..quorum.sites.len(), sink);
+        self.quorum = Some(quorum);
+        true
     }
 
-    /// Passes `next` to the sink.
-    #[inline]
-    fn hand_over(&mut self, mut sort: Sort, sink: &mut impl Sink<Sort>) {
-        self.successors += 1;
-        let by = self.records.write(&mut self.next);
-        if by > 0 {
-            sort.asleep = self.shared.sleep_set_under(by, sort.asleep);
-        }
-        sink.take_with_parts(&self.records.record, &self.next.parts, sort);
+    /// Takes some of the listed steps, and the deliveries without effect at some nodes.
+    fn take_some(
+        &mut self,
+        draft: &Option<Draft>,
+        is_wanted: &dyn Fn(&Enabled, Step<'_>) -> bool,
+        nodes: Range<usize>,
+        sink: &mut impl Sink<Sort>,
+    ) {
+        self.take_listed(draft, is_wanted, sink);
+        self.use_up(nodes, sink);
     }
 
-    /// The same after a step that only takes messages away.
-    fn hand_over_after(&mut self, did: ActionKind, sink: &mut impl Sink<Sort>) {
-        let is_owed = self.shared.instance.liveness().next().is_some();
-        let number = if is_owed { self.shared.number_of(did) } else { 1 };
-        self.hand_over(Sort { number, ..Sort::default() }, sink);
+    /// How many messages stand.
+    fn marks(&mut self) -> usize {
+        let names = &mut self.next.records.names;
+        names.flights_of(&self.state).into_iter().filter(|name| names.stands(*name)).count()
     }
 
     /// Takes the steps that are not in the sleep set.
+    #[inline(never)]
     fn take_awake_steps(&mut self, has_marks: bool, sink: &mut impl Sink<Sort>) {
-        let (Some(mut sleep), asleep) = (self.sleep.take(), std::mem::take(&mut self.asleep))
-        else {
-            return;
-        };
-        let inbox = |worker: &Self, name: u32| worker.records.names.flight(name).value.to.0;
-        sleep.begin(&self.steps.cache, &self.steps.enabled, |n| inbox(self, self.state.flights[n]));
         // Which copies are kept depends on the order of steps, so then none of them sleeps.
         let all_matter = has_marks || self.may_resend();
+        let Worker { sleep: Some(sleep), next, steps, .. } = self else { return };
+        let (asleep, inbox) = (std::mem::take(&mut self.asleep), Successors::receiver);
+        sleep.begin(&steps.cache, &steps.enabled, |name| inbox(next, name));
         for (asked, sleeps) in sleep.topics(asleep) {
-            if sleeps {
-                self.successors += self.steps.cache.steps(asked.enabled.span).count();
-                continue;
-            }
+            let Enabled { topic, span, .. } = asked.enabled;
             // A message can be lost before the step that makes it dead, but not after it.
-            let may_vanish =
-                self.records.dead.is_some() && matches!(asked.enabled.topic, Topic::Link(_));
-            let after = |worker: &Self, at| {
-                let step = worker.steps.cache.step(at);
-                if all_matter || may_vanish {
-                    0
-                } else {
-                    sleep.after(asleep, asked, step, |it| inbox(worker, it))
+            let may_vanish = next.records.dead.is_some() && matches!(topic, Topic::Link(_));
+            for mut step in steps.cache.steps(span) {
+                if sleeps {
+                    next.count += 1;
+                    continue;
+                } else if !all_matter && !may_vanish {
+                    step.sort.asleep = sleep.after(asleep, asked, step, |name| inbox(next, name));
                 }
-            };
-            self.take_all(asked.enabled, after, sink);
+                next.take(
+                    (&self.state, &None),
+                    (topic, step),
+                    (&steps.menus.ids, &mut steps.edits),
+                    sink,
+                );
+            }
         }
-        self.sleep = Some(sleep);
     }
 
     /// Whether a node can send something again and again, now or after the next step.
     fn may_resend(&mut self) -> bool {
-        let (parts, names) = (&mut self.next.parts, &mut self.records.names);
-        let mut changes = self.state.parts.iter().copied().enumerate().chain(self.steps.changes());
+        let Worker { state: StateVector { parts, sites }, steps, next, .. } = self;
         self.shared.sends_again()
-            && changes.any(|(part, name)| {
-                let Some(node) = part.checked_sub(Part::FIXED) else { return false };
-                with_part(parts, part, name, |parts| {
-                    !self.copies.sent_again(names, parts, NodeId(node as u8), None).is_empty()
+            && NodeId::all(sites.len() as u8).any(|node| {
+                let part = Part::Node(node).index();
+                let after = steps.changes(node.index(), sites[node.index()]);
+                after.chain([parts[part]]).any(|name| {
+                    with_part(parts, part, name, |parts| {
+                        !next
+                            .copies
+                            .sent_again(&mut next.records.names, parts, node, None)
+                            .is_empty()
+                    })
                 })
             })
     }
 
     /// A tick changes no node's state, no call and no monitor, so there is no suspect.
+    #[inline]
     fn pass_time(&mut self, sink: &mut impl Sink<Sort>) {
-        let Some(ticks) = &mut self.ticks else { return };
+        let Worker { ticks: Some(ticks), next, .. } = self else { return };
         self.later.clear();
-        if ticks.pass(&mut self.records.names, &self.state, &mut self.next) {
-            let sort = Sort { number: ticks.number, ..Sort::default() };
-            self.later.clone_from(&self.next.parts);
-            self.hand_over(sort, sink);
+        if ticks.pass(&mut next.records.names, &self.state, &mut next.state) {
+            self.later.clone_from(&next.state.parts);
+            next.hand_over(Sort { number: ticks.number, ..Sort::default() }, sink);
         }
-        self.next.parts.clone_from(&self.state.parts);
     }
 
     /// Takes the deliveries without effect that matter: see `space::used_up`.
-    fn use_up(&mut self, sink: &mut impl Sink<Sort>) {
-        for n in 0..self.state.flights.len() {
-            let (name, names) = (self.state.flights[n], &self.records.names);
-            if names.stands(name)
-                || names.waits(&self.state.flights, n)
-                || !self.is_last_chance(name)
-            {
-                continue;
-            }
-            if self.shared.instance.wants_answers() {
-                let step = LocalStep { changes: Vec::new(), arrived: Some(name), sent: Vec::new() };
-                self.steps.learnt.steps.insert(step);
-            }
-            let (from, to, msg) = self.records.names.flight(name).value.what();
-            self.next.take_flights(&self.state, (Some(n), 0));
-            self.hand_over_after(ActionKind::Deliver(from, to, msg), sink);
+    #[inline(always)]
+    fn use_up(&mut self, nodes: Range<usize>, sink: &mut impl Sink<Sort>) {
+        // Where messages keep an order of their own, each arrival is among the steps.
+        if self.shared.space.uses_up && self.shared.order == Order::ByName {
+            self.use_up_at(nodes, sink);
         }
+    }
+
+    #[inline(never)]
+    fn use_up_at(&mut self, nodes: Range<usize>, sink: &mut impl Sink<Sort>) {
+        for node in nodes {
+            let site = self.state.sites[node];
+            for n in 0..self.next.records.names.inbox(node, site).len() {
+                let names = &self.next.records.names;
+                let (inbox, name) = (names.inbox(node, site), names.inbox(node, site)[n]);
+                if !names.stands(name) && !names.waits(inbox, n) && self.is_last_chance(name) {
+                    self.remove(node, name, sink);
+                }
+            }
+        }
+    }
+
+    /// Takes the delivery that only takes a message away.
+    fn remove(&mut self, node: usize, name: u32, sink: &mut impl Sink<Sort>) {
+        let Worker { steps: Steps { edits, learnt, .. }, next, .. } = self;
+        let edit = recall(&mut self.removals, name, || {
+            if self.shared.instance.wants_answers() {
+                let (changes, sent) = Default::default();
+                learnt.steps.insert(LocalStep { changes, arrived: Some(name), sent });
+            }
+            edits.number(Edit { subject: Some(Subject::Arrives(name)), ..Edit::default() })
+        });
+        let names = &mut next.records.names;
+        let (from, to, msg) = names.flight(name).value.what();
+        let site = edits.after(names, node, self.state.sites[node], edit);
+        next.reset(&self.state);
+        next.state.sites[node] = site;
+        next.hand_over_after(ActionKind::Deliver(from, to, msg), sink);
     }
 
     #[inline]
     fn is_last_chance(&mut self, name: u32) -> bool {
-        let (parts, names) = (&mut self.next.parts, &mut self.records.names);
-        let (fate, receiver) = (names.fate(parts, name), names.flight(name).receiver());
+        let (parts, names) = (&mut self.state.parts, &mut self.next.records.names);
+        let (fate, flight) = (names.fate(parts, name), *names.flight(name));
         let mut is_noticed = |parts: &[u32]| names.fate(parts, name) == Fate::Noticed;
         let matters = match fate {
             Fate::Noticed | Fate::Waits => false,
             Fate::ByChance => true,
             Fate::InVain => {
-                let mut moves = self.steps.changes().filter(|(part, _)| *part == receiver);
-                moves.any(|(part, after)| with_part(parts, part, after, &mut is_noticed))
+                let (part, node) = (flight.receiver(), flight.value.to.index());
+                let mut moves = self.steps.changes(node, self.state.sites[node]);
+                moves.any(|after| with_part(parts, part, after, &mut is_noticed))
                     || !self.later.is_empty() && is_noticed(&self.later)
             }
         };
-        matters && !names.is_cut(parts, name, InFlight::Held)
+        matters && !names.is_cut(parts, (flight.value.from, flight.value.to), InFlight::Held)
     }
 
     /// Takes the step after which only that stands which can still be sent, if a call is open.
     fn use_up_old_copies(&mut self, sink: &mut impl Sink<Sort>) {
-        let Worker { state, next, records: Records { names, .. }, .. } = self;
+        let Worker { state, next, .. } = self;
+        next.reset(state);
+        let names = &mut next.records.names;
         if self.shared.instance.wants_answers() && names.is_called(&state.parts) {
-            next.flights.clone_from(&state.flights);
-            next.flights.retain(|name| !names.stands(*name));
-            if self.copies.keep(names, next, true) && next.flights != state.flights {
-                self.hand_over_after(OLD_COPIES_USED_UP, sink);
+            let is_kept = |names: &Names<'_>, name| !names.stands(name);
+            if next.copies.keep(names, &mut next.state, true, is_kept) && next.state != *state {
+                next.hand_over_after(OLD_COPIES_USED_UP, sink);
             }
         }
     }
@@ -366,22 +400,24 @@ impl<'a> Worker<'a> {
     #[cold]
     fn expand_plainly(&mut self, sink: &mut impl Sink<Sort>) {
         let (shared, space) = (self.shared, &self.shared.space);
-        let world = self.records.names.world(&self.state.parts, &self.state.flights);
+        let Successors { records, copies, count, .. } = &mut self.next;
+        let flights = records.names.flights_of(&self.state);
+        let world = records.names.world(&self.state.parts, &flights);
         // So the property checker is asked whether this is a deadlock.
-        self.steps.enabled.clear();
-        self.copies.gives_up |= space.gives_up(&world);
+        self.is_unlisted = true;
+        copies.gives_up |= space.gives_up(&world);
         for (action, next) in space.steps(&world) {
             if space.gives_up(&next) {
-                self.copies.gives_up = true;
+                copies.gives_up = true;
                 continue;
             }
-            self.copies.has_stood |= Space::has_standing(&next);
+            copies.has_stood |= Space::has_standing(&next);
             self.steps.learnt.note(&world, &action, &next);
             let suspect = shared.property_checker.examine(&next).is_some();
             let number = shared.interner_mut().step_of(&action, &next);
             let sort = Sort { suspect, number, marks: shared.liveness_marks(&next), asleep: 0 };
-            self.successors += 1;
-            sink.take(&self.records.of(&next), sort);
+            *count += 1;
+            sink.take(&records.of(&next), sort);
         }
     }
 }

@@ -67,6 +67,12 @@ pub struct ReducedWorld {
     /// With every reduction.
     #[serde(default)]
     pub all: ReducedSearch,
+    /// With persistent sets.
+    #[serde(default)]
+    pub persistent: ReducedSearch,
+    /// With quorum steps.
+    #[serde(default)]
+    pub quorum: ReducedSearch,
 }
 
 /// The result of a reduced search, compared with the full one.
@@ -109,6 +115,8 @@ impl ReducedWorld {
             both: ReducedSearch::new(&full, check(Reduce::Both)?),
             dead: ReducedSearch::new(&full, check(Reduce::Dead)?),
             all: ReducedSearch::new(&full, check(Reduce::All)?),
+            persistent: ReducedSearch::new(&full, check(Reduce::Persistent)?),
+            quorum: ReducedSearch::new(&full, check(Reduce::Quorum)?),
             scenario: full.scenario,
             settings: settings.to_vec(),
             verdict: full.verdict,
@@ -119,9 +127,8 @@ impl ReducedWorld {
 
     /// Whether each reduced search found the same as the full one.
     pub fn agrees(&self) -> bool {
-        [&self.symmetry, &self.order, &self.both, &self.dead, &self.all]
-            .iter()
-            .all(|search| search.agrees)
+        let ReducedWorld { symmetry, order, both, dead, all, persistent, quorum, .. } = self;
+        [symmetry, order, both, dead, all, persistent, quorum].iter().all(|search| search.agrees)
     }
 
     /// The world's name in the table.
@@ -131,10 +138,10 @@ impl ReducedWorld {
 
     /// Its row of the table.
     fn row(&self) -> String {
-        let ReducedWorld { states, transitions, symmetry, order, dead, all, .. } = self;
-        let counts =
-            [*states, dead.states, symmetry.states, all.states, *transitions, order.transitions];
-        let counts = counts.map(|count| count.to_string()).join(" | ");
+        let reduced = [&self.dead, &self.persistent, &self.quorum, &self.symmetry, &self.all];
+        let states = [self.states].into_iter().chain(reduced.map(|search| search.states));
+        let counts = states.chain([self.transitions, self.order.transitions]);
+        let counts = Vec::from_iter(counts.map(|count| count.to_string())).join(" | ");
         let differs = if self.agrees() { "" } else { " !!" };
         format!("| {} | {}{differs} | {counts} |\n", self.title(), self.verdict.word())
     }
@@ -162,14 +169,15 @@ impl Reductions {
     pub fn markdown(&self) -> String {
         let mut text = "# What reductions save\n\n\
             Written by `seedbed reduce`. The table shows the states of a full search, and of \
-            `check --reduce dead`\n(the default), `symmetry` and `all`. `order` saves only \
-            transitions. It has every small world that\ncan be searched in full, and some with \
-            more symmetry.\n\n\
+            `check --reduce dead`\n(the default), `persistent`, `quorum`, `symmetry` and `all`. \
+            `order` saves only transitions. It has\nevery small world that can be searched in \
+            full, and some with more symmetry.\n\n\
             Each reduced search found the same verdict, trace and marks as the full search; !! \
             marks a world in\nwhich one did not. A search that finds a violation stops after its \
             level.\n\n\
-            | world | verdict | states | dead | symmetry | all | transitions | order |\n\
-            |---|---|--:|--:|--:|--:|--:|--:|\n"
+            | world | verdict | states | dead | persistent | quorum | symmetry | all | \
+            transitions | order |\n\
+            |---|---|--:|--:|--:|--:|--:|--:|--:|--:|\n"
             .to_owned();
         text.extend(self.reductions.iter().map(ReducedWorld::row));
         text += "\n## Where symmetry is refused\n\n";

@@ -62,7 +62,7 @@ pub fn the_report_is_current(all: &[Recorded]) {
     text.extend(refused.iter().map(|(why, worlds)| format!("- {why}: {}\n", worlds.join(", "))));
     assert_current("reports/reduction.md", &text);
     for (name, columns) in
-        [("term-election/one-candidate", &[2, 4, 5, 6, 7][..]), ("dsm/ivy", &[1, 3])]
+        [("term-election/one-candidate", &[2, 4, 5, 6, 7, 8, 9][..]), ("dsm/ivy", &[1, 3])]
     {
         let recorded = all.iter().find(|it| it.scenario.name == name).expect("it is listed");
         assert_noticed(&text, rows(&text, 0, name)[0], columns, |text| is_current(text, recorded));

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use crate::world::Digest;
 
 /// The version of the files.
-const FORMAT: u32 = 2;
+const FORMAT: u32 = 3;
 
 /// The bytes before a frame.
 const HEAD: u64 = 24;

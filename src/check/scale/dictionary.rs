@@ -2,17 +2,29 @@
 //!
 //! A process tells the digest of each value that it has given a number. The receiver has the same
 //! value once it has taken the same steps, and finds it by that digest. So a handler that is not
-//! pure, or a `Hash` that differs from process to process, leaves a digest that nobody knows.
+//! pure, or a `Hash` that differs from process to process, leaves a digest that nobody knows. A
+//! site is told by the numbers of its contents and its messages.
 
 use std::collections::HashMap;
 use std::hash::BuildHasherDefault;
 
+use serde::{Deserialize, Serialize};
+
 use crate::check::shared::Shared;
+use crate::check::sites::Sites;
 use crate::check::vector::{Order, StateVector};
-use crate::world::{Content, Digest, Words, digest_of};
+use crate::world::{Content, Digest, Part, Words, digest_of};
 
 /// The digests of values by their numbers: a table for each part, and the last for messages.
-pub type Digests = Vec<Vec<u64>>;
+type Digests = Vec<Vec<u64>>;
+
+/// What a process has named since it last told of it.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub struct News {
+    digests: Digests,
+    /// For each node its sites, each after the number of its words.
+    sites: Vec<Vec<u32>>,
+}
 
 const UNKNOWN: &str = "a handler is not pure, or a `Hash` differs between processes: a step had \
                        another outcome in another process";
@@ -35,6 +47,8 @@ pub struct Dictionary {
 pub struct Foreign {
     digests: Digests,
     names: Vec<Vec<Option<u32>>>,
+    /// For each node its sites, and for each of them our names of it and of its contents.
+    sites: Vec<(Sites, Vec<Option<[u32; 2]>>)>,
 }
 
 pub fn digest(shared: &Shared, content: &Content) -> u64 {
@@ -88,13 +102,25 @@ impl Dictionary {
         }
     }
 
-    /// The digests after the first so many of each table, which then count as told.
-    pub fn news(&self, told: &mut Vec<usize>) -> Digests {
-        told.resize(self.digests.len(), 0);
-        let after = |(all, told): (&Vec<u64>, &mut usize)| {
+    /// What comes after the first so many of each table, which then counts as told.
+    pub fn news(&self, shared: &Shared, told: &mut Vec<usize>) -> News {
+        told.resize(self.digests.len() + shared.form.nodes, 0);
+        let (values, sites) = told.split_at_mut(self.digests.len());
+        let digests = |(all, told): (&Vec<u64>, &mut usize)| {
             all[std::mem::replace(told, all.len())..].to_vec()
         };
-        self.digests.iter().zip(told).map(after).collect()
+        let sites = sites.iter_mut().enumerate().map(|(node, told)| {
+            let (all, mut words) = (&shared.sites(node).sites, Vec::new());
+            for name in std::mem::replace(told, all.count())..all.count() {
+                words.push(all.words(name).len() as u32);
+                words.extend(all.words(name));
+            }
+            words
+        });
+        News {
+            digests: self.digests.iter().zip(values).map(digests).collect(),
+            sites: sites.collect(),
+        }
     }
 
     pub fn owner(&self, state: &StateVector, processes: usize) -> usize {
@@ -110,34 +136,75 @@ impl Dictionary {
         (from, mut records): (&mut Foreign, &[u8]),
         mut each: impl FnMut(&Dictionary, &StateVector, &[u8]),
     ) {
-        let (mut state, mut record) = (StateVector::default(), Vec::new());
+        let (form, mut state, mut room) = (&shared.form, shared.form.vector(), shared.form.room());
         while !records.is_empty() && self.doubt.is_none() {
-            records = &records[state.read(shared.parts(), shared.order, records)..];
-            let flights = state.flights.iter_mut().map(|name| (shared.parts(), name));
-            for (table, name) in state.parts.iter_mut().enumerate().chain(flights) {
-                let Some(own) = from.name(self, table, *name as usize) else {
-                    self.doubt = Some(UNKNOWN);
-                    return;
-                };
-                *name = own;
+            records = &records[form.read(records, &mut state)..];
+            match from.translate(self, shared, &mut state) {
+                Some(()) => each(self, &state, form.write(&state, &mut room)),
+                None => self.doubt = Some(UNKNOWN),
             }
-            if shared.order == Order::ByName {
-                state.flights.sort_unstable();
-            }
-            state.write(shared.order, &mut record);
-            each(self, &state, &record);
         }
     }
 }
 
 impl Foreign {
-    pub fn learn(&mut self, news: &Digests) {
-        self.digests.resize(news.len(), Vec::new());
-        self.names.resize(news.len(), Vec::new());
-        for ((digests, names), news) in self.digests.iter_mut().zip(&mut self.names).zip(news) {
+    pub fn learn(&mut self, news: &News) {
+        self.digests.resize(news.digests.len(), Vec::new());
+        self.names.resize(news.digests.len(), Vec::new());
+        let tables = self.digests.iter_mut().zip(&mut self.names);
+        for ((digests, names), news) in tables.zip(&news.digests) {
             digests.extend(news);
             names.resize(digests.len(), None);
         }
+        self.sites.resize(news.sites.len(), Default::default());
+        for ((sites, names), words) in self.sites.iter_mut().zip(&news.sites) {
+            let mut rest = &words[..];
+            while let Some(site) =
+                rest.split_off_first().and_then(|n| rest.split_off(..*n as usize))
+            {
+                sites.push(site);
+            }
+            names.resize(sites.count(), None);
+        }
+    }
+
+    /// Gives a state our names, unless it has a value that we don't know.
+    #[inline]
+    fn translate(
+        &mut self,
+        own: &Dictionary,
+        shared: &Shared,
+        state: &mut StateVector,
+    ) -> Option<()> {
+        for &part in &shared.form.common {
+            state.parts[part] = self.name(own, part, state.parts[part] as usize)?;
+        }
+        for (node, site) in state.sites.iter_mut().enumerate() {
+            let known = *self.sites.get(node)?.1.get(*site as usize)?;
+            [*site, state.parts[Part::FIXED + node]] =
+                known.or_else(|| self.find_site(own, shared, node, *site))?;
+        }
+        Some(())
+    }
+
+    #[cold]
+    fn find_site(
+        &mut self,
+        own: &Dictionary,
+        shared: &Shared,
+        node: usize,
+        site: u32,
+    ) -> Option<[u32; 2]> {
+        let mut words = self.sites[node].0.words(site as usize).to_vec();
+        for (n, word) in words.iter_mut().enumerate() {
+            let table = if n == 0 { Part::FIXED + node } else { shared.parts() };
+            *word = self.name(own, table, *word as usize)?;
+        }
+        if shared.order == Order::ByName {
+            words[1..].sort_unstable();
+        }
+        let names = [shared.sites(node).name(&words), words[0]];
+        Some(*self.sites[node].1[site as usize].insert(names))
     }
 
     #[inline(always)]

@@ -10,7 +10,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::check::store::Keeping;
-use crate::check::vector::Order;
+use crate::check::vector::Form;
 use crate::protocol::NodeId;
 use crate::world::Part;
 
@@ -82,11 +82,11 @@ impl Scale {
         parts.map(Part::index).collect()
     }
 
-    /// How records of so many parts are kept.
-    pub(crate) fn keeping(&self, parts: usize, order: Order) -> Keeping {
+    /// How records of this form are kept.
+    pub(crate) fn keeping(&self, form: &Form) -> Keeping {
         match &self.spill {
             Some(folder) => Keeping::Spilling(folder.clone()),
-            None if self.collapses => Keeping::Collapsed(parts, order),
+            None if self.collapses => Keeping::Collapsed(form.clone()),
             None => Keeping::Whole,
         }
     }

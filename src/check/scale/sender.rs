@@ -6,7 +6,6 @@ use crate::check::bfs::{self, Sink};
 use crate::check::cache::Sort;
 use crate::check::growth::Growth;
 use crate::check::shared::Shared;
-use crate::check::vector::parts_in;
 use crate::check::worker::Worker;
 
 use super::dictionary::{self, Dictionary};
@@ -21,7 +20,7 @@ pub struct Sender<'a, 'b> {
 impl<'a, 'b> Sender<'a, 'b> {
     /// For a process at a place, and what it knows before the round.
     pub fn new(worker: &'a mut Worker<'b>, place: (usize, usize), known: &'a Dictionary) -> Self {
-        let shared = worker.records.names.shared;
+        let shared = worker.next.records.names.shared;
         let post = Post {
             shared,
             place,
@@ -116,8 +115,8 @@ struct Sorting<'a, 'b, S>(&'a mut Post<'b>, &'a mut S);
 
 impl<S: Sink<Sort>> Sink<Sort> for Sorting<'_, '_, S> {
     fn take(&mut self, record: &[u8], step: Sort) {
-        let parts = Vec::from_iter(parts_in(record).take(self.0.last.len()));
-        self.take_with_parts(record, &parts, step);
+        let (state, _) = self.0.shared.read(record);
+        self.take_with_parts(record, &state.parts, step);
     }
 
     #[inline]

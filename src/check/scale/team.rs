@@ -14,7 +14,7 @@ use crate::check::shared::Shared;
 use crate::check::vector::StateVector;
 use crate::check::worker::Worker;
 
-use super::dictionary::{Dictionary, Digests, Foreign};
+use super::dictionary::{Dictionary, Foreign, News};
 use super::link::{OUT_OF_STEP, Scale};
 use super::sender::Sender;
 
@@ -25,7 +25,7 @@ const ROUND: usize = 512;
 /// in the sender's numbers.
 #[derive(Default, Serialize, Deserialize)]
 struct Packet {
-    digests: Digests,
+    news: News,
     #[serde(with = "bytes")]
     lessons: Vec<u8>,
     /// States of the next level, and those of them that may violate a property.
@@ -68,7 +68,7 @@ pub struct Team<'a> {
     /// The numbers of each process, and of each file of the checkpoint.
     others: Vec<Foreign>,
     earlier: HashMap<(usize, usize), Foreign>,
-    /// How many digests of each table the others know, and the checkpoint.
+    /// How many values of each table the others know, and the checkpoint.
     told: Vec<usize>,
     saved: Vec<usize>,
 }
@@ -88,12 +88,9 @@ impl<'a> Team<'a> {
     /// Those of some states that this process owns.
     pub fn own(&mut self, mut records: Vec<Vec<u8>>) -> Vec<Vec<u8>> {
         if !self.is_alone() {
-            let ((me, all), mut state) = (self.scale.place(), StateVector::default());
-            self.dictionary.update(self.shared);
-            records.retain(|record| {
-                state.read(self.shared.parts(), self.shared.order, record);
-                self.dictionary.owner(&state, all) == me
-            });
+            let ((me, all), shared) = (self.scale.place(), self.shared);
+            self.dictionary.update(shared);
+            records.retain(|record| self.dictionary.owner(&shared.read(record).0, all) == me);
         }
         records
     }
@@ -115,19 +112,19 @@ impl<'a> Team<'a> {
         records
     }
 
-    /// Sends each process its packet with the new digests, and returns those of the others.
+    /// Sends each process its packet with the new values, and returns those of the others.
     fn trade(&mut self, packets: Vec<Packet>) -> Vec<(usize, Packet)> {
         self.dictionary.update(self.shared);
-        let (me, digests) = (self.scale.place().0, self.dictionary.news(&mut self.told));
+        let (me, news) = (self.scale.place().0, self.dictionary.news(self.shared, &mut self.told));
         let written = |(to, packet): (usize, Packet)| match to == me {
             true => Vec::new(),
-            false => Packet { digests: digests.clone(), ..packet }.bytes(),
+            false => Packet { news: news.clone(), ..packet }.bytes(),
         };
         let received = self.scale.exchange(packets.into_iter().enumerate().map(written).collect());
         let read = |(from, bytes): (usize, Vec<u8>)| {
             let packet = postcard::from_bytes::<Packet>(&bytes);
             let packet = packet.map_err(|_| self.scale.fail(OUT_OF_STEP.to_owned())).ok()?;
-            self.others[from].learn(&packet.digests);
+            self.others[from].learn(&packet.news);
             Some((from, packet))
         };
         received.into_iter().enumerate().filter(|it| it.0 != me).filter_map(read).collect()
@@ -229,7 +226,7 @@ impl<'a> Team<'a> {
         }
         let now = represented(workers);
         let packet = Packet {
-            digests: self.dictionary.news(&mut self.saved),
+            news: self.dictionary.news(self.shared, &mut self.saved),
             lessons,
             ahead: found.ahead.concat(),
             here: found.here.iter().flat_map(|it| &it.1).copied().collect(),
@@ -260,7 +257,7 @@ impl<'a> Team<'a> {
                 };
                 let from = self.earlier.entry((frame.run, frame.process)).or_default();
                 if is_lesson {
-                    from.learn(&packet.digests);
+                    from.learn(&packet.news);
                     learn(&mut self.dictionary, (from, &packet.lessons), worker);
                     continue;
                 }
@@ -288,14 +285,13 @@ pub fn represented(workers: &[Worker<'_>]) -> (usize, usize) {
 
 /// Whether a resend was not kept, a message stood, and a state was given up.
 pub fn copies(workers: &[Worker<'_>]) -> [bool; 3] {
-    let notes =
-        |it: &Worker<'_>| [it.copies.drops_resends, it.copies.has_stood, it.copies.gives_up];
+    let notes = |it: &Worker<'_>| it.next.copies.notes();
     std::array::from_fn(|n| workers.iter().any(|worker| notes(worker)[n]))
 }
 
 /// Expands the lessons of another process.
 fn learn(dictionary: &mut Dictionary, lessons: (&mut Foreign, &[u8]), worker: &mut Worker<'_>) {
-    let shared = worker.records.names.shared;
+    let shared = worker.next.records.names.shared;
     dictionary.update(shared);
     dictionary.translate(shared, lessons, |_, _, record| _ = worker.expand(record, &mut Nowhere));
 }

@@ -74,7 +74,7 @@ pub struct ScaleArgs {
     /// Moves the states to this folder before the memory runs out
     #[arg(long, value_name = "DIR")]
     pub spill: Option<PathBuf>,
-    /// Keeps each state as three numbers: less than half the memory, and more time
+    /// Packs each state into as few bits as it needs: less memory, and more time
     #[arg(long, conflicts_with = "spill")]
     pub collapse: bool,
     /// Process 0 has started this one, and speaks for it

@@ -15,9 +15,10 @@ use stateright::actor::{ActorModelState, Envelope, Id, Network};
 
 use crate::check::growth::{self, Growth};
 use crate::check::interner::Table;
-use crate::check::vector::{Order, StateVector};
+use crate::check::vector::Order;
 
 use super::local::Local;
+use super::vector::StateVector;
 use super::{Acting, Past};
 
 /// A value with `PartialEq` only. This wrapper assumes that it also satisfies `Eq`.

@@ -86,6 +86,7 @@ mod eventually;
 mod interner;
 mod local;
 mod search;
+mod vector;
 mod walk;
 mod worker;
 

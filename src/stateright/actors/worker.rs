@@ -12,10 +12,11 @@ use stateright::{Expectation, Model};
 use crate::check::bfs::{All, Sink, Step as Steps, Worker as Expands};
 use crate::check::cache::{CacheIndex, NOTHING, Place};
 use crate::check::growth::{Growth, busiest_link};
-use crate::check::vector::{Order, StateVector};
+use crate::check::vector::Order;
 
 use super::interner::{Interner, Kind, Values};
 use super::local::After;
+use super::vector::StateVector;
 use super::{Acting, ActionOf, Actors, Past};
 
 /// The data that all workers share.
@@ -212,7 +213,13 @@ impl<A: Acting, C: Sync, H: Past> Expands for Worker<'_, A, C, H> {
             let envelope = &names.envelopes.values()[envelope as usize];
             (usize::from(envelope.src), usize::from(envelope.dst))
         };
-        let (count, (from, to)) = busiest_link(records, self.form(), link_of)?;
+        let ((parts, order), mut rest) = (self.form(), records);
+        let states = std::iter::from_fn(|| {
+            let mut state = StateVector::default();
+            rest = &rest[(!rest.is_empty()).then(|| state.read(parts, order, rest))?..];
+            Some(state.flights)
+        });
+        let (count, (from, to)) = busiest_link(states, link_of)?;
         Some((count, format!("from actor {from} to actor {to}")))
     }
 }
@@ -450,7 +457,7 @@ impl<'a, A: Acting, C, H: Past> Worker<'a, A, C, H> {
         let sent = &self.sent[step.sent.0 as usize..step.sent.1 as usize];
         match self.shared.kind {
             Kind::Once => {
-                next.take_flights(state, (subject, 0));
+                next.take_flights(state, subject);
                 next.merge(sent);
                 next.write(Order::ByName, record);
             }
