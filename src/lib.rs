@@ -103,6 +103,7 @@ pub mod testing;
 pub mod trace;
 pub mod world;
 
+pub use protocol::Shown;
 pub use seedbed_judge as judge;
 
 #[cfg(feature = "cli")]

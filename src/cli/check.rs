@@ -14,9 +14,12 @@ use crate::world::{digest_of, settings};
 use super::args::Check;
 use super::processes::Processes;
 use super::{
-    Status, UNCHECKED, UsageError, chosen, interrupted, may_save, print, program, repeated, save,
-    shards, worst,
+    Status, UNCHECKED, UsageError, chosen, export, focus, interrupted, may_save, print, program,
+    repeated, save, shards, worst,
 };
+
+/// After an unexpected violation, each other property is checked up to this many states.
+const OTHER_STATES_MAX: usize = 500_000;
 
 pub fn check(catalogue: &[AnyScenario], options: &Check) -> Status {
     let status = all(catalogue, options);
@@ -24,9 +27,12 @@ pub fn check(catalogue: &[AnyScenario], options: &Check) -> Status {
 }
 
 fn all(catalogue: &[AnyScenario], options: &Check) -> Status {
-    let mut scenarios = chosen(catalogue, std::slice::from_ref(&options.scenario))?;
+    let scenarios = chosen(catalogue, std::slice::from_ref(&options.scenario))?;
+    let focused = focus::scenarios(&scenarios, options.property.as_deref())?;
+    let mut scenarios = Vec::from_iter(&focused);
     let (alone, is_first) = (scenarios.len() == 1, options.scale.process.unwrap_or(0) == 0);
-    may_save(options.save.as_deref().filter(|_| is_first), alone)?;
+    may_save("--save", options.save.as_deref().filter(|_| is_first), alone)?;
+    may_save("--html", options.html.as_deref().filter(|_| is_first), alone)?;
     let is_plain = matches!(how(options).reduce, Reduce::None | Reduce::Dead);
     if !is_plain && options.engine != Search::Compact {
         return Err(UsageError(
@@ -47,12 +53,8 @@ fn all(catalogue: &[AnyScenario], options: &Check) -> Status {
     };
     let mut reports: Vec<CheckReport> = Vec::new();
     for scenario in scenarios.iter().take_while(|_| !stops()) {
-        let mut report = one(scenario, from.as_ref(), options, scale)?;
-        if let Some(file) = report.file().filter(|_| is_first) {
-            report.in_time = scenario.in_time(&file);
-            options.save.as_ref().map_or(Ok(()), |path| save(path, &file))?;
-        }
-        reports.push(report);
+        let report = one(scenario, from.as_ref(), options, scale)?;
+        reports.push(if is_first { finished(scenario, report, options)? } else { report });
     }
     if let Some(failure) = failure() {
         let told = match reports.last().map(|report| &report.verdict) {
@@ -80,6 +82,30 @@ fn all(catalogue: &[AnyScenario], options: &Check) -> Status {
         verbatim!("  next: {next}");
     }
     Ok(status)
+}
+
+/// Writes the files of a counterexample, and prepares the report for printing.
+fn finished(
+    scenario: &AnyScenario,
+    mut report: CheckReport,
+    options: &Check,
+) -> Result<CheckReport, UsageError> {
+    let file = report.file().map(|file| focus::noted(scenario, file));
+    if let Some(file) = &file {
+        report.in_time = scenario.in_time(file);
+        options.save.as_ref().map_or(Ok(()), |path| save(path, file))?;
+    }
+    export::html(options.html.as_deref(), scenario, file.as_ref())?;
+    if options.json {
+        return Ok(report);
+    }
+    if options.from.is_none() {
+        let states_max = options.max_states.unwrap_or(usize::MAX).min(OTHER_STATES_MAX);
+        let others = scenario.other_properties(&report, states_max);
+        let hint = (!others.is_empty()).then(|| "`--property NAME` checks one".to_owned());
+        report.notes.extend(others.into_iter().chain(hint));
+    }
+    Ok(scenario.shown_check(report))
 }
 
 fn how(options: &Check) -> CheckOptions {
@@ -149,6 +175,7 @@ fn in_words(
         ([scenario], [world]) => format!("{} ({world})", scenario.name),
         _ => format!("{}{}", options.scenario, repeated(&options.set)),
     };
+    let world = world + &focus::repeated(options.property.as_deref());
     let from = from.map(|file| format!(" --from the trace {:08x}", digest_of(&file.trace) >> 32));
     let is_full = scenarios.iter().all(|scenario| scenario.in_full);
     let reduce = options.reduce.unwrap_or(if is_full { Reduce::None } else { Reduce::default() });
@@ -198,7 +225,7 @@ fn next_after_check(
 ) -> Option<String> {
     let (name, set, program) = (&report.scenario, repeated(&options.set), program());
     let from = options.from.as_ref().map(|file| format!(" --from {}", file.display()));
-    let set = set + &from.unwrap_or_default();
+    let set = set + &from.unwrap_or_default() + &focus::repeated(options.property.as_deref());
     match (&report.verdict, &options.save) {
         (Verdict::Holds, _) => {
             let simulated = |setting: &&String| !settings::is_for_searches(setting);

@@ -4,7 +4,9 @@ use std::path::Path;
 
 use crate::process::replace_file;
 use crate::scenario::AnyScenario;
+use crate::trace::diagram::Diagram;
 use crate::trace::{TraceFile, shiviz, svg, text};
+use crate::world::node_names::NodeNames;
 
 use super::args::{Export, Form};
 use super::{Status, UsageError};
@@ -13,14 +15,17 @@ use super::{Status, UsageError};
 pub fn export(catalogue: &[AnyScenario], options: &Export) -> Status {
     let file = TraceFile::read(&options.file)?;
     let scenario = super::of_saved_trace(catalogue, &file)?;
-    let drawn = || -> Result<_, UsageError> {
-        let replayed = AnyScenario::describe_saved(scenario.read(&file)?, &file)?;
-        Ok(replayed.listing.diagram().expect("a replayed trace has a diagram").clone())
+    let drawn = |draw: &dyn Fn(&Diagram, &NodeNames) -> String| -> Result<_, UsageError> {
+        let listing = AnyScenario::describe_saved(scenario.read(&file)?, &file)?.listing;
+        Ok(draw(listing.diagram().expect("a replayed trace has a diagram"), listing.names()))
     };
     let written = match options.to {
-        Form::Svg => svg::draw(&drawn()?, options.scale) + "\n",
-        Form::Text => text::draw(&drawn()?),
-        Form::Shiviz => shiviz::export(&drawn()?),
+        Form::Html => scenario.html(&file)?,
+        Form::Svg => {
+            drawn(&|diagram, names| svg::draw_named(diagram, names, options.scale))? + "\n"
+        }
+        Form::Text => drawn(&text::draw_named)?,
+        Form::Shiviz => drawn(&shiviz::export_named)?,
         Form::Itf => scenario.itf(&file)?,
     };
     match &options.out {
@@ -28,6 +33,22 @@ pub fn export(catalogue: &[AnyScenario], options: &Export) -> Status {
         None => verbatim!("{}", written.trim_end_matches('\n')),
     }
     Ok(0)
+}
+
+/// Writes the page of a trace, if `--html` names a file. Without a trace, says why there is no page.
+pub fn html(
+    path: Option<&Path>,
+    scenario: &AnyScenario,
+    file: Option<&TraceFile>,
+) -> Result<(), UsageError> {
+    match (path, file) {
+        (Some(path), Some(file)) => write(path, &scenario.html(file)?)?,
+        (Some(path), None) => {
+            warn!("{} was not written: no run violates a property", path.display())
+        }
+        (None, _) => {}
+    }
+    Ok(())
 }
 
 /// Writes a file atomically.

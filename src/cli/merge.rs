@@ -35,7 +35,19 @@ pub fn merge(
         }
         (Job::Simulate(job), parts) => {
             let (until_failure, save, shard) = (false, save.map(Some), None);
-            let options = Simulate { job, jobs, until_failure, save, shard, out, no_time, json };
+            let (html, property) = (None, None);
+            let options = Simulate {
+                job,
+                jobs,
+                until_failure,
+                save,
+                html,
+                property,
+                shard,
+                out,
+                no_time,
+                json,
+            };
             merge_seeds(named, &options, parts)
         }
         (Job::Run { .. }, _) if save.is_some() => {

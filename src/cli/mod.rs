@@ -13,6 +13,7 @@ mod check;
 mod completions;
 mod cover;
 mod export;
+mod focus;
 mod judge;
 mod layout;
 mod list;
@@ -288,11 +289,11 @@ fn worst(agreements: impl Iterator<Item = Agreement>) -> u8 {
     agreements.max().unwrap_or(Agreement::AsExpected).status()
 }
 
-/// Checks, before the work, that `--save` can write its file.
-fn may_save(path: Option<&Path>, alone: bool) -> Result<(), UsageError> {
+/// Checks, before the work, that an option such as `--save` can write its file.
+fn may_save(option: &str, path: Option<&Path>, alone: bool) -> Result<(), UsageError> {
     let Some(path) = path else { return Ok(()) };
     if !alone {
-        return Err(UsageError("`--save` needs a single scenario: name one variant".to_owned()));
+        return Err(UsageError(format!("`{option}` needs a single scenario: name one variant")));
     }
     crate::judge::files::check(path)
         .map_err(|error| UsageError(format!("{} can't be written: {error}", path.display())))
@@ -304,23 +305,17 @@ fn save(path: &Path, file: &TraceFile) -> Result<(), UsageError> {
 }
 
 /// The scenario of a trace file.
-fn of_trace<'a>(
-    catalogue: &'a [AnyScenario],
-    file: &TraceFile,
-) -> Result<&'a AnyScenario, UsageError> {
+fn of_trace(catalogue: &[AnyScenario], file: &TraceFile) -> Result<AnyScenario, UsageError> {
     let scenario = named(catalogue, &file.scenario);
     let scenario =
         scenario.ok_or_else(|| UsageError(regressions::renamed(catalogue, &file.scenario)))?;
     scenario.fitted(&file.params)?;
-    Ok(scenario)
+    Ok(focus::of_trace(scenario, file))
 }
 
 /// The scenario of a trace file, for a command that does not list the trace's steps. Warns if the
 /// scenario has changed since the trace was saved.
-fn of_saved_trace<'a>(
-    catalogue: &'a [AnyScenario],
-    file: &TraceFile,
-) -> Result<&'a AnyScenario, UsageError> {
+fn of_saved_trace(catalogue: &[AnyScenario], file: &TraceFile) -> Result<AnyScenario, UsageError> {
     let scenario = of_trace(catalogue, file)?;
     if let (_, Some(change)) = scenario.adapted(file)? {
         warn!("the trace was {change}");

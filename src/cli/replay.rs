@@ -9,19 +9,19 @@ use crate::report::Agreement;
 use crate::report::case::Description;
 use crate::scenario::AnyScenario;
 use crate::stateright::explore::{SHORT, listen};
-use crate::trace::listing::Selection;
+use crate::trace::listing::{Listing, Selection};
 use crate::trace::resemblance::Kept;
 use crate::trace::{TraceFile, svg};
 use crate::world::verify::Violation;
 use crate::world::{Clocks, Params};
 
-use super::args::{Explore, Replay};
+use super::args::{Explore, Replay, node};
 use super::print::coloured;
-use super::{Status, UsageError, export, of_saved_trace, of_trace, one, program, repeated};
+use super::{Status, UsageError, export, focus, of_saved_trace, of_trace, one, program, repeated};
 
 /// What is replayed: the world, the run, and the violation that a file records.
-struct Run<'a> {
-    scenario: &'a AnyScenario,
+struct Run {
+    scenario: AnyScenario,
     params: Params,
     description: Description,
     recorded: Option<Option<Violation>>,
@@ -31,13 +31,21 @@ struct Run<'a> {
     next: String,
 }
 
-fn run<'a>(catalogue: &'a [AnyScenario], options: &Replay) -> Result<Run<'a>, UsageError> {
+fn run(catalogue: &[AnyScenario], options: &Replay) -> Result<Run, UsageError> {
+    let property = options.property.as_deref();
     if let Some(seed) = options.seed {
-        let scenario = one(catalogue, &options.what)?;
+        let scenario = focus::scenario(one(catalogue, &options.what)?, property)?;
         let (params, left_out) = scenario.simulated_with(&options.set)?;
         left_out.iter().for_each(|note| warn!("{note}"));
         let description = scenario.describe(&params, seed);
-        let (program, set) = (program(), repeated(&options.set));
+        if options.html.is_some() {
+            export::html(
+                options.html.as_deref(),
+                &scenario,
+                Some(&scenario.record(&params, seed)?),
+            )?;
+        }
+        let (program, set) = (program(), repeated(&options.set) + &focus::repeated(property));
         let next = format!(
             "{program} simulate {}{set} --seeds {seed} --save failure.json; \
              {program} shrink failure.json",
@@ -47,9 +55,10 @@ fn run<'a>(catalogue: &'a [AnyScenario], options: &Replay) -> Result<Run<'a>, Us
     }
     let file = TraceFile::read(Path::new(&options.what))?;
     let scenario = match &options.against {
-        Some(other) => one(catalogue, other)?,
+        Some(other) => one(catalogue, other)?.clone(),
         None => of_trace(catalogue, &file)?,
     };
+    let scenario = focus::scenario(&scenario, property)?;
     scenario.accepts_origin(catalogue, &file)?;
     scenario.fitted(&file.params)?;
     let adapted = scenario.read(&file)?;
@@ -57,7 +66,9 @@ fn run<'a>(catalogue: &'a [AnyScenario], options: &Replay) -> Result<Run<'a>, Us
     let description = AnyScenario::describe_saved(adapted, &file)?;
     let too_little = (kept.is_little() && description.violation.is_none()).then_some(kept);
     // The replay must violate the property that the file records.
-    let recorded = options.against.is_none().then(|| file.violation.clone());
+    let is_as_saved = options.against.is_none() && property.is_none();
+    let recorded = is_as_saved.then(|| file.violation.clone());
+    export::html(options.html.as_deref(), &scenario, Some(&file))?;
     let command = if file.is_long() { "shrink" } else { "explore" };
     let next = format!("{} {command} {}", program(), options.what);
     Ok(Run { scenario, params: file.params, description, recorded, too_little, next })
@@ -97,11 +108,11 @@ pub fn replay(catalogue: &[AnyScenario], options: &Replay) -> Status {
         None
     } else {
         let file = TraceFile::read(Path::new(&options.what))?;
-        Some(scenario.feasible(&file, &bounds(scenario, &params, &options.within)?)?)
+        Some(scenario.feasible(&file, &bounds(&scenario, &params, &options.within)?)?)
     };
     let diagram = listing.diagram();
     if let (Some(path), Some(diagram)) = (&options.svg, diagram) {
-        export::write(path, &svg::draw(diagram, svg::Scale::Step))?;
+        export::write(path, &svg::draw_named(diagram, listing.names(), svg::Scale::Step))?;
     }
     if let (Some(call), Some(diagram)) = (&options.call, diagram)
         && diagram.past_of_call(call).is_none()
@@ -117,28 +128,17 @@ pub fn replay(catalogue: &[AnyScenario], options: &Replay) -> Status {
         if let Some(kept) = too_little {
             report["vacuous"] = json!(kept.to_string());
         }
+        if !listing.also_violated().is_empty() {
+            report["also_violated"] = json!(listing.also_violated());
+        }
         verbatim!("{report}");
     } else {
-        let steps = listing.steps();
-        say!("{}", headline((&scenario.name, &params), steps, violation.as_ref(), too_little));
+        let selection = selection(&listing, &params, options)?;
+        say!("{}", headline((&scenario.name, &params), &listing, violation.as_ref(), too_little));
         if let Some(within) = &within {
             say!("  within {}: {within}", options.within.join(" "));
         }
-        let Replay { full, node, call, from, to, .. } = options.clone();
-        let selection = Selection { full, node, call, from, to };
-        if !listing.has(&selection) {
-            let end = if violation.is_some() { " up to its violation" } else { "" };
-            return Err(UsageError(format!(
-                "there is no such step; the run has {}{end}",
-                counted(steps, "step")
-            )));
-        }
-        say!("{}", listing.text(&selection).trim_end_matches('\n'));
-        if !full {
-            say!(
-                "more: --full lists every step with its state changes, --svg FILE draws a diagram"
-            );
-        }
+        list(&listing, &selection, violation.is_some())?;
     }
     if too_little.is_some() {
         return Ok(Agreement::Undecided.status());
@@ -158,18 +158,48 @@ pub fn replay(catalogue: &[AnyScenario], options: &Replay) -> Status {
     Ok(u8::from(!agrees))
 }
 
+/// The steps that the options select.
+fn selection(
+    listing: &Listing,
+    params: &Params,
+    options: &Replay,
+) -> Result<Selection, UsageError> {
+    let names = Vec::from_iter((0..params.nodes as usize).map(|node| listing.names().name(node)));
+    let find = |name: &String| {
+        let found = names.iter().position(|known| known == name).or(node(name).ok());
+        let known = names.join(", ");
+        found.ok_or_else(|| UsageError(format!("there is no node `{name}`; the nodes are {known}")))
+    };
+    let Replay { full, call, from, to, .. } = options.clone();
+    Ok(Selection { full, node: options.node.as_ref().map(find).transpose()?, call, from, to })
+}
+
+/// Prints the selected steps.
+fn list(listing: &Listing, selection: &Selection, is_violated: bool) -> Result<(), UsageError> {
+    if !listing.has(selection) {
+        let steps = counted(listing.steps(), "step");
+        let end = if is_violated { " up to its violation" } else { "" };
+        return Err(UsageError(format!("there is no such step; the run has {steps}{end}")));
+    }
+    say!("{}", listing.text(selection).trim_end_matches('\n'));
+    if !selection.full {
+        say!("more: --full lists every step with its state changes, --html FILE writes a page");
+    }
+    Ok(())
+}
+
 /// The first lines of a replay: its verdict, and the reason.
 fn headline(
     (name, params): (&str, &Params),
-    steps: usize,
+    listing: &Listing,
     violation: Option<&Violation>,
     too_little: Option<Kept>,
 ) -> String {
-    let steps = counted(steps, "step");
+    let steps = counted(listing.steps(), "step");
     match (violation, too_little) {
         (Some(Violation { property, reason }), _) => {
             let said = format!("{name} violates \"{property}\" in {steps} ({params})");
-            format!("{}\n  {reason}", coloured(&said, 1))
+            format!("{}\n  {}", coloured(&said, 1), listing.names().substituted(reason))
         }
         (None, Some(kept)) => {
             let said = format!("{name}: the replay is vacuous ({params})");
@@ -198,7 +228,7 @@ pub fn explore(catalogue: &[AnyScenario], options: &Explore) -> Status {
             left_out.iter().for_each(|note| warn!("{note}"));
             Ok(scenario.record(&params, seed)?)
         };
-        (scenario, options.seed.map(record).transpose()?)
+        (scenario.clone(), options.seed.map(record).transpose()?)
     };
     let (params, steps) = match file {
         None => {

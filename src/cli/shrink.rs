@@ -16,13 +16,16 @@ use crate::trace::shrink::ShrinkOptions;
 
 use super::args::Shrink;
 use super::names::chosen;
-use super::{Status, UsageError, export, interrupted, parallel, save};
+use super::{Status, UsageError, export, interrupted, may_save, parallel, save};
 
 /// Shrinks a file, or the first failures of broken variants.
 pub fn shrink(catalogue: &[AnyScenario], options: &Shrink) -> Status {
     let how = ShrinkOptions { steps_max: options.max_steps, states_max: options.max_states };
     match &options.what[..] {
         [file] if file.ends_with(".json") => one(catalogue, Path::new(file), options, how),
+        _ if options.html.is_some() => {
+            Err(UsageError("`--html` needs a trace file, and not a list of variants".to_owned()))
+        }
         globs => every(catalogue, globs, options, how),
     }
 }
@@ -30,6 +33,7 @@ pub fn shrink(catalogue: &[AnyScenario], options: &Shrink) -> Status {
 fn one(catalogue: &[AnyScenario], path: &Path, options: &Shrink, how: ShrinkOptions) -> Status {
     let file = TraceFile::read(path)?;
     let scenario = super::of_saved_trace(catalogue, &file)?;
+    may_save("--html", options.html.as_deref(), true)?;
     let shrinking = scenario.shrink(&file, how)?;
     // A second file in the regression corpus would be a second test.
     let is_kept = path.parent().is_some_and(|folder| folder.ends_with(regressions::FOLDER));
@@ -40,10 +44,11 @@ fn one(catalogue: &[AnyScenario], path: &Path, options: &Shrink, how: ShrinkOpti
         return Ok(Agreement::Undecided.status());
     }
     save(&out, shrinking.best())?;
+    export::html(options.html.as_deref(), &scenario, Some(shrinking.best()))?;
     if options.json {
         verbatim!("{}", in_json(&file.scenario, &shrinking));
     } else {
-        for (n, words) in shrinking.best().trace.iter().enumerate().skip(1) {
+        for (n, words) in scenario.shown_steps(shrinking.best()).iter().enumerate().skip(1) {
             say!("{n:>4}  {words}");
         }
         say!("{}", in_words(&file.scenario, &shrinking));

@@ -10,11 +10,11 @@ use crate::simulate::spread::Spread;
 use crate::trace::TraceFile;
 use crate::world::Params;
 
-use super::args::{Seeds, Shard, Simulate};
+use super::args::{Shard, Simulate};
 use super::shards::{self, Job, Results};
 use super::{
-    Status, UNCHECKED, UsageError, chosen, interrupted, layout, may_save, print, program, repeated,
-    save, shrink, worst,
+    Status, UNCHECKED, UsageError, chosen, export, focus, interrupted, layout, may_save, print,
+    program, repeated, save, shrink, worst,
 };
 
 pub fn simulate(catalogue: &[AnyScenario], options: &Simulate) -> Status {
@@ -84,7 +84,9 @@ fn reported(
 ) -> Status {
     let mut reports = Vec::new();
     let scenarios = chosen(catalogue, std::slice::from_ref(&options.job.scenario))?;
-    may_save(options.save.as_ref().and_then(Option::as_deref), scenarios.len() == 1)?;
+    let scenarios = focus::scenarios(&scenarios, options.property.as_deref())?;
+    may_save("--save", options.save.as_ref().and_then(Option::as_deref), scenarios.len() == 1)?;
+    may_save("--html", options.html.as_deref(), scenarios.len() == 1)?;
     for scenario in scenarios.iter().take_while(|_| !process::interrupted()) {
         let (params, left_out) = scenario.simulated_with(&options.job.set)?;
         let mut report = one(scenario, &params)?;
@@ -93,34 +95,48 @@ fn reported(
         if options.no_time {
             report.seconds = 0.0;
         }
-        if let (Some(path), Some(failure)) = (&options.save, kept(&report)) {
-            let hosted = (options.job.runner == Runner::Madsim).then(|| report.params.clone());
-            let file = TraceFile { hosted, ..failure.file(&scenario.name) };
-            match path {
-                Some(path) => save(path, &file)?,
-                None => {
-                    let path = shrink::keep(catalogue, scenario, &file, failure.seed)?;
-                    warn!("the trace was saved as {}", path.display());
-                }
-            }
-        }
-        reports.push(report);
+        write_failure(catalogue, scenario, (&report, kept(&report)), options)?;
+        reports.push(if options.json { report } else { scenario.shown_simulation(report) });
     }
     print(&reports, options.json, |report| report.agreement.status());
     if reports.len() < scenarios.len() {
         return interrupted(reports.len(), scenarios.len(), "scenario", UNCHECKED);
     }
     if let ([report], false) = (&reports[..], options.json || process::interrupted())
-        && let Some(next) = next_after_simulate(report, &options.job)
+        && let Some(next) = next_after_simulate(report, options)
     {
         verbatim!("  next: {next}");
     }
     Ok(worst(reports.iter().map(|report| report.agreement)))
 }
 
+/// Writes the files that `--save` and `--html` ask for.
+fn write_failure(
+    catalogue: &[AnyScenario],
+    scenario: &AnyScenario,
+    (report, failure): (&SimulateReport, Option<&FailedSeed>),
+    options: &Simulate,
+) -> Result<(), UsageError> {
+    let Some(failure) = failure.filter(|_| options.save.is_some() || options.html.is_some()) else {
+        return export::html(options.html.as_deref(), scenario, None);
+    };
+    let hosted = (options.job.runner == Runner::Madsim).then(|| report.params.clone());
+    let file = focus::noted(scenario, TraceFile { hosted, ..failure.file(&scenario.name) });
+    match &options.save {
+        Some(Some(path)) => save(path, &file)?,
+        Some(None) => {
+            let path = shrink::keep(catalogue, scenario, &file, failure.seed)?;
+            warn!("the trace was saved as {}", path.display());
+        }
+        None => {}
+    }
+    export::html(options.html.as_deref(), scenario, Some(&file))
+}
+
 /// The command to suggest after a simulation: it replays a failure, or tries other seeds.
-fn next_after_simulate(report: &SimulateReport, options: &Seeds) -> Option<String> {
-    let (name, set, program) = (&report.scenario, repeated(&options.set), program());
+fn next_after_simulate(report: &SimulateReport, options: &Simulate) -> Option<String> {
+    let set = repeated(&options.job.set) + &focus::repeated(options.property.as_deref());
+    let (name, options, program) = (&report.scenario, &options.job, program());
     let mut failed = report.violations.iter().map(|failure| failure.seed);
     match failed.next() {
         _ if options.runner == Runner::Madsim => None,

@@ -5,7 +5,7 @@ use std::fmt::{self, Debug, Formatter};
 use serde::{Deserialize, Serialize};
 
 use crate::prelude::*;
-use crate::protocol::{Effect, Layer};
+use crate::protocol::{Effect, Layer, Shown};
 
 use Either::{Left, Right};
 
@@ -32,6 +32,13 @@ impl<L, R> Either<L, R> {
     /// Returns the value of a `Right`, or `None` for a `Left`.
     pub fn right(self) -> Option<R> {
         if let Right(it) = self { Some(it) } else { None }
+    }
+
+    fn shown_by(&self, left: fn(&L) -> Shown, right: fn(&R) -> Shown) -> Shown {
+        match self {
+            Left(it) => left(it),
+            Right(it) => right(it),
+        }
     }
 }
 
@@ -108,5 +115,40 @@ impl<L: Protocol, R: Protocol> Protocol for Either<L, R> {
             Left(it) => within!(ctx, Left: L, 1, 0, |ctx| it.step(input!(input, Left), ctx)),
             Right(it) => within!(ctx, Right: R, 2, 1, |ctx| it.step(input!(input, Right), ctx)),
         }
+    }
+
+    fn node_role(node: NodeId, (lefts, left, right): &Self::Config) -> Option<&'static str> {
+        if node.0 < *lefts { L::node_role(node, left) } else { R::node_role(node, right) }
+    }
+
+    fn show_msg(msg: &Self::Msg) -> Shown {
+        msg.shown_by(L::show_msg, R::show_msg)
+    }
+
+    fn show_timer(timer: &Self::Timer) -> Shown {
+        timer.shown_by(L::show_timer, R::show_timer)
+    }
+
+    fn show_op(op: &Self::Op) -> Shown {
+        op.shown_by(L::show_op, R::show_op)
+    }
+
+    fn show_ret(ret: &Self::Ret) -> Shown {
+        ret.shown_by(L::show_ret, R::show_ret)
+    }
+
+    /// A server writes only its own side of the disk.
+    fn show_disk((left, right): &Self::Disk) -> Shown {
+        if *right != R::Disk::default() {
+            R::show_disk(right)
+        } else if *left != L::Disk::default() {
+            L::show_disk(left)
+        } else {
+            Shown::from("empty")
+        }
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        state.shown_by(L::show_state, R::show_state)
     }
 }

@@ -3,7 +3,7 @@
 use std::fmt::{self, Debug, Formatter};
 use std::marker::PhantomData;
 
-use crate::protocol::{Checkable, Protocol};
+use crate::protocol::{Checkable, Protocol, Shown};
 
 use super::log::Connection;
 use super::recipe::Recipe;
@@ -50,6 +50,18 @@ impl<R: Recipe, S: StandsFor<R::Service>> Recipe for Over<R, S> {
 
     fn is_unknown(ret: &R::Ret) -> bool {
         R::is_unknown(ret)
+    }
+
+    fn show_op(op: &R::Op) -> Shown {
+        R::show_op(op)
+    }
+
+    fn show_ret(ret: &R::Ret) -> Shown {
+        R::show_ret(ret)
+    }
+
+    fn show_state(over: &Self) -> Shown {
+        R::show_state(&over.0)
     }
 
     fn has_bug(over: &Self, bug: &dyn std::any::Any) -> bool {

@@ -8,7 +8,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
-use crate::protocol::{Outcome, Protocol, Value};
+use crate::protocol::{Outcome, Protocol, Shown, Value};
 
 use super::log::Connection;
 use super::value::{AnyValue, Erased};
@@ -45,6 +45,22 @@ pub trait Recipe: Value {
         false
     }
 
+    /// How counterexamples show an operation: see [`Protocol::show_msg`].
+    fn show_op(op: &Self::Op) -> Shown {
+        Shown::debug(op)
+    }
+
+    /// How counterexamples show a return value.
+    fn show_ret(ret: &Self::Ret) -> Shown {
+        Shown::debug(ret)
+    }
+
+    /// How counterexamples show what the client keeps between calls. They show an open call beside
+    /// it, with the request that the call waits for.
+    fn show_state(recipe: &Self) -> Shown {
+        Shown::debug(recipe)
+    }
+
     /// Whether the recipe itself enables a bug. Only recipes that have deprecated fields for bugs
     /// implement this.
     #[doc(hidden)]
@@ -56,7 +72,17 @@ pub trait Recipe: Value {
 /// The type-erased state of a client's recipe.
 pub struct AnyRecipe<S: Protocol>(Arc<dyn ErasedRecipe<S>>);
 
+/// A value of a recipe, whose type only the recipe knows.
+#[derive(Clone, Copy)]
+pub(super) enum RecipeValue<'a> {
+    State,
+    Op(&'a AnyValue),
+    Ret(&'a AnyValue),
+}
+
 trait ErasedRecipe<S: Protocol>: Erased {
+    fn show(&self, value: RecipeValue<'_>) -> Shown;
+
     fn has_bug(&self, bug: &dyn Any) -> bool;
 
     fn joined(&self, ret: &AnyValue) -> AnyRecipe<S>;
@@ -70,6 +96,14 @@ trait ErasedRecipe<S: Protocol>: Erased {
 }
 
 impl<R: Recipe> ErasedRecipe<R::Service> for R {
+    fn show(&self, value: RecipeValue<'_>) -> Shown {
+        match value {
+            RecipeValue::State => R::show_state(self),
+            RecipeValue::Op(op) => R::show_op(op.get()),
+            RecipeValue::Ret(ret) => R::show_ret(ret.get()),
+        }
+    }
+
     fn joined(&self, ret: &AnyValue) -> AnyRecipe<R::Service> {
         let mut changed = self.clone();
         changed.join(ret.get::<R::Ret>().clone());
@@ -121,6 +155,10 @@ impl<S: Protocol> AnyRecipe<S> {
         *self = AnyRecipe::new(self.get::<R>().clone());
         let recipe: &mut dyn Any = Arc::get_mut(&mut self.0).expect("nobody else has the copy");
         recipe.downcast_mut().expect("it was just made")
+    }
+
+    pub(super) fn show(&self, value: RecipeValue<'_>) -> Shown {
+        self.0.show(value)
     }
 
     pub(super) fn has_bug(&self, bug: &dyn Any) -> bool {

@@ -7,7 +7,7 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use crate::protocol::{CallId, NodeId, ProcessId};
+use crate::protocol::{CallId, NodeId, ProcessId, Shown};
 
 /// The bits of a process that hold the node.
 const NODE: u16 = (1 << 6) - 1;
@@ -47,6 +47,15 @@ impl RequestId {
     /// How many sequence numbers the call with this number has.
     pub fn sequences_of(call: u32) -> u32 {
         if call < LONG_CALLS { LONG_REQUESTS } else { SHORT_REQUESTS }
+    }
+
+    /// Shows a request or a response with this identifier, as in `background request #3 Get`.
+    pub fn show(self, kind: &str, contents: &Shown) -> Shown {
+        let task = if self.in_background { "background " } else { "" };
+        Shown::from(match self.sequence {
+            0 => format!("{task}{kind} {contents}"),
+            sequence => format!("{task}{kind} #{sequence} {contents}"),
+        })
     }
 
     /// The call that a server sees.

@@ -4,10 +4,11 @@ use std::fmt::{self, Debug, Formatter};
 use std::ops::RangeInclusive;
 
 use crate::prelude::*;
-use crate::protocol::{Effect, Retries};
+use crate::protocol::{Effect, Retries, Shown};
 use crate::world::limit;
 
 use super::log::{Answers, Background, Connection, HasBugs, Log, Progress, Unanswered};
+use super::recipe::RecipeValue;
 use super::request_id::RequestId;
 use super::{AnyRecipe, AnyValue, Msg, Node, Timer};
 
@@ -51,6 +52,22 @@ impl<S: Protocol> Task<S> {
 
     pub fn in_background(self) -> Self {
         Task { in_background: true, ..self }
+    }
+
+    /// Appends the task's operation, and the request that it waits for, to the fields of `shown`.
+    pub fn show(&self, shown: Shown, recipe: &AnyRecipe<S>) -> Shown {
+        let shown = shown.field("runs", &recipe.show(RecipeValue::Op(&self.op)));
+        let Some(wait) = self.log.waits() else { return shown };
+        let Some(request) = &wait.request else {
+            return shown.field("awaits", &Shown::from("the end of its sleep"));
+        };
+        let shown = shown.field("awaits", &S::show_op(request));
+        let Some((needed, servers)) = &wait.from else { return shown };
+        let answered = Vec::from_iter(self.heard.iter().map(|(server, _)| *server));
+        shown
+            .field("from", servers)
+            .field_if(servers.len() > 1, "responses_needed", needed)
+            .field_if(!answered.is_empty(), "answered", &answered)
     }
 
     /// Takes an answer to the last request. Returns all of them, if the wait is over.

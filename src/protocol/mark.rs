@@ -5,7 +5,7 @@ use std::marker::PhantomData;
 use std::ops::Deref;
 use std::sync::{PoisonError, RwLock};
 
-use super::{CallId, NodeId, ProcessId};
+use super::{CallId, NodeId, ProcessId, notes};
 
 /// A named event that a protocol emits only for monitors and as a coverage point.
 #[doc(alias = "coverage point")]
@@ -72,6 +72,10 @@ pub trait Subject {
     fn number(self) -> u64;
     /// Decodes a value from the result of [`number`](Self::number).
     fn numbered(number: u64) -> Self;
+    /// How counterexamples show the value with this number; by default, as the number.
+    fn show_number(number: u64) -> String {
+        number.to_string()
+    }
 }
 
 /// A type that can name a mark in [`Context::mark`](super::Context::mark): a [`Marker`], or a
@@ -144,7 +148,11 @@ impl<T: Subject> Name for Marker<T> {
     type Subject = T;
 
     fn mark(self, subject: T) -> Mark {
-        self.with(subject)
+        let mark = self.with(subject);
+        if notes::is_recording() {
+            notes::subject(mark, T::show_number);
+        }
+        mark
     }
 }
 
@@ -158,6 +166,10 @@ macro_rules! subjects {
 
             fn numbered($n: u64) -> Self {
                 $numbered
+            }
+
+            fn show_number(number: u64) -> String {
+                format!("{:?}", Self::numbered(number))
             }
         })*
     };

@@ -65,6 +65,7 @@ fn draw(
         return None;
     }
     let replayed = named(catalogue, name)?.replay(&broken.file(name)).ok()?;
-    let picture = svg::draw(replayed.listing.diagram()?, svg::Scale::Step);
+    let picture =
+        svg::draw_named(replayed.listing.diagram()?, replayed.listing.names(), svg::Scale::Step);
     Some((picture, replayed.listing.reasons().to_vec()))
 }

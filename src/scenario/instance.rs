@@ -12,9 +12,18 @@ use crate::world::{Caller, Op};
 use super::interned::Interned;
 use super::values::{Values, Watches};
 use super::{
-    Client, HistoryForm, Instance, Liveness, Node, Params, Property, Record, Renaming, Scenario,
-    Symmetry, System,
+    Client, Expect, HistoryForm, Instance, Liveness, Node, Params, Property, Record, Renaming,
+    Scenario, Symmetry, System,
 };
+
+/// What is checked in place of all of a scenario's properties.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Focus {
+    /// A consistency model of the scenario's profile.
+    pub(super) model: Option<&'static Model>,
+    /// The name of one property.
+    pub(super) property: Option<&'static str>,
+}
 
 /// The home node of the n-th client, in a system of `nodes` nodes whose first `servers` are
 /// servers.
@@ -50,26 +59,45 @@ impl<P: Protocol> Scenario<P> {
     /// If the code that builds the scenario panics, every run of the instance violates the built-in
     /// property *well-formed steps*.
     pub fn instance_with(&self, params: &Params) -> Arc<Instance> {
-        self.instance_under(params, None)
+        self.instance_under(params, Focus::default())
     }
 
-    /// Instantiates the scenario. If `model` is given, that model of the profile is the only
-    /// property.
-    pub(super) fn instance_under(
-        &self,
-        params: &Params,
-        model: Option<&'static Model>,
-    ) -> Arc<Instance> {
+    /// Instantiates the scenario, with only the property that `focus` selects, if it selects one.
+    pub(super) fn instance_under(&self, params: &Params, focus: Focus) -> Arc<Instance> {
         let mut plain = Scenario { params: params.clone(), ..self.clone() };
         plain.counts_rare |= self.params.faults.rare_timers > 0 || self.may_fire_in_large();
         let adapt = std::mem::take(&mut plain.adapt);
         let adapted = || adapt.iter().fold(plain.clone(), |scenario, change| change(scenario));
-        let judged = || model.into_iter().fold(adapted(), Scenario::judged_by);
-        let built = caught(|| by(Author::Scenario, || judged().built()));
+        let focused = || {
+            let mut scenario = focus.model.into_iter().fold(adapted(), Scenario::judged_by);
+            if let Some(property) = focus.property {
+                scenario.focus_on(property);
+            }
+            scenario
+        };
+        let built = caught(|| by(Author::Scenario, || focused().built()));
         built.unwrap_or_else(|reason| {
             plain.kinds = None;
             Arc::new(Instance { ill_formed: Some(reason), ..Instance::clone(&plain.built()) })
         })
+    }
+
+    /// Sets all properties aside, except those with this name.
+    pub(super) fn keep_only(&mut self, name: &str) {
+        for property in std::mem::take(&mut self.properties) {
+            let is_kept = property.name() == name;
+            if is_kept { &mut self.properties } else { &mut self.set_aside }.push(property);
+        }
+    }
+
+    /// Makes a property the only one, even if it was set aside. It is expected to hold, unless the
+    /// scenario expects that it is violated.
+    fn focus_on(&mut self, name: &str) {
+        self.properties.append(&mut self.set_aside);
+        self.keep_only(name);
+        if self.expect.violated() != Some(name) {
+            self.expect = Expect::Holds;
+        }
     }
 
     /// The instance of a scenario that nothing changes any more.

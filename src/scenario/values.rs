@@ -9,7 +9,7 @@ use std::marker::PhantomData;
 use std::mem::discriminant;
 use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 
-use crate::protocol::{Checkable, Effect, Input, Protocol, StepBuffer};
+use crate::protocol::{Checkable, Effect, Input, Protocol, StepBuffer, notes};
 use crate::world::{self, DigestMap, Disk, Monitors, Msg, Op, Ret, Timer, digest_of};
 
 use super::{Event, Node, Watch};
@@ -440,6 +440,7 @@ impl<P: Protocol> Values<P> {
             };
             for (n, monitor) in monitors.iter_mut().enumerate() {
                 if let Err(reason) = monitor.watch(cfg, &event, node) {
+                    notes::monitor(n, &reason);
                     broken.get_or_insert((n, reason));
                 }
             }

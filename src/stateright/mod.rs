@@ -28,6 +28,7 @@ use crate::process::{self, Progress};
 use crate::protocol::NodeId;
 use crate::trace::{point_of_no_return, svg};
 use crate::world::verify::{PropertyChecker, Violation};
+use crate::world::wording::Wording;
 use crate::world::{Action, Instance, Kind, World};
 
 /// Whether a property holds in a state. stateright takes only functions without captures, so there
@@ -251,7 +252,7 @@ impl Model for WorldModel {
     }
 
     fn format_action(&self, action: &Action) -> String {
-        self.space.instance.words(action)
+        Wording::new(&*self.space.instance.machine).action(action)
     }
 
     fn format_step(&self, world: &World, action: Action) -> Option<String> {
@@ -266,7 +267,8 @@ impl Model for WorldModel {
         let broken = path.last().and_then(|(world, _)| self.property_checker.examine(world));
         let (diagram, _) =
             point_of_no_return::drawn(&path, broken.as_ref(), &self.property_checker, EXPLORED_MAX);
-        Some(svg::draw(&diagram, svg::Scale::Step))
+        let names = Wording::new(&*self.space.instance.machine).names;
+        Some(svg::draw_named(&diagram, &names, svg::Scale::Step))
     }
 }
 

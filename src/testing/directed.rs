@@ -5,9 +5,11 @@ use std::marker::PhantomData;
 use crate::protocol::Checkable;
 use crate::scenario::{Scenario, System};
 use crate::trace::enabled_as;
-use crate::trace::saved::start;
+use crate::trace::saved::{Written, is_start, start};
 use crate::world::World;
+use crate::world::node_names::identifiers;
 use crate::world::verify::{PropertyChecker, Violation};
+use crate::world::wording::Wording;
 
 /// The state that a directed run has reached: see [`Scenario::run`].
 #[doc(alias = "directed test")]
@@ -35,7 +37,7 @@ pub struct Impossible {
 
 impl<P: Checkable> Scenario<P> {
     /// Executes the given steps in the small world. The steps are written as `check` prints them in
-    /// a counterexample:
+    /// a counterexample, or as a trace file stores them:
     ///
     /// ```
     /// # use seedbed::prelude::*;
@@ -74,7 +76,7 @@ impl<P: Checkable> Scenario<P> {
     ) -> Result<Reached<P>, Impossible> {
         let instance = self.instance();
         let mut steps = steps.into_iter().peekable();
-        let first = steps.next_if(|step| step.as_ref().starts_with("start"));
+        let first = steps.next_if(|step| is_start(step.as_ref()));
         let words = first.as_ref().map_or("start", AsRef::as_ref);
         let (world, _) = start(&instance, words).ok_or_else(|| {
             let starts = World::starts(&instance).take(STARTS);
@@ -101,11 +103,11 @@ impl<P: Checkable> Reached<P> {
         let (mut world, mut violation) = (self.world.clone(), self.violation.clone());
         let property_checker = PropertyChecker::new(&world.system.instance);
         for (after, step) in steps.into_iter().enumerate() {
-            let action = enabled_as(&world, &step.as_ref().to_owned());
+            let action = enabled_as(&world, &Written(step.as_ref().to_owned()));
             let action = action.ok_or_else(|| Impossible {
                 step: step.as_ref().to_owned(),
                 after,
-                possible: possible(&world),
+                possible: alternatives(&world, step.as_ref()),
             })?;
             world = world.after(&action).expect("an enabled action can be done");
             violation = violation.or_else(|| property_checker.examine(&world));
@@ -123,7 +125,7 @@ impl<P: Checkable> Reached<P> {
         self.violation.as_ref()
     }
 
-    /// The steps that are enabled in this state.
+    /// The steps that are enabled in this state, as a trace file stores them.
     #[doc(alias = "enabled")]
     pub fn possible(&self) -> Vec<String> {
         possible(&self.world)
@@ -132,6 +134,20 @@ impl<P: Checkable> Reached<P> {
 
 fn possible(world: &World) -> Vec<String> {
     world.enabled().iter().map(|action| world.system.instance.words(action)).collect()
+}
+
+/// The enabled steps, in the spelling of a step that is not enabled. Steps that are shown alike
+/// have their stored spelling.
+fn alternatives(world: &World, step: &str) -> Vec<String> {
+    let stored = possible(world);
+    if !identifiers(step).is_empty() {
+        return stored;
+    }
+    let wording = Wording::of(world);
+    let shown = Vec::from_iter(world.enabled().iter().map(|it| wording.step(world, it).sentence));
+    let is_unique = |text: &String| shown.iter().filter(|other| *other == text).count() == 1;
+    let both = shown.iter().zip(stored);
+    both.map(|(shown, stored)| if is_unique(shown) { shown.clone() } else { stored }).collect()
 }
 
 impl<P: Checkable> std::fmt::Debug for Reached<P> {

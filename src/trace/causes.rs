@@ -136,6 +136,12 @@ impl Diagram {
         Links::new(self).causes(row)
     }
 
+    /// For each row, the rows on which it depends directly.
+    pub(super) fn all_causes(&self) -> Vec<Vec<usize>> {
+        let links = Links::new(self);
+        (0..self.rows.len()).map(|row| links.causes(row)).collect()
+    }
+
     /// Whether a message is in the causal past of the violation: both its rows are.
     pub fn carries(&self, message: &Message) -> bool {
         let matters = |row: usize| self.rows[row].matters;

@@ -2,17 +2,19 @@
 //! and node and a row for each step. Calls are intervals. Messages lead from the step that sent
 //! them to the step that received them. Spans show when nodes and links did not work.
 
+use std::collections::{HashMap, VecDeque};
+
 use crate::protocol::{CallId, NodeId, Outcome};
-use crate::world::value::brief;
 use crate::world::verify::Violation;
+use crate::world::wording::Wording;
 use crate::world::{
-    Action, ActionKind, CALLS_RETURN, InFlightMessage, Model, Msg, Status, Words, World,
+    Action, ActionKind, CALLS_RETURN, InFlightMessage, Model, Msg, Numbered, Status, World,
 };
 
 use super::explanation::{Explanation, explanation};
 use super::unsent;
 
-/// A run, ready to be drawn.
+/// A run, ready to be drawn. Its texts are those that the protocol shows to people.
 #[derive(Clone, Debug, Default)]
 pub struct Diagram {
     /// The number of clients.
@@ -150,33 +152,28 @@ pub struct Span {
 /// The diagram of a path of worlds and the actions between them.
 pub fn diagram(path: &[(World, Option<Action>)], violation: Option<&Violation>) -> Diagram {
     let Some((first, _)) = path.first() else { return Diagram::default() };
-    let mut drawn = Diagram {
-        clients: first.system.clients.len(),
-        nodes: first.system.nodes.len(),
-        timed: first.system.instance.timed(),
-        ..Diagram::default()
-    };
-    let machine = &*first.system.instance.machine;
-    drawn.rows.push(Row::new(0, 0, &ActionKind::Start.into(), machine));
-    drawn.sends(machine, (&[], &first.waiting.flights), 0, false);
-    drawn.statuses(None, first, 0);
+    let mut builder = Builder::new(first);
     let (mut time, mut passed) = (0, 0);
     for (n, step) in path.windows(2).enumerate() {
         let [(before, Some(action)), (after, _)] = step else { continue };
         let ActionKind::Tick(ticks) = action.did else {
             passed = 0;
-            drawn.step(n + 1, time, before, action, after);
+            builder.step(n + 1, time, before, action, after);
             continue;
         };
         // Consecutive ticks share one row.
         if passed > 0 {
-            drawn.rows.pop();
+            builder.drawn.rows.pop();
         }
         (time, passed) = (time + u64::from(ticks), passed + ticks);
-        drawn.rows.push(Row::new(n + 1, time, &ActionKind::Tick(passed).into(), machine));
+        let row = Row::worded(n + 1, time, &ActionKind::Tick(passed).into(), &builder.wording);
+        builder.drawn.rows.push(row);
     }
+    let Builder { mut drawn, wording, .. } = builder;
     drawn.end();
-    drawn.broken = violation.map(Violation::to_string);
+    drawn.broken = violation.map(|Violation { property, reason }| {
+        format!("{property}: {}", wording.names.substituted(reason))
+    });
     // Each step may have led to a deadlock, or to a run that never does what it should.
     let mut liveness = first.system.instance.liveness().map(|(_, name, _)| name);
     let mut depends_on_all =
@@ -184,7 +181,7 @@ pub fn diagram(path: &[(World, Option<Action>)], violation: Option<&Violation>) 
     if let Some(violation) = violation.filter(|it| !depends_on_all(it)) {
         let explained = explanation(path, violation);
         let of_states = explained.of_states;
-        drawn.explain(explained, machine);
+        drawn.explain(explained, &wording);
         drawn.find_what_matters(&violation.reason, of_states);
     }
     drawn
@@ -193,11 +190,15 @@ pub fn diagram(path: &[(World, Option<Action>)], violation: Option<&Violation>) 
 impl Row {
     /// The row of an action at a time.
     pub fn new(step: usize, time: u64, action: &Action, machine: &dyn Model) -> Row {
-        let words = action.words(machine);
+        Row::worded(step, time, action, &Wording::new(machine))
+    }
+
+    pub(super) fn worded(step: usize, time: u64, action: &Action, wording: &Wording<'_>) -> Row {
+        let words = wording.action(action);
         let label = match action.did {
             ActionKind::Call(..) | ActionKind::Deliver(..) => String::new(),
             ActionKind::Fire(_, timer) | ActionKind::FireRare(_, timer) => {
-                format!("◷ {}", machine.words(timer))
+                format!("◷ {}", wording.names.substituted(&wording.value(timer)))
             }
             did if did.deed().is_empty() => words.clone(),
             did => did.deed().to_owned(),
@@ -230,128 +231,145 @@ fn kind_of(action: &Action) -> Kind {
 
 impl Diagram {
     /// Notes what decides the violation.
-    fn explain(&mut self, explained: Explanation, machine: &dyn Model) {
+    fn explain(&mut self, explained: Explanation, wording: &Wording<'_>) {
         let row = |step| self.rows.iter().position(|row| row.step >= step).unwrap_or(0);
         let Explanation { nodes, calls, monitor, would_undo, .. } = explained;
         self.deciding = nodes.into_iter().map(|(node, step)| (node.index(), row(step))).collect();
         self.deciding.sort_by_key(|(_, row)| *row);
-        self.monitored = monitor.into_iter().map(|(step, change)| (row(step), change)).collect();
+        let named = |text: &str| wording.names.substituted(text);
+        self.monitored = monitor.iter().map(|(step, change)| (row(*step), named(change))).collect();
         let calls = calls.into_iter().map(|call| call.to_string());
         let place = |name: String| self.calls.iter().position(|call| call.name == name);
         self.contradicting = calls.filter_map(place).collect();
         self.contradicting.sort_unstable();
-        let words = |InFlightMessage { from, to, msg, .. }| {
-            format!("{} from {from} to {to}", brief(&machine.words(msg)))
+        self.would_undo = would_undo.iter().map(|it| named(&wording.message(it))).collect();
+    }
+
+    /// Ends open spans and partitions at the last row.
+    fn end(&mut self) {
+        let last = self.rows.len() - 1;
+        self.spans.iter_mut().for_each(|span| span.to = span.to.min(last));
+        self.partitions.iter_mut().for_each(|partition| partition.1 = partition.1.min(last));
+    }
+}
+
+/// A message with its sender and its receiver.
+type Envelope = (NodeId, NodeId, Msg);
+
+/// Makes a diagram, one step after the other.
+struct Builder<'a> {
+    drawn: Diagram,
+    wording: Wording<'a>,
+    /// The indices of the equal messages that are in flight, the oldest first.
+    in_flight: HashMap<Envelope, VecDeque<usize>>,
+}
+
+impl<'a> Builder<'a> {
+    /// A diagram that has only the start.
+    fn new(first: &'a World) -> Self {
+        let wording = Wording::of(first);
+        let drawn = Diagram {
+            clients: first.system.clients.len(),
+            nodes: first.system.nodes.len(),
+            timed: first.system.instance.timed(),
+            rows: vec![Row::worded(0, 0, &ActionKind::Start.into(), &wording)],
+            ..Diagram::default()
         };
-        self.would_undo = would_undo.into_iter().map(words).collect();
+        let mut builder = Builder { drawn, wording, in_flight: HashMap::new() };
+        for message in &first.waiting.flights {
+            builder.send(message.what(), 0, false);
+        }
+        builder.statuses(None, first, 0);
+        builder
+    }
+
+    fn text(&self, value: impl Numbered) -> String {
+        self.wording.names.substituted(&self.wording.value(value))
     }
 
     fn step(&mut self, step: usize, time: u64, before: &World, action: &Action, after: &World) {
-        let row = self.rows.len();
-        let machine = &*before.system.instance.machine;
-        let mut this = Row::new(step, time, action, machine);
-        // Repeats the action, since the marks may have been removed from the path's own worlds.
-        if let Ok(again) = before.after(action) {
-            let marks = again.waiting.marks.iter();
-            this.marks = marks.map(|(_, mark)| format!("{} {}", mark.name, mark.value)).collect();
+        let row = self.drawn.rows.len();
+        let shown = self.wording.step(before, action);
+        let plain = Row::worded(step, time, action, &self.wording);
+        self.drawn.rows.push(Row { words: shown.sentence, marks: shown.marks, ..plain });
+        let mut old = Vec::from_iter(before.waiting.flights.iter().map(InFlightMessage::what));
+        let ended = match action.did {
+            ActionKind::Deliver(from, to, msg) => Some(((from, to, msg), Fate::Arrived(row))),
+            ActionKind::Lose(from, to, msg) => Some(((from, to, msg), Fate::Lost(row))),
+            _ => None,
+        };
+        if let Some((message, fate)) = ended {
+            take(&mut old, message);
+            self.end(message, fate);
         }
-        self.rows.push(this);
-        let mut old = before.waiting.flights.clone();
-        let copy = matches!(action.did, ActionKind::Duplicate(..));
-        match action.did {
-            ActionKind::Deliver(from, to, msg) => {
-                take(&mut old, from, to, msg);
-                self.ends(from, to, &machine.words(msg), Fate::Arrived(row));
-            }
-            ActionKind::Lose(from, to, msg) => {
-                take(&mut old, from, to, msg);
-                self.ends(from, to, &machine.words(msg), Fate::Lost(row));
-            }
-            _ => {}
+        let now = after.waiting.flights.iter().map(InFlightMessage::what);
+        let sent: Vec<_> = now.filter(|message| !take(&mut old, *message)).collect();
+        for gone in old {
+            self.end(gone, Fate::Lost(row));
         }
-        let mut left = old.clone();
-        for message in &after.waiting.flights {
-            take(&mut left, message.from, message.to, message.msg);
+        for message in sent {
+            self.send(message, row, matches!(action.did, ActionKind::Duplicate(..)));
         }
-        for gone in left {
-            self.ends(gone.from, gone.to, &machine.words(gone.msg), Fate::Lost(row));
-        }
-        self.sends(machine, (&old, &after.waiting.flights), row, copy);
-        for InFlightMessage { from, to, msg, .. } in unsent::missing(before, action, after).messages
-        {
-            let (from, to, text) = (from.index(), to.index(), machine.words(msg));
-            let fate = Fate::Lost(row);
-            self.messages.push(Message { from, to, text, sent: row, fate, copy: false });
+        for message in unsent::missing(before, action, after).messages {
+            let lost = self.message(message.what(), row, Fate::Lost(row));
+            self.drawn.messages.push(lost);
         }
         self.statuses(Some(before), after, row);
-        self.called(before, action, after, row);
+        self.calls(before, action, after, row);
     }
 
-    /// Records the messages that are in flight now and were not before.
-    fn sends(
-        &mut self,
-        machine: &dyn Model,
-        (before, after): (&[InFlightMessage], &[InFlightMessage]),
-        row: usize,
-        copy: bool,
-    ) {
-        let mut old = before.to_vec();
-        for InFlightMessage { from, to, msg, .. } in after {
-            if !take(&mut old, *from, *to, *msg) {
-                self.messages.push(Message {
-                    from: from.index(),
-                    to: to.index(),
-                    text: machine.words(*msg),
-                    sent: row,
-                    fate: Fate::InFlight,
-                    copy,
-                });
-            }
+    fn message(&self, (from, to, msg): Envelope, sent: usize, fate: Fate) -> Message {
+        Message {
+            from: from.index(),
+            to: to.index(),
+            text: self.text(msg),
+            sent,
+            fate,
+            copy: false,
         }
+    }
+
+    fn send(&mut self, envelope: Envelope, row: usize, copy: bool) {
+        let message = Message { copy, ..self.message(envelope, row, Fate::InFlight) };
+        self.in_flight.entry(envelope).or_default().push_back(self.drawn.messages.len());
+        self.drawn.messages.push(message);
     }
 
     /// Ends the oldest of several equal messages.
-    fn ends(&mut self, from: NodeId, to: NodeId, text: &str, fate: Fate) {
-        let (from, to) = (from.index(), to.index());
-        let this = |m: &&mut Message| {
-            m.fate == Fate::InFlight && (m.from, m.to, m.text.as_str()) == (from, to, text)
-        };
-        if let Some(message) = self.messages.iter_mut().find(this) {
-            message.fate = fate;
+    fn end(&mut self, envelope: Envelope, fate: Fate) {
+        if let Some(oldest) = self.in_flight.get_mut(&envelope).and_then(VecDeque::pop_front) {
+            self.drawn.messages[oldest].fate = fate;
         }
     }
 
     fn statuses(&mut self, before: Option<&World>, after: &World, row: usize) {
+        let Diagram { spans, partitions, .. } = &mut self.drawn;
         for (node, new) in after.system.nodes.iter().enumerate() {
             let old = before.map(|world| world.system.nodes[node].status);
             if old == Some(new.status) {
                 continue;
             }
             let open = |span: &&mut Span| span.node == node && span.to == usize::MAX;
-            if let Some(span) = self.spans.iter_mut().find(open) {
+            if let Some(span) = spans.iter_mut().find(open) {
                 span.to = row;
             }
             if new.status != Status::Up {
-                self.spans.push(Span { node, from: row, to: usize::MAX, status: new.status });
+                spans.push(Span { node, from: row, to: usize::MAX, status: new.status });
             }
         }
-        let old = before.and_then(|world| world.system.partition);
-        if old != after.system.partition {
-            if let Some(partition) =
-                self.partitions.iter_mut().find(|partition| partition.1 == usize::MAX)
-            {
-                partition.1 = row;
+        if before.and_then(|world| world.system.partition) != after.system.partition {
+            if let Some(open) = partitions.iter_mut().find(|partition| partition.1 == usize::MAX) {
+                open.1 = row;
             }
-            self.partitions.extend(
-                after.system.partition.map(|partition| (row, usize::MAX, partition.to_string())),
-            );
+            let text = after.system.partition.map(|partition| self.wording.partition(partition));
+            partitions
+                .extend(text.map(|it| (row, usize::MAX, self.wording.names.substituted(&it))));
         }
     }
 
-    fn called(&mut self, before: &World, action: &Action, after: &World, row: usize) {
-        let machine = &before.system.instance.machine;
+    fn calls(&mut self, before: &World, action: &Action, after: &World, row: usize) {
         let asked = match action.did {
-            ActionKind::Call(call, _, op) => Some((call, brief(&machine.words(op)))),
+            ActionKind::Call(call, _, op) => Some((call, self.text(op))),
             _ => None,
         };
         let clients = before.system.clients.iter().zip(&after.system.clients);
@@ -364,20 +382,20 @@ impl Diagram {
             let is_open = new.open.map(|(call, _)| call);
             if let (Some(call), true) = (was_open, was_open != is_open) {
                 let result = match new.last.map(|(_, outcome)| outcome) {
-                    Some(Outcome::Ok(ret)) => brief(&machine.words(ret)),
+                    Some(Outcome::Ok(ret)) => self.text(ret),
                     Some(Outcome::Failed) => "failed".to_owned(),
                     Some(Outcome::Unknown) | None => "?".to_owned(),
                 };
                 let name = call.to_string();
-                let this = |c: &&mut Call| c.name == name && c.end.is_none();
-                if let Some(ended) = self.calls.iter_mut().find(this) {
+                let this = |call: &&mut Call| call.name == name && call.end.is_none();
+                if let Some(ended) = self.drawn.calls.iter_mut().rfind(this) {
                     ended.end = Some((row, result));
                 }
             }
             // In eager worlds the next call is made in the step in which the last one ended.
             if let (Some((call, node)), true) = (new.open, is_open != was_open) {
                 let asked = after.system.history.entries().find(|entry| entry.call == call);
-                let op = asked.map_or(String::new(), |entry| brief(&machine.words(entry.op)));
+                let op = asked.map_or(String::new(), |entry| self.text(entry.op));
                 self.call(client, call, node, op, row);
             }
         }
@@ -385,19 +403,12 @@ impl Diagram {
 
     fn call(&mut self, client: usize, call: CallId, node: NodeId, op: String, from: usize) {
         let name = call.to_string();
-        self.calls.push(Call { client, name, node: node.index(), op, from, end: None });
-    }
-
-    /// Ends open spans and partitions at the last row.
-    fn end(&mut self) {
-        let last = self.rows.len() - 1;
-        self.spans.iter_mut().for_each(|span| span.to = span.to.min(last));
-        self.partitions.iter_mut().for_each(|partition| partition.1 = partition.1.min(last));
+        self.drawn.calls.push(Call { client, name, node: node.index(), op, from, end: None });
     }
 }
 
 /// Removes a message from a list, and returns whether it was there.
-fn take(flights: &mut Vec<InFlightMessage>, from: NodeId, to: NodeId, msg: Msg) -> bool {
-    let at = flights.iter().position(|f| (f.from, f.to, f.msg) == (from, to, msg));
-    at.map(|at| flights.remove(at)).is_some()
+fn take(messages: &mut Vec<Envelope>, message: Envelope) -> bool {
+    let at = messages.iter().position(|other| *other == message);
+    at.map(|at| messages.remove(at)).is_some()
 }

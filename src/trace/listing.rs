@@ -9,14 +9,15 @@ use std::fmt::Write;
 use std::ops::Range;
 
 use crate::judge::report::markup::shortened;
-use crate::world::value::{brief, labelled, parse};
+use crate::protocol::NodeId;
+use crate::world::node_names::NodeNames;
 use crate::world::verify::Violation;
-use crate::world::{
-    Action, ActionKind, Fate, InFlightMessage, Instance, Kind, Property, Status, Words, World,
-};
+use crate::world::wording::Wording;
+use crate::world::{Action, ActionKind, Fate, InFlightMessage, Instance, Kind, Property, World};
 
 use super::adapted::Change;
 use super::diagram::{self, Call, Diagram, Row};
+use super::evidence::Evidence;
 use super::step::{self, Changes};
 
 /// Of more steps, only the most important ones are listed, unless more are asked for.
@@ -28,8 +29,14 @@ const MOST_IMPORTANT: usize = 16;
 /// The maximum number of messages that are listed because they would end the violation.
 const UNDONE_MAX: usize = 2;
 
-/// The longest line.
+/// The longest line that has both a step and its changes.
 const WIDTH: usize = 100;
+
+/// The longest reason or change. `--full` and the viewer have the rest.
+const LINE_MAX: usize = 500;
+
+/// The most nodes whose states are listed for a property that does not say what it compared.
+const STATES_MAX: usize = 7;
 
 /// The longest words of a step beside which its changes are listed.
 const WORDS_MAX: usize = 46;
@@ -62,6 +69,9 @@ impl Selection {
 #[derive(Clone, Debug, Default)]
 pub struct Listing {
     diagram: Diagram,
+    names: NodeNames,
+    /// The other properties that fail in the last state.
+    also_violated: Vec<&'static str>,
     /// What each row of the diagram changed.
     changes: Vec<Changes>,
     /// The states that decide the violation, or the marks that its monitor saw.
@@ -89,13 +99,7 @@ impl Listing {
         let changes = diagram.rows.windows(2).map(|rows| {
             let (before, after) = (&path[rows[0].step].0, &path[rows[1].step].0);
             let action = path[rows[1].step - 1].1.as_ref().expect("each step has an action");
-            let mut changes = step::changes_by(before, action, after);
-            let receiver = rows[1].node.filter(|_| rows[1].kind == diagram::Kind::Arrival);
-            let is_down = |node: &usize| before.system.nodes[*node].status == Status::Down;
-            if receiver.is_some_and(|node| is_down(&node)) {
-                changes.results.push("lost, because the node is down".to_owned());
-            }
-            changes
+            step::changes_by(before, action, after)
         });
         let start = path.first().map(|(world, _)| step::start(world)).unwrap_or_default();
         let mut changes: Vec<Changes> = std::iter::once(start).chain(changes).collect();
@@ -106,9 +110,14 @@ impl Listing {
             };
             changes[*row].results.push(shown);
         }
-        let mut listing = Listing { diagram, changes, no_return, cycle, ..Listing::default() };
+        let names = path.first().map(|(world, _)| Wording::of(world).names).unwrap_or_default();
+        let mut listing =
+            Listing { diagram, names, changes, no_return, cycle, ..Listing::default() };
         if let (Some(violation), Some((last, _))) = (violation, path.last()) {
-            listing.reasons = listing.explained(last, violation);
+            let evidence = Evidence::of(path, violation);
+            listing.reasons = listing.explained(last, violation, &evidence);
+            listing.reasons.extend(evidence.also_violated());
+            listing.also_violated = evidence.others.iter().map(|(name, _)| *name).collect();
         }
         listing
     }
@@ -117,15 +126,15 @@ impl Listing {
     #[doc(hidden)]
     pub fn of_actions(instance: &Instance, actions: &[Action]) -> Listing {
         let mut diagram = Diagram { timed: true, ..Diagram::default() };
-        let mut time = 0;
+        let (wording, mut time) = (Wording::new(&*instance.machine), 0);
         for (step, action) in actions.iter().enumerate() {
             match action.did {
                 ActionKind::Tick(ticks) => time += u64::from(ticks),
-                _ => diagram.rows.push(Row::new(step, time, action, &*instance.machine)),
+                _ => diagram.rows.push(Row::worded(step, time, action, &wording)),
             }
         }
         let changes = vec![Changes::default(); diagram.rows.len()];
-        Listing { diagram, changes, ..Listing::default() }
+        Listing { diagram, names: wording.names, changes, ..Listing::default() }
     }
 
     /// The same list of a saved run that had to be adapted, and of which so many steps came after
@@ -147,8 +156,18 @@ impl Listing {
         (self.diagram.nodes > 0).then_some(&self.diagram)
     }
 
-    /// Returns the lines that explain the violation: the steps that produced the offending states,
-    /// calls or marks.
+    /// The names of the nodes.
+    pub(crate) fn names(&self) -> &NodeNames {
+        &self.names
+    }
+
+    /// Returns the names of the other properties that fail in the state of the violation.
+    pub fn also_violated(&self) -> &[&'static str] {
+        &self.also_violated
+    }
+
+    /// Returns the lines that explain the violation: the values that the property compared, the
+    /// steps that produced the offending states, calls or marks, and other properties that fail.
     pub fn reasons(&self) -> &[String] {
         &self.reasons
     }
@@ -160,27 +179,42 @@ impl Listing {
 
     /// What decides the violation: states, calls that contradict each other, or the last steps that
     /// told its monitor something.
-    fn explained(&self, last: &World, violation: &Violation) -> Vec<String> {
-        let instance = &last.system.instance;
+    fn explained(&self, last: &World, violation: &Violation, evidence: &Evidence) -> Vec<String> {
         if violation.is_deadlock() {
+            let wording = Wording::of(last);
             let ignored = last.waiting.flights.iter().filter(|it| last.fate(it) == Fate::InVain);
             let left = ignored.map(|InFlightMessage { from, to, msg, .. }| {
-                format!("{to} ignores {} from {from}", brief(&instance.machine.words(*msg)))
+                self.names.substituted(&format!("{to} ignores {} from {from}", wording.value(*msg)))
             });
             let hint = "if a call may wait for ever, say so in the scenario: `.may_block()`";
             return left.chain([hint.to_owned()]).collect();
         }
-        let states = self.diagram.deciding.iter().map(|(node, row)| {
-            let state = last.system.nodes[*node].state;
-            let state = state.map(|state| labelled(&parse(&instance.machine.words(state))));
-            let state = shortened(&state.unwrap_or("down".to_owned()), WORDS_MAX);
-            format!("{}: n{node} is {state}", self.place(*row))
-        });
+        let states = self.states(last, evidence).into_iter();
         let calls = self.diagram.contradicting.iter().map(|call| self.called(*call));
         let undone = self.diagram.would_undo.iter().take(UNDONE_MAX).map(|message| {
             format!("{message} is still in flight; the property must hold before it arrives, too")
         });
         states.chain(calls).chain(self.watched(last, violation)).chain(undone).collect()
+    }
+
+    /// The values that a property of states compared, or else the states that it read. A state that
+    /// decides the violation comes with the step that produced it.
+    fn states(&self, last: &World, evidence: &Evidence) -> Vec<String> {
+        let deciding = &self.diagram.deciding;
+        if !evidence.compared.is_empty() {
+            let origins = deciding.iter().map(|(node, row)| {
+                let step = self.diagram.rows[*row].step;
+                format!("{} has its state from step {step}", self.names.name(*node))
+            });
+            return evidence.compared.iter().cloned().chain(origins).collect();
+        }
+        let id = |node: usize| NodeId(node as u8);
+        let states = Evidence::states(last, deciding.iter().map(|(node, _)| id(*node)));
+        let origins = deciding.iter().map(|(_, row)| self.place(*row));
+        let lines = origins.zip(states).map(|(origin, state)| format!("{origin}: {state}"));
+        let is_other = |node: &NodeId| deciding.iter().all(|(other, _)| id(*other) != *node);
+        let others = evidence.nodes.iter().copied().filter(is_other).take(STATES_MAX);
+        lines.chain(Evidence::states(last, others)).collect()
     }
 
     /// A step, as a reason names it.
@@ -195,7 +229,8 @@ impl Listing {
     fn called(&self, call: usize) -> String {
         let Call { name, node, op, from, end, .. } = &self.diagram.calls[call];
         let step = |row: usize| self.diagram.rows[row].step;
-        let called = format!("step {}, {name} calls {op} at n{node}", step(*from));
+        let node = self.names.name(*node);
+        let called = format!("step {}, {name} calls {op} at {node}", step(*from));
         match end {
             Some((row, result)) if row == from => format!("{called}: returns {result}"),
             Some((row, result)) => format!("{called}: returns {result} in step {}", step(*row)),
@@ -236,7 +271,8 @@ impl Listing {
             let _ = writeln!(text, "  {change}");
         }
         for reason in &self.reasons {
-            let _ = writeln!(text, "  {}", shortened(reason, WIDTH));
+            let longest = if selection.full { usize::MAX } else { LINE_MAX };
+            let _ = writeln!(text, "  {}", shortened(reason, longest));
         }
         if let Some(step) = self.no_return.filter(|step| (1..self.steps()).contains(step)) {
             let _ = writeln!(
@@ -364,7 +400,7 @@ impl Listing {
         } else {
             let _ = writeln!(text, "{begin}{words}");
             for change in &changes.results {
-                let _ = writeln!(text, "        {}", shortened(change, WIDTH - 8));
+                let _ = writeln!(text, "        {}", shortened(change, LINE_MAX));
             }
         }
     }

@@ -12,6 +12,7 @@ mod causes;
 pub mod diagram;
 #[doc(hidden)]
 pub mod ending;
+pub(crate) mod evidence;
 #[doc(hidden)]
 pub mod explanation;
 #[doc(hidden)]
@@ -40,6 +41,7 @@ pub mod svg;
 #[doc(hidden)]
 pub mod text;
 mod unsent;
+pub(crate) mod viewer;
 
 use std::path::Path;
 use std::sync::Arc;
@@ -312,9 +314,7 @@ pub(crate) fn enabled_as(world: &World, wanted: &impl Step) -> Option<Action> {
         Some(ticks) => {
             (1..=world.ticks_possible()).contains(&ticks).then(|| ActionKind::Tick(ticks).into())
         }
-        None => {
-            world.enabled().into_iter().find(|action| wanted.is(action, &world.system.instance))
-        }
+        None => wanted.among(world, world.enabled()),
     }
 }
 

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use crate::protocol::{CallId, NodeId, ProcessId};
+use crate::world::wording::Wording;
 use crate::world::{Action, ActionKind, Instance, Sort, Words, World};
 
 /// A step that a replay can follow: an action, or its words in a file.
@@ -11,6 +12,10 @@ pub(crate) trait Step {
     fn start(&self, instance: &Arc<Instance>) -> Option<(World, Action)>;
     /// Whether it is this action.
     fn is(&self, action: &Action, instance: &Instance) -> bool;
+    /// The one of a world's enabled actions that it is.
+    fn among(&self, world: &World, enabled: Vec<Action>) -> Option<Action> {
+        enabled.into_iter().find(|action| self.is(action, &world.system.instance))
+    }
     /// How many ticks pass in it, if it is a tick.
     fn ticks(&self) -> Option<u32>;
     /// The step in words.
@@ -53,6 +58,37 @@ impl Step for String {
     }
 }
 
+/// A step that a person wrote down, in the stored or in the shown spelling.
+pub(crate) struct Written(pub(crate) String);
+
+impl Step for Written {
+    fn start(&self, instance: &Arc<Instance>) -> Option<(World, Action)> {
+        self.0.start(instance)
+    }
+
+    fn is(&self, action: &Action, instance: &Instance) -> bool {
+        self.0.is(action, instance)
+    }
+
+    /// A protocol may show different values alike. Such a text names no action.
+    fn among(&self, world: &World, enabled: Vec<Action>) -> Option<Action> {
+        if let Some(stored) = enabled.iter().find(|it| self.is(it, &world.system.instance)) {
+            return Some(stored.clone());
+        }
+        let wording = Wording::of(world);
+        let mut shown = enabled.into_iter().filter(|it| wording.step(world, it).sentence == self.0);
+        shown.next().filter(|first| shown.all(|other| other == *first))
+    }
+
+    fn ticks(&self) -> Option<u32> {
+        ticks(&self.0)
+    }
+
+    fn text(&self, _: &Instance) -> String {
+        self.0.clone()
+    }
+}
+
 /// Finds the start with these words. It fixes one choice at a time, since there may be very many
 /// starts.
 pub(crate) fn start(instance: &Arc<Instance>, words: &str) -> Option<(World, Action)> {
@@ -73,9 +109,15 @@ pub(crate) fn start(instance: &Arc<Instance>, words: &str) -> Option<(World, Act
 }
 
 /// Steps that somebody wrote down, with the start before them if they have none.
-pub(crate) fn with_start(steps: &[String]) -> Vec<String> {
-    let has_start = steps.first().is_some_and(|step| step.starts_with("start"));
-    (!has_start).then(|| "start".to_owned()).into_iter().chain(steps.iter().cloned()).collect()
+pub(crate) fn with_start(steps: &[String]) -> Vec<Written> {
+    let has_start = steps.first().is_some_and(|step| is_start(step));
+    let start = (!has_start).then(|| "start".to_owned());
+    start.into_iter().chain(steps.iter().cloned()).map(Written).collect()
+}
+
+/// Whether a step is a start. Other steps may begin with the name of a node, such as `starter`.
+pub(crate) fn is_start(step: &str) -> bool {
+    step == "start" || step.starts_with("start,")
 }
 
 /// The choices at the end of a step.

@@ -7,6 +7,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::world::node_names::NodeNames;
+
 use super::diagram::{Diagram, Fate, Kind, Message};
 
 type Clock = BTreeMap<String, u64>;
@@ -18,6 +20,13 @@ const PARSER: &str = r"(?<host>\S*) (?<clock>{.*})\n(?<event>.*)";
 /// Writes a run as a log for ShiViz. The hosts are the clients, the nodes and, for events at no
 /// node, the network.
 pub fn export(diagram: &Diagram) -> String {
+    export_named(diagram, &NodeNames::default())
+}
+
+/// Writes a run whose nodes have these names.
+pub(crate) fn export_named(diagram: &Diagram, names: &NodeNames) -> String {
+    // The name of a host ends at the first space.
+    let host = |node: usize| names.name(node).replace(char::is_whitespace, "-");
     let mut log = Log { clocks: BTreeMap::new(), text: format!("{PARSER}\n\n") };
     // The clock with which each message was sent.
     let mut sent: Vec<Clock> = Vec::with_capacity(diagram.messages.len());
@@ -28,12 +37,12 @@ pub fn export(diagram: &Diagram) -> String {
             carried.filter(|(message, _)| ends(message, n) || is_copied(diagram, message, n));
         sources.extend(carried.map(|(_, clock)| clock.clone()));
         for call in diagram.calls.iter().filter(|call| call.from == n) {
-            let words = format!("calls {} at n{}", call.op, call.node);
+            let words = format!("calls {} at {}", call.op, names.name(call.node));
             sources.push(log.event(&format!("p{}", call.client), &[], &words));
         }
         let clock = match (row.kind, row.node) {
             (Kind::Start | Kind::Time, _) => Clock::new(),
-            (_, Some(node)) => log.event(&format!("n{node}"), &sources, &row.words),
+            (_, Some(node)) => log.event(&host(node), &sources, &row.words),
             (_, None) => log.event("network", &sources, &row.words),
         };
         for call in &diagram.calls {
@@ -47,7 +56,7 @@ pub fn export(diagram: &Diagram) -> String {
             sent.push(match row.kind {
                 // Every node starts, and those that send then have an event for it.
                 Kind::Start => {
-                    let start = || log.event(&format!("n{}", message.from), &[], "starts");
+                    let start = || log.event(&host(message.from), &[], "starts");
                     starts.entry(message.from).or_insert_with(start).clone()
                 }
                 _ => clock.clone(),

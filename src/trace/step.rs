@@ -4,10 +4,11 @@
 use std::fmt::Write;
 
 use crate::protocol::{CallId, NodeId};
-use crate::world::value::{Value, brief, difference, labelled, parse};
+use crate::world::node_names::NodeNames;
+use crate::world::value::{Value, difference, parse};
+use crate::world::wording::Wording;
 use crate::world::{
-    Action, ActionKind, Client, InFlightMessage, Kind, Model, Monitors, Numbered, Status, Words,
-    World,
+    Action, ActionKind, Client, InFlightMessage, Kind, Monitors, Numbered, Status, Words, World,
 };
 
 use super::unsent;
@@ -26,6 +27,14 @@ impl Changes {
     pub fn all(&self) -> impl Iterator<Item = &String> {
         self.results.iter().chain(&self.others)
     }
+
+    /// The same changes, with names in place of the identifiers of nodes.
+    fn named(mut self, names: &NodeNames) -> Changes {
+        for line in self.results.iter_mut().chain(&mut self.others) {
+            *line = names.substituted(line);
+        }
+        self
+    }
 }
 
 /// What is special about a start: clocks that are ahead.
@@ -34,67 +43,69 @@ pub fn start(world: &World) -> Changes {
         NodeId::all(world.system.instance.nodes()).map(|node| (node, world.system.clock(node)));
     let ahead = clocks.filter(|(_, units)| *units > 0);
     let results = ahead.map(|(node, units)| format!("{node}'s clock is {units} ahead")).collect();
-    Changes { results, others: Vec::new() }
+    Changes { results, others: Vec::new() }.named(&Wording::of(world).names)
 }
 
 /// The changes of a step, and what was lost in it.
 pub fn changes_by(before: &World, action: &Action, after: &World) -> Changes {
     let mut changes = changes(before, after);
-    changes.results.extend(lost(before, action, after));
-    if let ActionKind::FireRare(..) = action.did {
-        changes.results.push("this timer is rare".to_owned());
-    }
+    changes.results.extend(remarks(before, action, after));
     changes
 }
 
 /// The differences between the worlds before and after a step.
 pub fn changes(before: &World, after: &World) -> Changes {
-    let instance = &before.system.instance;
-    let machine = &*instance.machine;
+    let (instance, wording) = (&before.system.instance, Wording::of(before));
     let mut changes = Changes::default();
-    changes.of_nodes(before, after);
-    changes.of_calls(before, after);
-    let sent = missing(machine, &after.waiting.flights, &before.waiting.flights).into_iter();
+    changes.of_nodes(&wording, before, after);
+    changes.of_calls(&wording, before, after);
+    let sent = missing(&wording, &after.waiting.flights, &before.waiting.flights).into_iter();
     changes.others.extend(sent.map(|message| format!("sent: {message}")));
     let monitors = monitors(before, after).into_iter();
     changes.others.extend(monitors.map(|(property, change)| {
         format!("monitor of \"{}\": {change}", instance.properties[property].name)
     }));
-    changes
+    changes.named(&wording.names)
 }
 
-/// What a partition or a crash in the middle of a step took away.
-fn lost(before: &World, action: &Action, after: &World) -> Vec<String> {
-    let machine = &*before.system.instance.machine;
-    let mut lost = Vec::new();
+/// What no state shows about a step: what a partition or a crash took away, and that a timer is
+/// rare.
+pub(super) fn remarks(before: &World, action: &Action, after: &World) -> Vec<String> {
+    let wording = Wording::of(before);
+    let mut remarks = Vec::new();
     let mut note = |why: &str, messages: Vec<String>| {
-        lost.extend(messages.into_iter().map(|message| format!("{why}: {message}")));
+        remarks.extend(messages.into_iter().map(|message| format!("{why}: {message}")));
     };
     if let ActionKind::Partition(_) = action.did {
-        note("lost", missing(machine, &before.waiting.flights, &after.waiting.flights));
+        note("lost", missing(&wording, &before.waiting.flights, &after.waiting.flights));
     }
     let held = |world: &World| -> Vec<_> {
         world.waiting.flights.iter().filter(|flight| world.is_held(flight)).copied().collect()
     };
-    note("held by the partition", missing(machine, &held(after), &held(before)));
+    note("held by the partition", missing(&wording, &held(after), &held(before)));
     let unsent = unsent::missing(before, action, after);
     let why = if action.torn.is_some() { "never sent" } else { "lost in the partition" };
-    note(why, missing(machine, &unsent.messages, &[]));
-    let save = unsent.save.map(|disk| brief(&machine.words(disk)));
-    note("never saved", save.into_iter().collect());
-    lost
+    note(why, missing(&wording, &unsent.messages, &[]));
+    note("never saved", unsent.save.map(|disk| wording.value(disk)).into_iter().collect());
+    match action.did {
+        ActionKind::FireRare(..) => remarks.push("this timer is rare".to_owned()),
+        ActionKind::Deliver(_, to, _) if before.system.node(to).status == Status::Down => {
+            remarks.push("lost, because the node is down".to_owned());
+        }
+        _ => {}
+    }
+    remarks.iter().map(|remark| wording.names.substituted(remark)).collect()
 }
 
 impl Changes {
-    fn of_nodes(&mut self, before: &World, after: &World) {
-        let machine = &*before.system.instance.machine;
+    fn of_nodes(&mut self, wording: &Wording<'_>, before: &World, after: &World) {
         for (n, (old, new)) in before.system.nodes.iter().zip(&after.system.nodes).enumerate() {
             match (old.state, new.state) {
                 (Some(old), Some(new)) => {
-                    self.results.extend(parts(machine, &format!("n{n}"), old, new));
+                    self.results.extend(parts(wording, &format!("n{n}"), old, new));
                 }
                 (None, Some(new)) => {
-                    let state = labelled(&parse(&machine.words(new)));
+                    let state = wording.tree(new).text();
                     self.results.push(format!("n{n} starts with {state}"));
                 }
                 _ => {}
@@ -102,7 +113,7 @@ impl Changes {
             if old.status != new.status && (old.state.is_some() || new.state.is_none()) {
                 self.others.push(format!("n{n} is {}", format!("{:?}", new.status).to_lowercase()));
             }
-            let disk = |old, new| parts(machine, &format!("n{n}'s disk"), old, new);
+            let disk = |old, new| parts(wording, &format!("n{n}'s disk"), old, new);
             self.others.extend(disk(old.durable(), new.durable()));
             // The crash lost what was not synced.
             let is_power_loss = after.system.left.lost_saves < before.system.left.lost_saves;
@@ -112,10 +123,9 @@ impl Changes {
         }
     }
 
-    fn of_calls(&mut self, before: &World, after: &World) {
-        let machine = &*before.system.instance.machine;
+    fn of_calls(&mut self, wording: &Wording<'_>, before: &World, after: &World) {
         let result = |client: &Client| {
-            client.last.map(|(_, outcome)| brief(&machine.outcome(&outcome))).unwrap_or_default()
+            client.last.map(|(_, outcome)| wording.outcome(outcome)).unwrap_or_default()
         };
         let clients = before.system.clients.iter().zip(&after.system.clients);
         for (old, new) in clients {
@@ -162,45 +172,46 @@ fn changed_parts(old: &Value, new: &Value) -> String {
 }
 
 /// The parts in which two values of one owner differ, one per line.
-fn parts<V: Numbered + PartialEq>(machine: &dyn Model, owner: &str, old: V, new: V) -> Vec<String> {
+fn parts<V: Numbered + PartialEq>(
+    wording: &Wording<'_>,
+    owner: &str,
+    old: V,
+    new: V,
+) -> Vec<String> {
     if old == new {
         return Vec::new();
     }
-    let (old, new) = (parse(&machine.words(old)), parse(&machine.words(new)));
-    let lines = difference(&old, &new).into_iter().map(|(at, old, new)| match at.as_str() {
-        "" => format!("{owner}: {old} -> {new}"),
-        at => format!("{owner}.{at}: {old} -> {new}"),
+    let parts = difference(&wording.tree(old), &wording.tree(new)).into_iter();
+    let lines = parts.map(|(at, old, new)| {
+        let dot = if at.is_empty() || at.starts_with('[') { "" } else { "." };
+        format!("{owner}{dot}{at}: {old} -> {new}")
     });
     lines.collect()
 }
 
 /// The messages of `all` that are not in `without`, as text.
 fn missing(
-    machine: &dyn Model,
+    wording: &Wording<'_>,
     all: &[InFlightMessage],
     without: &[InFlightMessage],
 ) -> Vec<String> {
     let mut left = without.to_vec();
     let fresh = all.iter().filter(|message| {
-        let same =
-            |f: &InFlightMessage| (f.from, f.to, f.msg) == (message.from, message.to, message.msg);
-        let at = left.iter().position(same);
+        let at = left.iter().position(|other| other.what() == message.what());
         at.map(|at| left.remove(at)).is_none()
     });
-    let words =
-        fresh.map(|f| format!("{} from {} to {}", brief(&machine.words(f.msg)), f.from, f.to));
-    words.collect()
+    fresh.map(|message| wording.message(message)).collect()
 }
 
 /// A step as the explorer shows it: the changes, the marks, and the state after it.
 pub fn describe(before: &World, action: &Action, after: &World) -> String {
-    let mut text = before.system.instance.words(action) + "\n";
+    let step = Wording::of(before).step(before, action);
+    let mut text = step.sentence + "\n";
     for line in changes_by(before, action, after).all() {
         let _ = writeln!(text, "  {line}");
     }
-    let again = before.after(action).ok();
-    for (node, mark) in again.iter().flat_map(|world| &world.waiting.marks) {
-        let _ = writeln!(text, "  mark at {node}: {} {}", mark.name, mark.value);
+    for mark in &step.marks {
+        let _ = writeln!(text, "  mark: {mark}");
     }
     format!("{text}\n{after:?}")
 }

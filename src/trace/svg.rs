@@ -5,7 +5,7 @@ use std::fmt::Write;
 
 use crate::judge::report::markup::{self, escaped, shortened};
 use crate::world::Status;
-use crate::world::value::brief;
+use crate::world::node_names::NodeNames;
 
 use super::diagram::{Call, Diagram, Fate, Kind, Message, Row};
 
@@ -56,10 +56,15 @@ font-weight:700}.sd .turn{stroke:var(--bad);stroke-width:1.4;stroke-dasharray:8 
 
 /// Draws a diagram.
 pub fn draw(diagram: &Diagram, scale: Scale) -> String {
+    draw_named(diagram, &NodeNames::default(), scale)
+}
+
+/// Draws a diagram whose lanes have these names.
+pub(crate) fn draw_named(diagram: &Diagram, names: &NodeNames, scale: Scale) -> String {
     let sheet = Sheet::new(diagram, scale);
     let mut svg = String::new();
     sheet.shades(&mut svg);
-    sheet.lanes(&mut svg);
+    sheet.lanes(&mut svg, names);
     diagram.calls.iter().for_each(|call| sheet.call(&mut svg, call));
     diagram.messages.iter().for_each(|message| sheet.message(&mut svg, message));
     diagram.rows.iter().enumerate().skip(1).for_each(|(n, row)| sheet.row(&mut svg, n, row));
@@ -145,11 +150,14 @@ impl<'a> Sheet<'a> {
         }
     }
 
-    fn lanes(&self, svg: &mut String) {
+    fn lanes(&self, svg: &mut String, names: &NodeNames) {
         let Diagram { clients, nodes, .. } = *self.diagram;
         for lane in 0..clients + nodes {
-            let name =
-                if lane < clients { format!("p{lane}") } else { format!("n{}", lane - clients) };
+            let name = if lane < clients {
+                format!("p{lane}")
+            } else {
+                escaped(&names.name(lane - clients))
+            };
             let (x, bottom) = (self.x[lane], self.bottom());
             let _ = write!(
                 svg,
@@ -346,7 +354,7 @@ fn label_of(diagram: &Diagram, n: usize, letters: usize) -> String {
     let row = &diagram.rows[n];
     let arrived = diagram.messages.iter().find(|m| m.fate == Fate::Arrived(n));
     let text = match (row.kind, arrived) {
-        (_, Some(message)) => shortened(&brief(&message.text), letters),
+        (_, Some(message)) => shortened(&message.text, letters),
         (Kind::Timer, None) => shortened(&row.label, letters),
         (_, None) => row.label.clone(),
     };

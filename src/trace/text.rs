@@ -2,6 +2,7 @@
 //! and its description at the right.
 
 use crate::world::Status;
+use crate::world::node_names::NodeNames;
 
 use super::diagram::{Diagram, Fate};
 
@@ -9,6 +10,13 @@ const LANE: usize = 6;
 
 /// Draws a diagram. Steps outside the causal past of the violation are in brackets.
 pub fn draw(diagram: &Diagram) -> String {
+    draw_named(diagram, &NodeNames::default())
+}
+
+/// Draws a diagram, after a line that says which name belongs to which of its narrow columns.
+pub(crate) fn draw_named(diagram: &Diagram, names: &NodeNames) -> String {
+    let legend = Vec::from_iter((0..diagram.nodes).map(|n| format!("n{n} = {}", names.name(n))));
+    let legend = if names.is_empty() { String::new() } else { legend.join(", ") + "\n" };
     let lanes = diagram.clients + diagram.nodes;
     let names = (0..lanes).map(|lane| match lane.checked_sub(diagram.clients) {
         None => format!("p{lane}"),
@@ -16,7 +24,7 @@ pub fn draw(diagram: &Diagram) -> String {
     });
     let names: String = names.map(|name| format!("{name:^LANE$}")).collect();
     let time = if diagram.timed { "  tick" } else { "" };
-    let mut text = format!("step{time}  {}\n", names.trim_end());
+    let mut text = format!("{legend}step{time}  {}\n", names.trim_end());
     for n in 1..diagram.rows.len() {
         let row = &diagram.rows[n];
         let time = if diagram.timed { format!("{:>6}", row.time) } else { String::new() };

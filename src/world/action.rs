@@ -6,7 +6,7 @@ use std::hash::{Hash, Hasher};
 use crate::protocol::{CallId, NodeId};
 
 use super::page_cache::split_survivors;
-use super::{Machine, Model, Msg, Op, Partition, Timer, Words, digest_of};
+use super::{Machine, Model, Msg, Numbered, Op, Partition, Sort, Timer, Words, digest_of};
 
 /// The point at which a crash interrupts a step (a *torn* step).
 #[doc(alias = "torn step")]
@@ -108,19 +108,25 @@ impl Action {
 impl ActionKind {
     /// This action as text.
     pub fn words(&self, machine: &(impl Machine + ?Sized)) -> String {
+        self.sentence(&|sort, number| machine.show(sort, number))
+    }
+
+    /// This action as a sentence, given the text of each value.
+    pub(super) fn sentence(&self, text: &dyn Fn(Sort, u32) -> String) -> String {
         use ActionKind::*;
+        let message = |msg: &Msg| text(Sort::Msg, msg.number());
         match self {
             Start => "start".to_owned(),
             Tick(ticks) => format!("tick {ticks}"),
-            Deliver(from, to, msg) => format!("{to} gets {} from {from}", machine.words(*msg)),
-            Lose(from, to, msg) => format!("lost: {} from {from} to {to}", machine.words(*msg)),
-            Duplicate(from, to, msg) => {
-                format!("duplicated: {} from {from} to {to}", machine.words(*msg))
-            }
+            Deliver(from, to, msg) => format!("{to} gets {} from {from}", message(msg)),
+            Lose(from, to, msg) => format!("lost: {} from {from} to {to}", message(msg)),
+            Duplicate(from, to, msg) => format!("duplicated: {} from {from} to {to}", message(msg)),
             Fire(node, timer) | FireRare(node, timer) => {
-                format!("{node}'s timer {} fires", machine.words(*timer))
+                format!("{node}'s timer {} fires", text(Sort::Timer, timer.number()))
             }
-            Call(call, node, op) => format!("{call} calls {} at {node}", machine.words(*op)),
+            Call(call, node, op) => {
+                format!("{call} calls {} at {node}", text(Sort::Op, op.number()))
+            }
             Cancel(call) => format!("{call} is cancelled"),
             Partition(partition) => format!("partition: {partition}"),
             Heal => "the partition heals".to_owned(),
@@ -204,11 +210,21 @@ impl ActionKind {
 impl Action {
     /// This action as text. Equal texts in one state mean equal actions, so trace files hold text.
     pub fn words(&self, machine: &(impl Machine + ?Sized)) -> String {
-        let mut words = self.did.words(machine);
+        self.did.words(machine) + &self.details(&[])
+    }
+
+    /// The end of the action's sentence: its choices, and the crash that interrupts it. `named` has
+    /// the text of some choices, each with its index.
+    pub(super) fn details(&self, named: &[(usize, String)]) -> String {
+        let mut words = String::new();
         let (choices, survivors) = split_survivors(&self.choices);
         if !choices.is_empty() {
-            let choices = choices.iter().map(u32::to_string).collect::<Vec<_>>();
-            words += &format!(", choosing {}", choices.join(" "));
+            let texts = choices.iter().enumerate().map(|(index, choice)| {
+                let text = named.iter().find(|(named, _)| *named == index);
+                text.map_or(choice.to_string(), |(_, text)| text.clone())
+            });
+            let separator = if named.is_empty() { " " } else { " and " };
+            words += &format!(", choosing {}", texts.collect::<Vec<_>>().join(separator));
         }
         if let Some(torn) = self.torn {
             words += &format!(", and crashes after {} of its effects", torn.kept);

@@ -285,6 +285,22 @@ pub trait Machine {
 /// numbers. The numbers depend on the order in which values were first seen, and so on threads.
 /// Whatever is shown or chosen is therefore ordered by value.
 pub trait Model: Machine + Send + Sync {
+    /// A value as the protocol shows it to people. Traces store the text of [`Machine::show`].
+    fn shown(&self, sort: Sort, number: u32) -> String {
+        self.show(sort, number)
+    }
+
+    /// The names of the properties that a variant does not check, because it expects a violation of
+    /// another one.
+    fn properties_set_aside(&self) -> Vec<&'static str> {
+        Vec::new()
+    }
+
+    /// The role of each node that has one.
+    fn node_roles(&self) -> Vec<Option<String>> {
+        Vec::new()
+    }
+
     /// Compares two values of a sort that has an order.
     fn compare(&self, sort: Sort, one: u32, other: u32) -> Ordering;
 

@@ -41,6 +41,7 @@ mod instance;
 pub(crate) mod limit;
 mod links;
 mod machine;
+pub(crate) mod node_names;
 mod page_cache;
 mod params;
 mod partition;
@@ -57,6 +58,7 @@ mod symmetry;
 mod system;
 mod text;
 mod time;
+pub(crate) mod wording;
 
 pub use action::{Action, ActionKind, CrashPoint};
 #[doc(hidden)]

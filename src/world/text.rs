@@ -2,35 +2,35 @@
 
 use std::fmt;
 
-use super::value::{brief, labelled, parse};
-use super::{Armed, Status, Words, World};
+use super::wording::Wording;
+use super::{Armed, Status, World};
 
 impl fmt::Debug for World {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (system, machine) = (&self.system, &self.system.instance.machine);
+        let (system, wording) = (&self.system, Wording::of(self));
+        let mut line = |text: String| writeln!(f, "{}", wording.names.substituted(&text));
         for (n, node) in system.nodes.iter().enumerate() {
             let shown = match node.state {
-                Some(state) => labelled(&parse(&machine.words(state))),
+                Some(state) => wording.tree(state).text(),
                 None => format!("{:?}", node.status).to_lowercase(),
             };
             let paused = if node.status == Status::Paused { " (paused)" } else { "" };
-            writeln!(f, "n{n}{paused}  {shown}")?;
+            line(format!("n{n}{paused}  {shown}"))?;
         }
         let open = system.clients.iter().filter_map(|client| client.open);
         let open: Vec<_> = open.map(|(call, node)| format!("{call} at {node}")).collect();
         let open = if open.is_empty() { "none".to_owned() } else { open.join(", ") };
-        writeln!(f, "open calls: {open}")?;
+        line(format!("open calls: {open}"))?;
         if let Some(partition) = system.partition {
-            writeln!(f, "partition: {partition}")?;
+            line(format!("partition: {partition}"))?;
         }
         let is_timed = system.instance.timed();
         for message in &self.waiting.flights {
-            let msg = brief(&machine.words(message.msg));
-            writeln!(f, "in flight: {msg} from {} to {}", message.from, message.to)?;
+            line(format!("in flight: {}", wording.message(message)))?;
         }
         for Armed { node, timer, wait, .. } in &self.waiting.timers {
             let wait = if is_timed { format!(", due in {wait:?}") } else { String::new() };
-            writeln!(f, "armed at {node}: {}{wait}", machine.words(*timer))?;
+            line(format!("armed at {node}: {}{wait}", wording.value(*timer)))?;
         }
         Ok(())
     }

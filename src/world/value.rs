@@ -1,7 +1,13 @@
-//! Parses the debug output of Rust values (`{:?}`). Diagrams can then be brief, states can be
-//! compared part by part, and exports have structure.
+//! Parses the debug output of Rust values (`{:?}`), so that states can be compared field by field
+//! and shown as trees, and exports have structure.
 
 use std::fmt;
+
+/// In a list or a set whose text is longer, a difference leaves out the unchanged elements.
+const ELIDED_FROM: usize = 40;
+
+/// Stands for a field or a key that one of two values does not have.
+const ABSENT: &str = "-";
 
 /// A parsed value.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,7 +51,7 @@ impl<'a> Reader<'a> {
         eaten.is_some()
     }
 
-    /// Reads a word. It ends at a delimiter, or at its closing quote.
+    /// Reads a word, which may contain spaces. It ends at a delimiter, or at its closing quote.
     fn word(&mut self) -> &'a str {
         self.skip();
         let end = if self.rest.starts_with('"') {
@@ -57,7 +63,8 @@ impl<'a> Reader<'a> {
             });
             quote.map_or(self.rest.len(), |(at, _)| at + 1)
         } else {
-            self.rest.find(|c: char| " ,:()[]{}\n".contains(c)).unwrap_or(self.rest.len())
+            let delimiter = self.rest.find(|c: char| ",:()[]{}\n".contains(c));
+            self.rest[..delimiter.unwrap_or(self.rest.len())].trim_end().len()
         };
         let (word, rest) = self.rest.split_at(end);
         self.rest = rest;
@@ -116,40 +123,62 @@ impl<'a> Reader<'a> {
     }
 }
 
+impl Value {
+    /// The text of the value, with the names of its structs and fields.
+    pub(crate) fn text(&self) -> String {
+        self.joined(Value::text, |name, fields| {
+            let fields = fields.iter().map(|(name, value)| format!("{name}: {}", value.text()));
+            format!("{name} {{ {} }}", comma_separated(fields))
+        })
+    }
+
+    /// Merges a variant with the struct that it wraps: `Server(State { .. })` becomes
+    /// `Server { .. }`. The state of a protocol with several roles has this form.
+    pub(crate) fn without_wrapper(self) -> Value {
+        match self {
+            Value::Tuple(role, values) if !role.is_empty() => {
+                match <[Value; 1]>::try_from(values) {
+                    Ok([Value::Struct(_, fields)]) => Value::Struct(role, fields),
+                    Ok(value) => Value::Tuple(role, value.into()),
+                    Err(values) => Value::Tuple(role, values),
+                }
+            }
+            value => value,
+        }
+    }
+
+    /// Formats the value, given how its parts and a struct are formatted.
+    fn joined(
+        &self,
+        part: fn(&Value) -> String,
+        of_struct: fn(&str, &[(String, Value)]) -> String,
+    ) -> String {
+        let parts = |values: &[Value]| comma_separated(values.iter().map(part));
+        match self {
+            Value::Word(word) => word.clone(),
+            Value::Struct(name, fields) => of_struct(name, fields),
+            Value::Tuple(name, values) => format!("{name}({})", parts(values)),
+            Value::List(values) => format!("[{}]", parts(values)),
+            Value::Set(values) => format!("{{{}}}", parts(values)),
+            Value::Map(pairs) => {
+                let pair =
+                    |(key, value): &(Value, Value)| format!("{}: {}", part(key), part(value));
+                format!("{{{}}}", comma_separated(pairs.iter().map(pair)))
+            }
+        }
+    }
+}
+
+fn comma_separated(parts: impl Iterator<Item = String>) -> String {
+    parts.collect::<Vec<_>>().join(", ")
+}
+
 /// Omits the names of structs and fields.
 impl fmt::Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let list = |f: &mut fmt::Formatter<'_>, values: &mut dyn Iterator<Item = String>| {
-            f.write_str(&values.collect::<Vec<_>>().join(", "))
-        };
-        match self {
-            Value::Word(word) => f.write_str(word),
-            Value::Struct(_, fields) => {
-                f.write_str("(")?;
-                list(f, &mut fields.iter().map(|(_, value)| value.to_string()))?;
-                f.write_str(")")
-            }
-            Value::Tuple(name, values) => {
-                write!(f, "{name}(")?;
-                list(f, &mut values.iter().map(Value::to_string))?;
-                f.write_str(")")
-            }
-            Value::List(values) => {
-                f.write_str("[")?;
-                list(f, &mut values.iter().map(Value::to_string))?;
-                f.write_str("]")
-            }
-            Value::Map(pairs) => {
-                f.write_str("{")?;
-                list(f, &mut pairs.iter().map(|(key, value)| format!("{key}: {value}")))?;
-                f.write_str("}")
-            }
-            Value::Set(values) => {
-                f.write_str("{")?;
-                list(f, &mut values.iter().map(Value::to_string))?;
-                f.write_str("}")
-            }
-        }
+        f.write_str(&self.joined(Value::to_string, |_, fields| {
+            format!("({})", comma_separated(fields.iter().map(|(_, value)| value.to_string())))
+        }))
     }
 }
 
@@ -190,12 +219,21 @@ fn differ(at: &str, old: &Value, new: &Value, found: &mut Vec<(String, String, S
     if old == new {
         return;
     }
-    let inner = |name: &str| if at.is_empty() { name.to_owned() } else { format!("{at}.{name}") };
+    let field = |name: &str| if at.is_empty() { name.to_owned() } else { format!("{at}.{name}") };
+    let is_long = || old.text().len().max(new.text().len()) > ELIDED_FROM;
     match (old, new) {
-        (Value::Struct(a, old), Value::Struct(b, new)) if a == b && old.len() == new.len() => {
-            for ((name, old), (_, new)) in old.iter().zip(new) {
-                differ(&inner(name), old, new, found);
-            }
+        (Value::Struct(a, old), Value::Struct(b, new)) if a == b => {
+            differ_by_key(old, new, |name| field(name), found);
+        }
+        (Value::Map(old), Value::Map(new)) => {
+            differ_by_key(old, new, |key| format!("{at}[{}]", key.text()), found);
+        }
+        // An empty map looks like a set.
+        (Value::Set(none), Value::Map(_)) if none.is_empty() => {
+            differ(at, &Value::Map(Vec::new()), new, found);
+        }
+        (Value::Map(_), Value::Set(none)) if none.is_empty() => {
+            differ(at, old, &Value::Map(Vec::new()), found);
         }
         // What is wrapped alone needs no place.
         (Value::Tuple(a, old), Value::Tuple(b, new))
@@ -207,24 +245,52 @@ fn differ(at: &str, old: &Value, new: &Value, found: &mut Vec<(String, String, S
             if a == b && old.len() == new.len() && !a.is_empty() =>
         {
             for (n, (old, new)) in old.iter().zip(new).enumerate() {
-                differ(&inner(&format!("{a}.{n}")), old, new, found);
+                differ(&field(&format!("{a}.{n}")), old, new, found);
             }
         }
-        (Value::Map(old), Value::Map(new)) => {
-            let lookup = |map: &[(Value, Value)], key: &Value| {
-                map.iter().find(|(k, _)| k == key).map(|(_, value)| value.clone())
+        (Value::List(old), Value::List(new)) if is_long() => {
+            let common = old.iter().zip(new).take_while(|(old, new)| old == new).count();
+            let rest = |all: &[Value]| Value::List(elided(all, |index, _| index < common)).text();
+            found.push((at.to_owned(), rest(old), rest(new)));
+        }
+        (Value::Set(old), Value::Set(new)) if is_long() => {
+            let rest = |all: &[Value], other: &[Value]| {
+                Value::Set(elided(all, |_, value| other.contains(value))).text()
             };
-            let nothing = Value::Word("-".to_owned());
-            let fresh = new.iter().filter(|(key, _)| lookup(old, key).is_none());
-            for (key, _) in old.iter().chain(fresh) {
-                let (one, other) = (lookup(old, key), lookup(new, key));
-                let (one, other) =
-                    (one.unwrap_or(nothing.clone()), other.unwrap_or(nothing.clone()));
-                differ(&inner(&format!("[{key}]")), &one, &other, found);
-            }
+            found.push((at.to_owned(), rest(old, new), rest(new, old)));
         }
-        _ => found.push((at.to_owned(), old.to_string(), new.to_string())),
+        _ => found.push((at.to_owned(), old.text(), new.text())),
     }
+}
+
+/// Compares the fields of two structs, or the entries of two maps.
+fn differ_by_key<K: PartialEq>(
+    old: &[(K, Value)],
+    new: &[(K, Value)],
+    place: impl Fn(&K) -> String,
+    found: &mut Vec<(String, String, String)>,
+) {
+    fn lookup<'a, K: PartialEq>(entries: &'a [(K, Value)], key: &K) -> Option<&'a Value> {
+        entries.iter().find(|(known, _)| known == key).map(|(_, value)| value)
+    }
+    let absent = Value::Word(ABSENT.to_owned());
+    let added = new.iter().filter(|(key, _)| lookup(old, key).is_none());
+    for (key, _) in old.iter().chain(added) {
+        let [before, after] = [old, new].map(|entries| lookup(entries, key).unwrap_or(&absent));
+        if before != after {
+            differ(&place(key), before, after, found);
+        }
+    }
+}
+
+/// The elements of a collection, with `..` in place of those that are unchanged.
+fn elided(all: &[Value], is_unchanged: impl Fn(usize, &Value) -> bool) -> Vec<Value> {
+    let changed = all.iter().enumerate().filter(|(index, value)| !is_unchanged(*index, value));
+    let mut shown: Vec<Value> = changed.map(|(_, value)| value.clone()).collect();
+    if shown.len() < all.len() {
+        shown.insert(0, Value::Word("..".to_owned()));
+    }
+    shown
 }
 
 #[cfg(test)]
@@ -263,6 +329,21 @@ mod tests {
             .into_iter()
             .map(|(at, old, new)| format!("{at}: {old} -> {new}"))
             .collect();
-        assert_eq!(listed, ["b.[3]: 4 -> -", "b.[5]: - -> 6", "c.d: 5 -> 7"]);
+        assert_eq!(listed, ["b[3]: 4 -> -", "b[5]: - -> 6", "c.d: 5 -> 7"]);
+    }
+
+    #[test]
+    fn a_difference_has_field_names_and_leaves_out_what_stays() {
+        let only = |old: &str, new: &str| {
+            let [(at, old, new)] = &difference(&parse(old), &parse(new))[..] else { panic!() };
+            format!("{at}: {old} -> {new}")
+        };
+        let entry = "Entry { term: 1, command: no op }";
+        assert_eq!(
+            only(&format!("S {{ log: [{entry}] }}"), &format!("S {{ log: [{entry}, {entry}] }}")),
+            format!("log: [..] -> [.., {entry}]")
+        );
+        assert_eq!(only("S { a: 1 }", "S { a: 1, awaits: Get }"), "awaits: - -> Get");
+        assert_eq!(only("S { a: {} }", "S { a: {n1: 2} }"), "a[n1]: - -> 2");
     }
 }

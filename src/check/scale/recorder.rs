@@ -169,6 +169,18 @@ impl Machine for Recorder {
 
 #[deny(clippy::missing_trait_methods)]
 impl Model for Recorder {
+    fn shown(&self, sort: Sort, number: u32) -> String {
+        self.inner.shown(sort, number)
+    }
+
+    fn properties_set_aside(&self) -> Vec<&'static str> {
+        self.inner.properties_set_aside()
+    }
+
+    fn node_roles(&self) -> Vec<Option<String>> {
+        self.inner.node_roles()
+    }
+
     fn with_retries(&self, retries: Retries) -> Option<Arc<dyn Model>> {
         let inner = self.inner.with_retries(retries)?;
         Some(Arc::new(Recorder { inner, log: Arc::clone(&self.log) }))

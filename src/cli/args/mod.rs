@@ -21,6 +21,7 @@ pub use histories::Judge;
 pub use search::{Check, ScaleArgs};
 pub use seeds::{Merge, Seeds, Shard, Simulate};
 pub use traces::{Explore, Export, Form, Replay, Shrink};
+pub use values::node;
 
 /// Deterministic simulation testing and model checking for distributed protocols.
 ///

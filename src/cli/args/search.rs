@@ -41,6 +41,12 @@ pub struct Check {
     /// Saves the counterexample as a trace file
     #[arg(long, value_name = "FILE")]
     pub save: Option<PathBuf>,
+    /// Writes the counterexample to this file, as a page that steps through its diagram and states
+    #[arg(long, value_name = "FILE")]
+    pub html: Option<PathBuf>,
+    /// Checks only the property with this name, and the built-in ones
+    #[arg(long, value_name = "NAME")]
+    pub property: Option<String>,
     /// Changes a setting, as in `--set clients=3`; `--help` lists all
     #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,

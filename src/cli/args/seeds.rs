@@ -26,10 +26,16 @@ pub struct Simulate {
     /// the regression corpus
     #[arg(long, value_name = "FILE", num_args = 0..=1)]
     pub save: Option<Option<PathBuf>>,
+    /// Writes the first failing run to this file, as a page that steps through its diagram and states
+    #[arg(long, value_name = "FILE")]
+    pub html: Option<PathBuf>,
+    /// Checks only the property with this name, and the built-in ones
+    #[arg(long, value_name = "NAME")]
+    pub property: Option<String>,
     /// Runs shard I of N, counted from 0, and writes a file for `merge`. With N alone, I comes from
     /// `JOB_COMPLETION_INDEX` or `SLURM_ARRAY_TASK_ID`
     #[arg(long, value_name = "I/N", value_parser = Shard::parse)]
-    #[arg(conflicts_with_all = ["until_failure", "save"])]
+    #[arg(conflicts_with_all = ["until_failure", "save", "html", "property"])]
     pub shard: Option<Shard>,
     /// The folder for the shard's file; by default the current one
     #[arg(long, requires = "shard")]

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use crate::trace::shrink::ShrinkOptions;
 use crate::trace::svg::Scale;
 
-use super::values::{cores, node, threads};
+use super::values::{cores, threads};
 
 #[derive(Debug, clap::Args)]
 pub struct Explore {
@@ -41,9 +41,10 @@ pub struct Replay {
     /// Lists every step, with all its state changes
     #[arg(long)]
     pub full: bool,
-    /// Lists the steps of this node, and the steps that send messages to it
-    #[arg(long, value_name = "N", value_parser = node)]
-    pub node: Option<usize>,
+    /// Lists the steps of this node, and the steps that send messages to it; a node is a name or
+    /// an identifier, as in `store` or `n1`
+    #[arg(long, value_name = "NODE")]
+    pub node: Option<String>,
     /// Lists the causal past of the result of this call, such as p0#1
     #[arg(long)]
     pub call: Option<String>,
@@ -56,6 +57,12 @@ pub struct Replay {
     /// Writes a space-time diagram of the trace to this SVG file
     #[arg(long, value_name = "FILE")]
     pub svg: Option<PathBuf>,
+    /// Writes the run to this file, as a page that steps through its diagram and states
+    #[arg(long, value_name = "FILE")]
+    pub html: Option<PathBuf>,
+    /// Checks only the property with this name, and the built-in ones
+    #[arg(long, value_name = "NAME")]
+    pub property: Option<String>,
     /// Changes a setting; needs `--seed`
     #[arg(long, value_name = "KEY=VALUE", requires = "seed")]
     pub set: Vec<String>,
@@ -67,6 +74,8 @@ pub struct Replay {
 /// The formats for a trace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Form {
+    /// A self-contained page that steps through the diagram and the states
+    Html,
     /// A space-time diagram
     Svg,
     /// A space-time diagram for terminals
@@ -101,6 +110,9 @@ pub struct Shrink {
     /// `regressions`), or the folder for the corpus and its table (default: reports)
     #[arg(long)]
     pub out: Option<PathBuf>,
+    /// Writes the shrunk trace to this file, as a page that steps through its diagram and states
+    #[arg(long, value_name = "FILE")]
+    pub html: Option<PathBuf>,
     /// The maximum number of seeds to try for each broken variant
     #[arg(long, default_value = "20000")]
     pub seeds: u64,

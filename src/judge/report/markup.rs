@@ -14,19 +14,48 @@ pub fn svg((width, height): (usize, usize), class: &str, style: &str, body: &str
     )
 }
 
+/// Style sheets and scripts that are copied into a page. They are part of the program, and are not
+/// escaped.
+#[derive(Clone, Copy, Debug)]
+pub struct Assets<'a> {
+    /// The style sheets, in order.
+    pub styles: &'a [&'a str],
+    /// The scripts, in order. They share one scope.
+    pub scripts: &'a [&'a str],
+}
+
+/// The colours, fonts and controls that all pages share.
+const THEME: &str = include_str!("theme.css");
+
 /// Fills the template of a self-contained HTML page. Each `{name}` is replaced by its text, and
 /// `{data}`, which must be inside a script element, is replaced by the data.
 pub fn page(template: &str, texts: &[(&str, &str)], data: &Value) -> String {
+    page_with_assets(template, &[], texts, data)
+}
+
+/// Fills a template like [`page`]. It also replaces `{style}` by the shared theme and the style
+/// sheets, and `{script}` by the scripts.
+pub fn page_with_assets(
+    template: &str,
+    assets: &[Assets<'_>],
+    texts: &[(&str, &str)],
+    data: &Value,
+) -> String {
+    let filling = |name: &str| match (texts.iter().find(|(known, _)| *known == name), name) {
+        (Some((_, text)), _) => Some(escaped(text)),
+        // The data must not contain the end tag of the script element.
+        (None, "data") => Some(data.to_string().replace('<', "\\u003c")),
+        (None, "style") => {
+            let styles = assets.iter().flat_map(|assets| assets.styles);
+            Some([THEME].iter().chain(styles).copied().collect())
+        }
+        (None, "script") => Some(assets.iter().flat_map(|it| it.scripts).copied().collect()),
+        (None, _) => None,
+    };
     let mut parts = template.split('{');
     let mut page = parts.next().unwrap_or_default().to_owned();
     for part in parts {
-        let filled = part.split_once('}').and_then(|(name, rest)| {
-            // The data must not contain the end tag of the script element.
-            let data = || data.to_string().replace('<', "\\u003c");
-            let text = texts.iter().find(|(known, _)| *known == name);
-            let text = text.map(|(_, text)| escaped(text));
-            Some((text.or_else(|| (name == "data").then(data))?, rest))
-        });
+        let filled = part.split_once('}').and_then(|(name, rest)| Some((filling(name)?, rest)));
         match filled {
             Some((text, rest)) => page.extend([text.as_str(), rest]),
             None => page.extend(["{", part]),

@@ -5,11 +5,14 @@ mod adaptation;
 mod check;
 #[cfg(feature = "cli")]
 mod idle_nodes;
+mod other_properties;
 mod replay;
 mod settings;
 mod shrink;
 mod simulate;
 mod vacuity;
+#[cfg(feature = "cli")]
+mod wording;
 
 pub use replay::Description;
 pub use shrink::Shrinking;

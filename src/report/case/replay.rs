@@ -9,7 +9,7 @@ use crate::trace::ending::is_judged_at_rest;
 use crate::trace::feasible::{self, Feasibility};
 use crate::trace::lenient_replay::{LenientReplay, lenient_replay};
 use crate::trace::listing::Listing;
-use crate::trace::{self, BadTrace, TraceFile, point_of_no_return};
+use crate::trace::{self, BadTrace, Replayed, TraceFile, point_of_no_return, viewer};
 use crate::world::verify::{PropertyChecker, Violation};
 use crate::world::{Action, ActionKind, Clocks, Instance, Params, refine};
 
@@ -71,6 +71,30 @@ impl AnyScenario {
         run: Adapted,
         file: &TraceFile,
     ) -> Result<Description, Unsupported> {
+        let trace = run.instance.trace(&run.actions);
+        let (replayed, listing) = Self::explained(run, file)?;
+        Ok(Description { listing, trace, violation: replayed.violation })
+    }
+
+    /// Renders a trace as one self-contained HTML page, which steps through its diagram and states.
+    ///
+    /// # Errors
+    /// If the scenario can only be simulated, or the trace is not one of this scenario's.
+    #[doc(alias = "trace viewer")]
+    pub fn html(&self, file: &TraceFile) -> Result<String, Unsupported> {
+        Ok(viewer::page(&self.viewer_data(file)?))
+    }
+
+    /// The data that the trace viewer shows for a trace.
+    pub(crate) fn viewer_data(&self, file: &TraceFile) -> Result<serde_json::Value, Unsupported> {
+        let (replayed, listing) = Self::explained(self.read(file)?, file)?;
+        let heading =
+            viewer::Heading { scenario: &self.name, about: self.about, origin: &file.from };
+        Ok(viewer::data(&heading, &replayed, &listing))
+    }
+
+    /// Replays a saved trace up to its violation, and lists it.
+    fn explained(run: Adapted, file: &TraceFile) -> Result<(Replayed, Listing), Unsupported> {
         let (instance, mut replayed) = (&run.instance, run.replay(file.violation.as_ref())?);
         let steps = replayed.path.len();
         let property_checker = PropertyChecker::new(instance);
@@ -84,11 +108,7 @@ impl AnyScenario {
             point_of_no_return::drawn(&replayed.path, violation, &property_checker, most);
         let listing = Listing::new(&replayed.path, violation, diagram, no_return, replayed.cycle);
         let listing = listing.of_saved(run.change, steps.saturating_sub(replayed.path.len()));
-        Ok(Description {
-            listing,
-            trace: instance.trace(&run.actions),
-            violation: replayed.violation,
-        })
+        Ok((replayed, listing))
     }
 
     /// Describes the run of one seed.

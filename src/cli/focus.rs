@@ -1,0 +1,58 @@
+//! `--property`: checks one property of a scenario, and remembers that in the trace file.
+
+use crate::scenario::AnyScenario;
+use crate::trace::TraceFile;
+
+use super::UsageError;
+
+/// The end of the origin of a trace that was found with `--property`. Its run may pass through
+/// states that violate other properties.
+const ORIGIN: &str = " --property";
+
+/// The scenarios that have the property, each with only that property; without one, all of them.
+pub fn scenarios(
+    all: &[&AnyScenario],
+    property: Option<&str>,
+) -> Result<Vec<AnyScenario>, UsageError> {
+    let Some(name) = property else { return Ok(all.iter().copied().cloned().collect()) };
+    let (mut focused, mut known) = (Vec::new(), Vec::new());
+    for scenario in all {
+        match scenario.with_only_property(name) {
+            Ok(scenario) => focused.push(scenario),
+            Err(names) => known.extend(names.into_iter().map(|name| format!("\"{name}\""))),
+        }
+    }
+    if focused.is_empty() {
+        known.sort();
+        known.dedup();
+        let known = known.join(", ");
+        return Err(UsageError(format!("there is no property \"{name}\"; choose one of {known}")));
+    }
+    Ok(focused)
+}
+
+/// The same for one scenario.
+pub fn scenario(scenario: &AnyScenario, property: Option<&str>) -> Result<AnyScenario, UsageError> {
+    scenarios(&[scenario], property).map(|mut focused| focused.remove(0))
+}
+
+/// Notes in a trace file that its scenario had only one property.
+pub fn noted(scenario: &AnyScenario, mut file: TraceFile) -> TraceFile {
+    if scenario.property.is_some() {
+        file.from += ORIGIN;
+    }
+    file
+}
+
+/// The scenario as it was when a trace was found.
+pub fn of_trace(scenario: &AnyScenario, file: &TraceFile) -> AnyScenario {
+    let violation = file.violation.as_ref().filter(|_| file.from.contains(ORIGIN));
+    let focused = violation.and_then(|it| scenario.with_only_property(&it.property).ok());
+    focused.unwrap_or_else(|| scenario.clone())
+}
+
+/// The option, for a suggested command.
+pub fn repeated(property: Option<&str>) -> String {
+    let quoted = |name: &str| format!(" --property '{}'", name.replace('\'', r"'\''"));
+    property.map(quoted).unwrap_or_default()
+}

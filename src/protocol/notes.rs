@@ -1,0 +1,148 @@
+//! What a step or a property says about itself while a counterexample is explained: what it chose,
+//! the subjects of its marks, and the values that it compared.
+//!
+//! A search records nothing, so a note costs it one test of a flag. To explain a run, the step or
+//! the property is evaluated once more, inside `record`.
+
+use std::cell::{Cell, RefCell};
+use std::fmt;
+
+use super::Mark;
+
+/// The notes of one evaluation.
+#[derive(Debug, Default)]
+pub(crate) struct Notes {
+    /// The messages of the conditions that were false.
+    pub(crate) failures: Vec<String>,
+    /// The text of each named choice, with its index among the choices of its step.
+    pub(crate) choices: Vec<(usize, String)>,
+    /// The text of the subject of each typed mark.
+    pub(crate) subjects: Vec<(Mark, String)>,
+    /// The monitors that reported a violation: the index of each among the monitors, and its reason.
+    pub(crate) monitors: Vec<(usize, String)>,
+}
+
+thread_local! {
+    static IS_RECORDING: Cell<bool> = const { Cell::new(false) };
+    static NOTES: RefCell<Notes> = RefCell::default();
+}
+
+/// Ends a recording, also after a panic.
+struct Recording;
+
+impl Drop for Recording {
+    fn drop(&mut self) {
+        IS_RECORDING.set(false);
+    }
+}
+
+/// Runs a protocol's or a property's code, and returns the notes that it makes.
+pub(crate) fn record(run: impl FnOnce()) -> Notes {
+    let _recording = Recording;
+    NOTES.take();
+    IS_RECORDING.set(true);
+    run();
+    NOTES.take()
+}
+
+/// Whether a counterexample is being explained on this thread.
+#[inline]
+pub fn is_recording() -> bool {
+    IS_RECORDING.get()
+}
+
+/// Notes the message of a condition that is false.
+#[cold]
+pub fn failure(message: fmt::Arguments<'_>) {
+    let message = message.to_string();
+    NOTES.with_borrow_mut(|notes| {
+        if !notes.failures.contains(&message) {
+            notes.failures.push(message);
+        }
+    });
+}
+
+/// Notes the text of the choice with this index.
+#[cold]
+pub(super) fn choice(index: usize, text: fmt::Arguments<'_>) {
+    let text = text.to_string();
+    NOTES.with_borrow_mut(|notes| notes.choices.push((index, text)));
+}
+
+/// Notes the text of a mark's subject.
+#[cold]
+pub(super) fn subject(mark: Mark, show: fn(u64) -> String) {
+    let text = show(mark.value);
+    NOTES.with_borrow_mut(|notes| notes.subjects.push((mark, text)));
+}
+
+/// Notes that a monitor reports a violation. A world keeps only the first such report.
+#[cold]
+pub(crate) fn monitor(index: usize, reason: &str) {
+    if is_recording() {
+        NOTES.with_borrow_mut(|notes| notes.monitors.push((index, reason.to_owned())));
+    }
+}
+
+/// Evaluates a condition in a property, and returns it. If the condition is false, the
+/// counterexample shows the message, as `assert!` would.
+///
+/// The message and its arguments are evaluated only for a counterexample, never during a search.
+///
+/// ```
+/// # use seedbed::prelude::*;
+/// use seedbed::holds;
+///
+/// # #[derive(Clone, Debug, PartialEq, Eq, Hash)]
+/// # struct Server { term: u32 }
+/// # impl Protocol for Server {
+/// #     types!();
+/// #     fn boot(_: &mut Context<Self>) -> Self { Server { term: 7 } }
+/// #     fn step(&mut self, _: Input<Self>, _: &mut Context<Self>) {}
+/// # }
+/// let scenario = Scenario::<Server>::new().each_node("few terms", |node| {
+///     holds!(node.term < 3, "{} is in term {}", node.id, node.term)
+/// });
+/// assert!(scenario.check().to_string().contains("n0 is in term 7"));
+/// ```
+#[doc(alias = "assert")]
+#[macro_export]
+macro_rules! holds {
+    ($condition:expr $(,)?) => {
+        $crate::holds!($condition, "`{}` is false", ::core::stringify!($condition))
+    };
+    ($condition:expr, $($message:tt)+) => {{
+        let holds: bool = $condition;
+        if !holds && $crate::protocol::notes::is_recording() {
+            $crate::protocol::notes::failure(::core::format_args!($($message)+));
+        }
+        holds
+    }};
+}
+
+/// Compares two values in a property, and returns whether they are equal. If they differ, the
+/// counterexample shows both, as `assert_eq!` would, after an optional message.
+#[doc(alias = "assert_eq")]
+#[macro_export]
+macro_rules! holds_eq {
+    ($left:expr, $right:expr $(,)?) => {
+        $crate::holds_eq!(
+            $left,
+            $right,
+            "`{} == {}` is false",
+            ::core::stringify!($left),
+            ::core::stringify!($right)
+        )
+    };
+    ($left:expr, $right:expr, $($message:tt)+) => {
+        match (&$left, &$right) {
+            (left, right) => $crate::holds!(
+                *left == *right,
+                "{}\n   left: {:?}\n  right: {:?}",
+                ::core::format_args!($($message)+),
+                left,
+                right
+            ),
+        }
+    };
+}

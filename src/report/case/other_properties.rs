@@ -1,0 +1,45 @@
+//! A search ends at its first violation. Short searches then find out whether other runs violate
+//! the other properties.
+
+use crate::check::{CheckOptions, Verdict};
+use crate::judge::plural::counted;
+use crate::report::{Agreement, CheckReport};
+use crate::scenario::AnyScenario;
+
+impl AnyScenario {
+    /// After an unexpected violation, checks each other property alone, until the search has
+    /// generated `states_max` states. Returns notes on the properties that don't hold.
+    pub(crate) fn other_properties(&self, report: &CheckReport, states_max: usize) -> Vec<String> {
+        let is_unexpected = report.agreement == Agreement::Otherwise;
+        let Some(file) = report.file().filter(|_| is_unexpected) else { return Vec::new() };
+        let Ok(run) = self.replay(&file) else { return Vec::new() };
+        let mut named = run.listing.also_violated().to_vec();
+        named.extend(report.verdict.violation().map(|violation| violation.property.as_str()));
+        let options = CheckOptions { states_max: Some(states_max), ..CheckOptions::default() };
+        let (mut notes, mut undecided) = (Vec::new(), Vec::new());
+        for name in self.properties(&report.params) {
+            if named.contains(&name) {
+                continue;
+            }
+            named.push(name);
+            let alone = self.with_only_property(name).ok();
+            let Some(Ok(found)) = alone.map(|it| it.check(&report.params, options)) else {
+                continue;
+            };
+            match &found.verdict {
+                Verdict::Violated(violation) if violation.property == name => {
+                    let steps = counted(found.trace.len() - 1, "step");
+                    notes.push(format!("also violated, by another run of {steps}: \"{name}\""));
+                }
+                Verdict::Holds | Verdict::Vacuous { .. } => {}
+                Verdict::Violated(_) | Verdict::Incomplete { .. } => {
+                    undecided.push(format!("\"{name}\""));
+                }
+            }
+        }
+        if !undecided.is_empty() {
+            notes.push(format!("not decided: {}", undecided.join(", ")));
+        }
+        notes
+    }
+}

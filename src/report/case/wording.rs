@@ -1,0 +1,68 @@
+//! Reports and traces in the words that a protocol has chosen for people. Programs read the stored
+//! spelling, so JSON and trace files never pass through here.
+
+use std::collections::BTreeMap;
+
+use crate::check::Verdict;
+use crate::judge::plural::counted;
+use crate::report::{CheckReport, SimulateReport};
+use crate::scenario::AnyScenario;
+use crate::trace::evidence::Evidence;
+use crate::trace::{self, TraceFile};
+use crate::world::wording::Wording;
+use crate::world::{Action, World};
+
+/// The most nodes whose states a report lists.
+const STATES_MAX: usize = 7;
+
+impl AnyScenario {
+    /// The steps of a trace, with its start.
+    pub(crate) fn shown_steps(&self, file: &TraceFile) -> Vec<String> {
+        self.path_of(file).map_or_else(|| file.trace.clone(), |path| sentences(file, &path))
+    }
+
+    /// A report whose reason is followed by the values that the property compared.
+    pub(crate) fn shown_check(&self, mut report: CheckReport) -> CheckReport {
+        let Some(file) = report.file() else { return report };
+        let (Some(path), Verdict::Violated(violation)) = (self.path_of(&file), &mut report.verdict)
+        else {
+            return report;
+        };
+        let (last, _) = path.last().expect("a path has its start");
+        let evidence = Evidence::of(&path, violation);
+        let mut lines = vec![Wording::of(last).names.substituted(&violation.reason)];
+        lines.extend(evidence.compared.iter().cloned());
+        lines.extend(Evidence::states(last, evidence.nodes.iter().copied().take(STATES_MAX)));
+        lines.extend(evidence.also_violated());
+        violation.reason = lines.join("\n  ");
+        CheckReport { trace: sentences(&file, &path), ..report }
+    }
+
+    /// A report whose reasons name the nodes, with a note if its seeds violate several properties.
+    pub(crate) fn shown_simulation(&self, mut report: SimulateReport) -> SimulateReport {
+        let names = Wording::new(&*self.instance(&report.params).machine).names;
+        let mut counts: BTreeMap<String, usize> = BTreeMap::new();
+        for failure in &mut report.violations {
+            failure.violation.reason = names.substituted(&failure.violation.reason);
+            *counts.entry(failure.violation.property.clone()).or_default() += 1;
+        }
+        if counts.len() > 1 {
+            let counts =
+                counts.iter().map(|(name, n)| format!("\"{name}\" in {}", counted(n, "run")));
+            report.notes.push(format!("violated: {}", Vec::from_iter(counts).join(", ")));
+        }
+        report
+    }
+
+    fn path_of(&self, file: &TraceFile) -> Option<Vec<(World, Option<Action>)>> {
+        let instance = self.world_of(file, &file.params).ok()?;
+        trace::followed(&instance, &file.trace).ok().map(|(_, path)| path)
+    }
+}
+
+fn sentences(file: &TraceFile, path: &[(World, Option<Action>)]) -> Vec<String> {
+    let wording = Wording::of(&path[0].0);
+    let steps =
+        path.iter().filter_map(|(world, action)| Some(wording.step(world, action.as_ref()?)));
+    file.trace.iter().take(1).cloned().chain(steps.map(|step| step.sentence)).collect()
+}

@@ -1,0 +1,119 @@
+//! What the last state of a counterexample says about its violation: the values that the property
+//! compared, and the other properties that fail there.
+
+use crate::protocol::NodeId;
+use crate::protocol::notes;
+use crate::world::panics::caught;
+use crate::world::verify::{PropertyChecker, Violation};
+use crate::world::wording::Wording;
+use crate::world::{Action, Kind, Liveness, System, World};
+
+/// The most messages of one property that are shown.
+const MESSAGES_MAX: usize = 8;
+
+/// The evidence for a violation, as lines of text with the names of nodes.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Evidence {
+    /// The messages of the property's `holds!` and `holds_eq!`.
+    pub(crate) compared: Vec<String>,
+    /// The nodes whose states a property without such messages has read.
+    pub(crate) nodes: Vec<NodeId>,
+    /// The other properties that fail in the same state, each with its reason if it gives one.
+    pub(crate) others: Vec<(&'static str, Option<String>)>,
+}
+
+impl Evidence {
+    /// The evidence at the end of a run.
+    pub(crate) fn of(path: &[(World, Option<Action>)], violation: &Violation) -> Evidence {
+        let Some((last, _)) = path.last() else { return Evidence::default() };
+        let (instance, names) = (&last.system.instance, Wording::of(last).names);
+        let property_checker = PropertyChecker::new(instance);
+        let monitored = monitors_of_last_step(path);
+        let mut evidence = Evidence::default();
+        for (index, property) in instance.properties.iter().enumerate() {
+            let is_named = |(name, _): &(&str, _)| *name == property.name;
+            if property.name == violation.property {
+                let (nodes, messages) = evaluated(&last.system, index);
+                let lines = messages.iter().flat_map(|message| message.lines());
+                evidence.compared.extend(lines.map(|line| names.substituted(line)));
+                evidence.nodes.extend(nodes);
+            } else if !evidence.others.iter().any(is_named) {
+                let reported = monitored.iter().find(|(reporter, _)| *reporter == index);
+                if reported.is_some() || property_checker.is_violated(last, index) {
+                    let compared = || evaluated(&last.system, index).1.into_iter().next();
+                    let reason = reported.map(|(_, reason)| reason.clone()).or_else(compared);
+                    evidence.others.push((property.name, reason.map(|it| names.substituted(&it))));
+                }
+            }
+        }
+        if !evidence.compared.is_empty() {
+            evidence.nodes.clear();
+        }
+        evidence
+    }
+
+    /// The states of some nodes, one on each line.
+    pub(crate) fn states(last: &World, nodes: impl Iterator<Item = NodeId>) -> Vec<String> {
+        let wording = Wording::of(last);
+        let line = |node: NodeId| {
+            let state = last.system.node(node).state.map(|state| wording.tree(state).text());
+            let state = state.unwrap_or_else(|| "down".to_owned());
+            wording.names.substituted(&format!("{node} is {state}"))
+        };
+        nodes.map(line).collect()
+    }
+
+    /// The lines that name the other properties.
+    pub(crate) fn also_violated(&self) -> Vec<String> {
+        let text = |(name, reason): &(&str, Option<String>)| match reason {
+            Some(reason) => format!("also violated: \"{name}\": {reason}"),
+            None => format!("also violated: \"{name}\""),
+        };
+        let texts = self.others.iter().map(text);
+        texts.flat_map(|text| Vec::from_iter(text.lines().map(str::to_owned))).collect()
+    }
+}
+
+/// Evaluates a property of states once more. If it is false, returns the nodes for which it is
+/// false, and its messages.
+fn evaluated(system: &System, property: usize) -> (Vec<NodeId>, Vec<String>) {
+    let all = Vec::from_iter(NodeId::all(system.instance.nodes()));
+    let pairs = || all.iter().flat_map(|one| NodeId::all(one.0).map(|other| vec![other, *one]));
+    let kind = system.instance.properties[property].kind;
+    let groups: Vec<Vec<NodeId>> = match kind {
+        Kind::EachNode => all.iter().map(|node| vec![*node]).collect(),
+        Kind::EachPair => pairs().collect(),
+        Kind::System | Kind::Quiescent => vec![all.clone()],
+        Kind::Liveness(Liveness::Eventually | Liveness::LeadsTo) => vec![all.clone()],
+        Kind::History | Kind::Events | Kind::Liveness(_) => Vec::new(),
+    };
+    for group in groups {
+        // The property skips the nodes that have no state.
+        let mut only = system.clone();
+        for node in all.iter().filter(|node| !group.contains(node)) {
+            only.nodes[node.index()].state = None;
+        }
+        let mut holds = Ok(true);
+        let evaluate = || system.instance.machine.holds(property, &only);
+        let mut messages = notes::record(|| holds = caught(evaluate)).failures;
+        if holds == Ok(false) {
+            if messages.len() > MESSAGES_MAX {
+                let more = messages.split_off(MESSAGES_MAX).len();
+                messages.push(format!("and {more} more"));
+            }
+            let is_invariant = !matches!(kind, Kind::Liveness(_));
+            return (if is_invariant { group } else { Vec::new() }, messages);
+        }
+    }
+    (Vec::new(), Vec::new())
+}
+
+/// The violations that monitors report in the last step, each with the index of its property.
+fn monitors_of_last_step(path: &[(World, Option<Action>)]) -> Vec<(usize, String)> {
+    let [.., (before, Some(action)), _] = path else { return Vec::new() };
+    let properties = before.system.instance.properties.iter().enumerate();
+    let monitors = properties.filter(|(_, property)| property.kind == Kind::Events);
+    let monitors = Vec::from_iter(monitors.map(|(index, _)| index));
+    let reports = notes::record(|| drop(before.after(action))).monitors;
+    reports.into_iter().map(|(monitor, reason)| (monitors[monitor], reason)).collect()
+}

@@ -1,0 +1,258 @@
+//! Describes a run as JSON for the viewer. `trace.d.ts` documents each field.
+
+use serde_json::{Map, Value, json};
+
+use crate::protocol::NodeId;
+use crate::trace::Replayed;
+use crate::trace::diagram::{Call, Diagram, Fate, Kind, Message, Row};
+use crate::trace::listing::Listing;
+use crate::trace::step;
+use crate::world::panics::caught;
+use crate::world::verify::Violation;
+use crate::world::wording::Wording;
+use crate::world::{self, Armed, Disk, Interval, Liveness, Words, World};
+
+use super::values::Values;
+
+/// What the page says about a run besides its steps.
+pub(crate) struct Heading<'a> {
+    pub(crate) scenario: &'a str,
+    pub(crate) about: &'a str,
+    pub(crate) origin: &'a str,
+}
+
+/// The data of a replayed run, which `listing` describes.
+pub(crate) fn data(heading: &Heading<'_>, replayed: &Replayed, listing: &Listing) -> Value {
+    let diagram = listing.diagram().expect("a replayed run has a diagram");
+    let wording = Wording::of(&replayed.path[0].0);
+    let run = Run { replayed, diagram, wording: &wording };
+    let mut values = Values::new(&wording);
+    let violation = replayed.violation.as_ref().map(|Violation { property, reason }| {
+        let reason = wording.names.substituted(reason);
+        json!({ "property": property, "reason": reason, "details": listing.reasons() })
+    });
+    let node = |node: usize| json!({ "name": wording.names.name(node), "id": format!("n{node}") });
+    let calls = diagram.calls.iter().enumerate();
+    let calls = calls.map(|(index, it)| call(it, diagram.contradicting.contains(&index)));
+    let cycle = replayed.cycle.and_then(|stem| diagram.rows.iter().position(|row| row.step > stem));
+    let mut data = json!({
+        "scenario": heading.scenario,
+        "about": heading.about,
+        "origin": heading.origin,
+        "settings": run.world(0).system.instance.params.to_string(),
+        "timed": diagram.timed,
+        "violation": violation,
+        "notes": Vec::from_iter(listing.change().map(|change| format!("The trace was {change}."))),
+        "cycle": cycle,
+        "no_return": diagram.no_return,
+    });
+    // `json!` would copy these long lists.
+    data["nodes"] = (0..diagram.nodes).map(node).collect();
+    data["steps"] = run.steps(&mut values);
+    data["messages"] = diagram.messages.iter().map(message).collect();
+    data["calls"] = calls.collect();
+    data["partitions"] = diagram.partitions.iter().map(|it| run.partition(it)).collect();
+    data["properties"] = run.properties(listing.also_violated());
+    data["values"] = json!(values.entries);
+    data
+}
+
+/// Adds the fields that have something to say: they are `true`, or a list that is not empty.
+fn with_optional<const N: usize>(mut object: Value, fields: [(&str, Value); N]) -> Value {
+    for (name, value) in fields {
+        if value == true || value.as_array().is_some_and(|list| !list.is_empty()) {
+            object[name] = value;
+        }
+    }
+    object
+}
+
+fn message(message: &Message) -> Value {
+    let Message { from, to, text, sent, fate, copy } = message;
+    let (fate, end) = match fate {
+        Fate::Arrived(row) => ("delivered", Some(row)),
+        Fate::Lost(row) => ("lost", Some(row)),
+        Fate::InFlight => ("in flight", None),
+    };
+    let object =
+        json!({ "from": from, "to": to, "text": text, "sent": sent, "fate": fate, "end": end });
+    with_optional(object, [("duplicate", json!(copy))])
+}
+
+fn call(call: &Call, contradicts: bool) -> Value {
+    let (ended, result) = call.end.clone().unzip();
+    let object = json!({
+        "id": call.name, "client": call.client, "node": call.node, "op": call.op,
+        "invoked": call.from, "ended": ended, "result": result,
+    });
+    with_optional(object, [("contradicts", json!(contradicts))])
+}
+
+fn kind_name(kind: Kind) -> &'static str {
+    match kind {
+        Kind::Start => "start",
+        Kind::Arrival => "delivery",
+        Kind::Timer => "timer",
+        Kind::Call => "call",
+        Kind::Recovery => "recovery",
+        Kind::Fault => "fault",
+        Kind::Time => "time",
+    }
+}
+
+struct Run<'a> {
+    replayed: &'a Replayed,
+    diagram: &'a Diagram,
+    wording: &'a Wording<'a>,
+}
+
+impl Run<'_> {
+    /// The world after a row of the diagram.
+    fn world(&self, row: usize) -> &World {
+        &self.replayed.path[self.diagram.rows[row].step].0
+    }
+
+    fn steps(&self, values: &mut Values<'_>) -> Value {
+        let decisive = self.diagram.decisive();
+        let rows = self.diagram.rows.iter().zip(self.diagram.all_causes()).enumerate();
+        let steps = rows.map(|(index, (row, causes))| {
+            let Row { step, time, words, node, kind, matters, torn, marks, .. } = row;
+            let object = json!({
+                "number": step, "time": time, "kind": kind_name(*kind), "node": node,
+                "text": words, "causes": causes, "matters": matters,
+            });
+            let updates = NodeId::all(self.diagram.nodes as u8);
+            let updates = updates.filter_map(|node| self.update(index, node, values));
+            let optional = [
+                ("torn", json!(torn)),
+                ("marks", json!(marks)),
+                ("remarks", json!(self.remarks(*step))),
+                ("decisive", json!(decisive.contains(&index))),
+                ("updates", updates.collect()),
+            ];
+            with_optional(object, optional)
+        });
+        steps.collect()
+    }
+
+    fn remarks(&self, step: usize) -> Vec<String> {
+        match &self.replayed.path[..=step] {
+            [.., (before, Some(action)), (after, _)] => step::remarks(before, action, after),
+            _ => step::start(self.world(0)).results,
+        }
+    }
+
+    /// What a row changes at a node, if anything.
+    fn update(&self, row: usize, id: NodeId, values: &mut Values<'_>) -> Option<Value> {
+        let (before, after) = (row.checked_sub(1).map(|row| self.world(row)), self.world(row));
+        let (old, new) = (before.map(|world| world.system.node(id)), after.system.node(id));
+        let unsynced = |node: &world::Node| Some(node.disk()).filter(|it| *it != node.durable());
+        let mut update = Map::new();
+        let mut set = |name: &str, value: Value| update.insert(name.to_owned(), value);
+        if old.map(|old| old.status) != Some(new.status) {
+            set("status", json!(format!("{:?}", new.status).to_lowercase()));
+        }
+        if old.map(|old| old.state) != Some(new.state) {
+            set("state", json!(new.state.map(|state| values.index(state))));
+        }
+        if old.map(world::Node::durable) != Some(new.durable()) {
+            let machine = after.system.instance.machine();
+            let has_disk = new.durable() != Disk::EMPTY || machine.words(Disk::EMPTY) != "()";
+            set("disk", json!(has_disk.then(|| values.index(new.durable()))));
+        }
+        if old.map(unsynced) != Some(unsynced(new)) {
+            set("unsynced", json!(unsynced(new).map(|disk| values.index(disk))));
+        }
+        // A tick changes the remaining time of every timer, but not the tick at which it is due.
+        let is_tick = self.diagram.rows[row].kind == Kind::Time;
+        if !is_tick && before.is_none_or(|before| !timers(before, id).eq(timers(after, id))) {
+            let now = self.diagram.rows[row].time;
+            set("timers", timers(after, id).map(|armed| self.timer(armed, now)).collect());
+        }
+        if update.is_empty() {
+            return None;
+        }
+        update.insert("node".to_owned(), json!(id.0));
+        Some(update.into())
+    }
+
+    fn timer(&self, armed: &Armed, now: u64) -> Value {
+        let text = self.wording.names.substituted(&self.wording.value(armed.timer));
+        let mut timer = json!({ "text": text });
+        if self.diagram.timed {
+            timer["earliest"] = json!(now + u64::from(armed.wait.lo));
+            if armed.wait.hi != Interval::FOREVER {
+                timer["latest"] = json!(now + u64::from(armed.wait.hi));
+            }
+        }
+        timer
+    }
+
+    fn partition(&self, (begins, ends, text): &(usize, usize, String)) -> Value {
+        let partition = self.world(*begins).system.partition.expect("it begins in this row");
+        let heals = Some(ends).filter(|_| self.world(*ends).system.partition != Some(partition));
+        let nodes = self.diagram.nodes as u8;
+        let links =
+            NodeId::all(nodes).flat_map(|from| NodeId::all(nodes).map(move |to| (from, to)));
+        let blocked = links.filter(|(from, to)| partition.blocks(nodes, *from, *to));
+        let blocked = Vec::from_iter(blocked.map(|(from, to)| [from.0, to.0]));
+        json!({ "text": text, "begins": begins, "heals": heals, "blocked": blocked })
+    }
+
+    /// The scenario's properties, and a built-in one if the run violates it.
+    fn properties(&self, also_violated: &[&str]) -> Value {
+        let violated = self.replayed.violation.as_ref().map(|it| it.property.as_str());
+        let last = self.diagram.rows.len() - 1;
+        let own = &self.world(0).system.instance.properties;
+        let listed = own.iter().enumerate().map(|(index, property)| {
+            let fails = violated == Some(property.name) || also_violated.contains(&property.name);
+            let mut statuses = Vec::from_iter((0..=last).map(|row| match row == last && fails {
+                true => (row, "violated"),
+                false => (row, status(self.world(row), index)),
+            }));
+            statuses.dedup_by_key(|(_, status)| *status);
+            json!({ "name": property.name, "kind": sort_name(property.kind), "statuses": statuses })
+        });
+        let built_in = violated.filter(|name| own.iter().all(|property| property.name != *name));
+        let built_in = built_in.map(|name| {
+            let statuses = [(0, "pending"), (last, "violated")];
+            json!({ "name": name, "kind": "built-in", "statuses": statuses })
+        });
+        listed.chain(built_in).collect()
+    }
+}
+
+fn timers(world: &World, node: NodeId) -> impl Iterator<Item = &Armed> {
+    world.waiting.timers.iter().filter(move |armed| armed.node == node)
+}
+
+fn sort_name(kind: world::Kind) -> &'static str {
+    match kind {
+        world::Kind::EachNode | world::Kind::EachPair | world::Kind::System => "invariant",
+        world::Kind::History => "history",
+        world::Kind::Events => "monitor",
+        world::Kind::Quiescent => "quiescence",
+        world::Kind::Liveness(_) => "liveness",
+    }
+}
+
+/// The status of a property in a state that is not the one of its violation. A run ends at its
+/// first violation, so monitors and histories hold here.
+fn status(world: &World, property: usize) -> &'static str {
+    let (system, machine) = (&world.system, world.system.instance.machine());
+    let holds = || caught(|| machine.holds(property, system)) == Ok(true);
+    let is_owed = || caught(|| machine.is_owed(property, system)) != Ok(false);
+    match system.instance.properties[property].kind {
+        world::Kind::EachNode | world::Kind::EachPair | world::Kind::System => {
+            if holds() {
+                "holds"
+            } else {
+                "violated"
+            }
+        }
+        world::Kind::History | world::Kind::Events => "holds",
+        world::Kind::Liveness(Liveness::Eventually) if holds() => "holds",
+        world::Kind::Liveness(Liveness::LeadsTo) if holds() && !is_owed() => "holds",
+        world::Kind::Quiescent | world::Kind::Liveness(_) => "pending",
+    }
+}

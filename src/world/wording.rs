@@ -1,0 +1,120 @@
+//! Steps and values in the words that a protocol has chosen for people.
+//!
+//! A step has two spellings. Trace files, JSON and snapshot tests have the *stored* one, from
+//! `Debug` and the identifiers of nodes. Listings and diagrams have the *shown* one, which is made
+//! here. They are equal for a protocol that chooses no words.
+
+use crate::protocol::notes::{self, Notes};
+use crate::protocol::{Mark, Outcome};
+
+use super::node_names::NodeNames;
+use super::panics::{Author, by, caught};
+use super::value::{Value, parse};
+use super::{
+    Action, ActionKind, InFlightMessage, Model, Numbered, Partition, Ret, Sort, Timer, Words, World,
+};
+
+/// Formats the steps and values of one scenario.
+///
+/// The methods for steps substitute the names of nodes. Those for values leave that to the caller,
+/// who knows when its text is complete.
+pub(crate) struct Wording<'a> {
+    machine: &'a dyn Model,
+    pub(crate) names: NodeNames,
+}
+
+/// A step in words.
+pub(crate) struct ShownStep {
+    pub(crate) sentence: String,
+    /// The marks that the step emits.
+    pub(crate) marks: Vec<String>,
+}
+
+impl<'a> Wording<'a> {
+    pub(crate) fn new(machine: &'a dyn Model) -> Self {
+        Wording { machine, names: NodeNames::of(machine) }
+    }
+
+    /// The wording of a world's scenario.
+    pub(crate) fn of(world: &'a World) -> Self {
+        Wording::new(&*world.system.instance.machine)
+    }
+
+    /// A value. A `show_` function that panics must not hide the counterexample, so the value then
+    /// has its stored text.
+    pub(crate) fn value<V: Numbered>(&self, value: V) -> String {
+        self.numbered(V::SORT, value.number())
+    }
+
+    fn numbered(&self, sort: Sort, number: u32) -> String {
+        let shown = caught(|| by(Author::Scenario, || self.machine.shown(sort, number)));
+        shown.unwrap_or_else(|_| self.machine.show(sort, number))
+    }
+
+    /// A state or a disk, taken apart.
+    pub(crate) fn tree(&self, value: impl Numbered) -> Value {
+        parse(&self.value(value)).without_wrapper()
+    }
+
+    /// The outcome of a call.
+    pub(crate) fn outcome(&self, outcome: Outcome<Ret>) -> String {
+        match outcome {
+            Outcome::Ok(ret) => format!("Ok({})", self.value(ret)),
+            Outcome::Failed | Outcome::Unknown => self.machine.outcome(&outcome),
+        }
+    }
+
+    /// A message with its sender and its receiver.
+    pub(crate) fn message(&self, message: &InFlightMessage) -> String {
+        format!("{} from {} to {}", self.value(message.msg), message.from, message.to)
+    }
+
+    /// A timer as a noun phrase: `election timeout`, or `timer Tick`.
+    pub(crate) fn timer(&self, timer: Timer) -> String {
+        let text = self.value(timer);
+        let is_phrase = text.starts_with(char::is_lowercase) && text != self.machine.words(timer);
+        if is_phrase { text } else { format!("timer {text}") }
+    }
+
+    /// A partition. Names contain spaces, so a list of them needs a space after each comma.
+    pub(crate) fn partition(&self, partition: Partition) -> String {
+        let text = partition.to_string();
+        if self.names.is_empty() { text } else { text.replace(',', ", ") }
+    }
+
+    /// An action whose state is not known. Its choices are numbers.
+    pub(crate) fn action(&self, action: &Action) -> String {
+        self.sentence(action, &Notes::default())
+    }
+
+    /// An action that is taken in a world. It is taken once more, to learn the names of its choices
+    /// and its marks.
+    pub(crate) fn step(&self, before: &World, action: &Action) -> ShownStep {
+        let mut after = None;
+        let notes = notes::record(|| after = before.after(action).ok());
+        let marks = after.iter().flat_map(|world| &world.waiting.marks);
+        let marks = marks.map(|(_, mark)| self.names.substituted(&mark_text(*mark, &notes)));
+        ShownStep { sentence: self.sentence(action, &notes), marks: marks.collect() }
+    }
+
+    fn sentence(&self, action: &Action, notes: &Notes) -> String {
+        let event = match action.did {
+            ActionKind::Fire(node, timer) | ActionKind::FireRare(node, timer) => {
+                format!("{node}'s {} fires", self.timer(timer))
+            }
+            ActionKind::Partition(partition) => format!("partition: {}", self.partition(partition)),
+            did => did.sentence(&|sort, number| self.numbered(sort, number)),
+        };
+        self.names.substituted(&(event + &action.details(&notes.choices)))
+    }
+}
+
+/// The name of a mark, and its subject unless that is `()`.
+fn mark_text(mark: Mark, notes: &Notes) -> String {
+    let typed = notes.subjects.iter().find(|(noted, _)| *noted == mark);
+    match typed.map(|(_, subject)| subject.as_str()) {
+        Some("()") => mark.name.to_owned(),
+        Some(subject) => format!("{} ({subject})", mark.name),
+        None => format!("{} {}", mark.name, mark.value),
+    }
+}
