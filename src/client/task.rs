@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 
 use crate::prelude::*;
 use crate::protocol::{Effect, Retries, Shown};
+use crate::show;
 use crate::world::limit;
 
 use super::log::{Answers, Background, Connection, HasBugs, Log, Progress, Unanswered};
@@ -62,12 +63,11 @@ impl<S: Protocol> Task<S> {
             return shown.field("awaits", &Shown::from("the end of its sleep"));
         };
         let shown = shown.field("awaits", &S::show_op(request));
-        let Some((needed, servers)) = &wait.from else { return shown };
+        let Some((needed, servers)) = wait.from.as_ref().filter(|(_, all)| all.len() > 1) else {
+            return shown;
+        };
         let answered = Vec::from_iter(self.heard.iter().map(|(server, _)| *server));
-        shown
-            .field("from", servers)
-            .field_if(servers.len() > 1, "responses_needed", needed)
-            .field_if(!answered.is_empty(), "answered", &answered)
+        shown.field("responses", &show!(Quorum { needed, of: servers, answered }))
     }
 
     /// Takes an answer to the last request. Returns all of them, if the wait is over.

@@ -33,6 +33,7 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use crate::process::replace_file;
+use crate::report::case::Description;
 use crate::report::regressions;
 use crate::scenario::{AnyScenario, catalogue};
 use crate::trace::svg;
@@ -209,10 +210,12 @@ impl Suite {
         let report = report.written(&self.failures).kept_in(&self.corpus);
         let mut text = report.to_string();
         let (Some(trace), Some(path)) = (&report.trace, &report.file) else { return text };
-        let replayed = scenario.replay(trace).ok();
-        if let Some(diagram) = replayed.as_ref().and_then(|run| run.listing.diagram()) {
+        if let Ok(Description { listing, .. }) = scenario.replay(trace)
+            && let Some(diagram) = listing.diagram()
+        {
             let picture = path.with_extension("svg");
-            if replace_file(&picture, &svg::draw(diagram, svg::Scale::Step)).is_ok() {
+            let drawn = svg::draw_named(diagram, listing.names(), svg::Scale::Step);
+            if replace_file(&picture, &drawn).is_ok() {
                 let _ = write!(text, "\n  picture: {}", picture.display());
             }
         }

@@ -70,6 +70,8 @@ impl Selection {
 pub struct Listing {
     diagram: Diagram,
     names: NodeNames,
+    /// Whether the violated property has said which values it compared.
+    has_compared_values: bool,
     /// The other properties that fail in the last state.
     also_violated: Vec<&'static str>,
     /// What each row of the diagram changed.
@@ -117,6 +119,7 @@ impl Listing {
             let evidence = Evidence::of(path, violation);
             listing.reasons = listing.explained(last, violation, &evidence);
             listing.reasons.extend(evidence.also_violated());
+            listing.has_compared_values = !evidence.compared.is_empty();
             listing.also_violated = evidence.others.iter().map(|(name, _)| *name).collect();
         }
         listing
@@ -159,6 +162,12 @@ impl Listing {
     /// The names of the nodes.
     pub(crate) fn names(&self) -> &NodeNames {
         &self.names
+    }
+
+    /// Returns whether the [reasons](Self::reasons) begin with the messages of the violated
+    /// property's [`holds!`](crate::holds) or [`holds_eq!`](crate::holds_eq).
+    pub fn has_compared_values(&self) -> bool {
+        self.has_compared_values
     }
 
     /// Returns the names of the other properties that fail in the state of the violation.

@@ -7,7 +7,7 @@ use std::fmt;
 const ELIDED_FROM: usize = 40;
 
 /// Stands for a field or a key that one of two values does not have.
-const ABSENT: &str = "-";
+const ABSENT: &str = "absent";
 
 /// A parsed value.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -329,7 +329,7 @@ mod tests {
             .into_iter()
             .map(|(at, old, new)| format!("{at}: {old} -> {new}"))
             .collect();
-        assert_eq!(listed, ["b[3]: 4 -> -", "b[5]: - -> 6", "c.d: 5 -> 7"]);
+        assert_eq!(listed, ["b[3]: 4 -> absent", "b[5]: absent -> 6", "c.d: 5 -> 7"]);
     }
 
     #[test]
@@ -343,7 +343,7 @@ mod tests {
             only(&format!("S {{ log: [{entry}] }}"), &format!("S {{ log: [{entry}, {entry}] }}")),
             format!("log: [..] -> [.., {entry}]")
         );
-        assert_eq!(only("S { a: 1 }", "S { a: 1, awaits: Get }"), "awaits: - -> Get");
-        assert_eq!(only("S { a: {} }", "S { a: {n1: 2} }"), "a[n1]: - -> 2");
+        assert_eq!(only("S { a: 1 }", "S { a: 1, awaits: Get }"), "awaits: absent -> Get");
+        assert_eq!(only("S { a: {} }", "S { a: {n1: 2} }"), "a[n1]: absent -> 2");
     }
 }
