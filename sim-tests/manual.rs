@@ -2,6 +2,7 @@
 //! the page says about them.
 
 mod clients;
+mod counterexamples;
 mod deployment;
 mod histories;
 mod local;
