@@ -197,9 +197,9 @@ fn headline(
 ) -> String {
     let steps = counted(listing.steps(), "step");
     match (violation, too_little) {
-        (Some(Violation { property, reason }), _) => {
+        (Some(violation @ Violation { property, .. }), _) => {
             let said = format!("{name} violates \"{property}\" in {steps} ({params})");
-            format!("{}\n  {}", coloured(&said, 1), listing.names().substituted(reason))
+            format!("{}\n  {}", coloured(&said, 1), listing.reason(violation))
         }
         (None, Some(kept)) => {
             let said = format!("{name}: the replay is vacuous ({params})");

@@ -9,6 +9,7 @@ use crate::judge::object::Object;
 use crate::judge::{Assumptions, BUDGET, Calls, Model, Need, Verdict, linearizable, model_named};
 use crate::protocol::Protocol;
 use crate::world::second_judge::Order;
+use crate::world::verify::NO_ORDER;
 use crate::world::{self, CALLS_RETURN, HistoryForm, Kind};
 
 use super::monitor::Fold;
@@ -368,7 +369,7 @@ fn describe_calls<Op: fmt::Debug, Ret: fmt::Debug>(
         let ret = call.ret.as_ref().map_or("?".to_owned(), |ret| format!("{ret:?}"));
         format!("p{} {:?} -> {ret}", call.process, call.op)
     });
-    format!("no order explains {}", calls.collect::<Vec<_>>().join(", "))
+    format!("{NO_ORDER} {}", calls.collect::<Vec<_>>().join(", "))
 }
 
 /// A derived implementation would require `P: Clone`.

@@ -243,6 +243,7 @@ impl Diagram {
         self.contradicting = calls.filter_map(place).collect();
         self.contradicting.sort_unstable();
         self.would_undo = would_undo.iter().map(|it| named(&wording.message(it))).collect();
+        self.would_undo.dedup();
     }
 
     /// Ends open spans and partitions at the last row.

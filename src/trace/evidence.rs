@@ -4,9 +4,11 @@
 use crate::protocol::NodeId;
 use crate::protocol::notes;
 use crate::world::panics::caught;
-use crate::world::verify::{PropertyChecker, Violation};
+use crate::world::verify::{NO_ORDER, PropertyChecker, Violation};
 use crate::world::wording::Wording;
 use crate::world::{Action, Kind, Liveness, System, World};
+
+use super::explanation::contradicting_calls;
 
 /// The most messages of one property that are shown.
 const MESSAGES_MAX: usize = 8;
@@ -14,6 +16,8 @@ const MESSAGES_MAX: usize = 8;
 /// The evidence for a violation, as lines of text with the names of nodes.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Evidence {
+    /// The reason of the violation.
+    pub(crate) reason: String,
     /// The messages of the property's `holds!` and `holds_eq!`.
     pub(crate) compared: Vec<String>,
     /// The nodes whose states a property without such messages has read.
@@ -29,7 +33,8 @@ impl Evidence {
         let (instance, names) = (&last.system.instance, Wording::of(last).names);
         let property_checker = PropertyChecker::new(instance);
         let monitored = monitors_of_last_step(path);
-        let mut evidence = Evidence::default();
+        let reason = names.substituted(&reason(last, violation));
+        let mut evidence = Evidence { reason, ..Evidence::default() };
         for (index, property) in instance.properties.iter().enumerate() {
             let is_named = |(name, _): &(&str, _)| *name == property.name;
             if property.name == violation.property {
@@ -71,6 +76,27 @@ impl Evidence {
         };
         let texts = self.others.iter().map(text);
         texts.flat_map(|text| Vec::from_iter(text.lines().map(str::to_owned))).collect()
+    }
+}
+
+/// The reason of a violation. If it lists calls that can't be linearized, these get the protocol's
+/// words in place of the `Debug` output of the sequential object.
+fn reason(last: &World, violation: &Violation) -> String {
+    let mut properties = last.system.instance.properties.iter();
+    let property =
+        properties.position(|it| it.name == violation.property && it.kind == Kind::History);
+    let Some(property) = property.filter(|_| violation.reason.starts_with(NO_ORDER)) else {
+        return violation.reason.clone();
+    };
+    let (core, wording) = (contradicting_calls(last, property), Wording::of(last));
+    let calls = core.iter().filter_map(|call| {
+        let entry = last.system.history.entries().find(|entry| entry.call == *call)?;
+        let result = entry.ret.map_or("?".to_owned(), |ret| wording.value(ret));
+        Some(format!("{call} {} -> {result}", wording.value(entry.op)))
+    });
+    match Vec::from_iter(calls).join(", ") {
+        calls if calls.is_empty() => violation.reason.clone(),
+        calls => format!("{NO_ORDER} {calls}"),
     }
 }
 

@@ -94,7 +94,7 @@ fn since(path: &Run, node: NodeId) -> usize {
 }
 
 /// The calls that contradict each other in the last state's history.
-fn contradicting_calls(last: &World, property: usize) -> Vec<CallId> {
+pub(super) fn contradicting_calls(last: &World, property: usize) -> Vec<CallId> {
     let (machine, history) = (last.system.instance.machine(), &last.system.history);
     let Ok(Verdict::Violated(core)) = caught(|| machine.judge(property, history)) else {
         return Vec::new();

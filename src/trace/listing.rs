@@ -5,6 +5,7 @@
 //! [`Selection`] chooses other steps.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::ops::Range;
 
@@ -13,14 +14,22 @@ use crate::protocol::NodeId;
 use crate::world::node_names::NodeNames;
 use crate::world::verify::Violation;
 use crate::world::wording::Wording;
-use crate::world::{Action, ActionKind, Fate, InFlightMessage, Instance, Kind, Property, World};
+use crate::world::{
+    Action, ActionKind, CALLS_RETURN, Fate, InFlightMessage, Instance, Kind, Property, World,
+};
 
 use super::adapted::Change;
 use super::diagram::{self, Call, Diagram, Row};
 use super::evidence::Evidence;
 use super::step::{self, Changes};
 
-/// Of more steps, only the most important ones are listed, unless more are asked for.
+/// A run of at most this many steps is listed whole. In a shortest counterexample each one matters.
+const SHORT_RUN: usize = 50;
+
+/// The same limit for a lasso, whose violation depends on all steps of its cycle.
+const SHORT_LASSO: usize = 150;
+
+/// If more steps of a long run matter, only the most important ones are listed by default.
 const STEPS_MAX: usize = 24;
 
 /// How many are then listed, so that they fit on a screen with what is said of the others.
@@ -70,6 +79,8 @@ impl Selection {
 pub struct Listing {
     diagram: Diagram,
     names: NodeNames,
+    /// The reason of the violation in the protocol's words, if the run has one.
+    reason: Option<String>,
     /// Whether the violated property has said which values it compared.
     has_compared_values: bool,
     /// The other properties that fail in the last state.
@@ -119,6 +130,7 @@ impl Listing {
             let evidence = Evidence::of(path, violation);
             listing.reasons = listing.explained(last, violation, &evidence);
             listing.reasons.extend(evidence.also_violated());
+            listing.reason = Some(evidence.reason.clone());
             listing.has_compared_values = !evidence.compared.is_empty();
             listing.also_violated = evidence.others.iter().map(|(name, _)| *name).collect();
         }
@@ -164,6 +176,11 @@ impl Listing {
         &self.names
     }
 
+    /// The reason of the run's violation, in the protocol's words.
+    pub(crate) fn reason(&self, violation: &Violation) -> String {
+        self.reason.clone().unwrap_or_else(|| self.names.substituted(&violation.reason))
+    }
+
     /// Returns whether the [reasons](Self::reasons) begin with the messages of the violated
     /// property's [`holds!`](crate::holds) or [`holds_eq!`](crate::holds_eq).
     pub fn has_compared_values(&self) -> bool {
@@ -196,7 +213,10 @@ impl Listing {
                 self.names.substituted(&format!("{to} ignores {} from {from}", wording.value(*msg)))
             });
             let hint = "if a call may wait for ever, say so in the scenario: `.may_block()`";
-            return left.chain([hint.to_owned()]).collect();
+            return self.open_calls().chain(left).chain([hint.to_owned()]).collect();
+        }
+        if violation.property == CALLS_RETURN {
+            return self.open_calls().collect();
         }
         let states = self.states(last, evidence).into_iter();
         let calls = self.diagram.contradicting.iter().map(|call| self.called(*call));
@@ -232,6 +252,12 @@ impl Listing {
             Row { step: 0, .. } => "the start".to_owned(),
             Row { step, words, .. } => format!("step {step}, {words}"),
         }
+    }
+
+    /// The calls that have not returned at the end of the run.
+    fn open_calls(&self) -> impl Iterator<Item = String> {
+        let calls = 0..self.diagram.calls.len();
+        calls.filter(|call| self.diagram.calls[*call].end.is_none()).map(|call| self.called(call))
     }
 
     /// A call, with its result.
@@ -290,7 +316,7 @@ impl Listing {
             );
         }
         let mut rows = self.selected(selection);
-        if !selection.full && !selection.is_narrow() {
+        if !selection.full && !selection.is_narrow() && !self.is_short() {
             self.keep_most_important(&mut rows);
         }
         let words = rows.iter().map(|row| self.diagram.rows[*row].words.chars().count());
@@ -335,12 +361,17 @@ impl Listing {
         rows.sort_unstable();
     }
 
+    fn is_short(&self) -> bool {
+        let is_step = |row: &&Row| !matches!(row.kind, diagram::Kind::Start | diagram::Kind::Time);
+        let limit = if self.cycle.is_some() { SHORT_LASSO } else { SHORT_RUN };
+        self.diagram.rows.iter().filter(is_step).count() <= limit
+    }
+
     /// The rows that a selection chooses. In a short run and in a cycle, all steps matter.
     fn selected(&self, selection: &Selection) -> Vec<usize> {
         let past = selection.call.as_ref().and_then(|call| self.diagram.past_of_call(call));
-        let is_step = |row: &&Row| !matches!(row.kind, diagram::Kind::Start | diagram::Kind::Time);
-        let is_short = self.diagram.rows.iter().filter(is_step).count() <= STEPS_MAX;
-        let shows_all = is_short || selection.full || selection.is_narrow() || self.cycle.is_some();
+        let shows_all =
+            self.is_short() || selection.full || selection.is_narrow() || self.cycle.is_some();
         let chosen = |row: &usize| {
             let Row { step, kind, matters, .. } = &self.diagram.rows[*row];
             let at_node = |node: usize| {
@@ -390,6 +421,20 @@ impl Listing {
         let _ = writeln!(text, "      ({}{faults})", counted(skipped.len(), "other step"));
     }
 
+    /// The kinds of message that a step sends, and that no later step mentions.
+    fn undelivered(&self, row: usize) -> Vec<String> {
+        let mut receivers: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+        for message in &self.diagram.messages {
+            if message.sent == row && message.fate == diagram::Fate::InFlight {
+                let kind = message.text.split(" {").next().unwrap_or_default();
+                receivers.entry(kind).or_default().push(self.names.name(message.to));
+            }
+        }
+        let line =
+            |(kind, to): (_, Vec<_>)| format!("still in flight: {kind} to {}", to.join(", "));
+        receivers.into_iter().map(line).collect()
+    }
+
     fn step(&self, text: &mut String, row: usize, column: usize, full: bool) {
         let (Row { step, time, words, .. }, changes) =
             (&self.diagram.rows[row], &self.changes[row]);
@@ -400,7 +445,14 @@ impl Listing {
             changes.all().for_each(|change| *text += &format!("        {change}\n"));
             return;
         }
-        let beside = changes.results.join("; ");
+        let mut results = changes.results.clone();
+        if self.is_short() {
+            let is_listed = |mark: &&String| changes.results.iter().any(|it| it.contains(*mark));
+            results
+                .extend(self.diagram.rows[row].marks.iter().filter(|it| !is_listed(it)).cloned());
+            results.extend(self.undelivered(row));
+        }
+        let beside = results.join("; ");
         let room = WIDTH.saturating_sub(begin.len() + column + 3);
         if beside.is_empty() {
             let _ = writeln!(text, "{begin}{words}");
@@ -408,7 +460,7 @@ impl Listing {
             let _ = writeln!(text, "{begin}{words:<column$}   {beside}");
         } else {
             let _ = writeln!(text, "{begin}{words}");
-            for change in &changes.results {
+            for change in &results {
                 let _ = writeln!(text, "        {}", shortened(change, LINE_MAX));
             }
         }

@@ -16,7 +16,7 @@ use super::unsent;
 /// What a step changed.
 #[derive(Clone, Debug, Default)]
 pub struct Changes {
-    /// The states of nodes, the results of calls, and what was lost.
+    /// The states of nodes, or else their disks, the results of calls, and what was lost.
     pub results: Vec<String>,
     /// Disks, calls that were made, messages that were sent, and monitors.
     pub others: Vec<String>,
@@ -114,7 +114,10 @@ impl Changes {
                 self.others.push(format!("n{n} is {}", format!("{:?}", new.status).to_lowercase()));
             }
             let disk = |old, new| parts(wording, &format!("n{n}'s disk"), old, new);
-            self.others.extend(disk(old.durable(), new.durable()));
+            // A node that keeps its data on disk alone would seem to have done nothing.
+            let is_only_change = old.state == new.state && old.status == new.status;
+            let list = if is_only_change { &mut self.results } else { &mut self.others };
+            list.extend(disk(old.durable(), new.durable()));
             // The crash lost what was not synced.
             let is_power_loss = after.system.left.lost_saves < before.system.left.lost_saves;
             if is_power_loss && new.status == Status::Down && new.disk() != old.disk() {

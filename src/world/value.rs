@@ -235,14 +235,14 @@ fn differ(at: &str, old: &Value, new: &Value, found: &mut Vec<(String, String, S
         (Value::Map(_), Value::Set(none)) if none.is_empty() => {
             differ(at, old, &Value::Map(Vec::new()), found);
         }
-        // What is wrapped alone needs no place.
+        // What is wrapped alone needs no place. A field that is short keeps its wrapper.
         (Value::Tuple(a, old), Value::Tuple(b, new))
-            if a == b && old.len() == 1 && new.len() == 1 =>
+            if a == b && old.len() == 1 && new.len() == 1 && (at.is_empty() || !is_simple(old)) =>
         {
             differ(at, &old[0], &new[0], found);
         }
         (Value::Tuple(a, old), Value::Tuple(b, new))
-            if a == b && old.len() == new.len() && !a.is_empty() =>
+            if a == b && old.len() == new.len() && old.len() > 1 && !a.is_empty() =>
         {
             for (n, (old, new)) in old.iter().zip(new).enumerate() {
                 differ(&field(&format!("{a}.{n}")), old, new, found);
@@ -261,6 +261,15 @@ fn differ(at: &str, old: &Value, new: &Value, found: &mut Vec<(String, String, S
         }
         _ => found.push((at.to_owned(), old.text(), new.text())),
     }
+}
+
+/// Whether values are words, or variants around words, as in `Some(n1)`.
+fn is_simple(values: &[Value]) -> bool {
+    values.iter().all(|value| match value {
+        Value::Word(_) => true,
+        Value::Tuple(_, inner) => is_simple(inner),
+        Value::Struct(..) | Value::List(_) | Value::Map(_) | Value::Set(_) => false,
+    })
 }
 
 /// Compares the fields of two structs, or the entries of two maps.
@@ -344,6 +353,7 @@ mod tests {
             format!("log: [..] -> [.., {entry}]")
         );
         assert_eq!(only("S { a: 1 }", "S { a: 1, awaits: Get }"), "awaits: absent -> Get");
+        assert_eq!(only("S { a: Some(0) }", "S { a: Some(1) }"), "a: Some(0) -> Some(1)");
         assert_eq!(only("S { a: {} }", "S { a: {n1: 2} }"), "a[n1]: absent -> 2");
     }
 }

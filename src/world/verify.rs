@@ -40,6 +40,9 @@ pub const NO_DEADLOCK: &str = CALLS_RETURN;
 const DEADLOCK: &str = "a call is open, and only faults are enabled";
 const UNANSWERED: &str = "after the last step, no run without faults answers";
 
+/// How the reason begins if a history is not linearizable. The contradicting calls follow.
+pub(crate) const NO_ORDER: &str = "no order explains";
+
 /// What earlier releases called [`CALLS_RETURN`] in `check`. Saved traces and tests still use it.
 const FORMER_DEADLOCK: &str = "no deadlock";
 

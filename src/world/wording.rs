@@ -2,7 +2,7 @@
 //!
 //! A step has two spellings. Trace files, JSON and snapshot tests have the *stored* one, from
 //! `Debug` and the identifiers of nodes. Listings and diagrams have the *shown* one, which is made
-//! here. They are equal for a protocol that chooses no words.
+//! here.
 
 use crate::protocol::notes::{self, Notes};
 use crate::protocol::{Mark, Outcome};
@@ -76,10 +76,18 @@ impl<'a> Wording<'a> {
         if is_phrase { text } else { format!("timer {text}") }
     }
 
-    /// A partition. Names contain spaces, so a list of them needs a space after each comma.
+    /// A partition, with its effect if its name does not say that.
     pub(crate) fn partition(&self, partition: Partition) -> String {
         let text = partition.to_string();
-        if self.names.is_empty() { text } else { text.replace(',', ", ") }
+        match partition {
+            Partition::Mute(_) => text + ", which can receive but not send",
+            Partition::Deaf(_) => text + ", which can send but not receive",
+            Partition::Bridge(_) => text + ", which alone reaches the nodes before and after it",
+            Partition::Ring => text + "; each node reaches only its nearest neighbours",
+            // Names contain spaces, so a list of them needs a space after each comma.
+            Partition::Split(_) if !self.names.is_empty() => text.replace(',', ", "),
+            Partition::Split(_) | Partition::Isolate(_) => text,
+        }
     }
 
     /// An action whose state is not known. Its choices are numbers.

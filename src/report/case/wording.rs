@@ -30,7 +30,7 @@ impl AnyScenario {
         };
         let (last, _) = path.last().expect("a path has its start");
         let evidence = Evidence::of(&path, violation);
-        let mut lines = vec![Wording::of(last).names.substituted(&violation.reason)];
+        let mut lines = vec![evidence.reason.clone()];
         lines.extend(evidence.compared.iter().cloned());
         lines.extend(Evidence::states(last, evidence.nodes.iter().copied().take(STATES_MAX)));
         lines.extend(evidence.also_violated());

@@ -8,7 +8,6 @@ use crate::trace::diagram::{Call, Diagram, Fate, Kind, Message, Row};
 use crate::trace::listing::Listing;
 use crate::trace::step;
 use crate::world::panics::caught;
-use crate::world::verify::Violation;
 use crate::world::wording::Wording;
 use crate::world::{self, Armed, Disk, Interval, Liveness, Words, World};
 
@@ -27,8 +26,8 @@ pub(crate) fn data(heading: &Heading<'_>, replayed: &Replayed, listing: &Listing
     let wording = Wording::of(&replayed.path[0].0);
     let run = Run { replayed, diagram, wording: &wording };
     let mut values = Values::new(&wording);
-    let violation = replayed.violation.as_ref().map(|Violation { property, reason }| {
-        let reason = wording.names.substituted(reason);
+    let violation = replayed.violation.as_ref().map(|violation| {
+        let (property, reason) = (&violation.property, listing.reason(violation));
         json!({ "property": property, "reason": reason, "details": listing.reasons() })
     });
     let node = |node: usize| json!({ "name": wording.names.name(node), "id": format!("n{node}") });
