@@ -92,10 +92,15 @@ impl Function<'_> {
         self.has_type(&STEP_TYPES) || self.signature.asyncness.is_some()
     }
 
-    /// Whether this is a scenario, a workload or a property, or is evaluated at compile time.
+    /// Whether this is a scenario, a workload or a property, shows a value, or is evaluated at
+    /// compile time.
     fn is_exempt(&self) -> bool {
         let is_workload = self.has_type(&["Client"]) && !self.is_step();
-        is_workload || self.has_type(&TEST_TYPES) || self.signature.constness.is_some()
+        let only_shows = self.has_type(&["Shown"]);
+        is_workload
+            || only_shows
+            || self.has_type(&TEST_TYPES)
+            || self.signature.constness.is_some()
     }
 }
 
