@@ -15,6 +15,7 @@
 //! traces. Any other world without clocks is given clocks and FIFO links, as its report shows,
 //! because retransmissions would otherwise accumulate without bound.
 
+use std::collections::BTreeMap;
 use std::fmt::{self, Debug, Formatter};
 use std::ops::{Deref, DerefMut};
 
@@ -23,6 +24,7 @@ use serde::{Deserialize, Serialize};
 use seedbed::prelude::*;
 use seedbed::protocol::{Checkable, Effect, Layer};
 use seedbed::scenario::{Clocks, InFlight, Links};
+use seedbed::{Shown, show};
 
 use super::{recovery, worlds};
 
@@ -136,6 +138,50 @@ impl<P: Checkable> Protocol for Reliable<P> {
             }
         };
         self.finish(effects, has_fired || self.progress() != before, ctx);
+    }
+
+    fn node_role(node: NodeId, config: &Self::Config) -> Option<&'static str> {
+        P::node_role(node, config)
+    }
+
+    fn show_msg(packet: &Self::Msg) -> Shown {
+        match packet {
+            Packet::Plain(msg) => P::show_msg(msg),
+            Packet::Data(link_seq, msg) => P::show_msg(msg).field("link_seq", link_seq),
+            Packet::Ack(link_seq) => show!(LinkAck { link_seq }),
+        }
+    }
+
+    fn show_timer(timer: &Self::Timer) -> Shown {
+        match timer {
+            Timer::Resend => show!("link retransmission timer"),
+            Timer::Own(own) => P::show_timer(own),
+        }
+    }
+
+    fn show_op(op: &P::Op) -> Shown {
+        P::show_op(op)
+    }
+
+    fn show_ret(ret: &P::Ret) -> Shown {
+        P::show_ret(ret)
+    }
+
+    /// The disk of `P` is never written, so only the saved node is shown.
+    fn show_disk((saved, _): &Self::Disk) -> Shown {
+        saved.as_ref().map_or_else(|| show!("empty"), Self::show_state)
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        if state.links.is_empty() {
+            return P::show_state(&state.node);
+        }
+        let mut links = BTreeMap::new();
+        for (peer, Link { acked, unacked, taken }) in (0..).map(NodeId).zip(&state.links) {
+            let unacked = Vec::from_iter(unacked.iter().map(P::show_msg));
+            links.insert(peer, show!(Link { send_seq: acked, unacked, expected_seq: taken }));
+        }
+        show!(Node { state: P::show_state(&state.node), links })
     }
 }
 
