@@ -10,6 +10,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use seedbed::{Shown, show};
+
 /// A diff: the new values of the changed words, by address.
 pub type Diff = BTreeMap<u8, u32>;
 
@@ -68,4 +70,15 @@ impl Twinned {
         }
         diff
     }
+
+    /// How counterexamples show the page, and its twin if it has one.
+    pub(crate) fn show(&self) -> Shown {
+        let by_address = |words| show_words(&(self.first..).zip(words).collect());
+        show!(Page { words: by_address(self.words) }).optional("twin", self.twin.map(by_address))
+    }
+}
+
+/// How counterexamples show words by their addresses, each of which is the number of a variable.
+pub(crate) fn show_words(words: &Diff) -> BTreeMap<Shown, u32> {
+    words.iter().map(|(address, word)| (show!("var {address}"), *word)).collect()
 }

@@ -6,6 +6,7 @@
 //! fires only when no message can be delivered. A node that gets no response within one time unit
 //! therefore knows that a fault has occurred, but not which one.
 
+use seedbed::holds;
 use seedbed::prelude::*;
 use seedbed::scenario::{Clocks, InFlight, PartitionKind};
 
@@ -50,12 +51,18 @@ pub fn lasting<P: Protocol>(
     scenario: Scenario<P>,
     enough: fn(&[NodeId], usize) -> bool,
 ) -> Scenario<P> {
-    let waits = move |system: &System<'_, P>| {
-        let (Some(cut), nodes) = (system.partition, system.nodes.len() as u8) else { return false };
-        system.clients.iter().filter_map(|client| client.open).any(|(_, node)| {
+    let first_waiting = move |system: &System<'_, P>| {
+        let (cut, nodes) = (system.partition?, system.nodes.len() as u8);
+        system.clients.iter().filter_map(|client| client.open).find_map(|(call, node)| {
             let meets =
                 |it: &NodeId| !cut.blocks(nodes, node, *it) && !cut.blocks(nodes, *it, node);
-            enough(&Vec::from_iter(NodeId::all(nodes).filter(meets)), nodes.into())
+            let reached = Vec::from_iter(NodeId::all(nodes).filter(meets));
+            enough(&reached, nodes.into()).then_some((call, node, reached))
+        })
+    };
+    let is_served = move |system: &System<'_, P>| {
+        first_waiting(system).is_none_or(|(call, node, reached)| {
+            holds!(false, "{call} is pending at {node}, which is connected to {reached:?}")
         })
     };
     scenario
@@ -63,5 +70,5 @@ pub fn lasting<P: Protocol>(
         .partition_kinds([PartitionKind::Isolate, PartitionKind::OneWay])
         .large(|world| world.lasting(false))
         .may_block()
-        .leads_to(SERVED, waits, move |system| !waits(system))
+        .leads_to(SERVED, move |system| first_waiting(system).is_some(), is_served)
 }
