@@ -25,6 +25,7 @@
 //! large configuration can show them. The small configuration shows that two writers do choose the
 //! same sequence number.
 
+mod words;
 pub mod yardstick;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -34,6 +35,7 @@ use serde::{Deserialize, Serialize};
 use seedbed::judge::object::{Register, register};
 use seedbed::prelude::*;
 use seedbed::scenario::InFlight;
+use seedbed::{Shown, show};
 
 use crate::parts::{is_majority, recovery, worlds};
 
@@ -187,6 +189,26 @@ impl Protocol for Abd {
                 ctx.disarm(Resend(call));
             }
         }
+    }
+
+    fn node_role(_: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some("replica")
+    }
+
+    fn show_msg(msg: &Self::Msg) -> Shown {
+        words::message(msg)
+    }
+
+    fn show_timer(Resend(call): &Resend) -> Shown {
+        show!("retransmission timer" { call })
+    }
+
+    fn show_disk(disk: &Self::Disk) -> Shown {
+        words::disk(disk)
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        words::state(state)
     }
 }
 

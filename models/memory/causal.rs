@@ -15,11 +15,14 @@
 //! Tolerates: reordering, delays, loss, duplication, partitions, pauses, crashes, torn steps, lost
 //! saves, cancels.
 
+use std::collections::BTreeMap;
+
 use seedbed::judge::object::Kv;
 use seedbed::prelude::*;
+use seedbed::{holds, show};
 
 use super::gossiping::{self, Bug, Config, HOLDS_BACK, REPAIRS, Replica, WAITS, as_access, call};
-use super::variables::mixed;
+use super::variables::{Data, mixed};
 
 const CAUSAL: &str = "causal";
 const CONVERGENT: &str = "causal-convergence";
@@ -44,11 +47,27 @@ fn base() -> Scenario<Replica> {
         .covers([HOLDS_BACK.name])
 }
 
+/// A replica's values of both variables.
+type Values = (NodeId, [Option<Data>; 2]);
+
+/// Two replicas whose values differ.
+fn disagreement(system: &System<'_, Replica>) -> Option<[Values; 2]> {
+    let converges = system.config.converges;
+    let mut replicas =
+        system.nodes().map(|it| (it.id, [0, 1].map(|var| it.read(var, converges, false))));
+    let first = replicas.next()?;
+    replicas.find(|(_, values)| *values != first.1).map(|other| [first, other])
+}
+
 /// Whether all replicas have the same values of both variables.
 fn agree(system: &System<'_, Replica>) -> bool {
-    let converges = system.config.converges;
-    let mut memories = system.nodes().map(|it| [0, 1].map(|var| it.read(var, converges, false)));
-    memories.next().is_none_or(|first| memories.all(|memory| memory == first))
+    let shown = |values: [Option<Data>; 2]| {
+        let names = (0..).map(|var: u8| show!("var {var}"));
+        BTreeMap::from_iter(names.zip(values.map(gossiping::words::value)))
+    };
+    disagreement(system).is_none_or(|[(one, ours), (other, theirs)]| {
+        holds!(false, "{one} has {:?}, but {other} has {:?}", shown(ours), shown(theirs))
+    })
 }
 
 /// Client 0 moves between replicas. In the first calls, it writes one variable at each of two
@@ -69,7 +88,7 @@ fn all_faults(convergent: &Scenario<Replica>) -> Scenario<Replica> {
             };
             call(client, access, client.id == 0)
         })
-        .leads_to(AGREE, |system| !agree(system), agree)
+        .leads_to(AGREE, |system| disagreement(system).is_some(), agree)
         .covers([WAITS.name, HOLDS_BACK.name])
 }
 

@@ -22,14 +22,17 @@
 //! Tolerates: reordering, delays, partitions, pauses, cancels. Links must be lossless, also during
 //! a partition. The fixed managers are tested only over FIFO links.
 
+mod words;
+
 use std::collections::{BTreeSet, VecDeque};
 
 use serde::{Deserialize, Serialize};
 
 use seedbed::judge::object::Kv;
 use seedbed::prelude::*;
+use seedbed::{Shown, holds};
 
-use super::dsm::{Access, Op, PageId, Ret, as_access};
+use super::dsm::{Access, Dsm, Op, PageId, Ret, as_access};
 use super::variables::{Data, NONE_FAILS, none_fails};
 
 /// The bugs that a scenario can inject.
@@ -118,6 +121,22 @@ impl Protocol for Processor {
             Recv(from, (page, msg)) => self.0[usize::from(page)].receive(from, msg, ctx),
             Fired(()) | Cancel(_) => {}
         }
+    }
+
+    fn node_role(_: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some("processor")
+    }
+
+    fn show_msg(msg: &Self::Msg) -> Shown {
+        words::message(msg)
+    }
+
+    fn show_op(op: &Op) -> Shown {
+        Dsm::show_op(op)
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        words::state(state)
     }
 }
 
@@ -228,14 +247,25 @@ fn base() -> Scenario<Processor> {
         .large(|world| world.nodes(4).clients(4).calls(12).partitions(2).pauses(2))
         .configure(|config, world| config.pages = (world.nodes / 2).max(1) as PageId)
         .each_pair(COHERENT, |one, other| {
-            let mut pages = one.0.iter().zip(&other.0);
-            pages.all(|(our, their)| our.access != Access::Write || their.access == Access::Nil)
+            one.0.iter().zip(&other.0).all(|(our, their)| {
+                holds!(
+                    our.access != Access::Write || their.access == Access::Nil,
+                    "{} has Write access to page {}, while {} has {:?} access",
+                    one.id,
+                    our.id,
+                    other.id,
+                    their.access
+                )
+            })
         })
         .monitor(SHORT, 0, |nodes: &mut u8, event| {
             match event {
                 Event::Booted(node) => *nodes = (*nodes).max(node.0 + 1),
                 Event::Sent(_, _, (_, Msg::Request(it))) if it.steps >= *nodes => {
-                    return Err(format!("the write of {} takes step {}", it.who, it.steps));
+                    let Request { who, steps, .. } = it;
+                    return Err(format!(
+                        "the write request of {who} is sent on hop {steps}, among {nodes} nodes"
+                    ));
                 }
                 _ => {}
             }

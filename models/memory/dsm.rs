@@ -22,10 +22,14 @@
 //! Tolerates: reordering, delays, loss, duplication, partitions, pauses, crashes, torn steps, lost
 //! saves, cancels. The manager has no pages, so a call at the manager fails.
 
+mod invariants;
+mod words;
+
 use std::collections::{BTreeSet, VecDeque};
 
 use serde::{Deserialize, Serialize};
 
+use seedbed::Shown;
 use seedbed::judge::object::Kv;
 use seedbed::prelude::*;
 use seedbed::scenario::{Client, Links};
@@ -197,6 +201,22 @@ impl Protocol for Dsm {
             _ => {}
         }
     }
+
+    fn node_role(node: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some(if node == MANAGER { "manager" } else { "processor" })
+    }
+
+    fn show_msg(msg: &Self::Msg) -> Shown {
+        words::message(msg)
+    }
+
+    fn show_op(op: &Op) -> Shown {
+        words::op(op)
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        words::state(state)
+    }
 }
 
 /// Handles a message to the manager.
@@ -264,15 +284,6 @@ impl Info {
             self.serves = None;
             self.serve(page, ctx);
         }
-    }
-
-    /// Whether the manager knows about a processor's access: as the owner, or in the copy set.
-    fn knows(&self, processor: NodeId, page: &Page) -> bool {
-        let is_leaving = self.serves.as_ref().is_some_and(|fault| fault.access == Access::Write);
-        page.access == Access::Nil
-            || self.owner == processor
-            || self.copies.contains(&processor)
-            || is_leaving
     }
 }
 
@@ -428,21 +439,11 @@ fn ivy<N: Runs<Dsm>>() -> Scenario<N> {
             N::config_mut(config).pages = (world.clients / 3).clamp(1, 3) as PageId
         })
         .workload(access)
-        .each_pair(COHERENT, |one, other| match (N::node(one), N::node(other)) {
-            (Dsm::Processor(ours), Dsm::Processor(theirs)) => {
-                ours.iter().zip(theirs).all(|(our, their)| match (our.access, their.access) {
-                    (Access::Nil, _) | (_, Access::Nil) => true,
-                    (Access::Read, Access::Read) => our.data == their.data,
-                    (Access::Write, _) | (_, Access::Write) => false,
-                })
-            }
-            _ => true,
+        .each_pair(COHERENT, |one, other| {
+            invariants::are_coherent((one.id, N::node(one)), (other.id, N::node(other)))
         })
-        .each_pair(BOOKS, |one, other| match (N::node(one), N::node(other)) {
-            (Dsm::Manager(infos), Dsm::Processor(pages)) => {
-                infos.iter().zip(pages).all(|(info, page)| info.knows(other.id, page))
-            }
-            _ => true,
+        .each_pair(BOOKS, |one, other| {
+            invariants::knows_copies(N::node(one), (other.id, N::node(other)))
         })
         .linearizable_as(Kv, as_access)
         .covers([QUEUES.name, DROPS_COPY.name, OWNER_WRITES.name, MOVES.name])

@@ -21,11 +21,14 @@
 //! the same operation takes over its result, and any other call fails. A barrier is not idempotent,
 //! so a process can't recover from a barrier whose outcome is unknown.
 
+mod words;
+
 use serde::{Deserialize, Serialize};
 
 use seedbed::judge::object::Kv;
 use seedbed::prelude::*;
 use seedbed::scenario::{Client, Property};
+use seedbed::{Shown, show};
 
 use crate::parts::reliable::{self, Reliable};
 use crate::parts::twin::{Diff, Twinned, WORDS};
@@ -183,6 +186,30 @@ impl Protocol for EagerRelease {
             Recv(_, Msg::Depart) => self.reply(Ret::Done, ctx),
             Cancel(_) => {}
         }
+    }
+
+    fn node_role(_: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some("processor")
+    }
+
+    fn show_msg(msg: &Self::Msg) -> Shown {
+        words::message(msg)
+    }
+
+    fn show_timer((): &()) -> Shown {
+        show!("acknowledgement timeout")
+    }
+
+    fn show_op(op: &Op) -> Shown {
+        release::show_op(op)
+    }
+
+    fn show_ret(ret: &Ret) -> Shown {
+        release::show_ret(ret)
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        words::state(state)
     }
 }
 

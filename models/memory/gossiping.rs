@@ -11,8 +11,11 @@
 //! As a cache, a replica keeps a limited number of values, each for a limited time. It keeps the
 //! metadata of a dropped write, so a read misses and never falls back to an older value.
 
+pub(super) mod words;
+
 use serde::{Deserialize, Serialize};
 
+use seedbed::Shown;
 use seedbed::prelude::*;
 use seedbed::scenario::Client;
 
@@ -152,6 +155,34 @@ impl Protocol for Replica {
             self.serve(call, op, ctx);
         }
     }
+
+    fn node_role(_: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some("replica")
+    }
+
+    fn show_msg(msg: &Self::Msg) -> Shown {
+        words::message(msg)
+    }
+
+    fn show_timer(timer: &Self::Timer) -> Shown {
+        words::timer(timer)
+    }
+
+    fn show_op(op: &Op) -> Shown {
+        words::show_op(op)
+    }
+
+    fn show_ret(ret: &Ret) -> Shown {
+        words::show_ret(ret)
+    }
+
+    fn show_disk(disk: &Self::Disk) -> Shown {
+        words::disk(disk)
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        words::state(state)
+    }
 }
 
 impl Write {
@@ -202,9 +233,9 @@ impl Replica {
         self.log.iter().filter(|write| write.data.is_some()).count()
     }
 
-    /// Whether a write is among the blocked calls.
-    pub(super) fn blocks_write(&self) -> bool {
-        self.waiting.iter().any(|(_, op)| matches!(op, Op::Write(..)))
+    /// The first write among the blocked calls.
+    pub(super) fn blocked_write(&self) -> Option<&(CallId, Op)> {
+        self.waiting.iter().find(|(_, op)| matches!(op, Op::Write(..)))
     }
 
     /// Applies each write as soon as the writes that it depends on are applied.

@@ -36,16 +36,19 @@
 
 pub mod barriers;
 mod variants;
+mod words;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use seedbed::Shown;
 use seedbed::prelude::*;
 
 use crate::parts::twin::{Twinned, WORDS};
 use crate::parts::vector_clock;
 
+use super::release;
 use super::variables::{Data, Var};
 
 pub use variants::{all, scenarios};
@@ -247,6 +250,26 @@ impl Protocol for LazyRelease {
             Cancel(_) => self.waiting = None,
             Fired(()) => {}
         }
+    }
+
+    fn node_role(_: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some("processor")
+    }
+
+    fn show_msg(msg: &Self::Msg) -> Shown {
+        words::message(msg)
+    }
+
+    fn show_op(op: &Op) -> Shown {
+        words::op(op)
+    }
+
+    fn show_ret(ret: &Ret) -> Shown {
+        release::show_ret(ret)
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        words::state(state)
     }
 }
 

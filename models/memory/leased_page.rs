@@ -17,10 +17,13 @@
 //! Tolerates: reordering, delays, loss, duplication, partitions, pauses, crashes, torn steps, lost
 //! saves, cancels, drift.
 
+mod words;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use serde::{Deserialize, Serialize};
 
+use seedbed::Shown;
 use seedbed::judge::object::Register;
 use seedbed::prelude::*;
 use seedbed::scenario::CALLS_RETURN;
@@ -127,6 +130,26 @@ impl Protocol for LeasedPage {
             LeasedPage::Home(home) => home.step(input, ctx),
             LeasedPage::Processor(processor) => processor.step(input, ctx),
         }
+    }
+
+    fn node_role(node: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some(if node == HOME { "home" } else { "processor" })
+    }
+
+    fn show_msg(msg: &Self::Msg) -> Shown {
+        words::message(msg)
+    }
+
+    fn show_timer(timer: &Self::Timer) -> Shown {
+        words::timer(timer)
+    }
+
+    fn show_disk(disk: &Self::Disk) -> Shown {
+        words::disk(disk)
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        words::state(state)
     }
 }
 

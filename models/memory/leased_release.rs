@@ -13,6 +13,8 @@
 //! Tolerates: reordering, delays, loss, duplication, partitions, pauses, crashes, torn steps, lost
 //! saves, cancels, drift.
 
+mod words;
+
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
@@ -20,6 +22,7 @@ use serde::{Deserialize, Serialize};
 use seedbed::judge::object::{Register, register};
 use seedbed::prelude::*;
 use seedbed::scenario::Property;
+use seedbed::{Shown, holds};
 
 use crate::parts::{recovery, worlds};
 
@@ -175,6 +178,34 @@ impl Protocol for LeasedRelease {
             _ => {}
         }
     }
+
+    fn node_role(node: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some(if node == HOME { "home" } else { "processor" })
+    }
+
+    fn show_msg(msg: &Self::Msg) -> Shown {
+        words::message(msg)
+    }
+
+    fn show_timer(timer: &Self::Timer) -> Shown {
+        words::timer(timer)
+    }
+
+    fn show_op(op: &Op) -> Shown {
+        words::op(op)
+    }
+
+    fn show_ret(ret: &Ret) -> Shown {
+        words::ret(ret)
+    }
+
+    fn show_disk(disk: &Self::Disk) -> Shown {
+        words::disk(disk)
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        words::state(state)
+    }
 }
 
 /// Whether a holder believes that its lease has not expired.
@@ -291,7 +322,10 @@ fn all_faults() -> Scenario<LeasedRelease> {
         .small(|world| world.nodes(2).clients(1).calls(3).crashes(1))
         .large(|world| world.cancels(3).drift(1))
         .property(sees_last_release())
-        .in_the_end(FREE, |system| system.durable(HOME).holder.is_none())
+        .in_the_end(FREE, |system| {
+            let holder = system.durable(HOME).holder;
+            holder.is_none_or(|call| holds!(false, "on the disk of {HOME}, {call} holds the lock"))
+        })
         .covers([TAKES_BACK.name])
 }
 
@@ -321,7 +355,10 @@ fn is_exclusive(held: &mut Option<Grant>, event: &Event<'_, LeasedRelease>) -> R
     match event {
         Event::Sent(_, _, (_, Msg::Granted(grant, _))) => match held.replace(*grant) {
             Some(old) if old != *grant => {
-                return Err(format!("grant {grant} overlaps grant {old}"));
+                return Err(format!(
+                    "the lock is granted with fencing token {grant}, but the lease of token {old} \
+                     has neither been released nor expired"
+                ));
             }
             _ => {}
         },
@@ -332,15 +369,24 @@ fn is_exclusive(held: &mut Option<Grant>, event: &Event<'_, LeasedRelease>) -> R
     Ok(())
 }
 
+/// The last grant to a node.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct LastGrant {
+    call: CallId,
+    fencing_token: Grant,
+}
+
 /// The monitor of [`ONE_LEASE`]: two successive grants to a node are for different calls.
 fn grants_once(
-    last: &mut BTreeMap<NodeId, (CallId, Grant)>,
+    last: &mut BTreeMap<NodeId, LastGrant>,
     event: &Event<'_, LeasedRelease>,
 ) -> Result<(), String> {
     let Event::Sent(_, to, (call, Msg::Granted(grant, _))) = event else { return Ok(()) };
-    match last.insert(*to, (*call, *grant)) {
-        Some((old_call, old)) if old_call == *call && old != *grant => {
-            Err(format!("{call} gets the grants {old} and {grant}"))
+    match last.insert(*to, LastGrant { call: *call, fencing_token: *grant }) {
+        Some(LastGrant { call: old_call, fencing_token: old })
+            if old_call == *call && old != *grant =>
+        {
+            Err(format!("{call} gets two grants, with the fencing tokens {old} and {grant}"))
         }
         _ => Ok(()),
     }

@@ -25,9 +25,10 @@ use serde::{Deserialize, Serialize};
 use seedbed::judge::object::Kv;
 use seedbed::prelude::*;
 use seedbed::scenario::{Client, Links};
+use seedbed::{Shown, holds, show};
 
 use crate::parts::reliable::{self, Reliable, Runs};
-use crate::parts::worlds;
+use crate::parts::{twin, worlds};
 
 use super::variables::{self, Data, Var};
 
@@ -94,6 +95,31 @@ impl Protocol for Pram {
             }
             _ => {}
         }
+    }
+
+    fn node_role(_: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some("replica")
+    }
+
+    fn show_msg(Update(var, value): &Update) -> Shown {
+        show!(Update { var, value })
+    }
+
+    fn show_op(op: &Op) -> Shown {
+        match op {
+            Op::Read(var) => show!(Read { var }),
+            Op::Write(var, value) => show!(Write { var, value }),
+        }
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        show!(Replica { memory: twin::show_words(&state.values()) })
+    }
+}
+
+impl Pram {
+    fn values(&self) -> BTreeMap<Var, Data> {
+        self.memory.iter().map(|(var, copied)| (*var, copied.data)).collect()
     }
 }
 
@@ -165,10 +191,16 @@ fn own_variables(client: &Client<'_, Reliable<Pram>>) -> (NodeId, Op) {
 
 /// Whether all nodes have the same values.
 fn agree(system: &System<'_, Reliable<Pram>>) -> bool {
-    let mut memories = system.nodes().map(|node| {
-        Vec::from_iter(node.state().memory.iter().map(|(var, copied)| (*var, copied.data)))
-    });
-    memories.next().is_none_or(|first| memories.all(|memory| memory == first))
+    let mut memories = system.nodes().map(|node| (node.id, node.state().values()));
+    let Some((first, expected)) = memories.next() else { return true };
+    memories.all(|(other, memory)| {
+        holds!(
+            memory == expected,
+            "{first} has {:?}, but {other} has {:?}",
+            twin::show_words(&expected),
+            twin::show_words(&memory)
+        )
+    })
 }
 
 /// All scenarios, including those in which a partition or a pause affects the outcome.

@@ -14,6 +14,7 @@ use seedbed::judge::history::{Sync, SyncKind};
 use seedbed::judge::object::Kv;
 use seedbed::prelude::*;
 use seedbed::scenario::{Client, Property, Record};
+use seedbed::{Shown, show};
 
 pub use super::lazy_release::{Generation, Lock, Ret};
 use super::variables::{self, Called, Data, Var};
@@ -26,6 +27,26 @@ pub enum Op {
     Barrier,
     Read(Var),
     Write(Var, Data),
+}
+
+/// How counterexamples show an operation.
+pub(super) fn show_op(op: &Op) -> Shown {
+    match op {
+        Op::Acquire(lock) => show!(Acquire { lock }),
+        Op::Release(lock) => show!(Release { lock }),
+        Op::Barrier => show!(Barrier),
+        Op::Read(var) => show!(Read { var }),
+        Op::Write(var, value) => show!(Write { var, value }),
+    }
+}
+
+/// How counterexamples show a return value.
+pub(super) fn show_ret(ret: &Ret) -> Shown {
+    match ret {
+        Ret::Acquired(grant) => show!(Acquired { grant }),
+        Ret::Released(grant) => show!(Released { grant }),
+        Ret::Value(_) | Ret::Done => Shown::debug(ret),
+    }
 }
 
 /// A protocol that implements the operations of [`Op`].

@@ -21,8 +21,11 @@ use serde::{Deserialize, Serialize};
 
 use seedbed::judge::object::Kv;
 use seedbed::prelude::*;
+use seedbed::{Shown, show};
 
-use super::pram::{Op, Ret, as_access, mixed};
+use crate::parts::twin;
+
+use super::pram::{Op, Pram, Ret, as_access, mixed};
 use super::variables::{Data, Var};
 
 const SEQUENCER: NodeId = NodeId(0);
@@ -94,6 +97,27 @@ impl Protocol for Sequenced {
         for (call, var) in self.reads.drain(..) {
             ctx.reply(call, Ret::Value(self.memory.get(&var).copied().unwrap_or(0)));
         }
+    }
+
+    fn node_role(node: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some(if node == SEQUENCER { "sequencer" } else { "replica" })
+    }
+
+    fn show_msg(Ordered(origin, call, op): &Ordered) -> Shown {
+        Self::show_op(op).field("origin", origin).field("call", call)
+    }
+
+    fn show_op(op: &Op) -> Shown {
+        Pram::show_op(op)
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        let reads = state.reads.iter().map(|(call, var)| show!(Read { var, call }));
+        show!(Node {
+            memory: twin::show_words(&state.memory),
+            pending_writes: state.pending,
+            blocked_reads: Vec::from_iter(reads),
+        })
     }
 }
 

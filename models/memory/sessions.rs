@@ -15,8 +15,10 @@
 //! Tolerates: reordering, delays, loss, duplication, partitions, pauses, crashes, torn steps, lost
 //! saves, cancels.
 
+use seedbed::holds;
 use seedbed::judge::object::Kv;
 use seedbed::prelude::*;
+use seedbed::scenario::Node;
 
 use super::gossiping::{self, Bug, CacheBug, Config, Replica, WAITS, as_access, call};
 use super::variables::mixed;
@@ -29,7 +31,27 @@ const EXPIRE: &str = "every value expires";
 
 /// Whether no replica has a value in its cache.
 fn are_empty(system: &System<'_, Replica>) -> bool {
-    system.nodes().all(|replica| replica.cached_values() == 0)
+    system.nodes().all(|replica| {
+        let values = replica.cached_values();
+        holds!(values == 0, "the number of values in the cache of {} is {values}", replica.id)
+    })
+}
+
+fn caches_a_value(system: &System<'_, Replica>) -> bool {
+    system.nodes().any(|replica| replica.cached_values() > 0)
+}
+
+fn blocks_no_write(replica: &Node<'_, Replica>) -> bool {
+    replica.blocked_write().is_none_or(|(call, op)| {
+        holds!(false, "{call}, which calls {}, is blocked at {}", Replica::show_op(op), replica.id)
+    })
+}
+
+fn keeps_to_capacity(replica: &Node<'_, Replica>) -> bool {
+    let (id, values) = (replica.id, replica.cached_values());
+    replica.config.capacity.is_none_or(|capacity| {
+        holds!(values <= capacity, "{id} caches {values} values, but its capacity is {capacity}")
+    })
 }
 
 /// A single replica crashes between a save and its sync, restarts, and then loses power.
@@ -56,14 +78,12 @@ pub fn scenarios() -> Vec<Scenario<Replica>> {
         })
         .consistent_as(OWN, Kv, as_access)
         .consistent_as(MONOTONIC, Kv, as_access)
-        .each_node(NEVER_BLOCKS, |replica| !replica.blocks_write())
+        .each_node(NEVER_BLOCKS, blocks_no_write)
         .covers([WAITS.name]);
     let cache = gossiping::cache(&tokens)
         .about("With eviction and expiry, each read either misses or keeps the session guarantees.")
-        .each_node(FITS, |replica| {
-            replica.config.capacity.is_none_or(|capacity| replica.cached_values() <= capacity)
-        })
-        .leads_to(EXPIRE, |system| !are_empty(system), are_empty);
+        .each_node(FITS, keeps_to_capacity)
+        .leads_to(EXPIRE, caches_a_value, are_empty);
     vec![
         tokens
             .clone()

@@ -14,12 +14,15 @@
 //!
 //! Tolerates: delays, partitions, pauses. Links must be FIFO and lossless, also during a partition.
 
+mod words;
+
 use std::collections::{BTreeSet, VecDeque};
 
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::protocol::{Effect, Layer};
+use seedbed::{Shown, show};
 
 use super::dsm::{self, Dsm};
 use super::eager_release::{self, EagerRelease};
@@ -156,6 +159,30 @@ impl Protocol for Machine {
         }
         ended.into_iter().for_each(|(call, read)| self.advance(call, read, ctx));
     }
+
+    fn node_role(node: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some(if node == SERVER { "server" } else { "machine" })
+    }
+
+    fn show_msg(msg: &Self::Msg) -> Shown {
+        words::message(msg)
+    }
+
+    fn show_timer(thread: &CallId) -> Shown {
+        show!("scheduling timer" { thread })
+    }
+
+    fn show_op(op: &Op) -> Shown {
+        words::op(op)
+    }
+
+    fn show_ret(count: &Option<Data>) -> Shown {
+        words::ret(*count)
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        words::state(state)
+    }
 }
 
 impl Machine {
@@ -271,7 +298,7 @@ pub fn counts_once(counts: &mut BTreeSet<Data>, count: Data) -> Result<(), Strin
     counts
         .insert(count)
         .then_some(())
-        .ok_or_else(|| format!("the count was raised to {count} twice"))
+        .ok_or_else(|| format!("two increments have both returned the count {count}"))
 }
 
 /// The scenarios. All threads increment the counter, and one of them reads it first.

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use seedbed::judge::object::Register;
 use seedbed::prelude::*;
+use seedbed::{Shown, show};
 
 use super::{Op, Ret, Stamp, Stamped};
 
@@ -86,6 +87,35 @@ impl Protocol for Yardstick {
             _ => {}
         }
     }
+
+    fn node_role(node: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some(if node.0 < SERVERS { "server" } else { "client" })
+    }
+
+    fn show_msg((call, msg): &Self::Msg) -> Shown {
+        match msg {
+            Msg::Request(op) => show!(Request { call, op }),
+            Msg::Query => show!(Query { call }),
+            Msg::Holds(held) => with_value(show!(QueryReply { call }), held),
+            Msg::Record(stamped) => with_value(show!(Propagate { call }), stamped),
+            Msg::Recorded => show!(PropagateAck { call }),
+            Msg::Reply(result) => show!(Reply { call, result }),
+        }
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        let phase = state.phase.as_ref().map(|(call, client, goal)| match goal {
+            Goal::Query(op, own) => with_value(show!(QueryPhase { call, client, op }), own),
+            Goal::Record(result) => show!(PropagationPhase { call, client, result }),
+        });
+        with_value(show!(Node), &state.replica).optional("phase", phase)
+    }
+}
+
+/// Appends a value and its timestamp, whose writer is a server.
+fn with_value(shown: Shown, Stamped { stamp, data }: &Stamped) -> Shown {
+    let timestamp = show!(Timestamp { number: stamp.number, writer: NodeId(stamp.writer as u8) });
+    shown.field("value", data).field("timestamp", &timestamp)
 }
 
 pub fn scenario() -> Scenario<Yardstick> {

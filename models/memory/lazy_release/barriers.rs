@@ -17,10 +17,12 @@ use seedbed::judge::object::Kv;
 use seedbed::prelude::*;
 use seedbed::protocol::{Effect, Layer};
 use seedbed::scenario::{Node, Property};
+use seedbed::{Shown, show};
 
 use crate::memory::release::{self, Op, RACE_FREE, Ret};
 use crate::parts::vector_clock;
 
+use super::words::write_notices;
 use super::{Clock, Intervals, LazyRelease};
 
 const MANAGER: NodeId = NodeId(0);
@@ -122,6 +124,36 @@ impl Protocol for WithBarriers {
             }
         }
     }
+
+    fn node_role(node: NodeId, config: &Config) -> Option<&'static str> {
+        LazyRelease::node_role(node, &config.memory)
+    }
+
+    fn show_msg(msg: &Self::Msg) -> Shown {
+        match msg {
+            Msg::Memory(msg) => LazyRelease::show_msg(msg),
+            Msg::Arrive(own) => show!(BarrierArrival { write_notices: write_notices(own) }),
+            Msg::Depart(all) => show!(BarrierDeparture { write_notices: write_notices(all) }),
+            Msg::Valid => show!(PagesValidated),
+            Msg::Collect => show!(CollectGarbage),
+        }
+    }
+
+    fn show_op(op: &Op) -> Shown {
+        release::show_op(op)
+    }
+
+    fn show_ret(ret: &Ret) -> Shown {
+        release::show_ret(ret)
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        LazyRelease::show_state(&state.memory)
+            .optional("barrier_call", state.open)
+            .field("is_validating_pages", &state.validates)
+            .field("barrier_reports", &state.heard)
+            .field("barrier_notices", &write_notices(&state.notices))
+    }
 }
 
 impl WithBarriers {
@@ -173,10 +205,14 @@ fn keeps_little(
 ) -> Result<(), String> {
     let (Event::Marked(_, mark), Some(node)) = (event, node) else { return Ok(()) };
     if mark.of(KEEPS) > Some(node.config.intervals_max as u32) {
-        return Err(format!("{} keeps {} intervals", node.id, mark.value));
+        let (id, kept, limit) = (node.id, mark.value, node.config.intervals_max);
+        return Err(format!(
+            "{id} keeps {kept} intervals after a barrier, but the limit is {limit}"
+        ));
     }
     if mark.of(COLLECTS).is_some() && !node.memory.diffs.is_empty() {
-        return Err(format!("{} keeps diffs after a garbage collection", node.id));
+        let (id, kept) = (node.id, node.memory.diffs.len());
+        return Err(format!("{id} keeps {kept} diffs after a garbage collection"));
     }
     Ok(())
 }

@@ -87,7 +87,14 @@ fn racy_cancels() -> Scenario<Reliable<LazyRelease>> {
 struct Writes {
     pending: BTreeMap<CallId, (Var, Data)>,
     /// For each node and variable, the last write that has returned.
-    last: BTreeMap<(NodeId, Var), Data>,
+    last: BTreeMap<Written, Data>,
+}
+
+/// A variable that a node has written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+struct Written {
+    writer: NodeId,
+    var: Var,
 }
 
 impl Writes {
@@ -108,9 +115,9 @@ impl Writes {
         let write = self.pending.remove(call);
         let Some(node) = node else { return Ok(()) };
         if let (Some((var, data)), Outcome::Ok(_)) = (write, outcome) {
-            self.last.insert((node.id, var), data);
+            self.last.insert(Written { writer: node.id, var }, data);
         }
-        for ((_, var), data) in self.last.iter().filter(|((writer, _), _)| *writer == node.id) {
+        for (Written { var, .. }, data) in self.last.iter().filter(|(it, _)| it.writer == node.id) {
             let next = node.pages[usize::from(var / WORDS)].words.clone().diff(false);
             if !node.diffs.values().chain([&next]).any(|diff| diff.get(var) == Some(data)) {
                 return Err(format!("{} has lost its write of {data} to variable {var}", node.id));
