@@ -14,12 +14,15 @@
 //! Tolerates: reordering, delays, loss, duplication, partitions, pauses, crashes, torn steps, lost
 //! saves, cancels.
 
+mod words;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::scenario::Node;
+use seedbed::{Shown, holds, show};
 
 use crate::parts::{recovery, worlds};
 
@@ -91,7 +94,7 @@ pub struct Circuit {
     selects: Vec<CallId>,
 }
 
-const RUNS: Marker<u64> = Marker::new("a function runs");
+const RUNS: Marker<Channel> = Marker::new("a function runs");
 const BREAKS: Marker<NodeId> = Marker::new("the home learns of a crash");
 const ORPHANED: Marker<NodeId> = Marker::new("a function learns of a crash");
 
@@ -134,6 +137,30 @@ impl Protocol for Circuit {
             ctx.reply(self.selects.remove(0), ret);
         }
     }
+
+    fn show_msg(msg: &Self::Msg) -> Shown {
+        words::message(msg)
+    }
+
+    fn show_timer((): &()) -> Shown {
+        show!("retransmission timer")
+    }
+
+    fn show_op(op: &Op) -> Shown {
+        words::op(op)
+    }
+
+    fn show_ret(ret: &Ret) -> Shown {
+        words::ret(ret)
+    }
+
+    fn show_disk(started_functions: &Vec<Channel>) -> Shown {
+        show!(Disk { started_functions })
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        words::state(state)
+    }
 }
 
 impl End {
@@ -169,7 +196,7 @@ impl Circuit {
             (Msg::Spawn(function), None) => {
                 ctx.save([&ctx.disk()[..], &[channel]].concat());
                 ctx.sync();
-                ctx.mark(RUNS, u64::from(channel.process.0) << 16 | u64::from(channel.number));
+                ctx.mark(RUNS, channel);
                 self.open(End { channel, peer, function, got: 0, is_home }, ctx);
             }
             (Msg::Value(..), None) => ctx.send(peer, (channel, Msg::HomeLost)),
@@ -223,7 +250,8 @@ impl Expected {
         if let Some(node) = node.filter(|node| !node.selects.is_empty()) {
             let is_idle = !node.ends.iter().any(|end| end.is_home && end.is_open());
             if is_idle || !node.ready.is_empty() {
-                return Err(format!("a select waits at {} although it could return", node.id));
+                let (select, id) = (node.selects[0], node.id);
+                return Err(format!("the select {select} waits at {id} although it could return"));
             }
         }
         match event {
@@ -241,8 +269,15 @@ impl Expected {
             }
             Event::Crashed(NodeId(0)) => self.left.clear(),
             Event::Crashed(_) => self.has_worker_crashed = true,
-            Event::Ended(_, Outcome::Ok(ret)) if !self.allows(*ret) => {
-                return Err(format!("a call returns {ret:?}, with {:?} values left", self.left));
+            Event::Ended(call, Outcome::Ok(ret)) => {
+                let left = self.left.clone();
+                if !self.allows(*ret) {
+                    let ret = words::ret(ret);
+                    return Err(format!(
+                        "{call} returns {ret}, while the numbers of values that the channels have \
+                         yet to yield are {left:?}"
+                    ));
+                }
             }
             _ => {}
         }
@@ -266,6 +301,18 @@ impl Expected {
     }
 }
 
+/// Whether a node has no blocked select, and no open channel.
+fn waits_for_nothing(node: &Node<'_, Circuit>) -> bool {
+    let open = || Vec::from_iter(node.ends.iter().filter(|it| it.is_open()).map(|it| it.channel));
+    holds!(
+        node.selects.is_empty() && !node.ends.iter().any(End::is_open),
+        "{} has the blocked selects {:?} and the open channels {:?}",
+        node.id,
+        node.selects,
+        open()
+    )
+}
+
 /// A client at node 0 spawns a function on each other node, and selects until all have ended.
 fn spawn() -> Scenario<Circuit> {
     base().may_block()
@@ -275,6 +322,7 @@ fn base() -> Scenario<Circuit> {
     Scenario::<Circuit>::new()
         .named("circuit/spawn")
         .about("Requests and values are retransmitted; a crash on either side breaks a channel.")
+        .node_names(["home", "worker"])
         .small(|world| worlds::cut(world).nodes(2).clients(1).calls(5).crashes(1).pause(1))
         .large(|world| worlds::crashing(worlds::rough(world)).nodes(4).calls(13))
         .configure(|timeout, world| *timeout = worlds::timeout(world))
@@ -285,22 +333,24 @@ fn base() -> Scenario<Circuit> {
             _ => (NodeId(0), Op::Select),
         })
         .monitor(ONCE, BTreeSet::new(), |begun, event| match event {
-            Event::Marked(node, mark) if mark.of(RUNS).is_some_and(|it| !begun.insert(it)) => {
-                Err(format!("{node} runs a function again"))
-            }
+            Event::Marked(node, mark) => match mark.of(RUNS) {
+                Some(channel) if !begun.insert(mark.value) => {
+                    Err(format!("{node} starts the function of {channel} a second time"))
+                }
+                _ => Ok(()),
+            },
             _ => Ok(()),
         })
         .monitor(ORDER, BTreeMap::new(), |last, event| match event {
-            Event::Ended(_, Outcome::Ok(Ret::Value(channel, value)))
-                if last.insert(*channel, *value).unwrap_or(0) + 1 != *value =>
-            {
-                Err(format!("{value} is not the next value of {channel}"))
+            Event::Ended(_, Outcome::Ok(Ret::Value(channel, value))) => {
+                match last.insert(*channel, *value).unwrap_or(0) + 1 {
+                    next if next == *value => Ok(()),
+                    next => Err(format!("channel {channel} yields {value}, but {next} is next")),
+                }
             }
             _ => Ok(()),
         })
-        .in_the_end(ENDS, |system| {
-            system.nodes().all(|it| it.selects.is_empty() && !it.ends.iter().any(End::is_open))
-        })
+        .in_the_end(ENDS, |system| system.nodes().all(|node| waits_for_nothing(&node)))
         .covers([BREAKS.name, ORPHANED.name])
         .deployable()
 }

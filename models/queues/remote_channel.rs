@@ -21,6 +21,7 @@ use serde::{Deserialize, Serialize};
 use seedbed::judge::object::{Channel, channel};
 use seedbed::prelude::*;
 use seedbed::scenario::{Client, HistoryForm};
+use seedbed::{Shown, holds, show};
 
 use crate::parts::{recovery, worlds};
 
@@ -121,6 +122,35 @@ impl Protocol for Machine {
             Cancel(call) => self.consumers.retain(|other| *other != call),
         }
     }
+
+    fn node_role(node: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some(if node == BELT { "buffer" } else { "producer" })
+    }
+
+    fn show_msg(msg: &Self::Msg) -> Shown {
+        match msg {
+            Msg::Put(call, item) => show!(Put { call, item }),
+            Msg::Taken(call) => show!(PutAck { call }),
+        }
+    }
+
+    fn show_timer((call, item): &Self::Timer) -> Shown {
+        show!("acknowledgement timeout" { call, item })
+    }
+
+    fn show_disk(belt: &Belt) -> Shown {
+        show!(Buffer { items: belt.items, last_puts: belt.last })
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        let puts = state.producers.iter().map(|(from, call, item)| show!(Put { from, call, item }));
+        let sends = state.sends.iter().map(|(call, item)| show!(Send { call, item }));
+        show!(Machine {
+            waiting_producers: Vec::from_iter(puts),
+            waiting_consumers: state.consumers,
+            pending_sends: Vec::from_iter(sends),
+        })
+    }
 }
 
 impl Machine {
@@ -194,7 +224,7 @@ fn belt(name: &str, once: Once) -> Scenario<Machine> {
 fn at_most(scenario: Scenario<Machine>) -> Scenario<Machine> {
     scenario.monitor(AT_MOST, BTreeSet::new(), |got, event| match event {
         Event::Ended(_, Outcome::Ok(Ret::Item(item))) if !got.insert(*item) => {
-            Err(format!("{item} arrives again"))
+            Err(format!("item {item} is received a second time"))
         }
         _ => Ok(()),
     })
@@ -202,15 +232,19 @@ fn at_most(scenario: Scenario<Machine>) -> Scenario<Machine> {
 
 fn at_least(scenario: Scenario<Machine>) -> Scenario<Machine> {
     scenario.history(HistoryForm::ProgramOrder).in_the_end(AT_LEAST, |system| {
-        let Some(machine) = system.state(BELT) else { return false };
+        let Some(machine) = system.state(BELT) else { return holds!(false, "{BELT} is down") };
         // What is left when the consumers are done is as good as received.
         let left = machine.producers.iter().map(|it| &it.2).chain(&system.durable(BELT).items);
         let left: Vec<_> = left.filter(|_| machine.consumers.is_empty()).collect();
         let calls = || system.history.entries();
         calls().all(|call| match (call.op, call.ret) {
-            (Op::Send(item), Some(_)) => {
-                left.contains(&item) || calls().any(|it| it.ret == Some(&Ret::Item(*item)))
-            }
+            (Op::Send(item), Some(_)) => holds!(
+                left.contains(&item) || calls().any(|it| it.ret == Some(&Ret::Item(*item))),
+                "Send({item}) has returned, but no call has received the item; {BELT} has the \
+                 items {:?} and the waiting consumers {:?}",
+                system.durable(BELT).items,
+                machine.consumers
+            ),
             _ => true,
         })
     })
@@ -219,14 +253,21 @@ fn at_least(scenario: Scenario<Machine>) -> Scenario<Machine> {
 /// Whether each open call has a reason to wait: a receive for an item, and a send for space for an
 /// item that is not in the buffer yet. No consumer may have been refused instead.
 fn waits_with_reason(system: &System<'_, Machine>) -> bool {
-    let belt = system.durable(BELT);
+    let (Belt { items, last }, capacity) = (system.durable(BELT), system.config.length);
     let has_reason = |(call, node): (CallId, NodeId)| match node {
-        BELT => belt.items.is_empty(),
-        _ => belt.items.len() == system.config.length && !belt.last.contains(&call),
+        BELT => holds!(items.is_empty(), "the receive {call} waits, but {BELT} has {items:?}"),
+        _ => holds!(
+            items.len() == capacity && !last.contains(&call),
+            "the send {call} waits, but {BELT} has {items:?} with a capacity of {capacity}, and \
+             its last puts are {last:?}"
+        ),
     };
-    let is_refused = |client| matches!(system.last(client), Some((_, Outcome::Failed)));
+    let is_accepted = |client| {
+        let is_refused = matches!(system.last(client), Some((_, Outcome::Failed)));
+        holds!(!is_refused, "the last receive of a consumer at {BELT} has failed")
+    };
     system.clients.iter().filter_map(|client| client.open).all(has_reason)
-        && !(0..system.clients.len()).step_by(2).any(is_refused)
+        && (0..system.clients.len()).step_by(2).all(is_accepted)
 }
 
 /// Client 3 first tries to receive at its own machine, which has no buffer.
