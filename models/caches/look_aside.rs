@@ -24,8 +24,11 @@ use std::ops::ControlFlow::{Break, Continue};
 
 use seedbed::client::{Recipe, Unanswered};
 use seedbed::prelude::*;
+use seedbed::{Shown, show};
 
-use crate::memcached::client::{Link, Ret, Service, cache, cache_at, database, number};
+use crate::memcached::client::{
+    Link, Ret, Service, cache, cache_at, database, number, show_result,
+};
 use crate::memcached::database::{Data, Query};
 use crate::memcached::server::{Command, Reply};
 
@@ -101,6 +104,19 @@ impl Recipe for LookAside {
             (Op::Flush, _) => flush(link).await?,
         }
         Ok(None)
+    }
+
+    fn show_ret(ret: &Ret) -> Shown {
+        show_result(ret)
+    }
+
+    fn show_state(recipe: &Self) -> Shown {
+        let policy = match recipe.writes {
+            Writes::Aside => show!("cache-aside"),
+            Writes::Through => show!("write-through"),
+            Writes::Behind => show!("write-behind"),
+        };
+        show!(LookAside { policy, lease: recipe.lease }).optional("delete_timeout", recipe.timeout)
     }
 }
 

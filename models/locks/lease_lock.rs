@@ -39,6 +39,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
+use seedbed::{Shown, show};
 
 use crate::parts::recovery;
 
@@ -177,6 +178,12 @@ impl LeaseLock {
     fn beliefs(&self) -> usize {
         if let LeaseLock::Client(client) = self { client.believed.len() } else { 0 }
     }
+
+    /// The tokens of those leases.
+    fn believed_tokens(&self) -> Vec<Token> {
+        let LeaseLock::Client(client) = self else { return Vec::new() };
+        client.believed.values().copied().collect()
+    }
 }
 
 impl Protocol for LeaseLock {
@@ -209,6 +216,64 @@ impl Protocol for LeaseLock {
             LeaseLock::Server(server) => server.step(input, ctx),
             LeaseLock::Store(store) => store.step(input, ctx),
             LeaseLock::Client(client) => client.step(input, ctx),
+        }
+    }
+
+    fn node_role(node: NodeId, _: &Config) -> Option<&'static str> {
+        Some(match node {
+            SERVER => "server",
+            STORE => "store",
+            _ => "client",
+        })
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        match msg {
+            Msg::Ask(call) => show!(Acquire { call }),
+            Msg::Grant(call, token) => show!(Grant { token, call }),
+            Msg::Busy(call) => show!(Busy { call }),
+            Msg::Release(token) => show!(Release { token }),
+            Msg::Write(call, token) => show!(Write { token, call }),
+            Msg::Written(call) => show!(Written { call }),
+            Msg::Refused(call) => show!(Refused { call }),
+        }
+    }
+
+    fn show_timer(timer: &Timer) -> Shown {
+        match timer {
+            Timer::Expire => show!("lease timer"),
+            Timer::Lapse(call) => show!("timeout" { call }),
+        }
+    }
+
+    fn show_op(op: &Op) -> Shown {
+        match op {
+            Op::Acquire => show!(Acquire),
+            Op::Write(token) => show!(Write { token }),
+            Op::Release(token) => show!(Release { token }),
+        }
+    }
+
+    fn show_ret(ret: &Ret) -> Shown {
+        match ret {
+            Ret::Granted(token) => show!(Granted { token }),
+            _ => Shown::debug(ret),
+        }
+    }
+
+    fn show_disk(newest_token: &Token) -> Shown {
+        show!(Disk { newest_token })
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        match state {
+            LeaseLock::Server(Server { issued, held }) => {
+                show!(Server { newest_token: issued, live_lease: held })
+            }
+            LeaseLock::Store(Store { newest }) => show!(Store { newest_token: newest }),
+            LeaseLock::Client(client) => {
+                show!(Client { open_calls: client.open, held_tokens: client.believed })
+            }
         }
     }
 }

@@ -6,6 +6,7 @@
 
 use seedbed::client::{self, Connection, Either, Recipe, Unanswered};
 use seedbed::prelude::*;
+use seedbed::{Shown, show};
 
 use super::database::{Data, Database, Query};
 use super::server::{Command, Config, Reply, Server};
@@ -74,6 +75,15 @@ pub(super) fn rough(world: Params) -> Params {
 
 /// The result of a recipe: a value, or `None` if the recipe found none.
 pub type Ret = Result<Option<Data>, Unanswered>;
+
+/// How counterexamples show the result of a recipe.
+pub(crate) fn show_result(ret: &Ret) -> Shown {
+    match ret {
+        Ok(Some(value)) => Shown::debug(value),
+        Ok(None) => show!(None),
+        Err(error) => Shown::debug(error),
+    }
+}
 
 /// The value that a call returns in this event.
 pub fn returned(event: &Event<'_, Node>) -> Option<Data> {

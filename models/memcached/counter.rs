@@ -14,11 +14,14 @@ use std::ops::ControlFlow::{Break, Continue};
 
 use seedbed::client::{AnyValue, Recipe};
 use seedbed::prelude::*;
+use seedbed::{Shown, show};
 
 use crate::memory::shared_counter::{ALL_COUNT, counts_once};
 use crate::services::persistent;
 
-use super::client::{Link, Node, Ret, Service, cache, number, returned, rough, scenario};
+use super::client::{
+    Link, Node, Ret, Service, cache, number, returned, rough, scenario, show_result,
+};
 use super::server::{Command, Reply};
 
 #[derive(Debug, PartialEq)]
@@ -54,6 +57,18 @@ impl Recipe for Raise {
             Ok(Continue(()))
         })
         .await
+    }
+
+    fn show_op(_: &Raise) -> Shown {
+        show!(Increment)
+    }
+
+    fn show_ret(ret: &Ret) -> Shown {
+        show_result(ret)
+    }
+
+    fn show_state(_: &Self) -> Shown {
+        show!(Counter)
     }
 }
 

@@ -6,7 +6,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use seedbed::client::node_of;
 use seedbed::prelude::*;
+use seedbed::{Shown, show};
 
 use crate::parts::recovery;
 
@@ -63,6 +65,35 @@ impl Protocol for Database {
             }
             Recv(..) | Cancel(_) => {}
         }
+    }
+
+    fn node_role(_: NodeId, _: &bool) -> Option<&'static str> {
+        Some("database")
+    }
+
+    fn show_timer(_: &Replicate) -> Shown {
+        show!("replication timer")
+    }
+
+    fn show_op(query: &Query) -> Shown {
+        match query {
+            Query::Fenced(token, value) => show!(Write { value, token }),
+            Query::Replicated => show!(AwaitReplication),
+            Query::Read | Query::Write(_) | Query::ReadReplica => Shown::debug(query),
+        }
+    }
+
+    fn show_ret(value: &Data) -> Shown {
+        show!("Value({value})")
+    }
+
+    fn show_disk((token, value): &(u64, Data)) -> Shown {
+        show!(Row { value }).field_if(*token > 0, "newest_token", token)
+    }
+
+    fn show_state(database: &Self) -> Shown {
+        let awaiting_replication = Vec::from_iter(database.waiting.iter().copied().map(node_of));
+        show!(Database { replica_value: database.replica, awaiting_replication })
     }
 }
 

@@ -16,8 +16,9 @@ use std::ops::ControlFlow::{Break, Continue};
 
 use seedbed::client::{AnyValue, Recipe, Unanswered};
 use seedbed::prelude::*;
+use seedbed::{Shown, show};
 
-use super::client::{Link, Node, Ret, Service, cache, number, scenario};
+use super::client::{Link, Node, Ret, Service, cache, number, scenario, show_result};
 use super::database::Data;
 use super::server::{Command, Reply};
 
@@ -62,6 +63,17 @@ impl Recipe for Listener {
         .await?;
         Ok(number(&cache(link, "data", Command::Get).await?).or(Some(0)))
     }
+
+    fn show_op(op: &Op) -> Shown {
+        match op {
+            Op::Publish(version) => show!(Publish { version }),
+            Op::Await(version) => show!(Await { version }),
+        }
+    }
+
+    fn show_ret(ret: &Ret) -> Shown {
+        show_result(ret)
+    }
 }
 
 const ANNOUNCED: &str = "what is announced is there";
@@ -79,7 +91,9 @@ fn gets_announced(
         Event::Ended(call, outcome) => match (awaited.remove(call), outcome) {
             (Some(version), Outcome::Ok(ret)) => match ret.get::<Ret>() {
                 Ok(None) => Err(format!("{call} gets no data")),
-                Ok(Some(got)) if *got < version => Err(format!("{call} gets version {got}")),
+                Ok(Some(got)) if *got < version => {
+                    Err(format!("{call} gets version {got}, although {version} was announced"))
+                }
                 _ => Ok(()),
             },
             _ => Ok(()),

@@ -20,12 +20,13 @@
 use seedbed::client::{AnyValue, Recipe};
 use seedbed::judge::object::{Register, register};
 use seedbed::prelude::*;
+use seedbed::{Shown, show};
 
 use crate::parts::worlds;
 use crate::services::persistent;
 
-use super::client::{Link, Node, Ret, Service, cache, database, rough, scenario};
-use super::database::{Data, Query, REFUSES, WRITES};
+use super::client::{Link, Node, Ret, Service, cache, database, rough, scenario, show_result};
+use super::database::{Data, Database, Query, REFUSES, WRITES};
 use super::server::{Command, EVICTS, EXPIRES, Reply};
 
 const KEY: &str = "lock";
@@ -78,6 +79,18 @@ impl Recipe for Lock {
             cache(link, KEY, Command::Cas(name, -1, token)).await?;
         }
         written.map(Some)
+    }
+
+    fn show_op(op: &Op) -> Shown {
+        match op {
+            Op::Write(exptime) => show!(WriteUnderLock { exptime }),
+            Op::Crowd => show!(SetOtherKey),
+            Op::Delete => show!(DeleteLock),
+        }
+    }
+
+    fn show_ret(ret: &Ret) -> Shown {
+        show_result(ret)
     }
 }
 
@@ -149,6 +162,14 @@ impl Recipe for Direct {
 
     async fn run(&mut self, query: Query, link: &Link<'_>) -> Ret {
         database(link, query).await.map(Some)
+    }
+
+    fn show_op(query: &Query) -> Shown {
+        Database::show_op(query)
+    }
+
+    fn show_ret(ret: &Ret) -> Shown {
+        show_result(ret)
     }
 }
 

@@ -17,11 +17,12 @@
 use seedbed::client::{AnyValue, Recipe};
 use seedbed::judge::object::{Register, register};
 use seedbed::prelude::*;
+use seedbed::{Shown, show};
 
 use crate::services::persistent;
 
 use super::client::{
-    Link, Node, Ret, Service, cache_at, number, returned, rough, scenario, server_of,
+    Link, Node, Ret, Service, cache_at, number, returned, rough, scenario, server_of, show_result,
 };
 use super::database::Data;
 use super::server::{Command, EVICTS, EXPIRES};
@@ -77,6 +78,18 @@ impl Recipe for Program {
         link.mark(if found.is_some() { HITS } else { MISSES }, server);
         Ok(found.or(Some(if op == Op::Get || link.has(Bug::DropsError) { 0 } else { VALUE })))
     }
+
+    fn show_op(op: &Op) -> Shown {
+        match op {
+            Op::Both(exptime) => show!(SetAndGet { value: VALUE, exptime }),
+            Op::Crowd => show!(SetOtherKey),
+            Op::Set(_) | Op::Get => Shown::debug(op),
+        }
+    }
+
+    fn show_ret(ret: &Ret) -> Shown {
+        show_result(ret)
+    }
 }
 
 const GOES_ON: &str = "the program goes on with 30";
@@ -94,7 +107,7 @@ fn volatile(name: &str, expiry: i64, second: Op) -> Scenario<Node> {
         })
         .monitor(GOES_ON, (), |(), event| match returned(event) {
             None | Some(VALUE) => Ok(()),
-            Some(other) => Err(format!("it goes on with {other}")),
+            Some(other) => Err(format!("it goes on with {other} instead of {VALUE}")),
         })
 }
 

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use seedbed::client::{self, AnyValue, Either};
+use seedbed::holds;
 use seedbed::prelude::*;
 
 use crate::memcached::client::{Node, Ret, scenario};
@@ -35,12 +36,25 @@ fn cached<'a>(system: &System<'a, Node>) -> Option<&'a str> {
 
 fn is_fresh(system: &System<'_, Node>) -> bool {
     let (_, (_, stored)) = system.durable(NodeId(system.config.service.0));
-    cached(system).and_then(|it| it.parse().ok()).is_none_or(|data: Data| data == *stored)
-        || client::clients::<LookAside>(system).any(|(.., op)| matches!(op, Some(Op::Write(_))))
+    let is_writing =
+        || client::clients::<LookAside>(system).any(|(.., op)| matches!(op, Some(Op::Write(_))));
+    cached(system).and_then(|it| it.parse().ok()).is_none_or(|data: Data| {
+        holds!(
+            data == *stored || is_writing(),
+            "the cache has {data}, but the database has {stored}, and no write is pending"
+        )
+    })
 }
 
 fn is_cached(system: &System<'_, Node>) -> bool {
-    cached(system).is_some_and(|it| it.parse::<Data>().is_ok())
+    holds!(cached(system).is_some(), "the cache has no item for the key") && has_no_token(system)
+}
+
+/// Whether the key has no placeholder, whose value is the name of a call.
+fn has_no_token(system: &System<'_, Node>) -> bool {
+    cached(system).is_none_or(|value| {
+        holds!(value.parse::<Data>().is_ok(), "the key still has the placeholder of {value}")
+    })
 }
 
 /// A monitor for the results of reads, if one writer writes ascending values.
@@ -88,6 +102,7 @@ impl Reads {
 fn base(name: &str, writes: Writes, writers: u16) -> Scenario<Node> {
     scenario(LookAside { writes, lease: 40, timeout: None }, 2)
         .named(format!("look-aside/{name}"))
+        .node_names(["cache", "second cache", "database", "client"])
         .steady_servers()
         .large(|world| world.clients(3).calls(5))
         .configure(|config, world| {
@@ -132,7 +147,7 @@ fn fills() -> Vec<Scenario<Node>> {
     let crashes = readers("crashes")
         .about("A client crashes while it fills the key, and its token expires.")
         .crashes(1)
-        .in_the_end(FREED, |system| cached(system).is_none_or(|it| it.parse::<Data>().is_ok()))
+        .in_the_end(FREED, has_no_token)
         .covers([EXPIRES.name]);
     vec![
         one.clone(),

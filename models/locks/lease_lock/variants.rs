@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 
+use seedbed::holds;
 use seedbed::prelude::*;
 
 use crate::locks::{EXPECTED, FREE, alone, network_faults, wall_clock_faults, without_timers};
@@ -132,7 +133,8 @@ fn base() -> Scenario<LeaseLock> {
         .always(ACCEPTED, |system| {
             (0..system.clients.len()).all(|client| match system.last(client) {
                 Some((Op::Write(token), Outcome::Ok(Ret::Refused))) => {
-                    token < system.durable(SERVER)
+                    let newest = system.durable(SERVER);
+                    holds!(token < newest, "token {token} is refused, but the newest is {newest}")
                 }
                 _ => true,
             })
@@ -183,9 +185,19 @@ fn all_faults() -> Scenario<LeaseLock> {
         .large(|world| wall_clock_faults(world).crashes(3).torn(2).lost_saves(2))
         .in_the_end(FREE, |system| {
             system.nodes().all(|node| match node.state() {
-                LeaseLock::Server(server) => server.held.is_none(),
+                LeaseLock::Server(server) => holds!(
+                    server.held.is_none(),
+                    "{}'s live lease is still {:?}",
+                    node.id,
+                    server.held
+                ),
                 LeaseLock::Store(_) => true,
-                LeaseLock::Client(client) => client.believed.is_empty(),
+                LeaseLock::Client(client) => holds!(
+                    client.believed.is_empty(),
+                    "{} still believes that it holds the leases {:?}",
+                    node.id,
+                    node.believed_tokens()
+                ),
             })
         })
         .unaffected(["skew", "jump"], "the lock reads no clock")
@@ -200,7 +212,16 @@ fn believed(fenced: &Scenario<LeaseLock>) -> Scenario<LeaseLock> {
         .small(|world| world.calls(1).drift(1).delay(0..=1).pause(12).patience(2))
         .large(|world| world.scale(10).pauses(0))
         .monitor(L2, BTreeSet::new(), no_phantom)
-        .each_pair(L3, |one, other| one.beliefs() + other.beliefs() <= 1)
+        .each_pair(L3, |one, other| {
+            holds!(
+                one.beliefs() + other.beliefs() <= 1,
+                "{} believes that it holds the leases {:?}, and {} the leases {:?}",
+                one.id,
+                one.believed_tokens(),
+                other.id,
+                other.believed_tokens()
+            )
+        })
         .covers([EXPIRES, WAITS, TOO_LATE, LAPSES])
 }
 
