@@ -19,6 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::scenario::{InFlight, Links};
+use seedbed::{Shown, holds, show};
 
 use crate::parts::worlds;
 
@@ -136,6 +137,37 @@ impl Protocol for Chord {
             _ => {}
         }
     }
+
+    fn node_role(_: NodeId, _: &u32) -> Option<&'static str> {
+        Some("node")
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        match msg {
+            Msg::Ask => show!(Query),
+            Msg::Knows(predecessor, successors) => show!(Reply { predecessor, successors }),
+            Msg::Gone => show!(Dead),
+            Msg::Notify => show!(Notify),
+        }
+    }
+
+    fn show_timer((): &()) -> Shown {
+        show!("stabilization timer")
+    }
+
+    fn show_op((): &()) -> Shown {
+        show!(GetSuccessor)
+    }
+
+    fn show_disk(has_run_before: &bool) -> Shown {
+        show!(Disk { has_run_before })
+    }
+
+    fn show_state(node: &Self) -> Shown {
+        let Chord { predecessor, successors, is_gone } = node;
+        let pointer = if successors.is_empty() { "next_to_query" } else { "predecessor" };
+        show!(Node { successors }).field(pointer, predecessor).field_if(*is_gone, "is_dead", &true)
+    }
 }
 
 const CONNECTED: &str = "each member has a live successor";
@@ -151,8 +183,40 @@ fn is_ordered(system: &System<'_, Chord>) -> bool {
         let distance = |node: NodeId| (node.index() + nodes - member.id.index() - 1) % nodes;
         let mut founders = NodeId::all(FOUNDERS).filter(is_live);
         let successor = member.successors.first();
-        successor.is_none_or(|next| founders.all(|founder| distance(*next) <= distance(founder)))
+        successor.is_none_or(|next| {
+            founders.all(|founder| {
+                holds!(
+                    distance(*next) <= distance(founder),
+                    "the first successor of {} is {next}, but {founder} lies between them",
+                    member.id
+                )
+            })
+        })
     })
+}
+
+/// Whether each live node and the next one on the ring point to each other.
+fn is_ideal(system: &System<'_, Chord>) -> bool {
+    let live: Vec<_> = system.nodes().filter(|it| !it.is_gone).collect();
+    // Every pointer is tested, so that a counterexample lists all wrong ones.
+    let mut is_ideal = true;
+    for (one, next) in live.iter().zip(live.iter().cycle().skip(1)) {
+        is_ideal &= holds!(
+            one.successors.first() == Some(&next.id),
+            "the successors of {} are {:?}, but the next live node is {}",
+            one.id,
+            one.successors,
+            next.id
+        );
+        is_ideal &= holds!(
+            next.predecessor == one.id,
+            "the predecessor of {} is {}, but the previous live node is {}",
+            next.id,
+            next.predecessor,
+            one.id
+        );
+    }
+    is_ideal
 }
 
 /// The scenarios. A client asks for the successor of an initial member.
@@ -168,15 +232,16 @@ pub fn scenarios() -> Vec<Scenario<Chord>> {
         .workload(|_| (NodeId(FOUNDERS - 1), ()))
         .always(CONNECTED, |system| {
             let is_live = |node: &NodeId| system.state(*node).is_some_and(|it| !it.is_gone);
-            system.nodes().all(|it| it.successors.is_empty() || it.successors.iter().any(is_live))
-        })
-        .in_the_end(IDEAL, |system| {
-            let live: Vec<_> = system.nodes().filter(|it| !it.is_gone).collect();
-            let mut pairs = live.iter().zip(live.iter().cycle().skip(1));
-            pairs.all(|(one, next)| {
-                one.successors.first() == Some(&next.id) && next.predecessor == one.id
+            system.nodes().all(|member| {
+                let successors = &member.successors;
+                holds!(
+                    successors.is_empty() || successors.iter().any(is_live),
+                    "the successors of {} are {successors:?}, and none of them is live",
+                    member.id
+                )
             })
         })
+        .in_the_end(IDEAL, is_ideal)
         .always(ORDERED, is_ordered)
         .covers([JOINS.name, SKIPS.name])
         .deployable();

@@ -13,10 +13,13 @@
 //! Tolerates: delays, partitions, pauses. Each change is sent once, so links must be reliable and
 //! FIFO, and a partition must hold its messages until it heals.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
-use seedbed::scenario::Links;
+use seedbed::scenario::{Links, Node};
+use seedbed::{Shown, holds, show};
 
 use super::ring::{self, Ring, hash};
 
@@ -86,9 +89,46 @@ impl Protocol for Router {
             ctx.reply(call, placed[0]);
         }
     }
+
+    fn node_role(_: NodeId, _: &u32) -> Option<&'static str> {
+        Some("router")
+    }
+
+    fn show_msg(change: &Change) -> Shown {
+        Self::show_op(change)
+    }
+
+    fn show_op(change: &Change) -> Shown {
+        match *change {
+            Change::Join(node) => show!("Join({:?})", NODES[node]),
+            Change::Leave(node) => show!("Leave({:?})", NODES[node]),
+        }
+    }
+
+    fn show_ret(node: &Option<&'static str>) -> Shown {
+        show!(Lookup { key: KEYS[0], node })
+    }
+
+    fn show_state(router: &Self) -> Shown {
+        let mut ring = BTreeMap::<_, Vec<_>>::new();
+        for (position, node) in &router.ring.points {
+            ring.entry(position).or_default().push(node);
+        }
+        show!(Router { members: router.member_names(), ring, node_of_key: router.node_of_key() })
+            .field_if(router.has_shuffled, "has_moved_unrelated_keys", &true)
+    }
 }
 
 impl Router {
+    fn member_names(&self) -> Vec<&'static str> {
+        (0..NODES.len()).filter(|node| self.members[*node]).map(|node| NODES[node]).collect()
+    }
+
+    /// The keys that have a node, each with that node.
+    fn node_of_key(&self) -> BTreeMap<&'static str, &'static str> {
+        KEYS.into_iter().zip(self.placed).filter_map(|(key, node)| Some((key, node?))).collect()
+    }
+
     fn node(&self, key: &str, ctx: &Context<Self>) -> Option<&'static str> {
         let nodes: Vec<_> =
             NODES.into_iter().zip(self.members).filter(|it| it.1).map(|it| it.0).collect();
@@ -109,12 +149,48 @@ const FEW: &str = "keys move only with their node";
 const AGREE: &str = "the order of joining does not matter";
 const INFORMED: &str = "every router learns every change";
 
+/// Whether every key has a node, unless there are no members.
+fn is_total(router: &Node<'_, Router>) -> bool {
+    !router.members.contains(&true)
+        || KEYS.iter().zip(router.placed).all(|(key, node)| {
+            holds!(
+                node.is_some(),
+                "{} finds no node for the key {key:?}, whose hash is {}, among {:?}",
+                router.id,
+                hash(key),
+                router.member_names()
+            )
+        })
+}
+
+/// Whether two routers map each key to the same node, if they have the same members.
+fn agree(one: &Node<'_, Router>, other: &Node<'_, Router>) -> bool {
+    one.members != other.members
+        || KEYS.iter().enumerate().all(|(index, key)| {
+            let (ours, theirs) = (one.placed[index], other.placed[index]);
+            holds!(
+                ours == theirs,
+                "with the same members, {} maps {key:?} to {ours:?}, but {} to {theirs:?}",
+                one.id,
+                other.id
+            )
+        })
+}
+
 /// Whether each router's members are the nodes whose last change was a join.
 fn is_informed(system: &System<'_, Router>) -> bool {
     let mut changes = (0..system.clients.len()).filter_map(|client| system.last(client));
     changes.all(|(change, _)| {
         let (Change::Join(node) | Change::Leave(node)) = *change;
-        system.nodes().all(|router| router.members[node] == (*change == Change::Join(node)))
+        system.nodes().all(|router| {
+            holds!(
+                router.members[node] == (*change == Change::Join(node)),
+                "{} has the members {:?}, although a client's last call was {}",
+                router.id,
+                router.member_names(),
+                Router::show_op(change)
+            )
+        })
     })
 }
 
@@ -130,9 +206,15 @@ pub fn scenarios() -> Vec<Scenario<Router>> {
             let change = if it.number % 2 == 0 { Change::Join } else { Change::Leave };
             (it.node(), change(usize::from(it.id) % NODES.len()))
         })
-        .each_node(TOTAL, |it| !it.members.contains(&true) || !it.placed.contains(&None))
-        .each_node(FEW, |it| !it.has_shuffled)
-        .each_pair(AGREE, |one, other| one.members != other.members || one.placed == other.placed)
+        .each_node(TOTAL, is_total)
+        .each_node(FEW, |router| {
+            holds!(
+                !router.has_shuffled,
+                "at {}, the last join or leave has moved a key between two other nodes",
+                router.id
+            )
+        })
+        .each_pair(AGREE, agree)
         .covers([COLLIDE.name])
         .deployable();
     let all_faults = ring

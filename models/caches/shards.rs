@@ -13,9 +13,12 @@
 //! Tolerates: reordering, delays, loss, duplication, partitions, pauses, crashes, torn steps, lost
 //! saves, cancels, drift.
 
+mod words;
+
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
+use seedbed::{Shown, holds, show};
 
 use crate::memory::shared_counter::{ALL_COUNT, counts_once};
 use crate::parts::{recovery, worlds};
@@ -120,6 +123,37 @@ impl Protocol for Sharded {
             self.save(ctx);
             ctx.send(to, (id, answer));
         }
+    }
+
+    fn node_role(node: NodeId, _: &Config) -> Option<&'static str> {
+        Some(if node == ROUTER { "router" } else { "server" })
+    }
+
+    fn show_msg((shard, msg): &(usize, Msg)) -> Shown {
+        words::message(*shard, msg)
+    }
+
+    fn show_timer((): &()) -> Shown {
+        show!("retransmission timer")
+    }
+
+    fn show_op(op: &Op) -> Shown {
+        match op {
+            Op::Write(shard) => show!(Write { shard }),
+            Op::Join(_) | Op::Leave(_) => Shown::debug(op),
+        }
+    }
+
+    fn show_ret(ret: &Ret) -> Shown {
+        ret.map_or_else(|| show!(Done), |(shard, index)| show!(Written { shard, index }))
+    }
+
+    fn show_disk(disk: &Option<Sharded>) -> Shown {
+        disk.as_ref().map_or_else(|| show!(empty), words::state)
+    }
+
+    fn show_state(node: &Self) -> Shown {
+        words::state(node)
     }
 }
 
@@ -236,17 +270,25 @@ const SETTLED: &str = "each shard reaches its node";
 /// Whether the router's members reflect the last change, and each shard is served where it belongs.
 fn is_settled(system: &System<'_, Sharded>) -> bool {
     let Some(Sharded { members, shards, .. }) = system.state(ROUTER) else { return false };
-    let is_current = match system.last(0) {
-        Some((Op::Join(node), Outcome::Ok(_))) => members.contains(node),
-        Some((Op::Leave(node), Outcome::Ok(_))) => !members.contains(node),
-        Some((Op::Leave(node), Outcome::Failed)) => *members == [*node],
-        _ => true,
-    };
+    let is_current = system.last(0).is_none_or(|(op, outcome)| {
+        let is_reflected = match (op, outcome) {
+            (Op::Join(node), Outcome::Ok(_)) => members.contains(node),
+            (Op::Leave(node), Outcome::Ok(_)) => !members.contains(node),
+            (Op::Leave(node), Outcome::Failed) => *members == [*node],
+            _ => true,
+        };
+        holds!(is_reflected, "the router's members are {members:?} after {op:?}")
+    });
     let places = placed(shards.len(), members);
     is_current
         && shards.iter().enumerate().all(|(id, Shard { owner, .. })| {
             let is_served = system.state(*owner).is_some_and(|it| it.shards[id].owner == *owner);
-            is_served && places.get(id) == Some(owner)
+            holds!(is_served, "the router sends shard {id} to {owner}, which does not serve it")
+                && holds!(
+                    places.get(id) == Some(owner),
+                    "shard {id} is at {owner}, but belongs at {} for the members {members:?}",
+                    places[id]
+                )
         })
 }
 
@@ -273,19 +315,26 @@ pub fn scenarios() -> Vec<Scenario<Sharded>> {
             (ROUTER, op)
         })
         .each_pair(ONE, |one, other| {
-            let mut shards = one.shards.iter().zip(&other.shards);
-            shards.all(|(ours, theirs)| ours.owner != one.id || theirs.owner != other.id)
+            let mut shards = one.shards.iter().zip(&other.shards).enumerate();
+            shards.all(|(id, (ours, theirs))| {
+                holds!(
+                    ours.owner != one.id || theirs.owner != other.id,
+                    "{} and {} both own shard {id}",
+                    one.id,
+                    other.id
+                )
+            })
         })
         .each_node(ONCE, |node| {
-            node.shards
-                .iter()
-                .flat_map(|it| it.writes.split_last())
-                .all(|(last, rest)| !rest.contains(last))
+            node.shards.iter().flat_map(|it| it.writes.split_last()).all(|(last, rest)| {
+                holds!(!rest.contains(last), "{} has applied {last} after {rest:?}", node.id)
+            })
         })
         .monitor(ALL_COUNT, Vec::new(), |counts, event| {
             let Event::Ended(_, Outcome::Ok(Some((shard, place)))) = event else { return Ok(()) };
             counts.resize_with(counts.len().max(shard + 1), Default::default);
             counts_once(&mut counts[*shard], *place as u32 + 1)
+                .map_err(|_| format!("two writes return index {place} of shard {shard}"))
         })
         .covers([MOVES.name, OLD_COPY.name])
         .deployable();
