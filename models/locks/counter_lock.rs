@@ -17,12 +17,15 @@
 //! cancels, skew, drift, jumps. Only clients may crash or pause. Mutual exclusion also needs exact
 //! timers, bounded delays and no pauses; the fencing tokens need none of them.
 
+mod words;
+
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
-use seedbed::scenario::CALLS_RETURN;
+use seedbed::scenario::{CALLS_RETURN, Node};
+use seedbed::{Shown, holds, show};
 
 use crate::parts::worlds;
 
@@ -141,6 +144,34 @@ impl Protocol for CounterLock {
             _ => {}
         }
     }
+
+    fn node_role(node: NodeId, _: &u32) -> Option<&'static str> {
+        Some(if node == STORE { "store" } else { "client" })
+    }
+
+    fn show_msg((call, msg): &(CallId, Msg)) -> Shown {
+        words::message(msg).field("call", call)
+    }
+
+    fn show_timer(timer: &Timer) -> Shown {
+        match timer {
+            Timer::Again => show!("retransmission timer"),
+            Timer::Work(token) => show!("work timer" { token }),
+            Timer::Lease => show!("lease timer"),
+        }
+    }
+
+    fn show_op((): &()) -> Shown {
+        show!(WriteUnderLock)
+    }
+
+    fn show_ret(is_written: &bool) -> Shown {
+        show!(Result { is_written })
+    }
+
+    fn show_state(node: &Self) -> Shown {
+        words::state(node)
+    }
 }
 
 impl CounterLock {
@@ -224,8 +255,11 @@ pub fn scenarios() -> Vec<Scenario<CounterLock>> {
         .about("The store tests and increments atomically, and grants the lock as a lease.")
         .small(|world| world.losses(1).crashes(1).horizon(2).skew(1))
         .large(|world| world.losses(3).crashes(2).horizon(500).skew(20))
-        .each_pair(ONE, |one, other| !(one.is_inside() && other.is_inside()))
-        .each_node(COUNTS, |store| store.counter <= 1)
+        .each_pair(ONE, |one, other| {
+            let both = one.is_inside() && other.is_inside();
+            holds!(!both, "{} and {} are both in the critical section", one.id, other.id)
+        })
+        .each_node(COUNTS, is_binary)
         .calls_return()
         .covers([WAITS.name, ENDS.name])
         .unaffected(["skew"], "the corrected lock reads no clock");
@@ -267,10 +301,20 @@ pub fn scenarios() -> Vec<Scenario<CounterLock>> {
     ]
 }
 
+fn is_binary(store: &Node<'_, CounterLock>) -> bool {
+    holds!(store.counter <= 1, "the counter is {}", store.counter)
+}
+
 fn no_faults(base: &Scenario<CounterLock>) -> Scenario<CounterLock> {
     scripted(base.variant("no-faults"), |_| vec![((), Outcome::Ok(true))])
         .about("Without faults, the store accepts every write, which releases the lock.")
-        .each_node(RELEASES, |store| store.counter == 0 || !store.written.contains(&store.token))
+        .each_node(RELEASES, |store| {
+            let CounterLock { counter, token, written, .. } = store.state();
+            holds!(
+                *counter == 0 || !written.contains(token),
+                "the counter is {counter} after the write with the newest token, {token}"
+            )
+        })
 }
 
 /// Every fault, under which only the fencing tokens protect the store.
@@ -281,14 +325,17 @@ fn all_faults(base: &Scenario<CounterLock>) -> Scenario<CounterLock> {
         .large(|world| network_faults(world).scale(10).drift(3).pauses(2).pause(20))
         .large(|world| wall_clock_faults(world).crashes(2).torn(1).cancels(2).patience(2))
         .monitor(NEWEST, 0, only_newest_used)
-        .each_node(COUNTS, |store| store.counter <= 1)
+        .each_node(COUNTS, is_binary)
         .monitor(TRUTHFUL, BTreeSet::new(), |accepted, event| {
             match event {
                 Event::Marked(_, mark) => accepted.extend(mark.of(ACCEPTS)),
                 Event::Ended(call, Outcome::Ok(is_written)) => {
                     let was_accepted = accepted.remove(call);
                     if was_accepted != *is_written {
-                        return Err(format!("{call} returns {is_written}, not {was_accepted}"));
+                        let fact = if was_accepted { "accepted" } else { "not accepted" };
+                        return Err(format!(
+                            "{call} returns {is_written}, but its write was {fact}"
+                        ));
                     }
                 }
                 _ => {}

@@ -15,10 +15,13 @@
 //! Tolerates: reordering, delays, pauses, crashes, torn steps, cancels. Only clients may crash or
 //! pause.
 
+mod words;
+
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::scenario::Node;
+use seedbed::{Shown, holds, show};
 
 use super::{EXPECTED, FREE, alone, without_timers};
 
@@ -134,6 +137,31 @@ impl Protocol for FileLock {
             Recv(..) | Cancel(_) => {}
         }
     }
+
+    fn node_role(node: NodeId, _: &()) -> Option<&'static str> {
+        Some(if node == SERVER { "file server" } else { "client" })
+    }
+
+    fn show_msg((call, msg): &(CallId, Msg)) -> Shown {
+        words::message(msg).field("call", call)
+    }
+
+    fn show_timer((): &()) -> Shown {
+        show!("lease timer")
+    }
+
+    fn show_ret(ret: &Ret) -> Shown {
+        match ret {
+            Ret::Expired => show!(LeaseExpired),
+            Ret::Whole(blocks) => show!(CompleteFile { blocks }),
+            Ret::Torn => show!(TornFile),
+            Ret::Written => show!(Written),
+        }
+    }
+
+    fn show_state(node: &Self) -> Shown {
+        words::state(node)
+    }
 }
 
 impl FileLock {
@@ -244,7 +272,8 @@ fn base() -> Scenario<FileLock> {
         .workload(|it| (it.node(), if it.id == 0 { Op::Read } else { Op::Write(it.unique()) }))
         .monitor(WHOLE, (), |(), event| match event {
             Event::Ended(call, Outcome::Ok(Ret::Whole(file))) if *file != blocks(file[0]) => {
-                Err(format!("{call} takes {file:?} for a whole file"))
+                let whole = blocks(file[0]);
+                Err(format!("{call} takes {file:?} for a whole file, instead of {whole:?}"))
             }
             _ => Ok(()),
         })
@@ -255,7 +284,11 @@ fn base() -> Scenario<FileLock> {
 /// would not show a server that gives two writers the same token.
 fn has_one_writer(server: &Node<'_, FileLock>) -> bool {
     let Some(&(data, token)) = server.file.first() else { return true };
-    blocks(data).map(|block| (block, token)).starts_with(&server.file)
+    holds!(
+        blocks(data).map(|block| (block, token)).starts_with(&server.file),
+        "the file is {:?}",
+        words::file(server)
+    )
 }
 
 fn lone_client() -> Scenario<FileLock> {
@@ -303,5 +336,9 @@ fn all_faults() -> Scenario<FileLock> {
             (client.node(), op)
         })
         .each_node(ONE, has_one_writer)
-        .in_the_end(FREE, |system| system.nodes().all(|node| !node.is_locked))
+        .in_the_end(FREE, |system| {
+            system.nodes().all(|node| {
+                holds!(!node.is_locked, "the file is still locked with token {}", node.token)
+            })
+        })
 }

@@ -22,6 +22,7 @@ use seedbed::client::{self, AnyValue, Connection, Node, Recipe, Unanswered};
 use seedbed::judge::object::{Kv, kv};
 use seedbed::prelude::*;
 use seedbed::scenario::{AnyScenario, any};
+use seedbed::{Shown, holds, show};
 
 use crate::consensus::raft::{self, Raft, Reads, Timing};
 use crate::parts::worlds;
@@ -90,6 +91,17 @@ impl<S: MapService> Recipe for KvLock<S> {
 
     fn is_unknown(ret: &Self::Ret) -> bool {
         ret.is_err()
+    }
+
+    fn show_ret(ret: &Self::Ret) -> Shown {
+        match ret {
+            Ok(holds_lock) => show!(Result { holds_lock }),
+            Err(error) => Shown::debug(error),
+        }
+    }
+
+    fn show_state(lock: &Self) -> Shown {
+        show!(Lock { own_value: lock.name, holds_lock: lock.holds })
     }
 }
 
@@ -198,9 +210,12 @@ fn locks<S: MapService>(service: S::Config) -> Scenario<Node<S>> {
         })
         .always(EXCLUSION, |system| {
             // A client that is releasing the lock no longer relies on it.
-            let inside = client::clients::<KvLock<S>>(system)
+            let mut inside = client::clients::<KvLock<S>>(system)
                 .filter(|(_, lock, open)| lock.holds && open.is_none());
-            inside.count() <= 1
+            let (Some((one, ..)), Some((other, ..))) = (inside.next(), inside.next()) else {
+                return true;
+            };
+            holds!(false, "{one} and {other} both hold the lock")
         })
         .covers([FINDS_TAKEN.name])
 }

@@ -18,6 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::scenario::Links;
+use seedbed::{Shown, show};
 
 use super::peers::{self, CHEAP, CONTENDS, ENTERS, IN_ORDER, ONE, Op, Stamp};
 
@@ -80,6 +81,28 @@ impl Protocol for LamportMutex {
             ctx.mark(ENTERS, *first);
             ctx.reply(call, Op::Acquire);
         }
+    }
+
+    fn node_role(_: NodeId, _: &()) -> Option<&'static str> {
+        Some("node")
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        match msg {
+            Msg::Request(timestamp) => show!(Request { timestamp }),
+            Msg::Ack | Msg::Release => Shown::debug(msg),
+        }
+    }
+
+    fn show_ret(ret: &Op) -> Shown {
+        peers::show_result(ret)
+    }
+
+    fn show_state(node: &Self) -> Shown {
+        let queue = Vec::from_iter(node.queue.iter().map(peers::show_request));
+        show!(Node { clock: node.clock, queue })
+            .optional("waiting", node.waiting.as_ref().map(|(call, _)| call))
+            .optional("acks", node.waiting.as_ref().map(|(_, acks)| acks))
     }
 }
 

@@ -33,6 +33,7 @@
 //! saves, cancels, skew, drift, jumps. L2 and L3 need the assumptions above.
 
 mod variants;
+mod words;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -228,15 +229,7 @@ impl Protocol for LeaseLock {
     }
 
     fn show_msg(msg: &Msg) -> Shown {
-        match msg {
-            Msg::Ask(call) => show!(Acquire { call }),
-            Msg::Grant(call, token) => show!(Grant { token, call }),
-            Msg::Busy(call) => show!(Busy { call }),
-            Msg::Release(token) => show!(Release { token }),
-            Msg::Write(call, token) => show!(Write { token, call }),
-            Msg::Written(call) => show!(Written { call }),
-            Msg::Refused(call) => show!(Refused { call }),
-        }
+        words::message(msg)
     }
 
     fn show_timer(timer: &Timer) -> Shown {
@@ -266,15 +259,7 @@ impl Protocol for LeaseLock {
     }
 
     fn show_state(state: &Self) -> Shown {
-        match state {
-            LeaseLock::Server(Server { issued, held }) => {
-                show!(Server { newest_token: issued, live_lease: held })
-            }
-            LeaseLock::Store(Store { newest }) => show!(Store { newest_token: newest }),
-            LeaseLock::Client(client) => {
-                show!(Client { open_calls: client.open, held_tokens: client.believed })
-            }
-        }
+        words::state(state)
     }
 }
 

@@ -20,6 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::world::Clocks;
+use seedbed::{Shown, show};
 
 use crate::parts::recovery;
 
@@ -169,6 +170,43 @@ impl Protocol for LockRow {
                 ctx.reply(call, granted.is_some());
             }
             _ => {}
+        }
+    }
+
+    fn node_role(node: NodeId, _: &Config) -> Option<&'static str> {
+        Some(if node == DATABASE { "database" } else { "client" })
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        match msg {
+            Msg::Ask(call, called_at) => show!(UpdateIfExpired { call, called_at }),
+            Msg::Answer(call, Some(grant)) => show!(Updated { grant, call }),
+            Msg::Answer(call, None) => show!(NotUpdated { call }),
+        }
+    }
+
+    fn show_timer(timer: &Timer) -> Shown {
+        match timer {
+            Timer::Connected => show!("connection setup timer"),
+            Timer::Timeout => show!("response timeout"),
+        }
+    }
+
+    fn show_ret(holds_lock: &bool) -> Shown {
+        show!(Result { holds_lock })
+    }
+
+    fn show_disk(row: &Row) -> Shown {
+        show!(Row { lock_until: row.until, grants: row.updates })
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        match state {
+            LockRow::Database(row) => Self::show_disk(row),
+            LockRow::Client(Client { open, asked, granted }) => {
+                let acquire = open.map(|(call, called_at)| show!(Acquire { call, called_at }));
+                show!(Client { grant: granted, lease_from: asked }).optional("open_call", acquire)
+            }
         }
     }
 }

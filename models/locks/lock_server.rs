@@ -15,12 +15,15 @@
 //! skew, drift, jumps. Only clients may crash. Without leases, the lock tolerates no lost message,
 //! crash or cancel, because nobody would release it.
 
+mod words;
+
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::world::Clocks;
+use seedbed::{Shown, holds, show};
 
 pub use crate::compatibility::Expiry;
 
@@ -153,6 +156,29 @@ impl Protocol for LockServer {
             LockServer::Server(server) => server.step(input, ctx),
             LockServer::Client(client) => client.step(input, ctx),
         }
+    }
+
+    fn node_role(node: NodeId, _: &Config) -> Option<&'static str> {
+        Some(if node == SERVER { "lock server" } else { "client" })
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        words::message(msg)
+    }
+
+    fn show_timer(timer: &Timer) -> Shown {
+        match timer {
+            Timer::Expire => show!("lease timer"),
+            Timer::Lapse => show!("validity timer"),
+        }
+    }
+
+    fn show_ret(holds_lock: &bool) -> Shown {
+        show!(Result { holds_lock })
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        words::state(state)
     }
 }
 
@@ -346,7 +372,8 @@ fn script(_round: u16) -> Script<LockServer> {
 }
 
 fn is_free(system: &System<'_, LockServer>) -> bool {
-    matches!(system.state(SERVER), Some(LockServer::Server(server)) if server.held.is_none())
+    let Some(LockServer::Server(server)) = system.state(SERVER) else { return false };
+    holds!(server.held.is_none(), "the holder at {SERVER} is still {:?}", server.held)
 }
 
 /// A lone client without leases, while the clocks run.

@@ -23,6 +23,7 @@ use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::scenario::{CALLS_RETURN, Links};
+use seedbed::{Shown, show};
 
 use super::peers::{self, CHEAP, CONTENDS, GOES_ON, ONE, Op, Stamp};
 
@@ -127,6 +128,39 @@ impl Protocol for Maekawa {
                 ctx.send(voter, Msg::Yield);
             }
         }
+    }
+
+    fn node_role(_: NodeId, _: &Offsets) -> Option<&'static str> {
+        Some("node")
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        match msg {
+            Msg::Request(timestamp) => show!(REQUEST { timestamp }),
+            Msg::Vote => show!(LOCKED),
+            Msg::Failed => show!(FAILED),
+            Msg::Inquire => show!(INQUIRE),
+            Msg::Yield => show!(RELINQUISH),
+            Msg::Release => show!(RELEASE),
+        }
+    }
+
+    fn show_ret(ret: &Op) -> Shown {
+        peers::show_result(ret)
+    }
+
+    fn show_state(node: &Self) -> Shown {
+        let locked_for = node.vote.as_ref().map(peers::show_request);
+        let waiting_queue = Vec::from_iter(node.queue.iter().map(peers::show_request));
+        let shown = show!(Node { clock: node.clock, locked_for, waiting_queue });
+        let Some(Waiting { call, votes, inquiries, has_failed }) = &node.waiting else {
+            return shown;
+        };
+        shown
+            .field("waiting", call)
+            .field_if(!votes.is_empty(), "locked_members", votes)
+            .field_if(!inquiries.is_empty(), "inquiries", inquiries)
+            .field_if(*has_failed, "has_failed", has_failed)
     }
 }
 

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::protocol::{Checkable, Subject};
+use seedbed::{Shown, holds, show};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Op {
@@ -29,6 +30,23 @@ impl Subject for Stamp {
 
     fn numbered(number: u64) -> Self {
         Stamp((number >> 8) as u32, NodeId::numbered(number))
+    }
+
+    fn show_number(number: u64) -> String {
+        show_request(&Stamp::numbered(number)).to_string()
+    }
+}
+
+/// How counterexamples show the request with this timestamp.
+pub(super) fn show_request(Stamp(timestamp, node): &Stamp) -> Shown {
+    show!(Request { timestamp, node })
+}
+
+/// How counterexamples show the result of an operation.
+pub(super) fn show_result(op: &Op) -> Shown {
+    match op {
+        Op::Acquire => show!("enters the critical section"),
+        Op::Release => show!("leaves the critical section"),
     }
 }
 
@@ -75,7 +93,11 @@ pub fn exclusive<P: Lock>() -> Scenario<P> {
 pub fn scenario<P: Lock>(messages: fn(&Params) -> u32) -> Scenario<P> {
     exclusive()
         .may_block()
-        .in_the_end(GOES_ON, |system| system.clients.iter().all(|it| it.open.is_none()))
+        .in_the_end(GOES_ON, |system| {
+            (0..).map(ProcessId).zip(system.clients.iter()).all(|(process, client)| {
+                holds!(client.open.is_none(), "{process} still waits for the lock")
+            })
+        })
         .monitor(CHEAP, 0, |_, _| Ok(()))
         .adapt(move |mut scenario| {
             // The bound depends on the world. A variant may be judged by another property alone.
@@ -93,7 +115,7 @@ fn spend<P: Lock>(each: u32, left: &mut u32, event: &Event<'_, P>) -> Result<(),
     match event {
         Event::Called(_, _, Op::Acquire) => *left += each,
         Event::Sent(from, ..) => {
-            let error = || format!("{from} sends one more than {each} for each request");
+            let error = || format!("{from} exceeds the budget of {each} messages per request");
             *left = left.checked_sub(1).ok_or_else(error)?;
         }
         _ => {}
@@ -105,7 +127,9 @@ fn spend<P: Lock>(each: u32, left: &mut u32, event: &Event<'_, P>) -> Result<(),
 pub fn in_order<P: Lock>(last: &mut Option<Stamp>, event: &Event<'_, P>) -> Result<(), String> {
     let Event::Marked(_, mark) = event else { return Ok(()) };
     match mark.of(ENTERS).and_then(|stamp| Some((last.replace(stamp)?, stamp))) {
-        Some((last, stamp)) if last > stamp => Err(format!("{stamp:?} enters after {last:?}")),
+        Some((last, stamp)) if last > stamp => {
+            Err(format!("{} is granted after {}", show_request(&stamp), show_request(&last)))
+        }
         _ => Ok(()),
     }
 }

@@ -20,12 +20,15 @@
 //! cancels, skew, drift, jumps. The source's examples have five servers; this model always has
 //! three. The number of clients therefore decides `nodes`, and any other value is refused.
 
+mod words;
+
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::world::Clocks;
+use seedbed::{Shown, holds, show};
 
 use crate::parts::recovery;
 
@@ -156,6 +159,33 @@ impl Protocol for QuorumLock {
             QuorumLock::Server(server) => server.step(input, ctx),
             QuorumLock::Client(client) => client.step(input, ctx),
         }
+    }
+
+    fn node_role(node: NodeId, _: &Config) -> Option<&'static str> {
+        Some(if SERVERS.contains(&node) { "server" } else { "client" })
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        words::message(msg)
+    }
+
+    fn show_timer(timer: &Timer) -> Shown {
+        match timer {
+            Timer::Expire => show!("lease timer"),
+            Timer::Lapse => show!("validity timer"),
+        }
+    }
+
+    fn show_ret(holds_lock: &bool) -> Shown {
+        show!(Result { holds_lock })
+    }
+
+    fn show_disk(has_run_before: &bool) -> Shown {
+        show!(Disk { has_run_before })
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        words::state(state)
     }
 }
 
@@ -353,12 +383,20 @@ fn all_faults() -> Scenario<QuorumLock> {
         .large(|world| network_faults(world).crashes(4).torn(2).lost_saves(2).cancels(2))
         .large(wall_clock_faults)
         .always(REMEMBERS, |system| {
-            SERVERS.iter().all(|&node| system.state(node).is_none() || *system.durable(node))
+            SERVERS.iter().all(|&node| {
+                holds!(
+                    system.state(node).is_none() || *system.durable(node),
+                    "{node} is running, but its durable disk does not record that it has run"
+                )
+            })
         })
         .in_the_end(FREE, |system| {
-            system.nodes().all(|node| match &*node {
-                QuorumLock::Server(server) => *server == Server::Free,
-                QuorumLock::Client(client) => *client == Client::Idle,
+            system.nodes().all(|node| {
+                let is_free = matches!(
+                    *node,
+                    QuorumLock::Server(Server::Free) | QuorumLock::Client(Client::Idle)
+                );
+                holds!(is_free, "{} is still {}", node.id, words::state(&node))
             })
         })
         .unaffected(["skew", "jump"], "timers end the leases")
@@ -387,7 +425,18 @@ fn base() -> Scenario<QuorumLock> {
             };
             (client.node(), op)
         })
-        .each_pair(ONE_BELIEVER, |one, other| !(believes(one) && believes(other)))
+        .each_pair(ONE_BELIEVER, |one, other| {
+            let both = believes(one) && believes(other);
+            holds!(
+                !both,
+                "{} and {} both believe that they hold the lock; a lease lasts {}, and the margin \
+                 for drift is {}",
+                one.id,
+                other.id,
+                one.config.lease,
+                one.config.margin
+            )
+        })
         .deployable()
 }
 

@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::scenario::Topology;
+use seedbed::{Shown, show};
 
 use super::peers::{self, CHEAP, CONTENDS, GOES_ON, ONE, Op};
 
@@ -84,6 +85,27 @@ impl Protocol for Raymond {
             self.has_asked = true;
             ctx.send(self.holder, Msg::Request);
         }
+    }
+
+    fn node_role(_: NodeId, _: &()) -> Option<&'static str> {
+        Some("node")
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        match msg {
+            Msg::Request => show!(REQUEST),
+            Msg::Token => show!(PRIVILEGE),
+        }
+    }
+
+    fn show_ret(ret: &Op) -> Shown {
+        peers::show_result(ret)
+    }
+
+    fn show_state(node: &Self) -> Shown {
+        let Raymond { holder, queue: request_q, has_asked: asked, waiting, is_inside: using } =
+            node;
+        show!(Node { holder, using, request_q, asked, waiting })
     }
 }
 

@@ -18,6 +18,7 @@ use std::mem::take;
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
+use seedbed::{Shown, show};
 
 use super::peers::{self, CHEAP, CONTENDS, ENTERS, GOES_ON, IN_ORDER, ONE, Op, Stamp};
 
@@ -92,6 +93,28 @@ impl Protocol for RicartAgrawala {
             }
             _ => {}
         }
+    }
+
+    fn node_role(_: NodeId, _: &()) -> Option<&'static str> {
+        Some("node")
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        match msg {
+            Msg::Request(sequence_number) => show!(REQUEST { sequence_number }),
+            Msg::Agree => show!(REPLY),
+        }
+    }
+
+    fn show_ret(ret: &Op) -> Shown {
+        peers::show_result(ret)
+    }
+
+    fn show_state(node: &Self) -> Shown {
+        show!(Node { highest_sequence_number: node.clock, reply_deferred: node.deferred })
+            .optional("our_sequence_number", node.own.map(|Stamp(number, _)| number))
+            .optional("waiting", node.waiting.as_ref().map(|(call, _)| call))
+            .optional("replies", node.waiting.as_ref().map(|(_, replies)| replies))
     }
 }
 

@@ -17,12 +17,14 @@
 //! delays are bounded.
 
 mod variants;
+mod words;
 
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
+use seedbed::{Shown, show};
 
 pub use variants::scenarios;
 
@@ -163,6 +165,30 @@ impl Protocol for SessionLock {
             SessionLock::Server(server) => server.step(input, ctx),
             SessionLock::Client(client) => client.step(input, ctx),
         }
+    }
+
+    fn node_role(node: NodeId, _: &Config) -> Option<&'static str> {
+        Some(if node == SERVER { "lock server" } else { "client" })
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        words::message(msg)
+    }
+
+    fn show_timer(timer: &Timer) -> Shown {
+        match timer {
+            Timer::Expire(session) => show!("session TTL timer" { session }),
+            Timer::Renew => show!("keep-alive timer"),
+            Timer::Deadline => show!("session deadline"),
+        }
+    }
+
+    fn show_ret(holds_lock: &bool) -> Shown {
+        show!(Result { holds_lock })
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        words::state(state)
     }
 }
 

@@ -19,6 +19,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
+use seedbed::{Shown, show};
 
 use super::{EXPECTED, scripted};
 
@@ -140,6 +141,35 @@ impl Protocol for SharedSession {
             Recv(_, Msg::Released(call, had_it)) => ctx.reply(call, had_it),
             _ => {}
         }
+    }
+
+    fn node_role(node: NodeId, _: &Config) -> Option<&'static str> {
+        Some(if node == SERVER { "lock server" } else { "client" })
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        match msg {
+            Msg::Open(call) => show!(CreateSession { call }),
+            Msg::Opened(call, session) => show!(SessionCreated { session, call }),
+            Msg::Acquire(call, session) => show!(Acquire { session, call }),
+            Msg::Granted(call) => show!(Granted { call }),
+            Msg::Release(call, session) => show!(Release { session, call }),
+            Msg::Released(call, true) => show!(Released { call }),
+            Msg::Released(call, false) => show!(NotHolder { call }),
+        }
+    }
+
+    fn show_ret(took_effect: &bool) -> Shown {
+        show!(Result { took_effect })
+    }
+
+    fn show_state(node: &Self) -> Shown {
+        let mut queue = Vec::new();
+        for (session, call, _) in &node.queue {
+            queue.push(show!(Acquire { session, call }));
+        }
+        show!(Node { sessions_created: node.sessions, queue, session: node.session })
+            .field("awaiting_session", &node.waiting)
     }
 }
 

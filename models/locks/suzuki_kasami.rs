@@ -11,9 +11,12 @@
 //!
 //! Tolerates: reordering, delays, pauses.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
+use seedbed::{Shown, show};
 
 use super::peers::{self, CHEAP, CONTENDS, GOES_ON, ONE, Op};
 
@@ -98,6 +101,34 @@ impl Protocol for SuzukiKasami {
             ctx.send(token.queue.remove(0), Msg::Token(token));
         }
     }
+
+    fn node_role(_: NodeId, _: &()) -> Option<&'static str> {
+        Some("node")
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        match msg {
+            Msg::Request(sequence_number) => show!(REQUEST { sequence_number }),
+            Msg::Token(token) => show!(PRIVILEGE { Q: token.queue, LN: by_node(&token.served) }),
+        }
+    }
+
+    fn show_ret(ret: &Op) -> Shown {
+        peers::show_result(ret)
+    }
+
+    fn show_state(node: &Self) -> Shown {
+        let SuzukiKasami { heard, token, waiting, is_inside } = node;
+        let have_privilege = token.is_some();
+        show!(Node { RN: by_node(heard), waiting, in_critical_section: is_inside, have_privilege })
+            .optional("Q", token.as_ref().map(|token| &token.queue))
+            .optional("LN", token.as_ref().map(|token| by_node(&token.served)))
+    }
+}
+
+/// An array of sequence numbers, as counterexamples show it.
+fn by_node(numbers: &[u32]) -> BTreeMap<NodeId, u32> {
+    NodeId::all(numbers.len() as u8).zip(numbers.iter().copied()).collect()
 }
 
 pub fn scenarios() -> Vec<Scenario<SuzukiKasami>> {

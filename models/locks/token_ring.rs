@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::scenario::{CALLS_RETURN, Clocks, InFlight, Links, Topology};
+use seedbed::{Shown, show};
 
 use super::peers::{self, CONTENDS, ONE, Op};
 
@@ -72,6 +73,30 @@ impl Protocol for TokenRing {
             Fired(()) => pass(Msg::Probe(self.lap), ctx),
             Recv(..) | Cancel(_) => {}
         }
+    }
+
+    fn node_role(node: NodeId, _: &u32) -> Option<&'static str> {
+        Some(if node.0 == 0 { "controller" } else { "station" })
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        match msg {
+            Msg::Token => show!(Token),
+            Msg::Probe(lap) => show!(Probe { lap_bit: u8::from(*lap) }),
+        }
+    }
+
+    fn show_timer((): &()) -> Shown {
+        show!("token timeout")
+    }
+
+    fn show_ret(ret: &Op) -> Shown {
+        peers::show_result(ret)
+    }
+
+    fn show_state(node: &Self) -> Shown {
+        let TokenRing { waiting, is_inside, lap } = node;
+        show!(Station { waiting, in_critical_section: is_inside, lap_bit: u8::from(*lap) })
     }
 }
 

@@ -215,11 +215,14 @@ fn believed(fenced: &Scenario<LeaseLock>) -> Scenario<LeaseLock> {
         .each_pair(L3, |one, other| {
             holds!(
                 one.beliefs() + other.beliefs() <= 1,
-                "{} believes that it holds the leases {:?}, and {} the leases {:?}",
+                "{} believes that it holds the leases {:?}, and {} the leases {:?}; a lease lasts \
+                 {} at the server, and {} at a client",
                 one.id,
                 one.believed_tokens(),
                 other.id,
-                other.believed_tokens()
+                other.believed_tokens(),
+                one.config.lease,
+                one.config.belief
             )
         })
         .covers([EXPIRES, WAITS, TOO_LATE, LAPSES])

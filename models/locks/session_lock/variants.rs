@@ -4,6 +4,9 @@
 //! that only a wanted lock is renewed. The progress scenarios check that no session expires without
 //! faults, and that after faults the server and the clients come to agree on the sessions.
 
+use std::collections::BTreeSet;
+
+use seedbed::holds;
 use seedbed::prelude::*;
 use seedbed::world::{Clocks, InFlight, PartitionKind};
 
@@ -184,23 +187,37 @@ fn base() -> Scenario<SessionLock> {
             config.patience = config.renewal + 2 * delay + 1;
             config.session = config.patience + delay + 1;
         })
-        .each_pair(ONE_HOLDER, |one, other| !(holds(one) && holds(other)))
+        .each_pair(ONE_HOLDER, |one, other| {
+            let both = is_holder(one) && is_holder(other);
+            holds!(!both, "{} and {} both believe that they hold the lock", one.id, other.id)
+        })
         .each_node(LIVE, |node| match &**node {
             SessionLock::Server(Server { queue, live }) => {
-                queue.first().is_none_or(|(session, _)| live.contains(session))
+                queue.first().is_none_or(|(session, _)| {
+                    holds!(
+                        live.contains(session),
+                        "session {session} has the lock, but the live sessions are {live:?}"
+                    )
+                })
             }
             SessionLock::Client(_) => true,
         })
         .each_node(WANTED, |node| match &**node {
             SessionLock::Server(_) => true,
             SessionLock::Client(Client { session, renews, .. }) => {
-                renews.is_none_or(|(renewed, _)| *session == Some(renewed))
+                renews.is_none_or(|(renewed, _)| {
+                    holds!(
+                        *session == Some(renewed),
+                        "{} renews session {renewed}, but its own session is {session:?}",
+                        node.id
+                    )
+                })
             }
         })
         .deployable()
 }
 
-fn holds(node: &SessionLock) -> bool {
+fn is_holder(node: &SessionLock) -> bool {
     matches!(node, SessionLock::Client(Client { entered, .. }) if *entered > 0)
 }
 
@@ -211,7 +228,12 @@ fn agree(system: &System<'_, SessionLock>) -> bool {
         SessionLock::Client(client) => client.session,
         SessionLock::Server(_) => None,
     });
-    server.live == at_clients.collect()
+    let at_clients = BTreeSet::from_iter(at_clients);
+    holds!(
+        server.live == at_clients,
+        "the live sessions at {SERVER} are {:?}, but the clients rely on {at_clients:?}",
+        server.live
+    )
 }
 
 /// The monitor of `ONCE`. Its state is the last session that was handed the lock. A hand-over
