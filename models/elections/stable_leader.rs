@@ -21,17 +21,20 @@
 //! take no time. They are not randomized either, so if the first leader loses its majority, two
 //! candidates may keep voting for each other, and no successor is guaranteed.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::world::{Clocks, InFlight, PartitionKind};
+use seedbed::{Shown, holds, show};
 
 use crate::parts::is_majority;
 
 /// The number of heartbeats after which a leader counts as stable.
 const TERM: u8 = 6;
+
+const IS_ELECTED: Marker<NodeId> = Marker::new("is elected");
 
 #[derive(Debug, PartialEq)]
 pub enum Bug {
@@ -80,7 +83,7 @@ pub struct HasLeader;
 pub struct StableLeader {
     leader: Option<NodeId>,
     /// The nodes that vote for this node or follow it.
-    with_me: BTreeSet<NodeId>,
+    supporters: BTreeSet<NodeId>,
     /// For how many heartbeats it has led, up to the required term.
     heartbeats: u8,
 }
@@ -96,20 +99,20 @@ impl Protocol for StableLeader {
         } else {
             ctx.arm(Timer::Silence, silence(ctx.me));
         }
-        StableLeader { leader: Some(leader), with_me: ctx.nodes().collect(), heartbeats: 0 }
+        StableLeader { leader: Some(leader), supporters: ctx.nodes().collect(), heartbeats: 0 }
     }
 
     fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
         let (me, majority) = (ctx.me, ctx.nodes().len() / 2 + 1);
         match input {
             Fired(Timer::Heartbeat)
-                if self.with_me.len() < majority && !ctx.has(LeaderBug::NoCheckQuorum) =>
+                if self.supporters.len() < majority && !ctx.has(LeaderBug::NoCheckQuorum) =>
             {
                 self.follow(None, ctx)
             }
             Fired(Timer::Heartbeat) => {
                 self.heartbeats = TERM.min(self.heartbeats + 1);
-                self.with_me = [me].into();
+                self.supporters = [me].into();
                 ctx.broadcast(ctx.others(), Msg::Heartbeat);
                 ctx.arm(Timer::Heartbeat, 1);
             }
@@ -117,10 +120,10 @@ impl Protocol for StableLeader {
                 self.follow(Some(from), ctx);
                 ctx.send(from, Msg::Alive);
             }
-            Recv(from, Msg::Alive) if self.leader == Some(me) => drop(self.with_me.insert(from)),
+            Recv(from, Msg::Alive) if self.leader == Some(me) => drop(self.supporters.insert(from)),
             Fired(Timer::Silence) => {
                 self.follow(None, ctx);
-                self.with_me = [me].into();
+                self.supporters = [me].into();
                 ctx.broadcast(ctx.others(), Msg::RequestVote);
             }
             Recv(from, Msg::RequestVote) if self.leader.is_none() || ctx.has(Bug::NoPreVote) => {
@@ -128,9 +131,9 @@ impl Protocol for StableLeader {
                 ctx.send(from, Msg::Vote);
             }
             Recv(from, Msg::Vote) if self.leader.is_none() => {
-                self.with_me.insert(from);
-                if self.with_me.len() >= majority {
-                    ctx.mark("is elected", me.0.into());
+                self.supporters.insert(from);
+                if self.supporters.len() >= majority {
+                    ctx.mark(IS_ELECTED, me);
                     self.leader = Some(me);
                     ctx.disarm(Timer::Silence);
                     ctx.arm(Timer::Heartbeat, 0);
@@ -140,6 +143,26 @@ impl Protocol for StableLeader {
             Fired(Timer::Return(call)) => ctx.reply(call, self.leader.is_some()),
             Cancel(call) => ctx.disarm(Timer::Return(call)),
             _ => {}
+        }
+    }
+
+    fn node_role(_: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some("server")
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        match msg {
+            Msg::Alive => show!(HeartbeatAck),
+            Msg::Vote => show!(VoteGranted),
+            Msg::Heartbeat | Msg::RequestVote => Shown::debug(msg),
+        }
+    }
+
+    fn show_timer(timer: &Timer) -> Shown {
+        match timer {
+            Timer::Heartbeat => show!("heartbeat timer"),
+            Timer::Silence => show!("election timeout"),
+            Timer::Return(call) => show!("reply timer" { call }),
         }
     }
 }
@@ -152,7 +175,7 @@ fn silence(node: NodeId) -> u32 {
 impl StableLeader {
     fn follow(&mut self, leader: Option<NodeId>, ctx: &mut Context<Self>) {
         (self.leader, self.heartbeats) = (leader, 0);
-        self.with_me.clear();
+        self.supporters.clear();
         ctx.disarm(Timer::Heartbeat);
         ctx.arm(Timer::Silence, silence(ctx.me));
     }
@@ -170,8 +193,22 @@ fn keeps_leader(system: &System<'_, StableLeader>) -> bool {
         let cut = system.partition;
         cut.is_none_or(|cut| !cut.blocks(nodes, first, *other) && !cut.blocks(nodes, *other, first))
     };
-    let has_majority = is_majority(NodeId::all(nodes).filter(is_connected).count(), nodes.into());
-    !has_majority || system.state(first).is_some_and(|node| node.leader == Some(first))
+    let reached = NodeId::all(nodes).filter(is_connected).count();
+    let leader = system.state(first).and_then(|node| node.leader);
+    holds!(
+        !is_majority(reached, nodes.into()) || leader == Some(first),
+        "{first} reaches {reached} of {nodes} servers, including itself, but its leader is \
+         {leader:?}"
+    )
+}
+
+/// Whether some node has led for long enough.
+fn has_stable_leader(system: &System<'_, StableLeader>) -> bool {
+    holds!(
+        system.nodes().any(|node| node.heartbeats == TERM),
+        "no server stays leader for {TERM} heartbeats in a row; the servers follow {:?}",
+        BTreeMap::from_iter(system.nodes().map(|node| (node.id, node.leader)))
+    )
 }
 
 /// The node that has been elected in place of node 0, if there is one.
@@ -203,15 +240,18 @@ pub fn scenarios() -> Vec<Scenario<StableLeader>> {
         .large(|world| world.nodes(5).calls(4).cancels(2))
         .always(KEEPS, keeps_leader)
         .each_pair(ONE_LEADER, |one, other| {
-            one.leader != Some(one.id) || other.leader != Some(other.id)
+            let both_lead = one.leader == Some(one.id) && other.leader == Some(other.id);
+            holds!(!both_lead, "{} and {} are both leaders", one.id, other.id)
         })
         .leads_to(
             STAYS,
             |system| successor(system).is_some(),
-            |system| successor(system).is_some_and(|node| node.heartbeats == TERM),
+            |system| {
+                let heartbeats = successor(system).map_or(0, |node| node.heartbeats);
+                holds!(heartbeats == TERM, "a successor has sent {heartbeats} of {TERM} heartbeats")
+            },
         );
-    let pre_vote =
-        base.eventually(STAYS, |system| system.nodes().any(|node| node.heartbeats == TERM));
+    let pre_vote = base.eventually(STAYS, has_stable_leader);
     vec![
         pre_vote.clone(),
         pre_vote
