@@ -25,6 +25,7 @@ use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::world::{Clocks, InFlight, PartitionKind};
+use seedbed::{Shown, holds, show};
 
 use crate::parts::{recovery, worlds};
 
@@ -145,6 +146,47 @@ impl Protocol for Bully {
             Cancel(call) => ctx.disarm(Timer::Return(call)),
         }
     }
+
+    fn node_role(_: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some("node")
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        match msg {
+            Msg::Election => show!(Election),
+            Msg::Alive => show!(Answer),
+            Msg::Coordinator(term) => show!(Coordinator { term }),
+        }
+    }
+
+    fn show_timer(timer: &Timer) -> Shown {
+        match timer {
+            Timer::Alone => show!("answer timeout"),
+            Timer::Heartbeat => show!("heartbeat timer"),
+            Timer::Silence => show!("coordinator timeout"),
+            Timer::Return(call) => show!("reply timer" { call }),
+        }
+    }
+
+    fn show_ret(coordinator: &Option<Term>) -> Shown {
+        show_coordinator(*coordinator)
+    }
+
+    fn show_disk(last_own_term: &u32) -> Shown {
+        show!(Disk { last_own_term })
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        show!(Node {
+            coordinator: show_coordinator(state.coordinator),
+            last_own_term: state.terms,
+            holds_election: state.holds_election,
+        })
+    }
+}
+
+fn show_coordinator(coordinator: Option<Term>) -> Shown {
+    coordinator.map_or(show!(None), |(node, term)| show!("{node} in term {term}"))
 }
 
 impl Bully {
@@ -191,8 +233,14 @@ fn follow_highest(system: &System<'_, Bully>) -> bool {
     let reaches = |from, to| system.partition.is_none_or(|cut| !cut.blocks(nodes, from, to));
     system.nodes().all(|node| {
         let side = system.nodes().filter(|other| reaches(other.id, node.id));
-        let highest = side.max_by_key(|other| other.id);
-        node.coordinator == highest.map(|highest| (highest.id, highest.terms))
+        let highest = side.max_by_key(|other| other.id).map(|it| (it.id, it.terms));
+        holds!(
+            node.coordinator == highest,
+            "{}'s coordinator is {}, but the highest node that reaches it is {}",
+            node.id,
+            show_coordinator(node.coordinator),
+            show_coordinator(highest)
+        )
     })
 }
 
@@ -260,6 +308,15 @@ fn all_faults(base: &Scenario<Bully>) -> Scenario<Bully> {
             let world = &system.instance.params;
             let is_highest = |node: NodeId| u32::from(node.0) + 1 == world.nodes;
             let has_had_fault = system.left != world.faults;
-            has_had_fault || system.nodes().all(|node| node.terms <= is_highest(node.id).into())
+            has_had_fault
+                || system.nodes().all(|node| {
+                    holds!(
+                        node.terms <= is_highest(node.id).into(),
+                        "{} of {} has been elected without any fault; the answer timeout is {}",
+                        node.id,
+                        world.nodes,
+                        system.config.answer
+                    )
+                })
         })
 }

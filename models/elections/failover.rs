@@ -23,6 +23,7 @@ use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::world::{Clocks, InFlight, PartitionKind};
+use seedbed::{Shown, holds, show};
 
 use crate::parts::is_majority;
 
@@ -186,6 +187,31 @@ impl Protocol for Failover {
             _ => {}
         }
     }
+
+    fn node_role(node: NodeId, _: &Config) -> Option<&'static str> {
+        Some(match node {
+            LEADER => "primary",
+            STANDBY => "standby",
+            _ => "witness",
+        })
+    }
+
+    fn show_timer(timer: &Timer) -> Shown {
+        match timer {
+            Timer::Heartbeat => show!("heartbeat timer"),
+            Timer::Silent(peer) => show!("silence timeout" { peer }),
+            Timer::Return(call) => show!("reply timer" { call }),
+        }
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        show!(Server {
+            is_leader: state.leads,
+            hears_from: state.hears,
+            votes: state.votes,
+            has_voted: state.voted,
+        })
+    }
 }
 
 /// Whether a node forms a quorum together with these other nodes.
@@ -227,7 +253,15 @@ const SUCCEEDS: &str = "a node leads in the end";
 /// pauses, and three nodes with data traffic.
 pub fn scenarios() -> Vec<Scenario<Failover>> {
     let any_partition = any_partition();
-    let majority = any_partition.clone().each_pair(ONE_LEADER, |a, b| !(a.leads && b.leads));
+    let majority = any_partition.clone().each_pair(ONE_LEADER, |one, other| {
+        holds!(
+            !(one.leads && other.leads),
+            "{} and {} both lead; the first hears from {:?}",
+            one.id,
+            other.id,
+            one.hears
+        )
+    });
     let four = majority.variant("four").nodes(4).large(|world| world.nodes(4));
     let five = majority.variant("five").nodes(5).large(|world| world.nodes(5));
     let fenced = fenced(&any_partition);
@@ -304,7 +338,10 @@ fn all_faults(majority: &Scenario<Failover>) -> Scenario<Failover> {
         .large(|world| world.nodes(5).calls(8).partitions(4).losses(10).cancels(2))
         .unaffected(["ring"], "the leader keeps its two neighbours, and with them a majority")
         .always(STAYS, keeps_leader)
-        .in_the_end(SUCCEEDS, |system| system.nodes().any(|node| node.leads))
+        .in_the_end(SUCCEEDS, |system| {
+            let leads = system.nodes().any(|node| node.leads);
+            holds!(leads, "{LEADER} has stepped down, and {STANDBY} has not taken over")
+        })
 }
 
 /// Whether the first leader still leads, if the only fault so far is a partition that leaves it a
@@ -315,11 +352,15 @@ fn keeps_leader(system: &System<'_, Failover>) -> bool {
         let blocks = |from, to| system.partition.is_some_and(|cut| cut.blocks(nodes, from, to));
         !blocks(LEADER, *other) && !blocks(*other, LEADER)
     };
-    let has_majority = is_majority(NodeId::all(nodes).filter(is_connected).count(), nodes.into());
+    let reached = NodeId::all(nodes).filter(is_connected).count();
     let mut left = system.left.clone();
     left.partitions += u32::from(system.partition.is_some());
     let has_had_other_fault = left != system.instance.params.faults;
-    has_had_other_fault || !has_majority || system.state(LEADER).is_some_and(|node| node.leads)
+    let leads = system.state(LEADER).is_some_and(|node| node.leads);
+    holds!(
+        has_had_other_fault || !is_majority(reached, nodes.into()) || leads,
+        "{LEADER} reaches {reached} of {nodes} nodes, including itself, but does not lead"
+    )
 }
 
 /// Any partition, with the shortest timeouts that the delays allow.
@@ -374,6 +415,8 @@ fn data(any_partition: &Scenario<Failover>) -> Scenario<Failover> {
         .large(|world| world.partitions(0))
         .configure(|config, _| config.data = 2 * config.silence)
         .workload(|_| (LEADER, HearsLeader))
-        .each_node(STAYS, |node| node.leads || node.id != LEADER)
+        .each_node(STAYS, |node| {
+            holds!(node.leads || node.id != LEADER, "{LEADER} has stepped down without any fault")
+        })
         .covers([FOLLOWS.name])
 }

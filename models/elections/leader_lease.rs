@@ -23,10 +23,13 @@
 //! may crash, because the store stands for a replicated service. Once the faults have ended, some
 //! candidate takes the lease (`all-faults`).
 
+mod words;
+
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::world::{Clocks, InFlight, PartitionKind};
+use seedbed::{Shown, holds};
 
 /// The node with the record.
 const STORE: NodeId = NodeId(0);
@@ -151,6 +154,22 @@ impl Protocol for LeaderLease {
             (LeaderLease::Store(_), _) => {}
             (LeaderLease::Candidate(candidate), input) => candidate.step(input, ctx),
         }
+    }
+
+    fn node_role(node: NodeId, _: &Config) -> Option<&'static str> {
+        Some(if node == STORE { "store" } else { "candidate" })
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        words::message(msg)
+    }
+
+    fn show_timer(timer: &Timer) -> Shown {
+        words::timer(timer)
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        words::state(state)
     }
 }
 
@@ -355,7 +374,10 @@ fn all_faults(renewed: &Scenario<LeaderLease>) -> Scenario<LeaderLease> {
         .unaffected(["skew", "jump"], "only timers measure the lease")
         .configure(|config, _| config.writes = config.writes.min(12))
         .always(STAYS, keeps_lease)
-        .in_the_end(RESUMES, |system| version(system) == system.config.writes)
+        .in_the_end(RESUMES, |system| {
+            let (version, last) = (version(system), system.config.writes);
+            holds!(version == last, "the record stays at version {version} of {last} possible ones")
+        })
 }
 
 fn version(system: &System<'_, LeaderLease>) -> Version {
@@ -371,7 +393,13 @@ fn keeps_lease(system: &System<'_, LeaderLease>) -> bool {
     let world = &system.instance.params;
     let is_calm = system.left == world.faults && world.delay == Some((0, 0));
     let is_renewed = (2..system.config.writes).contains(&version(system));
-    !is_calm || !is_renewed || system.nodes().any(|node| leads(&node))
+    holds!(
+        !is_calm || !is_renewed || system.nodes().any(|node| leads(&node)),
+        "no candidate leads at version {}; the retry period is {}, and the renew deadline {}",
+        version(system),
+        system.config.retry,
+        system.config.deadline
+    )
 }
 
 /// Two candidates, and one partition of any kind. The fourth node is a third candidate in the large
@@ -395,7 +423,16 @@ fn renewed() -> Scenario<LeaderLease> {
             config.writes = if world.clients == 0 { few } else { 1_000 };
         })
         .workload(|client| (client.node(), Leads))
-        .each_pair(ONE_LEADER, |one, other| !(leads(one) && leads(other)))
+        .each_pair(ONE_LEADER, |one, other| {
+            holds!(
+                !(leads(one) && leads(other)),
+                "{} and {} both lead; the renew deadline is {}, and the lease duration {}",
+                one.id,
+                other.id,
+                one.config.deadline,
+                one.config.lease
+            )
+        })
         .covers([LEADS.name, STEPS_DOWN.name])
         .deployable()
 }

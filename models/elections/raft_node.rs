@@ -14,11 +14,12 @@
 //!
 //! Tolerates: reordering, delays.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
+use seedbed::{Shown, holds, show};
 
 use crate::parts::{is_majority, worlds};
 
@@ -39,7 +40,7 @@ pub enum Msg {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct RaftNode {
-    vote_for: Option<NodeId>,
+    voted_for: Option<NodeId>,
     votes: BTreeSet<NodeId>,
     leads: bool,
 }
@@ -57,11 +58,11 @@ impl Protocol for RaftNode {
         match input {
             Fired(()) => {
                 ctx.arm((), PERIOD);
-                match self.vote_for {
+                match self.voted_for {
                     _ if ctx.has(Bug::AsItStands) => {}
-                    None if ctx.has(Bug::VotesForItself) => self.vote_for = Some(ctx.me),
+                    None if ctx.has(Bug::VotesForItself) => self.voted_for = Some(ctx.me),
                     None => {
-                        self.vote_for = Some(ctx.me);
+                        self.voted_for = Some(ctx.me);
                         ctx.broadcast(ctx.others(), Msg::RequestVote);
                     }
                     Some(node) if node == ctx.me => {
@@ -71,14 +72,26 @@ impl Protocol for RaftNode {
                     Some(_) => self.leads = false,
                 }
             }
-            Recv(from, Msg::RequestVote) if self.vote_for.is_none() => {
-                self.vote_for = Some(from);
+            Recv(from, Msg::RequestVote) if self.voted_for.is_none() => {
+                self.voted_for = Some(from);
                 ctx.send(from, Msg::Vote);
             }
             Recv(from, Msg::Vote) => self.votes.extend([from]),
             Call(call, ()) => ctx.reply(call, self.leads),
             Recv(..) | Cancel(_) => {}
         }
+    }
+
+    fn node_role(_: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some("server")
+    }
+
+    fn show_timer((): &()) -> Shown {
+        show!("loop timer")
+    }
+
+    fn show_op((): &()) -> Shown {
+        show!(IsLeader)
     }
 }
 
@@ -92,8 +105,23 @@ pub fn scenarios() -> Vec<Scenario<RaftNode>> {
         .small(|world| worlds::timed(world).clients(0).delay(0..=1))
         .large(|world| world.clients(2).calls(10))
         .workload(|client| (client.next_node(), ()))
-        .each_pair(ONE, |one, other| !(one.leads && other.leads))
-        .in_the_end(LEADS, |system| system.nodes().any(|node| node.leads))
+        .each_pair(ONE, |one, other| {
+            holds!(
+                !(one.leads && other.leads),
+                "{} leads with votes from the peers {:?}, and {} with votes from {:?}",
+                one.id,
+                one.votes,
+                other.id,
+                other.votes
+            )
+        })
+        .in_the_end(LEADS, |system| {
+            holds!(
+                system.nodes().any(|node| node.leads),
+                "no server leads; they have voted for {:?}",
+                BTreeMap::from_iter(system.nodes().map(|node| (node.id, node.voted_for)))
+            )
+        })
         .deployable();
     vec![
         asks.clone(),

@@ -25,6 +25,7 @@ use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::scenario::{CALLS_RETURN, Clocks, InFlight, PartitionKind, Topology};
+use seedbed::{Shown, holds, show};
 
 use crate::parts::worlds;
 
@@ -74,7 +75,7 @@ pub struct WhoLeads;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct RingElection {
     leader: Option<NodeId>,
-    asked: BTreeSet<CallId>,
+    open_calls: BTreeSet<CallId>,
 }
 
 impl Protocol for RingElection {
@@ -89,7 +90,7 @@ impl Protocol for RingElection {
         let next = NodeId((ctx.me.0 + 1) % ctx.nodes().len() as u8);
         match input {
             Call(call, WhoLeads) => {
-                self.asked.insert(call);
+                self.open_calls.insert(call);
                 match self.leader {
                     Some(leader) => self.follow(leader, ctx),
                     None => self.stand(next, ctx),
@@ -126,8 +127,24 @@ impl Protocol for RingElection {
                 }
             }
             Recv(_, Msg::Leader(_)) => {}
-            Cancel(call) => drop(self.asked.remove(&call)),
+            Cancel(call) => drop(self.open_calls.remove(&call)),
         }
+    }
+
+    fn node_role(_: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some("node")
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        match msg {
+            Msg::Candidate(candidate) => show!(Election { candidate }),
+            Msg::Number(candidate, highest) => show!(Election { candidate, highest }),
+            Msg::Leader(leader) => show!(Elected { leader }),
+        }
+    }
+
+    fn show_timer(Timer::Again: &Timer) -> Shown {
+        show!("retransmission timer")
     }
 }
 
@@ -141,7 +158,7 @@ impl RingElection {
     fn follow(&mut self, leader: NodeId, ctx: &mut Context<Self>) {
         self.leader = Some(leader);
         ctx.disarm(Timer::Again);
-        for call in std::mem::take(&mut self.asked) {
+        for call in std::mem::take(&mut self.open_calls) {
             ctx.reply(call, leader);
         }
     }
@@ -152,9 +169,11 @@ const HIGHEST: &str = "calls return the highest id";
 
 /// Whether each client's last call, if it has succeeded, returned the highest id of the ring.
 fn returns_highest(system: &System<'_, RingElection>) -> bool {
-    let world = &system.instance.params;
+    let highest = NodeId((system.instance.params.nodes - 1) as u8);
     (0..system.clients.len()).all(|client| match system.last(client) {
-        Some((_, Outcome::Ok(leader))) => u32::from(leader.0) + 1 == world.nodes,
+        Some((_, Outcome::Ok(leader))) => {
+            holds!(*leader == highest, "a call returns {leader}, but {highest} has the highest id")
+        }
         _ => true,
     })
 }
@@ -173,7 +192,13 @@ pub fn scenarios() -> Vec<Scenario<RingElection>> {
         .configure(|config, world| config.patience = 2 * world.nodes + 1)
         .workload(|client| (client.node(), WhoLeads))
         .each_pair(ONE_LEADER, |one, other| {
-            one.leader.is_none() || other.leader.is_none() || one.leader == other.leader
+            let (Some(first), Some(second)) = (one.leader, other.leader) else { return true };
+            holds!(
+                first == second,
+                "{}'s leader is {first}, but {}'s is {second}",
+                one.id,
+                other.id
+            )
         })
         .calls_return()
         .covers([LEADS.name])

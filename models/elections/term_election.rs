@@ -22,6 +22,7 @@ use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::scenario::{CALLS_RETURN, Clocks};
+use seedbed::{Shown, holds, show};
 
 use crate::parts::recovery;
 
@@ -152,6 +153,36 @@ impl Protocol for TermElection {
             Cancel(call) => drop(self.asked.remove(&call)),
             _ => {}
         }
+    }
+
+    fn node_role(_: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some("server")
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        match msg {
+            Msg::RequestVote(term) => show!(RequestVote { term }),
+            Msg::Vote(term) => show!(VoteGranted { term }),
+            Msg::Lead(term) => show!(NewLeader { term }),
+        }
+    }
+
+    fn show_timer(Timer::AskAgain: &Timer) -> Shown {
+        show!("election timeout")
+    }
+
+    fn show_disk(ballot: &Ballot) -> Shown {
+        show!(Disk { current_term: ballot.term, voted_for: ballot.vote })
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        show!(Server {
+            current_term: state.ballot.term,
+            voted_for: state.ballot.vote,
+            votes_granted: state.votes,
+            leader: state.leader,
+            open_calls: state.asked,
+        })
     }
 }
 
@@ -297,8 +328,27 @@ fn is_known(system: &System<'_, TermElection>) -> bool {
     let last = system.nodes().map(|node| node.ballot.term).max();
     let mut leaders = system.nodes().filter(|node| node.leader == Some(node.id));
     let winner = leaders.find(|node| Some(node.ballot.term) == last).map(|node| node.id);
-    let has_answered = winner.is_none() || system.nodes().all(|node| node.asked.is_empty());
-    has_had_fault || has_answered && system.nodes().all(|node| node.leader == winner)
+    has_had_fault
+        || system.nodes().all(|node| {
+            let (id, leader, calls) = (node.id, node.leader, &node.asked);
+            holds!(
+                leader == winner,
+                "the last term's leader is {winner:?}, but {id} has {leader:?}"
+            ) && holds!(winner.is_none() || calls.is_empty(), "{id} has not answered {calls:?}")
+        })
+}
+
+/// Whether every node has synced what it has saved.
+fn is_durable(system: &System<'_, TermElection>) -> bool {
+    system.nodes().all(|node| {
+        holds!(
+            system.durable(node.id) == node.disk(),
+            "{} relies on {}, but only {} is durable",
+            node.id,
+            TermElection::show_disk(node.disk()),
+            TermElection::show_disk(system.durable(node.id))
+        )
+    })
 }
 
 /// The scenario with every fault and with properties of the calls, and its variants.
@@ -319,11 +369,14 @@ fn all_faults(elections: &Scenario<TermElection>) -> Vec<Scenario<TermElection>>
                 if !elected.contains(&(node.ballot.term, *leader))
                     || node.leader != Some(*leader) =>
             {
-                Err(format!("{call} returns {leader}, which is not the leader of its node's term"))
+                let (id, term) = (node.id, node.ballot.term);
+                Err(format!(
+                    "{call} returns {leader}, which is not the leader of {id}'s term {term}"
+                ))
             }
             _ => Ok(()),
         })
-        .always(DURABLE, |system| system.nodes().all(|node| system.durable(node.id) == node.disk()))
+        .always(DURABLE, is_durable)
         .leads_to(LEARNS, |system| !is_known(system), is_known);
     vec![
         all.clone(),
