@@ -20,6 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::scenario::{Clocks, HistoryForm, InFlight, PartitionKind};
+use seedbed::{Shown, holds, show};
 
 use crate::parts::recovery;
 
@@ -95,8 +96,7 @@ impl Protocol for Counter {
             }
             Fired(Gossip) => {
                 ctx.arm(Gossip, ctx.config.interval);
-                let chosen = ctx.choose(ctx.others().count() as u32) as usize;
-                let peer = ctx.others().nth(chosen).expect("a replica has peers");
+                let peer = ctx.choose_from("peer", ctx.others());
                 ctx.send(peer, Msg::Pull(self.counts.clone()));
             }
             Recv(from, Msg::Pull(theirs)) => {
@@ -125,6 +125,25 @@ impl Protocol for Counter {
             Cancel(_) => {}
         }
     }
+
+    fn node_role(_: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some("replica")
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        match msg {
+            Msg::Pull(counts) => show!(Pull { counts }),
+            Msg::Push(missing) => show!(Push { missing }),
+        }
+    }
+
+    fn show_timer(Gossip: &Gossip) -> Shown {
+        show!("gossip timer")
+    }
+
+    fn show_disk(counts: &Counts) -> Shown {
+        show!(Disk { counts })
+    }
 }
 
 impl Counter {
@@ -148,7 +167,11 @@ fn counted_once(system: &System<'_, Counter>) -> bool {
     let acknowledged = system.history.entries().filter(|call| call.ret.is_some()).count();
     let mut values = system.nodes().map(|replica| replica.value());
     let first = values.next().unwrap_or_default();
-    (acknowledged..=made).contains(&first) && values.all(|value| value == first)
+    holds!(
+        (acknowledged..=made).contains(&first) && values.all(|value| value == first),
+        "{acknowledged} of {made} increments are acknowledged, and the counter's values are {:?}",
+        BTreeMap::from_iter(system.nodes().map(|replica| (replica.id, replica.value())))
+    )
 }
 
 /// The scenarios: three replicas, and clients that each increment at their own replica.

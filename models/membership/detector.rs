@@ -8,6 +8,7 @@
 
 use std::collections::BTreeSet;
 
+use seedbed::holds;
 use seedbed::prelude::*;
 use seedbed::protocol::Checkable;
 use seedbed::scenario::Partition;
@@ -28,13 +29,23 @@ pub fn died<P: Protocol>(system: &System<'_, P>) -> Option<NodeId> {
 }
 
 fn is_complete<P: Detector>(system: &System<'_, P>) -> bool {
-    let knows = |dead| system.nodes().all(|it| it.id == dead || it.dead().contains(&dead));
-    died(system).is_none_or(knows)
+    let Some(failed) = died(system) else { return true };
+    system.nodes().all(|node| {
+        holds!(
+            node.id == failed || node.dead().contains(&failed),
+            "{failed} is isolated forever, but {} does not consider it dead",
+            node.id
+        )
+    })
 }
 
 pub fn is_accurate<P: Detector>(system: &System<'_, P>) -> bool {
     let mut living = system.nodes().filter(|node| Some(node.id) != died(system));
-    living.all(|node| node.dead().into_iter().all(|dead| Some(dead) == died(system)))
+    living.all(|node| {
+        node.dead().into_iter().all(|dead| {
+            holds!(Some(dead) == died(system), "{} considers {dead} dead, which is alive", node.id)
+        })
+    })
 }
 
 /// The base scenario: three nodes, without clients in the small world.

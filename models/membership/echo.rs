@@ -19,6 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::scenario::{InFlight, PartitionKind, Topology};
+use seedbed::{Shown, holds, show};
 
 #[derive(Debug, PartialEq)]
 pub enum Bug {
@@ -88,6 +89,25 @@ impl Protocol for Echo {
             None => ctx.reply(call, wave.count),
         }
     }
+
+    fn node_role(node: NodeId, _: &()) -> Option<&'static str> {
+        Some(if node == NodeId(0) { "initiator" } else { "node" })
+    }
+
+    fn show_msg((call, msg): &(CallId, Msg)) -> Shown {
+        match msg {
+            Msg::Wave => show!(Explorer { call }),
+            Msg::Echo(count) => show!(Echo { call, count }),
+        }
+    }
+
+    fn show_op((): &()) -> Shown {
+        show!(Broadcast)
+    }
+
+    fn show_ret(count: &usize) -> Shown {
+        show!(Reached { count })
+    }
 }
 
 const REACHES: &str = "the wave reaches everybody";
@@ -102,7 +122,11 @@ fn base(name: &str, topology: Topology) -> Scenario<Echo> {
         .large(|world| world.nodes(9).calls(4).pauses(2))
         .workload(|_| (NodeId(0), ()))
         .may_block()
-        .in_the_end(REACHES, |system| system.nodes().all(|node| !node.waves.is_empty()))
+        .in_the_end(REACHES, |system| {
+            system
+                .nodes()
+                .all(|node| holds!(!node.waves.is_empty(), "{} gets no explorer", node.id))
+        })
         .unaffected(["pause", "reordering"], "it only delays calls, and changes no response")
         .deployable()
 }
@@ -110,10 +134,26 @@ fn base(name: &str, topology: Topology) -> Scenario<Echo> {
 fn whole(name: &str, topology: Topology) -> Scenario<Echo> {
     base(name, topology)
         .always(COUNTS, |system| match system.last(0) {
-            Some((_, Outcome::Ok(count))) => *count == system.nodes.len(),
+            Some((_, Outcome::Ok(count))) => {
+                let nodes = system.nodes.len();
+                holds!(*count == nodes, "the broadcast counts {count} of {nodes} nodes")
+            }
             _ => true,
         })
-        .in_the_end(ENDS, |system| system.clients.iter().all(|it| it.open.is_none()))
+        .in_the_end(ENDS, |system| {
+            let has_ended = system.clients.iter().all(|it| it.open.is_none());
+            holds!(has_ended, "a broadcast is open, and nodes wait for {:?}", awaited(system))
+        })
+}
+
+/// For each node that still waits, the neighbours that it has not heard from.
+fn awaited<'a>(system: &System<'a, Echo>) -> BTreeMap<NodeId, &'a BTreeSet<NodeId>> {
+    let mut awaited = BTreeMap::new();
+    for node in system.nodes() {
+        let open = node.state().waves.values().find(|wave| !wave.awaited.is_empty());
+        awaited.extend(open.map(|wave| (node.id, &wave.awaited)));
+    }
+    awaited
 }
 
 /// Cuts links permanently. On a ring, a bridge cuts only the link from the last node to the first.

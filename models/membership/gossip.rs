@@ -22,6 +22,7 @@
 //! saves, cancels, skew, drift, jumps. `Config::uncertainty` must cover the last three.
 
 mod reads;
+mod words;
 
 use std::collections::BTreeMap;
 
@@ -30,6 +31,7 @@ use serde::{Deserialize, Serialize};
 use seedbed::prelude::*;
 use seedbed::scenario::PartitionKind::{Isolate, OneWay, Split};
 use seedbed::scenario::{Client, Clocks, HistoryForm, InFlight};
+use seedbed::{Shown, holds};
 
 use crate::parts::recovery;
 
@@ -153,8 +155,7 @@ impl Protocol for Gossip {
                 ctx.arm(Timer::Gossip, ctx.config.interval);
                 let news = std::mem::take(&mut self.has_news);
                 if news || !ctx.has(Bug::Rumors) {
-                    let chosen = ctx.choose(ctx.others().count() as u32) as usize;
-                    let peer = ctx.others().nth(chosen).expect("a replica has peers");
+                    let peer = ctx.choose_from("peer", ctx.others());
                     ctx.send(peer, Msg::Push(self.database.clone()));
                 }
             }
@@ -167,6 +168,30 @@ impl Protocol for Gossip {
             }
             Recv(_, Msg::Pull(theirs)) => self.merge(&theirs, ctx),
         }
+    }
+
+    fn node_role(_: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some("replica")
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        words::message(msg)
+    }
+
+    fn show_timer(timer: &Timer) -> Shown {
+        words::timer(timer)
+    }
+
+    fn show_op(op: &Op) -> Shown {
+        words::operation(op)
+    }
+
+    fn show_disk(disk: &Database) -> Shown {
+        words::disk(disk)
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        words::state(state)
     }
 }
 
@@ -226,9 +251,18 @@ fn newer(ours: &Database, theirs: &Database, ctx: &Context<Gossip>) -> Database 
 
 /// Whether all replicas have the same contents.
 fn replicas_agree(system: &System<'_, Gossip>) -> bool {
-    let mut databases = system.nodes().map(|replica| &replica.state().database);
-    let first = databases.next();
-    databases.all(|database| Some(database) == first)
+    let mut replicas = system.nodes();
+    let Some(first) = replicas.next() else { return true };
+    replicas.all(|other| {
+        holds!(
+            other.database == first.database,
+            "{} has {:?}, but {} has {:?}",
+            first.id,
+            words::entries(&first.database),
+            other.id,
+            words::entries(&other.database)
+        )
+    })
 }
 
 /// Whether every entry that a replica holds is the latest write: no other write of its key was
@@ -246,9 +280,17 @@ fn a_later_write_wins(system: &System<'_, Gossip>) -> bool {
             .filter(|(name, call)| name.0 == key && call.returned.is_some())
             .all(|(_, later)| returned.is_none_or(|returned| returned >= later.invoked))
     };
-    let mut held = system.nodes().flat_map(|replica| &replica.state().database);
-    held.all(|(key, entry)| {
-        writes().any(|(name, call)| name == (*key, entry.value) && is_latest(*key, call.returned))
+    system.nodes().all(|replica| {
+        replica.database.iter().all(|(key, entry)| {
+            let mut sources = writes().filter(|(name, _)| *name == (*key, entry.value));
+            holds!(
+                sources.any(|(_, call)| is_latest(*key, call.returned)),
+                "{} has {} for key {key}, but that write returned before another write or a \
+                 deletion of the key began",
+                replica.id,
+                words::entry(entry)
+            )
+        })
     })
 }
 

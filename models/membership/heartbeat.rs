@@ -16,6 +16,7 @@ use std::collections::BTreeSet;
 
 use seedbed::prelude::*;
 use seedbed::scenario::{InFlight, Links};
+use seedbed::{Shown, show};
 
 use crate::parts::worlds;
 
@@ -71,6 +72,29 @@ impl Protocol for Heartbeat {
             Call(call, ()) => ctx.reply(call, self.dead()),
             Cancel(_) => {}
         }
+    }
+
+    fn node_role(_: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some("node")
+    }
+
+    fn show_msg((): &()) -> Shown {
+        show!(Heartbeat)
+    }
+
+    fn show_timer(timer: &Timer) -> Shown {
+        match timer {
+            Timer::Beat => show!("heartbeat timer"),
+            Timer::Silence(peer) => show!("silence timeout" { peer }),
+        }
+    }
+
+    fn show_op((): &()) -> Shown {
+        show!(ListDead)
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        show!(Detector { suspected: state.dead })
     }
 }
 

@@ -27,12 +27,15 @@
 //! may cause a false suspicion, which the suspect refutes later. A node that restarts has forgotten
 //! which nodes are dead.
 
+mod words;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
-use seedbed::scenario::{Links, PartitionKind};
+use seedbed::scenario::{Links, Node, PartitionKind};
+use seedbed::{Shown, holds, show};
 
 use crate::parts::worlds;
 
@@ -160,6 +163,26 @@ impl Protocol for Swim {
             Cancel(_) => {}
         }
     }
+
+    fn node_role(_: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some("member")
+    }
+
+    fn show_msg(msg: &Self::Msg) -> Shown {
+        words::message(msg)
+    }
+
+    fn show_timer(timer: &Timer) -> Shown {
+        words::timer(timer)
+    }
+
+    fn show_op((): &()) -> Shown {
+        show!(ListDead)
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        words::state(state)
+    }
 }
 
 impl Swim {
@@ -223,7 +246,7 @@ const SECONDED: &str = "only a second node confirms a suspicion";
 fn stays_dead((): &mut (), event: &Event<'_, Swim>) -> Result<(), String> {
     match event {
         Event::Marked(node, mark) if let Some(dead) = mark.of(REVIVES) => {
-            Err(format!("{node} believes that {dead} lives again"))
+            Err(format!("{node} believes that {dead} lives again, without a higher incarnation"))
         }
         _ => Ok(()),
     }
@@ -245,10 +268,20 @@ fn is_seconded(witnesses: &mut Witnesses, event: &Event<'_, Swim>) -> Result<(),
         let known = witnesses.entry((suspect, *incarnation)).or_default();
         known.insert(witness);
         if *health == Health::Confirmed && known.len() == 1 {
-            return Err(format!("only {sender} suspects incarnation {incarnation} of {suspect}"));
+            return Err(format!(
+                "{sender} reports a confirmed suspicion of incarnation {incarnation} of {suspect}, \
+                 which no other member suspects"
+            ));
         }
     }
     Ok(())
+}
+
+/// Whether a node considers none of the healthy nodes dead.
+fn declares_dead_only(node: &Node<'_, Swim>, is_unhealthy: fn(NodeId) -> bool) -> bool {
+    node.dead().into_iter().all(|dead| {
+        holds!(is_unhealthy(dead), "{} has declared {dead} dead, which is healthy", node.id)
+    })
 }
 
 fn base(name: &str) -> Scenario<Swim> {
@@ -315,7 +348,7 @@ pub fn scenarios() -> Vec<Scenario<Swim>> {
         .small(|world| world.pauses(2).pause(3))
         .begins_with(two_pauses())
         .large(|world| world.nodes(3).pauses(20).pause(20))
-        .each_node(SPARED, |node| node.dead().iter().all(|dead| dead.0 >= 2))
+        .each_node(SPARED, |node| declares_dead_only(node, |dead| dead.0 >= 2))
         .unaffected(["pause"], "no healthy node is declared dead because of a pause, as intended")
         .covers([REFUTES.name]);
     let indirect = indirect();
@@ -359,8 +392,11 @@ pub fn scenarios() -> Vec<Scenario<Swim>> {
 /// An isolated node receives no gossip, so it must probe each of the others to declare them dead.
 fn survivor() -> Scenario<Swim> {
     fn knows(system: &System<'_, Swim>) -> bool {
-        let survivor = detector::died(system).and_then(|node| system.state(node));
-        survivor.is_none_or(|survivor| survivor.dead().len() + 1 == system.nodes.len())
+        let Some(survivor) = detector::died(system) else { return true };
+        system.state(survivor).map(Swim::dead).is_none_or(|dead| {
+            let knows_all = dead.len() + 1 == system.nodes.len();
+            holds!(knows_all, "{survivor} is isolated, but considers only {dead:?} dead")
+        })
     }
     base("survivor")
         .about("An isolated node probes each of the others in turn, and declares them all dead.")
@@ -378,7 +414,7 @@ fn notified() -> Scenario<Swim> {
         .small(|world| world.losses(2))
         .large(|world| world.nodes(3).calls(10))
         .configure(|config, _| config.patience = 0)
-        .each_node(SPARED, |node| node.dead().is_empty())
+        .each_node(SPARED, |node| declares_dead_only(node, |_| false))
         .covers([REFUTES.name])
 }
 
@@ -397,7 +433,15 @@ fn indirect() -> Scenario<Swim> {
         .about("A link fails, and a third node relays each probe, so no node is suspected.")
         .small(|world| worlds::cut(world).lasting(true))
         .partition_kinds([PartitionKind::Bridge])
-        .each_node(UNSUSPECTED, |node| node.beliefs.iter().all(|it| *it == (0, Health::Alive)))
+        .each_node(UNSUSPECTED, |node| {
+            let is_unchanged = node.beliefs.iter().all(|it| *it == (0, Health::Alive));
+            holds!(
+                is_unchanged,
+                "{} has the entries {}",
+                node.id,
+                words::changed_entries(&node.beliefs)
+            )
+        })
         .unaffected(["bridge"], "a third node relays each probe, as intended")
 }
 

@@ -4,13 +4,14 @@
 //! acknowledged. `no-wait` drops the commit wait, and checks that every call succeeds if no replica
 //! crashes. Each client stays at one replica, so clients that move are not covered.
 
+use seedbed::holds;
 use seedbed::judge::object::Kv;
 use seedbed::prelude::*;
 use seedbed::scenario::{Entry, HistoryForm, PartitionKind};
 
 use crate::memory::variables::{self, Called};
 
-use super::{Bug, Gossip, Key, Op, Ret, UNBOUNDED, jumps};
+use super::{Bug, Gossip, Key, Op, Ret, UNBOUNDED, jumps, words};
 
 const FRESH: &str = "a read reflects its replica's writes";
 const AVAILABLE: &str = "every call succeeds";
@@ -84,8 +85,8 @@ fn no_wait(push_pull: &Scenario<Gossip>) -> Scenario<Gossip> {
         })
         .history(HistoryForm::ProgramOrder)
         .monitor(AVAILABLE, (), |(), event| match event {
-            Event::Ended(call, Outcome::Failed | Outcome::Unknown) => {
-                Err(format!("{call} does not succeed"))
+            Event::Ended(call, outcome @ (Outcome::Failed | Outcome::Unknown)) => {
+                Err(format!("{call} ends with {outcome:?}"))
             }
             _ => Ok(()),
         })
@@ -128,7 +129,13 @@ fn reads_are_fresh(system: &System<'_, Gossip>) -> bool {
         let known: Vec<_> =
             writes.filter(|write| write.node == read.node && precedes(write, read)).collect();
         let mut sources = calls.iter().filter(|call| value_written(call, *key) == Some(*value));
-        value.is_none() && known.is_empty()
-            || sources.any(|source| !known.iter().any(|write| precedes(source, write)))
+        holds!(
+            value.is_none() && known.is_empty()
+                || sources.any(|source| !known.iter().any(|write| precedes(source, write))),
+            "{} reads {value:?} for key {key}, although {} has acknowledged {:?} before",
+            read.call,
+            read.node,
+            Vec::from_iter(known.iter().map(|write| words::operation(write.op)))
+        )
     })
 }
