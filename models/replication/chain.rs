@@ -20,11 +20,14 @@
 //! Tolerates: delays, duplication, partitions, pauses, crashes, torn steps, lost saves, cancels.
 //! Node 0 never fails.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use seedbed::judge::object::Register;
 use seedbed::prelude::*;
 use seedbed::scenario::{Client, PartitionKind, Property};
+use seedbed::{Shown, holds, show};
 
 use crate::memory::abd::{Data, Op, Ret};
 use crate::parts::{recovery, worlds};
@@ -155,6 +158,46 @@ impl Protocol for Replica {
             _ => {}
         }
     }
+
+    fn node_role(node: NodeId, _: &Config) -> Option<&'static str> {
+        Some(if node == KEEPER { "master" } else { "replica" })
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        match msg {
+            Msg::Write(version, value) => show!(Update { version, value }),
+            Msg::Ack(version) => show!(Ack { version }),
+            Msg::Failed => show!(Failed),
+            Msg::Removed(failed) => show!(RemoveFromChain { failed }),
+            Msg::Query(call) => show!(VersionQuery { call }),
+            Msg::Committed(call, committed) => show!(VersionReply { call, committed }),
+        }
+    }
+
+    fn show_timer((): &()) -> Shown {
+        show!("ack timeout")
+    }
+
+    fn show_disk(has_booted: &bool) -> Shown {
+        show!(Disk { has_booted })
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        show!(Replica {
+            chain: state.chain,
+            clean_version: state.clean.0,
+            clean_value: state.clean.1,
+            dirty_versions: show_dirty(state),
+            waiting_reads: state.reads,
+        })
+    }
+}
+
+/// A replica's uncommitted writes, by their versions.
+fn show_dirty(replica: &Replica) -> BTreeMap<Version, Shown> {
+    let writes = replica.dirty.iter();
+    let shown = writes.map(|(value, call)| show!(Write { value }).optional("call", *call));
+    (replica.clean.0 + 1..).zip(shown).collect()
 }
 
 impl Replica {
@@ -234,8 +277,16 @@ pub(super) const ACCEPTS: &str = "replicas accept the calls of their roles";
 fn writes_have_arrived(system: &System<'_, Replica>) -> bool {
     let params = &system.instance.params;
     let replicas = || system.nodes().filter(|it| it.chain.contains(&it.id));
-    let is_long_enough = replicas().count() as u32 + params.faults.crashes >= params.nodes - 1;
-    is_long_enough && replicas().all(|replica| replica.dirty.is_empty())
+    let (left, all, crashes) = (replicas().count() as u32, params.nodes - 1, params.faults.crashes);
+    holds!(left + crashes >= all, "{left} of {all} replicas are left, but only {crashes} may crash")
+        && replicas().all(|it| {
+            holds!(
+                it.dirty.is_empty(),
+                "{} still has the dirty versions {:?}",
+                it.id,
+                show_dirty(&it)
+            )
+        })
 }
 
 /// Requires that the head refuses no write, and the tail no read. If `all_read` is true, no replica
@@ -254,7 +305,7 @@ pub(super) fn accepts_calls(all_read: bool) -> Property<Replica> {
                 Ok(())
             }
             (Event::Ended(call, Outcome::Failed), Some(node)) if was_obliged => {
-                Err(format!("{} refuses {call}", node.id))
+                Err(format!("{} refuses {call}, although its chain is {:?}", node.id, node.chain))
             }
             _ => Ok(()),
         }

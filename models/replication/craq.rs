@@ -25,7 +25,7 @@ pub fn scenarios() -> Vec<Scenario<Replica>> {
         .workload(|client| chain::call(client, 2))
         .monitor_nodes(ANSWERED, (), |(), event, node| match (event, node) {
             (Event::Ended(call, Outcome::Unknown), Some(node)) => {
-                Err(format!("{} gives up {call}", node.id))
+                Err(format!("{} is running, but ends {call} without a result", node.id))
             }
             _ => Ok(()),
         })

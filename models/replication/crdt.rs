@@ -14,12 +14,15 @@
 //! Tolerates: reordering, delays, duplication, partitions, pauses. `membership/counter.rs` adds
 //! message loss and crashes.
 
+mod words;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::scenario::Node;
+use seedbed::{Shown, holds, show};
 
 use crate::parts::vector_clock::{self, Clock};
 
@@ -187,6 +190,26 @@ impl Protocol for Replica {
         }
         ctx.mark(CHANGES, ctx.me);
     }
+
+    fn node_role(_: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some("replica")
+    }
+
+    fn show_msg(state: &Crdt) -> Shown {
+        words::payload(state)
+    }
+
+    fn show_erased_op(op: &Op, first: &Crdt) -> Shown {
+        words::operation(*op, first)
+    }
+
+    fn show_ret(value: &Vec<i64>) -> Shown {
+        show!("Value({value:?})")
+    }
+
+    fn show_state(replica: &Self) -> Shown {
+        words::payload(&replica.state)
+    }
 }
 
 const LAWS: &str = "the laws of merging";
@@ -238,18 +261,43 @@ fn laws(had: &mut Vec<(NodeId, Crdt)>, me: NodeId, replica: &Replica) -> Result<
     had.insert(place, (me, new.clone()));
     for (node, old) in &*had {
         let both = merge(new, old);
-        let law = match () {
-            () if merge(new, new) != *new => "idempotent",
-            () if both != merge(old, new) => "commutative",
-            () if *node == me && both != *new => "monotonic",
-            () if had.iter().any(|(_, it)| merge(&both, it) != merge(new, &merge(old, it))) => {
-                "associative"
+        let doubled = merge(new, new);
+        if doubled != *new {
+            return Err(words::law("merge(a, a) = a", &[("a", new), ("merge(a, a)", &doubled)]));
+        }
+        let (a, b, a_b) = (("a", new), ("b", old), ("merge(a, b)", &both));
+        let swapped = merge(old, new);
+        if both != swapped {
+            let terms = [a, b, a_b, ("merge(b, a)", &swapped)];
+            return Err(words::law("merge(a, b) = merge(b, a)", &terms));
+        }
+        if *node == me && both != *new {
+            let law = format!("{me} had b before a, but merge(a, b) = a");
+            return Err(words::law(&law, &[a, b, a_b]));
+        }
+        for (_, third) in &*had {
+            let (left, right) = (merge(&both, third), merge(new, &merge(old, third)));
+            if left != right {
+                let terms = [a, b, ("c", third), ("left", &left), ("right", &right)];
+                return Err(words::law("merge(merge(a, b), c) = merge(a, merge(b, c))", &terms));
             }
-            () => continue,
-        };
-        return Err(format!("it is not {law} for {new:?} and {old:?}"));
+        }
     }
     Ok(())
+}
+
+fn replicas_agree(system: &System<'_, Replica>) -> bool {
+    let first = NodeId(0);
+    let expected = system.state(first);
+    system.nodes().all(|other| {
+        holds!(
+            Some(other.state()) == expected,
+            "{first} has {}, but {} has {}",
+            expected.map_or(show!("crashed"), Replica::show_state),
+            other.id,
+            Replica::show_state(&other)
+        )
+    })
 }
 
 /// The scenarios. Each client adds an item, and removes the first client's item.
@@ -273,9 +321,7 @@ pub fn scenarios() -> Vec<Scenario<Replica>> {
                 (Event::Marked(..), Some(node)) => laws(had, node.id, node),
                 _ => Ok(()),
             })
-            .in_the_end(AGREE, |system| {
-                system.nodes().all(|it| Some(it.state()) == system.state(NodeId(0)))
-            })
+            .in_the_end(AGREE, replicas_agree)
             .monitor_nodes(EFFECT, BTreeMap::new(), takes_effect)
             .covers([CONCURRENT.name])
             .deployable()

@@ -37,11 +37,13 @@
 mod properties;
 mod variants;
 mod versions;
+mod words;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use seedbed::Shown;
 use seedbed::prelude::*;
 
 use crate::parts::recovery;
@@ -316,6 +318,34 @@ impl Protocol for Dynamo {
             // The request goes on, so that a cancelled put still reaches all replicas.
             Cancel(_) => {}
         }
+    }
+
+    fn node_role(node: NodeId, config: &Config) -> Option<&'static str> {
+        Some(if node.index() < config.n { "replica" } else { "stand-in" })
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        words::message(msg)
+    }
+
+    fn show_timer(timer: &Timer) -> Shown {
+        words::timer(timer)
+    }
+
+    fn show_op(op: &Op) -> Shown {
+        words::operation(op)
+    }
+
+    fn show_ret(ret: &Ret) -> Shown {
+        words::result(ret)
+    }
+
+    fn show_disk(disk: &Store) -> Shown {
+        words::disk(disk)
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        words::state(state)
     }
 }
 

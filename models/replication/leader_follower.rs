@@ -15,14 +15,19 @@
 //! Tolerates: reordering, delays, loss, duplication, partitions, pauses, crashes, torn steps, lost
 //! saves, cancels.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use seedbed::judge::object::Kv;
 use seedbed::prelude::*;
-use seedbed::scenario::Links;
+use seedbed::scenario::{Links, Node};
+use seedbed::{Shown, holds, show};
 
 use crate::memory::variables::{self, Data, Var};
 use crate::parts::{recovery, worlds};
+
+use super::shown;
 
 const LEADER: NodeId = NodeId(0);
 
@@ -129,6 +134,53 @@ impl Protocol for Member {
             _ => {}
         }
     }
+
+    fn node_role(node: NodeId, _: &Config) -> Option<&'static str> {
+        Some(if node == LEADER { "leader" } else { "follower" })
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        match msg {
+            Msg::Forward(entry) => show!(Forward { entry: show_entry(entry) }),
+            Msg::Fetch(before) => show!(Fetch { first_index: before + 1 }),
+            Msg::Entries(before, entries) => {
+                let entries = Vec::from_iter(entries.iter().map(show_entry));
+                show!(Append { first_index: before + 1, entries })
+            }
+        }
+    }
+
+    fn show_timer((): &()) -> Shown {
+        show!("retransmission timer")
+    }
+
+    fn show_op(op: &Op) -> Shown {
+        match op {
+            Op::Write(key, value) => show!(Write { key, value }),
+            Op::Read(key, last_seen_index) => show!(Read { key, last_seen_index }),
+        }
+    }
+
+    fn show_ret((value, last_index): &Ret) -> Shown {
+        show!(Reply { value, last_index })
+    }
+
+    fn show_disk(log: &Vec<Entry>) -> Shown {
+        show!(Disk { log: show_log(log) })
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        let open = state.open.iter().map(|(call, op)| Self::show_op(op).field("call", call));
+        show!(Server { log: show_log(&state.log), open_calls: Vec::from_iter(open) })
+    }
+}
+
+fn show_entry((call, key, value): &Entry) -> Shown {
+    show!(Write { key, value, call })
+}
+
+fn show_log(log: &[Entry]) -> BTreeMap<usize, Shown> {
+    shown::log(log.iter().map(show_entry))
 }
 
 fn forward(call: CallId, op: Op, ctx: &mut Context<Member>) {
@@ -162,6 +214,19 @@ const PREFIXES: &str = "logs are prefixes";
 const ONCE: &str = "each write once";
 const OWN: &str = "read-your-writes";
 
+fn logs_are_prefixes(one: &Node<'_, Member>, other: &Node<'_, Member>) -> bool {
+    (1..).zip(one.log.iter().zip(&other.log)).all(|(index, (first, second))| {
+        holds!(
+            first == second,
+            "{} has {} at index {index}, but {} has {}",
+            one.id,
+            show_entry(first),
+            other.id,
+            show_entry(second)
+        )
+    })
+}
+
 /// Each client goes from follower to follower. First it writes and reads the same variable.
 fn any_follower() -> Scenario<Member> {
     Scenario::<Member>::new()
@@ -182,8 +247,11 @@ fn any_follower() -> Scenario<Member> {
                 if writes { Op::Write(var, client.unique()) } else { Op::Read(var, seen) },
             )
         })
-        .each_pair(PREFIXES, |one, other| one.log.iter().zip(&other.log).all(|(a, b)| a == b))
-        .each_node(ONCE, |it| it.log.split_last().is_none_or(|(last, rest)| !rest.contains(last)))
+        .each_pair(PREFIXES, logs_are_prefixes)
+        .each_node(ONCE, |node| {
+            let is_new = node.log.split_last().is_none_or(|(last, rest)| !rest.contains(last));
+            holds!(is_new, "{} has the log {:?}", node.id, show_log(&node.log))
+        })
         .consistent_as(OWN, Kv, as_access)
         .consistent_as("sequential", Kv, as_access)
         .covers([COMES_AGAIN.name, LAGS.name])

@@ -13,6 +13,7 @@ pub const SUCCEEDS: &str = "every call succeeds";
 pub fn calls_succeed<P: Protocol>(is_success: fn(&P::Ret) -> bool) -> Property<P> {
     Property::<P>::monitor(SUCCEEDS, (), move |(), event, _| match event {
         Event::Ended(_, Outcome::Ok(ret)) if is_success(ret) => Ok(()),
+        Event::Ended(call, Outcome::Ok(ret)) => Err(format!("{call} returns {}", P::show_ret(ret))),
         Event::Ended(call, outcome) => Err(format!("{call} ends with {outcome:?}")),
         _ => Ok(()),
     })

@@ -48,12 +48,14 @@
 
 mod properties;
 mod variants;
+mod words;
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use seedbed::Shown;
 use seedbed::prelude::*;
 
 pub use variants::scenarios;
@@ -264,6 +266,30 @@ impl Protocol for Replica {
             Fired(Timer::Silence) => self.stand(ctx),
             Recv(from, msg) => self.receive(from, msg, ctx),
         }
+    }
+
+    fn node_role(_: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some("server")
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        words::message(msg)
+    }
+
+    fn show_timer(timer: &Timer) -> Shown {
+        words::timer(timer)
+    }
+
+    fn show_op(op: &Op) -> Shown {
+        words::operation(op)
+    }
+
+    fn show_disk(disk: &Copy) -> Shown {
+        words::disk(disk)
+    }
+
+    fn show_state(state: &Self) -> Shown {
+        words::state(state)
     }
 }
 

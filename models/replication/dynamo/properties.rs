@@ -6,9 +6,10 @@
 
 use std::collections::BTreeMap;
 
+use seedbed::holds;
 use seedbed::prelude::*;
 
-use super::{Cart, Dynamo, Msg, Op, Phase, Ret, Store};
+use super::{Cart, Dynamo, Msg, Op, Phase, Ret, Store, words};
 
 /// Semantic reconciliation: the items that are in any of the carts.
 pub fn union<'a>(carts: impl IntoIterator<Item = &'a Cart>) -> Cart {
@@ -40,10 +41,15 @@ impl Completed {
                     (Some(cart), _, Outcome::Ok(Ret::Stored)) => self.items.extend(cart),
                     (_, Some(items), Outcome::Ok(Ret::Found { carts, .. })) => {
                         if let Some(item) = items.difference(&union(carts)).next() {
-                            return Err(format!("{call} misses item {item}"));
+                            return Err(format!(
+                                "{call} returns the carts {carts:?}, without item {item} of a \
+                                 completed put"
+                            ));
                         }
                     }
-                    (_, _, Outcome::Ok(ret)) => return Err(format!("{call} returns {ret:?}")),
+                    (_, _, Outcome::Ok(ret)) => {
+                        return Err(format!("{call} returns {}", words::result(ret)));
+                    }
                     _ => {}
                 }
             }
@@ -58,7 +64,7 @@ pub fn only_concurrent((): &mut (), event: &Event<'_, Dynamo>) -> Result<(), Str
     let Event::Ended(call, Outcome::Ok(Ret::Found { carts, .. })) = event else { return Ok(()) };
     let is_ancestor = |old: &&Cart| carts.iter().any(|new| new != *old && old.is_subset(new));
     match carts.iter().find(is_ancestor) {
-        Some(old) => Err(format!("{call} returns {old:?} together with a descendant")),
+        Some(old) => Err(format!("{call} returns {carts:?}, of which {old:?} is an ancestor")),
         None => Ok(()),
     }
 }
@@ -71,7 +77,11 @@ pub fn syncs_periodically(puts: &mut u32, event: &Event<'_, Dynamo>) -> Result<(
         Event::Ended(_, Outcome::Ok(Ret::Stored)) => *puts += 1,
         _ => {}
     }
-    if *puts <= 7 { Ok(()) } else { Err(format!("{puts} puts complete without anti-entropy")) }
+    if *puts <= 7 {
+        Ok(())
+    } else {
+        Err(format!("{puts} puts complete, and the anti-entropy timer has not fired"))
+    }
 }
 
 pub fn succeeds((): &mut (), event: &Event<'_, Dynamo>) -> Result<(), String> {
@@ -90,7 +100,7 @@ pub fn puts_have_w_copies(system: &System<'_, Dynamo>) -> bool {
         Op::Put { cart, .. } => entry.ret.map(|_| cart),
         Op::Get => None,
     });
-    union(acknowledged).iter().all(|item| copies(system, *item) >= system.config.w)
+    union(acknowledged).iter().all(|item| has_w_copies(system, *item, "an acknowledged put"))
 }
 
 /// Whether each item that a get has returned is durable on W replicas.
@@ -99,7 +109,7 @@ pub fn results_have_w_copies(system: &System<'_, Dynamo>) -> bool {
         Some(Ret::Found { carts, .. }) => carts.as_slice(),
         _ => &[],
     });
-    union(results).iter().all(|item| copies(system, *item) >= system.config.w)
+    union(results).iter().all(|item| has_w_copies(system, *item, "the result of a get"))
 }
 
 /// Whether each replica has durably stored what the coordinator of an open get believes it to have.
@@ -108,14 +118,24 @@ pub fn counts_are_true(system: &System<'_, Dynamo>) -> bool {
     let requests = system.nodes().flat_map(|node| node.state().requests.values());
     let gets = requests.filter(|request| matches!(request.phase, Phase::Read | Phase::WriteBack));
     gets.flat_map(|get| &get.answers).all(|(replica, versions)| {
-        union(versions.carts()).is_subset(&union(system.durable(*replica).versions.carts()))
+        let counted = union(versions.carts());
+        let durable = union(system.durable(*replica).versions.carts());
+        holds!(
+            counted.is_subset(&durable),
+            "a get counts on the items {counted:?} at {replica}, where {durable:?} are durable"
+        )
     })
+}
+
+fn has_w_copies(system: &System<'_, Dynamo>, item: u32, source: &str) -> bool {
+    let (copies, w) = (copies(system, item), system.config.w);
+    holds!(copies >= w, "item {item} of {source} has {copies} of W = {w} durable copies")
 }
 
 fn copies(system: &System<'_, Dynamo>, item: u32) -> usize {
     // Each set has one bit for each node.
     let (mut nodes, mut replicas) = (0_u64, 0_u64);
-    for (node, disk) in (0..).map(NodeId).zip(disks(system)) {
+    for (node, disk) in disks(system) {
         let hinted = disk.hints.iter().map(|hint| (hint.replica, &hint.versions));
         for (replica, versions) in hinted.chain([(node, &disk.versions)]) {
             if versions.carts().any(|cart| cart.contains(&item)) {
@@ -127,14 +147,20 @@ fn copies(system: &System<'_, Dynamo>, item: u32) -> usize {
     nodes.count_ones().min(replicas.count_ones()) as usize
 }
 
-fn disks<'a>(system: &System<'a, Dynamo>) -> impl Iterator<Item = &'a Store> {
-    NodeId::all(system.nodes.len() as u8).map(|node| system.durable(node))
+fn disks<'a>(system: &System<'a, Dynamo>) -> impl Iterator<Item = (NodeId, &'a Store)> {
+    NodeId::all(system.nodes.len() as u8).map(|node| (node, system.durable(node)))
 }
 
 pub fn is_repaired(system: &System<'_, Dynamo>) -> bool {
     let is_everywhere = |items: Cart| {
         let mut replicas = disks(system).take(system.config.n);
-        replicas.all(|disk| items.is_subset(&union(disk.versions.carts())))
+        replicas.all(|(replica, disk)| {
+            let stored = union(disk.versions.carts());
+            holds!(
+                items.is_subset(&stored),
+                "a get has returned the items {items:?}, but {replica} has {stored:?}"
+            )
+        })
     };
     system.history.entries().all(|entry| match entry.ret {
         Some(Ret::Found { carts, .. }) => is_everywhere(union(carts)),
@@ -143,10 +169,20 @@ pub fn is_repaired(system: &System<'_, Dynamo>) -> bool {
 }
 
 pub fn has_no_hints(system: &System<'_, Dynamo>) -> bool {
-    disks(system).all(|disk| disk.hints.is_empty())
+    disks(system).all(|(node, disk)| {
+        holds!(disk.hints.is_empty(), "{node} still has {:?}", words::hints(disk))
+    })
 }
 
 pub fn has_converged(system: &System<'_, Dynamo>) -> bool {
-    let first = &system.durable(NodeId(0)).versions;
-    disks(system).take(system.config.n).all(|disk| disk.versions == *first)
+    let first = NodeId(0);
+    let expected = &system.durable(first).versions;
+    disks(system).take(system.config.n).all(|(other, disk)| {
+        holds!(
+            disk.versions == *expected,
+            "{first} has {:?}, but {other} has {:?}",
+            expected.shown(),
+            disk.versions.shown()
+        )
+    })
 }

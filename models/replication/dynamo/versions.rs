@@ -9,8 +9,10 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
+use seedbed::{Shown, show};
 
 use crate::parts::vector_clock::{self, Clock};
+use crate::replication::shown;
 
 use super::{Bug, Cart, Dynamo};
 
@@ -81,5 +83,14 @@ impl Versions {
 
     pub(super) fn carts(&self) -> impl Iterator<Item = &Cart> {
         self.0.iter().map(|version| &version.cart)
+    }
+
+    /// The versions as counterexamples show them.
+    pub(super) fn shown(&self) -> Vec<Shown> {
+        let show = |Version { coordinator, counter, context, cart }: &Version| {
+            let version = show!(Version { cart, coordinator, counter });
+            version.field_if(!context.is_empty(), "context", &shown::by_node(context))
+        };
+        self.0.iter().map(show).collect()
     }
 }

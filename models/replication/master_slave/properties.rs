@@ -4,47 +4,63 @@
 //! prefixes of each other, that acknowledged writes survive, and that failovers complete. Not all
 //! hold in every mode, so `variants.rs` chooses which ones a scenario checks, and when.
 
+use seedbed::holds;
 use seedbed::judge::object::register;
 use seedbed::prelude::*;
 use seedbed::scenario::Node;
 
 use crate::parts::reliable::Runs;
 
-use super::{Copy, Disk, MONITOR, MasterSlave, Monitor, Op, Replica, Ret};
+use super::{Copy, Disk, MONITOR, MasterSlave, Monitor, Op, Replica, Ret, words};
 
-/// Whether two nodes are not both master of the same epoch.
-pub fn one_master_per_epoch(one: &MasterSlave, other: &MasterSlave) -> bool {
-    match (one, other) {
-        (MasterSlave::Replica(one), MasterSlave::Replica(other)) => {
-            one.lead.is_none() || other.lead.is_none() || one.copy.epoch != other.copy.epoch
-        }
-        _ => true,
+/// A node's state, unless it is the monitor.
+fn replica<'a>(node: &Node<'a, MasterSlave>) -> Option<&'a Replica> {
+    match node.state() {
+        MasterSlave::Replica(replica) => Some(replica),
+        MasterSlave::Monitor(_) => None,
     }
 }
 
+/// Whether two nodes are not both master of the same epoch.
+pub fn one_master_per_epoch(one: &Node<'_, MasterSlave>, other: &Node<'_, MasterSlave>) -> bool {
+    let (Some(first), Some(second)) = (replica(one), replica(other)) else { return true };
+    let epoch = first.copy.epoch;
+    let both_lead = first.lead.is_some() && second.lead.is_some() && second.copy.epoch == epoch;
+    holds!(!both_lead, "{} and {} are both masters of epoch {epoch}", one.id, other.id)
+}
+
 /// Whether of two logs of the same epoch one is a prefix of the other.
-pub fn logs_are_prefixes(one: &MasterSlave, other: &MasterSlave) -> bool {
-    match (one, other) {
-        (MasterSlave::Replica(Replica { copy: one, .. }), MasterSlave::Replica(other)) => {
-            let other = &other.copy;
-            one.log_epoch != other.log_epoch
-                || one.log.starts_with(&other.log)
-                || other.log.starts_with(&one.log)
-        }
-        _ => true,
-    }
+pub fn logs_are_prefixes(one: &Node<'_, MasterSlave>, other: &Node<'_, MasterSlave>) -> bool {
+    let (Some(first), Some(second)) = (replica(one), replica(other)) else { return true };
+    let (first, second) = (&first.copy, &second.copy);
+    holds!(
+        first.log_epoch != second.log_epoch
+            || first.log.starts_with(&second.log)
+            || second.log.starts_with(&first.log),
+        "in epoch {}, {} has the log {:?}, but {} has {:?}",
+        first.log_epoch,
+        one.id,
+        first.log,
+        other.id,
+        second.log
+    )
 }
 
 /// Whether the appointed master has every acknowledged write, once it leads.
 pub fn acknowledged_writes_survive(system: &System<'_, MasterSlave>) -> bool {
     let Disk::Monitor(reign) = system.durable(MONITOR) else { return true };
-    let Some(MasterSlave::Replica(master)) = reign.master.and_then(|node| system.state(node))
-    else {
-        return true;
-    };
+    let Some(id) = reign.master else { return true };
+    let Some(MasterSlave::Replica(master)) = system.state(id) else { return true };
     let leads = master.lead.is_some() && master.copy.epoch == reign.epoch;
     let acknowledged = system.history.entries().filter(|entry| entry.ret.is_some());
-    let has = |call| master.copy.log.iter().any(|entry| entry.call == call);
+    let has = |call| {
+        holds!(
+            master.copy.log.iter().any(|entry| entry.call == call),
+            "{call} is acknowledged, but {id}, the master of epoch {}, has the log {:?}",
+            reign.epoch,
+            master.copy.log
+        )
+    };
     !leads || acknowledged.map(|entry| entry.call).all(has)
 }
 
@@ -57,15 +73,22 @@ pub fn all_replicas_have_acknowledged_calls(system: &System<'_, MasterSlave>) ->
         Disk::Empty => false,
     };
     let mut acknowledged = system.history.entries().filter(|entry| entry.ret.is_some());
-    acknowledged.all(|it| NodeId::all(system.config.founders).all(|node| is_saved(it.call, node)))
+    acknowledged.all(|it| {
+        NodeId::all(system.config.founders).all(|node| {
+            holds!(
+                is_saved(it.call, node),
+                "{} is acknowledged, but the durable state of {node} is {}",
+                it.call,
+                words::disk(system.durable(node))
+            )
+        })
+    })
 }
 
 /// Whether a node has answered every call in the step in which it was made.
-pub fn no_call_waits(node: &MasterSlave) -> bool {
-    match node {
-        MasterSlave::Replica(Replica { lead: Some(lead), .. }) => lead.open.is_empty(),
-        _ => true,
-    }
+pub fn no_call_waits(node: &Node<'_, MasterSlave>) -> bool {
+    let Some(Replica { lead: Some(lead), .. }) = replica(node) else { return true };
+    holds!(lead.open.is_empty(), "{} has not answered {:?}", node.id, lead.open.values())
 }
 
 /// Whether the monitor has carried out all its failovers, and the last master that it appointed is
@@ -73,7 +96,7 @@ pub fn no_call_waits(node: &MasterSlave) -> bool {
 pub fn failovers_complete<P: Runs<MasterSlave>>(system: &System<'_, P>) -> bool {
     let Some(MasterSlave::Monitor(Monitor { reign, .. })) = system.state(MONITOR).map(P::node)
     else {
-        return false;
+        return holds!(false, "{MONITOR} is down");
     };
     let nodes = system.instance.params.nodes as u8;
     let is_cut_off = |node: NodeId| {
@@ -84,12 +107,20 @@ pub fn failovers_complete<P: Runs<MasterSlave>>(system: &System<'_, P>) -> bool 
         return true;
     }
     let has_its_role = |node: Node<'_, P>| match node.state().node() {
-        MasterSlave::Replica(replica) => replica.lead.is_some() == (reign.master == Some(node.id)),
+        MasterSlave::Replica(replica) => holds!(
+            replica.lead.is_some() == (reign.master == Some(node.id)),
+            "{MONITOR} has appointed {:?}, but {} is a {}",
+            reign.master,
+            node.id,
+            if replica.lead.is_some() { "master" } else { "slave" }
+        ),
         MasterSlave::Monitor(_) => true,
     };
     let mut connected = system.nodes().filter(|node| !is_cut_off(node.id));
-    let is_last_epoch = reign.epoch == P::config(system.config).failovers + 1;
-    is_last_epoch && reign.master.is_some() && connected.all(has_its_role)
+    let (epoch, last) = (reign.epoch, P::config(system.config).failovers + 1);
+    holds!(epoch == last, "{MONITOR} is in epoch {epoch}, but its failovers end in epoch {last}")
+        && holds!(reign.master.is_some(), "{MONITOR} has appointed no master for epoch {epoch}")
+        && connected.all(has_its_role)
 }
 
 /// Whether every response that a node counts would survive a power loss at its sender: the monitor
@@ -101,14 +132,25 @@ pub fn responses_are_durable(system: &System<'_, MasterSlave>) -> bool {
     };
     system.nodes().all(|node| match node.state() {
         MasterSlave::Monitor(Monitor { reign, answers }) if reign.master.is_none() => {
-            answers.keys().all(|replica| is_durable(*replica, &|it| it.epoch >= reign.epoch))
+            answers.keys().all(|replica| {
+                holds!(
+                    is_durable(*replica, &|it| it.epoch >= reign.epoch),
+                    "{replica} has replied in epoch {}, but its durable state is {}",
+                    reign.epoch,
+                    words::disk(system.durable(*replica))
+                )
+            })
         }
         MasterSlave::Replica(Replica { copy, lead: Some(lead) }) => {
             lead.slaves.iter().all(|(slave, acked)| match *acked {
                 None | Some(0) => true,
-                Some(length) => {
-                    is_durable(*slave, &|it| (it.log_epoch, it.log.len()) >= (copy.epoch, length))
-                }
+                Some(length) => holds!(
+                    is_durable(*slave, &|it| (it.log_epoch, it.log.len()) >= (copy.epoch, length)),
+                    "{slave} has acknowledged a log of length {length} in epoch {}, but its \
+                     durable state is {}",
+                    copy.epoch,
+                    words::disk(system.durable(*slave))
+                ),
             })
         }
         _ => true,
@@ -117,12 +159,11 @@ pub fn responses_are_durable(system: &System<'_, MasterSlave>) -> bool {
 
 /// Whether all replicas have the same log.
 pub fn replicas_agree(system: &System<'_, MasterSlave>) -> bool {
-    let mut logs = system.nodes().filter_map(|node| match node.state() {
-        MasterSlave::Replica(replica) => Some(&replica.copy.log),
-        MasterSlave::Monitor(_) => None,
-    });
-    let first = logs.next();
-    logs.all(|log| Some(log) == first)
+    let mut logs = system.nodes().filter_map(|node| Some((node.id, &replica(&node)?.copy.log)));
+    let Some((first, expected)) = logs.next() else { return true };
+    logs.all(|(other, log)| {
+        holds!(log == expected, "{first} has the log {expected:?}, but {other} has {log:?}")
+    })
 }
 
 /// A call in the form for the judges.

@@ -134,8 +134,8 @@ fn agree() -> Scenario<MasterSlave> {
             let replica = 1 + client.number % (u16::from(client.config.founders) - 1);
             (NodeId(replica as u8), write_or_read(client))
         })
-        .each_pair(ONE_MASTER, |one, other| one_master_per_epoch(one, other))
-        .each_pair(PREFIXES, |one, other| logs_are_prefixes(one, other))
+        .each_pair(ONE_MASTER, one_master_per_epoch)
+        .each_pair(PREFIXES, logs_are_prefixes)
         .in_the_end(AGREE, replicas_agree)
         .in_the_end(COMPLETE, failovers_complete)
         .covers(COVERS)
@@ -158,7 +158,7 @@ pub fn scenarios() -> Vec<Scenario<MasterSlave>> {
     let asynchronous = agree
         .about("The master acknowledges immediately, and the replicas eventually agree.")
         .with(|config| config.mode = Mode::Async)
-        .each_node(NO_WAIT, |node| no_call_waits(node))
+        .each_node(NO_WAIT, no_call_waits)
         .covers(COVERS.into_iter().take(3));
     let sync = semi_sync
         .variant("sync")

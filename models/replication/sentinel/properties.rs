@@ -4,26 +4,38 @@
 //! that a node acts only in its saved epoch, and that replicas agree. Survival is judged only while
 //! the latest epoch has a master, and visibility only at the nodes that reach a majority.
 
+use seedbed::holds;
 use seedbed::prelude::*;
 use seedbed::scenario::Node;
 
 use crate::parts::is_majority;
 
-use super::{Msg, Op, Replica, Ret};
+use super::{Msg, Op, Replica, Ret, words};
 
 /// Whether the master of the latest epoch, once it leads, has all these values.
 pub fn survive(system: &System<'_, Replica>, values: impl Fn(&Op, &Ret) -> Option<u16>) -> bool {
-    let copies = system.nodes().map(|node| &node.state().copy);
-    let latest = copies.max_by_key(|copy| (copy.epoch, copy.leads)).filter(|copy| copy.leads);
-    let Some(master) = latest else { return true };
-    let mut calls = system.history.entries().filter_map(|call| values(call.op, call.ret?));
-    calls.all(|value| value == 0 || master.log.contains(&value))
+    let latest = system.nodes().max_by_key(|node| (node.copy.epoch, node.copy.leads));
+    let Some(master) = latest.filter(|node| node.copy.leads) else { return true };
+    system.history.entries().all(|call| {
+        let Some(value) = call.ret.and_then(|ret| values(call.op, ret)) else { return true };
+        holds!(
+            value == 0 || master.copy.log.contains(&value),
+            "{} has completed with the value {value}, but {}, the master of epoch {}, has the log \
+             {:?}",
+            call.call,
+            master.id,
+            master.copy.epoch,
+            master.copy.log
+        )
+    })
 }
 
 pub fn replicas_agree(system: &System<'_, Replica>) -> bool {
-    let mut logs = system.nodes().map(|node| &node.state().copy.log);
-    let first = logs.next();
-    logs.all(|log| Some(log) == first)
+    let mut logs = system.nodes().map(|node| (node.id, &node.state().copy.log));
+    let Some((first, expected)) = logs.next() else { return true };
+    logs.all(|(other, log)| {
+        holds!(log == expected, "{first} has the log {expected:?}, but {other} has {log:?}")
+    })
 }
 
 /// Whether the nodes that reach a majority have a master, redirect writers to it, and show its
@@ -36,9 +48,18 @@ pub fn writes_are_visible(system: &System<'_, Replica>) -> bool {
         is_majority(NodeId::all(nodes).filter(is_reached).count(), nodes.into())
     };
     let connected = || system.nodes().filter(|node| reaches_majority(node.id));
-    let Some(master) = connected().find(|node| node.copy.leads) else { return false };
-    let length = master.copy.log.len();
-    connected().all(|node| node.master == Some(master.id) && node.committed == length)
+    let Some(master) = connected().find(|node| node.copy.leads) else {
+        return holds!(false, "no server that reaches a majority is the master");
+    };
+    let (master, length) = (master.id, master.copy.log.len());
+    connected().all(|node| {
+        let (id, known, committed) = (node.id, node.master, node.committed);
+        holds!(known == Some(master), "{master} is the master, but {id}'s master is {known:?}")
+            && holds!(
+                committed == length,
+                "{master} has a log of length {length}, but {id}'s commit index is {committed}"
+            )
+    })
 }
 
 /// Whether every value that was acknowledged or read would survive a power loss on a majority.
@@ -50,7 +71,11 @@ pub fn results_are_durable(system: &System<'_, Replica>) -> bool {
     });
     values.all(|value| {
         let copies = NodeId::all(nodes).filter(|node| system.durable(*node).log.contains(value));
-        is_majority(copies.count(), nodes.into())
+        holds!(
+            is_majority(copies.clone().count(), nodes.into()),
+            "the value {value} was acknowledged or read, but is durable only at {:?}",
+            Vec::from_iter(copies)
+        )
     })
 }
 
@@ -65,9 +90,19 @@ pub fn responses_are_durable(system: &System<'_, Replica>) -> bool {
             let copy = system.durable(*slave);
             let prefix = master.copy.log.get(..*length);
             let has_prefix = prefix.is_some_and(|prefix| copy.log.starts_with(prefix));
-            copy.log_epoch > epoch || copy.log_epoch == epoch && has_prefix
+            holds!(
+                copy.log_epoch > epoch || copy.log_epoch == epoch && has_prefix,
+                "{} counts on a log of length {length} in epoch {epoch} at {slave}, which has {}",
+                master.id,
+                words::disk(copy)
+            )
         };
-        is_majority(voters.count(), nodes.into()) && master.lead.saved.iter().all(has_saved)
+        holds!(
+            is_majority(voters.clone().count(), nodes.into()),
+            "{} is the master of epoch {epoch}, which only {:?} have durably entered",
+            master.id,
+            Vec::from_iter(voters)
+        ) && master.lead.saved.iter().all(has_saved)
     })
 }
 
@@ -86,7 +121,10 @@ pub fn acts_in_its_epoch(
         }
         _ => true,
     };
-    if is_current { Ok(()) } else { Err(format!("{} sends {msg:?} with {saved:?}", node.id)) }
+    if is_current {
+        return Ok(());
+    }
+    Err(format!("{} sends {}, but has saved {}", node.id, words::message(msg), words::disk(saved)))
 }
 
 /// Whether every value that a read has returned survives.

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 
+use seedbed::holds;
 use seedbed::prelude::*;
 use seedbed::scenario::{Client, HistoryForm};
 use seedbed::world::{Clocks, InFlight, PartitionKind};
@@ -77,7 +78,7 @@ fn lock(survives: &Scenario<Replica>) -> Scenario<Replica> {
         .workload(|client| (master(client), Op::WriteFirst(LOCK * (client.number + 1) + client.id)))
         .monitor(ONE_HOLDER, BTreeSet::new(), |taken, event| match event {
             Event::Ended(call, Outcome::Ok(Ret::Written)) if !taken.insert(call.number) => {
-                Err(format!("{call} gets a lock that another client has"))
+                Err(format!("{call} gets lock {}, which another client has", call.number + 1))
             }
             _ => Ok(()),
         })
@@ -102,7 +103,18 @@ fn lasting(survives: &Scenario<Replica>) -> Scenario<Replica> {
         .may_block()
         .always(FEW_EPOCHS, |system| {
             // Votes may split, but each election that fails costs only one epoch.
-            system.nodes().all(|node| node.copy.epoch <= system.instance.params.nodes)
+            let (limit, config) = (system.instance.params.nodes, system.config);
+            system.nodes().all(|node| {
+                holds!(
+                    node.copy.epoch <= limit,
+                    "{} is in epoch {}, and the limit is {limit}; the heartbeat interval is {}, \
+                     and the shortest election timeout {}",
+                    node.id,
+                    node.copy.epoch,
+                    config.heartbeat,
+                    config.silence
+                )
+            })
         })
         .in_the_end(VISIBLE, writes_are_visible)
         .covers([LEADS.name])
@@ -212,7 +224,9 @@ fn survives() -> Scenario<Replica> {
         })
         .workload(write_or_read)
         .each_pair(ONE_MASTER, |one, other| {
-            !(one.copy.leads && other.copy.leads && one.copy.epoch == other.copy.epoch)
+            let epoch = one.copy.epoch;
+            let both_lead = one.copy.leads && other.copy.leads && other.copy.epoch == epoch;
+            holds!(!both_lead, "{} and {} are both masters of epoch {epoch}", one.id, other.id)
         })
         .always(SURVIVE, |system| {
             survive(system, |op, ret| match (op, ret) {
