@@ -15,11 +15,13 @@ use std::collections::BTreeSet;
 
 use seedbed::client::{self, AnyValue, Connection, Recipe};
 use seedbed::prelude::*;
+use seedbed::{Shown, holds, show};
 
 use super::api::{CompareTarget, Revision};
 use super::client::{Error, Etcd, Node, delete, is};
 use super::faults::all_faults;
-use super::server::{Config, Server, scenario};
+use super::server::{Config, Server, at_most_one, scenario};
+use super::words;
 
 const PREFIX: &str = "election/";
 
@@ -83,6 +85,15 @@ impl Recipe for Candidate {
     fn join(&mut self, waited: Self::Ret) {
         self.leads = waited.is_ok();
     }
+
+    fn show_ret(ret: &Self::Ret) -> Shown {
+        words::result(ret, |has_proclaimed| show!(Done { has_proclaimed }))
+    }
+
+    fn show_state(candidate: &Self) -> Shown {
+        let Candidate { created, leads, has_proclaimed } = candidate;
+        show!(Candidate { create_revision: created, campaign_has_returned: leads, has_proclaimed })
+    }
 }
 
 const ONE: &str = "only the leader proclaims";
@@ -104,7 +115,8 @@ pub fn scenarios() -> Vec<Scenario<Node>> {
         })
         .always(ONE, |system| {
             let clients = client::clients::<Candidate>(system);
-            clients.filter(|(_, it, open)| it.has_proclaimed && open.is_none()).count() <= 1
+            let proclaimed = clients.filter(|(_, it, open)| it.has_proclaimed && open.is_none());
+            at_most_one(proclaimed.map(|(client, ..)| client), "have proclaimed, and not resigned")
         })
         .covers([PROCLAIMS.name, TOO_EARLY.name])
         .deployable();
@@ -131,7 +143,9 @@ fn under_all_faults(waits: &Scenario<Node>) -> [Scenario<Node>; 3] {
         .needs("a last call that is no Resign", |_, world| !world.calls.is_multiple_of(3))
         .in_the_end(ELECTED, |system| {
             let clients = client::clients::<Candidate>(system);
-            clients.filter(|(_, candidate, _)| candidate.leads).count() == 1
+            let leaders = clients.filter(|(_, candidate, _)| candidate.leads);
+            let leaders = Vec::from_iter(leaders.map(|(client, ..)| client));
+            holds!(leaders.len() == 1, "the candidates that believe that they lead are {leaders:?}")
         })
         .monitor_nodes(ACCEPTED, BTreeSet::new(), |proclaiming, event, node| {
             let candidate = node.and_then(|node| client::client::<Candidate>(node));
@@ -143,7 +157,10 @@ fn under_all_faults(waits: &Scenario<Node>) -> [Scenario<Node>; 3] {
                 Event::Ended(call, Outcome::Ok(ret)) => {
                     let must_succeed = proclaiming.remove(call);
                     if must_succeed && !ret.is(&Ok::<_, Error>(true)) {
-                        return Err(format!("{call} returns {ret:?}"));
+                        let ret = Candidate::show_ret(ret.get());
+                        return Err(format!(
+                            "{call} is an elected client's Proclaim, and returns {ret}"
+                        ));
                     }
                 }
                 _ => {}

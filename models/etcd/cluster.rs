@@ -25,11 +25,13 @@ use std::ops::ControlFlow::{Break, Continue};
 use seedbed::client::{Connection, Recipe, Unanswered};
 use seedbed::prelude::*;
 use seedbed::protocol::Value;
+use seedbed::{Shown, show};
 
 use super::api::{Error, LeaseId, Request, Response, Revision};
 use super::client::get_at;
 use super::member::{Ask, Member};
 use super::server::Reply;
+use super::words;
 
 pub use scenarios::scenarios;
 
@@ -92,6 +94,18 @@ impl Recipe for Single {
     fn is_unknown(ret: &Self::Ret) -> bool {
         ret.is_err()
     }
+
+    fn show_op(op: &Ask) -> Shown {
+        Member::show_op(op)
+    }
+
+    fn show_ret(ret: &Self::Ret) -> Shown {
+        ret.as_ref().map_or_else(|why| words::error(why), words::answer)
+    }
+
+    fn show_state(_: &Self) -> Shown {
+        show!(stateless)
+    }
 }
 
 settings! {
@@ -116,6 +130,25 @@ impl Recipe for Snapshot {
         let Some(revision) = revision.await? else { return Ok(Ok(())) };
         let (request, serializable) = (get_at("key", revision), etcd.has(Bug::FutureRevision));
         ask(etcd, Ask { member: next, request, serializable }, |answer| answer.map(drop)).await
+    }
+
+    fn show_op(op: &Ask) -> Shown {
+        match op.request {
+            Request::Range(_) => show!(SnapshotRead { first: Member::show_op(op) }),
+            _ => Member::show_op(op),
+        }
+    }
+
+    fn show_ret(ret: &Self::Ret) -> Shown {
+        match ret {
+            Ok(Ok(())) => words::done(),
+            Ok(Err(why)) => words::error(why),
+            Err(why) => words::error(why),
+        }
+    }
+
+    fn show_state(_: &Self) -> Shown {
+        show!(stateless)
     }
 }
 
@@ -159,6 +192,27 @@ impl Recipe for Watcher {
         }
         Ok(())
     }
+
+    fn show_op(op: &Ask) -> Shown {
+        match &op.request {
+            Request::Watch(watch) => {
+                show!(NextEvents { key: watch.keys.key, served_by: op.member })
+            }
+            _ => Member::show_op(op),
+        }
+    }
+
+    fn show_ret(ret: &Self::Ret) -> Shown {
+        ret.map_or_else(|why| words::error(&why), |()| words::done())
+    }
+
+    fn show_state(watcher: &Self) -> Shown {
+        show!(Watcher { last_revision: watcher.last, last_version: watcher.version }).field_if(
+            watcher.is_wrong,
+            "missed_or_repeated",
+            &true,
+        )
+    }
 }
 
 /// Acquires a lease, and renews it every second.
@@ -198,5 +252,13 @@ impl Recipe for Holder {
             Ok(Continue((has_lease, is_renewed, renewals + 1)))
         })
         .await
+    }
+
+    fn show_op((): &()) -> Shown {
+        show!(KeepAlive { lease: LEASE, ttl: TTL })
+    }
+
+    fn show_ret(ret: &Self::Ret) -> Shown {
+        ret.map_or_else(|why| words::error(&why), |()| words::done())
     }
 }

@@ -32,6 +32,7 @@ use serde::{Deserialize, Serialize};
 
 use seedbed::client::{AnyValue, Connection, Recipe, last};
 use seedbed::prelude::*;
+use seedbed::{Shown, show};
 
 use super::api::{
     CompareTarget, EventKind, KeyRange, KeyValue, Put, Range, Request, Response, Revision, Watch,
@@ -39,6 +40,7 @@ use super::api::{
 use super::barrier::hangs;
 use super::client::{Error, Etcd, Node, delete, exists, first_created, is, last_created};
 use super::server::{Config, Server, at_return, scenario};
+use super::words;
 
 /// The name and link under which this recipe's known bugs are listed.
 const RECIPE: &str =
@@ -117,6 +119,13 @@ impl Recipe for DoubleBarrier {
         };
         self.is_inside = op == Op::Enter && ret == Ok(true);
         ret
+    }
+
+    fn show_ret(ret: &Self::Ret) -> Shown {
+        words::result(
+            ret,
+            |is_done| if *is_done { words::done() } else { show!("Err(TooManyClients)") },
+        )
     }
 }
 
@@ -324,7 +333,9 @@ fn barrier(count: usize) -> Scenario<Node> {
             Event::Ended(call, outcome) => {
                 let enters = matches!(outcome, Outcome::Ok(ret) if ret.is(&SUCCESS));
                 if waiting.remove(call) == Some(false) && enters {
-                    return Err(format!("{call} enters alone"));
+                    return Err(format!(
+                        "{call} enters, but at no time during it were {count} clients in Enter"
+                    ));
                 }
             }
             _ => {}

@@ -27,13 +27,17 @@ use serde::{Deserialize, Serialize};
 use seedbed::client::{self, AnyValue, Connection, Recipe, clients, last};
 use seedbed::prelude::*;
 use seedbed::scenario::Client;
+use seedbed::{Shown, holds, show};
 
 use super::api::{
     CompareTarget, DeleteRange, KeyRange, KeyValue, Put, Request, Response, Revision, TxnResponse,
 };
 use super::client::{Error, Etcd, Node, delete, exists, first_created, get, get_at, is};
 use super::faults::all_faults;
-use super::server::{Config, Server, at_return, has_key_on_success, has_session, scenario};
+use super::server::{
+    Config, Server, at_most_one, at_return, has_key_on_success, has_session, scenario,
+};
+use super::words;
 
 /// The key prefix of the election.
 const PREFIX: &str = "election/";
@@ -137,6 +141,20 @@ impl Recipe for Election {
             _ => Role::Follower,
         };
         ret
+    }
+
+    fn show_ret(ret: &Self::Ret) -> Shown {
+        words::result(ret, |leader| {
+            leader.as_ref().map_or_else(words::done, |key| show!(Leader { key }))
+        })
+    }
+
+    fn show_state(election: &Self) -> Shown {
+        show!(Election { role: election.role, leader_revision: election.created }).field_if(
+            !election.value.is_empty(),
+            "value",
+            &election.value,
+        )
     }
 }
 
@@ -335,7 +353,10 @@ fn under_all_faults(corrected: &Scenario<Node>) -> Scenario<Node> {
             } else if let Some(before) = leaders.insert(node.id, revision)
                 && before != revision
             {
-                return Err(format!("{call} changes the revision from {before} to {revision}"));
+                let leader = node.id;
+                return Err(format!(
+                    "{call} changes the leader_revision of {leader} from {before} to {revision}"
+                ));
             }
             Ok(())
         })
@@ -350,7 +371,7 @@ fn one_leader(scenario: Scenario<Node>) -> Scenario<Node> {
                 let goes_on = matches!(open, None | Some(Op::Campaign | Op::Proclaim | Op::Leader));
                 leads && goes_on && has_session(system, *node)
             });
-            live.count() <= 1
+            at_most_one(live.map(|(client, ..)| client), "lead, and have live sessions")
         })
         .property(at_return(RESIGNED, |election: &Election, had_key| {
             !had_key || election.role != Role::Resigned
@@ -363,7 +384,12 @@ pub fn keeps_key(scenario: Scenario<Node>) -> Scenario<Node> {
     scenario.always(KEEPS_KEY, |system| {
         let mut removed = clients::<Election>(system)
             .filter(|(_, election, open)| election.role == Role::Removed && open.is_none());
-        removed.all(|(node, ..)| !has_session(system, node))
+        removed.all(|(node, ..)| {
+            holds!(
+                !has_session(system, node),
+                "{node} has a live session, but its call has found its key gone"
+            )
+        })
     })
 }
 

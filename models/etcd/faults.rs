@@ -7,11 +7,12 @@
 
 use std::collections::BTreeSet;
 
-use seedbed::client::AnyValue;
+use seedbed::client::{AnyValue, Recipe};
 use seedbed::prelude::*;
 use seedbed::scenario::{PartitionKind, Property};
 
 use super::client::{Error, Node};
+use super::server::Server;
 
 pub(super) const SUCCEEDS: &str = "a call fails only because of a fault";
 
@@ -28,8 +29,9 @@ pub(super) fn all_faults(scenario: &Scenario<Node>) -> Scenario<Node> {
 
 /// The property that each call returns `success`, unless the call is cancelled, or its client has
 /// crashed or has been the subject of one of the marks `excuses`.
-pub(super) fn succeeds<T>(success: T, excuses: &'static [&'static str]) -> Property<Node>
+pub(super) fn succeeds<R, T>(success: T, excuses: &'static [&'static str]) -> Property<Node>
 where
+    R: Recipe<Service = Server, Ret = Result<T, Error>>,
     Result<T, Error>: seedbed::protocol::Value,
 {
     let success = AnyValue::new(Ok::<T, Error>(success));
@@ -46,7 +48,8 @@ where
             (Event::Ended(call, Outcome::Ok(ret)), Some(client)) => {
                 let is_expected = *ret == success || *ret == cancelled;
                 if !is_expected && !excused.contains(&u64::from(client.id.0)) {
-                    return Err(format!("{call} returns {ret:?}"));
+                    let (client, ret) = (client.id, R::show_ret(ret.get()));
+                    return Err(format!("{call} returns {ret}, but no fault has hit {client}"));
                 }
             }
             _ => {}

@@ -17,11 +17,13 @@ use std::collections::BTreeMap;
 
 use seedbed::client::{self, AnyValue, Connection, Recipe, clients, last, servers};
 use seedbed::prelude::*;
+use seedbed::{Shown, holds, show};
 
 use super::api::{EventKind, KeyRange, Put, Range, Request, Response, Revision};
 use super::client::{Error, Etcd, Node, all, changes, delete};
 use super::faults::all_faults;
 use super::server::{Config, Server, scenario};
+use super::words;
 
 /// The prefix of all keys.
 const PREFIX: &str = "pods/";
@@ -91,6 +93,21 @@ impl Recipe for Informer {
         }
         Ok(())
     }
+
+    fn show_op(op: &Op) -> Shown {
+        match op {
+            Op::Follow => show!(ListAndWatch),
+            Op::Write | Op::Delete | Op::Compact => Shown::debug(op),
+        }
+    }
+
+    fn show_ret(ret: &Self::Ret) -> Shown {
+        words::result(ret, |()| words::done())
+    }
+
+    fn show_state(informer: &Self) -> Shown {
+        show!(Informer { cached_mod_revisions: informer.keys, revision: informer.revision })
+    }
 }
 
 impl Informer {
@@ -156,7 +173,8 @@ pub fn scenarios() -> Vec<Scenario<Node>> {
                 let now: BTreeMap<String, Revision> = now.collect();
                 clients::<Informer>(system).all(|(node, informer, open)| {
                     let is_behind = informer.revision < store.revision() || open.is_some();
-                    node != NodeId(1) || is_behind || informer.keys == now
+                    holds!(node != NodeId(1) || is_behind || informer.keys == now,
+"at revision {}, {node} has cached the mod_revisions {:?}, but etcd has {now:?}", informer.revision, informer.keys)
                 })
             })
         })
@@ -206,7 +224,10 @@ fn under_all_faults(current: &Scenario<Node>) -> Scenario<Node> {
                     let began = progress.began.remove(call).unwrap_or_default();
                     let informer = client::client::<Informer>(node).expect("it is no server");
                     if ret.is(&Ok::<_, Error>(())) && informer.revision < began {
-                        return Err(format!("{call} has not reached revision {began}"));
+                        return Err(format!(
+                            "{call} returns at revision {}, but etcd had {began} when it began",
+                            informer.revision
+                        ));
                     }
                 }
                 _ => {}

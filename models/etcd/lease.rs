@@ -22,12 +22,14 @@
 //! leases are only sure to end if no message is lost.
 
 mod scenarios;
+mod words;
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
+use seedbed::{Shown, show};
 
 pub use scenarios::scenarios;
 
@@ -196,6 +198,34 @@ impl Protocol for EtcdLease {
             EtcdLease::Server(server) => server.step(input, ctx),
             EtcdLease::Client(session) => Session::step(session, input, ctx),
         }
+    }
+
+    fn node_role(node: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some(match node {
+            RAFT => "raft",
+            NodeId(1 | 2) => "server",
+            _ => "client",
+        })
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        words::message(msg)
+    }
+
+    fn show_timer(timer: &Timer) -> Shown {
+        words::timer(timer)
+    }
+
+    fn show_op(op: &Op) -> Shown {
+        words::operation(op)
+    }
+
+    fn show_ret(last_answered: &Option<u32>) -> Shown {
+        show!(SessionDone { last_answered })
+    }
+
+    fn show_state(node: &Self) -> Shown {
+        words::state(node)
     }
 }
 

@@ -24,12 +24,14 @@
 
 mod properties;
 mod reads;
+mod words;
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug, Formatter};
 
 use serde::{Deserialize, Serialize};
 
+use seedbed::Shown;
 use seedbed::client;
 use seedbed::prelude::*;
 
@@ -38,6 +40,7 @@ use crate::parts::recovery;
 use super::api::{LeaseId, Request, Response};
 use super::server::{Question, Reply};
 use super::store::Store;
+use super::words::reply;
 
 pub(super) use properties::match_indices_are_durable;
 use reads::{Open, Read, ReadName};
@@ -242,6 +245,34 @@ impl Protocol for Member {
             }
             _ => {}
         }
+    }
+
+    fn node_role(_: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some("member")
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        words::message(msg)
+    }
+
+    fn show_timer(timer: &Timer) -> Shown {
+        words::timer(timer)
+    }
+
+    fn show_op(ask: &Ask) -> Shown {
+        words::ask(ask)
+    }
+
+    fn show_ret(ret: &Reply) -> Shown {
+        reply(ret)
+    }
+
+    fn show_disk(disk: &Disk) -> Shown {
+        words::disk(disk)
+    }
+
+    fn show_state(member: &Self) -> Shown {
+        words::state(member)
     }
 }
 

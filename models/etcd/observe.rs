@@ -22,12 +22,14 @@ use serde::{Deserialize, Serialize};
 use seedbed::client::{AnyValue, Connection, Recipe, last};
 use seedbed::prelude::*;
 use seedbed::scenario::Client;
+use seedbed::{Shown, show};
 
 use super::api::{EventKind, KeyRange, KeyValue, Put, Request, Revision, Watch};
 use super::barrier::hangs;
 use super::client::{Error, Etcd, Node, delete, first_created, get};
 use super::faults::all_faults;
 use super::server::{Config, Server, scenario};
+use super::words;
 
 /// The key prefix of the election.
 const PREFIX: &str = "election/";
@@ -91,6 +93,29 @@ impl Recipe for Observer {
             Op::Resign => delete(&mine),
         };
         etcd.request(request, |_| None).await
+    }
+
+    fn show_op(op: &Op) -> Shown {
+        match op {
+            Op::Campaign => show!(Campaign { election: PREFIX }),
+            Op::CampaignElsewhere => show!(Campaign { election: OTHER }),
+            Op::Proclaim => show!(Proclaim { value: READY }),
+            Op::Resign => show!(Resign),
+            Op::Next => show!(Observe { election: PREFIX }),
+        }
+    }
+
+    fn show_ret(ret: &Self::Ret) -> Shown {
+        words::result(ret, |leader| leader.as_ref().map_or_else(words::done, words::key_value))
+    }
+
+    fn show_state(observer: &Self) -> Shown {
+        match &observer.posted {
+            Some((leader, revision)) => show!(Election {
+                observed: show!(Leader { key: leader, as_of_revision: revision })
+            }),
+            None => show!(Election { observed: show!(nothing) }),
+        }
     }
 }
 
@@ -187,7 +212,7 @@ fn under_all_faults(current: &Scenario<Node>) -> Scenario<Node> {
             let Event::Ended(call, Outcome::Ok(ret)) = event else { return Ok(()) };
             let Ok(Some(leader)) = ret.get::<<Observer as Recipe>::Ret>() else { return Ok(()) };
             if std::mem::replace(reported, leader.mod_revision) == leader.mod_revision {
-                return Err(format!("{call} repeats the last report"));
+                return Err(format!("{call} reports {} again", words::key_value(leader)));
             }
             Ok(())
         })
@@ -208,9 +233,15 @@ fn current() -> Scenario<Node> {
                 return Ok(());
             };
             let posted = (leader.create_revision, leader.mod_revision);
-            let is_older = posted < *newest;
-            *newest = posted;
-            if is_older { Err(format!("{:?} leads again", leader.key)) } else { Ok(()) }
+            let (created, written) = std::mem::replace(newest, posted);
+            if posted < (created, written) {
+                return Err(format!(
+                    "Observe reports {} after a key with create_revision {created} and \
+                     mod_revision {written}",
+                    words::key_value(leader)
+                ));
+            }
+            Ok(())
         })
         .covers([FOLLOWS])
         .deployable()

@@ -14,6 +14,7 @@
 //! saves, cancels.
 
 mod watch;
+mod words;
 
 use std::collections::BTreeSet;
 
@@ -24,15 +25,17 @@ use seedbed::judge::object::Object;
 use seedbed::prelude::*;
 use seedbed::protocol::{Effect, Layer, ProcessId};
 use seedbed::scenario::{Client, InFlight, PartitionKind};
+use seedbed::{Shown, holds};
 
 use crate::consensus::raft::{self, Raft, Reads, Timing, log::Command, properties::ELECTED};
 use crate::parts::{is_majority, worlds};
 
 use super::api::{Error, LeaseId, Request, Response, grant};
-use super::mutex::{self, Mutex, ONE_HOLDER, WAITS};
-use super::server::{self, Question, Reply, Server, Waiting};
+use super::mutex::{self, HOLD_LIVE, Mutex, ONE_HOLDER, WAITS};
+use super::server::{self, Question, Reply, Server, Waiting, at_most_one};
 use super::stm::{self, Bank, Isolation, SUM};
 use super::store::Store;
+use super::words::expiry_timer;
 
 /// A node of a scenario: a member of the cluster, or a client that runs a recipe.
 pub type Node = client::Node<Member>;
@@ -129,6 +132,37 @@ impl Protocol for Member {
         for (id, reply) in Question::answered(&mut self.waiting, self.log.state()) {
             ctx.reply(id, reply);
         }
+    }
+
+    fn node_role(_: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some("member")
+    }
+
+    fn show_msg(msg: &Self::Msg) -> Shown {
+        words::abbreviated(&Log::show_msg(msg))
+    }
+
+    fn show_timer(timer: &Timer) -> Shown {
+        match timer {
+            Timer::Raft(timer) => Log::show_timer(timer),
+            Timer::Expire(lease) => expiry_timer(*lease),
+        }
+    }
+
+    fn show_op(question: &Question) -> Shown {
+        Server::show_op(question)
+    }
+
+    fn show_ret(reply: &Reply) -> Shown {
+        Server::show_ret(reply)
+    }
+
+    fn show_disk(disk: &Self::Disk) -> Shown {
+        words::abbreviated(&Log::show_disk(disk))
+    }
+
+    fn show_state(member: &Self) -> Shown {
+        words::state(member)
     }
 }
 
@@ -287,7 +321,7 @@ fn handed_over() -> Scenario<Node> {
         })
         .in_the_end(SERVED, |system| {
             let has_leader = client::servers(system).any(|member| member.log.leads());
-            !has_leader || system.clients.iter().all(|client| client.open.is_none())
+            !has_leader || no_call_is_open(system)
         })
         .workload(lock_or_unlock)
         .always(ONE_HOLDER, has_one_holder)
@@ -309,9 +343,14 @@ fn heartbeats() -> Scenario<Node> {
         .workload(lock_or_unlock)
         // Both leases are timed from the same moment, which saves most states.
         .begins_with(["p0#0 calls Lock at n1", "p1#0 calls Lock at n2"])
-        .leads_to(SERVED, waits, move |system| !waits(system))
+        .leads_to(SERVED, waits, no_call_is_open)
         .always(ONE_HOLDER, has_one_holder)
         .covers([WAITS, EXPIRES])
+}
+
+fn no_call_is_open(system: &System<'_, Node>) -> bool {
+    let mut open = system.clients.iter().filter_map(|client| client.open);
+    open.all(|(call, client)| holds!(false, "the Lock {call} of {client} has not returned"))
 }
 
 fn lock_or_unlock(client: &Client<'_, Node>) -> (NodeId, AnyValue) {
@@ -337,5 +376,5 @@ fn has_one_holder(system: &System<'_, Node>) -> bool {
     };
     let holders = clients::<Over<Mutex, Member>>(system)
         .filter(|(client, mutex, open)| mutex.0.holds(*open) && !is_revoked(*client));
-    holders.count() <= 1
+    at_most_one(holders.map(|(client, ..)| client), HOLD_LIVE)
 }

@@ -26,6 +26,7 @@ use serde::{Deserialize, Serialize};
 use seedbed::client::{AnyValue, Connection, Recipe};
 use seedbed::judge::object::{pool, priority_queue};
 use seedbed::prelude::*;
+use seedbed::{Shown, show};
 
 use super::api::{
     Compare, CompareResult, CompareTarget, KeyRange, KeyValue, Put, Range, Request, Response,
@@ -35,6 +36,7 @@ use super::client::{Error, Etcd, Node, delete, is};
 use super::faults::all_faults;
 use super::queue::next_put;
 use super::server::{Config, Server, scenario};
+use super::words;
 
 /// The key prefix of the items.
 const PREFIX: &str = "jobs/";
@@ -84,6 +86,19 @@ impl Recipe for PriorityQueue {
             Op::Enqueue(priority) => enqueue(priority, self.digits, etcd).await.map(|()| None),
             Op::Dequeue => dequeue(etcd).await,
         }
+    }
+
+    fn show_op(op: &Op) -> Shown {
+        match op {
+            Op::Enqueue(priority) => show!(Enqueue { priority }),
+            Op::Dequeue => show!(Dequeue),
+        }
+    }
+
+    fn show_ret(ret: &Self::Ret) -> Shown {
+        words::result(ret, |taken| {
+            taken.map_or_else(words::done, |priority| show!(Item { priority }))
+        })
     }
 }
 

@@ -27,12 +27,14 @@ use serde::{Deserialize, Serialize};
 use seedbed::client::{AnyValue, Connection, Recipe, clients, last};
 use seedbed::judge::object::{pool, queue};
 use seedbed::prelude::*;
+use seedbed::{Shown, holds, show};
 
 use super::api::{CompareTarget, KeyRange, KeyValue, Put, Request, Response, Revision, Watch};
 use super::barrier::hangs;
 use super::client::{Error, Etcd, Node, delete, first_created, get, is};
 use super::faults::all_faults;
 use super::server::{Config, Server, scenario};
+use super::words;
 
 /// The name and link under which this recipe's known bugs are listed.
 const RECIPE: &str =
@@ -108,6 +110,26 @@ impl Recipe for Queue {
                 etcd.request(Request::Compact(now), |_| None).await
             }
         }
+    }
+
+    fn show_op(op: &Op) -> Shown {
+        match op {
+            Op::Enqueue(item) => show!(Enqueue { queue: "jobs", item }),
+            Op::EnqueueElsewhere(item) => show!(Enqueue { queue: "jobs2", item }),
+            Op::Dequeue => show!(Dequeue { queue: "jobs" }),
+            Op::Compact => show!(Compact),
+        }
+    }
+
+    fn show_ret(ret: &Self::Ret) -> Shown {
+        words::result(ret, |taken| taken.map_or_else(words::done, |item| show!("item {item}")))
+    }
+
+    fn show_state(queue: &Self) -> Shown {
+        show!(Queue { enqueue_calls: queue.enqueues })
+            .field_if(queue.records_puts, "last_put_revision", &queue.put)
+            .field_if(queue.records_takes, "last_take_revision", &queue.taken)
+            .field_if(queue.crashed, "has_panicked", &true)
     }
 }
 
@@ -304,7 +326,11 @@ fn current() -> Scenario<Node> {
                 Op::Dequeue => Some((pool::Op::Take, ret.map(pool::Ret::Taken))),
             }
         })
-        .always(NO_CRASH, |system| clients::<Queue>(system).all(|(_, queue, _)| !queue.crashed))
+        .always(NO_CRASH, |system| {
+            clients::<Queue>(system).all(|(client, queue, _)| {
+                holds!(!queue.crashed, "{client} has panicked in Dequeue")
+            })
+        })
         .calls_return()
         .deployable()
 }
@@ -332,14 +358,19 @@ fn corrected() -> Scenario<Node> {
             Some((client.node(), AnyValue::new(op)))
         })
         .monitor(NONE_LOST, 0, |last, event| match took(event) {
-            Some(item) if item > *last + 1 => Err(format!("item {} is lost", *last + 1)),
+            Some(item) if item > *last + 1 => Err(format!(
+                "Dequeue returns item {item}, but none has returned item {}",
+                *last + 1
+            )),
             item => {
                 *last = item.unwrap_or(*last);
                 Ok(())
             }
         })
         .monitor(NONE_TWICE, 0, |last, event| match took(event) {
-            Some(item) if item <= *last => Err(format!("item {item} is taken again")),
+            Some(item) if item <= *last => Err(format!(
+                "Dequeue returns item {item}, but an earlier one has returned item {last}"
+            )),
             item => {
                 *last = item.unwrap_or(*last);
                 Ok(())

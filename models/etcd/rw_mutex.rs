@@ -28,12 +28,14 @@ use serde::{Deserialize, Serialize};
 use seedbed::client::{AnyValue, Connection, Msg, Recipe, clients, last};
 use seedbed::prelude::*;
 use seedbed::scenario::Client;
+use seedbed::{Shown, holds, show};
 
 use super::api::{CompareTarget, KeyRange, Range, Request, Revision, Watch};
 use super::barrier::hangs;
 use super::client::{Error, Etcd, Node, delete, exists, is};
 use super::faults::{SUCCEEDS, all_faults, succeeds};
 use super::server::{Config, Question, Server, at_return, has_session, scenario};
+use super::words;
 
 /// The key prefix of the lock.
 const PREFIX: &str = "lock/";
@@ -102,6 +104,14 @@ impl Recipe for RwMutex {
         };
         self.held = Some(op).filter(|op| matches!(op, Op::RLock | Op::Lock) && ret.is_ok());
         ret
+    }
+
+    fn show_ret(ret: &Self::Ret) -> Shown {
+        words::result(ret, |()| words::done())
+    }
+
+    fn show_state(mutex: &Self) -> Shown {
+        show!(RwMutex { holds: mutex.held, my_key: mutex.key, keys_put: mutex.keys })
     }
 }
 
@@ -178,7 +188,7 @@ pub fn scenarios() -> Vec<Scenario<Node>> {
         .about("Under all faults writers are exclusive, and only a fault makes a call fail.")
         .small(|world| world.rare_timers(0).calls(3).cancels(1).prompt(true))
         .large(|world| world.cancels(3).rare_timers(1))
-        .property(succeeds((), &["expires"]));
+        .property(succeeds::<RwMutex, _>((), &["expires"]));
     vec![
         corrected.clone(),
         corrected
@@ -219,10 +229,12 @@ fn corrected() -> Scenario<Node> {
         .workload(next)
         .always(EXCLUSION, |system| {
             let held = clients::<RwMutex>(system).filter_map(|(node, mutex, open)| {
-                mutex.held.filter(|_| open.is_none() && has_session(system, node))
+                let held = mutex.held.filter(|_| open.is_none() && has_session(system, node));
+                Some((node, held?))
             });
-            let held: Vec<Op> = held.collect();
-            held.len() <= 1 || !held.contains(&Op::Lock)
+            let held: BTreeMap<NodeId, Op> = held.collect();
+            let is_allowed = held.len() <= 1 || held.values().all(|op| *op != Op::Lock);
+            holds!(is_allowed, "the holders with live sessions are {held:?}")
         })
         .property(at_return(NO_PHANTOM, |mutex: &RwMutex, had_key| had_key || mutex.held.is_none()))
         .covers(["expires"])
@@ -241,7 +253,7 @@ fn released(corrected: &Scenario<Node>) -> Scenario<Node> {
                 && !matches!(asked, Question::Do(_))
                 && waits.insert(*client, asked.clone()).as_ref() == Some(asked)
             {
-                return Err(format!("{client} waits again for what has happened"));
+                return Err(format!("{client} sends {} twice in a row", words::question(asked)));
             }
             Ok(())
         })

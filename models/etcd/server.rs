@@ -16,11 +16,13 @@ use seedbed::client::{self, Msg, Recipe};
 use seedbed::judge::object::Object;
 use seedbed::prelude::*;
 use seedbed::scenario::{self, Event, Property};
+use seedbed::{Shown, holds, show};
 
 use super::api::{
     self, KeyRange, LeaseId, Request, Response, Revision, Watch, WatchResponse, grant,
 };
 use super::store::{Etcd, Store};
+use super::words;
 
 /// A node of a scenario: the server, or a client that runs a recipe.
 pub type Node = client::Node<Server>;
@@ -119,6 +121,30 @@ impl Protocol for Server {
         for (id, reply) in Question::answered(&mut self.waiting, &self.store) {
             ctx.reply(id, reply);
         }
+    }
+
+    fn node_role(_: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some("etcd")
+    }
+
+    fn show_timer(Timer::Expire(lease): &Timer) -> Shown {
+        words::expiry_timer(*lease)
+    }
+
+    fn show_op(question: &Question) -> Shown {
+        words::question(question)
+    }
+
+    fn show_ret(reply: &Reply) -> Shown {
+        words::reply(reply)
+    }
+
+    fn show_state(server: &Self) -> Shown {
+        server
+            .store
+            .show(show!(Etcd))
+            .field("lease_owners", &server.sessions)
+            .field("watchers", &words::watchers(&server.waiting))
     }
 }
 
@@ -223,6 +249,12 @@ pub fn has_session(system: &System<'_, Node>, client: NodeId) -> bool {
     client::servers(system).any(|server| server.sessions.values().any(|opened| *opened == client))
 }
 
+/// Whether there is at most one of these clients. `claim` says what is true of them.
+pub(super) fn at_most_one(mut clients: impl Iterator<Item = NodeId>, claim: &str) -> bool {
+    let Some(first) = clients.next() else { return true };
+    clients.all(|second| holds!(false, "{first} and {second} both {claim}"))
+}
+
 /// A property that is checked whenever a call returns.
 ///
 /// `holds` receives the client, and whether the client's session had a key when the store sent it
@@ -284,12 +316,17 @@ impl Told {
                     *had_key = server.store.keys_of(lease).next().is_some();
                 }
             }
-            (Event::Ended(call, _), _) => {
+            (Event::Ended(call, outcome), _) => {
                 let (asked, had_key) = self.0.entry(node.id).or_default();
                 *asked = None;
                 if client::client(node).is_some_and(|client| !holds(client, *had_key)) {
                     let key = if *had_key { "a key" } else { "no key" };
-                    return Err(format!("at the last answer to {call}, its session had {key}"));
+                    let outcome = (*outcome).clone().map(|ret| R::show_ret(ret.get()));
+                    return Err(format!(
+                        "{call} ends with {outcome:?}, but the session of {} had {key} when etcd \
+                         sent the last response",
+                        node.id
+                    ));
                 }
             }
             _ => {}

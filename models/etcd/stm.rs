@@ -28,6 +28,7 @@
 //! Tolerates: reordering, delays, partitions, pauses, cancels. A partition only delays messages.
 
 mod replay;
+mod words;
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow::{Break, Continue};
@@ -35,6 +36,7 @@ use std::ops::ControlFlow::{Break, Continue};
 use seedbed::client::{self, AnyValue, Connection, Msg, Recipe};
 use seedbed::prelude::*;
 use seedbed::protocol::Value;
+use seedbed::{Shown, holds, show};
 
 use super::api::{
     Compare, CompareResult, CompareTarget, KeyRange, Put, Request, Response, Revision, TxnResponse,
@@ -44,6 +46,7 @@ use super::faults::all_faults;
 use super::server::{Config, Question, Server, scenario};
 use super::store::Store;
 use super::transactions::{Transaction, first_committer_wins, opaque, strict_serializable};
+use super::words::result;
 
 /// The mark of a transaction whose commit finds a conflict.
 const RUNS_AGAIN: &str = "runs again";
@@ -339,6 +342,18 @@ impl Recipe for Bank {
         });
         Ok(done.await?.1)
     }
+
+    fn show_op(op: &Op) -> Shown {
+        words::operation(op)
+    }
+
+    fn show_ret(ret: &Self::Ret) -> Shown {
+        result(ret, |attempts| words::attempts(attempts))
+    }
+
+    fn show_state(bank: &Self) -> Shown {
+        show!(Stm { isolation: bank.options.isolation })
+    }
 }
 
 /// The transaction of etcd's example: moves half of the money from one account to another.
@@ -405,7 +420,11 @@ impl History {
                 let attempts = ret.get::<Ret>().iter().flatten().cloned();
                 self.transactions.extend(attempts.map(|it| Transaction { began, ended, ..it }));
                 // While a call is pending, a transaction that others have read from may be missing.
-                if self.open.is_empty() { judge(&self.transactions) } else { Ok(()) }
+                if !self.open.is_empty() {
+                    return Ok(());
+                }
+                judge(&self.transactions)
+                    .map_err(|why| words::with_legend(&why, &self.transactions))
             }
             _ => Ok(()),
         }
@@ -546,7 +565,13 @@ pub fn keeps_sum(system: &System<'_, Node>) -> bool {
 pub(super) fn has_sum(store: &Store) -> bool {
     let accounts = KeyRange::prefix("accounts/");
     let sum: usize = store.find(&accounts, Revision::MAX).map(|kv| money(&kv.value)).sum();
-    [0, 100 * ACCOUNTS].contains(&sum)
+    holds!(
+        [0, 100 * ACCOUNTS].contains(&sum),
+        "at revision {}, the balances {:?} add up to {sum}, and not to {}",
+        store.revision(),
+        Vec::from_iter(store.find(&accounts, Revision::MAX).map(|kv| money(&kv.value))),
+        100 * ACCOUNTS
+    )
 }
 
 /// One client copies a balance to a note, and another client deletes the note.
@@ -570,7 +595,7 @@ fn notes() -> Scenario<Node> {
                 && last.insert(*client, asked.clone()).as_ref() == Some(asked)
                 && matches!(asked, Question::Do(Request::Txn(txn)) if !txn.compare.is_empty())
             {
-                return Err(format!("{client} tries the same commit again"));
+                return Err(format!("{client} sends {} twice in a row", Server::show_op(asked)));
             }
             Ok(())
         })

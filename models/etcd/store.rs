@@ -20,6 +20,8 @@
 //! so a watch from that revision never sees it. This is etcd's issue 18089, found by its robustness
 //! tests in 2024. Debian 12 has an etcd with this bug (3.4.23), Debian 13 one without (3.5.16).
 
+mod words;
+
 use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
 

@@ -1,8 +1,9 @@
-//! Abbreviated text forms of requests and responses, for traces.
+//! Abbreviated text forms of requests and responses, for trace files.
 //!
 //! A complete request has many fields, most of which are empty. So the requests that recipes use
 //! have a short form, such as `get "lock/1"`. Different requests must have different texts, because
 //! a trace file identifies a step by its text. A request without a short form is written in full.
+//! Counterexamples show the texts of [`words`](super::words).
 
 use std::fmt::{Debug, Formatter, Result};
 

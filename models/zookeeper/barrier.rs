@@ -21,6 +21,7 @@ use std::ops::ControlFlow::{Break, Continue};
 
 use seedbed::client::{AnyValue, Connection, Recipe, Unanswered};
 use seedbed::prelude::*;
+use seedbed::{Shown, holds, show};
 
 use super::store::{GOES_ON, Node, Request, Store, scenario};
 
@@ -63,6 +64,14 @@ impl Recipe for Barrier {
         })
         .await
     }
+
+    fn show_ret(ret: &Self::Ret) -> Shown {
+        ret.map_or_else(|_| Shown::debug(ret), |sequence| show!(Passed { sequence }))
+    }
+
+    fn show_state(Barrier(size): &Self) -> Shown {
+        show!(DoubleBarrier { size })
+    }
 }
 
 const ALL: &str = "nobody passes before all have arrived";
@@ -79,9 +88,18 @@ pub fn scenarios() -> Vec<Scenario<Node>> {
             (it.node(), AnyValue::new(if it.number % 2 == 0 { Op::Enter } else { Op::Leave }))
         })
         .always(ALL, |system| {
-            let passed =
-                system.clients.iter().map(|it| it.made - u16::from(it.open.is_some())).max();
-            system.clients.iter().map(|it| it.made).min() >= passed
+            system.clients.iter().all(|first| {
+                let passed = first.made - u16::from(first.open.is_some());
+                system.clients.iter().all(|last| {
+                    holds!(
+                        last.made >= passed,
+                        "{} has returned from {passed} of its calls, but {} has only made {}",
+                        first.process,
+                        last.process,
+                        last.made
+                    )
+                })
+            })
         })
         .covers([WOKEN.name]);
     vec![

@@ -17,6 +17,7 @@ use std::ops::ControlFlow::{Break, Continue};
 
 use seedbed::client::{self, AnyValue, Connection, Recipe, Unanswered};
 use seedbed::prelude::*;
+use seedbed::{Shown, holds, show};
 
 use crate::memory::shared_counter::{ALL_COUNT, counts_once};
 
@@ -68,6 +69,14 @@ impl Recipe for Increment {
     fn is_unknown(ret: &Ret) -> bool {
         ret.is_err()
     }
+
+    fn show_ret(ret: &Ret) -> Shown {
+        ret.map_or_else(|_| Shown::debug(ret), |count| show!("count {count}"))
+    }
+
+    fn show_state(_: &Self) -> Shown {
+        show!(stateless)
+    }
 }
 
 const ONCE: &str = "each call counts once";
@@ -77,8 +86,14 @@ fn counts_each_call(system: &System<'_, Node>) -> bool {
     let calls: u32 = system.clients.iter().map(|client| u32::from(client.made)).sum();
     let faults = &system.instance.params.faults;
     let counts = calls.saturating_sub(faults.crashes + faults.cancels)..=calls;
-    client::servers(system)
-        .all(|store| store.data(Path::Parent).is_some_and(|count| counts.contains(&count)))
+    client::servers(system).all(|store| {
+        let count = store.data(Path::Parent);
+        holds!(
+            count.is_some_and(|count| counts.contains(&count)),
+            "after {calls} calls the count is {}, which is not in {counts:?}",
+            count.unwrap_or_default()
+        )
+    })
 }
 
 pub fn scenarios() -> Vec<Scenario<Node>> {

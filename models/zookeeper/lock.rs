@@ -22,8 +22,9 @@ use std::ops::ControlFlow::{self, Break, Continue};
 
 use seedbed::client::{self, AnyValue, Connection, Recipe, Unanswered};
 use seedbed::prelude::*;
+use seedbed::{Shown, holds, show};
 
-use super::store::{EXPIRES, GOES_ON, LOSES, Node, Request, Store, Znode, scenario};
+use super::store::{EXPIRES, GOES_ON, LOSES, Node, Request, Store, Znode, scenario, words};
 
 #[derive(Debug, PartialEq)]
 pub enum Bug {
@@ -92,6 +93,30 @@ impl Recipe for Lock {
         self.session += u8::from(has_expired);
         self.mine.take_if(|_| op == Op::Release || has_expired && !link.has(Bug::HoldsOn));
         Ok(Ret::Done(None))
+    }
+
+    fn show_op(op: &Op) -> Shown {
+        match op {
+            Op::Acquire(true) => show!(AcquireReadLock),
+            Op::Acquire(false) => show!(Acquire),
+            Op::Work | Op::Release => Shown::debug(op),
+        }
+    }
+
+    fn show_ret(ret: &Self::Ret) -> Shown {
+        match ret {
+            Ok(Ret::Done(Some(sequence))) => show!(Acquired { sequence }),
+            Ok(Ret::Done(None)) => show!(done),
+            Ok(Ret::Thrown) => show!(exception),
+            Err(_) => Shown::debug(ret),
+        }
+    }
+
+    fn show_state(lock: &Self) -> Shown {
+        show!(Lock { permits: lock.permits, session: lock.session })
+            .field_if(lock.is_impatient, "after_connection_loss", &show!("new session"))
+            .optional("close_timeout", lock.close_timeout)
+            .optional("holds_with", lock.mine.as_ref().map(words::znode))
     }
 }
 
@@ -175,7 +200,13 @@ fn are_few(system: &System<'_, Node>) -> bool {
     let live =
         clients.filter(|(node, it, op)| is_live((*node, it.session)) && *op != Some(&Op::Release));
     let holders: Vec<_> = live.filter_map(|(_, it, _)| Some((it.mine?, it.permits))).collect();
-    holders.iter().all(|(node, permits)| node.is_shared || holders.len() <= *permits)
+    holders.iter().all(|(node, permits)| {
+        holds!(
+            node.is_shared || holders.len() <= *permits,
+            "the lock has permits: {permits}, but clients hold it with {:?}",
+            Vec::from_iter(holders.iter().map(|(held, _)| words::znode(held)))
+        )
+    })
 }
 
 /// Each client acquires, works and releases. The first `readers` clients only read.
@@ -193,7 +224,7 @@ fn lock(name: &str, (permits, readers): (usize, u16), losses: u8) -> Scenario<No
         .always(FEW, are_few)
         .monitor(CLEAN, (), |(), event| match event {
             Event::Ended(call, Outcome::Ok(ret)) if ret.is(&Ok::<_, Unanswered>(Ret::Thrown)) => {
-                Err(format!("{call} throws"))
+                Err(format!("{call} throws an exception"))
             }
             _ => Ok(()),
         })

@@ -19,6 +19,7 @@
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
+use seedbed::{Shown, show};
 
 const LEADER: NodeId = NodeId(0);
 const CLIENT: NodeId = NodeId(3);
@@ -90,6 +91,41 @@ impl Protocol for Mover {
         for call in self.waiting.extract_if(.., |_| self.is_connected) {
             ctx.send(NodeId(self.attempt), Msg::Request(call));
         }
+    }
+
+    fn node_role(node: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some(match node {
+            LEADER => "leader",
+            CLIENT => "client",
+            _ => "server",
+        })
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        match msg {
+            Msg::TakeOver(attempt) => show!(RevalidateSession { attempt }),
+            Msg::Connected(attempt) => show!(Connected { attempt }),
+            Msg::Request(call) => show!(Request { call }),
+            Msg::Answer(call, true) => show!(Response { call }),
+            Msg::Answer(call, false) => show!(SessionMoved { call }),
+        }
+    }
+
+    fn show_timer((): &()) -> Shown {
+        show!("connect timeout")
+    }
+
+    fn show_op((): &()) -> Shown {
+        show!(Request)
+    }
+
+    fn show_ret(server: &Option<NodeId>) -> Shown {
+        server.map_or(show!(SessionMoved), |server| show!(Served { server }))
+    }
+
+    fn show_state(node: &Self) -> Shown {
+        let Mover { attempt, is_connected, waiting } = node;
+        show!(Session { attempt, owner: NodeId(*attempt), is_connected, queued: waiting })
     }
 }
 

@@ -13,6 +13,7 @@
 //! [`versioned`] adds data and versions. `tests/zookeeper.rs` compares both with a real ZooKeeper.
 
 pub mod versioned;
+pub(super) mod words;
 
 use std::collections::BTreeSet;
 
@@ -20,6 +21,7 @@ use serde::{Deserialize, Serialize};
 
 use seedbed::client::{self, Recipe};
 use seedbed::prelude::*;
+use seedbed::{Shown, holds};
 
 pub type Node = client::Node<Store>;
 
@@ -111,6 +113,26 @@ impl Protocol for Store {
 
     fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
         self.handle(input, Store::serve, ctx);
+    }
+
+    fn node_role(_: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some(words::ROLE)
+    }
+
+    fn show_timer(timer: &Timer) -> Shown {
+        words::timer(timer)
+    }
+
+    fn show_op((session, request): &Self::Op) -> Shown {
+        words::request(*session, request)
+    }
+
+    fn show_ret(znodes: &Self::Ret) -> Shown {
+        words::znodes(znodes)
+    }
+
+    fn show_state(store: &Self) -> Shown {
+        words::state(store)
     }
 }
 
@@ -216,7 +238,7 @@ impl Store {
         response: S::Ret,
         ctx: &mut Context<S>,
     ) {
-        if self.losses < *ctx.config && ctx.choose(2) == 1 {
+        if self.losses < *ctx.config && ctx.choose_from("ConnectionLoss", [false, true]) {
             self.losses += 1;
             ctx.mark(LOSES, session.0);
             ctx.give_up(id);
@@ -244,6 +266,9 @@ pub fn scenario(recipe: impl Recipe<Service = Store>, losses: u8) -> Scenario<No
         .rare(|timer| matches!(timer, client::Timer::Own(Timer::Expire(_))))
         .rare_timers(0)
         .may_block()
-        .in_the_end(GOES_ON, |system| system.clients.iter().all(|it| it.open.is_none()))
+        .in_the_end(GOES_ON, |system| {
+            let mut open = system.clients.iter().filter_map(|client| client.open);
+            open.all(|(call, client)| holds!(false, "the call {call} of {client} never returns"))
+        })
         .deployable()
 }

@@ -5,6 +5,7 @@
 //! links, because the simplified log retransmits nothing; `lost-message` shows this.
 
 use seedbed::client::{self, AnyValue, Recipe, Unanswered};
+use seedbed::holds;
 use seedbed::prelude::*;
 use seedbed::scenario::{Client, Clocks, InFlight, PartitionKind};
 
@@ -255,7 +256,15 @@ fn watch() -> Scenario<Node> {
             }
         })
         .always(ONCE, |system| {
-            client::clients::<Watcher>(system).all(|(_, watcher, _)| !watcher.is_wrong)
+            client::clients::<Watcher>(system).all(|(client, watcher, _)| {
+                holds!(
+                    !watcher.is_wrong,
+                    "{client} has seen an event that is not the key's next version; its last event \
+                     has revision {} and version {}",
+                    watcher.last,
+                    watcher.version
+                )
+            })
         })
         .covers([GOES_ON.name])
 }
@@ -277,9 +286,9 @@ fn lease(members: u32) -> Scenario<Node> {
         })
         .workload(|client| (client.node(), AnyValue::new(())))
         .monitor(KEPT, (), |(), event| match event {
-            Event::Marked(client, mark) if mark.of(LOSES).is_some() => {
-                Err(format!("{client} has renewed its lease in time, and it is over"))
-            }
+            Event::Marked(client, mark) if mark.of(LOSES).is_some() => Err(format!(
+                "{client} renewed lease {LEASE} (TTL {TTL} s) a second ago, and it is gone"
+            )),
             _ => Ok(()),
         })
         .covers([LEADS.name])
@@ -325,16 +334,25 @@ fn all_faults() -> Scenario<Node> {
             let request = if turn.is_multiple_of(2) { put(client) } else { get("key") };
             at(client, turn + client.id, request)
         })
-        .always(MAJORITY, |system| {
-            let members = NodeId::all(system.config.service.members);
-            let disks = Vec::from_iter(members.map(|member| system.durable(member)));
-            disks.iter().all(|disk| {
-                let voters = disks.iter().filter(|other| other.knows_leader_of(disk)).count();
-                let copies = disks.iter().filter(|other| other.stores_applied_of(disk)).count();
-                voters.min(copies) > disks.len() / 2
-            })
-        })
+        .always(MAJORITY, are_backed_by_majorities)
         .always(DURABLE, member::match_indices_are_durable)
+}
+
+/// Whether a majority has reached the term of each member's log, and stores its applied entries.
+fn are_backed_by_majorities(system: &System<'_, Node>) -> bool {
+    let members = NodeId::all(system.config.service.members);
+    let disks = Vec::from_iter(members.map(|member| system.durable(member)));
+    NodeId::all(system.config.service.members).zip(&disks).all(|(member, disk)| {
+        let voters = disks.iter().filter(|other| other.knows_leader_of(disk)).count();
+        let copies = disks.iter().filter(|other| other.stores_applied_of(disk)).count();
+        let (term, applied) = disk.progress();
+        holds!(
+            voters.min(copies) > disks.len() / 2,
+            "{member} has applied its log of term {term} up to index {applied}; of {} members, \
+             {voters} have reached that term, and {copies} have stored those entries",
+            disks.len()
+        )
+    })
 }
 
 /// One client writes, and the heartbeat for another client's read repeats the log.
@@ -420,6 +438,20 @@ fn has_settled(system: &System<'_, Node>) -> bool {
     let first = system.durable(NodeId(0));
     let grant = Request::LeaseGrant { id: LEASE, ttl: TTL };
     let is_free = |store: &Store| store.clone().apply(&grant).is_ok();
-    NodeId::all(members).all(|member| system.durable(member) == first)
-        && first.applied_store(elections).is_some_and(is_free)
+    let agrees = |member: NodeId| {
+        let disk = system.durable(member);
+        holds!(
+            disk == first,
+            "{} has {}, but {member} has {}",
+            NodeId(0),
+            Member::show_disk(first),
+            Member::show_disk(disk)
+        )
+    };
+    NodeId::all(members).all(agrees)
+        && holds!(
+            first.applied_store(elections).is_some_and(is_free),
+            "all members have {}, and not an applied log of term {elections} without lease {LEASE}",
+            Member::show_disk(first)
+        )
 }

@@ -55,7 +55,7 @@ fn three_clients() -> Scenario<Node> {
         .about("Three clients enter and leave together, and every call succeeds.")
         .calls(2)
         .large(|world| world.calls(8))
-        .property(succeeds(true, &[]))
+        .property(succeeds::<DoubleBarrier, _>(true, &[]))
         .monitor(TOGETHER, BTreeMap::new(), |numbers, event| {
             match event {
                 Event::Called(call, ..) => {
@@ -65,7 +65,7 @@ fn three_clients() -> Scenario<Node> {
                 Event::Ended(call, _) if call.number % 2 == 1 => {
                     let leaving = numbers.values().filter(|number| **number >= call.number).count();
                     if leaving < COUNT {
-                        return Err(format!("{call} returns after {leaving} calls of Leave"));
+                        return Err(format!("{call} returns when only {leaving} of {COUNT} clients have called Leave"));
                     }
                 }
                 _ => {}
@@ -95,7 +95,9 @@ fn under_all_faults() -> Scenario<Node> {
                 (Event::Ended(call, Outcome::Ok(ret)), _) => {
                     let was_enough = entering.remove(call);
                     if was_enough == Some(false) && ret.is(&SUCCESS) {
-                        return Err(format!("{call} enters with fewer than {COUNT} keys"));
+                        return Err(format!(
+                            "{call} enters, but {WAITERS:?} never had {COUNT} keys during it"
+                        ));
                     }
                 }
                 _ => {}

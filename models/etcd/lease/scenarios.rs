@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 
+use seedbed::holds;
 use seedbed::prelude::*;
 use seedbed::scenario::{Clocks, InFlight, PartitionKind};
 
@@ -19,6 +20,9 @@ const KEPT: &str = "a renewed lease lasts for its time to live";
 const ENDS: &str = "a lease that nobody renews ends in time";
 const ANSWERED: &str = "every renewal is answered";
 const CLOSED: &str = "a closed lease does not wait for its expiry";
+
+/// How long a lease may last after its last renewal while the leader changes.
+const BOUND: u32 = 7;
 
 /// The scenarios: late responses, a stuck leader, frequent elections, and clock jumps.
 pub fn scenarios() -> Vec<Scenario<EtcdLease>> {
@@ -82,7 +86,13 @@ fn sessions() -> Scenario<EtcdLease> {
         })
         .each_pair(BELIEF, |one, other| match (&**one, &**other) {
             (EtcdLease::Client(Some(session)), EtcdLease::Raft(raft)) => {
-                session.answered.is_none() || raft.leases.contains_key(&session.lease)
+                holds!(
+                    session.answered.is_none() || raft.leases.contains_key(&session.lease),
+                    "{} still has its session, but its lease {} (TTL {}) is revoked",
+                    one.id,
+                    session.lease,
+                    one.config.ttl
+                )
             }
             _ => true,
         })
@@ -95,8 +105,11 @@ fn sessions() -> Scenario<EtcdLease> {
                 renewed.insert(lease);
             } else if let Some(lease) = mark.of(EXPIRES).filter(|_| node == leader) {
                 renewed.remove(&lease);
-            } else if mark.of(REVOKES).is_some_and(|lease| renewed.contains(&lease)) {
-                return Err(format!("a lease is revoked although {leader} has just renewed it"));
+            } else if let Some(lease) = mark.of(REVOKES).filter(|lease| renewed.contains(lease)) {
+                return Err(format!(
+                    "the lease {lease} is revoked, but {leader}, the leader of term {term}, has \
+                     renewed it and has not seen it expire since"
+                ));
             }
             Ok(())
         })
@@ -141,12 +154,12 @@ fn checkpoints() -> Scenario<EtcdLease> {
             config.renewals = 1;
             config.elections = 2;
             config.reign = (2, 3);
-            config.bound = 7;
+            config.bound = BOUND;
         })
         .monitor(ENDS, (), |(), event| match event {
-            Event::Marked(_, mark) if mark.of(OUTLIVES).is_some() => {
-                Err("a lease still exists long after its last renewal".to_owned())
-            }
+            Event::Marked(_, mark) if let Some(lease) = mark.of(OUTLIVES) => Err(format!(
+                "the lease {lease} still exists {BOUND} time units after its last renewal"
+            )),
             _ => Ok(()),
         })
         .covers([LEADS.name, REVOKES.name])
@@ -206,7 +219,8 @@ fn renewed() -> Scenario<EtcdLease> {
             (Event::Ended(call, Outcome::Ok(answered)), Some(client))
                 if *answered != Some(client.config.renewals) =>
             {
-                Err(format!("the last answer of {call} is {answered:?}"))
+                let last = client.config.renewals;
+                Err(format!("{call} ends with last_answered: {answered:?}, and not Some({last})"))
             }
             _ => Ok(()),
         })
@@ -223,5 +237,8 @@ fn renewed() -> Scenario<EtcdLease> {
 }
 
 fn has_no_leases(system: &System<'_, EtcdLease>) -> bool {
-    matches!(system.state(RAFT), Some(EtcdLease::Raft(raft)) if raft.leases.is_empty())
+    let Some(EtcdLease::Raft(raft)) = system.state(RAFT) else {
+        return holds!(false, "{RAFT} is down");
+    };
+    holds!(raft.leases.is_empty(), "the leases {:?} still exist", raft.leases.keys())
 }

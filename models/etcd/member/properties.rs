@@ -4,6 +4,7 @@
 //! terms, logs and match indices of the members. They assert nothing themselves: the properties
 //! that use them are in `etcd/cluster/scenarios.rs`.
 
+use seedbed::holds;
 use seedbed::prelude::*;
 
 use crate::etcd::store::Store;
@@ -19,7 +20,14 @@ pub(in crate::etcd) fn match_indices_are_durable(system: &System<'_, Node>) -> b
         let leads = system.config.service.leader(*term) == node.id && log.term == *term;
         let is_stored = |(follower, length): (&NodeId, &usize)| {
             let stored = &system.durable(*follower).log;
-            (stored.term, stored.entries.len()) >= (*term, *length)
+            holds!(
+                (stored.term, stored.entries.len()) >= (*term, *length),
+                "{}, the leader of term {term}, has match_index {length} for {follower}, whose \
+                 synced log has term {} and {} entries",
+                node.id,
+                stored.term,
+                stored.entries.len()
+            )
         };
         !leads || member.saved.iter().all(is_stored)
     })
@@ -30,6 +38,11 @@ impl Disk {
     pub(in crate::etcd) fn applied_store(&self, term: Term) -> Option<&Store> {
         let is_current = self.term >= term && self.log.term == self.term;
         (is_current && self.applied == self.log.entries.len()).then_some(&self.store)
+    }
+
+    /// The term of the leader that sent the log, and the number of applied entries.
+    pub(in crate::etcd) fn progress(&self) -> (Term, usize) {
+        (self.log.term, self.applied)
     }
 
     /// Whether this member has reached the term of the leader that sent the other one's log.

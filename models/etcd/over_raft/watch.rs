@@ -7,11 +7,13 @@
 
 use seedbed::client::{AnyValue, Connection, Recipe};
 use seedbed::prelude::*;
+use seedbed::{Shown, show};
 
 use crate::etcd::api::{KeyRange, Put, Request, Revision, Watch};
 use crate::etcd::client::{Error, Etcd};
 use crate::etcd::informer::Bug;
 use crate::etcd::server::Server;
+use crate::etcd::words;
 
 use super::{Node, scenario};
 
@@ -43,6 +45,19 @@ impl Recipe for Observer {
         let watch = Watch { keys: KeyRange::one("key"), start_revision, ..Watch::default() };
         etcd.watch(watch, |seen| seen.events.first().map(|event| event.kv.mod_revision)).await
     }
+
+    fn show_op(op: &Op) -> Shown {
+        match op {
+            Op::Put => show!(Put),
+            Op::Watch(start_revision) => show!(Watch { start_revision }),
+        }
+    }
+
+    fn show_ret(ret: &Self::Ret) -> Shown {
+        words::result(ret, |first| {
+            first.map_or_else(words::done, |mod_revision| show!(Event { mod_revision }))
+        })
+    }
 }
 
 /// The first client watches once, from the revision of the second put. The other clients put.
@@ -65,9 +80,9 @@ pub(super) fn scenarios() -> [Scenario<Node>; 2] {
         .monitor(STARTS, (), |(), event| {
             let Event::Ended(call, Outcome::Ok(ret)) = event else { return Ok(()) };
             match ret.get::<<Observer as Recipe>::Ret>() {
-                Ok(Some(first)) if *first != SECOND_PUT => {
-                    Err(format!("{call} first sees revision {first}"))
-                }
+                Ok(Some(first)) if *first != SECOND_PUT => Err(format!(
+                    "{call} watches from revision {SECOND_PUT}, and first sees {first}"
+                )),
                 _ => Ok(()),
             }
         });

@@ -83,7 +83,10 @@ impl Replay {
         let mut expected = Contents::new();
         self.commits.iter().for_each(|commit| perform(commit.op, &mut expected));
         if expected != self.stored {
-            return Err(format!("the store has {:?}, and not {expected:?}", self.stored));
+            return Err(format!(
+                "the store has {:?}, but the committed calls in order leave {expected:?}",
+                self.stored
+            ));
         }
         Ok(())
     }

@@ -9,9 +9,10 @@
 
 use serde::{Deserialize, Serialize};
 
+use seedbed::Shown;
 use seedbed::prelude::*;
 
-use super::{Content, Service, Session, Store, Timer, Tree, Znode};
+use super::{Content, Service, Session, Store, Timer, Tree, Znode, words};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -102,6 +103,26 @@ impl Protocol for Versioned {
 
     fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
         self.store.handle(input, serve, ctx);
+    }
+
+    fn node_role(_: NodeId, _: &Self::Config) -> Option<&'static str> {
+        Some(words::ROLE)
+    }
+
+    fn show_timer(timer: &Timer) -> Shown {
+        words::timer(timer)
+    }
+
+    fn show_op((session, request): &Self::Op) -> Shown {
+        words::versioned_request(*session, request)
+    }
+
+    fn show_ret(response: &Response) -> Shown {
+        words::response(response)
+    }
+
+    fn show_state(versioned: &Self) -> Shown {
+        words::state(&versioned.store)
     }
 }
 

@@ -1,0 +1,55 @@
+//! How counterexamples show a member: by Raft's texts, with etcd's values abbreviated.
+//!
+//! Raft is generic, so it shows requests, responses and the store by their `Debug` output. That has
+//! every field, and trace files store it, so it can't be shortened at its source. The fields that
+//! have their default values are removed from Raft's text instead.
+
+use seedbed::prelude::*;
+use seedbed::{Shown, show};
+
+use crate::etcd::words::watchers;
+
+use super::{Log, Member};
+
+/// The optional fields of requests and responses, with their default values. None of them is the
+/// first field of its struct.
+const DEFAULTS: [&str; 22] = [
+    "end: \"\"",
+    "revision: 0",
+    "limit: 0",
+    "order: None",
+    "target: Key",
+    "min_mod_revision: 0",
+    "max_mod_revision: 0",
+    "min_create_revision: 0",
+    "max_create_revision: 0",
+    "keys_only: false",
+    "count_only: false",
+    "more: false",
+    "value: \"\"",
+    "lease: 0",
+    "prev_kv: false",
+    "prev_kv: None",
+    "prev_kvs: []",
+    "ignore_value: false",
+    "ignore_lease: false",
+    "success: []",
+    "failure: []",
+    "responses: []",
+];
+
+pub(super) fn abbreviated(shown: &Shown) -> Shown {
+    let without = |text: String, field: &&str| text.replace(&format!(", {field}"), "");
+    Shown::from(DEFAULTS.iter().fold(shown.to_string(), without))
+}
+
+pub(super) fn state(member: &Member) -> Shown {
+    let store = member.store();
+    let raft = Log::show_state(&member.log).to_string();
+    let raft = raft.replace(&format!("{store:?}"), &store.show(show!(Store)).to_string());
+    show!(Member {
+        raft: abbreviated(&Shown::from(raft)),
+        watchers: watchers(&member.waiting),
+        timed_leases: member.timed,
+    })
+}

@@ -1,0 +1,115 @@
+//! How counterexamples show requests, responses and the store: with the names of ZooKeeper's API.
+//!
+//! A child is identified by its sequence number. The call that created it serves as the GUID in
+//! its name, by which a client finds it after a connection loss. A watch is a request of its own,
+//! whose response is the notification.
+
+use seedbed::{Shown, show};
+
+use super::versioned::{self, Path, Response};
+use super::{Content, Request, Session, Store, Timer, Tree, Znode};
+
+pub(super) const ROLE: &str = "ensemble";
+
+fn session((client, number): Session) -> Shown {
+    show!("session {number} of {client}")
+}
+
+pub(in crate::zookeeper) fn znode(znode: &Znode) -> Shown {
+    show!(Znode { sequence: znode.number, guid: znode.call })
+        .field_if(znode.is_shared, "kind", &show!(read))
+        .field("ephemeral_owner", &session(znode.owner))
+}
+
+pub(super) fn znodes(znodes: &[Znode]) -> Shown {
+    show!(OK { znodes: Vec::from_iter(znodes.iter().map(znode)) })
+}
+
+pub(super) fn request(sender: Session, request: &Request) -> Shown {
+    let shown = match request {
+        Request::Create(guid, is_shared) => {
+            show!(create { mode: show!("ephemeral sequential"), guid }).field_if(
+                *is_shared,
+                "kind",
+                &show!(read),
+            )
+        }
+        Request::Delete(sequence) => show!(delete { sequence }),
+        Request::Children => show!(getChildren),
+        Request::Sync => show!(sync),
+        Request::WatchNodes(sequences) => show!("exists watch" { sequences }),
+        Request::WatchChildren(None) => show!("getChildren watch" { changes_since: show!(now) }),
+        Request::WatchChildren(Some(seen)) => {
+            let sequences = Vec::from_iter(seen.iter().map(|znode| znode.number));
+            show!("getChildren watch" { changes_since: show!(Children { sequences }) })
+        }
+        Request::Close => show!(closeSession),
+    };
+    shown.field("in", &session(sender))
+}
+
+pub(super) fn versioned_request(sender: Session, asked: &versioned::Request) -> Shown {
+    let expected = |version: Option<u32>| version.map_or(-1, i64::from);
+    let shown = match *asked {
+        versioned::Request::Basic(ref basic) => return request(sender, basic),
+        versioned::Request::GetData { path: read } => show!(getData { path: path(read) }),
+        versioned::Request::SetData { path: written, data, version } => {
+            show!(setData { path: path(written), data, version: expected(version) })
+        }
+        versioned::Request::Delete { number, version } => {
+            show!(delete { sequence: number, version: expected(version) })
+        }
+    };
+    shown.field("in", &session(sender))
+}
+
+fn path(path: Path) -> String {
+    match path {
+        Path::Parent => "/parent".to_owned(),
+        Path::Child(sequence) => format!("/parent/{sequence}"),
+    }
+}
+
+pub(super) fn response(response: &Response) -> Shown {
+    match response {
+        Response::Basic(all) => znodes(all),
+        Response::Data { data, stat } => show!(OK { data, version: stat.version })
+            .field_if(stat.cversion > 0, "cversion", &stat.cversion)
+            .optional("ephemeral_owner", stat.ephemeral_owner.map(session))
+            .field_if(stat.num_children > 0, "num_children", &stat.num_children),
+        Response::Deleted => show!(OK),
+        Response::NoNode | Response::BadVersion => Shown::debug(response),
+    }
+}
+
+pub(super) fn timer(timer: &Timer) -> Shown {
+    match timer {
+        Timer::Expire(expiring) => show!("session timeout").field("for", &session(*expiring)),
+        Timer::CatchUp => show!("follower catch-up timer"),
+    }
+}
+
+pub(super) fn state(store: &Store) -> Shown {
+    let live = store.begun.iter().filter(|begun| !store.ended.contains(begun));
+    let watches = store.watches.iter().map(|(_, sender, watch)| request(*sender, watch));
+    show!(Ensemble {
+        leader: tree(&store.leader),
+        follower: tree(&store.follower),
+        live_sessions: Vec::from_iter(live.copied().map(session)),
+        ended_sessions: Vec::from_iter(store.ended.iter().copied().map(session)),
+        watches: Vec::from_iter(watches),
+        connection_losses: store.losses,
+    })
+}
+
+fn tree(tree: &Tree) -> Shown {
+    let children = tree.children.iter().map(|(child, content)| with_data(znode(child), *content));
+    with_data(show!(DataTree), tree.parent)
+        .field("children", &Vec::from_iter(children))
+        .field("next_sequence", &tree.created)
+}
+
+/// Appends a znode's data and version to the fields of `shown`, if the data was ever set.
+fn with_data(shown: Shown, Content { data, version }: Content) -> Shown {
+    shown.field_if(version > 0, "data", &data).field_if(version > 0, "version", &version)
+}
