@@ -87,7 +87,7 @@ impl Recipe for Candidate {
     }
 
     fn show_ret(ret: &Self::Ret) -> Shown {
-        words::result(ret, |has_proclaimed| show!(Done { has_proclaimed }))
+        words::show_result(ret, |has_proclaimed| show!(Done { has_proclaimed }))
     }
 
     fn show_state(candidate: &Self) -> Shown {

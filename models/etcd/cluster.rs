@@ -100,7 +100,7 @@ impl Recipe for Single {
     }
 
     fn show_ret(ret: &Self::Ret) -> Shown {
-        ret.as_ref().map_or_else(|why| words::error(why), words::answer)
+        ret.as_ref().map_or_else(|why| words::error(why), words::show_answer)
     }
 
     fn show_state(_: &Self) -> Shown {
@@ -207,11 +207,8 @@ impl Recipe for Watcher {
     }
 
     fn show_state(watcher: &Self) -> Shown {
-        show!(Watcher { last_revision: watcher.last, last_version: watcher.version }).field_if(
-            watcher.is_wrong,
-            "missed_or_repeated",
-            &true,
-        )
+        let shown = show!(Watcher { last_revision: watcher.last, last_version: watcher.version });
+        shown.field_if(watcher.is_wrong, "missed_or_repeated", &true)
     }
 }
 

@@ -122,7 +122,7 @@ impl Recipe for DoubleBarrier {
     }
 
     fn show_ret(ret: &Self::Ret) -> Shown {
-        words::result(
+        words::show_result(
             ret,
             |is_done| if *is_done { words::done() } else { show!("Err(TooManyClients)") },
         )

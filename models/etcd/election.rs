@@ -144,17 +144,14 @@ impl Recipe for Election {
     }
 
     fn show_ret(ret: &Self::Ret) -> Shown {
-        words::result(ret, |leader| {
+        words::show_result(ret, |leader| {
             leader.as_ref().map_or_else(words::done, |key| show!(Leader { key }))
         })
     }
 
     fn show_state(election: &Self) -> Shown {
-        show!(Election { role: election.role, leader_revision: election.created }).field_if(
-            !election.value.is_empty(),
-            "value",
-            &election.value,
-        )
+        let shown = show!(Election { role: election.role, leader_revision: election.created });
+        shown.field_if(!election.value.is_empty(), "value", &election.value)
     }
 }
 

@@ -48,8 +48,11 @@ where
             (Event::Ended(call, Outcome::Ok(ret)), Some(client)) => {
                 let is_expected = *ret == success || *ret == cancelled;
                 if !is_expected && !excused.contains(&u64::from(client.id.0)) {
-                    let (client, ret) = (client.id, R::show_ret(ret.get()));
-                    return Err(format!("{call} returns {ret}, but no fault has hit {client}"));
+                    let [ret, success] = [ret, &success].map(|it| R::show_ret(it.get()));
+                    return Err(format!(
+                        "{call} of {} returns {ret}, and not {success}",
+                        client.id
+                    ));
                 }
             }
             _ => {}

@@ -102,7 +102,7 @@ impl Recipe for Informer {
     }
 
     fn show_ret(ret: &Self::Ret) -> Shown {
-        words::result(ret, |()| words::done())
+        words::show_result(ret, |()| words::done())
     }
 
     fn show_state(informer: &Self) -> Shown {
@@ -173,8 +173,12 @@ pub fn scenarios() -> Vec<Scenario<Node>> {
                 let now: BTreeMap<String, Revision> = now.collect();
                 clients::<Informer>(system).all(|(node, informer, open)| {
                     let is_behind = informer.revision < store.revision() || open.is_some();
-                    holds!(node != NodeId(1) || is_behind || informer.keys == now,
-"at revision {}, {node} has cached the mod_revisions {:?}, but etcd has {now:?}", informer.revision, informer.keys)
+                    holds!(
+                        node != NodeId(1) || is_behind || informer.keys == now,
+                        "at revision {}, {node} has the mod_revisions {:?}, but etcd has {now:?}",
+                        informer.revision,
+                        informer.keys
+                    )
                 })
             })
         })

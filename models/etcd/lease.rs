@@ -209,15 +209,15 @@ impl Protocol for EtcdLease {
     }
 
     fn show_msg(msg: &Msg) -> Shown {
-        words::message(msg)
+        words::show_message(msg)
     }
 
     fn show_timer(timer: &Timer) -> Shown {
-        words::timer(timer)
+        words::show_timer(timer)
     }
 
     fn show_op(op: &Op) -> Shown {
-        words::operation(op)
+        words::show_operation(op)
     }
 
     fn show_ret(last_answered: &Option<u32>) -> Shown {
@@ -225,7 +225,7 @@ impl Protocol for EtcdLease {
     }
 
     fn show_state(node: &Self) -> Shown {
-        words::state(node)
+        words::show_state(node)
     }
 }
 

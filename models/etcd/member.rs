@@ -40,7 +40,7 @@ use crate::parts::recovery;
 use super::api::{LeaseId, Request, Response};
 use super::server::{Question, Reply};
 use super::store::Store;
-use super::words::reply;
+use super::words::show_reply;
 
 pub(super) use properties::match_indices_are_durable;
 use reads::{Open, Read, ReadName};
@@ -252,27 +252,27 @@ impl Protocol for Member {
     }
 
     fn show_msg(msg: &Msg) -> Shown {
-        words::message(msg)
+        words::show_message(msg)
     }
 
     fn show_timer(timer: &Timer) -> Shown {
-        words::timer(timer)
+        words::show_timer(timer)
     }
 
     fn show_op(ask: &Ask) -> Shown {
-        words::ask(ask)
+        words::show_ask(ask)
     }
 
     fn show_ret(ret: &Reply) -> Shown {
-        reply(ret)
+        show_reply(ret)
     }
 
     fn show_disk(disk: &Disk) -> Shown {
-        words::disk(disk)
+        words::show_disk(disk)
     }
 
     fn show_state(member: &Self) -> Shown {
-        words::state(member)
+        words::show_state(member)
     }
 }
 

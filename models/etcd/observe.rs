@@ -106,7 +106,9 @@ impl Recipe for Observer {
     }
 
     fn show_ret(ret: &Self::Ret) -> Shown {
-        words::result(ret, |leader| leader.as_ref().map_or_else(words::done, words::key_value))
+        words::show_result(ret, |leader| {
+            leader.as_ref().map_or_else(words::done, words::show_key_value)
+        })
     }
 
     fn show_state(observer: &Self) -> Shown {
@@ -212,10 +214,17 @@ fn under_all_faults(current: &Scenario<Node>) -> Scenario<Node> {
             let Event::Ended(call, Outcome::Ok(ret)) = event else { return Ok(()) };
             let Ok(Some(leader)) = ret.get::<<Observer as Recipe>::Ret>() else { return Ok(()) };
             if std::mem::replace(reported, leader.mod_revision) == leader.mod_revision {
-                return Err(format!("{call} reports {} again", words::key_value(leader)));
+                return Err(format!("{call} reports {} again", words::show_key_value(leader)));
             }
             Ok(())
         })
+}
+
+/// The revisions of a reported key. A later leader or a later value has a greater report.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+struct Report {
+    create_revision: Revision,
+    mod_revision: Revision,
 }
 
 /// One observer and two candidates.
@@ -227,18 +236,17 @@ fn current() -> Scenario<Node> {
         .large(|world| world.calls(20))
         .workload(|client| Some((client.node(), AnyValue::new(next(client)?))))
         .calls_return()
-        .monitor(IN_ORDER, (0, 0), |newest, event| {
+        .monitor(IN_ORDER, Report::default(), |newest, event| {
             let Event::Ended(_, Outcome::Ok(ret)) = event else { return Ok(()) };
             let Some(Ok(Some(leader))) = ret.downcast::<<Observer as Recipe>::Ret>() else {
                 return Ok(());
             };
-            let posted = (leader.create_revision, leader.mod_revision);
-            let (created, written) = std::mem::replace(newest, posted);
-            if posted < (created, written) {
+            let KeyValue { create_revision, mod_revision, .. } = *leader;
+            let before = std::mem::replace(newest, Report { create_revision, mod_revision });
+            if *newest < before {
                 return Err(format!(
-                    "Observe reports {} after a key with create_revision {created} and \
-                     mod_revision {written}",
-                    words::key_value(leader)
+                    "Observe reports {} after {before:?}",
+                    words::show_key_value(leader)
                 ));
             }
             Ok(())

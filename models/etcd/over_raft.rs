@@ -162,7 +162,7 @@ impl Protocol for Member {
     }
 
     fn show_state(member: &Self) -> Shown {
-        words::state(member)
+        words::show_state(member)
     }
 }
 

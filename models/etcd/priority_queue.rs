@@ -96,7 +96,7 @@ impl Recipe for PriorityQueue {
     }
 
     fn show_ret(ret: &Self::Ret) -> Shown {
-        words::result(ret, |taken| {
+        words::show_result(ret, |taken| {
             taken.map_or_else(words::done, |priority| show!(Item { priority }))
         })
     }

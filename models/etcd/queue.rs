@@ -122,7 +122,7 @@ impl Recipe for Queue {
     }
 
     fn show_ret(ret: &Self::Ret) -> Shown {
-        words::result(ret, |taken| taken.map_or_else(words::done, |item| show!("item {item}")))
+        words::show_result(ret, |taken| taken.map_or_else(words::done, |item| show!("item {item}")))
     }
 
     fn show_state(queue: &Self) -> Shown {

@@ -107,7 +107,7 @@ impl Recipe for RwMutex {
     }
 
     fn show_ret(ret: &Self::Ret) -> Shown {
-        words::result(ret, |()| words::done())
+        words::show_result(ret, |()| words::done())
     }
 
     fn show_state(mutex: &Self) -> Shown {
@@ -253,7 +253,10 @@ fn released(corrected: &Scenario<Node>) -> Scenario<Node> {
                 && !matches!(asked, Question::Do(_))
                 && waits.insert(*client, asked.clone()).as_ref() == Some(asked)
             {
-                return Err(format!("{client} sends {} twice in a row", words::question(asked)));
+                return Err(format!(
+                    "{client} sends {} twice in a row",
+                    words::show_question(asked)
+                ));
             }
             Ok(())
         })

@@ -9,6 +9,7 @@
 //! the client's next request fail.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
@@ -132,19 +133,19 @@ impl Protocol for Server {
     }
 
     fn show_op(question: &Question) -> Shown {
-        words::question(question)
+        words::show_question(question)
     }
 
     fn show_ret(reply: &Reply) -> Shown {
-        words::reply(reply)
+        words::show_reply(reply)
     }
 
     fn show_state(server: &Self) -> Shown {
         server
             .store
-            .show(show!(Etcd))
+            .show_fields(show!(Etcd))
             .field("lease_owners", &server.sessions)
-            .field("watchers", &words::watchers(&server.waiting))
+            .field("watchers", &words::show_watchers(&server.waiting))
     }
 }
 
@@ -263,8 +264,8 @@ pub fn at_return<R: Recipe<Service = Server>>(
     name: &'static str,
     holds: impl Fn(&R, bool) -> bool + Send + Sync + 'static,
 ) -> Property<Node> {
-    Property::monitor(name, Told::default(), move |told, event, node| match node {
-        Some(node) => told.next(event, node, &holds),
+    Property::monitor(name, Sessions::default(), move |sessions, event, node| match node {
+        Some(node) => sessions.next(event, node, &holds),
         None => Ok(()),
     })
 }
@@ -276,8 +277,8 @@ pub(super) fn has_key_on_success<R: Recipe<Service = Server>>(
     needs_key: fn(&R::Op) -> bool,
     is_success: fn(&R::Ret) -> bool,
 ) -> Property<Node> {
-    let state = (Told::default(), BTreeSet::new());
-    Property::<Node>::monitor(name, state, move |(told, open), event, node| {
+    Property::<Node>::monitor(name, Claims::default(), move |claims, event, node| {
+        let Claims { sessions, calls_that_need_key: open } = claims;
         let mut claims_key = false;
         match event {
             Event::Called(call, _, op) if needs_key(op.get()) => {
@@ -289,16 +290,37 @@ pub(super) fn has_key_on_success<R: Recipe<Service = Server>>(
             }
             _ => {}
         }
-        node.map_or(Ok(()), |node| told.next(event, node, |_: &R, had_key| had_key || !claims_key))
+        node.map_or(Ok(()), |node| {
+            sessions.next(event, node, |_: &R, had_key| had_key || !claims_key)
+        })
     })
 }
 
-/// For each client: its pending request, and whether its session had a key when the store sent it
-/// the last response.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-struct Told(BTreeMap<NodeId, (Option<CallId>, bool)>);
+struct Claims {
+    sessions: Sessions,
+    calls_that_need_key: BTreeSet<CallId>,
+}
 
-impl Told {
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+struct Sessions(BTreeMap<NodeId, Session>);
+
+/// A client's pending request, and whether its session had a key when the store sent it the last
+/// response.
+#[derive(Clone, Default, PartialEq, Eq, Hash)]
+struct Session {
+    asked: Option<CallId>,
+    had_key: bool,
+}
+
+/// Leaves out the request's identifier, which looks like that of another client's call.
+impl fmt::Debug for Session {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        show!(Session { had_key_at_last_response: self.had_key }).fmt(f)
+    }
+}
+
+impl Sessions {
     fn next<R: Recipe<Service = Server>>(
         &mut self,
         event: &Event<'_, Node>,
@@ -307,17 +329,17 @@ impl Told {
     ) -> Result<(), String> {
         match (event, node.state()) {
             (Event::Sent(client, _, Msg::Request(id, _)), _) => {
-                self.0.entry(*client).or_default().0 = Some(*id);
+                self.0.entry(*client).or_default().asked = Some(*id);
             }
             (Event::Sent(_, client, Msg::Response(id, _)), client::Node::Server(server)) => {
-                let (asked, had_key) = self.0.entry(*client).or_default();
+                let Session { asked, had_key } = self.0.entry(*client).or_default();
                 if *asked == Some(*id) {
                     let lease = node.config.service.lease(*client);
                     *had_key = server.store.keys_of(lease).next().is_some();
                 }
             }
             (Event::Ended(call, outcome), _) => {
-                let (asked, had_key) = self.0.entry(node.id).or_default();
+                let Session { asked, had_key } = self.0.entry(node.id).or_default();
                 *asked = None;
                 if client::client(node).is_some_and(|client| !holds(client, *had_key)) {
                     let key = if *had_key { "a key" } else { "no key" };

@@ -46,7 +46,7 @@ use super::faults::all_faults;
 use super::server::{Config, Question, Server, scenario};
 use super::store::Store;
 use super::transactions::{Transaction, first_committer_wins, opaque, strict_serializable};
-use super::words::result;
+use super::words::show_result;
 
 /// The mark of a transaction whose commit finds a conflict.
 const RUNS_AGAIN: &str = "runs again";
@@ -344,11 +344,11 @@ impl Recipe for Bank {
     }
 
     fn show_op(op: &Op) -> Shown {
-        words::operation(op)
+        words::show_operation(op)
     }
 
     fn show_ret(ret: &Self::Ret) -> Shown {
-        result(ret, |attempts| words::attempts(attempts))
+        show_result(ret, |attempts| words::show_attempts(attempts))
     }
 
     fn show_state(bank: &Self) -> Shown {

@@ -16,28 +16,28 @@ use super::api::{
 use super::client::Error;
 use super::server::{Question, Reply, Waiting};
 
-pub(super) fn question(question: &Question) -> Shown {
+pub(super) fn show_question(question: &Question) -> Shown {
     match question {
-        Question::Do(asked) => request(asked),
+        Question::Do(asked) => show_request(asked),
         Question::AwaitDeletion(key, revision) => {
             show!(Watch { key, after_revision: revision, until: show!(deletion) })
         }
-        Question::AwaitEvent(asked) => watch(asked).field("until", &show!("first event")),
+        Question::AwaitEvent(asked) => show_watch(asked).field("until", &show!("first event")),
     }
 }
 
-pub(super) fn reply(reply: &Reply) -> Shown {
+pub(super) fn show_reply(reply: &Reply) -> Shown {
     match reply {
-        Reply::Done(done) => answer(done),
+        Reply::Done(done) => show_answer(done),
         Reply::Deleted => show!(WatchEvent { kind: show!(Delete) }),
-        Reply::Happened(seen) => events(show!(WatchEvents), seen),
+        Reply::Happened(seen) => show_events(show!(WatchEvents), seen),
     }
 }
 
 /// A response, or the error with which the store has rejected the request.
-pub(super) fn answer(answer: &Result<Response, api::Error>) -> Shown {
+pub(super) fn show_answer(answer: &Result<Response, api::Error>) -> Shown {
     match answer {
-        Ok(told) => response(told, None),
+        Ok(told) => show_response(told, None),
         Err(why) => error(why),
     }
 }
@@ -47,7 +47,7 @@ pub(super) fn error(why: &dyn Debug) -> Shown {
 }
 
 /// The result of a recipe's call, given how its value is shown.
-pub(super) fn result<T>(result: &Result<T, Error>, value: fn(&T) -> Shown) -> Shown {
+pub(super) fn show_result<T>(result: &Result<T, Error>, value: fn(&T) -> Shown) -> Shown {
     match result {
         Ok(returned) => value(returned),
         Err(Error::Refused(why)) => error(why),
@@ -65,13 +65,13 @@ pub(super) fn expiry_timer(lease: LeaseId) -> Shown {
 }
 
 /// The pending watch of each client.
-pub(super) fn watchers(waiting: &Waiting) -> impl Debug {
-    BTreeMap::from_iter(waiting.iter().map(|(client, (_, asked))| (client, question(asked))))
+pub(super) fn show_watchers(waiting: &Waiting) -> impl Debug {
+    BTreeMap::from_iter(waiting.iter().map(|(client, (_, asked))| (client, show_question(asked))))
 }
 
-pub(super) fn request(asked: &Request) -> Shown {
+pub(super) fn show_request(asked: &Request) -> Shown {
     match asked {
-        Request::Range(asked) => range(asked),
+        Request::Range(asked) => show_range(asked),
         Request::Put(put) => show!(Put { key: put.key })
             .field_if(!put.value.is_empty(), "value", &put.value)
             .field_if(put.lease > 0, "lease", &put.lease)
@@ -79,18 +79,18 @@ pub(super) fn request(asked: &Request) -> Shown {
             .field_if(put.ignore_value, "ignore_value", &true)
             .field_if(put.ignore_lease, "ignore_lease", &true),
         Request::DeleteRange(delete) => {
-            keys(show!(DeleteRange), &delete.keys).field_if(delete.prev_kv, "prev_kv", &true)
+            show_keys(show!(DeleteRange), &delete.keys).field_if(delete.prev_kv, "prev_kv", &true)
         }
         Request::Txn(txn) => show!(Txn)
-            .optional("compare", unless_empty(&txn.compare, compare))
-            .optional("success", unless_empty(&txn.success, request))
-            .optional("failure", unless_empty(&txn.failure, request)),
+            .optional("compare", unless_empty(&txn.compare, show_compare))
+            .optional("success", unless_empty(&txn.success, show_request))
+            .optional("failure", unless_empty(&txn.failure, show_request)),
         Request::Compact(revision) => show!(Compact { revision }),
         Request::LeaseGrant { id, ttl } => show!(LeaseGrant { id, ttl }),
         Request::LeaseRevoke(id) => show!(LeaseRevoke { id }),
         Request::LeaseKeepAlive(id) => show!(LeaseKeepAlive { id }),
         Request::LeaseTimeToLive(id) => show!(LeaseTimeToLive { id }),
-        Request::Watch(asked) => watch(asked),
+        Request::Watch(asked) => show_watch(asked),
     }
 }
 
@@ -99,14 +99,14 @@ fn unless_empty<T>(items: &[T], item: fn(&T) -> Shown) -> Option<Vec<Shown>> {
 }
 
 /// Appends a range of keys to the fields of `shown`.
-fn keys(shown: Shown, keys: &KeyRange) -> Shown {
+fn show_keys(shown: Shown, keys: &KeyRange) -> Shown {
     if *keys == KeyRange::prefix(&*keys.key) {
         return shown.field("prefix", &keys.key);
     }
     shown.field("key", &keys.key).field_if(!keys.end.is_empty(), "range_end", &keys.end)
 }
 
-fn range(range: &Range) -> Shown {
+fn show_range(range: &Range) -> Shown {
     let target = match range.target {
         SortTarget::Key => "key",
         SortTarget::Version => "version",
@@ -120,7 +120,7 @@ fn range(range: &Range) -> Shown {
         SortOrder::Descend => Some(show!("{target} descending")),
     };
     let unless_zero = |revision: Revision| (revision > 0).then_some(revision);
-    keys(show!(Range), &range.keys)
+    show_keys(show!(Range), &range.keys)
         .optional("revision", unless_zero(range.revision))
         .optional("sort", sort)
         .field_if(range.limit > 0, "limit", &range.limit)
@@ -132,12 +132,12 @@ fn range(range: &Range) -> Shown {
         .field_if(range.count_only, "count_only", &true)
 }
 
-fn watch(watch: &Watch) -> Shown {
+fn show_watch(watch: &Watch) -> Shown {
     let start = match watch.start_revision {
         0 => show!(now),
         revision => show!("{revision}"),
     };
-    keys(show!(Watch), &watch.keys)
+    show_keys(show!(Watch), &watch.keys)
         .field("start_revision", &start)
         .field_if(watch.no_put, "no_put", &true)
         .field_if(watch.no_delete, "no_delete", &true)
@@ -145,7 +145,7 @@ fn watch(watch: &Watch) -> Shown {
 }
 
 /// A comparison, as in `create_revision of "lock/1" = 0`.
-fn compare(compare: &Compare) -> Shown {
+fn show_compare(compare: &Compare) -> Shown {
     let sign = match compare.result {
         CompareResult::Equal => "=",
         CompareResult::NotEqual => "!=",
@@ -164,23 +164,22 @@ fn compare(compare: &Compare) -> Shown {
 }
 
 /// A response. Within a transaction, it has its revision only if that differs from `outer`.
-fn response(told: &Response, outer: Option<Revision>) -> Shown {
+fn show_response(told: &Response, outer: Option<Revision>) -> Shown {
     let header = |name: &str, revision: Revision| {
         Shown::from(name).field_if(Some(revision) != outer, "revision", &revision)
     };
     match told {
         Response::Range(range) => header("Range", range.revision)
-            .field("kvs", &Vec::from_iter(range.kvs.iter().map(key_value)))
+            .field("kvs", &Vec::from_iter(range.kvs.iter().map(show_key_value)))
             .field_if(range.count != range.kvs.len(), "count", &range.count)
             .field_if(range.more, "more", &true),
-        Response::Put(put) => {
-            header("Put", put.revision).optional("prev_kv", put.prev_kv.as_ref().map(key_value))
-        }
+        Response::Put(put) => header("Put", put.revision)
+            .optional("prev_kv", put.prev_kv.as_ref().map(show_key_value)),
         Response::DeleteRange(delete) => header("DeleteRange", delete.revision)
             .field("deleted", &delete.deleted)
-            .optional("prev_kvs", unless_empty(&delete.prev_kvs, key_value)),
+            .optional("prev_kvs", unless_empty(&delete.prev_kvs, show_key_value)),
         Response::Txn(txn) => {
-            let inner = txn.responses.iter().map(|inner| response(inner, Some(txn.revision)));
+            let inner = txn.responses.iter().map(|inner| show_response(inner, Some(txn.revision)));
             let shown = header("Txn", txn.revision).field("succeeded", &txn.succeeded);
             shown.field_if(!txn.responses.is_empty(), "responses", &Vec::from_iter(inner))
         }
@@ -190,15 +189,16 @@ fn response(told: &Response, outer: Option<Revision>) -> Shown {
             .field("ttl", &lease.ttl)
             .field_if(!lease.keys.is_empty(), "keys", &lease.keys),
         Response::LeaseRevoke(revision) => header("LeaseRevoke", *revision),
-        Response::Watch(seen) => events(show!(Watch), seen),
+        Response::Watch(seen) => show_events(show!(Watch), seen),
     }
 }
 
 /// Appends what a watch has seen to the fields of `shown`.
-fn events(shown: Shown, seen: &WatchResponse) -> Shown {
+fn show_events(shown: Shown, seen: &WatchResponse) -> Shown {
     let events = seen.events.iter().map(|event| {
-        let shown = attributes(Shown::debug(&event.kind).field("key", &event.kv.key), &event.kv);
-        shown.optional("prev_kv", event.prev_kv.as_ref().map(key_value))
+        let shown =
+            show_attributes(Shown::debug(&event.kind).field("key", &event.kv.key), &event.kv);
+        shown.optional("prev_kv", event.prev_kv.as_ref().map(show_key_value))
     });
     shown
         .field("revision", &seen.revision)
@@ -207,13 +207,13 @@ fn events(shown: Shown, seen: &WatchResponse) -> Shown {
         .optional("compact_revision", seen.compact_revision)
 }
 
-pub(super) fn key_value(kv: &KeyValue) -> Shown {
-    attributes(show!(KeyValue { key: kv.key }), kv)
+pub(super) fn show_key_value(kv: &KeyValue) -> Shown {
+    show_attributes(show!(KeyValue { key: kv.key }), kv)
 }
 
 /// Appends a key's value and metadata to the fields of `shown`. A deleted key has only the revision
 /// of its deletion.
-pub(super) fn attributes(shown: Shown, kv: &KeyValue) -> Shown {
+pub(super) fn show_attributes(shown: Shown, kv: &KeyValue) -> Shown {
     shown
         .field_if(!kv.value.is_empty(), "value", &kv.value)
         .field_if(kv.create_revision > 0, "create_revision", &kv.create_revision)

@@ -116,7 +116,7 @@ impl Recipe for Lock {
         show!(Lock { permits: lock.permits, session: lock.session })
             .field_if(lock.is_impatient, "after_connection_loss", &show!("new session"))
             .optional("close_timeout", lock.close_timeout)
-            .optional("holds_with", lock.mine.as_ref().map(words::znode))
+            .optional("holds_with", lock.mine.as_ref().map(words::show_znode))
     }
 }
 
@@ -204,7 +204,7 @@ fn are_few(system: &System<'_, Node>) -> bool {
         holds!(
             node.is_shared || holders.len() <= *permits,
             "the lock has permits: {permits}, but clients hold it with {:?}",
-            Vec::from_iter(holders.iter().map(|(held, _)| words::znode(held)))
+            Vec::from_iter(holders.iter().map(|(held, _)| words::show_znode(held)))
         )
     })
 }

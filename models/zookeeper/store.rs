@@ -120,19 +120,19 @@ impl Protocol for Store {
     }
 
     fn show_timer(timer: &Timer) -> Shown {
-        words::timer(timer)
+        words::show_timer(timer)
     }
 
     fn show_op((session, request): &Self::Op) -> Shown {
-        words::request(*session, request)
+        words::show_request(*session, request)
     }
 
     fn show_ret(znodes: &Self::Ret) -> Shown {
-        words::znodes(znodes)
+        words::show_znodes(znodes)
     }
 
     fn show_state(store: &Self) -> Shown {
-        words::state(store)
+        words::show_state(store)
     }
 }
 
@@ -266,9 +266,17 @@ pub fn scenario(recipe: impl Recipe<Service = Store>, losses: u8) -> Scenario<No
         .rare(|timer| matches!(timer, client::Timer::Own(Timer::Expire(_))))
         .rare_timers(0)
         .may_block()
-        .in_the_end(GOES_ON, |system| {
-            let mut open = system.clients.iter().filter_map(|client| client.open);
-            open.all(|(call, client)| holds!(false, "the call {call} of {client} never returns"))
-        })
+        .in_the_end(GOES_ON, have_all_returned)
         .deployable()
+}
+
+fn have_all_returned(system: &System<'_, Node>) -> bool {
+    let mut open = system.clients.iter().filter_map(|client| client.open);
+    open.all(|(call, client)| {
+        holds!(
+            false,
+            "the call {call} of {client} never returns; the ensemble has {}",
+            String::from_iter(client::servers(system).map(words::znodes_and_watches))
+        )
+    })
 }

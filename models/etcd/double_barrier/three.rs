@@ -65,7 +65,9 @@ fn three_clients() -> Scenario<Node> {
                 Event::Ended(call, _) if call.number % 2 == 1 => {
                     let leaving = numbers.values().filter(|number| **number >= call.number).count();
                     if leaving < COUNT {
-                        return Err(format!("{call} returns when only {leaving} of {COUNT} clients have called Leave"));
+                        return Err(format!(
+                            "{call} returns after {leaving} of {COUNT} calls of Leave"
+                        ));
                     }
                 }
                 _ => {}

@@ -11,8 +11,8 @@ use seedbed::prelude::*;
 use seedbed::scenario::{Clocks, InFlight, PartitionKind};
 
 use super::{
-    Bug, CLOSES, Config, DONE, EXPIRES, EtcdLease, LEADS, OUTLIVES, Op, RAFT, RENEWS, REVOKES,
-    leader,
+    Bug, CLOSES, Config, DONE, EXPIRES, EtcdLease, LEADS, LeaseId, OUTLIVES, Op, RAFT, RENEWS,
+    REVOKES, leader,
 };
 
 const BELIEF: &str = "a session lasts only as long as its lease";
@@ -68,8 +68,17 @@ pub fn scenarios() -> Vec<Scenario<EtcdLease>> {
     ]
 }
 
+/// The newest leader, and the leases that it has renewed and has not seen expire since.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Leadership {
+    term: u32,
+    leader: NodeId,
+    renewed: BTreeSet<LeaseId>,
+}
+
 /// Sessions of one client. The last one is orphaned, the one before it is closed, and so on.
 fn sessions() -> Scenario<EtcdLease> {
+    let first_term = Leadership { term: 0, leader: leader(0), renewed: BTreeSet::new() };
     Scenario::<EtcdLease>::with_config(Config::correct())
         .nodes_min(4)
         .servers(3)
@@ -96,7 +105,7 @@ fn sessions() -> Scenario<EtcdLease> {
             }
             _ => true,
         })
-        .monitor(KEPT, (0, leader(0), BTreeSet::new()), |(term, leader, renewed), event| {
+        .monitor(KEPT, first_term, |Leadership { term, leader, renewed }, event| {
             let Event::Marked(node, mark) = event else { return Ok(()) };
             if let Some(new) = mark.of(LEADS).filter(|new| new > term) {
                 (*term, *leader) = (new, *node);

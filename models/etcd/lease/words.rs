@@ -10,7 +10,7 @@ use seedbed::{Shown, show};
 
 use super::{EtcdLease, Lease, LeaseId, Msg, Op, Timer};
 
-pub(super) fn message(msg: &Msg) -> Shown {
+pub(super) fn show_message(msg: &Msg) -> Shown {
     match msg {
         Msg::KeepAlive(lease, 0) => show!(LeaseGrant { lease }),
         Msg::KeepAlive(lease, request) => show!(LeaseKeepAlive { lease, request }),
@@ -20,13 +20,15 @@ pub(super) fn message(msg: &Msg) -> Shown {
         Msg::Alive(lease, request) => show!(LeaseKeepAliveResponse { lease, request }),
         Msg::Revoke(lease) => show!(LeaseRevoke { lease }),
         Msg::Expired(term, lease) => show!(RevokeExpired { lease, term }),
-        Msg::Checkpoint(term, lease, saved) => times(show!(LeaseCheckpoint { lease, term }), saved),
-        Msg::Lead(term, all) => show!(Promote { term, leases: leases(all) }),
+        Msg::Checkpoint(term, lease, saved) => {
+            show_times(show!(LeaseCheckpoint { lease, term }), saved)
+        }
+        Msg::Lead(term, all) => show!(Promote { term, leases: show_leases(all) }),
         Msg::Follow => show!(Demote),
     }
 }
 
-pub(super) fn timer(timer: &Timer) -> Shown {
+pub(super) fn show_timer(timer: &Timer) -> Shown {
     match timer {
         Timer::Election => show!("election timeout"),
         Timer::Bound(lease) => show!("limit on the lifetime" { lease }),
@@ -37,15 +39,15 @@ pub(super) fn timer(timer: &Timer) -> Shown {
     }
 }
 
-pub(super) fn operation(end: &Op) -> Shown {
+pub(super) fn show_operation(end: &Op) -> Shown {
     show!(NewSession { ends_with: end })
 }
 
-pub(super) fn state(node: &EtcdLease) -> Shown {
+pub(super) fn show_state(node: &EtcdLease) -> Shown {
     match node {
-        EtcdLease::Raft(raft) => show!(Raft { term: raft.term, leases: leases(&raft.leases) }),
+        EtcdLease::Raft(raft) => show!(Raft { term: raft.term, leases: show_leases(&raft.leases) }),
         EtcdLease::Server(server) => {
-            show!(Lessor { primary_in_term: server.leads, leases: leases(&server.leases) })
+            show!(Lessor { primary_in_term: server.leads, leases: show_leases(&server.leases) })
         }
         EtcdLease::Client(session) => {
             let session = session.as_ref().map(|session| {
@@ -61,12 +63,12 @@ pub(super) fn state(node: &EtcdLease) -> Shown {
     }
 }
 
-fn leases(all: &BTreeMap<LeaseId, Lease>) -> BTreeMap<LeaseId, Shown> {
-    all.iter().map(|(id, lease)| (*id, times(show!(Lease), lease))).collect()
+fn show_leases(all: &BTreeMap<LeaseId, Lease>) -> BTreeMap<LeaseId, Shown> {
+    all.iter().map(|(id, lease)| (*id, show_times(show!(Lease), lease))).collect()
 }
 
 /// Appends what the servers know about a lease to the fields of `shown`.
-fn times(shown: Shown, lease: &Lease) -> Shown {
+fn show_times(shown: Shown, lease: &Lease) -> Shown {
     shown
         .field("remaining_ttl", &lease.left)
         .field("last_request", &lease.request)

@@ -10,61 +10,63 @@ use seedbed::client::node_of;
 use seedbed::prelude::*;
 use seedbed::{Shown, show};
 
-use crate::etcd::words::{expiry_timer, request};
+use crate::etcd::words::{expiry_timer, show_request};
 
 use super::{Ask, Disk, Entry, Log, Member, Msg, ReadName, Timer};
 
-pub(super) fn ask(ask: &Ask) -> Shown {
-    let shown = request(&ask.request).field("served_by", &ask.member);
+pub(super) fn show_ask(ask: &Ask) -> Shown {
+    let shown = show_request(&ask.request).field("served_by", &ask.member);
     shown.field_if(ask.serializable, "serializable", &true)
 }
 
-pub(super) fn message(msg: &Msg) -> Shown {
+pub(super) fn show_message(msg: &Msg) -> Shown {
     match msg {
-        Msg::Pass(id, asked) => show!(Forward { id: request_id(*id), request: ask(asked) }),
-        Msg::Propose(proposed) => show!(Propose { entry: entry(proposed) }),
-        Msg::ReadIndex(name, lease) => {
-            show!(ReadIndex { read_id: read_id(*name) }).optional("renews_lease", *lease)
+        Msg::Pass(id, asked) => {
+            show!(Forward { id: show_request_id(*id), request: show_ask(asked) })
         }
-        Msg::Index(id, index) => show!(ReadIndexResponse { id: request_id(*id), index }),
+        Msg::Propose(proposed) => show!(Propose { entry: show_entry(proposed) }),
+        Msg::ReadIndex(name, lease) => {
+            show!(ReadIndex { read_id: show_read_id(*name) }).optional("renews_lease", *lease)
+        }
+        Msg::Index(id, index) => show!(ReadIndexResponse { id: show_request_id(*id), index }),
         Msg::Campaign(term) => show!(RequestVote { term }),
-        Msg::Vote(term, voters) => show!(Vote { term, log: log(voters) }),
+        Msg::Vote(term, voters) => show!(Vote { term, log: show_log(voters) }),
         Msg::Append(log, leader_commit, read) => {
-            show!(AppendEntries { term: log.term, log: entries(log), leader_commit })
-                .optional("read_id", read.map(read_id))
+            show!(AppendEntries { term: log.term, log: show_entries(log), leader_commit })
+                .optional("read_id", read.map(show_read_id))
         }
         Msg::Appended(term, match_index, read) => {
             show!(AppendEntriesResponse { term, match_index })
-                .optional("read_id", read.map(read_id))
+                .optional("read_id", read.map(show_read_id))
         }
     }
 }
 
-pub(super) fn timer(timer: &Timer) -> Shown {
+pub(super) fn show_timer(timer: &Timer) -> Shown {
     match timer {
         Timer::Campaign => show!("election timeout"),
-        Timer::Retry(id) => show!("retry timer for ReadIndex" { id: request_id(*id) }),
+        Timer::Retry(id) => show!("retry timer for ReadIndex" { id: show_request_id(*id) }),
         Timer::Expire(lease) => expiry_timer(*lease),
     }
 }
 
-pub(super) fn disk(disk: &Disk) -> Shown {
-    disk.store.show(show!(Disk {
+pub(super) fn show_disk(disk: &Disk) -> Shown {
+    disk.store.show_fields(show!(Disk {
         current_term: disk.term,
         log_term: disk.log.term,
-        log: entries(&disk.log),
+        log: show_entries(&disk.log),
         consistent_index: disk.applied,
     }))
 }
 
-pub(super) fn state(member: &Member) -> Shown {
+pub(super) fn show_state(member: &Member) -> Shown {
     let pending = member.open.iter().map(|(id, open)| {
-        let shown = request(&open.request).optional("read_index", open.index);
-        (request_id(*id), shown.field_if(open.asked > 0, "attempts", &open.asked))
+        let shown = show_request(&open.request).optional("read_index", open.index);
+        (show_request_id(*id), shown.field_if(open.asked > 0, "attempts", &open.asked))
     });
-    let votes = member.votes.iter().map(|(voter, voters)| (voter, log(voters)));
+    let votes = member.votes.iter().map(|(voter, voters)| (voter, show_log(voters)));
     let reads = member.reads.iter().map(|read| {
-        show!(Read { read_id: read_id(read.name), from: read.from, acks: read.heard })
+        show!(Read { read_id: show_read_id(read.name), from: read.from, acks: read.heard })
             .optional("renews_lease", read.renews)
     });
     show!(Member {
@@ -76,25 +78,25 @@ pub(super) fn state(member: &Member) -> Shown {
     })
 }
 
-fn log(log: &Log) -> Shown {
-    show!(Log { term: log.term, entries: entries(log) })
+fn show_log(log: &Log) -> Shown {
+    show!(Log { term: log.term, entries: show_entries(log) })
 }
 
-fn entries(log: &Log) -> BTreeMap<usize, Shown> {
-    (1..).zip(log.entries.iter().map(entry)).collect()
+fn show_entries(log: &Log) -> BTreeMap<usize, Shown> {
+    (1..).zip(log.entries.iter().map(show_entry)).collect()
 }
 
-fn entry(entry: &Entry) -> Shown {
-    request(&entry.request).optional("for", entry.id.map(request_id))
+fn show_entry(entry: &Entry) -> Shown {
+    show_request(&entry.request).optional("for", entry.id.map(show_request_id))
 }
 
 /// The identifier of a client's request. After very many requests, the process tells them apart.
-fn request_id(id: CallId) -> Shown {
+fn show_request_id(id: CallId) -> Shown {
     let client = node_of(id);
     let shown = show!("request {} of {client}", id.number);
     shown.field_if(id.process.0 != u16::from(client.0), "process", &id.process.0)
 }
 
-fn read_id((id, attempt): ReadName) -> Shown {
-    show!("attempt {attempt} of {}", request_id(id))
+fn show_read_id((id, attempt): ReadName) -> Shown {
+    show!("attempt {attempt} of {}", show_request_id(id))
 }

@@ -54,7 +54,7 @@ impl Recipe for Observer {
     }
 
     fn show_ret(ret: &Self::Ret) -> Shown {
-        words::result(ret, |first| {
+        words::show_result(ret, |first| {
             first.map_or_else(words::done, |mod_revision| show!(Event { mod_revision }))
         })
     }

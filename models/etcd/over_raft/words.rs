@@ -7,7 +7,7 @@
 use seedbed::prelude::*;
 use seedbed::{Shown, show};
 
-use crate::etcd::words::watchers;
+use crate::etcd::words::show_watchers;
 
 use super::{Log, Member};
 
@@ -43,13 +43,13 @@ pub(super) fn abbreviated(shown: &Shown) -> Shown {
     Shown::from(DEFAULTS.iter().fold(shown.to_string(), without))
 }
 
-pub(super) fn state(member: &Member) -> Shown {
+pub(super) fn show_state(member: &Member) -> Shown {
     let store = member.store();
     let raft = Log::show_state(&member.log).to_string();
-    let raft = raft.replace(&format!("{store:?}"), &store.show(show!(Store)).to_string());
+    let raft = raft.replace(&format!("{store:?}"), &store.show_fields(show!(Store)).to_string());
     show!(Member {
         raft: abbreviated(&Shown::from(raft)),
-        watchers: watchers(&member.waiting),
+        watchers: show_watchers(&member.waiting),
         timed_leases: member.timed,
     })
 }

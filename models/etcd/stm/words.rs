@@ -12,7 +12,7 @@ use crate::etcd::transactions::Transaction;
 
 use super::{Op, account};
 
-pub(super) fn operation(op: &Op) -> Shown {
+pub(super) fn show_operation(op: &Op) -> Shown {
     match *op {
         Op::Open => show!(OpenAccounts),
         Op::Transfer(from, to) => show!(TransferHalf { from: account(from), to: account(to) }),
@@ -22,11 +22,11 @@ pub(super) fn operation(op: &Op) -> Shown {
     }
 }
 
-pub(super) fn attempts(attempts: &[Transaction]) -> Shown {
-    Shown::debug(&Vec::from_iter(attempts.iter().map(attempt)))
+pub(super) fn show_attempts(attempts: &[Transaction]) -> Shown {
+    Shown::debug(&Vec::from_iter(attempts.iter().map(show_attempt)))
 }
 
-fn attempt(attempt: &Transaction) -> Shown {
+fn show_attempt(attempt: &Transaction) -> Shown {
     let reads = attempt.reads.iter().map(|(key, revision)| (key, show!("revision {revision}")));
     let name = if attempt.committed.is_some() { show!(Committed) } else { show!(Aborted) };
     // An empty transaction sends no request, and has no revision.
@@ -42,7 +42,7 @@ pub(super) fn with_legend(reason: &str, all: &[Transaction]) -> String {
     for (number, transaction) in all.iter().enumerate() {
         let name = format!("T{number}");
         if reason.split([' ', ',']).any(|word| word == name) {
-            text += &format!("; {name} is {}", attempt(transaction));
+            text += &format!("; {name} is {}", show_attempt(transaction));
         }
     }
     text

@@ -8,14 +8,14 @@ use std::collections::BTreeMap;
 
 use seedbed::{Shown, show};
 
-use crate::etcd::words::attributes;
+use crate::etcd::words::show_attributes;
 
 use super::{Change, Store};
 
 impl Store {
     /// Appends the store's state to the fields of `shown`.
-    pub(in crate::etcd) fn show(&self, shown: Shown) -> Shown {
-        let keys = self.keys.iter().map(|(key, changes)| (key, history(changes)));
+    pub(in crate::etcd) fn show_fields(&self, shown: Shown) -> Shown {
+        let keys = self.keys.iter().map(|(key, changes)| (key, show_history(changes)));
         let leases = self.leases.iter().map(|(id, ttl)| (id, show!(Lease { ttl })));
         shown
             .field("revision", &self.revision)
@@ -25,10 +25,10 @@ impl Store {
     }
 }
 
-fn history(changes: &[Change]) -> Vec<Shown> {
+fn show_history(changes: &[Change]) -> Vec<Shown> {
     let version = |Change { sub, kv }: &Change| {
         let name = if kv.version == 0 { show!(Tombstone) } else { show!(KeyValue) };
-        attributes(name, kv).field_if(*sub > 0, "sub_revision", sub)
+        show_attributes(name, kv).field_if(*sub > 0, "sub_revision", sub)
     };
     changes.iter().map(version).collect()
 }

@@ -110,19 +110,19 @@ impl Protocol for Versioned {
     }
 
     fn show_timer(timer: &Timer) -> Shown {
-        words::timer(timer)
+        words::show_timer(timer)
     }
 
     fn show_op((session, request): &Self::Op) -> Shown {
-        words::versioned_request(*session, request)
+        words::show_versioned_request(*session, request)
     }
 
     fn show_ret(response: &Response) -> Shown {
-        words::response(response)
+        words::show_response(response)
     }
 
     fn show_state(versioned: &Self) -> Shown {
-        words::state(&versioned.store)
+        words::show_state(&versioned.store)
     }
 }
 

@@ -11,21 +11,21 @@ use super::{Content, Request, Session, Store, Timer, Tree, Znode};
 
 pub(super) const ROLE: &str = "ensemble";
 
-fn session((client, number): Session) -> Shown {
+fn show_session((client, number): Session) -> Shown {
     show!("session {number} of {client}")
 }
 
-pub(in crate::zookeeper) fn znode(znode: &Znode) -> Shown {
+pub(in crate::zookeeper) fn show_znode(znode: &Znode) -> Shown {
     show!(Znode { sequence: znode.number, guid: znode.call })
         .field_if(znode.is_shared, "kind", &show!(read))
-        .field("ephemeral_owner", &session(znode.owner))
+        .field("ephemeral_owner", &show_session(znode.owner))
 }
 
-pub(super) fn znodes(znodes: &[Znode]) -> Shown {
-    show!(OK { znodes: Vec::from_iter(znodes.iter().map(znode)) })
+pub(super) fn show_znodes(znodes: &[Znode]) -> Shown {
+    show!(OK { znodes: Vec::from_iter(znodes.iter().map(show_znode)) })
 }
 
-pub(super) fn request(sender: Session, request: &Request) -> Shown {
+pub(super) fn show_request(sender: Session, request: &Request) -> Shown {
     let shown = match request {
         Request::Create(guid, is_shared) => {
             show!(create { mode: show!("ephemeral sequential"), guid }).field_if(
@@ -45,65 +45,75 @@ pub(super) fn request(sender: Session, request: &Request) -> Shown {
         }
         Request::Close => show!(closeSession),
     };
-    shown.field("in", &session(sender))
+    shown.field("in", &show_session(sender))
 }
 
-pub(super) fn versioned_request(sender: Session, asked: &versioned::Request) -> Shown {
+pub(super) fn show_versioned_request(sender: Session, asked: &versioned::Request) -> Shown {
     let expected = |version: Option<u32>| version.map_or(-1, i64::from);
     let shown = match *asked {
-        versioned::Request::Basic(ref basic) => return request(sender, basic),
-        versioned::Request::GetData { path: read } => show!(getData { path: path(read) }),
+        versioned::Request::Basic(ref basic) => return show_request(sender, basic),
+        versioned::Request::GetData { path: read } => show!(getData { path: show_path(read) }),
         versioned::Request::SetData { path: written, data, version } => {
-            show!(setData { path: path(written), data, version: expected(version) })
+            show!(setData { path: show_path(written), data, version: expected(version) })
         }
         versioned::Request::Delete { number, version } => {
             show!(delete { sequence: number, version: expected(version) })
         }
     };
-    shown.field("in", &session(sender))
+    shown.field("in", &show_session(sender))
 }
 
-fn path(path: Path) -> String {
+fn show_path(path: Path) -> String {
     match path {
         Path::Parent => "/parent".to_owned(),
         Path::Child(sequence) => format!("/parent/{sequence}"),
     }
 }
 
-pub(super) fn response(response: &Response) -> Shown {
+pub(super) fn show_response(response: &Response) -> Shown {
     match response {
-        Response::Basic(all) => znodes(all),
+        Response::Basic(all) => show_znodes(all),
         Response::Data { data, stat } => show!(OK { data, version: stat.version })
             .field_if(stat.cversion > 0, "cversion", &stat.cversion)
-            .optional("ephemeral_owner", stat.ephemeral_owner.map(session))
+            .optional("ephemeral_owner", stat.ephemeral_owner.map(show_session))
             .field_if(stat.num_children > 0, "num_children", &stat.num_children),
         Response::Deleted => show!(OK),
         Response::NoNode | Response::BadVersion => Shown::debug(response),
     }
 }
 
-pub(super) fn timer(timer: &Timer) -> Shown {
+pub(super) fn show_timer(timer: &Timer) -> Shown {
     match timer {
-        Timer::Expire(expiring) => show!("session timeout").field("for", &session(*expiring)),
+        Timer::Expire(expiring) => show!("session timeout").field("for", &show_session(*expiring)),
         Timer::CatchUp => show!("follower catch-up timer"),
     }
 }
 
-pub(super) fn state(store: &Store) -> Shown {
+pub(super) fn show_state(store: &Store) -> Shown {
     let live = store.begun.iter().filter(|begun| !store.ended.contains(begun));
-    let watches = store.watches.iter().map(|(_, sender, watch)| request(*sender, watch));
     show!(Ensemble {
-        leader: tree(&store.leader),
-        follower: tree(&store.follower),
-        live_sessions: Vec::from_iter(live.copied().map(session)),
-        ended_sessions: Vec::from_iter(store.ended.iter().copied().map(session)),
-        watches: Vec::from_iter(watches),
+        leader: show_tree(&store.leader),
+        follower: show_tree(&store.follower),
+        live_sessions: Vec::from_iter(live.copied().map(show_session)),
+        ended_sessions: Vec::from_iter(store.ended.iter().copied().map(show_session)),
+        watches: show_watches(store),
         connection_losses: store.losses,
     })
 }
 
-fn tree(tree: &Tree) -> Shown {
-    let children = tree.children.iter().map(|(child, content)| with_data(znode(child), *content));
+/// What explains why a client waits.
+pub(super) fn znodes_and_watches(store: &Store) -> String {
+    let children = Vec::from_iter(store.leader.znodes().iter().map(show_znode));
+    format!("the znodes {children:?} and the watches {:?}", show_watches(store))
+}
+
+fn show_watches(store: &Store) -> Vec<Shown> {
+    store.watches.iter().map(|(_, sender, watch)| show_request(*sender, watch)).collect()
+}
+
+fn show_tree(tree: &Tree) -> Shown {
+    let children =
+        tree.children.iter().map(|(child, content)| with_data(show_znode(child), *content));
     with_data(show!(DataTree), tree.parent)
         .field("children", &Vec::from_iter(children))
         .field("next_sequence", &tree.created)
