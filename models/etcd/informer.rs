@@ -94,13 +94,6 @@ impl Recipe for Informer {
         Ok(())
     }
 
-    fn show_op(op: &Op) -> Shown {
-        match op {
-            Op::Follow => show!(ListAndWatch),
-            Op::Write | Op::Delete | Op::Compact => Shown::debug(op),
-        }
-    }
-
     fn show_ret(ret: &Self::Ret) -> Shown {
         words::show_result(ret, |()| words::done())
     }
