@@ -23,11 +23,13 @@ use serde::{Deserialize, Serialize};
 use seedbed::judge::object::{CasRegister, Object, cas_register};
 use seedbed::prelude::*;
 use seedbed::scenario::{InFlight, Interchange, PartitionKind, Renaming};
+use seedbed::{Shown, holds, show};
 
 use crate::parts::recovery;
 
 use super::synod::Ballot;
 use super::voting::{self, DURABLE, SUCCEEDS};
+use super::words::{self, or_none};
 
 pub type Data = u32;
 pub type Op = cas_register::Op<Data>;
@@ -145,8 +147,8 @@ impl Protocol for CasPaxos {
                 }
                 let (heard, latest) = (BTreeSet::new(), Vote::default());
                 self.round = Some(Round { call, op, heard, latest, ret: None });
-                let spared = ctx.choose(ACCEPTORS.into());
-                let majority = NodeId::all(ACCEPTORS).filter(|it| u32::from(it.0) != spared);
+                let spared = ctx.choose_from("the acceptor to leave out", NodeId::all(ACCEPTORS));
+                let majority = NodeId::all(ACCEPTORS).filter(|acceptor| *acceptor != spared);
                 ctx.broadcast(majority, Msg::Prepare(ballot));
                 if let Some(timeout) = ctx.config.timeout {
                     ctx.arm(Timeout, timeout);
@@ -175,6 +177,51 @@ impl Protocol for CasPaxos {
             Recv(..) => {}
         }
     }
+
+    fn node_role(node: NodeId, _: &Config) -> Option<&'static str> {
+        Some(if node.0 < ACCEPTORS { "acceptor" } else { "proposer" })
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        match *msg {
+            Msg::Prepare(ballot) => show!(Prepare { ballot: words::show_ballot(ballot) }),
+            Msg::Promised(ballot, vote) => {
+                show!(Promise { ballot: words::show_ballot(ballot), accepted: show_vote(vote) })
+            }
+            Msg::Accept(vote) => {
+                show!(Accept { ballot: words::show_ballot(vote.ballot), value: vote.data })
+            }
+            Msg::Accepted(ballot) => show!(Accepted { ballot: words::show_ballot(ballot) }),
+            Msg::Refused(ballot) => show!(Conflict { promised: words::show_ballot(ballot) }),
+        }
+    }
+
+    fn show_timer(_: &Timeout) -> Shown {
+        show!("timeout")
+    }
+
+    fn show_disk(saved: &Saved) -> Shown {
+        show_saved("Disk", *saved)
+    }
+
+    fn show_state(node: &Self) -> Shown {
+        let round = node.round.as_ref().map(|Round { call, op, heard, latest, ret }| {
+            let phase = if ret.is_none() { 1 } else { 2 };
+            let found = show_vote(*latest);
+            show!(Round { call, op, phase, answered: heard, found }).optional("result", *ret)
+        });
+        show_saved("Node", node.saved).optional("round", round)
+    }
+}
+
+fn show_vote(vote: Vote) -> Shown {
+    or_none((vote != Vote::default()).then(|| words::vote(vote.ballot, &vote.data)))
+}
+
+/// Shows the persistent state as a struct with this name. A proposer never has a vote.
+fn show_saved(name: &str, Saved { ballot, vote }: Saved) -> Shown {
+    let shown = Shown::from(name).field("ballot", &words::show_ballot(ballot));
+    shown.field_if(vote != Vote::default(), "accepted", &show_vote(vote))
 }
 
 impl CasPaxos {
@@ -306,7 +353,8 @@ fn all_faults() -> Scenario<CasPaxos> {
                 let durable = system.durable(node.id);
                 // An idle proposer may know a higher round than that of its last ballot.
                 let is_idle = node.id.0 >= ACCEPTORS && node.round.is_none();
-                node.saved == *durable || is_idle && node.saved.ballot > durable.ballot
+                is_idle && node.saved.ballot > durable.ballot
+                    || voting::survives_power_loss(system, node.id, &node.saved)
             })
         })
         .covers([])
@@ -364,8 +412,16 @@ fn two_phases() -> Scenario<CasPaxos> {
         })
         .linearizable(REGISTER)
         .each_pair(ONE_VALUE, |one, other| {
-            let (one, other) = (one.saved.vote, other.saved.vote);
-            one.ballot != other.ballot || one.data == other.data
+            let (first, second) = (one.saved.vote, other.saved.vote);
+            holds!(
+                first.ballot != second.ballot || first.data == second.data,
+                "in ballot {}, {} has accepted {} and {} has accepted {}",
+                words::show_ballot(first.ballot),
+                one.id,
+                first.data,
+                other.id,
+                second.data
+            )
         })
         .covers([VOTES_DIFFER.name])
         .deployable()

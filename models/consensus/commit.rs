@@ -4,13 +4,14 @@
 //! votes nondeterministically. A participant that has voted yes is *in doubt* until it learns the
 //! decision: it may neither commit nor abort unilaterally.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::protocol::Checkable;
 use seedbed::scenario::{InFlight, Links, Partition};
+use seedbed::{Shown, holds, show};
 
 use crate::parts::worlds;
 
@@ -38,9 +39,33 @@ pub const DECIDES: &str = "nobody who is connected stays in doubt";
 pub(super) const VALID: &str = "the outcome follows the votes";
 pub(super) const COMMITS_AT_ONCE: &str = "without faults, the votes alone decide";
 
+/// The role of a node in counterexamples.
+pub(super) fn role(node: NodeId) -> &'static str {
+    if node == COORDINATOR { "coordinator" } else { "participant" }
+}
+
+/// Shows the message that announces a decision.
+pub(super) fn show_decision(decision: Phase) -> Shown {
+    match decision {
+        Phase::Committed => show!(Commit),
+        Phase::Aborted => show!(Abort),
+        Phase::Working | Phase::Prepared => show!(Undecided { phase: decision }),
+    }
+}
+
+/// An option in the choice of a participant's vote.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Vote {
+    Yes,
+    No,
+    Undecided,
+}
+
 /// Chooses whether a participant votes no. Most votes are yes, so that simulations reach a commit.
 pub fn says_no<P: Protocol>(ctx: &mut Context<P>) -> bool {
-    let says_no = ctx.choose(2) == 1 && ctx.choose(4) == 0;
+    use Vote::{No, Undecided, Yes};
+    let says_no = ctx.choose_from("vote", [Yes, Undecided]) == Undecided
+        && ctx.choose_from("final vote", [No, Yes, Yes, Yes]) == No;
     if says_no {
         ctx.mark(VOTES_NO, ctx.me);
     }
@@ -56,6 +81,11 @@ fn phases<'a, P: Commit>(system: &'a System<'_, P>) -> impl Iterator<Item = (Nod
 fn doubts<P: Commit>(system: &System<'_, P>) -> bool {
     let is_cut_off = |node| system.partition == Some(Partition::Isolate(node));
     phases(system).any(|(node, phase)| phase == Phase::Prepared && !is_cut_off(node))
+}
+
+/// Says in which phase each node's disk is.
+fn shown_phases<P: Commit>(system: &System<'_, P>) -> String {
+    format!("the durable states are {:?}", BTreeMap::from_iter(phases(system)))
 }
 
 /// A monitor's record of the votes and the outcome.
@@ -82,7 +112,9 @@ impl Transaction {
         }
         let outcome = if self.is_committed { Phase::Committed } else { Phase::Aborted };
         match (self.refusers.first(), self.returned) {
-            (Some(node), _) if self.is_committed => Err(format!("it commits, but {node} votes no")),
+            (Some(node), _) if self.is_committed => {
+                Err(format!("the transaction commits, but {node} votes no"))
+            }
             (_, Some(phase)) if phase != outcome => {
                 Err(format!("the call returns {phase:?}, but the outcome is {outcome:?}"))
             }
@@ -93,7 +125,8 @@ impl Transaction {
 
 /// The base scenario: two participants, and bounded delays.
 pub fn scenario<P: Commit>() -> Scenario<P> {
-    agreement().leads_to(DECIDES, doubts, |system| !doubts(system))
+    agreement()
+        .leads_to(DECIDES, doubts, |system| holds!(!doubts(system), "{}", shown_phases(system)))
 }
 
 /// The base scenario without its liveness property.
@@ -108,7 +141,7 @@ fn agreement<P: Commit>() -> Scenario<P> {
         .workload(|_| (COORDINATOR, ()))
         .always(AGREE, |system| {
             let any = |wanted| phases(system).any(|(_, phase)| phase == wanted);
-            !(any(Phase::Committed) && any(Phase::Aborted))
+            holds!(!(any(Phase::Committed) && any(Phase::Aborted)), "{}", shown_phases(system))
         })
         .covers([COMMITS.name])
 }
@@ -131,7 +164,8 @@ pub(super) fn all_faults<P: Commit>() -> Scenario<P> {
         .in_the_end(DECIDES, |system| {
             // A participant that has forgotten its yes is not in doubt, but misses a commit.
             let commits = |(_, phase): (NodeId, Phase)| phase == Phase::Committed;
-            !doubts(system) && (phases(system).skip(1).all(commits) || !phases(system).any(commits))
+            let is_uniform = phases(system).skip(1).all(commits) || !phases(system).any(commits);
+            holds!(!doubts(system) && is_uniform, "{}", shown_phases(system))
         })
         .monitor(VALID, Transaction::default(), Transaction::is_valid)
 }
@@ -145,7 +179,9 @@ pub(super) fn no_faults<P: Commit>(follows_timeout: fn(&P::Msg) -> bool) -> Scen
         .unaffected(["reordering"], "the order of the votes does not change the decision")
         .monitor(VALID, Transaction::default(), Transaction::is_valid)
         .monitor(COMMITS_AT_ONCE, false, move |is_refused, event| match event {
-            Event::Sent(node, _, msg) if follows_timeout(msg) => Err(format!("{node} times out")),
+            Event::Sent(node, _, msg) if follows_timeout(msg) => {
+                Err(format!("{node} times out and sends {}, without any fault", P::show_msg(msg)))
+            }
             Event::Marked(_, mark) => {
                 *is_refused |= mark.of(VOTES_NO).is_some();
                 Ok(())

@@ -14,12 +14,15 @@
 //! Tolerates: reordering, delays, loss, duplication, partitions, pauses, crashes, torn steps, lost
 //! saves, cancels.
 
+mod words;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::scenario::{Client, InFlight, Node, PartitionKind};
+use seedbed::{Shown, holds, show};
 
 use crate::parts::{is_majority, recovery};
 
@@ -137,6 +140,30 @@ impl Protocol for MultiPaxos {
             Recv(..) | Fired(()) => {}
         }
     }
+
+    fn node_role(_: NodeId, (): &()) -> Option<&'static str> {
+        Some("server")
+    }
+
+    fn show_msg((ballot, msg): &Self::Msg) -> Shown {
+        words::message(*ballot, msg)
+    }
+
+    fn show_op((): &()) -> Shown {
+        show!(Append)
+    }
+
+    fn show_ret(slot: &u32) -> Shown {
+        show!("slot {slot}")
+    }
+
+    fn show_disk(acceptor: &Acceptor) -> Shown {
+        words::acceptor(acceptor)
+    }
+
+    fn show_state(server: &Self) -> Shown {
+        words::server_state(server)
+    }
 }
 
 fn save(acceptor: Acceptor, ctx: &mut Context<MultiPaxos>) {
@@ -253,7 +280,8 @@ fn returns_chosen_slot(
     (0..=*returned).try_for_each(|slot| match voting.chosen_value(slot) {
         Some(value) if (*value == Some(*call)) == (slot == *returned) => Ok(()),
         Some(value) => {
-            Err(format!("{call} returns slot {returned}, but slot {slot} has {value:?}"))
+            let value = words::value(*value);
+            Err(format!("{call} returns slot {returned}, but slot {slot} has {value}"))
         }
         None => Err(format!("{call} returns slot {returned} before slot {slot} is chosen")),
     })
@@ -277,7 +305,10 @@ pub fn scenarios() -> Vec<Scenario<MultiPaxos>> {
             let Some(slot) = mark.of(CHOSEN) else { return Ok(()) };
             let (_, value) = node.disk().votes[&slot];
             match *chosen.entry(slot).or_insert(value) {
-                first if first != value => Err(format!("slot {slot} has {first:?} and {value:?}")),
+                first if first != value => {
+                    let [first, value] = [first, value].map(words::value);
+                    Err(format!("{first} was chosen for slot {slot}, and now {value} is chosen"))
+                }
                 _ => Ok(()),
             }
         })
@@ -289,7 +320,12 @@ pub fn scenarios() -> Vec<Scenario<MultiPaxos>> {
         })
         .may_block()
         .each_node(WHOLE, |node| match &node.role {
-            Role::Leader(slots) => slots.keys().copied().eq(0..slots.len() as u32),
+            Role::Leader(slots) => holds!(
+                slots.keys().copied().eq(0..slots.len() as u32),
+                "{} leads, and has proposed only the slots {:?}; slots begin at 0",
+                node.id,
+                slots.keys()
+            ),
             _ => true,
         })
         .covers([FILLS.name, KEEPS.name])

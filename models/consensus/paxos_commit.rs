@@ -14,12 +14,15 @@
 //! Tolerates: reordering, delays, loss, duplication, partitions, pauses, crashes, torn steps, lost
 //! saves, cancels, drift.
 
+mod words;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::scenario::{Node, PartitionKind};
+use seedbed::{Shown, show};
 
 use crate::parts::{is_majority, recovery, worlds};
 
@@ -130,6 +133,30 @@ impl Protocol for PaxosCommit {
             Recv(from, (ballot, msg)) => self.hear(from, ballot, msg, ctx),
             Cancel(_) => self.call = None,
         }
+    }
+
+    fn node_role(node: NodeId, _: &u32) -> Option<&'static str> {
+        Some(commit::role(node))
+    }
+
+    fn show_timer((): &()) -> Shown {
+        show!("timeout")
+    }
+
+    fn show_op((): &()) -> Shown {
+        show!(BeginCommit)
+    }
+
+    fn show_msg((ballot, msg): &Self::Msg) -> Shown {
+        words::message(*ballot, msg)
+    }
+
+    fn show_disk(disk: &Disk) -> Shown {
+        words::disk(disk)
+    }
+
+    fn show_state(node: &Self) -> Shown {
+        words::node_state(node)
     }
 }
 

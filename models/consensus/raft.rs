@@ -9,8 +9,8 @@
 //! leader sends each follower the entries that it lacks, and commits an entry once a majority has
 //! stored it (`replication.rs`). Every server applies each committed command exactly once
 //! (`requests.rs`). Membership changes and leadership transfer are in `orders.rs`. [`Raft`] is a
-//! service, so a client program (a recipe) can run on top of it. The documentation of [`Msg`] and
-//! [`Timer`] gives the paper's name for each message and timer.
+//! service, so a client program (a recipe) can run on top of it. Counterexamples and the code use
+//! the paper's names. The documentation of [`Msg`] and [`Timer`] relates them to the public ones.
 //!
 //! Guarantees, under any timing and with message loss, duplication, partitions and crashes: the
 //! paper's five safety [properties] hold, so the replicated object is linearizable. Lease reads
@@ -28,6 +28,7 @@ pub mod properties;
 mod replication;
 mod requests;
 pub mod variants;
+mod words;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::Hash;
@@ -35,14 +36,28 @@ use std::hash::Hash;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use seedbed::Shown;
 use seedbed::judge::object::Object;
 use seedbed::prelude::*;
 
 use crate::parts::recovery;
 use crate::services::sessions::{Sessions, SessionsOf};
 
-use log::{Command, End, Entry, Log, Snapshot, Term};
+use log::{End, Entry, Log, Snapshot, Term};
 pub use orders::Order;
+
+// The public names are part of the API and of the format of trace files. This module and its
+// children use the paper's names for them.
+use Msg::{
+    Append as AppendEntries, Confirm as ReadIndex, Confirmed as ReadIndexOk,
+    Favour as PreVoteGranted, Has as AppendEntriesOk, Install as InstallSnapshot,
+    Lacks as AppendEntriesRejected, Pass as Forward, Poll as PreVote, Stand as RequestVote,
+    TakeOver as TimeoutNow, Vote as VoteGranted,
+};
+use Order::{Change as ChangeMembers, HandOver as TransferLeadership, Stand as StartElection};
+use Timer::{Heartbeat as HeartbeatTimer, Order as OperatorTimer, Silence as ElectionTimeout};
+use log::Command::{Do as ClientRequest, Members as ConfigurationEntry, Open as NoOp};
+use log::{End as LogPosition, Members as Configuration};
 
 /// The bugs that a variant can inject. Each removes one rule of Raft.
 #[derive(Debug, PartialEq)]
@@ -242,39 +257,43 @@ pub enum Timer {
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 enum Role {
+    /// A follower, with the leader of its term if it knows one.
     Follower(Option<NodeId>),
     /// A pre-candidate, with the servers that have granted its PreVote.
-    Polling(BTreeSet<NodeId>),
+    PreCandidate(BTreeSet<NodeId>),
     /// A candidate, with the servers that have voted for it.
     Candidate(BTreeSet<NodeId>),
-    Leader(Office),
+    Leader(LeaderState),
 }
 
+/// The volatile state of a leader.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-struct Office {
-    /// The `matchIndex` of each follower.
-    have: BTreeMap<NodeId, usize>,
-    /// The number of the last heartbeat. `heard` has the servers that have acknowledged it.
-    beat: u32,
-    heard: BTreeSet<NodeId>,
+struct LeaderState {
+    /// For each follower, the index up to which its log is known to match the leader's.
+    match_index: BTreeMap<NodeId, usize>,
+    /// The number of the last heartbeat.
+    heartbeat: u32,
+    /// The servers that have acknowledged the last heartbeat; all members once a majority has.
+    heartbeat_acks: BTreeSet<NodeId>,
     /// The pending ReadIndex reads, with the servers that have confirmed each.
-    reads: BTreeMap<CallId, BTreeSet<NodeId>>,
+    pending_reads: BTreeMap<CallId, BTreeSet<NodeId>>,
 }
 
 /// A Raft server that replicates the state machine `O`.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(bound = "O::Op: Serialize + DeserializeOwned, SessionsOf<O>: Serialize + DeserializeOwned")]
 pub struct Raft<O: Machine> {
+    /// The persistent state: `currentTerm`, `votedFor`, the snapshot and the entries.
     log: Log<O::Op, SessionsOf<O>>,
     role: Role,
     /// Whether the server may have heard from a leader within its election timeout. If so, it
     /// grants no vote, except in a leadership transfer.
-    is_loyal: bool,
-    /// The commit index. All committed entries are applied.
-    committed: usize,
-    state: SessionsOf<O>,
+    heard_from_leader: bool,
+    /// Entries are applied as soon as they are committed, so this is also `lastApplied`.
+    commit_index: usize,
+    state_machine: SessionsOf<O>,
     /// The requests that this server has to answer.
-    open: BTreeMap<CallId, O::Op>,
+    pending_requests: BTreeMap<CallId, O::Op>,
 }
 
 impl<O: Machine> Protocol for Raft<O> {
@@ -291,51 +310,82 @@ impl<O: Machine> Protocol for Raft<O> {
         recovery::sync_at_boot(ctx);
         let log = ctx.disk().clone();
         let state = log.snapshot.as_ref().map(|snapshot| snapshot.state.clone());
-        election::wait(ctx);
+        election::reset_election_timer(ctx);
         Raft {
             role: Role::Follower(None),
             // Before the crash, the server may have acknowledged a lease that is still valid.
-            is_loyal: log.term > 0
+            heard_from_leader: log.term > 0
                 && ctx.config.timing.is_some()
                 && !ctx.has(ExtensionBug::VotesAfterRestart),
-            committed: log.start().length,
-            state: state.unwrap_or_else(|| Sessions::new(ctx.config.object.init())),
+            commit_index: log.start().length,
+            state_machine: state.unwrap_or_else(|| Sessions::new(ctx.config.object.init())),
             log,
-            open: BTreeMap::new(),
+            pending_requests: BTreeMap::new(),
         }
     }
 
     fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
         match input {
-            Call(id, op) => self.take(id, op, ctx),
-            Cancel(id) => drop(self.open.remove(&id)),
-            Fired(Timer::Silence) if self.leads() && ctx.has(Bug::NoCheckQuorum) => {}
-            Fired(Timer::Silence) => self.campaign(ctx),
-            Fired(Timer::Heartbeat) => self.beat(ctx),
-            Fired(Timer::Order(n)) => self.obey(n, ctx),
-            Recv(from, (term, msg)) if self.listens(from, term, &msg, ctx) => match msg {
-                Msg::Poll(end) if end >= self.log.last() => self.send(from, Msg::Favour, ctx),
-                Msg::Stand(end, _) => self.vote(from, end, ctx),
-                Msg::Favour | Msg::Vote => self.count(from, msg == Msg::Vote, ctx),
-                Msg::TakeOver => self.stand(true, ctx),
-                Msg::Append(after, entries, committed, beat) => {
-                    self.follow(from, ctx);
-                    self.append(from, (after, entries), (committed, beat), ctx);
+            Call(id, op) => self.handle_client_request(id, op, ctx),
+            Cancel(id) => drop(self.pending_requests.remove(&id)),
+            Fired(ElectionTimeout) if self.leads() && ctx.has(Bug::NoCheckQuorum) => {}
+            Fired(ElectionTimeout) => self.campaign(ctx),
+            Fired(HeartbeatTimer) => self.send_heartbeats(ctx),
+            Fired(OperatorTimer(n)) => self.execute_command(n, ctx),
+            Recv(from, (term, msg)) if self.should_handle(from, term, &msg, ctx) => match msg {
+                PreVote(last_log) if last_log >= self.log.last() => {
+                    self.send(from, PreVoteGranted, ctx);
                 }
-                Msg::Install(snapshot) => {
-                    self.follow(from, ctx);
-                    self.install(from, snapshot, ctx);
+                RequestVote(last_log, _) => self.handle_request_vote(from, last_log, ctx),
+                PreVoteGranted | VoteGranted => self.count_vote(from, msg == VoteGranted, ctx),
+                TimeoutNow => self.start_election(true, ctx),
+                AppendEntries(prev_log, entries, leader_commit, heartbeat) => {
+                    self.recognize_leader(from, ctx);
+                    self.handle_append_entries(
+                        from,
+                        prev_log,
+                        entries,
+                        leader_commit,
+                        heartbeat,
+                        ctx,
+                    );
                 }
-                Msg::Has(length, beat) => self.learn(from, length, beat, ctx),
-                Msg::Lacks(length) => self.catch_up(from, length, ctx),
-                Msg::Pass(id, op) => self.propose(id, op, ctx),
-                Msg::Confirm(id) => self.send(from, Msg::Confirmed(id), ctx),
-                Msg::Confirmed(id) => self.confirm(id, from, ctx),
-                Msg::Poll(_) => {}
+                InstallSnapshot(snapshot) => {
+                    self.recognize_leader(from, ctx);
+                    self.handle_install_snapshot(from, snapshot, ctx);
+                }
+                AppendEntriesOk(index, heartbeat) => {
+                    self.update_match_index(from, index, heartbeat, ctx);
+                }
+                AppendEntriesRejected(index) => self.send_append_entries(from, index, ctx),
+                Forward(id, op) => self.propose(id, op, ctx),
+                ReadIndex(id) => self.send(from, ReadIndexOk(id), ctx),
+                ReadIndexOk(id) => self.confirm_read(id, from, ctx),
+                PreVote(_) => {}
             },
             Recv(..) => {}
         }
-        self.save(ctx);
+        self.persist(ctx);
+    }
+
+    fn node_role(_: NodeId, _: &Config<O>) -> Option<&'static str> {
+        Some("server")
+    }
+
+    fn show_msg((term, msg): &Self::Msg) -> Shown {
+        words::message(*term, msg)
+    }
+
+    fn show_timer(timer: &Timer) -> Shown {
+        words::timer(*timer)
+    }
+
+    fn show_disk(log: &Self::Disk) -> Shown {
+        words::with_persistent_state(Shown::from("Disk"), log)
+    }
+
+    fn show_state(server: &Self) -> Shown {
+        words::server_state(server)
     }
 }
 
@@ -347,20 +397,24 @@ impl<O: Machine> Raft<O> {
 
     /// The state of the state machine after all entries that this server has applied.
     pub fn state(&self) -> &O::State {
-        self.state.state()
+        self.state_machine.state()
     }
 
     /// Whether this server's log contains the request, committed or not. Properties use this.
     pub fn has_logged(&self, op: &O::Op) -> bool {
-        self.log.entries.iter().any(|(_, it)| matches!(it, Command::Do(_, it) if it == op))
+        self.log.entries.iter().any(|(_, it)| matches!(it, ClientRequest(_, it) if it == op))
+    }
+
+    fn current_term(&self) -> Term {
+        self.log.term
     }
 
     /// Whether the server has committed an entry of its current term, and with it all earlier ones.
-    fn is_established(&self) -> bool {
-        self.log.end(self.committed).is_some_and(|end| end.term == self.log.term)
+    fn has_committed_in_term(&self) -> bool {
+        self.log.end(self.commit_index).is_some_and(|end| end.term == self.current_term())
     }
 
-    fn save(&self, ctx: &mut Context<Self>) {
+    fn persist(&self, ctx: &mut Context<Self>) {
         if *ctx.disk() != self.log {
             let vote = self.log.vote.filter(|_| !ctx.has(Bug::ForgetsVote));
             let log = Log { vote, ..self.log.clone() };
@@ -374,12 +428,12 @@ impl<O: Machine> Raft<O> {
     /// Sends a message, after persisting the term, the vote and the log.
     fn send(&self, to: NodeId, msg: MsgOf<O>, ctx: &mut Context<Self>) {
         if !ctx.has(Bug::SavesLate) {
-            self.save(ctx);
+            self.persist(ctx);
         }
-        ctx.send(to, (self.log.term, msg));
+        ctx.send(to, (self.current_term(), msg));
     }
 
     fn broadcast(&self, msg: &MsgOf<O>, ctx: &mut Context<Self>) {
-        self.others(ctx).into_iter().for_each(|other| self.send(other, msg.clone(), ctx));
+        self.peers(ctx).into_iter().for_each(|peer| self.send(peer, msg.clone(), ctx));
     }
 }

@@ -98,8 +98,8 @@ impl<V> Default for Acceptor<V> {
 pub struct Proposer<V> {
     /// The proposed value: the proposer's own, unless it had to adopt an earlier one.
     pub value: V,
-    prepares: BTreeMap<NodeId, Option<Vote<V>>>,
-    accepts: BTreeSet<NodeId>,
+    pub(super) prepares: BTreeMap<NodeId, Option<Vote<V>>>,
+    pub(super) accepts: BTreeSet<NodeId>,
 }
 
 /// One instance at one server.

@@ -19,10 +19,12 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
+use seedbed::{Shown, show};
 
 use crate::parts::recovery;
 
 use super::commit::{self, AGREE, COMMITS, COORDINATOR, Commit, DECIDES, Phase, VALID};
+use super::words::or_none;
 
 #[derive(Debug, PartialEq)]
 pub enum Bug {
@@ -92,6 +94,33 @@ impl Protocol for TwoPhaseCommit {
             }
             _ => {}
         }
+    }
+
+    fn node_role(node: NodeId, _: &u32) -> Option<&'static str> {
+        Some(commit::role(node))
+    }
+
+    fn show_timer((): &()) -> Shown {
+        show!("timeout")
+    }
+
+    fn show_op((): &()) -> Shown {
+        show!(BeginCommit)
+    }
+
+    fn show_msg(msg: &Msg) -> Shown {
+        match msg {
+            Msg::Prepare => show!(Prepare),
+            Msg::Vote(Phase::Prepared) => show!(VoteYes),
+            Msg::Vote(_) => show!(VoteNo),
+            Msg::Ask => show!(DecisionRequest),
+            Msg::Decide(decision) => commit::show_decision(*decision),
+        }
+    }
+
+    fn show_state(node: &Self) -> Shown {
+        let (call, yes_votes) = node.open.clone().unzip();
+        show!(Node { pending_call: or_none(call) }).optional("yes_votes", yes_votes)
     }
 }
 

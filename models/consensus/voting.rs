@@ -6,13 +6,15 @@
 //! <https://github.com/tlaplus/Examples/blob/master/specifications/Paxos/Voting.tla>.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Debug;
+use std::fmt::{self, Debug, Formatter};
 
 use seedbed::prelude::*;
+use seedbed::{holds, show};
 
 use crate::parts::is_majority;
 
 use super::synod::Ballot;
+use super::words;
 
 pub const SAFE: &str = "every vote is safe";
 pub const DURABLE: &str = "promises and votes are durable";
@@ -21,8 +23,14 @@ pub const SUCCEEDS: &str = "every call succeeds";
 /// The number of an instance of Paxos, such as a slot of a log.
 type Instance = u32;
 
+/// A value that is proposed in an instance of Paxos.
+pub trait Proposed: PartialEq {
+    /// How the reason of a violation calls this value in this instance.
+    fn describe(&self, instance: Instance) -> String;
+}
+
 /// A monitor's record of the promises, proposals and votes that have been sent.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Voting<V> {
     /// The highest ballot that each acceptor has promised.
     promised: BTreeMap<NodeId, Ballot>,
@@ -30,7 +38,22 @@ pub struct Voting<V> {
     voters: BTreeMap<(Instance, Ballot), BTreeSet<NodeId>>,
 }
 
-impl<V: PartialEq + Debug> Voting<V> {
+/// Counterexamples list the changes of a monitor's state.
+impl<V: Proposed> Debug for Voting<V> {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let promises =
+            self.promised.iter().map(|(node, ballot)| (node, words::show_ballot(*ballot)));
+        let mut accepted_by = BTreeMap::new();
+        for (&(instance, ballot), value) in &self.proposals {
+            let proposal = show!("{} in {}", value.describe(instance), words::show_ballot(ballot));
+            let voters = self.voters.get(&(instance, ballot));
+            accepted_by.insert(proposal, voters.cloned().unwrap_or_default());
+        }
+        show!(Voting { promised: BTreeMap::from_iter(promises), accepted_by }).fmt(f)
+    }
+}
+
+impl<V: Proposed> Voting<V> {
     pub fn new() -> Self {
         Voting { promised: BTreeMap::new(), proposals: BTreeMap::new(), voters: BTreeMap::new() }
     }
@@ -39,7 +62,10 @@ impl<V: PartialEq + Debug> Voting<V> {
     pub fn record_boot(&mut self, acceptor: NodeId, saved: Ballot) -> Result<(), String> {
         let promised = *self.promised.entry(acceptor).or_default();
         if saved < promised {
-            return Err(format!("{acceptor} has forgotten its promise of {promised:?}"));
+            let [promised, saved] = [promised, saved].map(words::show_ballot);
+            return Err(format!(
+                "{acceptor} promised ballot {promised}, but restarts with ballot {saved}"
+            ));
         }
         Ok(())
     }
@@ -48,7 +74,8 @@ impl<V: PartialEq + Debug> Voting<V> {
     pub fn record_promise(&mut self, acceptor: NodeId, ballot: Ballot) -> Result<(), String> {
         match self.promised.insert(acceptor, ballot) {
             Some(earlier) if earlier > ballot => {
-                Err(format!("{acceptor} takes part in {ballot:?} after it promised {earlier:?}"))
+                let [ballot, earlier] = [ballot, earlier].map(words::show_ballot);
+                Err(format!("{acceptor} takes part in {ballot} after it promised {earlier}"))
             }
             _ => Ok(()),
         }
@@ -64,13 +91,16 @@ impl<V: PartialEq + Debug> Voting<V> {
     ) -> Result<(), String> {
         let promises = self.promised.values().filter(|promised| **promised >= ballot).count();
         if !is_majority(promises, self.promised.len()) {
-            return Err(format!("{value:?} is proposed before a majority promises {ballot:?}"));
+            let (value, ballot) = (value.describe(instance), words::show_ballot(ballot));
+            return Err(format!("{value} is proposed before a majority promises ballot {ballot}"));
         }
         let earlier = self.proposals.range((instance, Ballot::default())..=(instance, ballot));
         for ((_, rival), other) in earlier.filter(|(_, other)| **other != value) {
             if *rival == ballot || self.is_choosable(instance, *rival) {
+                let [value, other] = [&value, other].map(|value| value.describe(instance));
+                let [ballot, rival] = [ballot, *rival].map(words::show_ballot);
                 return Err(format!(
-                    "{value:?} is proposed in {ballot:?}, but {rival:?} may choose {other:?}"
+                    "{value} is proposed in ballot {ballot}, but ballot {rival} may choose {other}"
                 ));
             }
         }
@@ -118,15 +148,29 @@ impl<V: PartialEq + Debug> Voting<V> {
 /// Whether no running node could lose a save in a power loss. Between two steps, its messages may
 /// already depend on every save.
 pub fn is_durable<P: Protocol>(system: &System<'_, P>) -> bool {
-    system.nodes().all(|node| node.disk() == system.durable(node.id))
+    system.nodes().all(|node| survives_power_loss(system, node.id, node.disk()))
+}
+
+/// Whether the state on which a node relies is the one that it would find after a power loss.
+pub fn survives_power_loss<P: Protocol>(
+    system: &System<'_, P>,
+    node: NodeId,
+    state: &P::Disk,
+) -> bool {
+    let durable = system.durable(node);
+    holds!(
+        state == durable,
+        "{node} relies on {}, but only {} is synced",
+        P::show_disk(state),
+        P::show_disk(durable)
+    )
 }
 
 /// The monitor of [`SUCCEEDS`].
 pub fn succeeds<P: Protocol>((): &mut (), event: &Event<'_, P>) -> Result<(), String> {
     match event {
-        Event::Ended(call, Outcome::Failed | Outcome::Unknown) => {
-            Err(format!("{call} does not succeed"))
-        }
+        Event::Ended(call, Outcome::Failed) => Err(format!("{call} fails")),
+        Event::Ended(call, Outcome::Unknown) => Err(format!("{call} ends with an unknown outcome")),
         _ => Ok(()),
     }
 }

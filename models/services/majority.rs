@@ -13,11 +13,12 @@
 use seedbed::client::{self, AnyValue, Connection, Recipe, Unanswered};
 use seedbed::judge::object::Register;
 use seedbed::prelude::*;
+use seedbed::{Shown, holds, show};
 
 use crate::memory::abd::{Op, Ret, Stamp, Stamped};
 use crate::parts::{recovery, worlds};
 
-use super::{Node, persistent};
+use super::{Node, persistent, words};
 
 #[derive(Debug, PartialEq)]
 pub enum Bug {
@@ -44,6 +45,31 @@ impl Protocol for Replica {
         }
         ctx.reply(request, offered.unwrap_or(*ctx.disk()));
     }
+
+    fn node_role(_: NodeId, (): &()) -> Option<&'static str> {
+        Some("replica")
+    }
+
+    fn show_op(offered: &Option<Stamped>) -> Shown {
+        offered.map_or(show!(Query), |offered| show_stamped("Store", offered))
+    }
+
+    fn show_ret(stamped: &Stamped) -> Shown {
+        show_stamped("Ack", *stamped)
+    }
+
+    fn show_disk(stamped: &Stamped) -> Shown {
+        show_stamped("Disk", *stamped)
+    }
+}
+
+/// Shows a value and its timestamp as a struct with this name. The initial value has no writer.
+fn show_stamped(name: &str, Stamped { stamp, data }: Stamped) -> Shown {
+    let timestamp = match stamp == Stamp::default() {
+        true => show!("0"),
+        false => show!("{} by {}", stamp.number, ProcessId(stamp.writer as u16)),
+    };
+    Shown::from(name).field("value", &data).field("timestamp", &timestamp)
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -69,6 +95,14 @@ impl Recipe for Majority {
     fn is_unknown(ret: &Self::Ret) -> bool {
         ret.is_err()
     }
+
+    fn show_ret(ret: &Self::Ret) -> Shown {
+        words::response(ret)
+    }
+
+    fn show_state(_: &Self) -> Shown {
+        show!("none")
+    }
 }
 
 const DURABLE: &str = "completed writes are durable";
@@ -88,7 +122,11 @@ fn writes_are_durable(system: &System<'_, Node<Replica>>) -> bool {
         let is_older = |other| other == 0 || all_completed && is_earlier(other);
         let written = durable().find(|it| it.data == data);
         let keeps = |it: &&Stamped| written.map_or(!is_older(it.data), |written| *it >= written);
-        durable().filter(keeps).count() >= 2
+        holds!(
+            durable().filter(keeps).count() >= 2,
+            "Write({data}) has returned, but the replicas have synced only {:?}",
+            Vec::from_iter(durable().map(Replica::show_disk))
+        )
     })
 }
 

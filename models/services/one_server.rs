@@ -16,10 +16,12 @@ use std::hash::Hash;
 
 use seedbed::judge::object::{Kv, Object};
 use seedbed::prelude::*;
+use seedbed::{Shown, show};
 
 use crate::parts::recovery;
 
 use super::sessions::{Sessions, SessionsOf};
+use super::words::{self, Requester};
 use super::{Node, SUCCEEDS, all_faults, append_or_get, appends, timely};
 
 #[derive(Debug, PartialEq)]
@@ -42,7 +44,7 @@ impl<O> Config<O> {
     }
 }
 
-const ANSWERS_AGAIN: Marker<ProcessId> = Marker::new("answers again");
+const ANSWERS_AGAIN: Marker<Requester> = Marker::new("answers again");
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct OneServer<O: Object>(SessionsOf<O>);
@@ -64,7 +66,7 @@ impl<O: Object + Eq + Hash> Protocol for OneServer<O> {
         // Nobody waits for the answer to an older request.
         let Some(ret) = self.0.apply(&ctx.config.object, id, &op, forgets) else { return };
         if self.0 == before {
-            ctx.mark(ANSWERS_AGAIN, id.process);
+            ctx.mark(ANSWERS_AGAIN, Requester(id.process));
         } else {
             ctx.save(Some(self.0.clone()));
             if !ctx.has(Bug::Unsynced) {
@@ -72,6 +74,18 @@ impl<O: Object + Eq + Hash> Protocol for OneServer<O> {
             }
         }
         ctx.reply(id, ret);
+    }
+
+    fn node_role(_: NodeId, _: &Config<O>) -> Option<&'static str> {
+        Some("server")
+    }
+
+    fn show_disk(saved: &Self::Disk) -> Shown {
+        saved.as_ref().map_or(show!("empty"), |saved| saved.add_fields(show!(Disk), words::request))
+    }
+
+    fn show_state(OneServer(sessions): &Self) -> Shown {
+        sessions.add_fields(show!(Server), words::request)
     }
 }
 

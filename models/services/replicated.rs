@@ -22,11 +22,14 @@ use serde::{Deserialize, Serialize};
 
 use seedbed::judge::object::{Kv, Object};
 use seedbed::prelude::*;
+use seedbed::{Shown, holds, show};
 
 use crate::consensus::synod::{self, Acceptor, Reaction, Rules, Synod};
+use crate::consensus::words;
 use crate::parts::recovery;
 
 use super::sessions::{Sessions, SessionsOf};
+use super::words::{Requester, request};
 use super::{Node, all_faults, appends, timely};
 
 #[derive(Debug, PartialEq)]
@@ -60,6 +63,12 @@ pub struct Command<Op> {
     op: Op,
 }
 
+impl<Op: Debug> Command<Op> {
+    fn show(&self) -> Shown {
+        show!(Command { id: request(self.id), op: self.op })
+    }
+}
+
 type Msg<Op> = (Slot, synod::Msg<Command<Op>>);
 type Log<Op> = BTreeMap<Slot, Acceptor<Command<Op>>>;
 
@@ -74,7 +83,7 @@ pub struct Replicated<O: Object> {
     open: BTreeMap<CallId, O::Op>,
 }
 
-const FOLLOWS: Marker<ProcessId> = Marker::new("follows");
+const FOLLOWS: Marker<Requester> = Marker::new("follows");
 
 impl<O: Object + Eq + Hash> Protocol for Replicated<O> {
     types!(Config = Config<O>, Msg = Msg<O::Op>, Disk = Log<O::Op>, Op = O::Op, Ret = O::Ret);
@@ -105,6 +114,27 @@ impl<O: Object + Eq + Hash> Protocol for Replicated<O> {
             Recv(from, msg) => self.vote(from, msg, ctx),
             _ => {}
         }
+    }
+
+    fn node_role(_: NodeId, _: &Config<O>) -> Option<&'static str> {
+        Some("server")
+    }
+
+    fn show_msg((slot, msg): &Msg<O::Op>) -> Shown {
+        words::message(Some(*slot), msg, Command::show)
+    }
+
+    fn show_disk(log: &Log<O::Op>) -> Shown {
+        let show = |(slot, acceptor)| (slot, words::acceptor("Slot", acceptor, Command::show));
+        show!(Disk { slots: BTreeMap::from_iter(log.iter().map(show)) })
+    }
+
+    fn show_state(server: &Self) -> Shown {
+        let show = |(slot, synod)| (slot, words::show_instance("Slot", synod, Command::show));
+        let slots = BTreeMap::from_iter(server.slots.iter().map(show));
+        let pending = BTreeMap::from_iter(server.open.iter().map(|(id, op)| (request(*id), op)));
+        let shown = show!(Server { slots, next_slot_to_apply: server.next, pending });
+        server.state.add_fields(shown, request)
     }
 }
 
@@ -162,7 +192,7 @@ impl<O: Object + Eq + Hash> Replicated<O> {
             self.next += 1;
             match ret {
                 Some(ret) if is_own => ctx.reply(id, ret),
-                _ => ctx.mark(FOLLOWS, id.process),
+                _ => ctx.mark(FOLLOWS, Requester(id.process)),
             }
         }
     }
@@ -183,7 +213,14 @@ fn decisions_are_durable(system: &System<'_, Node<Replicated<Kv>>>) -> bool {
             let vote = system.durable(*server).get(slot).and_then(|it| it.accepted.as_ref());
             vote.is_some_and(|(_, voted)| voted == command)
         };
-        NodeId::all(rules.servers).filter(has_voted).count() >= rules.quorum()
+        let voters = || NodeId::all(rules.servers).filter(has_voted);
+        holds!(
+            voters().count() >= rules.quorum(),
+            "{} is decided in slot {slot}, but only {:?} of {} servers have synced a vote for it",
+            command.show(),
+            Vec::from_iter(voters()),
+            rules.servers
+        )
     };
     system.nodes().all(|node| {
         let Node::Server(server) = node.state() else { return true };

@@ -5,9 +5,11 @@
 //! older command.
 
 use std::collections::BTreeMap;
+use std::fmt::Debug;
 
 use serde::{Deserialize, Serialize};
 
+use seedbed::Shown;
 use seedbed::judge::object::Object;
 use seedbed::protocol::{CallId, ProcessId};
 
@@ -63,5 +65,18 @@ impl<State, Ret: Clone> Sessions<State, Ret> {
                 Some(ret)
             }
         }
+    }
+}
+
+impl<State: Debug, Ret: Debug> Sessions<State, Ret> {
+    /// Appends the object's state, and the response to each process's last command, to the fields
+    /// that a counterexample shows.
+    pub(crate) fn add_fields(&self, shown: Shown, show_call: fn(CallId) -> Shown) -> Shown {
+        let mut responses = BTreeMap::new();
+        for (&process, (number, ret)) in &self.last {
+            responses.insert(show_call(CallId { process, number: *number }), ret);
+        }
+        let shown = shown.field("state_machine", &self.state);
+        shown.field_if(!responses.is_empty(), "cached_responses", &responses)
     }
 }

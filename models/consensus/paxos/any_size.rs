@@ -12,7 +12,9 @@ use crate::consensus::synod::{self, Rules};
 use crate::consensus::voting::{self, DURABLE, SAFE, Voting};
 use crate::parts::{recovery, worlds};
 
-use super::{AGREEMENT, Bug, Config, Msg, Paxos, Proposal, REGISTER, write_then_read};
+use super::{
+    AGREEMENT, Bug, Config, Msg, Paxos, Proposal, REGISTER, agreement, words, write_then_read,
+};
 
 const ANSWERED: &str = "one write wins, and every call is answered";
 
@@ -49,7 +51,7 @@ fn base(name: &'static str) -> Scenario<Paxos> {
         })
         .needs("two servers, and a node for each client", |_, it| it.nodes >= it.clients + 2)
         .workload(write_then_read)
-        .each_pair(AGREEMENT, |one, other| one.agrees_with(other))
+        .each_pair(AGREEMENT, agreement)
         .linearizable(REGISTER)
         .deployable()
 }
@@ -128,7 +130,8 @@ fn votes_are_safe(
             }
             Accepted(ballot) => voting.record_vote(*from, 0, *ballot)?,
             Decided(_, value) if voting.chosen_value(0) != Some(value) => {
-                return Err(format!("{from} decides {value:?}, which is not chosen"));
+                let value = words::proposal(value);
+                return Err(format!("{from} decides {value}, which is not chosen"));
             }
             Decided(..) => {}
         },

@@ -4,14 +4,15 @@
 //! servers start as if node 0 had won term 1 and committed its no-op entry. The state machine is a
 //! register, so that the report can tell reads from writes.
 
+use seedbed::Shown;
 use seedbed::judge::object::{Register, register};
 use seedbed::prelude::*;
 use seedbed::protocol::{Effect, Layer};
 
 use crate::parts::worlds;
 
-use super::log::{Command, Log, Term};
-use super::{Config, MsgOf, Office, Raft, Reads, Role, Timer};
+use super::log::{Log, Term};
+use super::{Config, LeaderState, MsgOf, NoOp, Raft, Reads, Role, Timer};
 
 const LEADER: NodeId = NodeId(0);
 
@@ -32,14 +33,14 @@ impl Protocol for Bootstrapped {
 
     fn boot(ctx: &mut Context<Self>) -> Self {
         let mut server = in_server(ctx, Server::boot);
-        if server.log.term == 0 {
-            let entries = vec![(1, Command::Open)];
+        if server.current_term() == 0 {
+            let entries = vec![(1, NoOp)];
             let log = Log { term: 1, vote: Some(LEADER), snapshot: None, entries };
             let role = match ctx.me {
-                LEADER => Role::Leader(Office::default()),
+                LEADER => Role::Leader(LeaderState::default()),
                 _ => Role::Follower(Some(LEADER)),
             };
-            server = Server { log, role, committed: 1, ..server };
+            server = Server { log, role, commit_index: 1, ..server };
         }
         Bootstrapped(server)
     }
@@ -52,6 +53,26 @@ impl Protocol for Bootstrapped {
             Recv(from, msg) => Recv(from, msg),
         };
         in_server(ctx, |ctx| self.0.step(input, ctx));
+    }
+
+    fn node_role(node: NodeId, config: &Self::Config) -> Option<&'static str> {
+        Server::node_role(node, config)
+    }
+
+    fn show_msg(msg: &Self::Msg) -> Shown {
+        Server::show_msg(msg)
+    }
+
+    fn show_timer(timer: &Timer) -> Shown {
+        Server::show_timer(timer)
+    }
+
+    fn show_disk(disk: &Self::Disk) -> Shown {
+        Server::show_disk(disk)
+    }
+
+    fn show_state(Bootstrapped(server): &Self) -> Shown {
+        Server::show_state(server)
     }
 }
 

@@ -10,9 +10,11 @@ use std::collections::BTreeSet;
 
 use seedbed::prelude::*;
 
-use super::log::{Command, Members};
 use super::properties::{CHANGES, HANDS_OVER};
-use super::{Bug, ExtensionBug, Machine, Msg, Raft, Role, Timer};
+use super::{
+    Bug, ChangeMembers, Configuration, ConfigurationEntry, ExtensionBug, Machine, OperatorTimer,
+    Raft, Role, StartElection, TimeoutNow, TransferLeadership,
+};
 
 /// An operator command. It reaches the leader at some time when its precondition holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,86 +35,88 @@ pub(super) fn set(servers: &[u8]) -> BTreeSet<NodeId> {
 }
 
 impl<O: Machine> Raft<O> {
-    pub(super) fn members_at(&self, length: usize, ctx: &Context<Self>) -> Members {
-        let first = || Members(vec![NodeId::all(ctx.config.members).collect()]);
-        self.log.members(length).cloned().unwrap_or_else(first)
+    pub(super) fn configuration_at(&self, index: usize, ctx: &Context<Self>) -> Configuration {
+        let first = || Configuration(vec![NodeId::all(ctx.config.members).collect()]);
+        self.log.members(index).cloned().unwrap_or_else(first)
     }
 
-    pub(super) fn members(&self, ctx: &Context<Self>) -> Members {
-        let known = if ctx.has(Bug::ChangesLate) { self.committed } else { self.log.length() };
-        self.members_at(known, ctx)
+    pub(super) fn configuration(&self, ctx: &Context<Self>) -> Configuration {
+        let known = if ctx.has(Bug::ChangesLate) { self.commit_index } else { self.log.length() };
+        self.configuration_at(known, ctx)
     }
 
-    pub(super) fn others(&self, ctx: &Context<Self>) -> BTreeSet<NodeId> {
-        self.members(ctx).all().filter(|it| *it != ctx.me).collect()
+    pub(super) fn peers(&self, ctx: &Context<Self>) -> BTreeSet<NodeId> {
+        self.configuration(ctx).all().filter(|it| *it != ctx.me).collect()
     }
 
     /// Whether no membership change is in progress.
-    pub(super) fn is_settled(&self) -> bool {
-        self.log.members(self.committed) == self.log.members(self.log.length())
+    pub(super) fn is_configuration_committed(&self) -> bool {
+        self.log.members(self.commit_index) == self.log.members(self.log.length())
     }
 
-    fn fits(&self, order: Order, ctx: &Context<Self>) -> bool {
+    fn is_applicable(&self, order: Order, ctx: &Context<Self>) -> bool {
         match order {
-            Order::Change(old, _) => self.members(ctx).0 == [set(old)],
-            Order::HandOver(to) => self.log.term == 1 && to != ctx.me.0,
-            Order::Stand => self.log.term == 1,
+            ChangeMembers(old, _) => self.configuration(ctx).0 == [set(old)],
+            TransferLeadership(to) => self.current_term() == 1 && to != ctx.me.0,
+            StartElection => self.current_term() == 1,
         }
     }
 
-    pub(super) fn expect_orders(&self, ctx: &mut Context<Self>) {
+    pub(super) fn arm_operator_timers(&self, ctx: &mut Context<Self>) {
         for (n, order) in ctx.config.orders.iter().enumerate() {
-            if self.fits(*order, ctx) {
-                ctx.arm(Timer::Order(n), 1);
+            if self.is_applicable(*order, ctx) {
+                ctx.arm(OperatorTimer(n), 1);
             }
         }
     }
 
-    pub(super) fn obey(&mut self, n: usize, ctx: &mut Context<Self>) {
-        let (order, Role::Leader(office)) = (ctx.config.orders[n], &self.role) else { return };
-        let is_ready = self.is_settled() && (self.is_established() || ctx.has(Bug::ChangesEarly));
+    pub(super) fn execute_command(&mut self, n: usize, ctx: &mut Context<Self>) {
+        let (order, Role::Leader(leader)) = (ctx.config.orders[n], &self.role) else { return };
+        let is_ready = self.is_configuration_committed()
+            && (self.has_committed_in_term() || ctx.has(Bug::ChangesEarly));
         match order {
             // The command is issued again when the commit index advances.
-            _ if !is_ready || !self.fits(order, ctx) => {}
-            Order::Change(old, new) => {
+            _ if !is_ready || !self.is_applicable(order, ctx) => {}
+            ChangeMembers(old, new) => {
                 let is_small = set(old).symmetric_difference(&set(new)).count() == 1;
                 let is_direct = is_small || ctx.has(Bug::SkipsJoint);
-                self.name(if is_direct { vec![set(new)] } else { vec![set(old), set(new)] }, ctx);
+                let sets = if is_direct { vec![set(new)] } else { vec![set(old), set(new)] };
+                self.append_configuration(sets, ctx);
             }
-            Order::HandOver(to)
-                if office.have.get(&NodeId(to)) == Some(&self.log.length())
+            TransferLeadership(to)
+                if leader.match_index.get(&NodeId(to)) == Some(&self.log.length())
                     || ctx.has(ExtensionBug::TransfersEarly) =>
             {
                 ctx.mark(HANDS_OVER, NodeId(to));
-                self.send(NodeId(to), Msg::TakeOver, ctx);
+                self.send(NodeId(to), TimeoutNow, ctx);
                 // The target's voters ignore the lease, so it must end now.
                 if !ctx.has(ExtensionBug::LeadsAfterTransfer) {
                     self.step_down(ctx);
                 }
             }
             // The transfer waits until the target has the whole log.
-            Order::HandOver(_) => ctx.arm(Timer::Order(n), 1),
-            Order::Stand => self.campaign(ctx),
+            TransferLeadership(_) => ctx.arm(OperatorTimer(n), 1),
+            StartElection => self.campaign(ctx),
         }
     }
 
-    fn name(&mut self, sets: Vec<BTreeSet<NodeId>>, ctx: &mut Context<Self>) {
+    fn append_configuration(&mut self, sets: Vec<BTreeSet<NodeId>>, ctx: &mut Context<Self>) {
         ctx.mark(CHANGES, ctx.me);
-        self.log.entries.push((self.log.term, Command::Members(Members(sets))));
+        self.log.entries.push((self.current_term(), ConfigurationEntry(Configuration(sets))));
         self.replicate(ctx);
     }
 
     /// Continues a membership change after the commit index has advanced.
-    pub(super) fn go_on_with_change(&mut self, ctx: &mut Context<Self>) {
+    pub(super) fn continue_change(&mut self, ctx: &mut Context<Self>) {
         let began = |(term, command): &(_, _)| {
-            *term == self.log.term && matches!(command, Command::Members(_))
+            *term == self.current_term() && matches!(command, ConfigurationEntry(_))
         };
-        let goes_on = !ctx.has(Bug::StaysJoint) || self.log.entries.iter().any(began);
-        match &self.members(ctx).0[..] {
-            _ if !self.is_settled() => {}
-            [_, new] if goes_on => self.name(vec![new.clone()], ctx),
+        let continues = !ctx.has(Bug::StaysJoint) || self.log.entries.iter().any(began);
+        match &self.configuration(ctx).0[..] {
+            _ if !self.is_configuration_committed() => {}
+            [_, new] if continues => self.append_configuration(vec![new.clone()], ctx),
             [members] if !members.contains(&ctx.me) => self.step_down(ctx),
-            _ => self.expect_orders(ctx),
+            _ => self.arm_operator_timers(ctx),
         }
     }
 }

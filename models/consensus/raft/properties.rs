@@ -11,10 +11,17 @@ use std::collections::BTreeMap;
 use seedbed::judge::object::Kv;
 use seedbed::prelude::*;
 use seedbed::scenario::{InFlight, Node};
+use seedbed::{Shown, holds};
 
-use super::log::{Command, End, Members, Term};
+use crate::consensus::voting;
+use crate::consensus::words::or_none;
+
+use super::log::Term;
 use super::orders::set;
-use super::{Msg, Order, Raft, Role};
+use super::{
+    AppendEntries, ChangeMembers, Configuration, ConfigurationEntry, LogPosition, Order, Raft,
+    RequestVote, Role, StartElection, TimeoutNow, TransferLeadership, words,
+};
 
 pub const ELECTED: Marker<Term> = Marker::new("a leader is elected");
 pub const STEPS_DOWN: Marker<NodeId> = Marker::new("a leader steps down");
@@ -57,72 +64,142 @@ pub(super) const PACED: &str = "only a heartbeat is an empty AppendEntries";
 type Server = Raft<Kv>;
 
 impl Server {
-    /// Whether both logs have at least `length` entries, and agree on them.
-    fn agrees(&self, other: &Self, length: usize) -> bool {
+    /// The first index up to `last` at which one of the logs has no entry, or the entries differ.
+    fn first_difference(&self, other: &Self, last: usize) -> Option<usize> {
         let (one, other) = (&self.log, &other.log);
-        let is_same = |place| match (one.entry(place), other.entry(place)) {
-            (Some(one), Some(other)) => one == other,
-            _ => one.end(place + 1).zip(other.end(place + 1)).is_none_or(|(a, b)| a == b),
+        let shorter = one.length().min(other.length());
+        let differs = |&index: &usize| match (one.entry(index - 1), other.entry(index - 1)) {
+            (Some(one), Some(other)) => one != other,
+            _ => one.end(index).zip(other.end(index)).is_some_and(|(a, b)| a != b),
         };
-        let first = one.start().length.max(other.start().length).saturating_sub(1);
-        length <= one.length().min(other.length()) && (first..length).all(is_same)
-    }
-
-    fn matches(&self, other: &Self) -> bool {
-        let ends = |length: &usize| (self.log.end(*length), other.log.end(*length));
-        let mut lengths = self.log.start().length..=self.log.length();
-        let last = lengths.rfind(|length| ends(length).0 == ends(length).1);
-        last.is_none_or(|length| self.agrees(other, length))
+        let first = one.start().length.max(other.start().length).max(1);
+        (first..=last.min(shorter)).find(differs).or((shorter < last).then_some(shorter + 1))
     }
 
     /// Whether all commands have taken effect, if this server is the leader `me`.
-    fn has_obeyed(&self, me: NodeId, orders: &[Order]) -> bool {
+    fn has_executed(&self, me: NodeId, orders: &[Order]) -> bool {
         let target = orders.iter().rev().find_map(|order| match order {
-            Order::Change(_, new) => Some(Members(vec![set(new)])),
+            ChangeMembers(_, new) => Some(Configuration(vec![set(new)])),
             _ => None,
         });
         let is_done = |order: &Order| match *order {
-            Order::Change(..) => self.log.members(self.committed) == target.as_ref(),
-            Order::HandOver(to) => me == NodeId(to),
-            Order::Stand => self.log.term > 1,
+            ChangeMembers(..) => self.log.members(self.commit_index) == target.as_ref(),
+            TransferLeadership(to) => me == NodeId(to),
+            StartElection => self.current_term() > 1,
         };
         let is_member = target.iter().all(|members| members.all().any(|member| member == me));
         is_member && orders.iter().all(is_done)
     }
 }
 
-/// A server's configuration after the first `length` entries of its log.
-fn configuration(server: &Node<'_, Server>, length: usize) -> Members {
-    let first = || Members(vec![NodeId::all(server.config.members).collect()]);
-    server.log.members(length).cloned().unwrap_or_else(first)
+/// A server's configuration at an index of its log.
+fn configuration(server: &Node<'_, Server>, index: usize) -> Configuration {
+    let first = || Configuration(vec![NodeId::all(server.config.members).collect()]);
+    server.log.members(index).cloned().unwrap_or_else(first)
 }
 
 /// Adds the five safety properties to a scenario.
 pub fn safe(scenario: Scenario<Server>) -> Scenario<Server> {
     scenario
-        .each_pair(ONE_LEADER, |one, other| {
-            !(one.leads() && other.leads() && one.log.term == other.log.term)
-        })
+        .each_pair(ONE_LEADER, election_safety)
         .monitor_nodes(APPEND_ONLY, (), |(), event, node| match (event, node) {
             (Event::Marked(_, mark), Some(node))
                 if mark.of(OVERWRITES).is_some() && node.leads() =>
             {
-                Err(format!("{} leads term {}, and cuts its log", node.id, node.log.term))
+                Err(format!("{} leads term {}, and cuts its log", node.id, node.current_term()))
             }
             _ => Ok(()),
         })
-        .each_pair(MATCHING, |one, other| one.matches(other))
-        .each_pair(COMPLETE, |one, other| {
-            !one.leads() || one.log.term < other.log.term || one.agrees(other, other.committed)
-        })
-        .each_pair(SAME, |one, other| one.agrees(other, one.committed.min(other.committed)))
+        .each_pair(MATCHING, log_matching)
+        .each_pair(COMPLETE, leader_completeness)
+        .each_pair(SAME, state_machine_safety)
+}
+
+fn election_safety(one: &Node<'_, Server>, other: &Node<'_, Server>) -> bool {
+    let term = one.current_term();
+    let are_rivals = one.leads() && other.leads() && other.current_term() == term;
+    holds!(
+        !are_rivals,
+        "{} and {} both lead term {term}",
+        one.id.min(other.id),
+        one.id.max(other.id)
+    )
+}
+
+fn log_matching(one: &Node<'_, Server>, other: &Node<'_, Server>) -> bool {
+    let mut indices = one.log.start().length..=one.log.length();
+    let common = indices.rfind(|index| one.log.end(*index) == other.log.end(*index));
+    let Some(common) = common else { return true };
+    let Some(index) = one.first_difference(other, common) else { return true };
+    holds!(
+        false,
+        "two logs have the same term at index {common}, but {}",
+        difference(one, other, index)
+    )
+}
+
+fn leader_completeness(leader: &Node<'_, Server>, other: &Node<'_, Server>) -> bool {
+    if !leader.leads() || leader.current_term() < other.current_term() {
+        return true;
+    }
+    let Some(index) = leader.first_difference(other, other.commit_index) else { return true };
+    holds!(
+        false,
+        "{} leads term {} and {} has commit_index {}, but {}",
+        leader.id,
+        leader.current_term(),
+        other.id,
+        other.commit_index,
+        difference(leader, other, index)
+    )
+}
+
+fn state_machine_safety(one: &Node<'_, Server>, other: &Node<'_, Server>) -> bool {
+    let applied = one.commit_index.min(other.commit_index);
+    let Some(index) = one.first_difference(other, applied) else { return true };
+    holds!(
+        false,
+        "two servers have applied their logs up to index {applied}, but {}",
+        difference(one, other, index)
+    )
+}
+
+/// Says what two logs have at an index. The text is the same for both orders of the servers.
+fn difference(one: &Node<'_, Server>, other: &Node<'_, Server>, index: usize) -> String {
+    let has = |server: &Node<'_, Server>| {
+        format!("{} has {}", server.id, words::entry_at(&server.log, index))
+    };
+    let (first, second) = if one.id < other.id { (one, other) } else { (other, one) };
+    format!("at index {index} {} and {}", has(first), has(second))
+}
+
+/// The text of a server's configuration at an index of its log.
+fn shown_configuration(server: &Node<'_, Server>, index: usize) -> Shown {
+    words::configuration(&configuration(server, index))
+}
+
+/// Says which servers are leaders, and of which terms.
+fn leadership(system: &System<'_, Server>) -> String {
+    let leaders = system.nodes().filter(|server| server.leads());
+    let leaders =
+        leaders.map(|leader| format!("{} leads term {}", leader.id, leader.current_term()));
+    match Vec::from_iter(leaders) {
+        none if none.is_empty() => "no server is a leader".to_owned(),
+        leaders => leaders.join(" and "),
+    }
 }
 
 /// Adds the invariant that a leader whose whole log is committed is not in joint consensus.
 pub fn ends_changes(scenario: Scenario<Server>) -> Scenario<Server> {
-    scenario.each_node(ENDS, |it| {
-        let is_joint = it.log.members(it.committed).is_some_and(|members| members.0.len() > 1);
-        !(it.leads() && it.committed == it.log.length() && is_joint)
+    scenario.each_node(ENDS, |server| {
+        let committed = server.log.members(server.commit_index);
+        let is_joint = committed.is_some_and(|configuration| configuration.0.len() > 1);
+        holds!(
+            !(server.leads() && server.commit_index == server.log.length() && is_joint),
+            "{} leads and has committed its whole log, but its configuration is still {}",
+            server.id,
+            shown_configuration(server, server.commit_index)
+        )
     })
 }
 
@@ -131,16 +208,23 @@ pub fn ends_changes(scenario: Scenario<Server>) -> Scenario<Server> {
 pub fn live(scenario: Scenario<Server>) -> Scenario<Server> {
     let is_led = |system: &System<'_, Server>| {
         let nodes = system.nodes.len() as u8;
-        system.nodes().filter(|it| it.leads() && it.is_established()).any(|leader| {
+        system.nodes().filter(|it| it.leads() && it.has_committed_in_term()).any(|leader| {
             let follows = |id: &NodeId| {
                 let is_heard = system.partition.is_none_or(|it| !it.blocks(nodes, *id, leader.id));
                 let role = system.state(*id).map(|it| &it.role);
                 *id == leader.id || is_heard && role == Some(&Role::Follower(Some(leader.id)))
             };
-            configuration(&leader, leader.committed).agree(follows)
+            configuration(&leader, leader.commit_index).agree(follows)
         })
     };
-    scenario.leads_to(STAYS, move |system| !is_led(system), is_led)
+    let is_led_again = move |system: &System<'_, Server>| {
+        holds!(
+            is_led(system),
+            "no leader has committed in its term and hears a majority of followers; {}",
+            leadership(system)
+        )
+    };
+    scenario.leads_to(STAYS, move |system| !is_led(system), is_led_again)
 }
 
 /// Adds the invariant that no later leader exists while a leader may serve reads by its lease.
@@ -151,9 +235,17 @@ pub(super) fn exclusive_leases(scenario: Scenario<Server>) -> Scenario<Server> {
     scenario.always(EXCLUSIVE, |system| {
         let has_paused = system.left.pauses < system.instance.params.faults.pauses;
         let leaders = || system.nodes().filter(|server| server.leads());
-        let latest = leaders().map(|leader| leader.log.term).max();
-        let mut holders = leaders().filter(|leader| leader.is_established());
-        has_paused || holders.all(|holder| Some(holder.log.term) == latest)
+        let latest = leaders().map(|leader| leader.current_term()).max();
+        let mut holders = leaders().filter(|leader| leader.has_committed_in_term());
+        let is_latest = |holder: Node<'_, Server>| {
+            holds!(
+                Some(holder.current_term()) == latest,
+                "{}, but {} still has its lease",
+                leadership(system),
+                holder.id
+            )
+        };
+        has_paused || holders.all(is_latest)
     })
 }
 
@@ -163,9 +255,21 @@ pub(super) fn exclusive_leases(scenario: Scenario<Server>) -> Scenario<Server> {
 pub(super) fn backed_leases(scenario: Scenario<Server>) -> Scenario<Server> {
     scenario.always(BACKED, |system| {
         let has_paused = system.left.pauses < system.instance.params.faults.pauses;
-        let refuses = |id: &NodeId| system.state(*id).is_none_or(|server| server.is_loyal);
-        let mut holders = system.nodes().filter(|server| server.leads() && server.is_established());
-        has_paused || holders.all(|holder| configuration(&holder, holder.committed).agree(refuses))
+        let refuses = |id: &NodeId| system.state(*id).is_none_or(|server| server.heard_from_leader);
+        let mut holders =
+            system.nodes().filter(|server| server.leads() && server.has_committed_in_term());
+        let is_backed = |holder: Node<'_, Server>| {
+            let members = configuration(&holder, holder.commit_index);
+            holds!(
+                members.agree(refuses),
+                "{} has a lease in term {}, but {:?} of its members {} would grant a vote",
+                holder.id,
+                holder.current_term(),
+                Vec::from_iter(members.all().filter(|id| !refuses(id))),
+                words::configuration(&members)
+            )
+        };
+        has_paused || holders.all(is_backed)
     })
 }
 
@@ -174,20 +278,29 @@ pub(super) fn backed_leases(scenario: Scenario<Server>) -> Scenario<Server> {
 /// or else enter or leave joint consensus, so that its quorums intersect the previous ones.
 pub(super) fn stepwise_changes(scenario: Scenario<Server>) -> Scenario<Server> {
     scenario.each_node(STEPWISE, |server| {
-        let uncommitted = server.log.after(server.committed).iter();
+        let uncommitted = server.log.after(server.commit_index).iter();
         let mut changes = uncommitted.filter_map(|(term, command)| match command {
-            Command::Members(members) => Some((*term, members)),
+            ConfigurationEntry(members) => Some((*term, members)),
             _ => None,
         });
         let Some((term, next)) = changes.next_back() else { return true };
-        let is_step = match (&configuration(server, server.committed).0[..], &next.0[..]) {
+        let is_step = match (&configuration(server, server.commit_index).0[..], &next.0[..]) {
             ([old], [new]) => old.symmetric_difference(new).count() <= 1,
             ([current], [old, _]) => current == old,
             ([_, new], [target]) => new == target,
             _ => false,
         };
-        let is_own = server.leads() && term == server.log.term;
-        !is_own || is_step && server.is_established() && changes.next().is_none()
+        let is_own = server.leads() && term == server.current_term();
+        holds!(
+            !is_own || is_step && server.has_committed_in_term() && changes.next().is_none(),
+            "{} leads term {term}, and changes the members from {} to {} while its commit_index \
+             is {} and its log is {:?}",
+            server.id,
+            shown_configuration(server, server.commit_index),
+            words::configuration(next),
+            server.commit_index,
+            words::indexed_entries(&server.log)
+        )
     })
 }
 
@@ -195,20 +308,27 @@ pub(super) fn stepwise_changes(scenario: Scenario<Server>) -> Scenario<Server> {
 /// of its committed one. Any other server could only disrupt the cluster.
 pub(super) fn members_campaign(scenario: Scenario<Server>) -> Scenario<Server> {
     scenario.each_node(MEMBERS_ONLY, |server| {
-        let is_member = |length| configuration(server, length).all().any(|id| id == server.id);
-        let campaigns = matches!(server.role, Role::Polling(_) | Role::Candidate(_));
-        !campaigns || is_member(server.committed) || is_member(server.log.length())
+        let is_member = |index| configuration(server, index).all().any(|id| id == server.id);
+        let campaigns = matches!(server.role, Role::PreCandidate(_) | Role::Candidate(_));
+        holds!(
+            !campaigns || is_member(server.commit_index) || is_member(server.log.length()),
+            "{} campaigns, but its committed configuration is {} and its latest one is {}",
+            server.id,
+            shown_configuration(server, server.commit_index),
+            shown_configuration(server, server.log.length())
+        )
     })
 }
 
 /// Adds the property that the target of a leadership transfer starts its election with a log that
 /// is as up to date as the former leader's. Otherwise the voters might refuse it.
 pub(super) fn caught_up_targets(scenario: Scenario<Server>) -> Scenario<Server> {
-    scenario.monitor_nodes(CAUGHT_UP, End::default(), |required, event, node| {
+    scenario.monitor_nodes(CAUGHT_UP, LogPosition::default(), |required, event, node| {
         match (event, node) {
-            (Event::Sent(_, _, (_, Msg::TakeOver)), Some(leader)) => *required = leader.log.last(),
-            (Event::Sent(target, _, (_, Msg::Stand(end, true))), _) if *end < *required => {
-                return Err(format!("the log of {target} ends at {end:?}, before {required:?}"));
+            (Event::Sent(_, _, (_, TimeoutNow)), Some(leader)) => *required = leader.log.last(),
+            (Event::Sent(target, _, (_, RequestVote(end, true))), _) if *end < *required => {
+                let [end, required] = [*end, *required].map(words::position);
+                return Err(format!("the log of {target} ends at {end}, before {required}"));
             }
             _ => {}
         }
@@ -221,15 +341,23 @@ pub(super) fn caught_up_targets(scenario: Scenario<Server>) -> Scenario<Server> 
 pub(super) fn configured_snapshots(scenario: Scenario<Server>) -> Scenario<Server> {
     scenario.each_pair(CONFIGURED, |one, other| {
         let end = one.log.start();
-        other.log.end(end.length) != Some(end)
-            || other.log.members(end.length) == one.log.members(end.length)
+        let [saved, logged] = [one, other].map(|server| server.log.members(end.length));
+        holds!(
+            other.log.end(end.length) != Some(end) || saved == logged,
+            "at index {}, the snapshot of {} has the configuration {}, but the log of {} has {}",
+            end.length,
+            one.id,
+            or_none(saved.map(words::configuration)),
+            other.id,
+            or_none(logged.map(words::configuration))
+        )
     })
 }
 
 /// Adds the invariant that no power loss can take back what a running server has in its log.
 pub(super) fn durable(scenario: Scenario<Server>) -> Scenario<Server> {
     scenario.always(DURABLE, |system| {
-        system.nodes().all(|server| *system.durable(server.id) == server.log)
+        system.nodes().all(|server| voting::survives_power_loss(system, server.id, &server.log))
     })
 }
 
@@ -245,7 +373,15 @@ pub(super) fn few_terms(scenario: Scenario<Server>) -> Scenario<Server> {
         let is_instant = world.delay == Some((0, 0))
             && world.drift == 0
             && (world.faults.partitions == 0 || world.in_flight == InFlight::Dropped);
-        !is_instant || system.nodes().all(|server| server.log.term <= last)
+        let is_justified = |server: Node<'_, Server>| {
+            holds!(
+                server.current_term() <= last,
+                "{} is in term {}, but the faults and commands so far explain at most term {last}",
+                server.id,
+                server.current_term()
+            )
+        };
+        !is_instant || system.nodes().all(is_justified)
     })
 }
 
@@ -254,8 +390,15 @@ pub(super) fn few_terms(scenario: Scenario<Server>) -> Scenario<Server> {
 pub(super) fn obeyed(scenario: Scenario<Server>) -> Scenario<Server> {
     scenario.eventually(OBEYED, |system| {
         let has_had_fault = system.left != system.instance.params.faults;
-        let mut leaders = system.nodes().filter(|server| server.leads() && server.is_established());
-        has_had_fault || leaders.any(|leader| leader.has_obeyed(leader.id, leader.config.orders))
+        let mut leaders =
+            system.nodes().filter(|server| server.leads() && server.has_committed_in_term());
+        let orders = system.config.orders;
+        holds!(
+            has_had_fault || leaders.any(|leader| leader.has_executed(leader.id, orders)),
+            "no leader has completed the operator commands {:?}; {}",
+            Vec::from_iter(orders.iter().map(words::command)),
+            leadership(system)
+        )
     })
 }
 
@@ -264,11 +407,11 @@ pub(super) fn obeyed(scenario: Scenario<Server>) -> Scenario<Server> {
 /// It applies if there are no snapshots and consecutive heartbeats have different numbers.
 pub(super) fn paced(scenario: Scenario<Server>) -> Scenario<Server> {
     scenario.monitor(PACED, BTreeMap::new(), |latest, event| {
-        let Event::Sent(leader, to, (term, Msg::Append(_, entries, _, beat))) = event else {
+        let Event::Sent(leader, to, (term, AppendEntries(_, entries, _, heartbeat))) = event else {
             return Ok(());
         };
-        let previous = latest.insert((*leader, *to), (*term, *beat));
-        if entries.is_empty() && previous == Some((*term, *beat)) {
+        let previous = latest.insert((*leader, *to), (*term, *heartbeat));
+        if entries.is_empty() && previous == Some((*term, *heartbeat)) {
             return Err(format!("{leader} sends {to} an empty AppendEntries between heartbeats"));
         }
         Ok(())

@@ -10,126 +10,146 @@ use seedbed::prelude::*;
 
 use crate::services::sessions::SessionsOf;
 
-use super::log::{End, Entry, Snapshot};
+use super::log::{Entry, Snapshot};
 use super::properties::{INSTALLS, OVERWRITES};
-use super::{Bug, ExtensionBug, Machine, Msg, Raft, Reads, Role, Timer};
+use super::{
+    AppendEntries, AppendEntriesOk, AppendEntriesRejected, Bug, ElectionTimeout, ExtensionBug,
+    HeartbeatTimer, InstallSnapshot, LogPosition, Machine, Raft, ReadIndex, Reads, Role,
+};
 
 /// The leader.
 impl<O: Machine> Raft<O> {
     /// Sends a heartbeat, which retransmits everything that is not acknowledged.
-    pub(super) fn beat(&mut self, ctx: &mut Context<Self>) {
+    pub(super) fn send_heartbeats(&mut self, ctx: &mut Context<Self>) {
         if let Some(timing) = ctx.config.timing {
-            ctx.arm(Timer::Heartbeat, timing.heartbeat);
-            let Role::Leader(office) = &mut self.role else {
-                return self.broadcast(&Msg::Append(End::default(), Vec::new(), 0, 0), ctx);
+            ctx.arm(HeartbeatTimer, timing.heartbeat);
+            let Role::Leader(leader) = &mut self.role else {
+                let empty = AppendEntries(LogPosition::default(), Vec::new(), 0, 0);
+                return self.broadcast(&empty, ctx);
             };
-            (office.beat, office.heard) = ((office.beat + 1) % timing.beats, Default::default());
-            let (beat, reads) = (office.beat, Vec::from_iter(office.reads.keys().copied()));
-            reads.into_iter().for_each(|id| self.broadcast(&Msg::Confirm(id), ctx));
-            self.hear(ctx.me, beat, ctx);
+            let heartbeat = (leader.heartbeat + 1) % timing.beats;
+            (leader.heartbeat, leader.heartbeat_acks) = (heartbeat, Default::default());
+            let reads = Vec::from_iter(leader.pending_reads.keys().copied());
+            reads.into_iter().for_each(|id| self.broadcast(&ReadIndex(id), ctx));
+            self.count_heartbeat_ack(ctx.me, heartbeat, ctx);
         }
         self.replicate(ctx);
     }
 
     /// Counts the acknowledgement of a heartbeat. If a majority acknowledges it before the next one
     /// is due, the leader's lease is extended.
-    fn hear(&mut self, from: NodeId, beat: u32, ctx: &mut Context<Self>) {
+    fn count_heartbeat_ack(&mut self, from: NodeId, heartbeat: u32, ctx: &mut Context<Self>) {
         let is_late = ctx.config.reads == Reads::Lease
             && from != ctx.me
-            && ctx.left(&Timer::Heartbeat).is_none_or(|left| left == 0)
+            && ctx.left(&HeartbeatTimer).is_none_or(|left| left == 0)
             && !ctx.has(ExtensionBug::CountsLateAck);
-        let members = self.members(ctx);
-        let (Role::Leader(office), Some(timing)) = (&mut self.role, ctx.config.timing) else {
+        let configuration = self.configuration(ctx);
+        let (Role::Leader(leader), Some(timing)) = (&mut self.role, ctx.config.timing) else {
             return;
         };
-        if beat == office.beat && !is_late && !members.agree(|it| office.heard.contains(it)) {
-            office.heard.insert(from);
-            if members.agree(|it| office.heard.contains(it)) {
-                office.heard = members.all().collect();
-                ctx.arm(Timer::Silence, timing.lease);
+        if heartbeat == leader.heartbeat
+            && !is_late
+            && !configuration.agree(|it| leader.heartbeat_acks.contains(it))
+        {
+            leader.heartbeat_acks.insert(from);
+            if configuration.agree(|it| leader.heartbeat_acks.contains(it)) {
+                leader.heartbeat_acks = configuration.all().collect();
+                ctx.arm(ElectionTimeout, timing.lease);
             }
         }
     }
 
     /// Sends each follower the entries that it lacks: initially, those of the current term.
     pub(super) fn replicate(&mut self, ctx: &mut Context<Self>) {
-        let Role::Leader(office) = &self.role else { return };
-        let own = self.log.entries.iter().rev().take_while(|it| it.0 == self.log.term).count();
-        for other in self.others(ctx) {
-            let has = office.have.get(&other).copied();
-            self.catch_up(other, has.unwrap_or(self.log.length() - own), ctx);
+        let Role::Leader(leader) = &self.role else { return };
+        let newest_first = self.log.entries.iter().rev();
+        let own = newest_first.take_while(|(term, _)| *term == self.current_term()).count();
+        for peer in self.peers(ctx) {
+            let match_index = leader.match_index.get(&peer).copied();
+            self.send_append_entries(peer, match_index.unwrap_or(self.log.length() - own), ctx);
         }
-        self.count_copies(ctx);
+        self.advance_commit_index(ctx);
     }
 
-    /// Sends the entries after the first `length`, unless the follower is known to have more.
-    pub(super) fn catch_up(&self, to: NodeId, length: usize, ctx: &mut Context<Self>) {
-        let Role::Leader(office) = &self.role else { return };
-        if office.have.get(&to).is_some_and(|known| *known > length) {
+    /// Sends the entries after this index, unless the follower is known to have more.
+    pub(super) fn send_append_entries(&self, to: NodeId, index: usize, ctx: &mut Context<Self>) {
+        let Role::Leader(leader) = &self.role else { return };
+        if leader.match_index.get(&to).is_some_and(|known| *known > index) {
             return;
         }
         let most = if ctx.config.batch > 0 { ctx.config.batch } else { usize::MAX };
-        let entries = self.log.after(length).iter().take(most).cloned().collect();
-        match (self.log.end(length), &self.log.snapshot) {
-            (Some(end), _) => {
-                self.send(to, Msg::Append(end, entries, self.committed, office.beat), ctx);
+        let entries = self.log.after(index).iter().take(most).cloned().collect();
+        match (self.log.end(index), &self.log.snapshot) {
+            (Some(prev_log), _) => {
+                let request = AppendEntries(prev_log, entries, self.commit_index, leader.heartbeat);
+                self.send(to, request, ctx);
             }
-            (None, Some(snapshot)) => self.send(to, Msg::Install(snapshot.clone()), ctx),
+            (None, Some(snapshot)) => self.send(to, InstallSnapshot(snapshot.clone()), ctx),
             (None, None) => {}
         }
     }
 
-    pub(super) fn learn(
+    pub(super) fn update_match_index(
         &mut self,
         from: NodeId,
-        length: usize,
-        beat: Option<u32>,
+        index: usize,
+        heartbeat: Option<u32>,
         ctx: &mut Context<Self>,
     ) {
-        beat.inspect(|beat| self.hear(from, *beat, ctx));
-        let Role::Leader(office) = &mut self.role else { return };
-        if office.have.get(&from).is_none_or(|had| *had < length) {
-            office.have.insert(from, length);
-            if ctx.config.batch > 0 && length < self.log.length() {
-                self.catch_up(from, length, ctx);
+        heartbeat.inspect(|heartbeat| self.count_heartbeat_ack(from, *heartbeat, ctx));
+        let Role::Leader(leader) = &mut self.role else { return };
+        if leader.match_index.get(&from).is_none_or(|known| *known < index) {
+            leader.match_index.insert(from, index);
+            if ctx.config.batch > 0 && index < self.log.length() {
+                self.send_append_entries(from, index, ctx);
             }
-            self.count_copies(ctx);
+            self.advance_commit_index(ctx);
         }
     }
 
-    fn count_copies(&mut self, ctx: &mut Context<Self>) {
-        let (Role::Leader(office), members) = (&self.role, self.members(ctx)) else { return };
-        let is_copied = |length: &usize| {
-            members.agree(|it| *it == ctx.me || office.have.get(it).is_some_and(|it| it >= length))
+    fn advance_commit_index(&mut self, ctx: &mut Context<Self>) {
+        let (Role::Leader(leader), configuration) = (&self.role, self.configuration(ctx)) else {
+            return;
         };
-        let copied = (self.committed + 1..=self.log.length()).rfind(is_copied);
-        let Some(end) = copied.and_then(|length| self.log.end(length)) else { return };
-        if end.term == self.log.term || ctx.has(Bug::CountsOldEntries) {
+        let is_replicated = |index: &usize| {
+            let has_entry =
+                |server: &NodeId| leader.match_index.get(server).is_some_and(|last| last >= index);
+            configuration.agree(|server| *server == ctx.me || has_entry(server))
+        };
+        let replicated = (self.commit_index + 1..=self.log.length()).rfind(is_replicated);
+        let Some(end) = replicated.and_then(|index| self.log.end(index)) else { return };
+        if end.term == self.current_term() || ctx.has(Bug::CountsOldEntries) {
             self.commit(end.length, ctx);
             self.answer_reads(ctx);
-            self.go_on_with_change(ctx);
+            self.continue_change(ctx);
         }
     }
 }
 
 /// A follower.
 impl<O: Machine> Raft<O> {
-    pub(super) fn append(
+    pub(super) fn handle_append_entries(
         &mut self,
         leader: NodeId,
-        (after, entries): (End, Vec<Entry<O::Op>>),
-        (committed, beat): (usize, u32),
+        prev_log: LogPosition,
+        entries: Vec<Entry<O::Op>>,
+        leader_commit: usize,
+        heartbeat: u32,
         ctx: &mut Context<Self>,
     ) {
-        let (start, length) = (self.log.start().length, after.length + entries.len());
-        let beat = ctx.config.timing.map(|_| beat);
-        let Some(place) = after.length.checked_sub(start) else {
-            return self.send(leader, Msg::Has(start, beat), ctx);
+        let snapshot_index = self.log.start().length;
+        let last_new_index = prev_log.length + entries.len();
+        let heartbeat = ctx.config.timing.map(|_| heartbeat);
+        let Some(place) = prev_log.length.checked_sub(snapshot_index) else {
+            return self.send(leader, AppendEntriesOk(snapshot_index, heartbeat), ctx);
         };
-        if self.log.end(after.length).is_none_or(|end| end != after && !ctx.has(Bug::NoMatch)) {
-            let lacks = Msg::Lacks(self.log.length().min(after.length - 1));
+        let own_prev_log = self.log.end(prev_log.length);
+        if own_prev_log.is_none_or(|own| own != prev_log && !ctx.has(Bug::NoMatch)) {
+            let rejection = AppendEntriesRejected(self.log.length().min(prev_log.length - 1));
             let claims = ctx.has(Bug::ClaimsAll);
-            return self.send(leader, if claims { Msg::Has(length, beat) } else { lacks }, ctx);
+            let response =
+                if claims { AppendEntriesOk(last_new_index, heartbeat) } else { rejection };
+            return self.send(leader, response, ctx);
         }
         let own = &mut self.log.entries;
         let same = own[place..].iter().zip(&entries).take_while(|(a, b)| a.0 == b.0).count();
@@ -139,26 +159,26 @@ impl<O: Machine> Raft<O> {
             }
             own.splice(place + same.., entries[same..].iter().cloned());
         }
-        self.send(leader, Msg::Has(length, beat), ctx);
-        self.commit(committed.min(length), ctx);
+        self.send(leader, AppendEntriesOk(last_new_index, heartbeat), ctx);
+        self.commit(leader_commit.min(last_new_index), ctx);
         if entries.is_empty() {
-            self.open.iter().for_each(|(id, op)| self.pass_on(*id, op, ctx));
+            self.pending_requests.iter().for_each(|(id, op)| self.forward(*id, op, ctx));
         }
     }
 
-    pub(super) fn install(
+    pub(super) fn handle_install_snapshot(
         &mut self,
         leader: NodeId,
         snapshot: Snapshot<SessionsOf<O>>,
         ctx: &mut Context<Self>,
     ) {
-        let End { length, .. } = snapshot.end;
-        if length > self.committed {
+        let last_included_index = snapshot.end.length;
+        if last_included_index > self.commit_index {
             ctx.mark(INSTALLS, ctx.me);
-            (self.committed, self.state) = (length, snapshot.state.clone());
+            (self.commit_index, self.state_machine) = (last_included_index, snapshot.state.clone());
             self.log.compact(snapshot);
             self.log.entries.retain(|_| !ctx.has(Bug::DropsAll));
         }
-        self.send(leader, Msg::Has(length, None), ctx);
+        self.send(leader, AppendEntriesOk(last_included_index, None), ctx);
     }
 }

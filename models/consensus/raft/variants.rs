@@ -10,6 +10,7 @@ mod combined;
 mod commands;
 mod forwarding;
 mod leases;
+mod steps;
 
 use seedbed::judge::object::{Kv, kv};
 use seedbed::prelude::*;
@@ -18,7 +19,12 @@ use seedbed::scenario::{CALLS_RETURN, Clocks, PartitionKind};
 use crate::parts::{recovery, worlds};
 
 use super::properties::{self, *};
-use super::{Bug, Config, ExtensionBug, Order, Raft, Reads, Timing};
+use super::{
+    Bug, ChangeMembers, Config, ExtensionBug, Order, Raft, Reads, StartElection, Timing,
+    TransferLeadership,
+};
+
+use steps::*;
 
 type Variant = Scenario<Raft<Kv>>;
 
@@ -44,7 +50,7 @@ impl Timing {
 /// The number of nodes that the membership changes name, if there are such changes.
 fn nodes_of_changes(orders: &[Order]) -> Option<u32> {
     let named = orders.iter().flat_map(|order| match order {
-        Order::Change(old, new) => [*old, *new].concat(),
+        ChangeMembers(old, new) => [*old, *new].concat(),
         _ => Vec::new(),
     });
     named.max().map(|last| u32::from(last) + 1)
@@ -71,7 +77,7 @@ fn base(name: &str) -> Variant {
         })
         .needs("a node for the target of its leadership transfer", |config, world| {
             let is_missing = |to: u8| u32::from(to) >= world.nodes;
-            !config.orders.iter().any(|it| matches!(*it, Order::HandOver(to) if is_missing(to)))
+            !config.orders.iter().any(|it| matches!(*it, TransferLeadership(to) if is_missing(to)))
         })
         .workload(|client| (client.node(), kv::Op::append("text", "x")))
         .covers([ELECTED.name])
@@ -96,43 +102,6 @@ fn map(scenario: Variant, reads: Reads) -> Variant {
         let reads = (client.id + client.number) % 2 == 1;
         (client.node(), if reads { kv::Op::get("text") } else { kv::Op::append("text", "x") })
     })
-}
-
-/// The steps in which these voters elect a server with an empty log as the leader of `term`.
-fn election(term: u32, leader: u8, voters: &[u8]) -> Vec<String> {
-    let mut steps = vec![format!("n{leader}'s timer Silence fires")];
-    for voter in voters {
-        let stand = "Stand(End { term: 0, length: 0 }, false)";
-        steps.push(format!("n{voter} gets ({term}, {stand}) from n{leader}"));
-        steps.push(format!("n{leader} gets ({term}, Vote) from n{voter}"));
-    }
-    steps
-}
-
-/// The step in which the server `to` receives a message of `term` from the server `from`.
-fn gets(to: u8, term: u32, msg: &str, from: u8) -> String {
-    format!("n{to} gets ({term}, {msg}) from n{from}")
-}
-
-/// The steps in which a server with an empty log times out, and wins the PreVote round and the
-/// election of term 1. All of these voters respond.
-fn first_election(leader: u8, voters: &[u8]) -> Vec<String> {
-    let rounds = [
-        (0, "Poll(End { term: 0, length: 0 })", "Favour"),
-        (1, "Stand(End { term: 0, length: 0 }, false)", "Vote"),
-    ];
-    let mut steps = vec![format!("n{leader}'s timer Silence fires")];
-    for (term, request, response) in rounds {
-        for &voter in voters {
-            steps.extend([gets(voter, term, request, leader), gets(leader, term, response, voter)]);
-        }
-    }
-    steps
-}
-
-/// The steps in which this many time units pass.
-fn ticks(count: usize) -> Vec<String> {
-    vec!["tick 1".to_owned(); count]
 }
 
 pub fn scenarios() -> Vec<Variant> {
@@ -196,7 +165,7 @@ fn replication() -> Vec<Variant> {
         .clients(2)
         .workload(|client| (NodeId(client.node().0 / 2), kv::Op::append("text", "x")))
         .with(|config| config.snapshot_after = 1)
-        .begins_with([election(1, 0, &[1]), words(&[CALLED])].concat())
+        .begins_with([election(1, 1, &[2]), vec![calls(0, 1)]].concat())
         .covers([INSTALLS.name]);
     vec![
         terms.clone(),
@@ -218,21 +187,13 @@ fn replication() -> Vec<Variant> {
     ]
 }
 
-/// The steps in which node 0 is elected, commits its first entry and pauses, in a timed world.
-const PAUSED: [&str; 12] = [
-    "tick 1",
-    "tick 1",
-    "tick 1",
-    "n0's timer Silence fires",
-    "n1 gets (0, Poll(End { term: 0, length: 0 })) from n0",
-    "n0 gets (0, Favour) from n1",
-    "n1 gets (1, Stand(End { term: 0, length: 0 }, false)) from n0",
-    "n0 gets (1, Vote) from n1",
-    "n1 gets (1, Append(End { term: 0, length: 0 }, [(1, Open)], 0, 1)) from n0",
-    "n0 gets (1, Has(1, Some(1))) from n1, choosing 0",
-    "n0 pauses",
-    r#"p1#0 calls Op { key: "text", act: Append("x") } at n2"#,
-];
+/// The steps in which server 1 is elected, commits its first entry and pauses, in a timed world.
+fn paused_leader() -> Vec<String> {
+    let committed =
+        vec![gets(2, append_no_op(1, 0, 1), 1), gets_in_time(1, append_entries_ok(1, Some(1)), 2)];
+    let paused = vec!["server 1 pauses".to_owned(), calls(1, 3)];
+    [ticks(3), first_election(1, &[2]), committed, paused].concat()
+}
 
 fn requests() -> Vec<Variant> {
     let logged = map(raft("map", 2), Reads::Logged)
@@ -253,7 +214,7 @@ fn requests() -> Vec<Variant> {
         })
         .nodes_min(3)
         .stopwatches()
-        .begins_with(PAUSED)
+        .begins_with(paused_leader())
         .covers([BY_LEASE.name, STEPS_DOWN.name]);
     vec![
         logged.clone(),
@@ -271,18 +232,6 @@ fn requests() -> Vec<Variant> {
     ]
 }
 
-const CALLED: &str = r#"p0#0 calls Op { key: "text", act: Append("x") } at n0"#;
-const CALLED_AT_1: &str = r#"p0#0 calls Op { key: "text", act: Append("x") } at n1"#;
-const ORDERED: &str = "n0's timer Order(0) fires";
-const COMMITTED: [&str; 2] = [
-    "n1 gets (1, Append(End { term: 0, length: 0 }, [(1, Open)], 0, 0)) from n0",
-    "n0 gets (1, Has(1, None)) from n1",
-];
-
-fn words(steps: &[&str]) -> Vec<String> {
-    steps.iter().map(ToString::to_string).collect()
-}
-
 fn membership() -> Vec<Variant> {
     let changing = |name, (members, nodes), rare, orders| {
         raft(name, rare)
@@ -291,18 +240,19 @@ fn membership() -> Vec<Variant> {
             .covers([CHANGES.name])
     };
     const FOUR: &[u8] = &[0, 1, 2, 3];
-    let rivals = &[Order::Change(FOUR, &[0, 1, 2, 3, 4]), Order::Change(FOUR, &[1, 2, 3])];
+    let rivals = &[ChangeMembers(FOUR, &[0, 1, 2, 3, 4]), ChangeMembers(FOUR, &[1, 2, 3])];
     let one = changing("one-by-one", (4, 5), 5, rivals)
         .about("Guided: one leader is told to add a server, and its successor to remove one.")
         .begins_with(
-            [election(1, 0, &[1, 2]), words(&[ORDERED]), election(2, 1, &[2, 3])].concat(),
+            [election(1, 1, &[2, 3]), words(&[ORDERED]), election(2, 2, &[3, 4])].concat(),
         );
-    let fewer = &[Order::Change(&[0, 1, 2], &[0, 1]), Order::Change(&[0, 1], &[0])];
+    let fewer = &[ChangeMembers(&[0, 1, 2], &[0, 1]), ChangeMembers(&[0, 1], &[0])];
+    let committed = vec![gets(2, append_no_op(1, 0, 0), 1), gets(1, append_entries_ok(1, None), 2)];
     let appended = changing("shrinks", (3, 3), 4, fewer)
         .about("Guided: two servers leave, and a restarted one reads the members from its log.")
         .small(|world| world.clients(1).crashes(1))
-        .begins_with([election(1, 0, &[1]), words(&COMMITTED), words(&[ORDERED])].concat());
-    let joint = changing("joint", (3, 3), 3, &[Order::Change(&[0, 1, 2], &[0])]);
+        .begins_with([election(1, 1, &[2]), committed, words(&[ORDERED])].concat());
+    let joint = changing("joint", (3, 3), 3, &[ChangeMembers(&[0, 1, 2], &[0])]);
     let joint =
         properties::ends_changes(joint).about("Joint consensus removes two servers at once.");
     vec![
@@ -335,7 +285,7 @@ fn lasting() -> Variant {
 }
 
 fn stands_again() -> Variant {
-    let again = timed("stands-again", &[Order::Stand])
+    let again = timed("stands-again", &[StartElection])
         .about("A leader that is told to start an election steps down and frees its voters.")
         .large(|world| world.losses(0).crashes(0).delay(0..=0).clients(1))
         .calls_return()
@@ -346,7 +296,7 @@ fn stands_again() -> Variant {
 fn liveness() -> Vec<Variant> {
     let lasting = lasting();
     let again = stands_again();
-    let leaves = timed("leader-leaves", &[Order::Change(&[0, 1], &[1])])
+    let leaves = timed("leader-leaves", &[ChangeMembers(&[0, 1], &[1])])
         .about("A leader removes itself and crashes; it campaigns until the removal commits.")
         .small(|world| world.nodes(2).crashes(1).losses(1))
         .with(|config| config.members = 2)
@@ -364,7 +314,7 @@ fn liveness() -> Vec<Variant> {
                  2020-12-12-raft-liveness-full-omission/",
                 "With PreVote but without CheckQuorum, no working leader is elected.",
             ),
-        properties::live(timed("hand-over", &[Order::HandOver(2)]))
+        properties::live(timed("hand-over", &[TransferLeadership(2)]))
             .about("Leadership is transferred to an up-to-date server, even if a message is lost.")
             .losses(1)
             .covers([HANDS_OVER.name]),
@@ -425,21 +375,19 @@ fn single() -> Vec<Variant> {
     ]
 }
 
-/// Node 0 is cut off with uncommitted entries of term 1. Node 1 wins term 2 and restarts, so the
-/// first AppendEntries of the next term follows an entry that conflicts with the log of node 0.
+/// Server 1 is cut off with uncommitted entries of term 1. Server 2 wins term 2 and restarts, so
+/// the first AppendEntries of the next term follows an entry that conflicts with server 1's log.
 fn diverged() -> Variant {
-    const POLL: &str = "Poll(End { term: 0, length: 0 })";
-    const STAND: &str = "Stand(End { term: 0, length: 0 }, false)";
     let guide = [
         ticks(3),
-        first_election(0, &[1]),
-        words(&["partition: isolate n0", CALLED, "tick 1", "n0's timer Heartbeat fires"]),
-        words(&["tick 1", "n0's timer Silence fires", "n2's timer Silence fires"]),
-        vec![gets(1, 0, POLL, 2)],
-        words(&["tick 1", "tick 1", "n1's timer Silence fires"]),
-        vec![gets(2, 1, POLL, 1), gets(1, 1, "Favour", 2)],
-        vec![gets(2, 2, STAND, 1), gets(1, 2, "Vote", 2)],
-        words(&["n1 crashes", "n1 restarts"]),
+        first_election(1, &[2]),
+        words(&["partition: isolate server 1", &calls(0, 1)]),
+        words(&[TICK, "server 1's heartbeat timer fires", TICK]),
+        vec![times_out(1), times_out(3), gets(2, pre_vote(0, 0), 3)],
+        ticks(2),
+        vec![times_out(2), gets(3, pre_vote(1, 0), 2), gets(2, pre_vote_granted(1), 3)],
+        vec![gets(3, request_vote(2, 0), 2), gets(2, vote_granted(2), 3)],
+        words(&["server 2 crashes", "server 2 restarts"]),
     ];
     map(timed("diverged", &[]), Reads::Index)
         .about("Guided: a leader backs up past a follower's conflicting entries, and repairs them.")

@@ -10,10 +10,11 @@ use seedbed::prelude::*;
 use seedbed::scenario::{Links, PartitionKind};
 
 use crate::consensus::raft::properties::{self, *};
-use crate::consensus::raft::{ExtensionBug, Order, Reads};
+use crate::consensus::raft::{ChangeMembers, ExtensionBug, Order, Reads, TransferLeadership};
 use crate::parts::worlds;
 
-use super::{LINEARIZABLE, Variant, map, timed, words};
+use super::steps::*;
+use super::{LINEARIZABLE, Variant, map, timed};
 
 pub(super) fn scenarios() -> Vec<Variant> {
     let reordering = reordering();
@@ -39,39 +40,32 @@ pub(super) fn scenarios() -> Vec<Variant> {
     ]
 }
 
-/// The steps after which node 0 has a lease that depends on node 1 alone, and the RequestVote that
-/// elected node 0 is still on its way to node 1. Node 2 is cut off from node 0.
+/// The steps after which server 1 has a lease that depends on server 2 alone, and the RequestVote
+/// that elected server 1 is still on its way to server 2. Server 3 is cut off from server 1.
 fn delayed_request() -> Vec<String> {
-    const EMPTY: &str = "End { term: 0, length: 0 }";
-    let append = |to: u8, beat: u32| {
-        let (after, entries) = match beat {
-            ..=3 => (EMPTY, "(1, Open)"),
-            _ => ("End { term: 1, length: 1 }", ""),
+    let acknowledges = |follower: u8, heartbeat: u32| {
+        let request = match heartbeat {
+            1 => append_no_op(1, 0, heartbeat),
+            2..=3 => append_no_op(1, 1, heartbeat),
+            _ => append_nothing(heartbeat),
         };
-        let committed = u32::from(beat > 1);
-        vec![
-            format!("n{to} gets (1, Append({after}, [{entries}], {committed}, {beat})) from n0"),
-            format!("n0 gets (1, Has(1, Some({beat}))) from n{to}, choosing 0"),
-        ]
+        let response = append_entries_ok(1, Some(heartbeat));
+        vec![gets(follower, request, 1), gets_in_time(1, response, follower)]
     };
-    let heartbeat = ["tick 1", "n0's timer Heartbeat fires"];
-    let two_heartbeats = [words(&heartbeat), words(&heartbeat), words(&["n1 resumes"])].concat();
+    let heartbeat = words(&[TICK, "server 1's heartbeat timer fires"]);
+    let two_heartbeats = [heartbeat.clone(), heartbeat, words(&["server 2 resumes"])].concat();
     [
-        words(&["tick 1", "tick 1", "tick 1", "n1 pauses", "n0's timer Silence fires"]),
-        vec![
-            format!("n2 gets (0, Poll({EMPTY})) from n0"),
-            "n0 gets (0, Favour) from n2".to_owned(),
-            format!("n2 gets (1, Stand({EMPTY}, false)) from n0"),
-            "n0 gets (1, Vote) from n2".to_owned(),
-        ],
-        append(2, 1),
-        words(&["partition: bridge at n1"]),
+        ticks(3),
+        words(&["server 2 pauses"]),
+        first_election(1, &[3]),
+        acknowledges(3, 1),
+        words(&["partition: bridge at server 2"]),
         two_heartbeats.clone(),
-        (1..=3).flat_map(|beat| append(1, beat)).collect(),
-        vec![format!("n1 gets (0, Poll({EMPTY})) from n0")],
-        words(&["n1 pauses"]),
+        (1..=3).flat_map(|heartbeat| acknowledges(2, heartbeat)).collect(),
+        vec![gets(2, pre_vote(0, 0), 1)],
+        words(&["server 2 pauses"]),
         two_heartbeats,
-        (4..=5).flat_map(|beat| append(1, beat)).collect(),
+        (4..=5).flat_map(|heartbeat| acknowledges(2, heartbeat)).collect(),
     ]
     .concat()
 }
@@ -100,7 +94,7 @@ fn reordering() -> Variant {
 /// Snapshots, and membership changes that replace the leader and then add it again.
 fn compaction() -> Variant {
     const CHANGES_BACK: &[Order] =
-        &[Order::Change(&[0, 1], &[1, 2]), Order::Change(&[1, 2], &[0, 1, 2])];
+        &[ChangeMembers(&[0, 1], &[1, 2]), ChangeMembers(&[1, 2], &[0, 1, 2])];
     let compaction = map(timed("compaction", CHANGES_BACK), Reads::Index)
         .about("Servers join and leave, and a new one gets the configuration from a snapshot.")
         .with(|config| (config.members, config.snapshot_after) = (2, 1))
@@ -114,7 +108,7 @@ fn compaction() -> Variant {
 
 /// One server is replaced by another, which knows only from its log that it is a member.
 fn replaced() -> Variant {
-    const ORDERS: &[Order] = &[Order::Change(&[0], &[0, 1]), Order::Change(&[0, 1], &[1])];
+    const ORDERS: &[Order] = &[ChangeMembers(&[0], &[0, 1]), ChangeMembers(&[0, 1], &[1])];
     let replaced = timed("replaced", ORDERS)
         .about("A new server replaces the only member, and campaigns again after a restart.")
         .with(|config| config.members = 1)
@@ -128,10 +122,10 @@ fn replaced() -> Variant {
 /// The commands for six nodes: after a leadership transfer, five members replace one member by
 /// joint consensus, and then another by two single changes.
 const ALL_ORDERS: &[Order] = &[
-    Order::HandOver(2),
-    Order::Change(&[0, 1, 2, 3, 4], &[0, 1, 2, 3, 5]),
-    Order::Change(&[0, 1, 2, 3, 5], &[0, 1, 2, 5]),
-    Order::Change(&[0, 1, 2, 5], &[0, 1, 2, 4, 5]),
+    TransferLeadership(2),
+    ChangeMembers(&[0, 1, 2, 3, 4], &[0, 1, 2, 3, 5]),
+    ChangeMembers(&[0, 1, 2, 3, 5], &[0, 1, 2, 5]),
+    ChangeMembers(&[0, 1, 2, 5], &[0, 1, 2, 4, 5]),
 ];
 
 /// Lease reads, a leadership transfer, snapshots and batches. With six nodes, as in the large

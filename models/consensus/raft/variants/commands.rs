@@ -9,9 +9,10 @@ use seedbed::prelude::*;
 use seedbed::scenario::Links;
 
 use crate::consensus::raft::properties::{self, *};
-use crate::consensus::raft::{Bug, ExtensionBug, Order, Reads};
+use crate::consensus::raft::{Bug, ChangeMembers, ExtensionBug, Order, Reads, TransferLeadership};
 
-use super::{ORDERED, Variant, first_election, gets, map, raft, ticks, timed, words};
+use super::steps::*;
+use super::{Variant, map, raft, timed};
 
 pub(super) fn scenarios() -> Vec<Variant> {
     let (rival_changes, slow_target) = (rival_changes(), slow_target());
@@ -38,7 +39,7 @@ pub(super) fn scenarios() -> Vec<Variant> {
 fn rival_changes() -> Variant {
     const BOTH: &[u8] = &[0, 1];
     const ORDERS: &[Order] =
-        &[Order::Change(BOTH, &[0]), Order::Change(BOTH, &[1]), Order::Change(&[0], BOTH)];
+        &[ChangeMembers(BOTH, &[0]), ChangeMembers(BOTH, &[1]), ChangeMembers(&[0], BOTH)];
     let rivals = raft("rival-changes", 4)
         .about("Of several commands to change the members, a leader carries out one at a time.")
         .with(|config| (config.members, config.orders) = (2, ORDERS))
@@ -48,15 +49,13 @@ fn rival_changes() -> Variant {
     properties::members_campaign(properties::stepwise_changes(rivals))
 }
 
-/// The command arrives when node 0 has committed its first entry, and that entry is still on its
+/// The command arrives when server 1 has committed its first entry, and that entry is still on its
 /// way to the target of the transfer.
 fn slow_target() -> Variant {
-    let committed = vec![
-        gets(1, 1, "Append(End { term: 0, length: 0 }, [(1, Open)], 0, 0)", 0),
-        gets(0, 1, "Has(1, Some(0))", 1),
-    ];
-    let guide = [ticks(9), first_election(0, &[1, 2]), committed, ticks(1), words(&[ORDERED])];
-    let slow_target = map(timed("slow-target", &[Order::HandOver(2)]), Reads::Index);
+    let committed =
+        vec![gets(2, append_no_op(1, 0, 0), 1), gets(1, append_entries_ok(1, Some(0)), 2)];
+    let guide = [ticks(9), first_election(1, &[2, 3]), committed, ticks(1), words(&[ORDERED])];
+    let slow_target = map(timed("slow-target", &[TransferLeadership(2)]), Reads::Index);
     properties::caught_up_targets(properties::obeyed(slow_target))
         .about("Guided: a leadership transfer waits until its target has the whole log.")
         .links(Links::Unordered)
@@ -69,7 +68,7 @@ fn slow_target() -> Variant {
 /// The client reads at the target, which either forwards the read or serves it as the new leader.
 /// With two members, the transfer needs the former leader's vote, and ReadIndex its confirmation.
 fn busy_transfer() -> Variant {
-    properties::obeyed(map(timed("busy-transfer", &[Order::HandOver(1)]), Reads::Index))
+    properties::obeyed(map(timed("busy-transfer", &[TransferLeadership(1)]), Reads::Index))
         .about("A read at the target of a leadership transfer returns, even if a message is lost.")
         .small(|world| world.nodes(2).losses(1))
         .large(|world| world.clients(1).crashes(0))

@@ -12,7 +12,8 @@ use crate::consensus::raft::ExtensionBug;
 use crate::consensus::raft::properties::{self, *};
 use crate::parts::worlds;
 
-use super::{CALLED_AT_1, Variant, first_election, gets, ticks, timed, words};
+use super::steps::*;
+use super::{Variant, timed};
 
 pub(super) fn scenarios() -> Vec<Variant> {
     let minority = minority();
@@ -24,14 +25,13 @@ pub(super) fn scenarios() -> Vec<Variant> {
     ]
 }
 
-/// Node 0 is elected by four servers, and then reaches only node 1, which the client calls.
+/// Server 1 is elected by four servers, and then reaches only server 2, which the client calls.
 fn minority() -> Variant {
     let guide = [
         ticks(3),
-        first_election(0, &[1, 2, 3]),
-        words(&["partition: split n2,n3 from the others"]),
-        vec![gets(1, 1, "Append(End { term: 0, length: 0 }, [(1, Open)], 0, 1)", 0)],
-        words(&[CALLED_AT_1]),
+        first_election(1, &[2, 3, 4]),
+        words(&["partition: split server 3, server 4 from the others"]),
+        vec![gets(2, append_no_op(1, 0, 1), 1), calls(0, 2)],
     ];
     properties::paced(timed("minority", &[]))
         .about("Guided: a leader without a majority ignores a request that is forwarded again.")

@@ -12,8 +12,8 @@ use crate::consensus::raft::properties::{self, *};
 use crate::consensus::raft::{ExtensionBug, Raft, Reads};
 use crate::parts::worlds;
 
-use super::{CALLED_AT_1, LINEARIZABLE, Variant};
-use super::{first_election, gets, map, ticks, timed, words};
+use super::steps::*;
+use super::{LINEARIZABLE, Variant, map, timed};
 
 pub(super) fn scenarios() -> Vec<Variant> {
     let (two_members, late_ack) = (two_members(), late_ack());
@@ -48,17 +48,17 @@ fn two_members() -> Variant {
         .stopwatches()
 }
 
-/// Node 2 is elected and pauses before its first heartbeat is acknowledged. It is cut off from
-/// node 0, so node 1 can replace it as soon as the election timeout of node 1 expires.
+/// Server 3 is elected and pauses before its first heartbeat is acknowledged. It is cut off from
+/// server 1, so server 2 can replace it as soon as the election timeout of server 2 expires.
 fn late_ack() -> Variant {
     let guide = [
-        words(&["partition: bridge at n1"]),
-        // The restarts let node 2 time out first, although its election timeout is the longest.
+        words(&["partition: bridge at server 2"]),
+        // The restarts let server 3 time out first, although its election timeout is the longest.
         ticks(3),
-        words(&["n0 crashes", "n0 restarts", "n1 crashes", "n1 restarts"]),
+        words(&["server 1 crashes", "server 1 restarts", "server 2 crashes", "server 2 restarts"]),
         ticks(2),
-        first_election(2, &[1]),
-        words(&["n2 pauses", CALLED_AT_1]),
+        first_election(3, &[2]),
+        words(&["server 3 pauses", &calls(0, 2)]),
     ];
     map(timed("late-ack", &[]), Reads::Lease)
         .about("Guided: an acknowledgement that has waited during a pause extends no lease.")
@@ -74,50 +74,49 @@ fn late_ack() -> Variant {
         .covers([BY_LEASE.name, STEPS_DOWN.name])
 }
 
-const POLL: &str = "Poll(End { term: 1, length: 1 })";
-const STAND: &str = "Stand(End { term: 1, length: 1 }, false)";
-
-/// The steps in which a follower acknowledges the first entry of a term. Each term has one entry.
+/// The steps in which a follower acknowledges the first entry of a term.
 fn acknowledges(follower: u8, term: u32, leader: u8) -> [String; 2] {
-    let after = term - 1;
-    let append =
-        format!("Append(End {{ term: {after}, length: {after} }}, [({term}, Open)], 0, 0)");
-    let has = gets(leader, term, &format!("Has({term}, Some(0))"), follower);
-    [gets(follower, term, &append, leader), format!("{has}, choosing 0")]
+    [
+        gets(follower, append_no_op(term, 0, 0), leader),
+        gets_in_time(leader, append_entries_ok(term, Some(0)), follower),
+    ]
 }
 
-/// The steps after which node 2 leads term 2 with a lease that depends on node 0, and node 1 is a
-/// candidate of term 3. Node 0 is about to learn of that term, because node 1 has rejected one of
-/// its heartbeats of term 1.
+/// The steps after which server 3 leads term 2 with a lease that depends on server 1, and server 2
+/// is a candidate of term 3. Server 1 is about to learn of that term, because server 2 has rejected
+/// one of its heartbeats of term 1.
 fn three_terms() -> Vec<String> {
-    let times_out = |node: u8| format!("n{node}'s timer Silence fires");
-    let mut steps = [ticks(3), first_election(0, &[1, 2])].concat();
-    steps.extend([acknowledges(1, 1, 0), acknowledges(2, 1, 0)].concat());
-    // A partition holds back all messages of node 0, which steps down.
-    steps.extend(words(&["tick 1", "partition: isolate n0", "n0's timer Heartbeat fires"]));
-    steps.extend([ticks(1), vec![times_out(0)], ticks(2)].concat());
-    steps.extend([times_out(1), gets(2, 1, POLL, 1)]);
-    // Node 2 becomes a candidate of term 2, and the vote of node 1 is lost.
+    let mut steps = [ticks(3), first_election(1, &[2, 3])].concat();
+    steps.extend([acknowledges(2, 1, 1), acknowledges(3, 1, 1)].concat());
+    // A partition holds back all messages of server 1, which steps down.
+    steps.extend(words(&[TICK, "partition: isolate server 1", "server 1's heartbeat timer fires"]));
+    steps.extend([ticks(1), vec![times_out(1)], ticks(2)].concat());
+    steps.extend([times_out(2), gets(3, pre_vote(1, 1), 2)]);
+    // Server 3 becomes a candidate of term 2, and the vote of server 2 is lost.
     steps.extend(ticks(1));
-    steps.extend([times_out(0), times_out(2), gets(1, 1, POLL, 2), gets(2, 1, "Favour", 1)]);
-    steps.extend([gets(1, 2, STAND, 2), "lost: (2, Vote) from n1 to n2".to_owned()]);
-    // Node 1 becomes a candidate of term 3, but the vote of node 0 first decides term 2.
-    steps.extend([ticks(3), vec![times_out(0)], ticks(1)].concat());
-    steps.extend([times_out(1), gets(2, 2, POLL, 1), gets(1, 2, "Favour", 2)]);
-    steps.extend(["the partition heals".to_owned(), gets(0, 2, STAND, 2), gets(2, 2, "Vote", 0)]);
-    steps.extend(acknowledges(0, 2, 2));
+    steps.extend([times_out(1), times_out(3)]);
+    steps.extend([gets(2, pre_vote(1, 1), 3), gets(3, pre_vote_granted(1), 2)]);
+    steps.push(gets(2, request_vote(2, 1), 3));
+    steps.push("lost: VoteGranted { term: 2 } from server 2 to server 3".to_owned());
+    // Server 2 becomes a candidate of term 3, but the vote of server 1 first decides term 2.
+    steps.extend([ticks(3), vec![times_out(1)], ticks(1)].concat());
+    steps.extend([times_out(2), gets(3, pre_vote(2, 1), 2), gets(2, pre_vote_granted(2), 3)]);
+    steps.push("the partition heals".to_owned());
+    steps.extend([gets(1, request_vote(2, 1), 3), gets(3, vote_granted(2), 1)]);
+    steps.extend(acknowledges(1, 2, 3));
     // The remaining requests for votes are ignored.
-    steps.extend([gets(0, 1, POLL, 1), gets(0, 1, POLL, 2), gets(0, 2, POLL, 1)]);
-    steps.extend([gets(0, 3, STAND, 1), gets(2, 3, STAND, 1)]);
-    for node in [1, 2] {
-        steps.extend(vec![gets(node, 1, POLL, 0); 3]);
-        steps.push(gets(node, 1, "Append(End { term: 1, length: 1 }, [], 1, 0)", 0));
+    steps.extend([gets(1, pre_vote(1, 1), 2), gets(1, pre_vote(1, 1), 3)]);
+    steps.push(gets(1, pre_vote(2, 1), 2));
+    steps.extend([gets(1, request_vote(3, 1), 2), gets(3, request_vote(3, 1), 2)]);
+    for server in [2, 3] {
+        steps.extend(vec![gets(server, pre_vote(1, 1), 1); 3]);
+        steps.push(gets(server, append_nothing(0), 1));
     }
-    steps.push(CALLED_AT_1.to_owned());
+    steps.push(calls(0, 2));
     steps
 }
 
-/// The client calls node 1, which can't follow the leader until that leader learns of term 3.
+/// The client calls server 2, which can't follow the leader until that leader learns of term 3.
 fn later_term() -> Variant {
     properties::backed_leases(map(timed("later-term", &[]), Reads::Lease))
         .about("Guided: a follower learns of a later term, and still grants no vote in a lease.")
