@@ -108,7 +108,8 @@ pub fn replay(catalogue: &[AnyScenario], options: &Replay) -> Status {
         None
     } else {
         let file = TraceFile::read(Path::new(&options.what))?;
-        Some(scenario.feasible(&file, &bounds(&scenario, &params, &options.within)?)?)
+        let found = scenario.feasible(&file, &bounds(&scenario, &params, &options.within)?)?;
+        Some(if options.json { found } else { scenario.shown_feasibility(&file, found) })
     };
     let diagram = listing.diagram();
     if let (Some(path), Some(diagram)) = (&options.svg, diagram) {

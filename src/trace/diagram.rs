@@ -193,6 +193,11 @@ impl Row {
         Row::worded(step, time, action, &Wording::new(machine))
     }
 
+    /// The marks of the step on one line, if it has any.
+    pub(super) fn marks_line(&self) -> Option<String> {
+        (!self.marks.is_empty()).then(|| format!("mark: {}", self.marks.join(", ")))
+    }
+
     pub(super) fn worded(step: usize, time: u64, action: &Action, wording: &Wording<'_>) -> Row {
         let words = wording.action(action);
         let label = match action.did {

@@ -117,10 +117,7 @@ impl Listing {
         let start = path.first().map(|(world, _)| step::start(world)).unwrap_or_default();
         let mut changes: Vec<Changes> = std::iter::once(start).chain(changes).collect();
         for (row, change) in &diagram.monitored {
-            let shown = match &diagram.rows[*row].marks[..] {
-                [] => format!("monitor: {change}"),
-                marks => marks.join(", "),
-            };
+            let shown = diagram.rows[*row].marks_line().unwrap_or(format!("monitor: {change}"));
             changes[*row].results.push(shown);
         }
         let names = path.first().map(|(world, _)| Wording::of(world).names).unwrap_or_default();
@@ -286,10 +283,12 @@ impl Listing {
         }
         let told = |row: &usize| {
             let changes = self.diagram.monitored.iter().filter(|(changed, _)| changed == row);
-            let marks = self.diagram.rows[*row].marks.join(", ");
+            let marks = self.diagram.rows[*row].marks_line();
             let change = changes.map(|(_, change)| format!("monitor: {change}")).next();
-            let told = if marks.is_empty() { change.unwrap_or_default() } else { marks };
-            if told.is_empty() { self.place(*row) } else { format!("{}: {told}", self.place(*row)) }
+            match marks.or(change) {
+                Some(told) => format!("{}; {told}", self.place(*row)),
+                None => self.place(*row),
+            }
         };
         rows[rows.len().saturating_sub(2)..].iter().map(told).collect()
     }
@@ -447,9 +446,8 @@ impl Listing {
         }
         let mut results = changes.results.clone();
         if self.is_short() {
-            let is_listed = |mark: &&String| changes.results.iter().any(|it| it.contains(*mark));
-            results
-                .extend(self.diagram.rows[row].marks.iter().filter(|it| !is_listed(it)).cloned());
+            let marks = self.diagram.rows[row].marks_line();
+            results.extend(marks.filter(|marks| !changes.results.contains(marks)));
             results.extend(self.undelivered(row));
         }
         let beside = results.join("; ");

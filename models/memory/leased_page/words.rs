@@ -28,7 +28,10 @@ pub(super) fn timer(timer: &Timer) -> Shown {
 }
 
 pub(super) fn disk(page: &Option<SessionsOf<Register<Data>>>) -> Shown {
-    page.as_ref().map_or_else(|| show!("empty"), |page| Shown::debug(page))
+    match page {
+        Some(sessions) => sessions.add_fields(show!(Page), |call| Shown::debug(&call)),
+        None => show!("empty"),
+    }
 }
 
 pub(super) fn state(node: &LeasedPage) -> Shown {

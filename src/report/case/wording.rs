@@ -8,9 +8,10 @@ use crate::judge::plural::counted;
 use crate::report::{CheckReport, SimulateReport};
 use crate::scenario::AnyScenario;
 use crate::trace::evidence::Evidence;
+use crate::trace::feasible::Feasibility;
 use crate::trace::{self, TraceFile};
 use crate::world::wording::Wording;
-use crate::world::{Action, World};
+use crate::world::{Action, Armed, InFlightMessage, Words, World};
 
 /// The most nodes whose states a report lists.
 const STATES_MAX: usize = 7;
@@ -35,6 +36,7 @@ impl AnyScenario {
         lines.extend(Evidence::states(last, evidence.nodes.iter().copied().take(STATES_MAX)));
         lines.extend(evidence.also_violated());
         violation.reason = lines.join("\n  ");
+        report.in_time = report.in_time.map(|found| self.shown_feasibility(&file, found));
         CheckReport { trace: sentences(&file, &path), ..report }
     }
 
@@ -54,6 +56,30 @@ impl AnyScenario {
         report
     }
 
+    /// The result of a test of feasibility, whose texts each begin with a message or a timer.
+    pub(crate) fn shown_feasibility(
+        &self,
+        file: &TraceFile,
+        mut found: Feasibility,
+    ) -> Feasibility {
+        let Some(path) = self.path_of(file) else { return found };
+        let (wording, spellings) = (Wording::of(&path[0].0), spellings(&path));
+        let texts = match &mut found {
+            Feasibility::Possible(timed) => timed.took.iter_mut().map(|(what, _)| what).collect(),
+            Feasibility::Impossible(reasons) => Vec::from_iter(reasons),
+            Feasibility::Unknown(_) => Vec::new(),
+        };
+        for text in texts {
+            // Of two phrases that both begin the text, the longer one is the later.
+            let respelled = spellings
+                .iter()
+                .rev()
+                .find_map(|(stored, shown)| Some(format!("{shown}{}", text.strip_prefix(stored)?)));
+            *text = wording.names.substituted(respelled.as_ref().unwrap_or(text));
+        }
+        found
+    }
+
     fn path_of(&self, file: &TraceFile) -> Option<Vec<(World, Option<Action>)>> {
         let instance = self.world_of(file, &file.params).ok()?;
         trace::followed(&instance, &file.trace).ok().map(|(_, path)| path)
@@ -65,4 +91,24 @@ fn sentences(file: &TraceFile, path: &[(World, Option<Action>)]) -> Vec<String> 
     let steps =
         path.iter().filter_map(|(world, action)| Some(wording.step(world, action.as_ref()?)));
     file.trace.iter().take(1).cloned().chain(steps.map(|step| step.sentence)).collect()
+}
+
+/// The shown phrase for the stored one of each message and timer of a run.
+fn spellings(path: &[(World, Option<Action>)]) -> BTreeMap<String, String> {
+    let (wording, machine) = (Wording::of(&path[0].0), path[0].0.system.instance.machine());
+    let mut spellings = BTreeMap::new();
+    for (world, _) in path {
+        for message in &world.waiting.flights {
+            let InFlightMessage { from, to, msg, .. } = message;
+            let stored = format!("{} from {from} to {to}", machine.words(*msg));
+            spellings.entry(stored).or_insert_with(|| wording.message(message));
+        }
+        for Armed { node, timer, .. } in &world.waiting.timers {
+            let stored = format!("{node}'s timer {}", machine.words(*timer));
+            spellings
+                .entry(stored)
+                .or_insert_with(|| format!("{node}'s {}", wording.timer(*timer)));
+        }
+    }
+    spellings
 }
