@@ -19,7 +19,7 @@ use crate::object::AbstractOp;
 use crate::subject::{Span, Subject};
 use crate::verdict::Core;
 
-use super::markup;
+use super::markup::{self, Assets};
 
 /// The greatest number of calls on a page.
 const MOST_CALLS: usize = 100_000;
@@ -43,7 +43,18 @@ const FULL_TEXTS: usize = 1_000;
 const MOMENTS: u64 = 1 << 22;
 
 /// The page without its data.
-const TEMPLATE: &str = include_str!("page.html");
+const TEMPLATE: &str = include_str!("page/page.html");
+
+/// The page's style sheet and scripts. `page/history.d.ts` documents the data that they read.
+const ASSETS: Assets<'static> = Assets {
+    styles: &[include_str!("page/page.css")],
+    scripts: &[
+        include_str!("page/calls.js"),
+        include_str!("page/timeline.js"),
+        include_str!("page/drawing.js"),
+        include_str!("page/controls.js"),
+    ],
+};
 
 /// Renders a history as HTML, with the core of a violation, which may be empty, and a summary of
 /// the result. If the page would be too large, it shows fewer calls.
@@ -127,7 +138,9 @@ fn page(
     };
     let words: String = words.chars().take(20_000).collect();
     let words = format!("{words}{cut}").lines().collect::<Vec<_>>().join("\n");
-    markup::page(TEMPLATE, &[("title", title), ("words", &words)], &data)
+    let (verdict, explanation) = words.split_once('\n').unwrap_or((&words, ""));
+    let texts = [("title", title), ("verdict", verdict), ("explanation", explanation)];
+    markup::page_with_assets(TEMPLATE, &[ASSETS], &texts, &data)
 }
 
 /// The names of the keys, and for each call its key's number from 1, or 0. Nothing without keys.
