@@ -1,71 +1,124 @@
 //! The guarantee matrix as one HTML page that works offline, from a file.
+//!
+//! The folder `page` has its scripts and style sheets, and `guarantees.d.ts` documents its data.
 
 use std::collections::BTreeMap;
 
-use serde_json::json;
+use serde::Serialize;
+use serde_json::{Value, json};
 
-use crate::judge::report::markup;
+use crate::judge::report::markup::{self, Assets};
 use crate::scenario::{AnyScenario, named};
-use crate::trace::{VERSION, svg};
+use crate::trace::{TraceFile, VERSION, viewer};
 
 use super::fault_matrix::{BrokenCell, Fault};
 use super::guarantees::Guarantees;
-use super::matrix::Cell;
+use super::matrix::{Cell, Row};
 
-const PAGE: &str = include_str!("page.html");
+const TEMPLATE: &str = include_str!("page/page.html");
 
-/// Longer traces are shown as text only.
-const DRAWN_MAX: usize = 120;
+const ASSETS: Assets<'static> = Assets {
+    styles: &[
+        include_str!("page/page.css"),
+        include_str!("page/matrix.css"),
+        include_str!("page/panel.css"),
+    ],
+    scripts: &[
+        include_str!("page/elements.js"),
+        include_str!("page/cells.js"),
+        include_str!("page/address.js"),
+        include_str!("page/matrix.js"),
+        include_str!("page/plots.js"),
+        include_str!("page/panel.js"),
+        include_str!("page/main.js"),
+    ],
+};
 
-/// The page, with a diagram for the trace of each violated cell.
+/// Longer traces are shown as text only, because each step adds to the size of the page.
+const VIEWED_STEPS_MAX: usize = 500;
+
+/// The page, which opens the trace of each violated cell in the trace viewer.
 pub fn page(catalogue: &[AnyScenario], report: &Guarantees) -> String {
-    let (mut drawings, mut explanations, mut known) = (Vec::new(), Vec::new(), BTreeMap::new());
-    let mut lines = Vec::with_capacity(report.matrix.len());
-    for (row, found) in report.matrix.iter().zip(&report.scenarios) {
-        let mut cells = Vec::with_capacity(row.cells.len());
-        for (fault, cell) in &row.cells {
-            let mut shown = serde_json::to_value(cell).expect("a cell is plain data");
-            if let Some(other) = row.as_under(*fault) {
-                shown["as_under"] = json!(other);
-            }
-            if let Cell::Broken(broken) = cell {
-                let drawn = known.entry((&row.scenario, &broken.trace)).or_insert_with(|| {
-                    let shown = draw(catalogue, &row.scenario, broken).unwrap_or_default();
-                    drawings.push(shown.0);
-                    explanations.push(shown.1);
-                    drawings.len() - 1
-                });
-                shown["drawing"] = json!(drawn);
-            }
-            cells.push(shown);
-        }
-        lines.push(json!({
+    let mut shared = Shared::default();
+    let rows = report.matrix.iter().zip(&report.scenarios).map(|(row, found)| {
+        let cells = row.cells.iter().map(|(fault, cell)| shared.cell(catalogue, row, *fault, cell));
+        json!({
             "scenario": row.scenario, "about": row.about, "breaks": row.breaks,
-            "regression": row.regression, "cells": cells,
+            "regression": row.regression, "cells": Vec::from_iter(cells),
             "states": found.checked.as_ref().and_then(|checked| checked.states),
             "first_failing_seed": found.simulated.first_failing_seed,
-        }));
-    }
-    let faults = Fault::ALL.map(Fault::name);
-    let data = json!({
-        "version": VERSION, "faults": faults, "rows": lines, "drawings": drawings,
-        "explanations": explanations,
+        })
     });
-    markup::page(PAGE, &[], &data)
+    let rows = Vec::from_iter(rows);
+    let data = json!({
+        "version": VERSION, "faults": Fault::ALL.map(Fault::name), "rows": rows,
+        "counterexamples": shared.counterexamples.entries, "params": shared.params.entries,
+    });
+    markup::page_with_assets(TEMPLATE, &[viewer::ASSETS, ASSETS], &[], &data)
 }
 
-/// The diagram of a violated cell's trace, and why the property is false in the end; unless it is
-/// too long to read.
-fn draw(
+/// A list that has one entry for each key.
+#[derive(Default)]
+struct Table {
+    entries: Vec<Value>,
+    indices: BTreeMap<String, usize>,
+}
+
+impl Table {
+    /// The index of a key's entry, which is made if the key is new.
+    fn index(&mut self, key: impl Serialize, entry: impl FnOnce() -> Value) -> usize {
+        *self.indices.entry(json!(key).to_string()).or_insert_with(|| {
+            self.entries.push(entry());
+            self.entries.len() - 1
+        })
+    }
+}
+
+/// The large parts of violated cells. Most cells have the same ones as another cell.
+#[derive(Default)]
+struct Shared {
+    counterexamples: Table,
+    params: Table,
+}
+
+impl Shared {
+    /// The data of a cell. A violated cell refers to its counterexample and parameters by index.
+    fn cell(&mut self, catalogue: &[AnyScenario], row: &Row, fault: Fault, cell: &Cell) -> Value {
+        let Cell::Broken(broken) = cell else { return json!(cell) };
+        let BrokenCell { property, reason, trace, params, seed, cycle } = broken;
+        let run = (&row.scenario, property, reason, trace, cycle);
+        let counterexample = self.counterexamples.index(run, || {
+            let mut data = json!({ "property": property, "reason": reason, "trace": trace });
+            if let Some(cycle) = cycle {
+                data["cycle"] = json!(cycle);
+            }
+            match viewer_data(catalogue, &row.scenario, fault, broken) {
+                Ok(text) => data["viewer"] = json!(text),
+                Err(why) => data["why_text_only"] = json!(why),
+            }
+            data
+        });
+        json!({
+            "verdict": "broken", "seed": seed, "as_under": row.as_under(fault),
+            "counterexample": counterexample, "params": self.params.index(params, || json!(params)),
+        })
+    }
+}
+
+/// The viewer's data for a violated cell, or why there is none. It is JSON text, so that the page
+/// parses only the traces that are opened.
+fn viewer_data(
     catalogue: &[AnyScenario],
     name: &str,
+    fault: Fault,
     broken: &BrokenCell,
-) -> Option<(String, Vec<String>)> {
-    if broken.trace.len() > DRAWN_MAX {
-        return None;
+) -> Result<String, String> {
+    if broken.steps() > VIEWED_STEPS_MAX {
+        return Err(format!("it has more than {VIEWED_STEPS_MAX} steps"));
     }
-    let replayed = named(catalogue, name)?.replay(&broken.file(name)).ok()?;
-    let picture =
-        svg::draw_named(replayed.listing.diagram()?, replayed.listing.names(), svg::Scale::Step);
-    Some((picture, replayed.listing.reasons().to_vec()))
+    let scenario = named(catalogue, name).ok_or("its scenario is not part of this program")?;
+    // Other columns may share this data, so it names the column whose settings it has.
+    let from = format!("guarantees, under {}", fault.name());
+    let data = scenario.viewer_data(&TraceFile { from, ..broken.file(name) });
+    data.map(|data| data.to_string()).map_err(|error| error.to_string())
 }

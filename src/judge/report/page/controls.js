@@ -148,6 +148,7 @@ function connectPointer() {
 }
 
 pageElement("result", HTMLElement).classList.toggle("violated", recorded.core.length > 0);
+pageElement("core-legend", HTMLElement).hidden = recorded.core.length === 0;
 connectButtons();
 connectFilters();
 connectKeys();

@@ -134,15 +134,14 @@ class Timeline {
     }
     const from = core[0].invoked;
     const to = core.reduce((to, call) => Math.max(to, call.returned ?? call.invoked), from);
-    const margin = 0.2 * (to - from) + 1;
-    this.begin = from - margin;
-    this.span = to - from + 2 * margin;
+    this.span = Math.max(SPAN_MIN, 1.3 * (to - from));
+    this.begin = (from + to - this.span) / 2;
     const top = core.reduce((top, call) => Math.min(top, this.y(call.process)), Infinity);
     this.pan(0, top - MARGIN - LANE_HEIGHT);
   }
 
   /**
-   * Selects the next or the previous chosen call, or else the first in view, and brings it into view.
+   * Selects the next or the previous chosen call, or else the first in view, and scrolls to it.
    * @param {1 | -1} direction
    */
   selectNeighbour(direction) {
