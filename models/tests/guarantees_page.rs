@@ -30,14 +30,14 @@ const VISITS: [(Visit, &[Bug]); 4] = [
         &[
             ("!lineMatches(line, words, shown)", "false", "the filter's one scenario"),
             ("...plotsOf(rows)", "", "how many seeds it takes"),
-            ("opacity: 0.12;", "", "no violated cell any more"),
+            ("this.table.dataset.faded =", "", "no violated cell any more"),
         ],
     ),
     (
         opens_a_cell,
         &[
-            (".frame {", ".frame { pointer-events: none;", "hidden, or covered"),
-            ("height: 100dvh;\n  }", "}", "a viewer that has room"),
+            ("\n.frame {", ".frame { pointer-events: none;", "hidden, or covered"),
+            ("&.with-viewer {", "&.unused {", "a viewer that has room"),
             ("seedbed replay ${file}", "", "the command"),
             ("this.noteStep(step)", "{}", "the step in the address"),
         ],
@@ -81,7 +81,7 @@ fn filters(browser: &mut Browser, page: &Path) -> Result<(), String> {
     browser.sees("both scenarios", &format!("{rows}.length === 2"))?;
     browser.sees("a closed panel", &format!("!{PANEL}.checkVisibility()"))?;
     browser.click("document.querySelector('#query')")?;
-    browser.types("volatile");
+    browser.types("volatile loss");
     browser.sees("the filter's one scenario", &format!("{rows}.length === 1"))?;
     browser.sees("how many there are", &shows("1 of 2 scenarios"))?;
     browser.sees("how many seeds it takes", "document.querySelector('.plot.seeds i')")?;
@@ -89,9 +89,9 @@ fn filters(browser: &mut Browser, page: &Path) -> Result<(), String> {
     let is_faded = format!("getComputedStyle({CELL}).opacity < 0.5");
     browser.sees("no violated cell any more", &is_faded)?;
     browser.click("document.querySelector('#query')")?;
-    browser.types(" crash");
-    browser.sees("that the fault's column has nothing else", &shows("Nothing matches."))?;
-    browser.sees("the filters in the address", "location.hash.includes('q=volatile+crash&show=')")
+    browser.types(" skew");
+    browser.sees("that no cell matches", &shows("Nothing matches."))?;
+    browser.sees("the filters", "location.hash.includes('q=volatile+loss+skew&show=')")
 }
 
 /// Clicks a violated cell, goes back one step, and closes the panel.

@@ -122,3 +122,25 @@ fn viewer_data(
     let data = scenario.viewer_data(&TraceFile { from, ..broken.file(name) });
     data.map(|data| data.to_string()).map_err(|error| error.to_string())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_trace_without_a_viewer_has_a_reason() {
+        let why = |steps: usize| {
+            let broken = BrokenCell {
+                property: String::new(),
+                reason: String::new(),
+                trace: vec![String::new(); steps + 1],
+                params: crate::world::Params::default(),
+                seed: None,
+                cycle: None,
+            };
+            viewer_data(&[], "unknown", Fault::None, &broken).unwrap_err()
+        };
+        assert_eq!(why(VIEWED_STEPS_MAX), "its scenario is not part of this program");
+        assert_eq!(why(VIEWED_STEPS_MAX + 1), "it has more than 500 steps");
+    }
+}
