@@ -1,7 +1,7 @@
 //! The trace viewer: one self-contained HTML page that steps through a run.
 //!
 //! `data.rs` describes the run as JSON, whose types are in `trace.d.ts`. The scripts and the style
-//! sheet are files of their own, and are copied into each page.
+//! sheets are files of their own, and are copied into each page.
 
 mod data;
 mod values;
@@ -12,13 +12,33 @@ use crate::judge::report::markup::{self, Assets};
 
 pub(crate) use data::{Heading, data};
 
-/// The viewer's style sheet, and its scripts in the order in which they run.
-pub(crate) const ASSETS: Assets<'static> =
-    Assets { styles: &[include_str!("viewer.css")], scripts: &[include_str!("viewer.js")] };
+/// The viewer's style sheets, and its scripts in the order in which they run.
+pub(crate) const ASSETS: Assets<'static> = Assets {
+    styles: &[
+        include_str!("viewer.css"),
+        include_str!("diagram.css"),
+        include_str!("inspector.css"),
+    ],
+    scripts: &[
+        include_str!("dom.js"),
+        include_str!("run.js"),
+        include_str!("rows.js"),
+        include_str!("labels.js"),
+        include_str!("lanes.js"),
+        include_str!("drawing.js"),
+        include_str!("diagram.js"),
+        include_str!("tree.js"),
+        include_str!("inspector.js"),
+        include_str!("heading.js"),
+        include_str!("legend.js"),
+        include_str!("controls.js"),
+        include_str!("viewer.js"),
+    ],
+};
 
 /// The page of one run.
 pub(crate) fn page(data: &Value) -> String {
     let title = data["scenario"].as_str().unwrap_or_default();
-    let own = Assets { styles: &[], scripts: &[include_str!("page.js")] };
+    let own = Assets { styles: &[include_str!("page.css")], scripts: &[include_str!("page.js")] };
     markup::page_with_assets(include_str!("page.html"), &[ASSETS, own], &[("title", title)], data)
 }

@@ -1,0 +1,180 @@
+// The panel beside the diagram: the world after the current step.
+
+/** With more nodes than this, only those that the step changes are open at first. */
+const tvFewNodes = 8;
+/** This many messages in flight are listed until the user asks for all. */
+const tvMostInFlight = 30;
+
+class TvInspector {
+  /** @param {TvView} view */
+  constructor(view) {
+    this.view = view;
+    this.run = view.run;
+    this.trees = new TvTrees(view.run.trace.values);
+    this.nodes = this.section("nodes", "The step, and the nodes after it");
+    this.flights = this.section("flights", "Messages in flight");
+    this.properties = this.section("properties", "Properties");
+    this.element = tvHtml("div", "inspector", [this.nodes, this.flights, this.properties]);
+  }
+
+  /**
+   * @param {string} name
+   * @param {string} label
+   */
+  section(name, label) {
+    return tvHtml("section", name, [], { tabindex: 0, "aria-label": label });
+  }
+
+  /**
+   * @param {HTMLElement} section
+   * @param {TvChild[]} children
+   */
+  replace(section, children) {
+    // The keys would stop working if the focus went away with its element.
+    if (section.contains(document.activeElement)) section.focus({ preventScroll: true });
+    section.replaceChildren();
+    tvFill(section, "", children, {});
+    section.scrollTop = 0;
+  }
+
+  show() {
+    const { step, hiddenLanes } = this.view;
+    const { node: acting, updates = [] } = this.run.trace.steps[step];
+    const changed = step === 0 ? [] : updates.map((update) => update.node);
+    const first = new Set(acting === null ? changed : [acting, ...changed]);
+    const others = [...this.run.trace.nodes.keys()].filter((node) => !first.has(node));
+    const cards = [...first, ...others.filter((node) => !hiddenLanes.has(node))].map((node) =>
+      this.card(node, first.has(node)),
+    );
+    this.replace(this.nodes, [this.summary(), ...cards]);
+    this.showFlights(tvMostInFlight);
+    this.showProperties();
+  }
+
+  summary() {
+    const { run } = this;
+    const { step } = this.view;
+    const { number, time, remarks = [] } = run.trace.steps[step];
+    const notes = tvNotes(run, step, Infinity);
+    const partition = run.partitionAfter(step);
+    if (partition && partition.begins < step) {
+      const text = `partitioned: ${tvPartitionText(run, partition, tvMostListed)}`;
+      notes.push({ kind: "fault", text });
+    }
+    const title = run.trace.timed ? `Step ${number}, time ${time}` : `Step ${number}`;
+    const lines = remarks.map((remark) => tvHtml("div", "remark", [remark]));
+    const all = tvHtml("summary", "remark", [tvCount(lines.length, "remark")]);
+    return tvHtml("div", "summary", [
+      tvHtml("h2", "", [title]),
+      tvSentence(run, step),
+      ...(lines.length > 3 ? [this.trees.disclosure("remarks", all, false, () => lines)] : lines),
+      tvNoteList(notes),
+    ]);
+  }
+
+  /**
+   * @param {NodeIndex} node
+   * @param {boolean} isInvolved
+   */
+  card(node, isInvolved) {
+    const { run, trees } = this;
+    const { step } = this.view;
+    const now = run.nodeAfter(node, step);
+    const old = run.nodeAfter(node, Math.max(0, step - 1));
+    const status = old.status === now.status ? now.status : `${old.status} → ${now.status}`;
+    const state = now.state === null ? null : trees.values[now.state];
+    const type = typeof state === "object" && state?.labels && state.open.replace(/ ?\{$/, "");
+    const summary = tvHtml("summary", "", [
+      tvHtml("h3", "", [run.name(node)]),
+      now.state !== null && tvHtml("span", "preview", [trees.text(now.state, tvPreviewLength)]),
+      tvHtml("span", "opening", [type]),
+      tvHtml("span", `status ${now.status}`, [status]),
+    ]);
+    const isOpen = run.trace.nodes.length <= tvFewNodes;
+    const contents = () => [...this.memory(old, now), this.surroundings(old, now)];
+    const card = trees.disclosure(`${node}`, summary, isInvolved, contents, isOpen);
+    const isActing = node === run.trace.steps[step].node;
+    return tvFill(card, isActing ? "card acting" : "card", [], { "data-node": node });
+  }
+
+  /**
+   * @param {TvSnapshot} old
+   * @param {TvSnapshot} now
+   */
+  memory(old, now) {
+    if (now.state !== null) return this.trees.state(`${now.node}/state`, old.state, now.state);
+    if (old.state === null) return [tvHtml("div", "field remark", ["no state in memory"])];
+    return [this.trees.field("", { label: "state", old: old.state, now: null })];
+  }
+
+  /**
+   * The disk, the timers and the pending calls of a node.
+   * @param {TvSnapshot} old
+   * @param {TvSnapshot} now
+   */
+  surroundings(old, now) {
+    const { step } = this.view;
+    const saves = [
+      { label: "disk", old: old.disk, now: now.disk },
+      { label: "unsynced", old: old.unsynced, now: now.unsynced },
+    ].filter((field) => field.old !== null || field.now !== null);
+    const before = old.timers.map((timer) => this.timerText(timer));
+    const after = now.timers.map((timer) => this.timerText(timer));
+    const pending = this.run.trace.calls.filter(
+      (call) => call.node === now.node && call.invoked <= step && (call.ended ?? Infinity) > step,
+    );
+    /** @param {string} name */
+    const key = (name) => tvHtml("span", "key", [`${name}: `]);
+    const lines = [
+      ...saves.map((field) => this.trees.field(`${now.node}/${field.label}`, field)),
+      ...before.flatMap((it) => (after.includes(it) ? [] : tvChange(key("timer"), it, null, true))),
+      ...after.map((it) => tvChange(key("timer"), null, it, !before.includes(it))),
+      ...pending.map((it) => tvChange(key("call"), null, `${it.id} ${it.op}`, it.invoked === step)),
+    ];
+    return lines.length > 0 && tvHtml("div", "surroundings", lines);
+  }
+
+  /** @param {Timer} timer */
+  timerText({ text, earliest, latest }) {
+    if (earliest === undefined) return text;
+    if (latest === undefined) return `${text}, due at time ${earliest} or later`;
+    return `${text}, due at time ${earliest}${latest > earliest ? ` to ${latest}` : ""}`;
+  }
+
+  /** @param {number} most */
+  showFlights(most) {
+    const { run } = this;
+    const { step } = this.view;
+    const flights = run.inFlightAfter(step).sort((one, other) => other.sent - one.sent);
+    const items = flights.slice(0, most).map(({ from, to, text, sent, duplicate }) => {
+      const route = `${run.name(from)} → ${run.name(to)}${duplicate ? " (duplicate)" : ""}: `;
+      const classes = sent === step ? "field changed" : "field";
+      return tvHtml("li", classes, [tvHtml("span", "key", [route]), text]);
+    });
+    const rest = flights.length - items.length;
+    this.replace(this.flights, [
+      tvHtml("h2", "", [`Messages in flight (${flights.length})`]),
+      tvHtml("ul", "", items),
+      rest > 0 && tvButton("link", `Show ${rest} more`, () => this.showFlights(Infinity)),
+    ]);
+  }
+
+  showProperties() {
+    const { step } = this.view;
+    const properties = this.run.trace.properties.map(({ name, kind, statuses }) => {
+      const since = tvSearch(statuses.length, (index) => statuses[index][0] > step) - 1;
+      return { name, kind, status: statuses[since][1] };
+    });
+    const violated = properties.filter((it) => it.status === "violated");
+    const others = properties.filter((it) => it.status !== "violated");
+    const items = [...violated, ...others].map(({ name, kind, status }) =>
+      tvHtml("li", "property", [
+        tvHtml("span", `status ${status}`, [status]),
+        tvHtml("span", "", [name]),
+        tvHtml("span", "remark", [kind]),
+      ]),
+    );
+    const title = tvHtml("h2", "", [`Properties (${items.length})`]);
+    this.replace(this.properties, [title, tvHtml("ul", "", items)]);
+  }
+}

@@ -1,0 +1,136 @@
+// The words beside the lanes: the sentence of each step, and the notes below it.
+
+/** @typedef {{ kind: string, text: string }} TvNote */
+
+/** A row lists at most this many links or messages. The panel of the step lists all. */
+const tvMostListed = 6;
+
+/**
+ * Says who is cut from whom.
+ * @param {TvRun} run
+ * @param {Partition} partition
+ * @param {number} most
+ */
+function tvPartitionText(run, partition, most) {
+  const { sides, cuts } = run.shape(partition);
+  if (sides) {
+    const names = sides.map((side) => side.map((node) => run.name(node)).join(", "));
+    return names.map((it, side) => `side ${tvSideName(side)}: ${it}`).join("; ");
+  }
+  const links = cuts
+    .slice(0, most)
+    .map(({ from, to, both }) => `${run.name(from)} ${both ? "↔" : "→"} ${run.name(to)}`);
+  const rest = cuts.length > most ? `, and ${cuts.length - most} more` : "";
+  return `blocks ${links.join(", ")}${rest}`;
+}
+
+/** @param {number} side */
+function tvSideName(side) {
+  return String.fromCharCode("A".charCodeAt(0) + side);
+}
+
+/** @param {Call} call */
+function tvResultText({ id, op, result }) {
+  if (result === "?") return `${id} ${op} ends with an unknown outcome`;
+  return result === "failed" ? `${id} ${op} fails` : `${id} ${op} returns ${result}`;
+}
+
+/**
+ * What a step does besides what its sentence says.
+ * @param {TvRun} run
+ * @param {StepIndex} index
+ */
+function tvNotes(run, index, most = tvMostListed) {
+  const { steps, cycle, no_return } = run.trace;
+  const step = steps[index];
+  /** @type {TvNote[]} */
+  const notes = [];
+  /** @type {(kind: string, text: string) => void} */
+  const add = (kind, text) => notes.push({ kind, text });
+  /** @type {(call: Call, text: string) => void} */
+  const addCall = (call, text) =>
+    call.contradicts ? add("bad", `${text} (contradicting call)`) : add("call", text);
+  if (index === cycle) add("cycle", "the cycle begins with this step");
+  if (step.torn) add("fault", "torn step");
+  for (const it of run.partitionsAt[index]) add("fault", tvPartitionText(run, it, most));
+  for (const call of run.returnedAt[index]) addCall(call, tvResultText(call));
+  for (const call of run.invokedAt[index]) {
+    const sentence = `${call.id} calls ${call.op} at ${run.name(call.node)}`;
+    if (!step.text.startsWith(sentence)) addCall(call, sentence);
+  }
+  for (const mark of step.marks ?? []) add("mark", mark);
+  if (step.decisive) add("bad", "decides the violation");
+  if (index === no_return) add("bad", "point of no return");
+  return notes;
+}
+
+/** @param {TvNote[]} notes */
+function tvNoteList(notes) {
+  const items = notes.map(({ kind, text }) => tvHtml("span", `note note-${kind}`, [text]));
+  return items.length > 0 && tvHtml("div", "notes", items);
+}
+
+/**
+ * The sentence of a step. The name of its message, operation or timer is bold, for skimming.
+ * @param {TvRun} run
+ * @param {StepIndex} index
+ */
+function tvSentence(run, index) {
+  const { text, node, kind } = run.trace.steps[index];
+  const timers = node !== null && index > 0 ? run.nodeAfter(node, index - 1).timers : [];
+  const subjects = [
+    ...run.endedAt[index].filter((it) => it.sent < index).map((it) => it.text),
+    ...run.invokedAt[index].map((call) => call.op),
+    ...timers.map((timer) => timer.text),
+  ];
+  const subject = subjects.find((it) => text.includes(` ${it}`)) ?? "";
+  const name = subject.split(/ ?[({[]/)[0];
+  const sentence = tvHtml("div", `sentence kind-${kind}`);
+  const at = text.indexOf(` ${subject}`) + 1;
+  if (name) {
+    sentence.append(text.slice(0, at), tvHtml("strong", "", [name]), text.slice(at + name.length));
+  } else {
+    sentence.append(text);
+  }
+  return sentence;
+}
+
+/**
+ * The contents of the text column of a row.
+ * @param {TvView} view
+ * @param {TvRow} row
+ * @returns {TvChild[]}
+ */
+function tvRowLabel(view, { first, last, count }) {
+  const { run } = view;
+  if (count > 1) {
+    const why = view.causes?.foldsRest ? "are not causes" : "don't matter";
+    const range = `${run.number(first)} to ${run.number(last)}`;
+    const text = `Unfold ${tvCount(count, "step")} that ${why} (${range})`;
+    return [tvHtml("div", "sentence", [text])];
+  }
+  const { kind, time, remarks = [] } = run.trace.steps[first];
+  const sentence = tvSentence(run, first);
+  if (kind === "time") sentence.append(` (time ${time})`);
+  const listed = remarks.slice(0, 2);
+  if (remarks.length > listed.length) {
+    listed.push(`and ${tvCount(remarks.length - listed.length, "more remark")}`);
+  }
+  const lines = listed.map((remark) => tvHtml("div", "remark", [remark]));
+  return [sentence, ...lines, tvNoteList(tvNotes(run, first))];
+}
+
+/**
+ * What stands below the last row.
+ * @param {TvRun} run
+ */
+function tvEnding(run) {
+  const { violation, cycle } = run.trace;
+  const repeats =
+    cycle !== null && `Steps ${run.number(cycle)} to ${run.number(run.last)} repeat for ever.`;
+  const verdict = violation ? `Violated: ${violation.property}` : "The run ends here.";
+  return tvHtml("div", violation ? "ending ending-violated" : "ending", [
+    tvHtml("strong", "", [verdict]),
+    (repeats || violation) && tvHtml("div", "", [repeats || violation?.reason]),
+  ]);
+}
