@@ -186,7 +186,7 @@ class TvDiagram {
     const isFold = row.count > 1;
     const classes = [
       isFold ? "row fold" : "row",
-      row.last === run.trace.no_return ? "no-return" : "",
+      row.last === run.noReturn ? "no-return" : "",
       run.trace.steps[row.first].matters ? "" : "irrelevant",
     ];
     const number = tvHtml("div", "number", [isFold ? "⋮" : String(run.number(row.first))]);

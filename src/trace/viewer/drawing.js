@@ -12,6 +12,10 @@
 
 /** Messages with neither end in the window are drawn only if there are at most this many. */
 const tvMostPassingMessages = 24;
+/** Taller arrows are faint, because they would look like lanes. */
+const tvLongArrow = 600;
+/** With more lanes than this, a line leads from each event to its label. */
+const tvFewLanes = 7;
 /** The vertical distance between the links that are drawn for a partition, in pixels. */
 const tvCutPitch = 9;
 
@@ -25,6 +29,7 @@ const tvGlyphs = {
   play: "M-4-5L5 0L-4 5z",
   bolt: "M3-8L-5 1.5H-0.5L-3 8L5-1.5H0.5z",
   copy: "M-5-2h7v7h-7zM-2-2v-3h7v7h-3",
+  stop: "M-2.5-2.5h5v5h-5z",
   head: "M0 0L-7.5-3.2V3.2z",
 };
 
@@ -122,9 +127,8 @@ class TvDrawing {
     const degrees = end > start ? 0 : 180;
     return [
       tvSvg("path", "cut", { d: `M${start} ${y}H${end}` }),
-      tvGlyph("head", { x: end, y }, "", degrees),
-      ...(both ? [tvGlyph("head", { x: start, y }, "", 180 - degrees)] : []),
-      tvGlyph("cross", { x: (start + end) / 2, y }),
+      both ? tvGlyph("stop", { x: end, y }) : tvGlyph("head", { x: end, y }, "", degrees),
+      tvGlyph("stop", { x: start, y }),
     ];
   }
 
@@ -209,11 +213,12 @@ class TvDrawing {
     const tip = { x: stop.x - gap * Math.cos(angle), y: stop.y - gap * Math.sin(angle) };
     const curve = bend ? `C${bend.x} ${start.y + 14} ${bend.x} ${bend.y}` : "L";
     const isWhole = this.hasRow(sent) && this.hasRow(end ?? sent);
+    const isSlow = stop.y - start.y > tvLongArrow;
     const classes = [
       `message ${fate.replace(" ", "-")}`,
       duplicate ? "duplicate" : "",
       [sent, end].includes(this.view.step) ? "current" : "",
-      isWhole ? "" : "partial",
+      isWhole && !isSlow ? "" : "faint",
       this.view.isDimmed(end ?? sent) || (end === null && this.view.causes) ? "dimmed" : "",
     ];
     const route = `from ${this.run.name(from)} to ${this.run.name(to)}`;
@@ -250,8 +255,12 @@ class TvDrawing {
     const lane = node ?? this.run.sentAt[index].find((message) => message.duplicate)?.from;
     const x = lane === undefined ? null : this.lanes.x[lane];
     if (x === null) return null;
-    const ring = decisive ? "ring decisive" : index === this.view.step && "ring";
+    const { violation, cycle } = this.run.trace;
+    const violates = violation && cycle === null && index === this.run.last;
+    const ring = decisive || violates ? "ring decisive" : index === this.view.step && "ring";
+    const { shown, width } = this.lanes;
     return tvSvg("g", `event kind-${kind} ${dimmed}`, { "data-index": index }, [
+      shown.length > tvFewLanes && tvSvg("path", "guide", { d: `M${x} ${y}H${width}` }),
       ring && tvSvg("circle", ring, { cx: x, cy: y, r: 9 }),
       tvGlyph(this.shapeOf(index), { x, y }),
     ]);

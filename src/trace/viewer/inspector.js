@@ -54,7 +54,7 @@ class TvInspector {
   summary() {
     const { run } = this;
     const { step } = this.view;
-    const { number, time, remarks = [] } = run.trace.steps[step];
+    const { number, time } = run.trace.steps[step];
     const notes = tvNotes(run, step, Infinity);
     const partition = run.partitionAfter(step);
     if (partition && partition.begins < step) {
@@ -62,7 +62,7 @@ class TvInspector {
       notes.push({ kind: "fault", text });
     }
     const title = run.trace.timed ? `Step ${number}, time ${time}` : `Step ${number}`;
-    const lines = remarks.map((remark) => tvHtml("div", "remark", [remark]));
+    const lines = tvRemarks(run, step).map((remark) => tvHtml("div", "remark", [remark]));
     const all = tvHtml("summary", "remark", [tvCount(lines.length, "remark")]);
     return tvHtml("div", "summary", [
       tvHtml("h2", "", [title]),

@@ -41,7 +41,7 @@ function tvResultText({ id, op, result }) {
  * @param {StepIndex} index
  */
 function tvNotes(run, index, most = tvMostListed) {
-  const { steps, cycle, no_return } = run.trace;
+  const { steps, cycle } = run.trace;
   const step = steps[index];
   /** @type {TvNote[]} */
   const notes = [];
@@ -60,8 +60,26 @@ function tvNotes(run, index, most = tvMostListed) {
   }
   for (const mark of step.marks ?? []) add("mark", mark);
   if (step.decisive) add("bad", "decides the violation");
-  if (index === no_return) add("bad", "point of no return");
+  if (index === run.noReturn) add("bad", "point of no return");
   return notes;
+}
+
+/**
+ * The remarks of a step. Those on one broadcast become one, as in `lost: Ping from a to b, c`.
+ * @param {TvRun} run
+ * @param {StepIndex} index
+ */
+function tvRemarks(run, index) {
+  /** @type {string[]} */
+  const remarks = [];
+  let previous = "";
+  for (const remark of run.trace.steps[index].remarks ?? []) {
+    const receiver = run.trace.nodes.find(({ name }) => remark.endsWith(` to ${name}`))?.name;
+    const rest = receiver ? remark.slice(0, -receiver.length) : "";
+    remarks.push(rest && rest === previous ? `${remarks.pop()}, ${receiver}` : remark);
+    previous = rest;
+  }
+  return remarks;
 }
 
 /** @param {TvNote[]} notes */
@@ -109,7 +127,8 @@ function tvRowLabel(view, { first, last, count }) {
     const text = `Unfold ${tvCount(count, "step")} that ${why} (${range})`;
     return [tvHtml("div", "sentence", [text])];
   }
-  const { kind, time, remarks = [] } = run.trace.steps[first];
+  const { kind, time } = run.trace.steps[first];
+  const remarks = tvRemarks(run, first);
   const sentence = tvSentence(run, first);
   if (kind === "time") sentence.append(` (time ${time})`);
   const listed = remarks.slice(0, 2);

@@ -20,7 +20,7 @@ class TvLanes {
     this.pitch = 0;
     this.width = 0;
     this.textWidth = 0;
-    this.numberWidth = 20 + 8 * Math.max(2, String(run.number(run.last)).length);
+    this.numberWidth = 26 + 8 * Math.max(2, String(run.number(run.last)).length);
     /** The room on the left of the lanes, where a lasso has its bracket. */
     this.margin = run.trace.cycle === null ? 2 : 18;
     this.header = tvHtml("div", "lanes", [], { "aria-hidden": true });

@@ -96,7 +96,8 @@ class TvView {
   mentions(index, phrase) {
     if (this.searchTexts[index] === undefined) {
       const notes = tvNotes(this.run, index).map((note) => note.text);
-      const texts = [this.run.trace.steps[index].text, ...notes];
+      const { text, remarks = [] } = this.run.trace.steps[index];
+      const texts = [text, ...remarks, ...notes];
       this.searchTexts[index] = texts.join("\n").toLowerCase();
     }
     return this.searchTexts[index].includes(phrase);
@@ -104,10 +105,11 @@ class TvView {
 
   /** @param {StepIndex} index */
   isFoldable(index) {
-    const { steps, no_return, cycle } = this.run.trace;
+    const { steps, cycle } = this.run.trace;
     if (index === 0 || this.unfolded.has(index)) return false;
     if (this.causes?.foldsRest) return !this.causes.past[index];
-    if (!this.foldsIrrelevant || [no_return, cycle, this.run.last].includes(index)) return false;
+    const landmarks = [this.run.noReturn, cycle, this.run.last];
+    if (!this.foldsIrrelevant || landmarks.includes(index)) return false;
     // Every tick matters, but one that follows an irrelevant step would only split a fold.
     return !steps[steps[index].kind === "time" ? index - 1 : index].matters;
   }

@@ -51,7 +51,8 @@ class TvTrees {
   longBranch(index) {
     if (index === null) return null;
     const value = this.values[index];
-    const isLong = typeof value !== "string" && this.text(index, tvShortValue).length > tvShortValue;
+    const isLong =
+      typeof value !== "string" && this.text(index, tvShortValue).length > tvShortValue;
     return isLong ? value : null;
   }
 
@@ -155,14 +156,21 @@ class TvTrees {
     const changed = old !== now;
     if (now === null || !branch) {
       const shown = now === null ? null : this.text(now, Infinity);
-      return tvChange(name, changed && old !== null ? this.text(old, Infinity) : null, shown, changed);
+      return tvChange(
+        name,
+        changed && old !== null ? this.text(old, Infinity) : null,
+        shown,
+        changed,
+      );
     }
     const older = this.comparable(field, branch);
     const isReplaced = changed && !older;
     const summary = tvHtml("summary", isReplaced ? "changed" : changed ? "changed-within" : "", [
       name,
       tvHtml("span", "preview", [this.text(now, tvPreviewLength)]),
-      tvHtml("span", "opening", [branch.open.replace(/ ?[({[]$/, "") || branch.open + branch.close]),
+      tvHtml("span", "opening", [
+        branch.open.replace(/ ?[({[]$/, "") || branch.open + branch.close,
+      ]),
     ]);
     const details = this.disclosure(path, summary, changed, () => [
       isReplaced && old !== null && tvChange(null, this.text(old, Infinity), null, true),
