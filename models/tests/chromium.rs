@@ -101,6 +101,16 @@ impl Browser {
         assert!(opened["errorText"].is_null(), "{url}: {opened}");
     }
 
+    /// Sets the size of the window, and whether the user prefers dark colours.
+    pub fn emulates(&mut self, (width, height): (u32, u32), dark: bool) {
+        let size =
+            json!({ "width": width, "height": height, "deviceScaleFactor": 1, "mobile": false });
+        self.ask("Emulation.setDeviceMetricsOverride", size);
+        let scheme = if dark { "dark" } else { "light" };
+        let features = json!([{ "name": "prefers-color-scheme", "value": scheme }]);
+        self.ask("Emulation.setEmulatedMedia", json!({ "features": features }));
+    }
+
     /// The value of an expression on the page; `null` if it is not available, for example before
     /// the page is loaded.
     pub fn value(&mut self, expression: &str) -> Value {

@@ -41,7 +41,8 @@ class TvDiagram {
     this.element.addEventListener("scroll", () => this.scrolled());
     this.element.addEventListener("click", ({ target }) => {
       const clicked = target instanceof Element && target.closest("[data-index]");
-      if (clicked) onClick(Number(clicked.getAttribute("data-index")));
+      // A drag that selects text ends with a click, too.
+      if (clicked && getSelection()?.type !== "Range") onClick(Number(clicked.getAttribute("data-index")));
     });
   }
 

@@ -62,6 +62,7 @@ class TvDrawing {
     const d = this.lanes.shown.map((it) => `M${this.lanes.x[it]} ${top}V${Math.min(bottom, end)}`);
     return [
       ...partitions.map((partition) => this.partition(partition)),
+      this.guides(),
       tvSvg("path", "lane", { d: d.join("") }),
       ...this.run.outages.map((outage) => this.outage(outage)),
       ...calls.map((call) => this.call(call)),
@@ -69,6 +70,17 @@ class TvDrawing {
       ...rows.map((row) => (row.count === 1 ? this.event(row.first) : null)),
       this.cycle(),
     ].filter((shape) => shape !== null);
+  }
+
+  guides() {
+    const { lanes, window } = this;
+    if (lanes.shown.length <= tvFewLanes) return null;
+    const lines = window.rows.map(({ first, count }) => {
+      const { node } = this.run.trace.steps[first];
+      const x = node === null || count > 1 ? null : lanes.x[node];
+      return x === null ? "" : `M${x} ${window.y(first)}H${lanes.width}`;
+    });
+    return tvSvg("path", "guide", { d: lines.join("") });
   }
 
   /**
@@ -152,8 +164,8 @@ class TvDrawing {
       call.ended === null ? "open" : "",
       this.view.isDimmed(call.invoked) ? "dimmed" : "",
     ];
-    const x = lane + 7 + (this.lanes.slots.get(call) ?? 0) * tvBarPitch;
-    const box = { x, y: span.y - 4, width: 4, height: span.height + 8, rx: 2 };
+    const x = lane + 6 + (this.lanes.slots.get(call) ?? 0) * tvBarPitch;
+    const box = { x, y: span.y - 4, width: 3, height: span.height + 8, rx: 1.5 };
     const text = call.ended === null ? `${call.id} ${call.op} is pending` : tvResultText(call);
     const attributes = { ...box, "data-index": call.ended ?? call.invoked };
     return tvSvg("rect", classes.join(" "), attributes, [tvSvg("title", "", {}, [text])]);
@@ -258,9 +270,7 @@ class TvDrawing {
     const { violation, cycle } = this.run.trace;
     const violates = violation && cycle === null && index === this.run.last;
     const ring = decisive || violates ? "ring decisive" : index === this.view.step && "ring";
-    const { shown, width } = this.lanes;
     return tvSvg("g", `event kind-${kind} ${dimmed}`, { "data-index": index }, [
-      shown.length > tvFewLanes && tvSvg("path", "guide", { d: `M${x} ${y}H${width}` }),
       ring && tvSvg("circle", ring, { cx: x, cy: y, r: 9 }),
       tvGlyph(this.shapeOf(index), { x, y }),
     ]);
