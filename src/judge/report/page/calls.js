@@ -126,3 +126,18 @@ function callsBetween({ calls, reach, end }, from, to) {
   const last = bisect(calls.length, (index) => calls[index].invoked > to);
   return calls.slice(first, last).filter((call) => (call.returned ?? end) >= from);
 }
+
+/**
+ * For each of these calls: the time at which its process invokes the next of them, or infinity.
+ * @param {HistoryCall[]} calls
+ */
+function nextInvocations(calls) {
+  /** @type {Map<number, number>} */
+  const next = new Map();
+  const times = calls.toReversed().map((call) => {
+    const time = next.get(call.process) ?? Infinity;
+    next.set(call.process, call.invoked);
+    return time;
+  });
+  return times.reverse();
+}

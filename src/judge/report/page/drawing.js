@@ -92,22 +92,27 @@ class Drawing {
   drawCalls() {
     const { timeline } = this;
     const calls = timeline.callsInView();
+    const nextInvoked = nextInvocations(calls);
+    const isOnTop = (/** @type {HistoryCall} */ call) => call.isCore || call === timeline.selected;
     /**
      * For each process, the pixel at which its last bar begins.
      * @type {Map<number, number>}
      */
     const lastPixel = new Map();
-    for (const call of calls.filter((call) => !call.isCore)) {
+    for (const [index, call] of calls.entries()) {
       const { left, width } = this.bar(call);
       // Of calls that are narrower than a pixel, one for each pixel and lane is enough.
-      if (width >= 2 || lastPixel.get(call.process) !== Math.floor(left)) {
+      const isNew = width >= 2 || lastPixel.get(call.process) !== Math.floor(left);
+      if (isNew && !isOnTop(call)) {
         lastPixel.set(call.process, Math.floor(left));
-        this.drawCall(call);
+        this.drawCall(call, nextInvoked[index]);
       }
     }
     // These come last, so that nothing covers them.
-    for (const call of calls.filter((call) => call.isCore || call === timeline.selected)) {
-      this.drawCall(call);
+    for (const [index, call] of calls.entries()) {
+      if (isOnTop(call)) {
+        this.drawCall(call, nextInvoked[index]);
+      }
     }
   }
 
@@ -123,8 +128,11 @@ class Drawing {
     return { left, width, y: timeline.y(call.process) };
   }
 
-  /** @param {HistoryCall} call */
-  drawCall(call) {
+  /**
+   * @param {HistoryCall} call
+   * @param {number} nextInvoked The time at which the next bar of its lane begins.
+   */
+  drawCall(call, nextInvoked) {
     const { context, theme, timeline } = this;
     const { left, width, y } = this.bar(call);
     if (!this.isLaneInView(y)) {
@@ -159,7 +167,16 @@ class Drawing {
       const x = Math.min(timeline.x(call.linearized.time), left + width - 3);
       context.fillRect(x, top + BAR_HEIGHT - 4, 2, 8);
     }
-    context.fillText(this.fitted(call.text, width - 12), left + 6, y + 0.5);
+    const right = left + width;
+    const roomAfter = Math.min(timeline.width, timeline.x(nextInvoked)) - right - 16;
+    const textWidth = context.measureText(call.text).width;
+    if (textWidth > width - 12 && textWidth <= roomAfter) {
+      // The text hides the line of the lane.
+      context.clearRect(right, y - 2, textWidth + 8, 4);
+      context.fillText(call.text, right + 4, y + 0.5);
+    } else {
+      context.fillText(this.fitted(call.text, width - 12), left + 6, y + 0.5);
+    }
   }
 
   /**
