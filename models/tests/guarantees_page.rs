@@ -161,6 +161,19 @@ fn assert_text_replaces_viewer(browser: &mut Browser, page: &Path, text: &str) {
     browser.sees("why", &shows("shown as text only: it is long.")).expect("the page says why");
 }
 
+fn assert_fits_a_dark_phone(browser: &mut Browser, page: &Path) {
+    browser.emulates((400, 800), true);
+    open(browser, page, LINK);
+    let size = format!("{VIEWER}.getBoundingClientRect()");
+    for (what, condition) in [
+        ("no overflow", "document.documentElement.scrollWidth <= 400".to_owned()),
+        ("a viewer that has room", format!("{size}.width > 380 && {size}.height > 700")),
+        ("a dark panel", format!("getComputedStyle({PANEL}).background.match(/\\d+/)[0] < 64")),
+    ] {
+        browser.sees(what, &condition).expect("the page fits");
+    }
+}
+
 #[test]
 #[ignore = "needs chromium"]
 fn the_page_of_guarantees_works_from_a_file() {
@@ -184,4 +197,6 @@ fn the_page_of_guarantees_works_from_a_file() {
             assert!(failure.contains(noticed), "{part} was broken, and {failure}");
         }
     }
+    std::fs::write(&page, text).expect("it can be written");
+    assert_fits_a_dark_phone(&mut browser, &page);
 }
