@@ -42,7 +42,8 @@ class TvDiagram {
     this.element.addEventListener("click", ({ target }) => {
       const clicked = target instanceof Element && target.closest("[data-index]");
       // A drag that selects text ends with a click, too.
-      if (clicked && getSelection()?.type !== "Range") onClick(Number(clicked.getAttribute("data-index")));
+      if (clicked && getSelection()?.type !== "Range")
+        onClick(Number(clicked.getAttribute("data-index")));
     });
   }
 

@@ -31,8 +31,8 @@ class TvHeading {
       tvHtml("p", "facts", [facts.join(" · ")]),
       tvHtml("div", violation ? "verdict violated" : "verdict", [
         verdict,
-        this.more,
         this.explanation,
+        this.more,
       ]),
     ]);
     this.expand(false);

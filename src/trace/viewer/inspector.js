@@ -58,7 +58,7 @@ class TvInspector {
     const notes = tvNotes(run, step, Infinity);
     const partition = run.partitionAfter(step);
     if (partition && partition.begins < step) {
-      const text = `partitioned: ${tvPartitionText(run, partition, tvMostListed)}`;
+      const text = `partition: ${tvPartitionText(run, partition, tvMostListed)}`;
       notes.push({ kind: "fault", text });
     }
     const title = run.trace.timed ? `Step ${number}, time ${time}` : `Step ${number}`;
@@ -147,9 +147,9 @@ class TvInspector {
     const { step } = this.view;
     const flights = run.inFlightAfter(step).sort((one, other) => other.sent - one.sent);
     const items = flights.slice(0, most).map(({ from, to, text, sent, duplicate }) => {
-      const route = `${run.name(from)} → ${run.name(to)}${duplicate ? " (duplicate)" : ""}: `;
-      const classes = sent === step ? "field changed" : "field";
-      return tvHtml("li", classes, [tvHtml("span", "key", [route]), text]);
+      const route = `${run.name(from)} → ${run.name(to)}${duplicate ? " (duplicate)" : ""}:`;
+      const key = tvHtml("span", sent === step ? "key changed" : "key", [route]);
+      return tvHtml("li", "field", [key, ` ${text}`]);
     });
     const rest = flights.length - items.length;
     this.replace(this.flights, [

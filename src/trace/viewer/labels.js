@@ -150,6 +150,6 @@ function tvEnding(run) {
   const verdict = violation ? `Violated: ${violation.property}` : "The run ends here.";
   return tvHtml("div", violation ? "ending ending-violated" : "ending", [
     tvHtml("strong", "", [verdict]),
-    (repeats || violation) && tvHtml("div", "", [repeats || violation?.reason]),
+    repeats && tvHtml("div", "", [repeats]),
   ]);
 }

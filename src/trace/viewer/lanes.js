@@ -55,7 +55,7 @@ class TvLanes {
     const leastText = tvClamp(available * 0.42, 190, 320);
     /** @param {number} width */
     const pitchIn = (width) => Math.floor((width - fixed) / Math.max(1, this.shown.length));
-    const needed = this.widestWord() + 8;
+    const needed = this.widestWord() + 14;
     const isUpright = needed <= Math.min(pitchIn(available - leastText), 2 * tvWidestLane);
     const preferred = tvClamp(pitchIn(available * 0.42), tvNarrowestLane, tvWidestLane);
     this.pitch = isUpright ? Math.max(preferred, needed) : preferred;

@@ -45,15 +45,17 @@ class TvTrees {
   }
 
   /**
-   * The value as a branch, unless it fits on a line.
-   * @param {ValueIndex | null} index
+   * The value of a field as a branch, unless it fits on a line.
+   * @param {TvField} field
    */
-  longBranch(index) {
-    if (index === null) return null;
-    const value = this.values[index];
-    const isLong =
-      typeof value !== "string" && this.text(index, tvShortValue).length > tvShortValue;
-    return isLong ? value : null;
+  longBranch(field) {
+    const { old, now } = field;
+    const value = now === null ? "" : this.values[now];
+    if (now === null || typeof value === "string") return null;
+    // In a changed struct, a subtree shows which field differs.
+    const compared = old !== null && old !== now && this.comparable(field, value)?.labels;
+    const line = this.text(now, tvShortValue) + (compared ? this.text(old, tvShortValue) : "");
+    return line.length > tvShortValue ? value : null;
   }
 
   /**
@@ -152,25 +154,19 @@ class TvTrees {
   field(path, field) {
     const { label, old, now } = field;
     const name = label && tvHtml("span", "key", [`${label}: `]);
-    const branch = this.longBranch(now);
+    const branch = this.longBranch(field);
     const changed = old !== now;
     if (now === null || !branch) {
-      const shown = now === null ? null : this.text(now, Infinity);
-      return tvChange(
-        name,
-        changed && old !== null ? this.text(old, Infinity) : null,
-        shown,
-        changed,
-      );
+      const before = changed && old !== null ? this.text(old, Infinity) : null;
+      return tvChange(name, before, now === null ? null : this.text(now, Infinity), changed);
     }
     const older = this.comparable(field, branch);
+    const type = branch.open.replace(/ ?[({[]$/, "");
     const isReplaced = changed && !older;
     const summary = tvHtml("summary", isReplaced ? "changed" : changed ? "changed-within" : "", [
       name,
       tvHtml("span", "preview", [this.text(now, tvPreviewLength)]),
-      tvHtml("span", "opening", [
-        branch.open.replace(/ ?[({[]$/, "") || branch.open + branch.close,
-      ]),
+      tvHtml("span", "opening", [type || tvCount(branch.parts.length, "item")]),
     ]);
     const details = this.disclosure(path, summary, changed, () => [
       isReplaced && old !== null && tvChange(null, this.text(old, Infinity), null, true),
