@@ -13,12 +13,14 @@ const START: &str = "exec chromium \"$@\" 3<&0 4>&1 </dev/null >/dev/null 2>/dev
 /// The greatest time to wait for a change of the page.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-const FLAGS: [&str; 8] = [
+const FLAGS: [&str; 9] = [
     "--headless",
     "--no-sandbox",
     "--disable-gpu",
     "--disable-background-networking",
     "--disable-component-update",
+    // These features prepare a new process or frame for each load, which only costs time here.
+    "--disable-features=BackForwardCache,RenderDocument,SpareRendererForSitePerProcess",
     "--no-first-run",
     "--remote-debugging-pipe",
     "--window-size=1500,1500",
