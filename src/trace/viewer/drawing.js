@@ -158,6 +158,8 @@ class TvDrawing {
     const lane = this.lanes.x[call.node];
     const span = this.span(call.invoked, call.ended);
     if (lane === null || !span) return null;
+    // One fold may contain thousands of calls.
+    if (span.height === 0 && !this.hasRow(call.invoked)) return null;
     const classes = [
       "bar",
       call.contradicts ? "contradicts" : "",
