@@ -26,6 +26,7 @@ use crate::check::{CheckOptions, Checked, Search, Verdict, stages};
 use crate::judge::plural::{counted, counted_as};
 use crate::process::{self, Progress};
 use crate::protocol::NodeId;
+use crate::trace::evidence::Evidence;
 use crate::trace::{point_of_no_return, svg};
 use crate::world::verify::{PropertyChecker, Violation};
 use crate::world::wording::Wording;
@@ -66,6 +67,9 @@ pub struct WorldModel {
     /// Whether the search has stopped at a retransmission on a FIFO link.
     has_endless_queue: AtomicBool,
     audit: Audit,
+    /// Whether the explorer gets the changes and the picture of each step from this model, and not
+    /// from a proxy.
+    describes_steps: bool,
 }
 
 /// A sample of the states that a search expanded, with their steps. They are taken again at the
@@ -126,6 +130,7 @@ impl WorldModel {
             gives_up: AtomicBool::default(),
             has_endless_queue: AtomicBool::default(),
             audit: Audit::default(),
+            describes_steps: true,
         }
     }
 
@@ -136,17 +141,36 @@ impl WorldModel {
         WorldModel { latch: false, ..WorldModel::for_search(instance, stop) }
     }
 
-    /// The state at the end of one of the explorer's paths, which has the number of an action for
-    /// each step.
-    fn at(&self, path: &str) -> Option<World> {
-        let mut numbers = path.split('/').map(|number| number.parse::<usize>().ok());
-        let mut world = self.init_states().into_iter().nth(numbers.next()??)?;
-        for number in numbers {
-            let mut actions = Vec::new();
-            self.actions(&world, &mut actions);
-            world = self.next_state(&world, actions.into_iter().nth(number?)?)?;
+    /// What the end of a path violates, and the values that the property compared, as a paragraph.
+    /// It is empty if all properties hold there.
+    fn violation_text(&self, path: &[(World, Option<Action>)]) -> String {
+        let Some(violation) = self.violation(path) else { return String::new() };
+        let names = Wording::new(&*self.space.instance.machine).names;
+        let (reason, evidence) =
+            (names.substituted(&violation.reason), Evidence::of(path, &violation));
+        let mut text = format!("violates \"{}\": {reason}\n", violation.property);
+        for line in evidence.compared.iter().chain(&evidence.also_violated()) {
+            text += &format!("  {line}\n");
         }
-        Some(world)
+        text + "\n"
+    }
+
+    /// The space-time diagram of a path. `number` gives the number of the step with an index.
+    fn picture(&self, path: &[(World, Option<Action>)], number: impl Fn(usize) -> usize) -> String {
+        let violation = self.violation(path);
+        let (mut diagram, _) = point_of_no_return::drawn(
+            path,
+            violation.as_ref(),
+            &self.property_checker,
+            EXPLORED_MAX,
+        );
+        diagram.rows.iter_mut().for_each(|row| row.step = number(row.step));
+        let names = Wording::new(&*self.space.instance.machine).names;
+        svg::draw_named(&diagram, &names, svg::Scale::Step)
+    }
+
+    fn violation(&self, path: &[(World, Option<Action>)]) -> Option<Violation> {
+        self.property_checker.examine(&path.last()?.0)
     }
 
     /// Collects the marks that a world's last action emitted.
@@ -256,19 +280,16 @@ impl Model for WorldModel {
     }
 
     fn format_step(&self, world: &World, action: Action) -> Option<String> {
+        if !self.describes_steps {
+            return None;
+        }
         let next = world.after(&action).ok()?;
-        let broken = self.property_checker.examine(&next);
-        let broken = broken.map_or(String::new(), |violation| format!("BROKEN {violation}\n\n"));
-        Some(broken + &crate::trace::step::describe(world, &action, &next))
+        let described = crate::trace::step::describe(world, &action, &next);
+        Some(self.violation_text(&[(world.clone(), Some(action)), (next, None)]) + &described)
     }
 
     fn as_svg(&self, path: Path<World, Action>) -> Option<String> {
-        let path = path.into_vec();
-        let broken = path.last().and_then(|(world, _)| self.property_checker.examine(world));
-        let (diagram, _) =
-            point_of_no_return::drawn(&path, broken.as_ref(), &self.property_checker, EXPLORED_MAX);
-        let names = Wording::new(&*self.space.instance.machine).names;
-        Some(svg::draw_named(&diagram, &names, svg::Scale::Step))
+        self.describes_steps.then(|| self.picture(&path.into_vec(), |step| step))
     }
 }
 

@@ -198,6 +198,9 @@ impl AnyScenario {
 
     /// The explorer's path to the end of a trace. The explorer's unit of time is one tick.
     ///
+    /// The explorer takes a step for each tick. If its steps therefore differ from those of the
+    /// trace, the path ends with a query that lists their numbers in the trace: `?numbers=0,1,1,2`.
+    ///
     /// # Errors
     /// If the trace is not one of this scenario's.
     pub fn locate(&self, file: &TraceFile) -> Result<String, Unsupported> {
@@ -214,7 +217,13 @@ impl AnyScenario {
         let refined = refine::refine(&instance, &floored)
             .map_err(|refused| BadTrace::Disabled { step: refused.step, action: refused.action })?;
         let replayed = trace::replay_steps(&instance, &refined.path)?;
-        Ok(trace::explorer_path(&instance, &replayed))
+        let path = trace::explorer_path(&instance, &replayed);
+        let numbers = numbers_in_log(&refined.path, &log);
+        if refined.path == log && numbers.len() == log.len() {
+            return Ok(path);
+        }
+        let numbers = Vec::from_iter(numbers.iter().map(usize::to_string));
+        Ok(format!("{path}?numbers={}", numbers.join(",")))
     }
 
     /// Serves stateright's web explorer. `steps` is the explorer's path to a state, from
@@ -230,8 +239,26 @@ impl AnyScenario {
         steps: String,
     ) -> Result<(), Unsupported> {
         let instance = self.searchable(self.instance(params))?;
-        Ok(crate::stateright::explore::explore(&instance, listener, steps)?)
+        Ok(crate::stateright::explore::explore_named(&self.name, &instance, listener, &steps)?)
     }
+}
+
+/// For each of the explorer's steps along `actions`, the number of that step in `log`. The two runs
+/// differ only in their ticks.
+fn numbers_in_log(actions: &[Action], log: &[Action]) -> Vec<usize> {
+    let is_tick = |action: &Action| matches!(action.did, ActionKind::Tick(_));
+    let mut events = (0..log.len()).filter(|number| !is_tick(&log[*number])).peekable();
+    let mut numbers = Vec::new();
+    for action in actions {
+        let ActionKind::Tick(ticks) = action.did else {
+            numbers.extend(events.next());
+            continue;
+        };
+        // A listing gives consecutive ticks the number of the last one.
+        let last_tick = events.peek().unwrap_or(&log.len()) - 1;
+        numbers.extend((0..ticks).map(|_| last_tick));
+    }
+    numbers
 }
 
 /// The violation in a trace from the runtime, if it appears only at quiescence in a timed world.

@@ -4,13 +4,17 @@
 //! proxy redirects a short URL to it, and forwards all other requests to the explorer, which
 //! listens on another port.
 //!
-//! The explorer's page says *safety holds* for a property until its own search has found a
-//! violation, even beside a state that violates the property. So the proxy amends the responses: it
-//! evaluates the properties in the displayed state and at the end of the trace.
+//! The proxy amends the explorer's answers, so that steps have the numbers and words that they have
+//! in a listing. It adds a style sheet and a script to the page, which fit it on one screen. It
+//! also draws the picture of the selected step: stateright would draw one for every step that is
+//! enabled anywhere on the path.
 //!
 //! The explorer reads its page from the folder `ui` in the working directory, if there is one, so a
 //! project's own `ui/app.js` would replace stateright's. The proxy therefore fetches these files
 //! once, while the working directory is an empty folder.
+
+mod amendments;
+mod walk;
 
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
@@ -18,18 +22,24 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use stateright::Model;
 
+use crate::judge::report::markup::{self, Assets};
 use crate::world::Instance;
 
 use super::WorldModel;
+use amendments::Amendments;
 
 /// The path of the short URL, which redirects to the last state of a trace.
 pub const SHORT: &str = "trace";
 
 /// The files of stateright's page.
 const PAGE: [&str; 4] = ["/", "/app.css", "/app.js", "/knockout-3.5.0.js"];
+
+/// What the proxy adds to stateright's page.
+const ASSETS: Assets<'static> =
+    Assets { styles: &[include_str!("page.css")], scripts: &[include_str!("page.js")] };
 
 /// The error for an address on which the explorer can't listen.
 #[derive(Debug, thiserror::Error)]
@@ -62,14 +72,28 @@ pub fn explore(
     listener: TcpListener,
     steps: String,
 ) -> Result<(), Unbindable> {
+    explore_named("unnamed scenario", instance, listener, &steps)
+}
+
+/// Serves the explorer like [`explore`], with the scenario's name on its page.
+pub(crate) fn explore_named(
+    name: &str,
+    instance: &Arc<Instance>,
+    listener: TcpListener,
+    steps: &str,
+) -> Result<(), Unbindable> {
     // stateright binds this port itself, so it has to be free again.
     let inner = listen((Ipv4Addr::LOCALHOST, 0).into())?.local_addr().expect("it is bound");
-    let model = WorldModel::for_explorer(instance);
+    let amendments = Amendments::new(WorldModel::for_explorer(instance), name, steps);
+    let scenario = json!({ "name": name, "settings": instance.params.to_string() });
+    let additions =
+        markup::page_with_assets(include_str!("additions.html"), &[ASSETS], &[], &scenario);
     let elsewhere = Elsewhere::new();
     std::thread::spawn(move || {
-        let page = PAGE.map(|file| fetched(inner, file).unwrap_or_default());
+        let mut page = PAGE.map(|file| fetched(inner, file).unwrap_or_default());
         drop(elsewhere);
-        let front = Arc::new(Front { explorer: inner, steps, model, page });
+        page[0] = with_additions(&page[0], &additions).unwrap_or_default();
+        let front = Arc::new(Front { explorer: inner, amendments, page });
         for client in listener.incoming().flatten() {
             let front = Arc::clone(&front);
             // A browser that has gone away needs no answer.
@@ -77,23 +101,23 @@ pub fn explore(
         }
     });
     // This returns only when its server stops.
-    WorldModel::for_explorer(instance).checker().serve(inner);
+    WorldModel { describes_steps: false, ..WorldModel::for_explorer(instance) }
+        .checker()
+        .serve(inner);
     Ok(())
 }
 
 /// What stands between the browser and stateright's explorer.
 struct Front {
     explorer: SocketAddr,
-    /// The explorer's path to the end of the trace.
-    steps: String,
-    model: WorldModel,
+    amendments: Amendments,
     /// The answers that have the files of its page.
-    page: [Vec<u8>; PAGE.len()],
+    page: [String; PAGE.len()],
 }
 
 impl Front {
-    /// Answers one request: redirects the short address, and passes anything else on to the
-    /// explorer.
+    /// Answers one request: redirects the short address, draws a picture, or passes the request on
+    /// to the explorer.
     fn answer(&self, mut client: &TcpStream) -> io::Result<()> {
         let mut request = BufReader::new(client);
         let mut line = String::new();
@@ -109,7 +133,7 @@ impl Front {
             passed_on += &line;
         }
         if path.strip_prefix('/') == Some(SHORT) {
-            let location = format!("/#/steps/{}", self.steps);
+            let location = format!("/#/steps/{}", self.amendments.trace);
             return write!(
                 client,
                 "HTTP/1.1 302 Found\r\nLocation: {location}\r\nContent-Length: 0\r\n\
@@ -118,7 +142,11 @@ impl Front {
         }
         let file = PAGE.iter().position(|file| *file == path).map(|file| &self.page[file]);
         if let Some(answer) = file.filter(|answer| !answer.is_empty()) {
-            return client.write_all(answer);
+            return client.write_all(answer.as_bytes());
+        }
+        let drawn = path.strip_prefix("/.picture/");
+        if let Some(picture) = drawn.and_then(|address| self.amendments.picture(address)) {
+            return client.write_all(success("image/svg+xml", &picture).as_bytes());
         }
         let mut explorer = connected(self.explorer)?;
         explorer.write_all(passed_on.as_bytes())?;
@@ -127,45 +155,41 @@ impl Front {
         }
         let mut answer = String::new();
         explorer.read_to_string(&mut answer)?;
-        let body = answer.split_once("\r\n\r\n").map_or("", |(_, body)| body);
-        let Ok(mut shown) = serde_json::from_str(body) else {
-            return client.write_all(answer.as_bytes());
-        };
-        self.judge(&path, &mut shown);
-        let body = shown.to_string();
-        let length = body.len();
-        write!(
-            client,
-            "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: {length}\r\n\
-             Connection: close\r\n\r\n{body}"
-        )
+        client.write_all(self.amended(&path, &answer).unwrap_or(answer).as_bytes())
     }
 
-    /// Completes what the explorer says about properties: those that are violated at the end of the
-    /// trace, or in each of the states that are next on a path.
-    fn judge(&self, path: &str, shown: &mut Value) {
-        let Some(states) = shown.as_array_mut() else {
-            return self.judge_state(&self.steps, &mut shown["properties"]);
-        };
-        let before = path.trim_start_matches("/.states").trim_matches('/');
-        for state in states {
-            let number = state["actionIndex"].to_string();
-            let path = if before.is_empty() { number } else { format!("{before}/{number}") };
-            self.judge_state(&path, &mut state["properties"]);
-        }
-    }
-
-    /// Names the path to a state as a counterexample to each property that the state violates.
-    fn judge_state(&self, path: &str, properties: &mut Value) {
-        let (Some(world), Some(shown)) = (self.model.at(path), properties.as_array_mut()) else {
-            return;
-        };
-        for (property, shown) in self.model.properties().iter().zip(shown) {
-            if !(property.condition)(&self.model, &world) {
-                shown[2] = path.into();
+    /// Amends the answer to a request for the status or for the next steps. `None` if the answer is
+    /// an error.
+    fn amended(&self, path: &str, answer: &str) -> Option<String> {
+        let mut shown: Value = serde_json::from_str(body(answer)?).ok()?;
+        match path.strip_prefix("/.states") {
+            Some(address) => {
+                self.amendments.next_steps(address.trim_matches('/'), shown.as_array_mut()?);
             }
+            None => self.amendments.status(&mut shown),
         }
+        Some(success("application/json", &shown.to_string()))
     }
+}
+
+/// The body of an answer.
+fn body(answer: &str) -> Option<&str> {
+    answer.split_once("\r\n\r\n").map(|(_, body)| body)
+}
+
+/// An answer with this body.
+fn success(media_type: &str, body: &str) -> String {
+    let length = body.len();
+    format!(
+        "HTTP/1.1 200 OK\r\nContent-Type: {media_type}; charset=utf-8\r\n\
+         Content-Length: {length}\r\nConnection: close\r\n\r\n{body}"
+    )
+}
+
+/// The answer that has stateright's page, with more elements at the end of its head.
+fn with_additions(answer: &str, additions: &str) -> Option<String> {
+    let page = body(answer)?.replacen("</head>", &format!("{additions}</head>"), 1);
+    Some(success("text/html", &page))
 }
 
 /// A connection to the explorer, which may have to start first.
@@ -182,11 +206,11 @@ fn connected(explorer: SocketAddr) -> io::Result<TcpStream> {
 }
 
 /// The explorer's answer that has a file.
-fn fetched(explorer: SocketAddr, file: &str) -> io::Result<Vec<u8>> {
+fn fetched(explorer: SocketAddr, file: &str) -> io::Result<String> {
     let mut explorer = connected(explorer)?;
     write!(explorer, "GET {file} HTTP/1.0\r\nConnection: close\r\n\r\n")?;
-    let mut answer = Vec::new();
-    explorer.read_to_end(&mut answer)?;
+    let mut answer = String::new();
+    explorer.read_to_string(&mut answer)?;
     Ok(answer)
 }
 

@@ -1,0 +1,142 @@
+//! What the proxy changes in the explorer's answers.
+//!
+//! stateright formats an action without its state, and knows neither the scenario's name nor the
+//! numbers of a trace's steps. Its page also says *safety holds* for a property until its own
+//! search has found a violation, even beside a state that violates the property.
+
+use serde_json::Value;
+use stateright::Model;
+
+use crate::stateright::WorldModel;
+use crate::trace::step;
+use crate::world::wording::Wording;
+
+use super::walk::{self, Walk};
+
+/// Amends the answers about one scenario.
+pub(super) struct Amendments {
+    model: WorldModel,
+    name: String,
+    /// The address of the end of the trace. It is empty if there is no trace.
+    pub(super) trace: String,
+    trace_indices: Vec<usize>,
+    /// The number that each step on the way there has in the trace, or none if they count up.
+    trace_numbers: Vec<usize>,
+    /// The indices of the properties that the end of the trace violates.
+    trace_violates: Vec<usize>,
+}
+
+impl Amendments {
+    /// `steps` is the result of [`locate`](crate::scenario::AnyScenario::locate), or empty.
+    pub(super) fn new(model: WorldModel, name: &str, steps: &str) -> Amendments {
+        let (trace, numbers) = steps.split_once("?numbers=").unwrap_or((steps, ""));
+        let end = Walk::at(&model, trace);
+        let trace_violates = end.map(|end| violated(&model, &end)).unwrap_or_default();
+        Amendments {
+            name: name.to_owned(),
+            trace: trace.to_owned(),
+            trace_indices: walk::indices(trace).unwrap_or_default(),
+            trace_numbers: numbers.split(',').map_while(|number| number.parse().ok()).collect(),
+            trace_violates,
+            model,
+        }
+    }
+
+    /// Amends the status of the search.
+    pub(super) fn status(&self, status: &mut Value) {
+        status["model"] = self.name.as_str().into();
+        let recent = match status["recent_path"].as_str() {
+            None => "not started".to_owned(),
+            Some(actions) => {
+                let mut starts = Walk::starts(&self.model);
+                starts.find_map(|start| self.retold(start, actions)).unwrap_or_default()
+            }
+        };
+        status["recent_path"] = recent.into();
+        name_counterexample(status, &self.trace_violates, &self.trace);
+    }
+
+    /// Amends the steps that can follow the path with this address.
+    pub(super) fn next_steps(&self, address: &str, steps: &mut [Value]) {
+        let Some(mut walk) = Walk::at(&self.model, address) else {
+            let starts = Walk::starts(&self.model);
+            return starts.zip(steps).for_each(|(start, shown)| self.last_step(&start, shown));
+        };
+        for (index, (action, shown)) in walk.enabled().into_iter().zip(steps).enumerate() {
+            if walk.push(index, action).is_some() {
+                self.last_step(&walk, shown);
+                walk.pop();
+            }
+        }
+    }
+
+    /// The diagram of the path with this address.
+    pub(super) fn picture(&self, address: &str) -> Option<String> {
+        let walk = Walk::at(&self.model, address)?;
+        Some(self.model.picture(&walk.path, |step| self.number(&walk.indices[..=step])))
+    }
+
+    /// Describes the last step of a path.
+    fn last_step(&self, walk: &Walk<'_>, shown: &mut Value) {
+        let (number, words) = (self.number(&walk.indices), walk.words());
+        let changes = match walk.last_step() {
+            None => step::start(walk.world()).results,
+            Some((before, action)) => {
+                let marks = Wording::of(before).step(before, action).marks;
+                let marks = marks.iter().map(|mark| format!("mark: {mark}"));
+                let changes = step::changes_by(before, action, walk.world());
+                changes.all().cloned().chain(marks).collect()
+            }
+        };
+        let mut outcome = self.model.violation_text(&walk.path);
+        outcome += &format!("step {number}, {words}");
+        changes.iter().for_each(|change| outcome += &format!("\n  {change}"));
+        shown["action"] = format!("{number:>3}  {words}").into();
+        shown["outcome"] = outcome.into();
+        name_counterexample(shown, &violated(&self.model, walk), &walk.address());
+    }
+
+    /// The number of the last step of a path. As far as the path follows the trace, its steps have
+    /// the trace's numbers.
+    fn number(&self, indices: &[usize]) -> usize {
+        let shared = indices.iter().zip(&self.trace_indices).take_while(|(a, b)| a == b).count();
+        match shared.checked_sub(1).and_then(|last| self.trace_numbers.get(last)) {
+            Some(number) => number + indices.len() - shared,
+            None => indices.len() - 1,
+        }
+    }
+
+    /// The numbers and words of a path that stateright gives as the `Debug` text of its actions.
+    /// `None` if the path does not begin at this start.
+    fn retold(&self, mut walk: Walk<'_>, actions: &str) -> Option<String> {
+        let mut rest = actions.strip_prefix('[')?.strip_suffix(']')?;
+        let mut steps = vec![format!("0 {}", walk.words())];
+        while !rest.is_empty() {
+            let mut enabled = walk.enabled().into_iter().enumerate();
+            let (after, index, action) = enabled.find_map(|(index, action)| {
+                Some((rest.strip_prefix(&format!("{action:?}"))?, index, action))
+            })?;
+            walk.push(index, action)?;
+            steps.push(format!("{} {}", self.number(&walk.indices), walk.words()));
+            rest = after.trim_start_matches(", ");
+        }
+        Some(steps.join("; "))
+    }
+}
+
+/// The indices of the explorer's properties that the end of a path violates.
+fn violated(model: &WorldModel, walk: &Walk<'_>) -> Vec<usize> {
+    let properties = model.properties().into_iter().enumerate();
+    let violated = properties.filter(|(_, property)| !(property.condition)(model, walk.world()));
+    violated.map(|(index, _)| index).collect()
+}
+
+/// Names a path as the counterexample to some properties. stateright lists each property as its
+/// expectation, its name, and the address of its discovery.
+fn name_counterexample(shown: &mut Value, properties: &[usize], address: &str) {
+    for property in properties {
+        if let Some(discovery) = shown.pointer_mut(&format!("/properties/{property}/2")) {
+            *discovery = address.into();
+        }
+    }
+}

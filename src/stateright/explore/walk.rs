@@ -1,0 +1,95 @@
+//! Paths through a scenario, as the explorer addresses them: the index of a start, and then the
+//! index of each step among the enabled ones, separated by slashes.
+
+use stateright::Model;
+
+use crate::stateright::WorldModel;
+use crate::world::wording::Wording;
+use crate::world::{Action, ActionKind, World};
+
+/// The indices in a path's address. `None` if it has something else.
+pub(super) fn indices(address: &str) -> Option<Vec<usize>> {
+    address.split_terminator('/').map(|index| index.parse().ok()).collect()
+}
+
+/// A path with its states.
+pub(super) struct Walk<'a> {
+    model: &'a WorldModel,
+    start: Action,
+    pub(super) indices: Vec<usize>,
+    /// Each state, with the action that is taken in it.
+    pub(super) path: Vec<(World, Option<Action>)>,
+}
+
+impl<'a> Walk<'a> {
+    /// The paths that have only a start.
+    pub(super) fn starts(model: &'a WorldModel) -> impl Iterator<Item = Walk<'a>> {
+        World::starts(&model.space.instance).enumerate().map(move |(index, (world, start))| {
+            let path = vec![(model.with_marks_taken(world), None)];
+            Walk { model, start, indices: vec![index], path }
+        })
+    }
+
+    /// The path with this address, if there is one.
+    pub(super) fn at(model: &'a WorldModel, address: &str) -> Option<Walk<'a>> {
+        let mut indices = indices(address)?.into_iter();
+        let mut walk = Walk::starts(model).nth(indices.next()?)?;
+        for index in indices {
+            let action = walk.enabled().into_iter().nth(index)?;
+            walk.push(index, action)?;
+        }
+        Some(walk)
+    }
+
+    pub(super) fn address(&self) -> String {
+        Vec::from_iter(self.indices.iter().map(usize::to_string)).join("/")
+    }
+
+    /// The last state.
+    pub(super) fn world(&self) -> &World {
+        &self.path[self.path.len() - 1].0
+    }
+
+    /// The actions that can come next, in the order of their indices.
+    pub(super) fn enabled(&self) -> Vec<Action> {
+        let mut actions = Vec::new();
+        self.model.actions(self.world(), &mut actions);
+        actions
+    }
+
+    /// Takes the enabled action that has this index. `None` if the model ignores it.
+    pub(super) fn push(&mut self, index: usize, action: Action) -> Option<()> {
+        let next = self.model.next_state(self.world(), action.clone())?;
+        self.path.last_mut()?.1 = Some(action);
+        self.path.push((next, None));
+        self.indices.push(index);
+        Some(())
+    }
+
+    /// Takes back the last [`push`](Walk::push).
+    pub(super) fn pop(&mut self) {
+        self.indices.pop();
+        self.path.pop();
+        if let Some((_, action)) = self.path.last_mut() {
+            *action = None;
+        }
+    }
+
+    /// The last step, with the state before it. `None` at the start.
+    pub(super) fn last_step(&self) -> Option<(&World, &Action)> {
+        let (before, action) = self.path.iter().nth_back(1)?;
+        Some((before, action.as_ref()?))
+    }
+
+    /// The last step in words. Consecutive ticks are added up, as in listings and diagrams.
+    pub(super) fn words(&self) -> String {
+        let wording = Wording::of(self.world());
+        let actions = self.path.iter().rev().filter_map(|(_, action)| action.as_ref());
+        let ticks = actions.take_while(|action| matches!(action.did, ActionKind::Tick(_))).count();
+        match self.last_step() {
+            None => wording.action(&self.start),
+            Some(_) if ticks > 0 => wording.action(&ActionKind::Tick(ticks as u32).into()),
+            Some((before, action)) => wording.step(before, action).sentence,
+        }
+    }
+}
