@@ -94,8 +94,25 @@ fn the_drawing_marks_the_point_of_no_return() {
     let (drawn, client) = within(STATES_MAX);
     assert_eq!((drawn.no_return, client), (Some(2), Some(2)));
     let picture = svg::draw(&drawn, svg::Scale::Step);
-    assert!(picture.contains("no way back") && picture.contains("class='past'"), "{picture}");
+    assert!(picture.contains(">point of no return<"), "{picture}");
+    assert!(picture.contains("class='past'"), "{picture}");
     assert_eq!(within(0).1, None, "it gives up when it needs more states");
+}
+
+#[test]
+fn the_drawing_wraps_long_texts_and_escapes_them() {
+    let mut diagram = drawn(&["start", BAD[0], BAD[1]]);
+    let long = |word: &str| Vec::from_iter((0..100).map(|n| format!("<{word}{n}>"))).join(" ");
+    diagram.rows[1].words = long("step");
+    diagram.rows[2].marks = vec![long("mark")];
+    diagram.broken = Some(long("reason"));
+    let picture = svg::draw(&diagram, svg::Scale::Step);
+    let lines = picture.split("</text>").filter_map(|part| Some(part.rsplit_once('>')?.1));
+    let lines = Vec::from_iter(lines.map(|line| line.replace("&lt;", "<").replace("&gt;", ">")));
+    assert!(lines.iter().all(|line| line.len() <= 110), "{lines:#?}");
+    for word in ["step", "mark", "reason"] {
+        assert!(lines.join(" ").contains(&long(word)), "{lines:#?}");
+    }
 }
 
 #[test]

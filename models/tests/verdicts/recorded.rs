@@ -11,7 +11,7 @@ use seedbed::trace::{TraceFile, VERSION, svg};
 use seedbed::world::World;
 use seedbed::world::verify::Violation;
 
-use crate::common::{assert_current, read, root, temporary};
+use crate::common::{assert_current, read, root, seedbed, temporary};
 
 /// A scenario, and what the checker finds in its small world.
 pub struct Recorded {
@@ -93,7 +93,9 @@ pub fn shortest_runs_break_no_correct_version(all: &[Recorded]) {
         let width: usize = width.expect("it has a width").parse().expect("in pixels");
         refused.extend((width > 1_200).then(|| format!("{scenario:?}: {width} pixels")));
         if scenario.name == "lease-lock/unfenced" {
-            assert_current("reports/lease-lock-unfenced.svg", &(picture + "\n"));
+            // Only the command knows the names of the lanes.
+            let named = seedbed(&["export", &path.display().to_string(), "--to", "svg"]).stdout;
+            assert_current("reports/lease-lock-unfenced.svg", &String::from_utf8_lossy(&named));
         }
     }
     assert!(refused.is_empty(), "{refused:#?}");

@@ -78,7 +78,6 @@ impl Amendments {
 
     /// Describes the last step of a path.
     fn last_step(&self, walk: &Walk<'_>, shown: &mut Value) {
-        let (number, words) = (self.number(&walk.indices), walk.words());
         let changes = match walk.last_step() {
             None => step::start(walk.world()).results,
             Some((before, action)) => {
@@ -88,12 +87,16 @@ impl Amendments {
                 changes.all().cloned().chain(marks).collect()
             }
         };
-        let mut outcome = self.model.violation_text(&walk.path);
-        outcome += &format!("step {number}, {words}");
+        let mut outcome = self.model.violation_text(&walk.path) + &self.heading(walk);
         changes.iter().for_each(|change| outcome += &format!("\n  {change}"));
-        shown["action"] = format!("{number:>3}  {words}").into();
+        shown["action"] = format!("{:>3}  {}", self.number(&walk.indices), walk.words()).into();
         shown["outcome"] = outcome.into();
         name_counterexample(shown, &violated(&self.model, walk), &walk.address());
+    }
+
+    /// The last step of a path, as the reasons in a listing name it.
+    fn heading(&self, walk: &Walk<'_>) -> String {
+        format!("step {}, {}", self.number(&walk.indices), walk.words())
     }
 
     /// The number of the last step of a path. As far as the path follows the trace, its steps have
@@ -110,14 +113,14 @@ impl Amendments {
     /// `None` if the path does not begin at this start.
     fn retold(&self, mut walk: Walk<'_>, actions: &str) -> Option<String> {
         let mut rest = actions.strip_prefix('[')?.strip_suffix(']')?;
-        let mut steps = vec![format!("0 {}", walk.words())];
+        let mut steps = vec![self.heading(&walk)];
         while !rest.is_empty() {
             let mut enabled = walk.enabled().into_iter().enumerate();
             let (after, index, action) = enabled.find_map(|(index, action)| {
                 Some((rest.strip_prefix(&format!("{action:?}"))?, index, action))
             })?;
             walk.push(index, action)?;
-            steps.push(format!("{} {}", self.number(&walk.indices), walk.words()));
+            steps.push(self.heading(&walk));
             rest = after.trim_start_matches(", ");
         }
         Some(steps.join("; "))
@@ -138,5 +141,59 @@ fn name_counterexample(shown: &mut Value, properties: &[usize], address: &str) {
         if let Some(discovery) = shown.pointer_mut(&format!("/properties/{property}/2")) {
             *discovery = address.into();
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::prelude::*;
+
+    /// Tosses a coin for each call.
+    #[derive(Clone, Debug, PartialEq, Eq, Hash)]
+    struct Coin(&'static str);
+
+    impl Protocol for Coin {
+        types!();
+
+        fn boot(_: &mut Context<Self>) -> Self {
+            Coin("heads")
+        }
+
+        fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+            if let Call(call, ()) = input {
+                self.0 = ctx.choose_from("side", ["heads", "tails"]);
+                ctx.reply(call, ());
+            }
+        }
+    }
+
+    fn amendments(steps: &str) -> Amendments {
+        let scenario = Scenario::<Coin>::new().clients(1).calls(2).workload(|_| (NodeId(0), ()));
+        let instance = scenario.node_names(["coin"]).instance();
+        Amendments::new(WorldModel::for_explorer(&instance), "toss", steps)
+    }
+
+    #[test]
+    fn the_progress_of_a_search_is_in_words() {
+        let amendments = amendments("");
+        let walk = Walk::at(&amendments.model, "0/1/0").expect("there are two calls");
+        let actions = Vec::from_iter(walk.path.into_iter().filter_map(|(_, action)| action));
+        let mut status = json!({ "recent_path": format!("{actions:?}") });
+        amendments.status(&mut status);
+        assert_eq!(
+            status["recent_path"],
+            "step 0, start; step 1, p0#0 calls () at coin, choosing side = \"tails\"; \
+             step 2, p0#1 calls () at coin, choosing side = \"heads\""
+        );
+    }
+
+    #[test]
+    fn a_path_that_leaves_the_trace_counts_on_from_there() {
+        let amendments = amendments("0/1/0?numbers=0,2,5");
+        let paths: [&[usize]; 4] = [&[0, 1, 0], &[0, 1, 1], &[0, 0, 0], &[1, 1]];
+        assert_eq!(paths.map(|path| amendments.number(path)), [5, 3, 2, 1]);
     }
 }

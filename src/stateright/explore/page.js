@@ -62,29 +62,37 @@ function showLines(pane, text) {
 }
 
 /**
- * Shows the diagram of the path to a step. The step is its last row.
+ * Shows the diagram of the path to a step, unless another step is selected in the meantime.
  * @param {HTMLElement} pane
  * @param {ExplorerStep} step
  */
 async function showPicture(pane, step) {
-  if (step.path === "") {
-    pane.replaceChildren();
-    return;
-  }
+  pane.ariaBusy = "true";
   // stateright selects the end of the path, and then each step back to the one in the address.
   await Promise.resolve();
   if (step !== app.selectedStep()) return;
-  const svg = await (await fetch(`/.picture${step.path}`)).text();
+  const pictures = step.path === "" ? [] : [await fetchPicture(step)];
   if (step !== app.selectedStep()) return;
-  pane.replaceChildren(new DOMParser().parseFromString(svg, "image/svg+xml").documentElement);
-  const current = [...pane.querySelectorAll("[data-step]")].at(-1);
+  pane.replaceChildren(...pictures);
+  scrollToLastStep(pane);
+  keepHeadsInView(pane);
+  pane.ariaBusy = "false";
+}
+
+/** @param {ExplorerStep} step */
+async function fetchPicture(step) {
+  const answer = await fetch(`/.picture${step.path}`);
+  return new DOMParser().parseFromString(await answer.text(), "image/svg+xml").documentElement;
+}
+
+/** @param {HTMLElement} pane */
+function scrollToLastStep(pane) {
+  const last = [...pane.querySelectorAll("[data-step]")].at(-1);
+  if (!last) return;
   pane.scrollTop = pane.scrollHeight;
   // A long violation below the step must not push the step out of view.
-  const above = current
-    ? current.getBoundingClientRect().top - pane.getBoundingClientRect().top
-    : 0;
+  const above = last.getBoundingClientRect().top - pane.getBoundingClientRect().top;
   pane.scrollTop += Math.min(0, above - pane.clientHeight / 3);
-  keepHeadsInView(pane);
 }
 
 /** @param {HTMLElement} pane */

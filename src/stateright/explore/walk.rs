@@ -15,7 +15,6 @@ pub(super) fn indices(address: &str) -> Option<Vec<usize>> {
 /// A path with its states.
 pub(super) struct Walk<'a> {
     model: &'a WorldModel,
-    start: Action,
     pub(super) indices: Vec<usize>,
     /// Each state, with the action that is taken in it.
     pub(super) path: Vec<(World, Option<Action>)>,
@@ -24,9 +23,9 @@ pub(super) struct Walk<'a> {
 impl<'a> Walk<'a> {
     /// The paths that have only a start.
     pub(super) fn starts(model: &'a WorldModel) -> impl Iterator<Item = Walk<'a>> {
-        World::starts(&model.space.instance).enumerate().map(move |(index, (world, start))| {
+        World::starts(&model.space.instance).enumerate().map(move |(index, (world, _))| {
             let path = vec![(model.with_marks_taken(world), None)];
-            Walk { model, start, indices: vec![index], path }
+            Walk { model, indices: vec![index], path }
         })
     }
 
@@ -87,7 +86,7 @@ impl<'a> Walk<'a> {
         let actions = self.path.iter().rev().filter_map(|(_, action)| action.as_ref());
         let ticks = actions.take_while(|action| matches!(action.did, ActionKind::Tick(_))).count();
         match self.last_step() {
-            None => wording.action(&self.start),
+            None => wording.action(&ActionKind::Start.into()),
             Some(_) if ticks > 0 => wording.action(&ActionKind::Tick(ticks as u32).into()),
             Some((before, action)) => wording.step(before, action).sentence,
         }

@@ -144,7 +144,7 @@ impl Layout {
         let (step, time) = diagram.rows.last().map_or((0, 0), |row| (row.step as u64, row.time));
         // The headings `step` and `tick` have four letters.
         let number_width = |last: u64| last.to_string().len().max(4) as f64 * COLUMN;
-        let numbers = lanes.right() + number_width(step);
+        let numbers = lanes.right() + MARGIN / 2.0 + number_width(step);
         let times = if diagram.timed { numbers + MARGIN + number_width(time) } else { numbers };
         let text = times + MARGIN;
 

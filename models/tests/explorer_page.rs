@@ -1,0 +1,261 @@
+//! Simulates a user of the explorer in headless Chromium, on a screen of 1366 by 850 pixels. The
+//! user sees the scenario's name, the picture and the state without scrolling, follows a
+//! counterexample in both directions, takes another step, and runs the search. Steps must have the
+//! numbers and the words that `replay` gives them. The checks also have to fail on pages with
+//! injected bugs.
+
+use std::io::{BufRead, BufReader};
+use std::process::{Child, Stdio};
+
+use serde_json::json;
+
+use crate::chromium::Browser;
+use crate::common::{command, root, seedbed};
+
+const SCREEN: (u32, u32) = (1366, 850);
+
+/// Functions for the checks. `isSeen` requires that the element is on the screen, and that nothing
+/// covers or clips its first line.
+const HELPERS: &str = "
+    const one = (selector) => document.querySelector(selector);
+    const all = (selector) => [...document.querySelectorAll(selector)];
+    const words = (element) => element?.textContent.trim().replace(/ +/g, ' ');
+    const path = () => all('.path-list li:not([hidden]) a').filter((a) => words(a) !== 'Pre-init');
+    const next = () => all('nav > ul:last-child a');
+    const rows = () => all('.picture [data-step]');
+    const lines = (row) => [...row.querySelectorAll('text')].map(words);
+    const isSeen = (element) => {
+        const box = element?.getBoundingClientRect();
+        const hit = box && document.elementFromPoint(box.x + 4, box.y + 7);
+        return box?.right <= innerWidth && element.contains(hit);
+    };";
+
+/// A running explorer, which is stopped when the test ends.
+struct Explorer {
+    child: Child,
+    url: String,
+}
+
+impl Explorer {
+    fn of(args: &[&str]) -> Explorer {
+        let free = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
+        let address = free.local_addr().expect("it is bound").to_string();
+        drop(free);
+        let mut child = command(&[&["explore", "--address", &address], args].concat())
+            .stdout(Stdio::piped())
+            .spawn()
+            .expect("seedbed runs");
+        let mut lines = BufReader::new(child.stdout.take().expect("it is piped")).lines();
+        let url = lines.next().expect("it says where it is").expect("it is text");
+        Explorer { child, url }
+    }
+
+    /// Opens the explorer in a new page. The script runs before the page's own.
+    fn open(&self, browser: &mut Browser, script: &str) {
+        browser.new_page(&format!("{HELPERS}{script}"));
+        browser.emulates(SCREEN, false);
+        browser.open(&self.url);
+    }
+}
+
+impl Drop for Explorer {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
+
+fn trace_file(name: &str) -> String {
+    root().join("models/tests/traces").join(name).display().to_string()
+}
+
+/// The number and the words of each step that `replay --full` lists, from the start on.
+fn listed(file: &str, is_timed: bool) -> Vec<String> {
+    let listing = String::from_utf8(seedbed(&["replay", file, "--full"]).stdout).expect("text");
+    let steps = listing.lines().filter_map(|line| {
+        let number: usize = line.get(..6)?.trim().parse().ok()?;
+        let words = &line[if is_timed { 14 } else { 6 }..];
+        (number > 0).then(|| format!("{number} {words}"))
+    });
+    std::iter::once("0 start".to_owned()).chain(steps).collect()
+}
+
+/// Waits until the step with this number is selected and drawn.
+fn waits_for_step(browser: &mut Browser, number: usize) {
+    let selected = format!("parseInt(words(one('.is-selected-state'))) === {number}");
+    let drawn = "one('.picture').ariaBusy === 'false'";
+    browser.waits_for(&format!("step {number}"), &format!("{selected} && {drawn}"));
+}
+
+/// Checks what is visible without scrolling.
+fn sees_screen(browser: &mut Browser, name: &str) -> Result<(), String> {
+    let name = format!("words(one('h1')) === {} && isSeen(one('h1'))", json!(name));
+    browser.sees("the scenario's name", &name)?;
+    browser.sees("the step in the path", "isSeen(one('.is-selected-state'))")?;
+    let caption = "rows().at(-1).querySelector('text:last-of-type')";
+    browser.sees("the step in the picture", &format!("isSeen({caption})"))?;
+    browser.sees("the names of the lanes", "all('.picture .head').every(isSeen)")?;
+    browser.sees("the state", "isSeen(one('.state div')) && words(one('.state')).includes('{')")?;
+    browser.sees("one screen", "document.documentElement.scrollHeight <= innerHeight")
+}
+
+/// Waits until the last of these steps is selected, and checks their numbers and words.
+fn sees_steps(browser: &mut Browser, steps: &[String]) -> Result<(), String> {
+    let last = steps.last().expect("there is a start");
+    let (number, sentence) = last.split_once(' ').expect("a step has a number");
+    waits_for_step(browser, number.parse().expect("it is a number"));
+    let steps = json!(steps);
+    let in_path = format!("{steps}.every((step, n) => words(path()[n]) === step)");
+    browser.sees(&format!("the steps in the path: {steps}"), &in_path)?;
+    // A row has its number, its time if ticks pass, its sentence, and notes.
+    let has = "lines(row)[0] === number && lines(row).join(' ').includes(sentence)";
+    let in_picture = format!(
+        "rows().length === {steps}.length && rows().every((row, n) => {{ \
+         const [, number, sentence] = {steps}[n].match(/(\\d+) (.*)/); return {has}; }})"
+    );
+    browser.sees(&format!("the steps in the picture: {steps}"), &in_picture)?;
+    let heading = json!(format!("step {number}, {sentence}"));
+    browser
+        .sees("what the step did", &format!("all('.outcome div').map(words).includes({heading})"))
+}
+
+/// Checks the end of a counterexample of linearizability.
+fn sees_violation(browser: &mut Browser, steps: &[String]) -> Result<(), String> {
+    sees_steps(browser, steps)?;
+    sees_screen(browser, "abd/volatile")?;
+    let reason = "words(one('.violation'))?.startsWith('violates \"linearizable\": no order')";
+    browser.sees("the violation, told", reason)?;
+    browser
+        .sees("the changes", "all('.outcome div').some((line) => / ends: /.test(words(line)))")?;
+    browser.sees("the violation, drawn", "one('.picture .broken')")?;
+    browser.sees("the point of no return", "one('.picture .turn')")
+}
+
+/// Goes from the end of a trace to its start with a click, forwards through the choices, and back
+/// with the keyboard.
+fn follows(browser: &mut Browser, steps: &[String]) -> Result<(), String> {
+    browser.click("path()[0]")?;
+    for taken in 1..steps.len() {
+        sees_steps(browser, &steps[..taken])?;
+        browser.sees("no violation yet", "!one('.violation') && !one('.picture .broken')")?;
+        browser.click(&format!("next().find((a) => words(a) === {})", json!(steps[taken])))?;
+    }
+    sees_violation(browser, steps)?;
+    browser.presses("ArrowUp", 38);
+    sees_steps(browser, &steps[..steps.len() - 1])
+}
+
+/// A script that changes the text of the server's answers.
+fn rewriting(from: &str, to: &str) -> String {
+    format!(
+        "const real = fetch; fetch = async (...request) => \
+         new Response((await (await real(...request)).text()).replaceAll({}, {}));",
+        json!(from),
+        json!(to)
+    )
+}
+
+/// A script that adds a rule to the page's style.
+fn restyling(rule: &str) -> String {
+    format!(
+        "const sheet = new CSSStyleSheet(); sheet.replaceSync({}); \
+         document.adoptedStyleSheets = [sheet];",
+        json!(rule)
+    )
+}
+
+#[test]
+#[ignore = "needs chromium"]
+fn the_explorer_follows_a_counterexample() {
+    let file = trace_file("abd-volatile.json");
+    let (explorer, steps) = (Explorer::of(&[&file]), listed(&file, false));
+    assert!(explorer.url.len() < 32, "{} is not short", explorer.url);
+    let mut browser = Browser::start();
+    explorer.open(&mut browser, "");
+    sees_violation(&mut browser, &steps).expect("it opens at the violation");
+    follows(&mut browser, &steps).expect("the explorer works");
+    for (bug, noticed) in [
+        (rewriting("  3  ", "  4  "), "the steps in the path"),
+        (rewriting(" restarts</text>", "…</text>"), "the steps in the picture"),
+        (rewriting("class='turn'", ""), "the point of no return"),
+        (restyling(".state { margin-top: 900px }"), "the state"),
+    ] {
+        explorer.open(&mut browser, &bug);
+        let failure = sees_violation(&mut browser, &steps).expect_err(noticed);
+        assert!(failure.contains(noticed), "{bug}, and {failure}");
+    }
+    explorer.open(&mut browser, &rewriting(" ends: ", " <img> "));
+    waits_for_step(&mut browser, steps.len() - 1);
+    let is_text = "!one('img') && words(one('.outcome')).includes('<img>')";
+    browser.sees("markup as text", is_text).expect("users' text stays text");
+}
+
+/// Checks that so many lists give a property this verdict.
+fn judged(verdict: &str, property: &str, lists: usize) -> String {
+    let parts = json!([verdict, property]);
+    format!(
+        "all('li').filter((li) => {parts}.every((it) => words(li).includes(it))).length === {lists}"
+    )
+}
+
+/// Opens a trace that is higher than the screen, and has choices and two ticks in one step.
+fn numbers_ticks(browser: &mut Browser) -> Result<(), String> {
+    let file = trace_file("gossip-skewed.json");
+    let (explorer, steps) = (Explorer::of(&[&file]), listed(&file, true));
+    assert!(steps.iter().any(|step| step.ends_with(" tick 2")), "{steps:#?}");
+    explorer.open(browser, "");
+    sees_steps(browser, &steps)?;
+    browser.sees("a picture that has scrolled", "one('.picture').scrollTop > 0")?;
+    sees_screen(browser, "gossip/skewed")
+}
+
+/// Sees each property under its own name, leaves the trace, and searches all states.
+fn judges_properties(browser: &mut Browser) -> Result<(), String> {
+    let file = trace_file("paxos-local-reads.json");
+    let (explorer, mut steps) = (Explorer::of(&[&file]), listed(&file, false));
+    explorer.open(browser, "");
+    sees_steps(browser, &steps)?;
+    browser.waits_for("the violation", &judged("Counterexample found", "linearizable", 1));
+    browser.click("one('input')")?;
+    browser.sees("the state's violation", &judged("Counterexample found", "linearizable", 2))?;
+    browser.sees("what holds in the state", &judged("Safety holds", "no deadlock", 1))?;
+    browser.click("one('button')")?;
+    browser.waits_for("the search's verdict", &judged("Safety holds", "no deadlock", 2));
+    sees_steps(browser, &steps)?;
+    let last = json!(steps.pop());
+    browser.presses("ArrowUp", 38);
+    sees_steps(browser, &steps)?;
+    let other = format!("next().find((a) => words(a) !== {last})");
+    steps.extend(browser.value(&format!("words({other})")).as_str().map(str::to_owned));
+    browser.click(&other)?;
+    sees_steps(browser, &steps)
+}
+
+/// Opens a scenario at its start, searches it, and follows the counterexample that is found.
+fn discovers(browser: &mut Browser) -> Result<(), String> {
+    let name = "lease-lock/unfenced";
+    let explorer = Explorer::of(&[name, "--set", "crashes=0"]);
+    explorer.open(browser, "");
+    sees_steps(browser, &["0 start".to_owned()])?;
+    sees_screen(browser, name)?;
+    browser.click("one('button')")?;
+    browser.waits_for("a discovery", &judged("Counterexample found", "grant order", 1));
+    browser.sees("progress in words", "one('[title^=\"Recent path: step 0, start\"]')")?;
+    browser.click("one('nav li a')")?;
+    browser.waits_for("the discovered path", "one('.picture .broken')");
+    let steps = browser.value("path().map(words)");
+    let steps: Vec<String> = serde_json::from_value(steps).expect("they are texts");
+    let last = format!("{} store gets Write {{ token: 1", steps.len() - 1);
+    assert!(steps.last().is_some_and(|step| step.starts_with(&last)), "{steps:#?}");
+    sees_steps(browser, &steps)?;
+    sees_screen(browser, name)
+}
+
+#[test]
+#[ignore = "needs chromium"]
+fn the_explorer_keeps_numbers_and_words() {
+    let mut browser = Browser::start();
+    numbers_ticks(&mut browser).expect("ticks have the trace's numbers");
+    judges_properties(&mut browser).expect("each property has its verdict");
+    discovers(&mut browser).expect("a discovered path is shown like a trace");
+}
