@@ -238,7 +238,7 @@ pub fn explore(catalogue: &[AnyScenario], options: &Explore) -> Status {
             (params, String::new())
         }
         Some(file) => {
-            let steps = scenario.locate(&file)?;
+            let steps = scenario.locate_with_numbers(&file)?;
             (Params { scale: 1, ..file.params }, steps)
         }
     };

@@ -255,7 +255,7 @@ const LEGEND: &str = "
 - Empty: the scenario does not allow this fault.
 
 Each column injects one kind of fault alone, over FIFO links. Every form of partition is tried.
-The page `guarantees.html`, which is written beside this file, draws every violated cell's trace.
+The page `guarantees.html`, which is written beside this file, steps through each violated cell.
 ";
 
 #[cfg(test)]

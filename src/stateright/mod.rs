@@ -145,10 +145,8 @@ impl WorldModel {
     /// It is empty if all properties hold there.
     fn violation_text(&self, path: &[(World, Option<Action>)]) -> String {
         let Some(violation) = self.violation(path) else { return String::new() };
-        let names = Wording::new(&*self.space.instance.machine).names;
-        let (reason, evidence) =
-            (names.substituted(&violation.reason), Evidence::of(path, &violation));
-        let mut text = format!("violates \"{}\": {reason}\n", violation.property);
+        let evidence = Evidence::of(path, &violation);
+        let mut text = format!("violates \"{}\": {}\n", violation.property, evidence.reason);
         for line in evidence.compared.iter().chain(&evidence.also_violated()) {
             text += &format!("  {line}\n");
         }

@@ -198,12 +198,17 @@ impl AnyScenario {
 
     /// The explorer's path to the end of a trace. The explorer's unit of time is one tick.
     ///
-    /// The explorer takes a step for each tick. If its steps therefore differ from those of the
-    /// trace, the path ends with a query that lists their numbers in the trace: `?numbers=0,1,1,2`.
-    ///
     /// # Errors
     /// If the trace is not one of this scenario's.
     pub fn locate(&self, file: &TraceFile) -> Result<String, Unsupported> {
+        let located = self.locate_with_numbers(file)?;
+        Ok(located.split('?').next().unwrap_or_default().to_owned())
+    }
+
+    /// The explorer's path to the end of a trace. The explorer takes a step for each tick. If its
+    /// steps therefore differ from those of the trace, the path ends with a query that lists their
+    /// numbers in the trace: `?numbers=0,1,1,2`.
+    pub(crate) fn locate_with_numbers(&self, file: &TraceFile) -> Result<String, Unsupported> {
         let run = self.read(file)?;
         let instance = &run.instance;
         let mut replayed = run.replay(file.violation.as_ref())?;

@@ -27,7 +27,7 @@ pub(super) struct Amendments {
 }
 
 impl Amendments {
-    /// `steps` is the result of [`locate`](crate::scenario::AnyScenario::locate), or empty.
+    /// `steps` is the result of `AnyScenario::locate` or `locate_with_numbers`, or empty.
     pub(super) fn new(model: WorldModel, name: &str, steps: &str) -> Amendments {
         let (trace, numbers) = steps.split_once("?numbers=").unwrap_or((steps, ""));
         let end = Walk::at(&model, trace);
