@@ -313,7 +313,7 @@ fn a_replay_fits_on_a_screen() {
     assert!(summary.starts_with(said) && summary.contains("other steps)"), "{summary}");
     assert_eq!(steps(&replay(&["--from", "3", "--to", "7"])), [3, 4, 5, 6, 7]);
     let store = replay(&["--node", "n1"]);
-    assert!(store.contains("n1 gets Write") && !store.contains("n0 gets"), "{store}");
+    assert!(store.contains("store gets Write") && !store.contains("server gets"), "{store}");
     let call = replay(&["--call", "p0#0"]);
     assert!(!steps(&call).is_empty() && steps(&call).len() < 20, "{call}");
 }

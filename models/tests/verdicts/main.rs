@@ -16,6 +16,7 @@ mod recorded;
 mod reduction;
 mod single_faults;
 mod tables;
+mod wording;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -11,7 +11,8 @@ use seedbed::trace::{TraceFile, VERSION, svg};
 use seedbed::world::World;
 use seedbed::world::verify::Violation;
 
-use crate::common::{assert_current, read, root, seedbed, temporary};
+use crate::common::{assert_current, read, root, temporary};
+use crate::wording::obstacle;
 
 /// A scenario, and what the checker finds in its small world.
 pub struct Recorded {
@@ -54,8 +55,8 @@ fn parse(scenario: &AnyScenario, text: &str) -> Option<Found> {
     Some(Found::Violates { property, steps, cycle })
 }
 
-/// Each variant's shortest run violates its property, and none of the correct version. Its picture
-/// fits on a screen, and the README shows one.
+/// Each variant's shortest run violates its property, and none of the correct version. Its listing
+/// is in the protocol's words, its picture fits on a screen, and `reports` has the page of one.
 pub fn shortest_runs_break_no_correct_version(all: &[Recorded]) {
     let (catalogue, folder) = (scenarios(), temporary());
     let mut refused = Vec::new();
@@ -92,10 +93,10 @@ pub fn shortest_runs_break_no_correct_version(all: &[Recorded]) {
         let width = picture.split("width='").nth(1).and_then(|rest| rest.split('\'').next());
         let width: usize = width.expect("it has a width").parse().expect("in pixels");
         refused.extend((width > 1_200).then(|| format!("{scenario:?}: {width} pixels")));
+        refused.extend(obstacle(scenario, property, &run).map(|it| format!("{scenario:?}: {it}")));
         if scenario.name == "lease-lock/unfenced" {
-            // Only the command knows the names of the lanes.
-            let named = seedbed(&["export", &path.display().to_string(), "--to", "svg"]).stdout;
-            assert_current("reports/lease-lock-unfenced.svg", &String::from_utf8_lossy(&named));
+            let page = scenario.html(&file).expect("it was replayed");
+            assert_current("reports/lease-lock-unfenced.html", &page);
         }
     }
     assert!(refused.is_empty(), "{refused:#?}");
