@@ -185,8 +185,8 @@ mod tests {
         amendments.status(&mut status);
         assert_eq!(
             status["recent_path"],
-            "step 0, start; step 1, p0#0 calls () at coin, choosing side = \"tails\"; \
-             step 2, p0#1 calls () at coin, choosing side = \"heads\""
+            "step 0, start; step 1, p0#0 calls () at coin 1, choosing side = \"tails\"; \
+             step 2, p0#1 calls () at coin 1, choosing side = \"heads\""
         );
     }
 
