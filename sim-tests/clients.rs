@@ -289,7 +289,7 @@ fn clients_are_distributed_over_all_servers() {
 fn a_call_at_a_server_is_a_finding() {
     let wrong = asking(Asks::Count(1), false).workload(|_| (NodeId(0), AnyValue::new(())));
     let report = wrong.check().to_string();
-    assert!(report.contains("n0 is a server: call a client's own node"), "{report}");
+    assert!(report.contains("call a client's own node: server runs the service"), "{report}");
 }
 
 #[test]

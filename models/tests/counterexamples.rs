@@ -62,6 +62,7 @@ fn a_page_that_can_not_be_written_gets_a_message() {
     says(folder, &["check", "lease-lock", "--html", "a.html"], 2, &["`--html` needs a single"]);
     says(folder, &["shrink", UNFENCED, "--html", "a.html"], 2, &["`--html` needs a trace file"]);
     says(folder, &["check", UNFENCED, "--html", "."], 2, &["can't be written"]);
+    says(folder, &["check", UNFENCED, "--save", "a.json", "--html", "a.json"], 2, &["for a trace"]);
     let holds = ["simulate", "lease-lock/fenced", "--seeds", "0..30", "--html", "a.html"];
     says(folder, &holds, 0, &["a.html was not written: no run violates a property"]);
     assert!(!folder.join("a.html").exists());
@@ -87,6 +88,10 @@ fn a_trace_remembers_the_property_that_was_checked() {
     says(folder, &check, 1, &["which is not expected", property]);
     let violates = format!("violates \"{property}\"");
     says(folder, &["replay", "a.json"], 0, &[&violates]);
+    says(folder, &["replay", "a.json", "--against", name], 0, &[&violates]);
+    let kept =
+        seedbed::report::regressions::replay_file(&models::scenarios(), &folder.join("a.json"));
+    assert_eq!(kept.expect("it violates what it records"), name);
     says(folder, &["shrink", "a.json", "--max-states", "0", "--max-steps", "2000"], 0, &[]);
     says(folder, &["replay", "a.min.json"], 0, &[&violates]);
     let other = ["replay", "a.json", "--property", "one leader in each term"];

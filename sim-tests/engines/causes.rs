@@ -284,5 +284,5 @@ fn a_violation_at_rest() {
     assert_eq!(replayed.violation.expect("it is violated").property, "quiet");
     let told = replayed.listing.text(&Selection::default());
     assert!(told.contains("n1 gets 0 from n0") && told.contains("n0 gets 7 from n1"), "{told}");
-    assert!(told.contains("n0 is Toy: me n0, log [7]"), "{told}");
+    assert!(told.contains("n0 is Toy { me: n0, log: [7]"), "{told}");
 }

@@ -210,7 +210,7 @@ fn every_property_that_fails_is_named() {
         "\n  primary sends\n",
         "also violated: \"zero\": primary has 7\n",
         "also violated: \"quiet\": primary sends\n",
-        "also violated: \"replicas agree\"",
+        "also violated: \"replicas agree\": once the run is quiescent, backup 2's value\n",
         "also violated, by another run of 2 steps: \"backups stay empty\"\n",
     ] {
         assert!(output.contains(wanted), "no `{wanted}` in\n{output}");
@@ -249,7 +249,7 @@ fn a_failing_test_writes_a_page_with_the_states_of_its_run() {
     let report = with_properties().named("page").node_names(["primary", name]).check();
     let path = report.file.as_ref().expect("the trace is written").with_extension("html");
     let _ = std::fs::remove_file(&path);
-    assert!(report.to_string().contains(&format!("\n  view:    {}\n", path.display())));
+    assert!(report.to_string().contains(&format!("\n  view:    {}", path.display())));
     let data = data_of(&std::fs::read_to_string(&path).expect("the page is written"));
     assert_eq!(data["nodes"][2]["name"], format!("{name} 2"));
     assert_eq!(data["steps"][1]["marks"][0], format!("replicates ({name} 1)"));

@@ -47,6 +47,7 @@ fn one_call(losses: u32) -> Params {
 const LOST: &str = "\
 toy violates \"every call returns\": 5 states (nodes=2 clients=1 calls=1 losses=1)
   after the last step, no run without faults answers p0#0
+  step 1, p0#0 calls 0 at n0: still open
   if a call may wait for ever, say so in the scenario: `.may_block()`
    1  p0#0 calls 0 at n0      n0.calls: [] -> [p0#0]
    2  lost: 1 from n0 to n1";

@@ -90,14 +90,14 @@ fn finished(
     mut report: CheckReport,
     options: &Check,
 ) -> Result<CheckReport, UsageError> {
-    let file = report.file().map(|file| focus::noted(scenario, file));
+    let file = report.file().map(|file| file.found_with(scenario.property));
     if let Some(file) = &file {
         report.in_time = scenario.in_time(file);
         options.save.as_ref().map_or(Ok(()), |path| save(path, file))?;
     }
     export::html(options.html.as_deref(), scenario, file.as_ref())?;
-    if options.json {
-        return Ok(report);
+    if let Some(file) = file.filter(|_| options.json) {
+        report.notes.extend(scenario.also_violated(&file));
     }
     if options.from.is_none() {
         let states_max = options.max_states.unwrap_or(usize::MAX).min(OTHER_STATES_MAX);
@@ -105,7 +105,7 @@ fn finished(
         let hint = (!others.is_empty()).then(|| "`--property NAME` checks one".to_owned());
         report.notes.extend(others.into_iter().chain(hint));
     }
-    Ok(scenario.shown_check(report))
+    Ok(if options.json { report } else { scenario.shown_check(report) })
 }
 
 fn how(options: &Check) -> CheckOptions {
@@ -232,7 +232,8 @@ fn next_after_check(
             let set: Vec<String> = options.set.iter().filter(simulated).cloned().collect();
             // The large world may have no use for them.
             named(catalogue, name)?.simulated_with(&set).ok()?;
-            Some(format!("{program} simulate {name}{}", repeated(&set)))
+            let property = focus::repeated(options.property.as_deref());
+            Some(format!("{program} simulate {name}{}{property}", repeated(&set)))
         }
         (Verdict::Violated(_), Some(file)) => Some(format!("{program} replay {}", file.display())),
         (Verdict::Violated(_), None) => Some(format!(

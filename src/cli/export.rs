@@ -35,7 +35,7 @@ pub fn export(catalogue: &[AnyScenario], options: &Export) -> Status {
     Ok(0)
 }
 
-/// Writes the page of a trace, if `--html` names a file. Without a trace, says why there is no page.
+/// Writes the page of a trace, if `--html` names a file. Without a trace, says why it does not.
 pub fn html(
     path: Option<&Path>,
     scenario: &AnyScenario,

@@ -1,13 +1,8 @@
-//! `--property`: checks one property of a scenario, and remembers that in the trace file.
+//! `--property`: checks one property of a scenario.
 
 use crate::scenario::AnyScenario;
-use crate::trace::TraceFile;
 
 use super::UsageError;
-
-/// The end of the origin of a trace that was found with `--property`. Its run may pass through
-/// states that violate other properties.
-const ORIGIN: &str = " --property";
 
 /// The scenarios that have the property, each with only that property; without one, all of them.
 pub fn scenarios(
@@ -34,21 +29,6 @@ pub fn scenarios(
 /// The same for one scenario.
 pub fn scenario(scenario: &AnyScenario, property: Option<&str>) -> Result<AnyScenario, UsageError> {
     scenarios(&[scenario], property).map(|mut focused| focused.remove(0))
-}
-
-/// Notes in a trace file that its scenario had only one property.
-pub fn noted(scenario: &AnyScenario, mut file: TraceFile) -> TraceFile {
-    if scenario.property.is_some() {
-        file.from += ORIGIN;
-    }
-    file
-}
-
-/// The scenario as it was when a trace was found.
-pub fn of_trace(scenario: &AnyScenario, file: &TraceFile) -> AnyScenario {
-    let violation = file.violation.as_ref().filter(|_| file.from.contains(ORIGIN));
-    let focused = violation.and_then(|it| scenario.with_only_property(&it.property).ok());
-    focused.unwrap_or_else(|| scenario.clone())
 }
 
 /// The option, for a suggested command.

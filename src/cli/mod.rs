@@ -310,7 +310,7 @@ fn of_trace(catalogue: &[AnyScenario], file: &TraceFile) -> Result<AnyScenario, 
     let scenario =
         scenario.ok_or_else(|| UsageError(regressions::renamed(catalogue, &file.scenario)))?;
     scenario.fitted(&file.params)?;
-    Ok(focus::of_trace(scenario, file))
+    Ok(scenario.as_checked_for(file).into_owned())
 }
 
 /// The scenario of a trace file, for a command that does not list the trace's steps. Warns if the

@@ -121,7 +121,7 @@ fn write_failure(
         return export::html(options.html.as_deref(), scenario, None);
     };
     let hosted = (options.job.runner == Runner::Madsim).then(|| report.params.clone());
-    let file = focus::noted(scenario, TraceFile { hosted, ..failure.file(&scenario.name) });
+    let file = TraceFile { hosted, ..failure.file(&scenario.name) }.found_with(scenario.property);
     match &options.save {
         Some(Some(path)) => save(path, &file)?,
         Some(None) => {

@@ -4,14 +4,17 @@
 use crate::protocol::NodeId;
 use crate::protocol::notes;
 use crate::world::panics::caught;
-use crate::world::verify::{NO_ORDER, PropertyChecker, Violation};
+use crate::world::verify::{NO_ORDER, PropertyChecker, ROUNDS_TO_SETTLE, Violation};
 use crate::world::wording::Wording;
-use crate::world::{Action, Kind, Liveness, System, World};
+use crate::world::{Action, Kind, Liveness, World};
 
 use super::explanation::contradicting_calls;
 
 /// The most messages of one property that are shown.
 const MESSAGES_MAX: usize = 8;
+
+/// When a property of quiescence fails, which may be after the last step of the run.
+const AT_QUIESCENCE: &str = "once the run is quiescent";
 
 /// The evidence for a violation, as lines of text with the names of nodes.
 #[derive(Clone, Debug, Default)]
@@ -38,15 +41,22 @@ impl Evidence {
         for (index, property) in instance.properties.iter().enumerate() {
             let is_named = |(name, _): &(&str, _)| *name == property.name;
             if property.name == violation.property {
-                let (nodes, messages) = evaluated(&last.system, index);
+                let (nodes, messages) = evaluated(last, index);
                 let lines = messages.iter().flat_map(|message| message.lines());
                 evidence.compared.extend(lines.map(|line| names.substituted(line)));
                 evidence.nodes.extend(nodes);
             } else if !evidence.others.iter().any(is_named) {
                 let reported = monitored.iter().find(|(reporter, _)| *reporter == index);
                 if reported.is_some() || property_checker.is_violated(last, index) {
-                    let compared = || evaluated(&last.system, index).1.into_iter().next();
+                    let compared = || evaluated(last, index).1.into_iter().next();
                     let reason = reported.map(|(_, reason)| reason.clone()).or_else(compared);
+                    let reason = match (property.kind, reason) {
+                        (Kind::Quiescent, Some(reason)) => {
+                            Some(format!("{AT_QUIESCENCE}, {reason}"))
+                        }
+                        (Kind::Quiescent, None) => Some(AT_QUIESCENCE.to_owned()),
+                        (_, reason) => reason,
+                    };
                     evidence.others.push((property.name, reason.map(|it| names.substituted(&it))));
                 }
             }
@@ -100,12 +110,14 @@ fn reason(last: &World, violation: &Violation) -> String {
     }
 }
 
-/// Evaluates a property of states once more. If it is false, returns the nodes for which it is
+/// Evaluates a property of states once more, at quiescence if it is one of quiescence. If it is false, returns the nodes for which it is
 /// false, and its messages.
-fn evaluated(system: &System, property: usize) -> (Vec<NodeId>, Vec<String>) {
+fn evaluated(world: &World, property: usize) -> (Vec<NodeId>, Vec<String>) {
+    let kind = world.system.instance.properties[property].kind;
+    let settled = (kind == Kind::Quiescent).then(|| world.settle(ROUNDS_TO_SETTLE)).flatten();
+    let system = &settled.as_ref().unwrap_or(world).system;
     let all = Vec::from_iter(NodeId::all(system.instance.nodes()));
     let pairs = || all.iter().flat_map(|one| NodeId::all(one.0).map(|other| vec![other, *one]));
-    let kind = system.instance.properties[property].kind;
     let groups: Vec<Vec<NodeId>> = match kind {
         Kind::EachNode => all.iter().map(|node| vec![*node]).collect(),
         Kind::EachPair => pairs().collect(),

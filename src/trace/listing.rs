@@ -32,8 +32,8 @@ const SHORT_LASSO: usize = 150;
 /// If more steps of a long run matter, only the most important ones are listed by default.
 const STEPS_MAX: usize = 24;
 
-/// How many are then listed, so that they fit on a screen with what is said of the others.
-const MOST_IMPORTANT: usize = 16;
+/// How many lines these may take, so that they fit on a screen with the reasons.
+const LINES_MAX: usize = 48;
 
 /// The maximum number of messages that are listed because they would end the violation.
 const UNDONE_MAX: usize = 2;
@@ -79,8 +79,8 @@ impl Selection {
 pub struct Listing {
     diagram: Diagram,
     names: NodeNames,
-    /// The reason of the violation in the protocol's words, if the run has one.
-    reason: Option<String>,
+    /// The violation of the run, if it has one, with its reason in the protocol's words.
+    violation: Option<(Violation, String)>,
     /// Whether the violated property has said which values it compared.
     has_compared_values: bool,
     /// The other properties that fail in the last state.
@@ -127,7 +127,7 @@ impl Listing {
             let evidence = Evidence::of(path, violation);
             listing.reasons = listing.explained(last, violation, &evidence);
             listing.reasons.extend(evidence.also_violated());
-            listing.reason = Some(evidence.reason.clone());
+            listing.violation = Some((violation.clone(), evidence.reason.clone()));
             listing.has_compared_values = !evidence.compared.is_empty();
             listing.also_violated = evidence.others.iter().map(|(name, _)| *name).collect();
         }
@@ -173,9 +173,12 @@ impl Listing {
         &self.names
     }
 
-    /// The reason of the run's violation, in the protocol's words.
+    /// The reason of a violation of this run, in the protocol's words.
     pub(crate) fn reason(&self, violation: &Violation) -> String {
-        self.reason.clone().unwrap_or_else(|| self.names.substituted(&violation.reason))
+        match &self.violation {
+            Some((own, reason)) if own == violation => reason.clone(),
+            _ => self.names.substituted(&violation.reason),
+        }
     }
 
     /// Returns whether the [reasons](Self::reasons) begin with the messages of the violated
@@ -356,7 +359,13 @@ impl Listing {
                 Reverse(*row),
             )
         });
-        rows.truncate(MOST_IMPORTANT);
+        // A step has its own line, perhaps one for the steps before it, and those of its changes.
+        let mut lines = 0;
+        rows.retain(|row| {
+            let is_first = lines == 0;
+            lines += 2 + self.changes[*row].results.len();
+            is_first || lines <= LINES_MAX
+        });
         rows.sort_unstable();
     }
 

@@ -58,6 +58,9 @@ use saved::Step;
 /// The version of trace files that this crate writes and reads.
 pub const VERSION: u32 = 1;
 
+/// Precedes the name of a property, as a JSON string, in the origin of a trace.
+const ONLY_PROPERTY: &str = " --property ";
+
 /// A saved run, usually a counterexample, as it is stored in a JSON file.
 #[doc(alias = "counterexample")]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -67,7 +70,8 @@ pub struct TraceFile {
     pub version: u32,
     /// The name of the scenario.
     pub scenario: String,
-    /// The origin of the run: `check`, or `simulate` with the seed.
+    /// The origin of the run: `check`, or `simulate` with the seed. If only one property was
+    /// checked, `--property "NAME"` follows.
     pub from: String,
     /// The violation, if there is one.
     pub violation: Option<Violation>,
@@ -196,6 +200,22 @@ impl TraceFile {
     /// Returns whether the trace comes from a simulation and shrinking has not been tried on it.
     pub fn is_long(&self) -> bool {
         self.from.starts_with("simulate") && !self.from.contains(';')
+    }
+
+    /// Notes that only one property was checked, if so. The run may then pass through states that
+    /// violate other properties.
+    #[cfg(feature = "cli")]
+    pub(crate) fn found_with(mut self, property: Option<&str>) -> TraceFile {
+        if let Some(name) = property {
+            self.from += &format!("{ONLY_PROPERTY}{}", serde_json::Value::from(name));
+        }
+        self
+    }
+
+    /// The only property that was checked, if one was selected.
+    pub(crate) fn only_property(&self) -> Option<String> {
+        let (_, rest) = self.from.split_once(ONLY_PROPERTY)?;
+        serde_json::Deserializer::from_str(rest).into_iter().next()?.ok()
     }
 
     /// Writes the trace to a file, atomically.

@@ -58,7 +58,7 @@ impl NodeNames {
 }
 
 /// The identifiers of nodes in a text, each with its place. Text in double quotes is a user's
-/// string, and has none.
+/// string, and has none. Nor is a field in a path one, as in `state.n1`.
 pub(crate) fn identifiers(text: &str) -> Vec<(Range<usize>, usize)> {
     let is_in_word = |letter: char| letter.is_alphanumeric() || letter == '_';
     let mut found = Vec::new();
@@ -66,11 +66,13 @@ pub(crate) fn identifiers(text: &str) -> Vec<(Range<usize>, usize)> {
     for piece in text.split_inclusive(|letter| !is_in_word(letter)) {
         let word = piece.trim_end_matches(|letter| !is_in_word(letter));
         let node = word.strip_prefix('n').and_then(|number| number.parse::<usize>().ok());
-        if let Some(node) = node.filter(|node| !is_quoted && word == format!("n{node}")) {
+        let may_be_node = !is_quoted && !text[..begin].ends_with('.');
+        if let Some(node) = node.filter(|node| may_be_node && word == format!("n{node}")) {
             found.push((begin..begin + word.len(), node));
         }
+        let is_character = text[..begin].ends_with('\'') && text[begin..].starts_with("\"'");
         is_escaped &= word.is_empty();
-        is_quoted ^= piece.ends_with('"') && !is_escaped;
+        is_quoted ^= piece.ends_with('"') && !is_escaped && (is_quoted || !is_character);
         is_escaped = piece.ends_with('\\') && !is_escaped;
         begin += piece.len();
     }
@@ -89,6 +91,11 @@ mod tests {
     #[test]
     fn nodes_that_share_a_role_are_numbered() {
         assert_eq!([0, 1, 2, 3].map(|n| names().name(n)), ["store", "client 1", "n2", "client 2"]);
+    }
+
+    #[test]
+    fn a_field_is_no_node_and_a_character_begins_no_string() {
+        assert_eq!(names().substituted("n0.n1: '\"' -> n1"), "store.n1: '\"' -> client 1");
     }
 
     #[test]

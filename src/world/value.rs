@@ -132,19 +132,15 @@ impl Value {
         })
     }
 
-    /// Merges a variant with the struct that it wraps: `Server(State { .. })` becomes
-    /// `Server { .. }`. The state of a protocol with several roles has this form.
-    pub(crate) fn without_wrapper(self) -> Value {
-        match self {
-            Value::Tuple(role, values) if !role.is_empty() => {
-                match <[Value; 1]>::try_from(values) {
-                    Ok([Value::Struct(_, fields)]) => Value::Struct(role, fields),
-                    Ok(value) => Value::Tuple(role, value.into()),
-                    Err(values) => Value::Tuple(role, values),
-                }
-            }
-            value => value,
+    /// Merges a variant with the struct of the same name that it wraps: `Server(Server { .. })`
+    /// becomes `Server { .. }`. The state of a protocol with several roles has this form.
+    pub(crate) fn without_wrapper(mut self) -> Value {
+        if let Value::Tuple(role, values) = &mut self
+            && matches!(&values[..], [Value::Struct(name, _)] if name == role)
+        {
+            return values.remove(0);
         }
+        self
     }
 
     /// Formats the value, given how its parts and a struct are formatted.
@@ -319,6 +315,13 @@ mod tests {
             brief(text),
             "Node((1, 2), {p0#1: Some(3)}, {n1, n2}, [(1, true), (2, false)], \"a, (b\", None)"
         );
+    }
+
+    #[test]
+    fn a_wrapper_is_left_out_only_if_it_repeats_a_name() {
+        let unwrapped = |text| parse(text).without_wrapper().text();
+        assert_eq!(unwrapped("Store(Store { a: 1 })"), "Store { a: 1 }");
+        assert_eq!(unwrapped("Node(Leader { a: 1 })"), "Node(Leader { a: 1 })");
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use crate::check::Search;
 use crate::check::reduce::Reduce;
 
-use super::values::{bytes, node, threads};
+use super::values::{bytes, node, page, threads};
 
 #[derive(Debug, clap::Args)]
 pub struct Check {
@@ -42,7 +42,7 @@ pub struct Check {
     #[arg(long, value_name = "FILE")]
     pub save: Option<PathBuf>,
     /// Writes the counterexample to this file, as a page that steps through its diagram and states
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", value_parser = page)]
     pub html: Option<PathBuf>,
     /// Checks only the property with this name, and the built-in ones
     #[arg(long, value_name = "NAME")]

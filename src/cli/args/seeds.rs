@@ -9,7 +9,7 @@ use crate::report::case::Runner;
 use crate::simulate::parse_seeds;
 
 use super::scheduler;
-use super::values::{cores, threads};
+use super::values::{cores, page, threads};
 
 #[derive(Debug, clap::Args)]
 pub struct Simulate {
@@ -27,7 +27,7 @@ pub struct Simulate {
     #[arg(long, value_name = "FILE", num_args = 0..=1)]
     pub save: Option<Option<PathBuf>>,
     /// Writes the first failing run to this file, as a page that steps through its diagram and states
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", value_parser = page)]
     pub html: Option<PathBuf>,
     /// Checks only the property with this name, and the built-in ones
     #[arg(long, value_name = "NAME")]

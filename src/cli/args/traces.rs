@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use crate::trace::shrink::ShrinkOptions;
 use crate::trace::svg::Scale;
 
-use super::values::{cores, threads};
+use super::values::{cores, page, threads};
 
 #[derive(Debug, clap::Args)]
 pub struct Explore {
@@ -58,7 +58,7 @@ pub struct Replay {
     #[arg(long, value_name = "FILE")]
     pub svg: Option<PathBuf>,
     /// Writes the run to this file, as a page that steps through its diagram and states
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", value_parser = page)]
     pub html: Option<PathBuf>,
     /// Checks only the property with this name, and the built-in ones
     #[arg(long, value_name = "NAME")]
@@ -111,7 +111,7 @@ pub struct Shrink {
     #[arg(long)]
     pub out: Option<PathBuf>,
     /// Writes the shrunk trace to this file, as a page that steps through its diagram and states
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", value_parser = page)]
     pub html: Option<PathBuf>,
     /// The maximum number of seeds to try for each broken variant
     #[arg(long, default_value = "20000")]

@@ -1,5 +1,7 @@
 //! The values that options of several commands take.
 
+use std::path::PathBuf;
+
 pub fn cores() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }
@@ -29,6 +31,14 @@ pub fn size(text: &str) -> Result<u64, String> {
 /// A number of bytes, or a size with its unit.
 pub fn bytes(text: &str) -> Result<u64, String> {
     text.parse().or_else(|_| size(text))
+}
+
+/// The file for a page. A page must not replace the trace that it shows.
+pub fn page(text: &str) -> Result<PathBuf, String> {
+    match text.ends_with(".json") {
+        true => Err("a name that ends in .json is for a trace; end it in .html".to_owned()),
+        false => Ok(PathBuf::from(text)),
+    }
 }
 
 /// A node: 1 or n1.

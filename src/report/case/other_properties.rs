@@ -5,13 +5,23 @@ use crate::check::{CheckOptions, Verdict};
 use crate::judge::plural::counted;
 use crate::report::{Agreement, CheckReport};
 use crate::scenario::AnyScenario;
+use crate::world::CALLS_RETURN;
+use crate::world::verify::WELL_FORMED;
 
 impl AnyScenario {
     /// After an unexpected violation, checks each other property alone, until the search has
     /// generated `states_max` states. Returns notes on the properties that don't hold.
     pub(crate) fn other_properties(&self, report: &CheckReport, states_max: usize) -> Vec<String> {
-        let is_unexpected = report.agreement == Agreement::Otherwise;
+        let is_unexpected = report.agreement == Agreement::Otherwise && self.property.is_none();
         let Some(file) = report.file().filter(|_| is_unexpected) else { return Vec::new() };
+        // Every search would end at the same violation of a built-in property.
+        if file
+            .violation
+            .as_ref()
+            .is_some_and(|it| [WELL_FORMED, CALLS_RETURN].contains(&&*it.property))
+        {
+            return Vec::new();
+        }
         let Ok(run) = self.replay(&file) else { return Vec::new() };
         let mut named = run.listing.also_violated().to_vec();
         named.extend(report.verdict.violation().map(|violation| violation.property.as_str()));

@@ -1,5 +1,6 @@
 //! Replays a trace of a scenario: to describe it, to check it again, or to show it in another tool.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use crate::scenario::AnyScenario;
@@ -27,15 +28,24 @@ pub struct Description {
 }
 
 impl AnyScenario {
+    /// This scenario with only the property that was checked when a trace was found, unless all
+    /// were, or another one is selected now.
+    pub(crate) fn as_checked_for(&self, file: &TraceFile) -> Cow<'_, AnyScenario> {
+        let name = file.only_property().filter(|_| self.property.is_none());
+        let focused = name.and_then(|name| self.with_only_property(&name).ok());
+        focused.map_or(Cow::Borrowed(self), Cow::Owned)
+    }
+
     /// The world of which a trace is a path, with these parameters in place of the file's.
     pub(super) fn world_of(
         &self,
         file: &TraceFile,
         params: &Params,
     ) -> Result<Arc<Instance>, Unsupported> {
-        let Some(own) = &file.hosted else { return self.searchable(self.instance(params)) };
+        let scenario = self.as_checked_for(file);
+        let Some(own) = &file.hosted else { return self.searchable(scenario.instance(params)) };
         let Params { nodes, clients, calls, .. } = *params;
-        let own = self.instance(&Params { nodes, clients, calls, ..own.clone() });
+        let own = scenario.instance(&Params { nodes, clients, calls, ..own.clone() });
         // The runtime's clients are tasks of their own: none makes a call in the step that ended
         // its previous call.
         let world = Instance { params: params.clone(), eager: false, ..Instance::clone(&own) };

@@ -40,6 +40,13 @@ impl AnyScenario {
         CheckReport { trace: sentences(&file, &path), ..report }
     }
 
+    /// The lines that name the other properties which fail at the end of a trace.
+    pub(crate) fn also_violated(&self, file: &TraceFile) -> Vec<String> {
+        let run = self.path_of(file).zip(file.violation.as_ref());
+        run.map(|(path, violation)| Evidence::of(&path, violation).also_violated())
+            .unwrap_or_default()
+    }
+
     /// A report whose reasons name the nodes, with a note if its seeds violate several properties.
     pub(crate) fn shown_simulation(&self, mut report: SimulateReport) -> SimulateReport {
         let names = Wording::new(&*self.instance(&report.params).machine).names;

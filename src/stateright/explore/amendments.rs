@@ -53,7 +53,21 @@ impl Amendments {
             }
         };
         status["recent_path"] = recent.into();
+        self.shorten_discoveries(status);
         name_counterexample(status, &self.trace_violates, &self.trace);
+    }
+
+    /// Ends each discovered path at its first violation, as a trace does. stateright's path may
+    /// go on from there.
+    fn shorten_discoveries(&self, status: &mut Value) {
+        for (index, property) in self.model.properties().iter().enumerate() {
+            let discovery = status["properties"][index][2].as_str();
+            let Some(walk) = discovery.and_then(|it| Walk::at(&self.model, it)) else { continue };
+            let mut worlds = walk.path.iter().map(|(world, _)| world);
+            if let Some(step) = worlds.position(|it| !(property.condition)(&self.model, it)) {
+                name_counterexample(status, &[index], &walk::address(&walk.indices[..=step]));
+            }
+        }
     }
 
     /// Amends the steps that can follow the path with this address.
@@ -91,7 +105,7 @@ impl Amendments {
         changes.iter().for_each(|change| outcome += &format!("\n  {change}"));
         shown["action"] = format!("{:>3}  {}", self.number(&walk.indices), walk.words()).into();
         shown["outcome"] = outcome.into();
-        name_counterexample(shown, &violated(&self.model, walk), &walk.address());
+        name_counterexample(shown, &violated(&self.model, walk), &walk::address(&walk.indices));
     }
 
     /// The last step of a path, as the reasons in a listing name it.
@@ -172,6 +186,7 @@ mod tests {
 
     fn amendments(steps: &str) -> Amendments {
         let scenario = Scenario::<Coin>::new().clients(1).calls(2).workload(|_| (NodeId(0), ()));
+        let scenario = scenario.each_node("heads", |coin| coin.0 == "heads");
         let instance = scenario.node_names(["coin"]).instance();
         Amendments::new(WorldModel::for_explorer(&instance), "toss", steps)
     }
@@ -188,6 +203,13 @@ mod tests {
             "step 0, start; step 1, p0#0 calls () at coin 1, choosing side = \"tails\"; \
              step 2, p0#1 calls () at coin 1, choosing side = \"heads\""
         );
+    }
+
+    #[test]
+    fn a_discovery_ends_at_its_first_violation() {
+        let mut status = json!({ "properties": [["Always", "heads", "0/1/1"]] });
+        amendments("").status(&mut status);
+        assert_eq!(status["properties"][0][2], "0/1");
     }
 
     #[test]

@@ -12,6 +12,11 @@ pub(super) fn indices(address: &str) -> Option<Vec<usize>> {
     address.split_terminator('/').map(|index| index.parse().ok()).collect()
 }
 
+/// The address of the path with these indices.
+pub(super) fn address(indices: &[usize]) -> String {
+    Vec::from_iter(indices.iter().map(usize::to_string)).join("/")
+}
+
 /// A path with its states.
 pub(super) struct Walk<'a> {
     model: &'a WorldModel,
@@ -38,10 +43,6 @@ impl<'a> Walk<'a> {
             walk.push(index, action)?;
         }
         Some(walk)
-    }
-
-    pub(super) fn address(&self) -> String {
-        Vec::from_iter(self.indices.iter().map(usize::to_string)).join("/")
     }
 
     /// The last state.
