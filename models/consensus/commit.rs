@@ -53,19 +53,10 @@ pub(super) fn show_decision(decision: Phase) -> Shown {
     }
 }
 
-/// An option in the choice of a participant's vote.
-#[derive(Clone, Copy, Debug, PartialEq)]
-enum Vote {
-    Yes,
-    No,
-    Undecided,
-}
-
 /// Chooses whether a participant votes no. Most votes are yes, so that simulations reach a commit.
 pub fn says_no<P: Protocol>(ctx: &mut Context<P>) -> bool {
-    use Vote::{No, Undecided, Yes};
-    let says_no = ctx.choose_from("vote", [Yes, Undecided]) == Undecided
-        && ctx.choose_from("final vote", [No, Yes, Yes, Yes]) == No;
+    let says_no = ctx.choose_from("may vote no", [false, true])
+        && ctx.choose_from("votes no", [true, false, false, false]);
     if says_no {
         ctx.mark(VOTES_NO, ctx.me);
     }

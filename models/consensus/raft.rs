@@ -260,6 +260,7 @@ enum Role {
     /// A follower, with the leader of its term if it knows one.
     Follower(Option<NodeId>),
     /// A pre-candidate, with the servers that have granted its PreVote.
+    #[serde(alias = "Polling")]
     PreCandidate(BTreeSet<NodeId>),
     /// A candidate, with the servers that have voted for it.
     Candidate(BTreeSet<NodeId>),
@@ -270,16 +271,21 @@ enum Role {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 struct LeaderState {
     /// For each follower, the index up to which its log is known to match the leader's.
+    #[serde(alias = "have")]
     match_index: BTreeMap<NodeId, usize>,
     /// The number of the last heartbeat.
+    #[serde(alias = "beat")]
     heartbeat: u32,
     /// The servers that have acknowledged the last heartbeat; all members once a majority has.
+    #[serde(alias = "heard")]
     heartbeat_acks: BTreeSet<NodeId>,
     /// The pending ReadIndex reads, with the servers that have confirmed each.
+    #[serde(alias = "reads")]
     pending_reads: BTreeMap<CallId, BTreeSet<NodeId>>,
 }
 
 /// A Raft server that replicates the state machine `O`.
+// The aliases here and in `Role` read servers that earlier releases have serialized.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(bound = "O::Op: Serialize + DeserializeOwned, SessionsOf<O>: Serialize + DeserializeOwned")]
 pub struct Raft<O: Machine> {
@@ -288,11 +294,15 @@ pub struct Raft<O: Machine> {
     role: Role,
     /// Whether the server may have heard from a leader within its election timeout. If so, it
     /// grants no vote, except in a leadership transfer.
+    #[serde(alias = "is_loyal")]
     heard_from_leader: bool,
     /// Entries are applied as soon as they are committed, so this is also `lastApplied`.
+    #[serde(alias = "committed")]
     commit_index: usize,
+    #[serde(alias = "state")]
     state_machine: SessionsOf<O>,
     /// The requests that this server has to answer.
+    #[serde(alias = "open")]
     pending_requests: BTreeMap<CallId, O::Op>,
 }
 

@@ -312,9 +312,10 @@ fn all_faults(base: &Scenario<Bully>) -> Scenario<Bully> {
                 || system.nodes().all(|node| {
                     holds!(
                         node.terms <= is_highest(node.id).into(),
-                        "{} of {} has been elected without any fault; the answer timeout is {}",
+                        "{} has begun term {} without any fault, but only the highest node may be \
+                         elected, and only once; the answer timeout is {}",
                         node.id,
-                        world.nodes,
+                        node.terms,
                         system.config.answer
                     )
                 })

@@ -24,6 +24,7 @@ use seedbed::prelude::*;
 use seedbed::scenario::{CALLS_RETURN, Clocks};
 use seedbed::{Shown, holds, show};
 
+use crate::consensus::voting::is_durable;
 use crate::parts::recovery;
 
 /// A term number. The first election is in term 1.
@@ -336,19 +337,6 @@ fn is_known(system: &System<'_, TermElection>) -> bool {
                 "the last term's leader is {winner:?}, but {id} has {leader:?}"
             ) && holds!(winner.is_none() || calls.is_empty(), "{id} has not answered {calls:?}")
         })
-}
-
-/// Whether every node has synced what it has saved.
-fn is_durable(system: &System<'_, TermElection>) -> bool {
-    system.nodes().all(|node| {
-        holds!(
-            system.durable(node.id) == node.disk(),
-            "{} relies on {}, but only {} is durable",
-            node.id,
-            TermElection::show_disk(node.disk()),
-            TermElection::show_disk(system.durable(node.id))
-        )
-    })
 }
 
 /// The scenario with every fault and with properties of the calls, and its variants.

@@ -350,7 +350,7 @@ fn heartbeats() -> Scenario<Node> {
 
 fn no_call_is_open(system: &System<'_, Node>) -> bool {
     let mut open = system.clients.iter().filter_map(|client| client.open);
-    open.all(|(call, client)| holds!(false, "the Lock {call} of {client} has not returned"))
+    open.all(|(call, client)| holds!(false, "the call {call} of {client} has not returned"))
 }
 
 fn lock_or_unlock(client: &Client<'_, Node>) -> (NodeId, AnyValue) {

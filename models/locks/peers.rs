@@ -94,8 +94,8 @@ pub fn scenario<P: Lock>(messages: fn(&Params) -> u32) -> Scenario<P> {
     exclusive()
         .may_block()
         .in_the_end(GOES_ON, |system| {
-            (0..).map(ProcessId).zip(system.clients.iter()).all(|(process, client)| {
-                holds!(client.open.is_none(), "{process} still waits for the lock")
+            system.clients.iter().all(|client| {
+                holds!(client.open.is_none(), "{} still waits for the lock", client.process)
             })
         })
         .monitor(CHEAP, 0, |_, _| Ok(()))

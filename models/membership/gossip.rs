@@ -285,8 +285,8 @@ fn a_later_write_wins(system: &System<'_, Gossip>) -> bool {
             let mut sources = writes().filter(|(name, _)| *name == (*key, entry.value));
             holds!(
                 sources.any(|(_, call)| is_latest(*key, call.returned)),
-                "{} has {} for key {key}, but that write returned before another write or a \
-                 deletion of the key began",
+                "{} has {} for key {key}, but no write of that value is among the latest writes \
+                 and deletions of the key",
                 replica.id,
                 words::entry(entry)
             )

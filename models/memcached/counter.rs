@@ -68,7 +68,7 @@ impl Recipe for Raise {
     }
 
     fn show_state(_: &Self) -> Shown {
-        show!(Counter)
+        show!("stateless")
     }
 }
 

@@ -272,7 +272,7 @@ fn laws(had: &mut Vec<(NodeId, Crdt)>, me: NodeId, replica: &Replica) -> Result<
             return Err(words::law("merge(a, b) = merge(b, a)", &terms));
         }
         if *node == me && both != *new {
-            let law = format!("{me} had b before a, but merge(a, b) = a");
+            let law = format!("merge(a, b) = a, where {me} had b before a,");
             return Err(words::law(&law, &[a, b, a_b]));
         }
         for (_, third) in &*had {

@@ -101,7 +101,7 @@ impl Recipe for Majority {
     }
 
     fn show_state(_: &Self) -> Shown {
-        show!("none")
+        show!("stateless")
     }
 }
 

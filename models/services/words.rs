@@ -37,7 +37,7 @@ fn client_name(process: ProcessId) -> String {
     }
 }
 
-pub(super) fn request(id: CallId) -> Shown {
+pub(crate) fn request(id: CallId) -> Shown {
     show!("request {} of {}", id.number, client_name(id.process))
 }
 

@@ -87,7 +87,7 @@ fn with_leader_state(shown: Shown, leader: &LeaderState) -> Shown {
     shown
         .field("match_index", match_index)
         .field_if(*heartbeat > 0, "heartbeat", heartbeat)
-        .field_if(!heartbeat_acks.is_empty(), "no_ack_awaited_from", heartbeat_acks)
+        .field_if(!heartbeat_acks.is_empty(), "heartbeat_acks", heartbeat_acks)
         .field_if(!pending_reads.is_empty(), "read_index_acks", pending_reads)
 }
 

@@ -6,11 +6,10 @@
 
 use std::collections::BTreeMap;
 
-use seedbed::client::node_of;
-use seedbed::prelude::*;
 use seedbed::{Shown, show};
 
 use crate::etcd::words::{expiry_timer, show_request};
+use crate::services::words::request as show_request_id;
 
 use super::{Ask, Disk, Entry, Log, Member, Msg, ReadName, Timer};
 
@@ -88,13 +87,6 @@ fn show_entries(log: &Log) -> BTreeMap<usize, Shown> {
 
 fn show_entry(entry: &Entry) -> Shown {
     show_request(&entry.request).optional("for", entry.id.map(show_request_id))
-}
-
-/// The identifier of a client's request. After very many requests, the process tells them apart.
-fn show_request_id(id: CallId) -> Shown {
-    let client = node_of(id);
-    let shown = show!("request {} of {client}", id.number);
-    shown.field_if(id.process.0 != u16::from(client.0), "process", &id.process.0)
 }
 
 fn show_read_id((id, attempt): ReadName) -> Shown {

@@ -8,6 +8,7 @@ use seedbed::prelude::*;
 use seedbed::{Shown, show};
 
 use crate::etcd::words::show_watchers;
+use crate::services::words::request;
 
 use super::{Log, Member};
 
@@ -40,7 +41,26 @@ const DEFAULTS: [&str; 22] = [
 
 pub(super) fn abbreviated(shown: &Shown) -> Shown {
     let without = |text: String, field: &&str| text.replace(&format!(", {field}"), "");
-    Shown::from(DEFAULTS.iter().fold(shown.to_string(), without))
+    Shown::from(with_clients(&DEFAULTS.iter().fold(shown.to_string(), without)))
+}
+
+/// Raft takes the identifier of a request for that of a call, and shows it as `p1#0`. A reader
+/// would take that for the call of another client.
+fn with_clients(text: &str) -> String {
+    let request_id = |word: &str| {
+        let (process, number) = word.strip_prefix('p')?.split_once('#')?;
+        Some(CallId { process: ProcessId(process.parse().ok()?), number: number.parse().ok()? })
+    };
+    let is_separator = |letter: char| " ,:(){}".contains(letter);
+    let mut named = String::new();
+    for piece in text.split_inclusive(is_separator) {
+        let word = piece.trim_end_matches(is_separator);
+        match request_id(word) {
+            Some(id) => named += &format!("{}{}", request(id), &piece[word.len()..]),
+            None => named += piece,
+        }
+    }
+    named
 }
 
 pub(super) fn show_state(member: &Member) -> Shown {
