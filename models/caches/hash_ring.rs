@@ -13,13 +13,13 @@
 //! Tolerates: delays, partitions, pauses. Each change is sent once, so links must be reliable and
 //! FIFO, and a partition must hold its messages until it heals.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::scenario::{Links, Node};
 use seedbed::{Shown, holds, show};
+
+use crate::parts::words::map;
 
 use super::ring::{self, Ring, hash};
 
@@ -110,10 +110,9 @@ impl Protocol for Router {
     }
 
     fn show_state(router: &Self) -> Shown {
-        let mut ring = BTreeMap::<_, Vec<_>>::new();
-        for (position, node) in &router.ring.points {
-            ring.entry(position).or_default().push(node);
-        }
+        let positions = router.ring.points.chunk_by(|one, next| one.0 == next.0);
+        let ring = map(positions
+            .map(|points| (points[0].0, Vec::from_iter(points.iter().map(|(_, node)| node)))));
         show!(Router { members: router.member_names(), ring, node_of_key: router.node_of_key() })
             .field_if(router.has_shuffled, "has_moved_unrelated_keys", &true)
     }
@@ -125,8 +124,8 @@ impl Router {
     }
 
     /// The keys that have a node, each with that node.
-    fn node_of_key(&self) -> BTreeMap<&'static str, &'static str> {
-        KEYS.into_iter().zip(self.placed).filter_map(|(key, node)| Some((key, node?))).collect()
+    fn node_of_key(&self) -> Shown {
+        map(KEYS.into_iter().zip(self.placed).filter_map(|(key, node)| Some((key, node?))))
     }
 
     fn node(&self, key: &str, ctx: &Context<Self>) -> Option<&'static str> {

@@ -4,7 +4,7 @@
 //! votes nondeterministically. A participant that has voted yes is *in doubt* until it learns the
 //! decision: it may neither commit nor abort unilaterally.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
@@ -13,6 +13,7 @@ use seedbed::protocol::Checkable;
 use seedbed::scenario::{InFlight, Links, Partition};
 use seedbed::{Shown, holds, show};
 
+use crate::parts::words::map;
 use crate::parts::worlds;
 
 pub const COORDINATOR: NodeId = NodeId(0);
@@ -76,7 +77,7 @@ fn doubts<P: Commit>(system: &System<'_, P>) -> bool {
 
 /// Says in which phase each node's disk is.
 fn shown_phases<P: Commit>(system: &System<'_, P>) -> String {
-    format!("the durable states are {:?}", BTreeMap::from_iter(phases(system)))
+    format!("the durable states are {}", map(phases(system)))
 }
 
 /// A monitor's record of the votes and the outcome.

@@ -12,6 +12,7 @@ use seedbed::prelude::*;
 use seedbed::{holds, show};
 
 use crate::parts::is_majority;
+use crate::parts::words::map;
 
 use super::synod::Ballot;
 use super::words;
@@ -43,13 +44,12 @@ impl<V: Proposed> Debug for Voting<V> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let promises =
             self.promised.iter().map(|(node, ballot)| (node, words::show_ballot(*ballot)));
-        let mut accepted_by = BTreeMap::new();
-        for (&(instance, ballot), value) in &self.proposals {
+        let accepted_by = self.proposals.iter().map(|(&(instance, ballot), value)| {
             let proposal = show!("{} in {}", value.describe(instance), words::show_ballot(ballot));
             let voters = self.voters.get(&(instance, ballot));
-            accepted_by.insert(proposal, voters.cloned().unwrap_or_default());
-        }
-        show!(Voting { promised: BTreeMap::from_iter(promises), accepted_by }).fmt(f)
+            (proposal, voters.cloned().unwrap_or_default())
+        });
+        show!(Voting { promised: map(promises), accepted_by: map(accepted_by) }).fmt(f)
     }
 }
 

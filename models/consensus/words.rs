@@ -4,11 +4,12 @@
 //! <https://lamport.azurewebsites.net/pubs/paxos-simple.pdf>. The owner of an instance passes the
 //! function that shows its values.
 
-use std::collections::BTreeMap;
 use std::fmt::Debug;
 
 use seedbed::protocol::NodeId;
 use seedbed::{Shown, show};
+
+use crate::parts::words::map;
 
 use super::synod::{Acceptor, Ballot, Msg, Synod, Vote};
 
@@ -66,11 +67,10 @@ pub(crate) fn acceptor<V>(
 pub(crate) fn show_instance<V>(name: &str, synod: &Synod<V>, show_value: fn(&V) -> Shown) -> Shown {
     let shown = acceptor(name, &synod.acceptor, show_value);
     let Some(proposer) = &synod.proposer else { return shown };
-    let mut promises = BTreeMap::new();
-    for (acceptor, last) in &proposer.prepares {
+    let promises = map(proposer.prepares.iter().map(|(acceptor, last)| {
         let accepted = last_vote(last.as_ref(), show_value);
-        promises.insert(acceptor, show!(Promise { accepted }));
-    }
+        (acceptor, show!(Promise { accepted }))
+    }));
     shown.field("proposes", &show_value(&proposer.value)).field("promises", &promises).field_if(
         !proposer.accepts.is_empty(),
         "accepted_by",

@@ -14,13 +14,14 @@
 //!
 //! Tolerates: reordering, delays.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::{Shown, holds, show};
 
+use crate::parts::words::map;
 use crate::parts::{is_majority, worlds};
 
 /// The period of the loop, in units of 25 ms.
@@ -119,7 +120,7 @@ pub fn scenarios() -> Vec<Scenario<RaftNode>> {
             holds!(
                 system.nodes().any(|node| node.leads),
                 "no server leads; they have voted for {:?}",
-                BTreeMap::from_iter(system.nodes().map(|node| (node.id, node.voted_for)))
+                map(system.nodes().map(|node| (node.id, node.voted_for)))
             )
         })
         .deployable();

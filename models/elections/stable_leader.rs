@@ -21,7 +21,7 @@
 //! take no time. They are not randomized either, so if the first leader loses its majority, two
 //! candidates may keep voting for each other, and no successor is guaranteed.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
@@ -30,6 +30,7 @@ use seedbed::world::{Clocks, InFlight, PartitionKind};
 use seedbed::{Shown, holds, show};
 
 use crate::parts::is_majority;
+use crate::parts::words::map;
 
 /// The number of heartbeats after which a leader counts as stable.
 const TERM: u8 = 6;
@@ -207,7 +208,7 @@ fn has_stable_leader(system: &System<'_, StableLeader>) -> bool {
     holds!(
         system.nodes().any(|node| node.heartbeats == TERM),
         "no server stays leader for {TERM} heartbeats in a row; the servers follow {:?}",
-        BTreeMap::from_iter(system.nodes().map(|node| (node.id, node.leader)))
+        map(system.nodes().map(|node| (node.id, node.leader)))
     )
 }
 

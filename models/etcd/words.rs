@@ -4,10 +4,11 @@
 //! shown as such. These texts have the syntax of `Debug` output, because states contain them.
 //! Trace files store the texts of [`text`](super::text) instead, which must not change.
 
-use std::collections::BTreeMap;
 use std::fmt::Debug;
 
 use seedbed::{Shown, show};
+
+use crate::parts::words::map;
 
 use super::api::{
     self, Compare, CompareResult, CompareTarget, KeyRange, KeyValue, LeaseId, Range, Request,
@@ -65,8 +66,8 @@ pub(super) fn expiry_timer(lease: LeaseId) -> Shown {
 }
 
 /// The pending watch of each client.
-pub(super) fn show_watchers(waiting: &Waiting) -> impl Debug {
-    BTreeMap::from_iter(waiting.iter().map(|(client, (_, asked))| (client, show_question(asked))))
+pub(super) fn show_watchers(waiting: &Waiting) -> Shown {
+    map(waiting.iter().map(|(client, (_, asked))| (client, show_question(asked))))
 }
 
 pub(super) fn show_request(asked: &Request) -> Shown {

@@ -11,12 +11,12 @@
 //!
 //! Tolerates: reordering, delays, pauses.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::{Shown, show};
+
+use crate::parts::words::by_node;
 
 use super::peers::{self, CHEAP, CONTENDS, GOES_ON, ONE, Op};
 
@@ -124,11 +124,6 @@ impl Protocol for SuzukiKasami {
             .optional("Q", token.as_ref().map(|token| &token.queue))
             .optional("LN", token.as_ref().map(|token| by_node(&token.served)))
     }
-}
-
-/// An array of sequence numbers, as counterexamples show it.
-fn by_node(numbers: &[u32]) -> BTreeMap<NodeId, u32> {
-    NodeId::all(numbers.len() as u8).zip(numbers.iter().copied()).collect()
 }
 
 pub fn scenarios() -> Vec<Scenario<SuzukiKasami>> {

@@ -23,6 +23,7 @@ use seedbed::scenario::{Clocks, HistoryForm, InFlight, PartitionKind};
 use seedbed::{Shown, holds, show};
 
 use crate::parts::recovery;
+use crate::parts::words::map;
 
 #[derive(Debug, PartialEq)]
 pub enum Bug {
@@ -170,7 +171,7 @@ fn counted_once(system: &System<'_, Counter>) -> bool {
     holds!(
         (acknowledged..=made).contains(&first) && values.all(|value| value == first),
         "{acknowledged} of {made} increments are acknowledged, and the counter's values are {:?}",
-        BTreeMap::from_iter(system.nodes().map(|replica| (replica.id, replica.value())))
+        map(system.nodes().map(|replica| (replica.id, replica.value())))
     )
 }
 

@@ -21,6 +21,8 @@ use seedbed::prelude::*;
 use seedbed::scenario::{InFlight, PartitionKind, Topology};
 use seedbed::{Shown, holds, show};
 
+use crate::parts::words::map;
+
 #[derive(Debug, PartialEq)]
 pub enum Bug {
     AnswersEarly,
@@ -147,13 +149,11 @@ fn whole(name: &str, topology: Topology) -> Scenario<Echo> {
 }
 
 /// For each node that still waits, the neighbours that it has not heard from.
-fn awaited<'a>(system: &System<'a, Echo>) -> BTreeMap<NodeId, &'a BTreeSet<NodeId>> {
-    let mut awaited = BTreeMap::new();
-    for node in system.nodes() {
+fn awaited(system: &System<'_, Echo>) -> Shown {
+    map(system.nodes().filter_map(|node| {
         let open = node.state().waves.values().find(|wave| !wave.awaited.is_empty());
-        awaited.extend(open.map(|wave| (node.id, &wave.awaited)));
-    }
-    awaited
+        open.map(|wave| (node.id, &wave.awaited))
+    }))
 }
 
 /// Cuts links permanently. On a ring, a bridge cuts only the link from the last node to the first.

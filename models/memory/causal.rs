@@ -15,11 +15,11 @@
 //! Tolerates: reordering, delays, loss, duplication, partitions, pauses, crashes, torn steps, lost
 //! saves, cancels.
 
-use std::collections::BTreeMap;
-
 use seedbed::judge::object::Kv;
 use seedbed::prelude::*;
 use seedbed::{holds, show};
+
+use crate::parts::words::map;
 
 use super::gossiping::{self, Bug, Config, HOLDS_BACK, REPAIRS, Replica, WAITS, as_access, call};
 use super::variables::{Data, mixed};
@@ -63,7 +63,7 @@ fn disagreement(system: &System<'_, Replica>) -> Option<[Values; 2]> {
 fn agree(system: &System<'_, Replica>) -> bool {
     let shown = |values: [Option<Data>; 2]| {
         let names = (0..).map(|var: u8| show!("var {var}"));
-        BTreeMap::from_iter(names.zip(values.map(gossiping::words::value)))
+        map(names.zip(values.map(gossiping::words::value)))
     };
     disagreement(system).is_none_or(|[(one, ours), (other, theirs)]| {
         holds!(false, "{one} has {:?}, but {other} has {:?}", shown(ours), shown(theirs))

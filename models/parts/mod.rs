@@ -4,6 +4,7 @@ pub mod recovery;
 pub mod reliable;
 pub mod twin;
 pub mod vector_clock;
+pub(crate) mod words;
 pub mod worlds;
 
 /// Whether `some` nodes are a majority of `all` nodes. Any two majorities intersect.

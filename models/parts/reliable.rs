@@ -15,7 +15,6 @@
 //! traces. Any other world without clocks is given clocks and FIFO links, as its report shows,
 //! because retransmissions would otherwise accumulate without bound.
 
-use std::collections::BTreeMap;
 use std::fmt::{self, Debug, Formatter};
 use std::ops::{Deref, DerefMut};
 
@@ -26,6 +25,7 @@ use seedbed::protocol::{Checkable, Effect, Layer};
 use seedbed::scenario::{Clocks, InFlight, Links};
 use seedbed::{Shown, show};
 
+use super::words::map;
 use super::{recovery, worlds};
 
 #[derive(Debug, PartialEq)]
@@ -176,11 +176,11 @@ impl<P: Checkable> Protocol for Reliable<P> {
         if state.links.is_empty() {
             return P::show_state(&state.node);
         }
-        let mut links = BTreeMap::new();
-        for (peer, Link { acked, unacked, taken }) in (0..).map(NodeId).zip(&state.links) {
+        let links = state.links.iter().map(|Link { acked, unacked, taken }| {
             let unacked = Vec::from_iter(unacked.iter().map(P::show_msg));
-            links.insert(peer, show!(Link { send_seq: acked, unacked, expected_seq: taken }));
-        }
+            show!(Link { send_seq: acked, unacked, expected_seq: taken })
+        });
+        let links = map((0..).map(NodeId).zip(links));
         show!(Node { state: P::show_state(&state.node), links })
     }
 }

@@ -12,6 +12,8 @@ use serde::{Deserialize, Serialize};
 
 use seedbed::{Shown, show};
 
+use super::words::map;
+
 /// A diff: the new values of the changed words, by address.
 pub type Diff = BTreeMap<u8, u32>;
 
@@ -73,12 +75,16 @@ impl Twinned {
 
     /// How counterexamples show the page, and its twin if it has one.
     pub(crate) fn show(&self) -> Shown {
-        let by_address = |words| show_words(&(self.first..).zip(words).collect());
+        let by_address = |words| map((self.first..).map(show_address).zip(words));
         show!(Page { words: by_address(self.words) }).optional("twin", self.twin.map(by_address))
     }
 }
 
 /// How counterexamples show words by their addresses, each of which is the number of a variable.
-pub(crate) fn show_words(words: &Diff) -> BTreeMap<Shown, u32> {
-    words.iter().map(|(address, word)| (show!("var {address}"), *word)).collect()
+pub(crate) fn show_words(words: &Diff) -> Shown {
+    map(words.iter().map(|(address, word)| (show_address(*address), word)))
+}
+
+fn show_address(address: u8) -> Shown {
+    show!("var {address}")
 }

@@ -20,8 +20,6 @@
 //! Tolerates: delays, duplication, partitions, pauses, crashes, torn steps, lost saves, cancels.
 //! Node 0 never fails.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 
 use seedbed::judge::object::Register;
@@ -30,6 +28,7 @@ use seedbed::scenario::{Client, PartitionKind, Property};
 use seedbed::{Shown, holds, show};
 
 use crate::memory::abd::{Data, Op, Ret};
+use crate::parts::words::map;
 use crate::parts::{recovery, worlds};
 
 const KEEPER: NodeId = NodeId(0);
@@ -194,10 +193,10 @@ impl Protocol for Replica {
 }
 
 /// A replica's uncommitted writes, by their versions.
-fn show_dirty(replica: &Replica) -> BTreeMap<Version, Shown> {
+fn show_dirty(replica: &Replica) -> Shown {
     let writes = replica.dirty.iter();
     let shown = writes.map(|(value, call)| show!(Write { value }).optional("call", *call));
-    (replica.clean.0 + 1..).zip(shown).collect()
+    map((replica.clean.0 + 1..).zip(shown))
 }
 
 impl Replica {

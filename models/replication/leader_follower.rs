@@ -15,8 +15,6 @@
 //! Tolerates: reordering, delays, loss, duplication, partitions, pauses, crashes, torn steps, lost
 //! saves, cancels.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 
 use seedbed::judge::object::Kv;
@@ -27,7 +25,7 @@ use seedbed::{Shown, holds, show};
 use crate::memory::variables::{self, Data, Var};
 use crate::parts::{recovery, worlds};
 
-use super::shown;
+use super::words;
 
 const LEADER: NodeId = NodeId(0);
 
@@ -179,8 +177,8 @@ fn show_entry((call, key, value): &Entry) -> Shown {
     show!(Write { key, value, call })
 }
 
-fn show_log(log: &[Entry]) -> BTreeMap<usize, Shown> {
-    shown::log(log.iter().map(show_entry))
+fn show_log(log: &[Entry]) -> Shown {
+    words::log(log.iter().map(show_entry))
 }
 
 fn forward(call: CallId, op: Op, ctx: &mut Context<Member>) {

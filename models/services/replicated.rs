@@ -27,6 +27,7 @@ use seedbed::{Shown, holds, show};
 use crate::consensus::synod::{self, Acceptor, Reaction, Rules, Synod};
 use crate::consensus::words;
 use crate::parts::recovery;
+use crate::parts::words::map;
 
 use super::sessions::{Sessions, SessionsOf};
 use super::words::{Requester, request};
@@ -126,13 +127,13 @@ impl<O: Object + Eq + Hash> Protocol for Replicated<O> {
 
     fn show_disk(log: &Log<O::Op>) -> Shown {
         let show = |(slot, acceptor)| (slot, words::acceptor("Slot", acceptor, Command::show));
-        show!(Disk { slots: BTreeMap::from_iter(log.iter().map(show)) })
+        show!(Disk { slots: map(log.iter().map(show)) })
     }
 
     fn show_state(server: &Self) -> Shown {
         let show = |(slot, synod)| (slot, words::show_instance("Slot", synod, Command::show));
-        let slots = BTreeMap::from_iter(server.slots.iter().map(show));
-        let pending = BTreeMap::from_iter(server.open.iter().map(|(id, op)| (request(*id), op)));
+        let slots = map(server.slots.iter().map(show));
+        let pending = map(server.open.iter().map(|(id, op)| (request(*id), op)));
         let shown = show!(Server { slots, next_slot_to_apply: server.next, pending });
         server.state.add_fields(shown, request)
     }

@@ -13,6 +13,8 @@ use seedbed::Shown;
 use seedbed::judge::object::Object;
 use seedbed::protocol::{CallId, ProcessId};
 
+use crate::parts::words::map;
+
 /// The object's state, with each process's last command and its response.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Sessions<State, Ret> {
@@ -72,11 +74,10 @@ impl<State: Debug, Ret: Debug> Sessions<State, Ret> {
     /// Appends the object's state, and the response to each process's last command, to the fields
     /// that a counterexample shows.
     pub(crate) fn add_fields(&self, shown: Shown, show_call: fn(CallId) -> Shown) -> Shown {
-        let mut responses = BTreeMap::new();
-        for (&process, (number, ret)) in &self.last {
-            responses.insert(show_call(CallId { process, number: *number }), ret);
-        }
+        let responses = map(self.last.iter().map(|(&process, (number, ret))| {
+            (show_call(CallId { process, number: *number }), ret)
+        }));
         let shown = shown.field("state_machine", &self.state);
-        shown.field_if(!responses.is_empty(), "cached_responses", &responses)
+        shown.field_if(!self.last.is_empty(), "cached_responses", &responses)
     }
 }

@@ -4,9 +4,9 @@
 //! `Handover` to the new owner, which sends `Installed` to the router. A state shows the shards by
 //! their numbers, and leaves out the destination of a shard that is not migrating.
 
-use std::collections::BTreeMap;
-
 use seedbed::{Shown, show};
+
+use crate::parts::words::map;
 
 use super::{Msg, Shard, Sharded};
 
@@ -21,7 +21,7 @@ pub(super) fn message(shard: usize, msg: &Msg) -> Shown {
 }
 
 pub(super) fn state(node: &Sharded) -> Shown {
-    let shards = BTreeMap::from_iter(node.shards.iter().map(show_shard).enumerate());
+    let shards = map(node.shards.iter().map(show_shard).enumerate());
     let pending =
         Vec::from_iter(node.open.iter().map(|(call, shard)| show!(Write { shard, call })));
     show!(Node { shards, members: node.members, pending })

@@ -4,13 +4,12 @@
 //! <https://lamport.azurewebsites.net/pubs/paxos-simple.pdf>. The value of a slot is a call, or a
 //! no-op. Promises and proposals are maps from slots, which are numbered from 0.
 
-use std::collections::BTreeMap;
-
 use seedbed::{Shown, show};
 
 use crate::consensus::synod::Ballot;
 use crate::consensus::voting::Proposed;
 use crate::consensus::words;
+use crate::parts::words::map;
 
 use super::{Acceptor, Msg, MultiPaxos, Role, Value, Votes};
 
@@ -24,11 +23,8 @@ impl Proposed for Value {
     }
 }
 
-fn votes(votes: &Votes) -> BTreeMap<u32, Shown> {
-    votes
-        .iter()
-        .map(|(slot, (ballot, voted))| (*slot, words::vote(*ballot, &value(*voted))))
-        .collect()
+fn votes(votes: &Votes) -> Shown {
+    map(votes.iter().map(|(slot, (ballot, voted))| (slot, words::vote(*ballot, &value(*voted)))))
 }
 
 pub(super) fn message(ballot: Ballot, msg: &Msg) -> Shown {
@@ -57,14 +53,13 @@ pub(super) fn server_state(server: &MultiPaxos) -> Shown {
             .field("promised_by", promised_by)
             .field_if(!latest.is_empty(), "highest_accepted", &votes(latest)),
         Role::Leader(proposals) => {
-            let mut slots = BTreeMap::new();
-            for (slot, (proposed, voters)) in proposals {
+            let slots = proposals.iter().map(|(slot, (proposed, voters))| {
                 let shown = show!(Slot { value: value(*proposed) })
                     .optional("accepted_by", voters.as_ref())
                     .field_if(voters.is_none(), "chosen", &true);
-                slots.insert(slot, shown);
-            }
-            with_role("leader").field("slots", &slots)
+                (slot, shown)
+            });
+            with_role("leader").field("slots", &map(slots))
         }
     };
     shown.field("pending_calls", &server.open)

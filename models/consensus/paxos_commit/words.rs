@@ -4,8 +4,6 @@
 //! <https://arxiv.org/abs/cs/0408036>. Each participant has its own instance of Paxos, which
 //! chooses `Prepared` or `Aborted`. So values are shown as maps from participants.
 
-use std::collections::BTreeMap;
-
 use seedbed::protocol::NodeId;
 use seedbed::{Shown, show};
 
@@ -13,6 +11,7 @@ use crate::consensus::commit::{Phase, show_decision};
 use crate::consensus::synod::Ballot;
 use crate::consensus::voting::Proposed;
 use crate::consensus::words::{self, or_none};
+use crate::parts::words::map;
 
 use super::{Disk, Msg, PaxosCommit, Votes};
 
@@ -27,16 +26,13 @@ impl Proposed for bool {
 }
 
 /// The values of phase 2. Their ballot is that of their message.
-fn values(votes: &Votes) -> BTreeMap<NodeId, Phase> {
-    votes
-        .iter()
-        .map(|(participant, (_, is_prepared))| (*participant, phase_of(*is_prepared)))
-        .collect()
+fn values(votes: &Votes) -> Shown {
+    map(votes.iter().map(|(participant, (_, is_prepared))| (participant, phase_of(*is_prepared))))
 }
 
-fn accepted(votes: &Votes) -> BTreeMap<NodeId, Shown> {
+fn accepted(votes: &Votes) -> Shown {
     let shown = |&(ballot, is_prepared)| words::vote(ballot, &phase_of(is_prepared));
-    votes.iter().map(|(participant, vote)| (*participant, shown(vote))).collect()
+    map(votes.iter().map(|(participant, vote)| (participant, shown(vote))))
 }
 
 pub(super) fn message(ballot: Ballot, msg: &Msg) -> Shown {
@@ -58,13 +54,14 @@ pub(super) fn disk(Disk { phase, promised, votes }: &Disk) -> Shown {
 }
 
 pub(super) fn node_state(node: &PaxosCommit) -> Shown {
-    let promises = node.promises.as_ref().map(|promises| {
-        BTreeMap::from_iter(promises.iter().map(|(acceptor, votes)| (acceptor, accepted(votes))))
-    });
+    let promises = node
+        .promises
+        .as_ref()
+        .map(|promises| map(promises.iter().map(|(acceptor, votes)| (acceptor, accepted(votes)))));
     let accepted_by = node.accepted.iter().map(|((participant, is_prepared), acceptors)| {
         (show!("{:?} for {participant}", phase_of(*is_prepared)), acceptors)
     });
     show!(Node { pending_call: or_none(node.call) })
         .optional("phase_1b_from", promises)
-        .field("phase_2b_from", &BTreeMap::from_iter(accepted_by))
+        .field("phase_2b_from", &map(accepted_by))
 }

@@ -4,13 +4,13 @@
 //! Consensus Algorithm*, <https://raft.github.io/raft.pdf>. A log is a map from indices, which
 //! begin at 1, to entries. Fields that only an extension uses are left out while they are empty.
 
-use std::collections::BTreeMap;
 use std::fmt::Debug;
 
 use seedbed::protocol::NodeId;
 use seedbed::{Shown, show};
 
 use crate::consensus::words::or_none;
+use crate::parts::words::map;
 use crate::services::sessions::Sessions;
 
 use super::log::{Entry, Log, Snapshot, Term};
@@ -116,14 +116,15 @@ fn with_state_machine(shown: Shown, sessions: &Sessions<impl Debug, impl Debug>)
 }
 
 /// The entries after the snapshot, by their indices.
-pub(super) fn indexed_entries<State>(log: &Log<impl Debug, State>) -> BTreeMap<usize, Shown> {
-    (log.start().length + 1..).zip(log.entries.iter().map(entry)).collect()
+pub(super) fn indexed_entries<State>(log: &Log<impl Debug, State>) -> Shown {
+    map((log.start().length + 1..).zip(log.entries.iter().map(entry)))
 }
 
 /// What a log has at an index, as the object of a sentence.
 pub(super) fn entry_at<State>(log: &Log<impl Debug, State>, index: usize) -> Shown {
-    match (indexed_entries(log).remove(&index), log.end(index)) {
-        (Some(entry), _) => entry,
+    let offset = index.checked_sub(log.start().length + 1);
+    match (offset.and_then(|offset| log.entries.get(offset)), log.end(index)) {
+        (Some(found), _) => entry(found),
         (None, Some(last)) => show!("the last entry of its snapshot (term {})", last.term),
         (None, None) if index > log.length() => show!("no entry"),
         (None, None) => show!("an entry in its snapshot"),

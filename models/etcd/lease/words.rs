@@ -8,6 +8,8 @@ use std::collections::BTreeMap;
 
 use seedbed::{Shown, show};
 
+use crate::parts::words::map;
+
 use super::{EtcdLease, Lease, LeaseId, Msg, Op, Timer};
 
 pub(super) fn show_message(msg: &Msg) -> Shown {
@@ -63,8 +65,8 @@ pub(super) fn show_state(node: &EtcdLease) -> Shown {
     }
 }
 
-fn show_leases(all: &BTreeMap<LeaseId, Lease>) -> BTreeMap<LeaseId, Shown> {
-    all.iter().map(|(id, lease)| (*id, show_times(show!(Lease), lease))).collect()
+fn show_leases(all: &BTreeMap<LeaseId, Lease>) -> Shown {
+    map(all.iter().map(|(id, lease)| (id, show_times(show!(Lease), lease))))
 }
 
 /// Appends what the servers know about a lease to the fields of `shown`.

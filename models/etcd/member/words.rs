@@ -4,11 +4,10 @@
 //! at 1, to the entry. An entry has no term of its own: the whole log has the term of the leader
 //! that sent it.
 
-use std::collections::BTreeMap;
-
 use seedbed::{Shown, show};
 
 use crate::etcd::words::{expiry_timer, show_request};
+use crate::parts::words::map;
 use crate::services::words::request as show_request_id;
 
 use super::{Ask, Disk, Entry, Log, Member, Msg, ReadName, Timer};
@@ -70,8 +69,8 @@ pub(super) fn show_state(member: &Member) -> Shown {
     });
     show!(Member {
         applied_index: member.applied,
-        pending: BTreeMap::from_iter(pending),
-        votes: BTreeMap::from_iter(votes),
+        pending: map(pending),
+        votes: map(votes),
         match_index: member.saved,
         read_index_queue: Vec::from_iter(reads),
     })
@@ -81,8 +80,8 @@ fn show_log(log: &Log) -> Shown {
     show!(Log { term: log.term, entries: show_entries(log) })
 }
 
-fn show_entries(log: &Log) -> BTreeMap<usize, Shown> {
-    (1..).zip(log.entries.iter().map(show_entry)).collect()
+fn show_entries(log: &Log) -> Shown {
+    map((1..).zip(log.entries.iter().map(show_entry)))
 }
 
 fn show_entry(entry: &Entry) -> Shown {

@@ -4,11 +4,10 @@
 //! write set, and the revision of its commit if that succeeded. The isolation checkers call the
 //! attempts `T0`, `T1` and so on, so their reasons get a legend.
 
-use std::collections::BTreeMap;
-
 use seedbed::{Shown, show};
 
 use crate::etcd::transactions::Transaction;
+use crate::parts::words::map;
 
 use super::{Op, account};
 
@@ -32,7 +31,7 @@ fn show_attempt(attempt: &Transaction) -> Shown {
     // An empty transaction sends no request, and has no revision.
     name.optional("revision", attempt.committed.filter(|revision| *revision > 0))
         .optional("snapshot", attempt.snapshot)
-        .field("reads", &BTreeMap::from_iter(reads))
+        .field("reads", &map(reads))
         .field("writes", &attempt.writes)
 }
 

@@ -4,11 +4,10 @@
 //! in etcd. The digest is left out, because it follows from the histories. So is the switch for
 //! the broken variant, which is a setting.
 
-use std::collections::BTreeMap;
-
 use seedbed::{Shown, show};
 
 use crate::etcd::words::show_attributes;
+use crate::parts::words::map;
 
 use super::{Change, Store};
 
@@ -20,8 +19,8 @@ impl Store {
         shown
             .field("revision", &self.revision)
             .optional("compact_revision", self.compacted)
-            .field("keys", &BTreeMap::from_iter(keys))
-            .field("leases", &BTreeMap::from_iter(leases))
+            .field("keys", &map(keys))
+            .field("leases", &map(leases))
     }
 }
 

@@ -4,9 +4,9 @@
 //! which are the time and the replica that breaks ties. The entry of a deleted key is shown as a
 //! tombstone, and not by the value that encodes it.
 
-use std::collections::BTreeMap;
-
 use seedbed::{Shown, show};
+
+use crate::parts::words::map;
 
 use super::{DELETED, Database, Entry, Gossip, Msg, Op, Stamp, Timer};
 
@@ -40,8 +40,8 @@ pub fn state(state: &Gossip) -> Shown {
     show!(Replica { database: entries(&state.database), changed_since_push: state.has_news })
 }
 
-pub fn entries(database: &Database) -> BTreeMap<Shown, Shown> {
-    database.iter().map(|(key, it)| (show!("key {key}"), entry(it))).collect()
+pub fn entries(database: &Database) -> Shown {
+    map(database.iter().map(|(key, it)| (show!("key {key}"), entry(it))))
 }
 
 pub fn entry(entry: &Entry) -> Shown {

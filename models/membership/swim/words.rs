@@ -4,10 +4,10 @@
 //! membership list, but shows only the entries that differ from the initial one, which is "alive in
 //! incarnation 0". A state shows the whole list.
 
-use std::collections::BTreeMap;
-
 use seedbed::protocol::NodeId;
 use seedbed::{Shown, show};
+
+use crate::parts::words::map;
 
 use super::{Belief, Health, Msg, Swim, Timer};
 
@@ -29,15 +29,15 @@ pub fn timer(timer: &Timer) -> Shown {
 }
 
 pub fn state(state: &Swim) -> Shown {
-    let members = BTreeMap::from_iter((0..).map(NodeId).zip(state.beliefs.iter().map(entry)));
+    let members = map((0..).map(NodeId).zip(state.beliefs.iter().map(entry)));
     show!(Member { members, probe_target: state.target, has_ack: state.has_answered })
 }
 
 /// The entries of a membership list that differ from the initial one.
 pub fn changed_entries(beliefs: &[Belief]) -> Shown {
     let changed = (0..).zip(beliefs).filter(|(_, belief)| **belief != (0, Health::Alive));
-    let news = BTreeMap::from_iter(changed.map(|(node, belief)| (NodeId(node), entry(belief))));
-    if news.is_empty() { show!("all alive") } else { Shown::debug(&news) }
+    let news = Vec::from_iter(changed.map(|(node, belief)| (NodeId(node), entry(belief))));
+    if news.is_empty() { show!("all alive") } else { map(news) }
 }
 
 fn entry((incarnation, health): &Belief) -> Shown {

@@ -4,11 +4,11 @@
 //! left out. The model has one reply for `STORED`, `TOUCHED`, `DELETED` and `OK`, which is shown as
 //! `OK`, and a miss is shown as `NOT_FOUND`.
 
-use std::collections::BTreeMap;
-
 use seedbed::{Shown, show};
 
-use super::{Command, Reply, Server};
+use crate::parts::words::map;
+
+use super::{Command, Item, Reply, Server};
 
 pub(super) fn operation((key, command): &(String, Command)) -> Shown {
     let shown = match command {
@@ -43,10 +43,8 @@ pub(super) fn reply(reply: &Reply) -> Shown {
 }
 
 pub(super) fn state(server: &Server) -> Shown {
-    let mut items = BTreeMap::new();
-    for (key, (value, cas_unique)) in &server.items {
-        items.insert(key, show!(Item { value, cas_unique }));
-    }
+    let show_item = |(value, cas_unique): &Item| show!(Item { value, cas_unique });
+    let items = map(server.items.iter().map(|(key, item)| (key, show_item(item))));
     let lru_order = Vec::from_iter(server.items.iter().map(|(key, _)| key));
     let shown = show!(Cache { items, last_cas_unique: server.versions });
     shown.field_if(lru_order.len() > 1, "lru_order", &lru_order)

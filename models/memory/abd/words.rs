@@ -4,10 +4,10 @@
 //! then *propagates* a value to a majority. A timestamp names its writer as a process, as the
 //! identifiers of calls do. The timestamp of the initial value has no writer.
 
-use std::collections::BTreeMap;
-
 use seedbed::prelude::*;
 use seedbed::{Shown, show};
+
+use crate::parts::words::map;
 
 use super::{Abd, Goal, Msg, Phase, Stamp, Stamped};
 
@@ -25,7 +25,7 @@ pub(super) fn disk(saved: &Stamped) -> Shown {
 }
 
 pub(super) fn state(node: &Abd) -> Shown {
-    let calls = BTreeMap::from_iter(node.calls.iter().map(|(call, it)| (call, show_phase(it))));
+    let calls = map(node.calls.iter().map(|(call, it)| (call, show_phase(it))));
     with_value(show!(Replica), &node.replica).field("calls", &calls)
 }
 

@@ -8,7 +8,7 @@ use seedbed::prelude::*;
 use seedbed::{Shown, show};
 
 use crate::memory::dsm::{Access, PageId};
-use crate::memory::shown::{pending, table};
+use crate::memory::words::{pending, table};
 
 use super::{Msg, Page, Processor, Request};
 

@@ -7,7 +7,7 @@
 use seedbed::{Shown, show};
 
 use crate::memory::release;
-use crate::memory::shown::{pending, table};
+use crate::memory::words::{pending, table};
 use crate::parts::twin::{Twinned, show_words};
 
 use super::{EagerRelease, Msg, Token};

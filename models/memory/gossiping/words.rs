@@ -4,12 +4,10 @@
 //! are 0. The writes of an origin are numbered from 1, so a clock includes a write if its entry for
 //! the origin is at least the write's `seq`. A write's `timestamp` is its Lamport time.
 
-use std::collections::BTreeMap;
-
-use seedbed::prelude::*;
 use seedbed::{Shown, show};
 
-use crate::memory::shown::pending;
+use crate::memory::words::pending;
+use crate::parts::words::{by_node, map};
 
 use super::{Msg, Op, Replica, Ret, Timer, Token, Write};
 
@@ -18,7 +16,7 @@ pub(super) fn message(msg: &Msg) -> Shown {
         Msg::Writes(writes) => {
             show!(Update { writes: Vec::from_iter(writes.iter().map(show_write)) })
         }
-        Msg::Has(known) => show!(Gossip { clock: show_clock(known) }),
+        Msg::Has(known) => show!(Gossip { clock: by_node(known) }),
     }
 }
 
@@ -48,7 +46,7 @@ pub(super) fn disk(saved: &[Write]) -> Shown {
 pub(super) fn state(replica: &Replica) -> Shown {
     let blocked = replica.waiting.iter().map(|(call, it)| pending(*call, &show_op(it)));
     show!(Replica {
-        clock: show_clock(&replica.clock),
+        clock: by_node(&replica.clock),
         log: show_log(&replica.log),
         buffered_writes: Vec::from_iter(replica.early.iter().map(show_write)),
         blocked_calls: Vec::from_iter(blocked),
@@ -60,14 +58,14 @@ pub(in crate::memory) fn value(data: Option<u32>) -> Shown {
     data.map_or_else(|| show!("dropped"), |data| show!("{data}"))
 }
 
-fn show_log(writes: &[Write]) -> BTreeMap<usize, Shown> {
-    (1..).zip(writes.iter().map(show_write)).collect()
+fn show_log(writes: &[Write]) -> Shown {
+    map((1..).zip(writes.iter().map(show_write)))
 }
 
 fn show_write(Write { origin, number, after, var, data }: &Write) -> Shown {
     let (past, timestamp) = after;
     let shown = show!(Write { var, value: value(*data), origin, seq: number + 1, timestamp });
-    shown.field_if(!past.is_empty(), "depends_on", &show_clock(past))
+    shown.field_if(!past.is_empty(), "depends_on", &by_node(past))
 }
 
 /// Appends a session token, unless it is that of a new session.
@@ -76,10 +74,6 @@ fn with_token(shown: Shown, token: &Token) -> Shown {
     shown.field_if(
         *token != Token::default(),
         "token",
-        &show!(Token { clock: show_clock(seen), time }),
+        &show!(Token { clock: by_node(seen), time }),
     )
-}
-
-fn show_clock(entries: &[u32]) -> BTreeMap<NodeId, u32> {
-    (0..).map(NodeId).zip(entries.iter().copied()).filter(|(_, count)| *count > 0).collect()
 }

@@ -4,13 +4,12 @@
 //! are grouped by their interval, which is named by its number and its processor. A diff maps each
 //! variable that it contains to its value.
 
-use std::collections::BTreeMap;
-
 use seedbed::{Shown, show};
 
 use crate::memory::release;
-use crate::memory::shown::{pending, table};
+use crate::memory::words::{pending, table};
 use crate::parts::twin::show_words;
+use crate::parts::words::map;
 
 use super::{IntervalId, Intervals, LazyRelease, Msg, Op, Page, Token};
 
@@ -25,7 +24,7 @@ pub(super) fn message(msg: &Msg) -> Shown {
         Msg::Diffs(page, diffs) => {
             let diffs =
                 diffs.iter().map(|(number, it)| (show!("interval {number}"), show_words(it)));
-            show!(DiffReply { page, diffs: BTreeMap::from_iter(diffs) })
+            show!(DiffReply { page, diffs: map(diffs) })
         }
     }
 }
@@ -40,10 +39,9 @@ pub(super) fn op(op: &Op) -> Shown {
 }
 
 pub(super) fn state(node: &LazyRelease) -> Shown {
-    let mut diffs = BTreeMap::new();
-    for ((page, number), diff) in &node.diffs {
-        diffs.insert(show!("page {page} in interval {number}"), show_words(diff));
-    }
+    let diffs = map(node.diffs.iter().map(|((page, number), diff)| {
+        (show!("page {page} in interval {number}"), show_words(diff))
+    }));
     let processor = show!(Processor {
         clock: node.clock,
         write_notices: write_notices(&node.intervals),
@@ -54,8 +52,8 @@ pub(super) fn state(node: &LazyRelease) -> Shown {
     processor.optional("pending", node.waiting.map(|(call, it)| pending(call, &op(&it))))
 }
 
-pub(super) fn write_notices(intervals: &Intervals) -> BTreeMap<Shown, Shown> {
-    intervals.iter().map(|(id, notices)| (interval(id), Shown::debug(notices))).collect()
+pub(super) fn write_notices(intervals: &Intervals) -> Shown {
+    map(intervals.iter().map(|(id, notices)| (interval(id), notices)))
 }
 
 fn interval((writer, number): &IntervalId) -> Shown {
@@ -67,7 +65,7 @@ fn page(page: &Page) -> Shown {
     let copy = page.words.show().optional("interval_without_diff", page.undiffed);
     copy.field("missing_diffs", &Vec::from_iter(page.missing.iter().map(interval)))
         .field("awaits_diffs_from", &page.awaits)
-        .field("fetched_diffs", &BTreeMap::from_iter(fetched))
+        .field("fetched_diffs", &map(fetched))
 }
 
 fn lock(token: &Token) -> Shown {

@@ -7,7 +7,7 @@
 use seedbed::judge::object::Register;
 use seedbed::{Shown, show};
 
-use crate::memory::shown::pending;
+use crate::memory::words::pending;
 use crate::services::sessions::SessionsOf;
 
 use super::{Data, LeasedPage, Msg, Timer};

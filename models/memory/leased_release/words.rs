@@ -4,10 +4,10 @@
 //! which is shown as its `value`. The home keeps its whole state on disk, so its steps change only
 //! the disk.
 
-use std::collections::BTreeMap;
-
 use seedbed::prelude::*;
 use seedbed::{Shown, show};
+
+use crate::parts::words::map;
 
 use super::{Home, LeasedRelease, Msg, Op, Ret, Timer};
 
@@ -50,8 +50,8 @@ pub(super) fn disk(home: &Home) -> Shown {
         value: home.page,
         fencing_token: home.grants,
         holder: home.holder,
-        last_released_token: BTreeMap::from_iter(released),
-        last_granted_call: BTreeMap::from_iter(granted),
+        last_released_token: map(released),
+        last_granted_call: map(granted),
     })
 }
 

@@ -4,10 +4,10 @@
 //! is its variable or page 0. A thread is named by its call. Its `step` is the one that it is
 //! taking, or takes when its timer fires.
 
-use std::collections::BTreeMap;
-
 use seedbed::prelude::*;
 use seedbed::{Shown, show};
+
+use crate::parts::words::map;
 
 use super::{Data, Dsm, EagerRelease, LazyRelease, Machine, Memory, Msg, Op, Pram, Step};
 
@@ -41,11 +41,10 @@ pub(super) fn state(machine: &Machine) -> Shown {
         Memory::Lazy(memory) => LazyRelease::show_state(memory),
         Memory::Eager(memory) => EagerRelease::show_state(memory),
     };
-    let mut threads = BTreeMap::new();
-    for (position, (call, called, next)) in (1..).zip(&machine.threads) {
+    let threads = map((1..).zip(&machine.threads).map(|(position, (call, called, next))| {
         let thread = show!(Thread { op: op(called), step: step(*next) });
-        threads.insert(call, thread.field_if(position > 1, "queue_position", &position));
-    }
+        (call, thread.field_if(position > 1, "queue_position", &position))
+    }));
     let mutex_queue = machine.queue.iter().map(|(node, thread)| show!("{thread} at {node}"));
     show!(Node { dsm: memory, threads, mutex_queue: Vec::from_iter(mutex_queue) })
 }

@@ -4,9 +4,9 @@
 //! the worker has the sending end. An end is open while values remain: at the home those that have
 //! not arrived, and at the worker those that are not acknowledged. None remain in a broken channel.
 
-use std::collections::BTreeMap;
-
 use seedbed::{Shown, show};
+
+use crate::parts::words::map;
 
 use super::{Channel, Circuit, Count, End, Msg, Op, Ret};
 
@@ -42,7 +42,7 @@ pub(super) fn ret(ret: &Ret) -> Shown {
 pub(super) fn state(node: &Circuit) -> Shown {
     let ends = |is_home| {
         let ends = node.ends.iter().filter(|it| it.is_home == is_home);
-        BTreeMap::from_iter(ends.map(|it| (it.channel, end(it))))
+        map(ends.map(|it| (it.channel, end(it))))
     };
     show!(Node {
         receiving: ends(true),

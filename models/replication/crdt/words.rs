@@ -7,7 +7,7 @@
 use seedbed::protocol::CallId;
 use seedbed::{Shown, show};
 
-use crate::replication::shown::by_node;
+use crate::parts::words::by_node;
 
 use super::{Crdt, Item, Op};
 

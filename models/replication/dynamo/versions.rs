@@ -12,7 +12,7 @@ use seedbed::prelude::*;
 use seedbed::{Shown, show};
 
 use crate::parts::vector_clock::{self, Clock};
-use crate::replication::shown;
+use crate::parts::words::by_node;
 
 use super::{Bug, Cart, Dynamo};
 
@@ -89,7 +89,7 @@ impl Versions {
     pub(super) fn shown(&self) -> Vec<Shown> {
         let show = |Version { coordinator, counter, context, cart }: &Version| {
             let version = show!(Version { cart, coordinator, counter });
-            version.field_if(!context.is_empty(), "context", &shown::by_node(context))
+            version.field_if(!context.is_empty(), "context", &by_node(context))
         };
         self.0.iter().map(show).collect()
     }

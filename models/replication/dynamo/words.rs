@@ -4,11 +4,9 @@
 //! context is a vector clock, and is shown as a map from coordinators to their counters. A state
 //! has the versions and the hints of its disk, and the requests that the node coordinates.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use seedbed::{Shown, show};
 
-use crate::replication::shown::by_node;
+use crate::parts::words::{by_node, map, set};
 
 use super::{Dynamo, Hint, Msg, Op, Request, Ret, Store, Timer};
 
@@ -59,8 +57,8 @@ pub fn state(state: &Dynamo) -> Shown {
     show!(Node {
         versions: state.store.versions.shown(),
         hints: hints(&state.store),
-        requests: BTreeMap::from_iter(requests),
-        background_tasks: BTreeSet::from_iter(state.scheduled.iter().map(timer)),
+        requests: map(requests),
+        background_tasks: set(&Vec::from_iter(state.scheduled.iter().map(timer))),
     })
 }
 
@@ -78,7 +76,7 @@ fn coordinated(request: &Request) -> Shown {
     show!(Request {
         phase: request.phase,
         versions: request.versions.shown(),
-        answers: BTreeMap::from_iter(answers),
+        answers: map(answers),
         nodes_asked: request.asked,
     })
 }

@@ -4,11 +4,12 @@
 //! page or lock. Such a table is shown as a map, so that a counterexample lists only the fields
 //! that a step changes, and not the whole table.
 
-use std::collections::BTreeMap;
 use std::fmt::Debug;
 
 use seedbed::protocol::CallId;
 use seedbed::{Shown, show};
+
+use crate::parts::words::map;
 
 /// A call that has not returned yet.
 pub(super) fn pending(id: CallId, op: &dyn Debug) -> Shown {
@@ -16,6 +17,6 @@ pub(super) fn pending(id: CallId, op: &dyn Debug) -> Shown {
 }
 
 /// A table of pages or locks, by their numbers.
-pub(super) fn table<T>(entries: &[T], show: fn(&T) -> Shown) -> BTreeMap<usize, Shown> {
-    entries.iter().map(show).enumerate().collect()
+pub(super) fn table<T>(entries: &[T], show: fn(&T) -> Shown) -> Shown {
+    map(entries.iter().map(show).enumerate())
 }
