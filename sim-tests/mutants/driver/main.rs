@@ -110,10 +110,11 @@ fn run(arguments: &Arguments) -> Result<ExitCode> {
     if folders.is_empty() || folders.len() > 1 && !arguments.command.is_empty() {
         return Err("name a folder of protocols, such as `models/locks`".into());
     }
+    let functions = sources::protocol_functions(&sources);
     let (mut rows, mut selected, mut has_stale) = (Vec::new(), 0, false);
     for folder in &folders {
         if arguments.list {
-            let files = program::mutate(&sources, folder, &BTreeSet::new());
+            let files = program::mutate(&sources, &functions, folder, &BTreeSet::new());
             let mutants = files.iter().flat_map(|file| &file.mutants);
             for mutant in mutants.filter(|mutant| arguments.selects(mutant)) {
                 println!("{:>6} {mutant}", mutant.number);
@@ -121,7 +122,7 @@ fn run(arguments: &Arguments) -> Result<ExitCode> {
             continue;
         }
         let work = std::path::absolute("target/mutants")?.join(folder);
-        let program = program::build(&sources, folder, &work)?;
+        let program = program::build(&sources, &functions, folder, &work)?;
         if !arguments.command.is_empty() {
             let status = Command::new(&program.executable).args(&arguments.command).status()?;
             return Ok(ExitCode::from(status.code().map_or(2, |code| code as u8)));

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::mutant::Mutant;
 use crate::rewrite::{Rewritten, rewrite};
-use crate::sources::{Source, protocol_functions};
+use crate::sources::{Function, Source};
 use crate::{Result, store};
 
 /// Each file has its own range of numbers, so that a change of one file recompiles no other.
@@ -30,9 +30,13 @@ pub struct Program {
     pub mutants: Vec<Mutant>,
 }
 
-/// Mutates the files of a folder, and returns all files in the order of `sources`.
-pub fn mutate(sources: &[Source], folder: &str, omitted: &BTreeSet<String>) -> Vec<Rewritten> {
-    let functions = protocol_functions(sources);
+/// Mutates those `functions` that are in a folder, and returns all files in the order of `sources`.
+pub fn mutate(
+    sources: &[Source],
+    functions: &[Function],
+    folder: &str,
+    omitted: &BTreeSet<String>,
+) -> Vec<Rewritten> {
     let mut base = 0;
     let mut files = Vec::new();
     for (index, source) in sources.iter().enumerate() {
@@ -56,13 +60,20 @@ pub fn mutate(sources: &[Source], folder: &str, omitted: &BTreeSet<String>) -> V
 
 /// Builds the program in the folder `work`. A mutant that does not compile is left out, and is
 /// tried again only after `omitted.json` in that folder has been deleted.
-pub fn build(sources: &[Source], folder: &str, work: &Path) -> Result<Program> {
+pub fn build(
+    sources: &[Source],
+    functions: &[Function],
+    folder: &str,
+    work: &Path,
+) -> Result<Program> {
     write_manifest(folder, work)?;
     let omitted_file = work.join("omitted.json");
     let mut omitted: BTreeSet<String> = store::read(&omitted_file);
     loop {
         let mut mutants = Vec::new();
-        for (source, mut rewritten) in sources.iter().zip(mutate(sources, folder, &omitted)) {
+        for (source, mut rewritten) in
+            sources.iter().zip(mutate(sources, functions, folder, &omitted))
+        {
             if source.path == Path::new("lib.rs") {
                 rewritten.text += &main_function(folder);
             }

@@ -64,9 +64,10 @@ mod tests {
     fn every_reason_in_the_catalogue_belongs_to_a_mutant() {
         let models = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../models");
         let sources = sources::read(&models).unwrap();
+        let functions = sources::protocol_functions(&sources);
         let mut count = 0;
         for folder in folders(&sources) {
-            let files = program::mutate(&sources, &folder, &BTreeSet::new());
+            let files = program::mutate(&sources, &functions, &folder, &BTreeSet::new());
             let mutants = Vec::from_iter(files.into_iter().flat_map(|file| file.mutants));
             let explained = explained(&models, &sources, &folder).unwrap();
             assert_eq!(stale(&explained, &mutants), [""; 0], "these mutants no longer exist");

@@ -62,7 +62,7 @@ pub fn rewrite<'a>(
         edits: Vec::new(),
     };
     for function in functions {
-        rewriter.function = function.signature.ident.to_string();
+        rewriter.function = function.name.clone();
         let is_unit = matches!(function.signature.output, syn::ReturnType::Default);
         rewriter.block(function.body, is_unit);
     }

@@ -74,6 +74,7 @@ pub fn read(models: &Path) -> Result<Vec<Source>> {
 pub struct Function<'a> {
     /// The index of its file among the sources.
     pub source: usize,
+    pub name: String,
     pub signature: &'a syn::Signature,
     pub body: &'a syn::Block,
     /// The names in the type that it is a method of.
@@ -85,6 +86,12 @@ impl Function<'_> {
         let mut names = Names::default();
         names.visit_signature(self.signature);
         types.iter().any(|name| names.paths.contains(*name))
+    }
+
+    /// Whether some code that uses these names may call this.
+    fn is_among(&self, names: &Names) -> bool {
+        names.paths.contains(&self.name)
+            || self.signature.receiver().is_some() && names.methods.contains(&self.name)
     }
 
     /// Whether this is part of a step, or of a recipe, which is asynchronous.
@@ -127,14 +134,13 @@ pub fn protocol_functions(sources: &[Source]) -> Vec<Function<'_>> {
         called.visit_block(caller.body);
         let (own, named) = (sources[caller.source].module_path(), &named_in_file[caller.source]);
         open.extend(rest.extract_if(.., |callee| {
-            let name = callee.signature.ident.to_string();
-            let is_method = callee.signature.receiver().is_some();
-            let is_called =
-                called.paths.contains(&name) || is_method && called.methods.contains(&name);
+            if !callee.is_among(&called) {
+                return false;
+            }
             let source = &sources[callee.source];
             let is_named = named.contains(&source.module()) || !named.is_disjoint(&callee.owner);
             let is_in_reach = own.starts_with(source.folder()) || named.contains(&source.folder());
-            is_called && (own.starts_with(source.module_path()) || is_named && is_in_reach)
+            own.starts_with(source.module_path()) || is_named && is_in_reach
         }));
         chosen.push(caller);
     }
@@ -160,6 +166,7 @@ impl<'a> Functions<'a> {
         if !attributes.iter().any(|attribute| attribute.path().is_ident("deprecated")) {
             self.found.push(Function {
                 source: self.source,
+                name: signature.ident.to_string(),
                 signature,
                 body,
                 owner: self.owner.clone(),
@@ -240,7 +247,7 @@ mod tests {
         ];
         let sources = files.map(|(path, text)| Source::parse(path.into(), text.into()).unwrap());
         let chosen = protocol_functions(&sources);
-        let chosen = chosen.iter().map(|it| format!("{} {}", it.source, it.signature.ident));
+        let chosen = chosen.iter().map(|it| format!("{} {}", it.source, it.name));
         assert_eq!(Vec::from_iter(chosen), ["0 step", "0 helper", "1 put", "1 grow"]);
     }
 }
