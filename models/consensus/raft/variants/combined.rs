@@ -59,7 +59,7 @@ fn delayed_request() -> Vec<String> {
         words(&["server 2 pauses"]),
         first_election(1, &[3]),
         acknowledges(3, 1),
-        words(&["partition: bridge at server 2"]),
+        words(&["partition: bridge at n1"]),
         two_heartbeats.clone(),
         (1..=3).flat_map(|heartbeat| acknowledges(2, heartbeat)).collect(),
         vec![gets(2, pre_vote(0, 0), 1)],

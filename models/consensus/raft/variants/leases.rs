@@ -52,7 +52,7 @@ fn two_members() -> Variant {
 /// server 1, so server 2 can replace it as soon as the election timeout of server 2 expires.
 fn late_ack() -> Variant {
     let guide = [
-        words(&["partition: bridge at server 2"]),
+        words(&["partition: bridge at n1"]),
         // The restarts let server 3 time out first, although its election timeout is the longest.
         ticks(3),
         words(&["server 1 crashes", "server 1 restarts", "server 2 crashes", "server 2 restarts"]),
