@@ -33,7 +33,8 @@ fn an_unbounded_counter_is_incomplete_and_its_field_is_named() {
 
 #[test]
 fn many_messages_and_timers_do_not_use_up_the_memory_at_once() {
-    let (text, status) = checked("flood");
+    // The unoptimised program itself takes 34 MB of the addresses, and one level must still fit.
+    let (text, status) = limited(64_000, &["check", "flood"]);
     assert_eq!(status, Some(3), "{text}");
     assert!(text.contains("up to 3000 messages are in flight from n1 to n1"), "{text}");
     let (text, status) = checked("arm");
