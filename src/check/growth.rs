@@ -79,9 +79,9 @@ mod tests {
     #[test]
     fn long_values_lose_their_middle() {
         let [before, last] =
-            [1, 2].map(|n| format!("N {{ log: [{}{n}], a: 1 }}", "0, ".repeat(99)));
+            [1, 2].map(|n| format!("N {{ log: [{n}{}], a: 1 }}", ", 0".repeat(99)));
         let growth = Growth { count: 7, before, last }.to_string();
-        assert!(growth.starts_with("7, which differ in log: [0, 0, "), "{growth}");
-        assert!(growth.contains("0... (300 characters) ...0, 0") && growth.ends_with("0, 2]"));
+        assert!(growth.starts_with("7, which differ in log: [1, 0, "), "{growth}");
+        assert!(growth.contains("0... (300 characters) ...0, 0") && growth.ends_with("0, 0]"));
     }
 }

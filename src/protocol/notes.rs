@@ -18,7 +18,7 @@ pub(crate) struct Notes {
     pub(crate) choices: Vec<(usize, String)>,
     /// The text of the subject of each typed mark.
     pub(crate) subjects: Vec<(Mark, String)>,
-    /// The monitors that reported a violation: the index of each among the monitors, and its reason.
+    /// The monitors that reported a violation, each with its index among them and its reason.
     pub(crate) monitors: Vec<(usize, String)>,
 }
 

@@ -110,8 +110,8 @@ fn reason(last: &World, violation: &Violation) -> String {
     }
 }
 
-/// Evaluates a property of states once more, at quiescence if it is one of quiescence. If it is false, returns the nodes for which it is
-/// false, and its messages.
+/// Evaluates a property of states once more, at quiescence if it is one of quiescence. If it is
+/// false, returns the nodes for which it is false, and its messages.
 fn evaluated(world: &World, property: usize) -> (Vec<NodeId>, Vec<String>) {
     let kind = world.system.instance.properties[property].kind;
     let settled = (kind == Kind::Quiescent).then(|| world.settle(ROUNDS_TO_SETTLE)).flatten();

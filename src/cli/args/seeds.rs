@@ -26,7 +26,7 @@ pub struct Simulate {
     /// the regression corpus
     #[arg(long, value_name = "FILE", num_args = 0..=1)]
     pub save: Option<Option<PathBuf>>,
-    /// Writes the first failing run to this file, as a page that steps through its diagram and states
+    /// Writes the first failing run to this file, as a page that steps through it
     #[arg(long, value_name = "FILE", value_parser = page)]
     pub html: Option<PathBuf>,
     /// Checks only the property with this name, and the built-in ones
