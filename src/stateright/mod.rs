@@ -28,6 +28,7 @@ use crate::process::{self, Progress};
 use crate::protocol::NodeId;
 use crate::trace::evidence::Evidence;
 use crate::trace::{point_of_no_return, svg};
+use crate::world::node_names::NodeNames;
 use crate::world::verify::{PropertyChecker, Violation};
 use crate::world::wording::Wording;
 use crate::world::{Action, Instance, Kind, World};
@@ -163,7 +164,7 @@ impl WorldModel {
             EXPLORED_MAX,
         );
         diagram.rows.iter_mut().for_each(|row| row.step = number(row.step));
-        let names = Wording::new(&*self.space.instance.machine).names;
+        let names = NodeNames::of(&*self.space.instance.machine);
         svg::draw_named(&diagram, &names, svg::Scale::Step)
     }
 

@@ -13,6 +13,9 @@ use super::explanation::contradicting_calls;
 /// The most messages of one property that are shown.
 const MESSAGES_MAX: usize = 8;
 
+/// The most nodes whose states are listed for a property that does not say what it compared.
+pub(crate) const NODES_MAX: usize = 7;
+
 /// When a property of quiescence fails, which may be after the last step of the run.
 const AT_QUIESCENCE: &str = "once the run is quiescent";
 

@@ -20,7 +20,7 @@ use crate::world::{
 
 use super::adapted::Change;
 use super::diagram::{self, Call, Diagram, Row};
-use super::evidence::Evidence;
+use super::evidence::{Evidence, NODES_MAX};
 use super::step::{self, Changes};
 
 /// A run of at most this many steps is listed whole. In a shortest counterexample each one matters.
@@ -32,7 +32,7 @@ const SHORT_LASSO: usize = 150;
 /// If more steps of a long run matter, only the most important ones are listed by default.
 const STEPS_MAX: usize = 24;
 
-/// How many lines these may take, so that they fit on a screen with the reasons.
+/// The most lines that these steps and their changes may take.
 const LINES_MAX: usize = 48;
 
 /// The maximum number of messages that are listed because they would end the violation.
@@ -43,9 +43,6 @@ const WIDTH: usize = 100;
 
 /// The longest reason or change. `--full` and the viewer have the rest.
 const LINE_MAX: usize = 500;
-
-/// The most nodes whose states are listed for a property that does not say what it compared.
-const STATES_MAX: usize = 7;
 
 /// The longest words of a step beside which its changes are listed.
 const WORDS_MAX: usize = 46;
@@ -242,7 +239,7 @@ impl Listing {
         let origins = deciding.iter().map(|(_, row)| self.place(*row));
         let lines = origins.zip(states).map(|(origin, state)| format!("{origin}: {state}"));
         let is_other = |node: &NodeId| deciding.iter().all(|(other, _)| id(*other) != *node);
-        let others = evidence.nodes.iter().copied().filter(is_other).take(STATES_MAX);
+        let others = evidence.nodes.iter().copied().filter(is_other).take(NODES_MAX);
         lines.chain(Evidence::states(last, others)).collect()
     }
 
@@ -372,7 +369,7 @@ impl Listing {
     fn is_short(&self) -> bool {
         let is_step = |row: &&Row| !matches!(row.kind, diagram::Kind::Start | diagram::Kind::Time);
         let limit = if self.cycle.is_some() { SHORT_LASSO } else { SHORT_RUN };
-        self.diagram.rows.iter().filter(is_step).count() <= limit
+        self.diagram.rows.iter().filter(is_step).nth(limit).is_none()
     }
 
     /// The rows that a selection chooses. In a short run and in a cycle, all steps matter.

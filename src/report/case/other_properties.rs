@@ -10,21 +10,18 @@ use crate::world::verify::WELL_FORMED;
 
 impl AnyScenario {
     /// After an unexpected violation, checks each other property alone, until the search has
-    /// generated `states_max` states. Returns notes on the properties that don't hold.
+    /// generated `states_max` states. Returns notes on those that are violated or undecided.
     pub(crate) fn other_properties(&self, report: &CheckReport, states_max: usize) -> Vec<String> {
         let is_unexpected = report.agreement == Agreement::Otherwise && self.property.is_none();
         let Some(file) = report.file().filter(|_| is_unexpected) else { return Vec::new() };
         // Every search would end at the same violation of a built-in property.
-        if file
-            .violation
-            .as_ref()
-            .is_some_and(|it| [WELL_FORMED, CALLS_RETURN].contains(&&*it.property))
-        {
+        let violated = report.verdict.violation().map(|violation| violation.property.as_str());
+        if matches!(violated, Some(WELL_FORMED | CALLS_RETURN)) {
             return Vec::new();
         }
         let Ok(run) = self.replay(&file) else { return Vec::new() };
         let mut named = run.listing.also_violated().to_vec();
-        named.extend(report.verdict.violation().map(|violation| violation.property.as_str()));
+        named.extend(violated);
         let options = CheckOptions { states_max: Some(states_max), ..CheckOptions::default() };
         let (mut notes, mut undecided) = (Vec::new(), Vec::new());
         for name in self.properties(&report.params) {

@@ -7,14 +7,12 @@ use crate::check::Verdict;
 use crate::judge::plural::counted;
 use crate::report::{CheckReport, SimulateReport};
 use crate::scenario::AnyScenario;
-use crate::trace::evidence::Evidence;
+use crate::trace::evidence::{Evidence, NODES_MAX};
 use crate::trace::feasible::Feasibility;
 use crate::trace::{self, TraceFile};
+use crate::world::node_names::NodeNames;
 use crate::world::wording::Wording;
 use crate::world::{Action, Armed, InFlightMessage, Words, World};
-
-/// The most nodes whose states a report lists.
-const STATES_MAX: usize = 7;
 
 impl AnyScenario {
     /// The steps of a trace, with its start.
@@ -33,7 +31,7 @@ impl AnyScenario {
         let evidence = Evidence::of(&path, violation);
         let mut lines = vec![evidence.reason.clone()];
         lines.extend(evidence.compared.iter().cloned());
-        lines.extend(Evidence::states(last, evidence.nodes.iter().copied().take(STATES_MAX)));
+        lines.extend(Evidence::states(last, evidence.nodes.iter().copied().take(NODES_MAX)));
         lines.extend(evidence.also_violated());
         violation.reason = lines.join("\n  ");
         report.in_time = report.in_time.map(|found| self.shown_feasibility(&file, found));
@@ -49,7 +47,7 @@ impl AnyScenario {
 
     /// A report whose reasons name the nodes, with a note if its seeds violate several properties.
     pub(crate) fn shown_simulation(&self, mut report: SimulateReport) -> SimulateReport {
-        let names = Wording::new(&*self.instance(&report.params).machine).names;
+        let names = NodeNames::of(&*self.instance(&report.params).machine);
         let mut counts: BTreeMap<String, usize> = BTreeMap::new();
         for failure in &mut report.violations {
             failure.violation.reason = names.substituted(&failure.violation.reason);
