@@ -437,7 +437,7 @@ fn a_trace_is_exported() {
     };
     let svg = to("svg");
     assert!(svg.starts_with("<svg") && svg.trim_end().ends_with("</svg>"));
-    assert!(svg.contains(" is down</title>") && svg.contains("no order explains"), "{svg}");
+    assert!(svg.contains("replica 2 is down") && svg.contains("no order explains"), "{svg}");
     let text = to("text");
     let fault_matrix = |line: &str| line.chars().filter(|c| *c == '●').count();
     let steps: Vec<_> = text.lines().filter(|line| fault_matrix(line) == 1).collect();

@@ -25,7 +25,6 @@ fn has_node_identifier(text: &str, nodes: u32) -> bool {
 
 /// What hinders the reader of a variant's counterexample, if anything does.
 pub fn obstacle(scenario: &AnyScenario, property: &str, listing: &Listing) -> Option<String> {
-    assert!(has_bare_tuple("n0 gets (1, Vote)") && !has_bare_tuple("Some(1, 2) (a) \"(1, 2)\""));
     let text = listing.text(&Selection { full: true, ..Default::default() });
     // A monitor's state is the test's own bookkeeping.
     let lines =
@@ -42,4 +41,10 @@ pub fn obstacle(scenario: &AnyScenario, property: &str, listing: &Listing) -> Op
         matches!(kind, Some(Kind::EachNode | Kind::EachPair | Kind::System | Kind::Quiescent));
     (is_of_states && !listing.has_compared_values())
         .then(|| "the property does not say which values it compared".to_owned())
+}
+
+#[test]
+fn only_a_tuple_without_a_name_is_bare() {
+    assert!(has_bare_tuple("n0 gets (1, Vote)"));
+    assert!(!has_bare_tuple("Some(1, 2) (a) \"(1, 2)\""));
 }
