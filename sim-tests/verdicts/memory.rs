@@ -33,7 +33,7 @@ fn an_unbounded_counter_is_incomplete_and_its_field_is_named() {
 
 #[test]
 fn many_messages_and_timers_do_not_use_up_the_memory_at_once() {
-    // The unoptimised program itself takes 34 MB of the addresses, and one level must still fit.
+    // The unoptimised program takes 34 MB of address space, and one level of the search must fit.
     let (text, status) = limited(64_000, &["check", "flood"]);
     assert_eq!(status, Some(3), "{text}");
     assert!(text.contains("up to 3000 messages are in flight from n1 to n1"), "{text}");

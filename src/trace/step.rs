@@ -16,9 +16,10 @@ use super::unsent;
 /// What a step changed.
 #[derive(Clone, Debug, Default)]
 pub struct Changes {
-    /// The states of nodes, or else their disks, the results of calls, and what was lost.
+    /// The changes that a listing shows by default: those of the nodes' states (or else of their
+    /// disks), the results of calls, and lost messages.
     pub results: Vec<String>,
-    /// Disks, calls that were made, messages that were sent, and monitors.
+    /// What a listing adds with `--full`: disks, invocations, sent messages and monitors.
     pub others: Vec<String>,
 }
 

@@ -57,8 +57,8 @@ impl NodeNames {
     }
 }
 
-/// The identifiers of nodes in a text, each with its place. Text in double quotes is a user's
-/// string, and has none. Nor is a field in a path one, as in `state.n1`.
+/// The node identifiers in a text, such as `n1`, each with its byte range. Skips text in double
+/// quotes, which is a user's string, and words after a dot, which are field names: `state.n1`.
 pub(crate) fn identifiers(text: &str) -> Vec<(Range<usize>, usize)> {
     let is_in_word = |letter: char| letter.is_alphanumeric() || letter == '_';
     let mut found = Vec::new();

@@ -28,8 +28,8 @@ pub struct Description {
 }
 
 impl AnyScenario {
-    /// This scenario with only the property that was checked when a trace was found, unless all
-    /// were, or another one is selected now.
+    /// The scenario against which a trace is replayed. A trace that was found with `--property` is
+    /// checked against that property alone, unless this scenario already selects one.
     pub(crate) fn as_checked_for(&self, file: &TraceFile) -> Cow<'_, AnyScenario> {
         let name = file.only_property().filter(|_| self.property.is_none());
         let focused = name.and_then(|name| self.with_only_property(&name).ok());

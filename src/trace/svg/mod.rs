@@ -19,7 +19,7 @@ use layout::{COLUMN, LINE, Layout, MARGIN};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(feature = "cli", derive(clap::ValueEnum))]
 pub enum Scale {
-    /// The same distance between all steps.
+    /// Each step directly below the previous one, whatever time has passed.
     #[default]
     Step,
     /// Distances by time, but no two steps on one line.
