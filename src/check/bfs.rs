@@ -20,10 +20,9 @@ use crate::judge::plural::{counted, counted_as};
 use crate::process::{self, Progress};
 
 use super::CheckOptions;
-use super::growth::Growth;
-use super::sleep::SleepSet;
+use super::state::growth::Growth;
+use super::state::vector::{SleepSet, hash_of};
 use super::store::{Batch, HEAVY, Keeping, Store};
-use super::vector::hash_of;
 
 /// The size in bytes from which a level is expanded by several threads.
 const SMALL_LEVEL: usize = 1 << 14;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use crate::protocol::NodeId;
 use crate::world::{Action, InFlightMessage, Instance, Refused, World};
 
-use super::space::{Resends, Space, counted, prompt};
+use super::space::{Resends, Space, bounded, prompt};
 
 fn space(instance: &Arc<Instance>) -> Space {
     Space::with(instance, Resends::Counted)
@@ -59,16 +59,16 @@ impl World {
 
     #[deprecated = "use `Space::successor`"]
     pub fn drop_resends(&mut self) -> bool {
-        self.system.instance.resends_max().is_some_and(|most| counted::drop_excess(self, most))
+        self.system.instance.resends_max().is_some_and(|most| bounded::drop_excess(self, most))
     }
 
     #[deprecated = "use `Space::successor`"]
     pub fn resends_of(&self, node: NodeId) -> Vec<InFlightMessage> {
-        counted::sent_again(self, node, None)
+        bounded::sent_again(self, node, None)
     }
 
     #[deprecated = "use `Space::successor`"]
     pub fn answers_to(&self, flight: &InFlightMessage) -> Vec<InFlightMessage> {
-        counted::sent_again(self, flight.to, Some(flight))
+        bounded::sent_again(self, flight.to, Some(flight))
     }
 }

@@ -35,58 +35,39 @@
 //! The [`scale`] module lets a search use the disk, checkpoints and several processes. The
 //! `stateright` module runs the same worlds in stateright's checker, as a cross-check.
 
-// `space` defines the state space. `interner` and `sites` intern components and local states,
-// `vector` encodes a state, and `store`, `collapse` and `spill` keep the visited set. `steps`,
-// `menus`, `ticks` and `copies` cache transitions, from which a `worker` assembles `successors`
-// with `edits`. `search` and `bfs` run the levels. The reductions are `dead`, `symmetry`, `sleep`,
-// `persistent` and `quorum`.
+// Each module uses only those below it in this list, and the options and results in this file:
+//
+//   passes, guided   choose the searches of a check
+//   search           the level loop and the verdict of one search
+//   scale, liveness  several processes and checkpoints; the state graph and lassos
+//   worker           expands one state
+//   por              sleep sets, persistent sets and quorum steps
+//   expand           cached transitions, and the successors that are assembled from them
+//   bfs              parallel breadth-first search, also of stateright's actors
+//   canonical        dead messages and symmetry
+//   store            the visited set
+//   state            interned values, local states and packed states
+//   fallback         the reductions that a search gives up
+//   space, reduce    what a search leaves out, and which reductions it applies
+//   scc              strongly connected components
 
 pub(crate) mod bfs;
-pub(crate) mod cache;
-mod collapse;
-pub(crate) mod components;
-mod copies;
-mod cycles;
-mod dead;
+mod canonical;
 mod deprecated;
-mod edits;
+mod expand;
 mod fallback;
-mod fifo;
-mod graph;
-pub(crate) mod growth;
 pub(crate) mod guided;
-mod horizon;
-mod index;
-pub(crate) mod interner;
-mod judge;
-mod lasso;
-mod learnt;
-mod menus;
-mod names;
-mod pairs;
-mod persistent;
-mod quorum;
-mod read_at;
-mod records;
+mod liveness;
+pub(crate) mod passes;
+mod por;
 pub mod reduce;
-mod retries;
 pub mod scale;
+pub(crate) mod scc;
 mod search;
-mod shared;
-mod sites;
-pub(crate) mod sleep;
-mod slots;
 #[doc(hidden)]
 pub mod space;
-mod spill;
-mod stage;
-pub(crate) mod stages;
-mod steps;
-pub(crate) mod store;
-mod successors;
-mod symmetry;
-mod ticks;
-pub(crate) mod vector;
+pub(crate) mod state;
+mod store;
 mod worker;
 
 use std::collections::BTreeSet;
@@ -243,7 +224,7 @@ pub struct CountedCopies {
 /// If the options select one of stateright's searches. `seedbed::stateright::check` runs those.
 #[doc(alias("model check", "verify"))]
 pub fn check(instance: &Arc<Instance>, options: CheckOptions) -> Checked {
-    stages::decided(instance, options, search)
+    passes::decided(instance, options, search)
 }
 
 /// Model-checks an instance with the disk, checkpoint or other processes that `scale` provides.
@@ -259,7 +240,7 @@ pub fn check_with(
 ) -> Checked {
     assert_eq!(options.refuses_scale(), None, "this option needs an in-memory search");
     scale::resume::with_checkpoint(scale, instance, |instance| {
-        stages::decided(instance, options, |space, options| {
+        passes::decided(instance, options, |space, options| {
             search::search_with(space, options, scale)
         })
     })

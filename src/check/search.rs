@@ -11,19 +11,20 @@ use crate::world::verify::{self, Violation};
 use crate::world::{Action, Time, World};
 
 use super::bfs::{Bfs, Counts, Found, omission};
-use super::cycles::Hurried;
-use super::dead::{Dead, Proof};
+use super::canonical::dead::{Dead, Proof};
+use super::expand::cycles;
+use super::expand::cycles::Hurried;
 use super::fallback::{GivenUp, NO_PROOF, NOT_PURE};
-use super::graph::{Graph, State};
-use super::lasso::{self, Lasso};
-use super::persistent::{Futures, Persistent};
+use super::liveness::graph::{Graph, State};
+use super::liveness::lasso::{self, Lasso};
+use super::por::persistent::{Futures, Persistent};
 use super::reduce::judges_rest;
 use super::scale::link::Scale;
-use super::scale::team::{self, Team};
-use super::shared::Shared;
+use super::scale::peers::{self, Team};
 use super::space::{ENDLESS_QUEUE, LONG_QUEUE, Queues, Space};
+use super::state::shared::Shared;
 use super::worker::Worker;
-use super::{CheckOptions, Checked, Verdict, cycles, stages};
+use super::{CheckOptions, Checked, Verdict, passes};
 
 /// Unless all states are known, so many are asked whether time stands still.
 const STATES_STANDING: usize = 20_000;
@@ -364,7 +365,8 @@ impl Search<'_> {
             self.workers.iter().flat_map(|worker| worker.steps.learnt.marks.iter().copied()),
         );
         let (workers, histories) = (&self.workers, self.shared.property_checker.histories());
-        let own = (self.bfs.counts(), team::represented(workers), team::copies(workers), histories);
+        let own =
+            (self.bfs.counts(), peers::represented(workers), peers::copies(workers), histories);
         let all = self.team.scale.all(own);
         if self.team.scale.failure().is_some() {
             return;
@@ -391,7 +393,7 @@ impl Search<'_> {
     fn in_the_end(&self, by_fingerprint: bool) -> Verdict {
         let undecided = self.team.scale.all(self.shared.property_checker.undecided());
         let reason = match undecided.into_iter().max().unwrap_or(0) {
-            0 if self.gives_up => stages::too_much_stands(),
+            0 if self.gives_up => passes::too_much_stands(),
             0 if by_fingerprint => format!(
                 "no explored state violates a property, but states may be missing, with a \
                  probability of at most {:.1e}{}",

@@ -6,23 +6,24 @@ use crate::protocol::NodeId;
 use crate::world::{ActionKind, Fate, InFlight, Part, Topic};
 
 use super::bfs::{self, All, Sink, Worker as Expands};
-use super::cache::{Enabled, Sort, Step, recall};
-use super::cycles::LocalStep;
-use super::edits::{Edit, Subject};
+use super::expand::cache::{Enabled, Sort, Step};
+use super::expand::cycles::LocalStep;
+use super::expand::deltas::{Edit, Subject};
+use super::expand::successors::Successors;
+use super::expand::ticks::Ticks;
+use super::expand::transitions::Steps;
 use super::fallback::NOT_PURE;
-use super::growth::{Growth, busiest_link};
-use super::names::Names;
-use super::persistent::Persistent;
-use super::quorum::{Quorum, is_silent};
+use super::por::persistent::Persistent;
+use super::por::quorum::{Quorum, is_silent};
+use super::por::sleep::Sleep;
 use super::reduce::Reduce;
-use super::shared::Shared;
-use super::sleep::{Sleep, SleepSet};
 use super::space::Space;
-use super::space::standing::{OLD_COPIES_USED_UP, STANDING_MAX};
-use super::steps::Steps;
-use super::successors::Successors;
-use super::ticks::Ticks;
-use super::vector::{Draft, Order, StateVector};
+use super::space::repeatable::{OLD_COPIES_USED_UP, STANDING_MAX};
+use super::state::growth::{Growth, busiest_link};
+use super::state::memo::recall;
+use super::state::shared::Shared;
+use super::state::tables::Names;
+use super::state::vector::{Draft, Order, SleepSet, StateVector};
 
 /// Expands states. Each thread has one worker with its own caches.
 pub struct Worker<'a> {

@@ -22,7 +22,7 @@ use stateright::{Checker, HasDiscoveries, Model, Path, Property as Expectation};
 
 use crate::check::reduce::Reduce;
 use crate::check::space::{ENDLESS_QUEUE, Space};
-use crate::check::{CheckOptions, Checked, Search, Verdict, stages};
+use crate::check::{CheckOptions, Checked, Search, Verdict, passes};
 use crate::judge::plural::{counted, counted_as};
 use crate::process::{self, Progress};
 use crate::protocol::NodeId;
@@ -302,14 +302,14 @@ pub fn check(instance: &Arc<Instance>, options: CheckOptions) -> Checked {
     if options.search == Search::Compact {
         return crate::check::check(instance, options);
     }
-    stages::decided(instance, options, |space, options| {
+    passes::decided(instance, options, |space, options| {
         confirmed(space, search_once(space, options), options)
     })
 }
 
 /// What stateright finds by itself.
 pub(crate) fn search(instance: &Arc<Instance>, options: CheckOptions) -> Checked {
-    stages::decided(instance, options, search_once)
+    passes::decided(instance, options, search_once)
 }
 
 /// One search with stateright.
@@ -478,7 +478,7 @@ fn cut_short(checker: &impl Checker<WorldModel>, options: CheckOptions) -> Optio
         return Some(format!("the search stopped at depth {deepest}"));
     }
     if checker.model().gives_up.load(Ordering::Relaxed) {
-        return Some(stages::too_much_stands());
+        return Some(passes::too_much_stands());
     }
     let property_checker = &checker.model().property_checker;
     let undecided = property_checker.undecided();

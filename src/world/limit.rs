@@ -7,7 +7,7 @@ use super::verify::{Violation, WELL_FORMED};
 /// What the message of a limit begins with.
 const LIMIT: &str = "a limit of seedbed is reached: ";
 
-/// The limit of a search that watches for clients that retry: see `crate::check::retries`.
+/// The limit of a search that watches for clients that retry: see `crate::check::passes::retries`.
 pub(crate) const MANY_RETRIES: &str = "a client keeps abandoning and retrying requests";
 
 /// The limit of a search that reuses identifiers: see `crate::check::space::retired`.

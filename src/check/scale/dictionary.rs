@@ -10,9 +10,9 @@ use std::hash::BuildHasherDefault;
 
 use serde::{Deserialize, Serialize};
 
-use crate::check::shared::Shared;
-use crate::check::sites::Sites;
-use crate::check::vector::{Order, StateVector};
+use crate::check::state::locals::Sites;
+use crate::check::state::shared::Shared;
+use crate::check::state::vector::{Order, StateVector};
 use crate::world::{Content, Digest, Part, Words, digest_of};
 
 /// The digests of values by their numbers: a table for each part, and the last for messages.

@@ -10,8 +10,8 @@ use std::sync::Arc;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use crate::check::state::vector::Form;
 use crate::check::store::Keeping;
-use crate::check::vector::Form;
 use crate::protocol::NodeId;
 use crate::world::Part;
 

@@ -22,7 +22,7 @@
 //! executed, and it must find no other violations. Otherwise the check starts again from the
 //! beginning.
 
-// `team` and `sender` run the rounds, `dictionary` translates ids, and a `packet` travels over
+// `peers` and `sender` run the rounds, `dictionary` translates ids, and a `packet` travels over
 // `timely` and `sockets`. `checkpoint`, `run_file` and `saved_levels` store the levels. On
 // `resume`, `program` compares the executables, `recorder` and `verifier` compare the answer to
 // each `query`, and `properties` compares the violations.
@@ -31,6 +31,7 @@ mod checkpoint;
 mod dictionary;
 pub(super) mod link;
 mod packet;
+pub(super) mod peers;
 mod program;
 mod properties;
 mod query;
@@ -41,7 +42,6 @@ mod saved_levels;
 mod sender;
 #[cfg(feature = "timely")]
 mod sockets;
-pub(super) mod team;
 #[cfg(feature = "timely")]
 mod timely;
 mod verifier;

@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use crate::check::bfs::{Bfs, Found, Sink, Worker as _};
-use crate::check::cache::Sort;
-use crate::check::shared::Shared;
+use crate::check::expand::cache::Sort;
+use crate::check::state::shared::Shared;
 use crate::check::worker::Worker;
 
 use super::dictionary::{Dictionary, Foreign, News};

@@ -6,10 +6,10 @@
 use std::collections::HashSet;
 
 use crate::check::bfs::{self, Bfs, Block, Sink};
-use crate::check::growth::Growth;
-use crate::check::judge::Judge;
-use crate::check::shared::Shared;
-use crate::check::vector::StateVector;
+use crate::check::expand::prefilter::Judge;
+use crate::check::state::growth::Growth;
+use crate::check::state::shared::Shared;
+use crate::check::state::vector::StateVector;
 use crate::check::worker::Worker;
 use crate::world::{Kind, Part};
 

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use crate::check::read_at::read_exact_at;
+use crate::check::store::read_at::read_exact_at;
 use crate::world::Digest;
 
 use super::program::Program;

@@ -10,7 +10,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use crate::check::bfs::{Bfs, Block, Found};
-use crate::check::shared::Shared;
+use crate::check::state::shared::Shared;
 use crate::check::worker::Worker;
 use crate::world::{Instance, digest_of};
 

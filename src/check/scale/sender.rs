@@ -3,9 +3,9 @@
 use std::collections::HashMap;
 
 use crate::check::bfs::{self, Sink};
-use crate::check::cache::Sort;
-use crate::check::growth::Growth;
-use crate::check::shared::Shared;
+use crate::check::expand::cache::Sort;
+use crate::check::state::growth::Growth;
+use crate::check::state::shared::Shared;
 use crate::check::worker::Worker;
 
 use super::dictionary::{self, Dictionary};

@@ -2,27 +2,27 @@
 //!
 //! | module | what is left out |
 //! |---|---|
-//! | `used_up` | most deliveries without effect |
+//! | `no_op` | most deliveries without effect |
 //! | `prompt` | the states in which the answer of a prompt server is in flight |
-//! | `standing` | how many copies are in flight of what can be sent again and again |
-//! | `counted` | for liveness properties instead: all but a few of these copies |
+//! | `repeatable` | how many copies are in flight of what can be sent again and again |
+//! | `bounded` | for liveness properties instead: all but a few of these copies |
 //! | `segments` | on FIFO links: how many of these copies are in flight, and in which order |
 //! | `backpressure` | for whole runs on FIFO links instead: the runs with more than a few of them |
 //! | `retired` | which of a client's given-up requests a message belongs to |
 //!
-//! A space also stops the clocks at the horizon: see `crate::check::horizon`.
+//! A space also stops the clocks at the horizon: see `crate::check::passes::horizon`.
 //!
 //! Every path of a public space stands for a run of the world, and [`Space::run`] makes it. Replay,
 //! shrinking and the simulator know only such runs.
 
 mod backpressure;
-pub(super) mod counted;
+pub(super) mod bounded;
+mod concretize;
+mod no_op;
 pub(super) mod prompt;
-mod real_run;
+pub(super) mod repeatable;
 mod retired;
 mod segments;
-pub(super) mod standing;
-mod used_up;
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -31,8 +31,8 @@ use crate::protocol::{NodeId, Retries};
 use crate::world::verify::PropertyChecker;
 use crate::world::{Action, Effort, Instance, Kind, Part, Property, Refused, World, keep_copies};
 
-pub(super) use real_run::RealRun;
-use standing::Standing;
+pub(super) use concretize::RealRun;
+use repeatable::Standing;
 
 /// How a search treats what a node can send again and again without any other change, such as a
 /// retry, a heartbeat, or the answer to one. With every copy, a world would have no end.
@@ -191,7 +191,7 @@ impl Space {
         }
         let mut actions = state.enabled_with_effect();
         if self.uses_up {
-            actions.extend(used_up::last_chances(state, &actions));
+            actions.extend(no_op::last_chances(state, &actions));
         }
         actions.extend(self.standing.iter().flat_map(|standing| standing.own_steps(state)));
         match self.queues {
@@ -218,7 +218,7 @@ impl Space {
 
     /// Whether a search is to stop, because a node of this state retransmits on a FIFO link.
     pub(crate) fn stops_at(&self, state: &World, node: NodeId) -> bool {
-        self.queues == Queues::Watched && standing::may_repeat(state, node)
+        self.queues == Queues::Watched && repeatable::may_repeat(state, node)
     }
 
     /// The state after an action.
@@ -243,12 +243,12 @@ impl Space {
     pub(crate) fn without_excess(&self, mut world: World) -> World {
         match self.counted {
             Some(most) if self.retires => {
-                counted::drop_excess(&mut world, most);
+                bounded::drop_excess(&mut world, most);
                 let mut flights = std::mem::take(&mut world.waiting.flights);
                 keep_copies(&mut flights, most, |flight| retired::is_retired(&world, flight.msg));
                 world.waiting.flights = flights;
             }
-            Some(most) => _ = counted::drop_excess(&mut world, most),
+            Some(most) => _ = bounded::drop_excess(&mut world, most),
             None if self.queues == Queues::Backpressure => {
                 backpressure::drop_excess(&mut world, self.resends());
             }
@@ -315,7 +315,7 @@ impl Space {
 
     /// Whether a message stands in a state.
     pub fn has_standing(state: &World) -> bool {
-        standing::has_marks(state)
+        repeatable::has_marks(state)
     }
 
     /// Whether its steps depend on more than the transition cache knows, so that the interpreter

@@ -26,7 +26,7 @@ use crate::world::{
     Action, ActionKind, InFlightMessage, Instance, Interval, Msg, Part, Refused, Topic, World,
 };
 
-use super::standing::{STANDING_MAX, has_marks, may_repeat, repeatable};
+use super::repeatable::{STANDING_MAX, has_marks, may_repeat, repeatable};
 
 /// How many single copies of a message a link keeps, and how many segments in a row.
 const COPIES_MAX: usize = 4;

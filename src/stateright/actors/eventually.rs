@@ -17,7 +17,7 @@ use stateright::Model;
 
 use crate::check::CheckOptions;
 use crate::check::bfs::{Sink, Worker as Expands};
-use crate::check::components::components;
+use crate::check::scc::components;
 use crate::process;
 
 use super::worker::{Event, Shared, Transition, Worker};

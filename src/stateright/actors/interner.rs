@@ -13,9 +13,9 @@ use std::sync::Arc;
 
 use stateright::actor::{ActorModelState, Envelope, Id, Network};
 
-use crate::check::growth::{self, Growth};
-use crate::check::interner::Table;
-use crate::check::vector::Order;
+use crate::check::state::growth::{self, Growth};
+use crate::check::state::interner::Table;
+use crate::check::state::vector::Order;
 
 use super::local::Local;
 use super::vector::StateVector;

@@ -5,7 +5,7 @@
 //! in a byte. If the order of messages has no meaning, they are sorted by number, and only the
 //! differences are written. Records are prefix-free: none is the beginning of another.
 
-use crate::check::vector::Order;
+use crate::check::state::vector::Order;
 
 /// A state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -10,9 +10,9 @@ use stateright::actor::{
 use stateright::{Expectation, Model};
 
 use crate::check::bfs::{All, Sink, Step as Steps, Worker as Expands};
-use crate::check::cache::{CacheIndex, NOTHING, Place};
-use crate::check::growth::{Growth, busiest_link};
-use crate::check::vector::Order;
+use crate::check::state::growth::{Growth, busiest_link};
+use crate::check::state::memo::{CacheIndex, NOTHING, Place};
+use crate::check::state::vector::Order;
 
 use super::interner::{Interner, Kind, Values};
 use super::local::After;

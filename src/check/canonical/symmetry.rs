@@ -1,0 +1,300 @@
+//! Symmetry reduction: of all states that differ only in names, one is kept.
+//!
+//! The representative of an orbit is the least image of a state under the scenario's renamings. All
+//! states of an orbit have the same images, so each orbit has exactly one representative. (The
+//! usual method, sorting nodes by their states, leaves ties. Then an orbit may have several
+//! representatives, and their number depends on chance.) Images are compared by digests of their
+//! contents, so the choice depends neither on interned names nor on threads.
+//!
+//! The number of renamings that lead to the least image gives the size of the orbit, by Lagrange's
+//! theorem. So all states and transitions are counted without being explored. A property that does
+//! not distinguish names holds in all states of an orbit or in none (Ip and Dill, "Better
+//! Verification Through Symmetry", 1996).
+//!
+//! The scenario's claim of symmetry is checked, not trusted. Each local step of the interpreter is
+//! repeated under every renaming ([`difference`]). Every transition of the search consists of such
+//! steps, so the whole search is covered. Properties are also judged under every renaming
+//! (`judge`). If a renamed state behaves differently, the search starts again without symmetry, and
+//! its report says why. The path to quiescence delivers messages in the order of their senders, so
+//! this can also happen to a symmetric protocol.
+//!
+//! Shortest paths stay shortest, and the trace is a path of the world itself: the first of the
+//! shortest ones, as without the reduction. Liveness needs to know which node owes an action, which
+//! orbits do not have. With liveness properties the search is therefore not reduced.
+
+use std::cmp::Ordering;
+use std::sync::Arc;
+
+use crate::check::fallback::NOT_SYMMETRIC;
+use crate::check::reduce::InjectedBug;
+use crate::check::space::prompt;
+use crate::check::state::locals::Site;
+use crate::check::state::memo::recall;
+use crate::check::state::shared::Shared;
+use crate::check::state::tables::Names;
+use crate::check::state::vector::{Order, SleepSet, StateVector};
+use crate::protocol::NodeId;
+use crate::world::{
+    Action, Content, InFlightMessage, Part, Renaming, Topic, Words, World, digest_of,
+};
+
+/// The image of a value under a renaming, ordered by its digest first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Image {
+    digest: u64,
+    name: u32,
+}
+
+/// Computes the least images of states. The images of parts and sites are cached. Each thread has
+/// its own.
+pub struct Orbits {
+    /// For each renaming, starting with the identity: the images of the common parts and then of
+    /// the sites, by name.
+    parts: Vec<Vec<Vec<Option<Image>>>>,
+    /// For each renaming: the images of the contents of each node, and last of the messages.
+    pieces: Vec<Vec<Vec<Option<Image>>>>,
+    /// The least image of the last state. It lacks the contents of its nodes.
+    pub representative: StateVector,
+    tried: Vec<Image>,
+    least: Vec<Image>,
+}
+
+impl Orbits {
+    /// Starts with an empty cache; `None` if nothing is interchangeable.
+    pub fn new(shared: &Shared) -> Option<Self> {
+        let renamings = shared.reductions.renamings.len() + 1;
+        let images = vec![Image { digest: 0, name: 0 }; shared.parts()];
+        (renamings > 1).then(|| Orbits {
+            parts: vec![vec![Vec::new(); shared.parts()]; renamings],
+            pieces: vec![vec![Vec::new(); shared.form.nodes + 1]; renamings],
+            representative: shared.form.vector(),
+            tried: images.clone(),
+            least: images,
+        })
+    }
+
+    /// Finds the representative of a state. Returns the size of the orbit, and the index of the
+    /// renaming that leads there.
+    pub fn find(&mut self, names: &mut Names<'_>, state: &StateVector) -> (usize, usize) {
+        let (mut equal, mut by) = (0, 0);
+        for n in 0..self.parts.len() {
+            self.rename(names, state, n);
+            match if n == 0 { Ordering::Less } else { self.compare(names.shared) } {
+                Ordering::Less => (equal, by) = (1, n),
+                Ordering::Equal => {
+                    equal += 1;
+                    continue;
+                }
+                Ordering::Greater => continue,
+            }
+            std::mem::swap(&mut self.tried, &mut self.least);
+        }
+        let StateVector { parts, sites } = &mut self.representative;
+        let slots = parts[..Part::FIXED].iter_mut().chain(sites);
+        slots.zip(&self.least).for_each(|(name, image)| *name = image.name);
+        (self.parts.len() / equal, by)
+    }
+
+    fn compare(&self, shared: &Shared) -> Ordering {
+        if shared.reductions.injected_bug != InjectedBug::RoughImage {
+            return self.tried.cmp(&self.least);
+        }
+        let [tried, least] = [&self.tried, &self.least].map(|it| it.iter().map(|it| it.digest));
+        tried.cmp(least).then(Ordering::Greater)
+    }
+
+    fn rename(&mut self, names: &mut Names<'_>, state: &StateVector, n: usize) {
+        let (shared, by) = (names.shared, names.shared.renaming(n));
+        let slots = state.parts[..Part::FIXED].iter().chain(&state.sites);
+        for (part, name) in Part::all(shared.instance.nodes()).zip(slots) {
+            let find = || match part {
+                Part::Node(node) => image_of_site(names, &mut self.pieces[n], (node, *name), by),
+                _ => shared.image_of_part(part, *name, by),
+            };
+            let image = recall(&mut self.parts[n][part.index()], *name, find);
+            self.tried[by.map_or(part, |by| by.part(part)).index()] = image;
+        }
+    }
+}
+
+/// The image of a site. `pieces` has those of contents and messages.
+#[cold]
+fn image_of_site(
+    names: &mut Names<'_>,
+    pieces: &mut [Vec<Option<Image>>],
+    (node, site): (NodeId, u32),
+    by: Option<&Renaming>,
+) -> Image {
+    let (shared, Site { contents, inbox }) = (names.shared, names.site(node.index(), site));
+    let find = || shared.image_of_part(Part::Node(node), contents, by);
+    let contents = recall(&mut pieces[node.index()], contents, find);
+    let flights = &mut pieces[shared.form.nodes];
+    let image = |name: &u32| recall(flights, *name, || shared.image_of_flight(*name, by));
+    let mut images = Vec::from_iter(inbox.iter().map(image));
+    match shared.order {
+        Order::ByName => images.sort_unstable(),
+        Order::AsInTheWorld => shared.put_in_order(&mut images),
+    }
+    let (digests, mut inbox): (Vec<u64>, Vec<u32>) =
+        images.iter().map(|image| (image.digest, image.name)).unzip();
+    if shared.order == Order::ByName {
+        inbox.sort_unstable();
+    }
+    names.meet(&inbox);
+    let name = names.name_site(by.map_or(node, |by| by.node(node)).index(), contents.name, &inbox);
+    match shared.reductions.injected_bug {
+        InjectedBug::RoughImage => Image { name, ..contents },
+        _ => Image { digest: digest_of(&(contents.digest, digests)), name },
+    }
+}
+
+impl Shared {
+    /// A renaming by its index, from 1; `None` for 0, which is the identity.
+    fn renaming(&self, n: usize) -> Option<&Renaming> {
+        n.checked_sub(1).map(|n| &self.reductions.renamings[n])
+    }
+
+    /// A sleep set after a renaming: nodes first, then clients.
+    pub fn sleep_set_under(&self, n: usize, sleep_set: SleepSet) -> SleepSet {
+        let Some(by) = self.renaming(n).filter(|_| sleep_set != 0) else { return sleep_set };
+        let nodes = usize::from(self.instance.nodes());
+        let named = (0..SleepSet::BITS as usize).filter(|actor| sleep_set >> actor & 1 == 1);
+        named.fold(0, |image, actor| match actor.checked_sub(nodes) {
+            None => image | 1 << by.node(NodeId(actor as u8)).0,
+            Some(client) => image | 1 << (nodes + by.client(client)),
+        })
+    }
+
+    /// A part with the name of its contents, and the same under every renaming.
+    pub fn part_images(&self, part: Part, name: u32) -> impl Iterator<Item = (Part, u32)> {
+        let image =
+            move |by: &Renaming| (by.part(part), self.image_of_part(part, name, Some(by)).name);
+        std::iter::once((part, name)).chain(self.reductions.renamings.iter().map(image))
+    }
+
+    /// A message, and the same under every renaming.
+    pub fn flight_images(&self, name: u32) -> impl Iterator<Item = u32> {
+        let image = move |by| self.image_of_flight(name, Some(by)).name;
+        std::iter::once(name).chain(self.reductions.renamings.iter().map(image))
+    }
+
+    fn image_of_part(&self, part: Part, name: u32, by: Option<&Renaming>) -> Image {
+        let machine = &*self.instance.machine;
+        let mut interner = self.interner_mut();
+        let content = Arc::clone(&interner.parts[part.index()].values()[name as usize]);
+        let (part, image) = match by {
+            Some(by) => (by.part(part), content.renamed(&self.instance, by)),
+            None => match content.without_reason() {
+                Some(found) => (part, found),
+                None => return Image { digest: content.digest(machine), name },
+            },
+        };
+        Image { digest: image.digest(machine), name: interner.parts[part.index()].name(image) }
+    }
+
+    fn image_of_flight(&self, name: u32, by: Option<&Renaming>) -> Image {
+        let machine = &*self.instance.machine;
+        let digest = |flight: &InFlightMessage| {
+            digest_of(&(flight.from, flight.to, machine.digest_of(flight.msg), flight.wait))
+        };
+        let mut interner = self.interner_mut();
+        let flight = *interner.flights.values()[name as usize];
+        match by.map(|by| flight.renamed(machine, by)) {
+            None => Image { digest: digest(&flight), name },
+            Some(image) => Image { digest: digest(&image), name: interner.flights.name(image) },
+        }
+    }
+
+    /// Sorts messages in the order in which a world keeps them. Those on one link keep their order.
+    fn put_in_order(&self, flights: &mut [Image]) {
+        let interner = self.interner();
+        let value = |image: &Image| &*interner.flights.values()[image.name as usize];
+        flights.sort_by(|one, other| self.instance.order_of_flights(value(one), value(other)));
+    }
+
+    /// The image of a part and its contents under every renaming.
+    pub fn images<'a>(
+        &'a self,
+        part: Part,
+        content: &'a Content,
+    ) -> impl Iterator<Item = (Part, Content)> + 'a {
+        let image = move |by: &Renaming| (by.part(part), content.renamed(&self.instance, by));
+        self.reductions.renamings.iter().map(image)
+    }
+
+    /// Whether a state violates a property. If that differs between the images of a state, the
+    /// search gives no verdict.
+    pub fn is_broken(&self, record: &[u8]) -> bool {
+        let world = self.world_of(record);
+        let found = self.property_checker.examine(&world);
+        for by in &self.reductions.renamings {
+            let image = self.property_checker.examine(&world.renamed(by));
+            if image.is_some() != found.is_some() {
+                let property = image.or(found).map_or(String::new(), |broken| broken.property);
+                self.refuse(by, &format!("\"{property}\" has a different result"));
+                return false;
+            }
+        }
+        found.is_some()
+    }
+
+    /// Whether the scenario's claim of symmetry was refuted.
+    pub fn is_refuted(&self) -> bool {
+        self.interner().refuted.is_some()
+    }
+
+    /// Notes that the scenario's claim of symmetry is wrong.
+    pub fn refuse(&self, by: &Renaming, why: &str) {
+        let mut interner = self.interner_mut();
+        let reason = || format!("{NOT_SYMMETRIC}: with {by}, {why}");
+        interner.refuted.get_or_insert_with(reason);
+    }
+}
+
+/// Repeats the steps about a topic under every renaming, in a world with only the subject message
+/// in flight. Describes the first difference.
+pub fn difference<'a>(
+    renamings: &'a [Renaming],
+    (world, topic): (&World, Topic),
+    steps: &[(Action, World)],
+) -> Option<(&'a Renaming, String)> {
+    let instance = &world.system.instance;
+    renamings.iter().find_map(|by| {
+        let twin = world.renamed(by);
+        let mut actions = Vec::new();
+        twin.actions_about(by.topic(topic), &mut actions);
+        let outcomes = actions.iter().map(|action| {
+            without_reason(prompt::after(&twin, action).expect("an enabled action can be done"))
+        });
+        let mut outcomes: Vec<World> = outcomes.collect();
+        let lost = steps.iter().find(|(_, next)| {
+            let image = without_reason(next.renamed(by));
+            let place = outcomes.iter().position(|outcome| *outcome == image);
+            place.map(|n| outcomes.swap_remove(n)).is_none()
+        });
+        let shown = |action: &Action| {
+            let node = action.node().and_then(|node| world.system.state(node));
+            node.map_or(String::new(), |state| {
+                format!(" in the node state {}", instance.machine.words(state))
+            })
+        };
+        let why = match (lost, outcomes.is_empty()) {
+            (None, true) => return None,
+            (Some((action, _)), _) => {
+                format!("`{}` has a different outcome{}", instance.words(action), shown(action))
+            }
+            (None, false) => {
+                format!("other actions are enabled: {}", instance.trace(&actions).join("; "))
+            }
+        };
+        Some((by, why))
+    })
+}
+
+/// Removes the reason of a monitor's violation: it may contain names, and does not matter here.
+fn without_reason(mut world: World) -> World {
+    if let Some((_, words)) = &mut world.system.broken {
+        words.clear();
+    }
+    world
+}

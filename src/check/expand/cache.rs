@@ -1,0 +1,256 @@
+//! The transition cache: runs the interpreter only once for equal steps.
+//!
+//! A query is a topic and its subject, such as the message that arrives and the state of its
+//! receiver. The interpreter notes which other parts of the world the step reads. The same query
+//! with the same contents of these parts has the same result. The cache learns which parts matter:
+//! if a result reads a part that earlier results of the same query did not read, those are
+//! discarded and computed again.
+
+use crate::check::state::memo::{NOTHING, Place};
+use crate::world::{DigestMap, Part, Topic};
+
+use super::cycles::LocalStep;
+
+/// The contents of the parts that a result depends on, if there are at most [`FEW`].
+type Key = (u64, u64);
+
+const FEW: usize = 4;
+
+/// One step, as a change of the state.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Change {
+    /// The changed parts and their new contents.
+    pub parts: Vec<(u8, u32)>,
+    /// The nodes whose sites change, and the number of each one's edit.
+    pub edits: Vec<[u32; 2]>,
+    /// The messages that were sent, in the world's order.
+    pub sent: Vec<u32>,
+    /// Other facts about the step.
+    pub sort: Sort,
+}
+
+impl Change {
+    /// The change as a local step from a state. `arrived` is the message that arrived, if any.
+    pub fn local_step(&self, parts: &[u32], arrived: Option<u32>) -> LocalStep {
+        let changes = self.parts.iter();
+        let changes = changes.map(|(part, to)| (*part, parts[usize::from(*part)], *to));
+        LocalStep { changes: changes.collect(), arrived, sent: self.sent.clone() }
+    }
+}
+
+/// Facts about a step besides its changes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Sort {
+    /// Whether a changed part may violate a property by itself.
+    pub suspect: bool,
+    /// The number of the step; 0 for a fault.
+    pub number: u32,
+    /// The marks of liveness properties that it emits, one bit for each property.
+    pub marks: u16,
+    /// The sleep set after it; empty in cached steps.
+    pub asleep: u64,
+}
+
+/// A cached step, as consecutive words, since they are read together. The head has the number of
+/// changed parts and of sent messages, the sort, and the number of edits. Then come the changed
+/// parts with their contents, the edits, and the sent messages.
+#[derive(Clone, Copy, Debug)]
+pub struct Step<'a> {
+    /// See [`Change::edits`].
+    pub edits: &'a [[u32; 2]],
+    /// See [`Change::sort`].
+    pub sort: Sort,
+    parts: &'a [[u32; 2]],
+    /// The messages that were sent.
+    pub sent: &'a [u32],
+}
+
+impl Step<'_> {
+    /// The changed parts and their new contents.
+    #[inline]
+    pub fn parts(self) -> impl Iterator<Item = (usize, u32)> {
+        self.parts.iter().map(|[part, name]| (*part as usize, *name))
+    }
+}
+
+/// The words in the head.
+const HEAD: usize = 4;
+
+/// The steps of one result. A step is identified by the index of its first word.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Span {
+    /// The first step.
+    pub first: u32,
+    /// The end of the last step's words.
+    pub end: u32,
+    /// The parts that the result depends on besides the subject, one bit each.
+    pub reads: u64,
+}
+
+impl Span {
+    /// Whether nothing is enabled.
+    #[inline]
+    pub fn is_empty(self) -> bool {
+        self.first == self.end
+    }
+}
+
+/// The steps about one topic in a state.
+#[derive(Clone, Copy, Debug)]
+pub struct Enabled {
+    /// A message is given by its name, not by its place.
+    pub topic: Topic,
+    pub span: Span,
+    /// The part on which they always depend.
+    pub base: Part,
+}
+
+impl Enabled {
+    /// The nodes that its steps depend on, one bit each. Only for worlds with few parts.
+    pub fn nodes(&self) -> u64 {
+        (1 << self.base.index() | self.span.reads) >> Part::FIXED
+    }
+
+    /// Whether its steps depend on a node.
+    pub fn reads(&self, node: usize) -> bool {
+        self.nodes() >> node & 1 == 1
+    }
+
+    /// Whether its steps are those of a node, not of a client or the network.
+    pub fn is_of(&self, node: usize) -> bool {
+        self.base.index() == Part::FIXED + node
+    }
+}
+
+/// From here on, an index refers to a single step, which is the only result of the query.
+const ALWAYS: Place = 1 << 31;
+
+#[derive(Debug, Default)]
+struct Answers {
+    /// The parts that the results depend on.
+    reads: Vec<u8>,
+    /// The result that was asked for last. Neighbours in a level mostly have the same.
+    last: (Key, Span),
+    /// All results, if there are several.
+    known: DigestMap<Key, Span>,
+}
+
+/// All results so far.
+#[derive(Debug, Default)]
+pub struct TransitionCache {
+    steps: Vec<u32>,
+    answers: Vec<Answers>,
+    /// The results that depend on more than a few parts, by their contents and then the query.
+    wide: DigestMap<Vec<u32>, Span>,
+}
+
+impl TransitionCache {
+    /// The steps of a result.
+    #[inline]
+    pub fn steps(&self, span: Span) -> impl Iterator<Item = Step<'_>> {
+        let mut words = &self.steps[span.first as usize..span.end as usize];
+        std::iter::from_fn(move || {
+            let (&[sizes, known, number, edits], rest) = words.split_first_chunk::<HEAD>()?;
+            let sort = Sort { suspect: known >> 16 != 0, number, marks: known as u16, asleep: 0 };
+            let (parts, rest) = rest.split_at(2 * (sizes as usize & 0xff));
+            let (edits, rest) = rest.split_at(2 * edits as usize);
+            let sent;
+            (sent, words) = rest.split_at(sizes as usize >> 8);
+            Some(Step { edits: edits.as_chunks().0, sort, parts: parts.as_chunks().0, sent })
+        })
+    }
+
+    /// The only step of a query that reads no other part, if it is such a one.
+    #[inline]
+    pub fn only(&self, place: Place) -> Option<Span> {
+        let first = place.checked_sub(ALWAYS)?;
+        Some(Span { first, end: self.end(first), reads: 0 })
+    }
+
+    /// Where a step ends.
+    #[inline]
+    fn end(&self, at: u32) -> u32 {
+        let (sizes, edits) = (self.steps[at as usize], self.steps[at as usize + HEAD - 1]);
+        at + HEAD as u32 + 2 * (edits + (sizes & 0xff)) + (sizes >> 8)
+    }
+
+    fn keep(&mut self, change: &Change) {
+        let parts = u8::try_from(change.parts.len()).expect("a world has fewer parts");
+        let Sort { suspect, number, marks, .. } = change.sort;
+        let sizes = u32::from(parts) | (change.sent.len() as u32) << 8;
+        let known = u32::from(marks) | u32::from(suspect) << 16;
+        self.steps.extend([sizes, known, number, change.edits.len() as u32]);
+        self.steps.extend(change.parts.iter().flat_map(|(part, name)| [u32::from(*part), *name]));
+        self.steps.extend(change.edits.as_flattened());
+        self.steps.extend(&change.sent);
+    }
+
+    /// Looks up the result of a query for a state, unless its index is [`NOTHING`].
+    #[inline]
+    pub fn recall(&mut self, place: Place, parts: &[u32]) -> Option<Span> {
+        if let Some(span) = self.only(place) {
+            return Some(span);
+        }
+        let answers = &mut self.answers[(place as usize).checked_sub(2)?];
+        if answers.reads.len() > FEW {
+            return self.wide.get(&wide_key(place, &answers.reads, parts)).copied();
+        }
+        let key = key_of(&answers.reads, parts);
+        if key != answers.last.0 {
+            answers.last = (key, *answers.known.get(&key)?);
+        }
+        Some(answers.last.1)
+    }
+
+    /// Adds the result for a state: its steps, and the parts that it read besides the subject.
+    /// Returns the new index of the query.
+    pub fn learn(
+        &mut self,
+        place: Place,
+        parts: &[u32],
+        reads: &[u8],
+        changes: &[Change],
+    ) -> (Place, Span) {
+        let first = self.steps.len() as u32;
+        changes.iter().for_each(|change| self.keep(change));
+        let span = Span { first, end: self.steps.len() as u32, reads: bits(reads) };
+        if place == 0 && reads.is_empty() && span.first == span.end {
+            return (NOTHING, span);
+        }
+        if place == 0 && reads.is_empty() && changes.len() == 1 && first < ALWAYS {
+            return (ALWAYS + first, span);
+        }
+        let n = (place as usize).checked_sub(2).unwrap_or(self.answers.len());
+        self.answers.resize_with(self.answers.len().max(n + 1), Answers::default);
+        let (place, answers) = (n as u32 + 2, &mut self.answers[n]);
+        let more = reads.iter().copied().filter(|part| !answers.reads.contains(part));
+        let more: Vec<u8> = more.collect();
+        answers.reads.extend(&more);
+        if answers.reads.len() > FEW {
+            self.wide.insert(wide_key(place, &answers.reads, parts), span);
+            return (place, span);
+        }
+        let before = std::mem::replace(&mut answers.last, (key_of(&answers.reads, parts), span));
+        if more.is_empty() && !answers.reads.is_empty() {
+            answers.known.extend([before, answers.last]);
+        } else {
+            answers.known.clear();
+        }
+        (place, span)
+    }
+}
+
+/// Parts as a set, one bit each. It is only used for worlds with few parts.
+fn bits(parts: &[u8]) -> u64 {
+    parts.iter().fold(0, |bits, part| bits | 1 << (part % 64))
+}
+
+#[inline]
+fn key_of(reads: &[u8], parts: &[u32]) -> Key {
+    let names = reads.iter().map(|part| parts[usize::from(*part)]);
+    names.fold((0, 0), |(one, other), name| (other, one << 32 | u64::from(name)))
+}
+
+fn wide_key(place: Place, reads: &[u8], parts: &[u32]) -> Vec<u32> {
+    reads.iter().map(|part| parts[usize::from(*part)]).chain([place]).collect()
+}

@@ -1,0 +1,122 @@
+//! Whether runs may come back to an earlier state. If none does, every run ends, and a call that
+//! nobody answers is a state in which only faults are enabled: the search itself finds that. So
+//! only worlds with cycles need the graph of all states.
+//!
+//! The answer comes from the local steps, of which there are few. In a cycle, each part of the
+//! world returns to its contents, and each message that arrives was sent. Steps that can't be in
+//! such a cycle are removed, until the others might be in one, or none is left. Remaining times
+//! don't count: only other steps than ticks set them back.
+
+use std::collections::{HashMap, HashSet};
+use std::hash::{BuildHasherDefault, Hash};
+
+use crate::check::scc;
+use crate::check::state::interner::Interner;
+use crate::world::{ActionKind, Content, Digest, DigestSet, InFlightMessage, Interval};
+
+/// A step without a fault, by the names of all contents and messages.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct LocalStep {
+    /// The changed parts, with their contents before and after.
+    pub changes: Vec<(u8, u32, u32)>,
+    /// The message that arrived.
+    pub arrived: Option<u32>,
+    /// The messages that were sent.
+    pub sent: Vec<u32>,
+}
+
+impl LocalStep {
+    /// Whether a message arrives, and nothing else happens. Such steps alone make no cycle.
+    pub fn only_takes_away(&self) -> bool {
+        self.arrived.is_some() && self.changes.is_empty() && self.sent.is_empty()
+    }
+}
+
+/// What can't wait after each step, because of it.
+pub type Hurried = HashMap<ActionKind, HashSet<ActionKind>, BuildHasherDefault<Digest>>;
+
+/// Whether a step may lead at once to itself, perhaps through others. Only then can time stand
+/// still in a finite world.
+pub fn may_hurry_for_ever(mut hurried: Hurried) -> bool {
+    loop {
+        let before = hurried.len();
+        let leads_on: HashSet<ActionKind> = hurried.keys().copied().collect();
+        hurried.retain(|_, next| !next.is_disjoint(&leads_on));
+        if hurried.is_empty() || hurried.len() == before {
+            return !hurried.is_empty();
+        }
+    }
+}
+
+/// Distinct local steps.
+pub type LocalSteps = DigestSet<LocalStep>;
+
+/// Numbers for values, from 0.
+struct Numbers<T>(HashMap<T, u32>);
+
+impl<T: Eq + Hash> Numbers<T> {
+    fn of(&mut self, value: T) -> u32 {
+        let next = self.0.len() as u32;
+        *self.0.entry(value).or_insert(next)
+    }
+}
+
+/// Those of some steps by which a run may come back to a state, with or without ticks.
+pub fn steps_in<'a, I: Iterator<Item = &'a LocalStep>>(
+    steps: I,
+    interner: &Interner,
+    time_passes: bool,
+) -> impl Iterator<Item = &'a LocalStep> + use<'a, I> {
+    let mut contents: Numbers<(u8, Content)> = Numbers(HashMap::new());
+    let mut known: HashMap<(u8, u32), u32> = HashMap::new();
+    let mut content = |part: u8, name: u32| {
+        *known.entry((part, name)).or_insert_with(|| {
+            let value = &interner.parts[usize::from(part)].values()[name as usize];
+            contents.of((part, if time_passes { value.timeless() } else { Content::clone(value) }))
+        })
+    };
+    let mut messages: Numbers<InFlightMessage> = Numbers(HashMap::new());
+    let mut message = |name: &u32| {
+        let flight = *interner.flights.values()[*name as usize];
+        messages.of(InFlightMessage { wait: Interval::ANY_TIME, ..flight })
+    };
+    let steps = steps.map(|step| {
+        let changes = step.changes.iter();
+        let changes =
+            changes.map(|&(part, from, to)| (part, content(part, from), content(part, to)));
+        let arrived = step.arrived.as_ref().map(&mut message);
+        let sent = step.sent.iter().map(&mut message).collect();
+        (LocalStep { changes: changes.collect(), arrived, sent }, step)
+    });
+    let mut steps: Vec<_> = steps.collect();
+    loop {
+        let (before, all) = (steps.len(), || steps.iter().map(|it| &it.0));
+        let component = components_of(all(), contents.0.len());
+        let sent: HashSet<u32> = all().flat_map(|step| step.sent.iter().copied()).collect();
+        steps.retain(|(step, _)| {
+            let returns = |(_, from, to): &(u8, u32, u32)| {
+                component[*from as usize] == component[*to as usize]
+            };
+            step.changes.iter().all(returns)
+                && step.arrived.is_none_or(|arrived| sent.contains(&arrived))
+        });
+        if steps.is_empty() || steps.len() == before {
+            return steps.into_iter().map(|it| it.1);
+        }
+    }
+}
+
+/// For each content, the strongly connected component in the graph of all changes.
+fn components_of<'a>(steps: impl Iterator<Item = &'a LocalStep>, contents: usize) -> Vec<u32> {
+    let mut next = vec![Vec::new(); contents];
+    for (_, from, to) in steps.flat_map(|step| &step.changes) {
+        next[*from as usize].push(*to);
+    }
+    let (mut component, mut count) = (vec![0; contents], 0);
+    let edge = |from: u32, n: usize| next[from as usize].get(n).map(|to| Some(*to));
+    scc::components(contents, 0..contents as u32, edge, |members| {
+        count += 1;
+        members.iter().for_each(|member| component[*member as usize] = count);
+    });
+    component
+}

@@ -1,0 +1,21 @@
+//! Expansion: computes the successors of a state from cached local steps.
+//!
+//! `enabled` keeps the enabled set of each local state. `transitions` looks up the result of each
+//! local step in the `cache`, and runs the interpreter on a miss. `successors` applies the cached
+//! `deltas` to the state vector, `ticks` caches the passing of time, and `copies` limits the copies
+//! of repeatable messages. The `prefilter` flags candidate violations, with a set of safe `pairs`.
+//!
+//! `observed` collects what else the interpreter has shown. From these local steps, `cycles`
+//! decides whether the state graph may have a cycle.
+
+pub(super) mod cache;
+pub(super) mod copies;
+pub(super) mod cycles;
+pub(super) mod deltas;
+pub(super) mod enabled;
+pub(super) mod observed;
+mod pairs;
+pub(super) mod prefilter;
+pub(super) mod successors;
+pub(super) mod ticks;
+pub(super) mod transitions;

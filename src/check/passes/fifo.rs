@@ -1,0 +1,144 @@
+//! The searches of an asynchronous world with FIFO links.
+//!
+//! The first search keeps every message. It is the only one unless a node retransmits, which makes
+//! the queues infinite, or a queue gets long. Then two finite spaces decide together:
+//!
+//! - `space::segments` covers every run. It proves the safety properties, whatever the number of
+//!   copies, but its counterexamples need not be runs.
+//! - `space::backpressure` has only runs, with a bound on the copies that the report names. It
+//!   finds real counterexamples, and judges liveness and whether calls can be answered.
+
+use std::sync::Arc;
+
+use crate::check::space::{ENDLESS_QUEUE, LONG_QUEUE, Queues, Space};
+use crate::check::{CheckOptions, Checked, CountedCopies, Verdict};
+use crate::world::{Instance, Kind, Liveness, World};
+
+use super::common::{self, STATES_AHEAD, Search};
+
+/// How many transitions an exact search may take to find a shortest counterexample.
+const TRANSITIONS_EXACT: usize = 1_000_000;
+
+/// Decides a world, whether or not its nodes retransmit.
+pub(super) fn decided(
+    instance: &Arc<Instance>,
+    options: CheckOptions,
+    search: Search<'_>,
+) -> Checked {
+    let exact = search(&Space::new(instance).with_queues(Queues::Watched), options);
+    let Verdict::Incomplete { reason } = &exact.verdict else { return exact };
+    if reason != ENDLESS_QUEUE && reason != LONG_QUEUE {
+        return exact;
+    }
+    let found = with_endless_queues(instance, options, search);
+    // The queues of such a world may have an end after all.
+    if reason == LONG_QUEUE && matches!(found.verdict, Verdict::Incomplete { .. }) {
+        return search(&Space::new(instance), options);
+    }
+    found
+}
+
+/// Decides a world in which a queue may have any length.
+fn with_endless_queues(
+    instance: &Arc<Instance>,
+    options: CheckOptions,
+    search: Search<'_>,
+) -> Checked {
+    let covering = unreduced(&Space::covering(instance), options, search);
+    let suspicion = match &covering.verdict {
+        _ if !covering.has_standing && covering.verdict.violation().is_some() => return covering,
+        Verdict::Holds | Verdict::Vacuous { .. } => {
+            return with_whole_runs(covering, instance, options, search);
+        }
+        Verdict::Violated(violation) => Some(violation.clone()),
+        Verdict::Incomplete { .. } => None,
+    };
+    if !suspicion.as_ref().is_some_and(|violation| violation.is_unanswered()) {
+        let states_max = options.states_max.unwrap_or(usize::MAX).min(TRANSITIONS_EXACT);
+        let exact =
+            search(&Space::new(instance), CheckOptions { states_max: Some(states_max), ..options });
+        if !matches!(exact.verdict, Verdict::Incomplete { .. }) {
+            return exact;
+        }
+    }
+    let Some(suspicion) = suspicion else { return covering };
+    let bounded = bounded(instance, options, search);
+    match bounded.verdict {
+        Verdict::Violated(_) => bounded,
+        _ => covering.undecided(unconfirmed(&suspicion.property, instance)),
+    }
+}
+
+/// Adds the verdict on whole runs to that of a covering search without a violation.
+fn with_whole_runs(
+    covering: Checked,
+    instance: &Arc<Instance>,
+    options: CheckOptions,
+    search: Search<'_>,
+) -> Checked {
+    let has_whole_runs = instance.wants_answers() || instance.liveness().next().is_some();
+    if !covering.has_standing || !has_whole_runs {
+        return covering;
+    }
+    // The quiescent states are judged already. Only a monitor can violate a property of events.
+    let mut whole_runs = Instance::clone(instance);
+    for property in whole_runs.properties.iter_mut().filter(|it| it.kind == Kind::Quiescent) {
+        property.kind = Kind::Events;
+    }
+    let Checked { verdict, states, transitions, trace, cycle, seconds, .. } =
+        bounded(&Arc::new(whole_runs), options, search);
+    let liveness = Some(CountedCopies { resends: instance.params.resends, states, transitions });
+    Checked { verdict, liveness, trace, cycle, seconds: covering.seconds + seconds, ..covering }
+}
+
+/// The search with a bound on the copies. A violation in its result is a real one.
+fn bounded(instance: &Arc<Instance>, options: CheckOptions, search: Search<'_>) -> Checked {
+    let space = Space::new(instance).with_queues(Queues::Backpressure);
+    let found = unreduced(&space, options, search);
+    match &found.verdict {
+        Verdict::Violated(violation) if !is_real(&found, &space) => {
+            let reason = unconfirmed(&violation.property, instance);
+            found.undecided(reason)
+        }
+        _ => found,
+    }
+}
+
+/// Whether the counterexample of the bounded search depends neither on a copy that it has dropped,
+/// nor on a run that it has left out.
+fn is_real(found: &Checked, bounded: &Space) -> bool {
+    let Some(violation) = found.verdict.violation() else { return false };
+    let Some((start, steps)) = found.trace.split_first() else { return false };
+    let first = World::started(&bounded.instance, &start.choices).map(|(world, _)| world);
+    let end =
+        first.and_then(|first| steps.iter().try_fold(first, |world, step| world.after(step).ok()));
+    let Some(end) = end else { return false };
+    if Some(bounded.without_excess(end.clone())) != bounded.end_of(&found.trace) {
+        return false;
+    }
+    if violation.is_unanswered() {
+        return bounded.clone().proves(|space| space.is_stuck(&end, STATES_AHEAD));
+    }
+    let mut liveness = bounded.instance.liveness();
+    match liveness.find(|(_, name, _)| *name == violation.property) {
+        Some((.., Liveness::AlwaysReachable(mark))) => bounded.clone().proves(|space| {
+            let is_marked = |next: &World| next.waiting.marks.iter().any(|(_, it)| it.name == mark);
+            space.never_leads_to(&end, |_, _, next| is_marked(next), STATES_AHEAD)
+        }),
+        _ => true,
+    }
+}
+
+/// The reductions know nothing of segments, or of timers that wait.
+fn unreduced(space: &Space, options: CheckOptions, search: Search<'_>) -> Checked {
+    common::unreduced(space, options, search, "a FIFO queue has no bound")
+}
+
+fn unconfirmed(property: &str, instance: &Instance) -> String {
+    let resends = instance.params.resends;
+    format!(
+        "\"{property}\" may be violated by retransmissions on FIFO links, but no run with \
+         resends={resends} confirms the violation: check again with resends={}",
+        2 * resends
+    )
+}

@@ -1,0 +1,120 @@
+//! The searches of a world in which a client retries without a bound.
+//!
+//! Each attempt has an identifier of its own, so such a world is infinite. The first search is
+//! exact, and stops when a client has given up many requests. The next ones reuse identifiers
+//! (`space::retired`):
+//!
+//! - One covers every run, with any number of given-up requests in flight. It proves the safety
+//!   properties.
+//! - One keeps at most `resends` copies of them. It judges liveness and whether calls can be
+//!   answered, and its counterexamples are translated into runs with exact identifiers.
+//!
+//! If these decide nothing, a last exact search looks for a counterexample, within a limit.
+
+use std::sync::Arc;
+
+use crate::check::space::{Resends, Space};
+use crate::check::{CheckOptions, Checked, CountedCopies, Verdict};
+use crate::protocol::Retries;
+use crate::world::Instance;
+use crate::world::limit::{KEEPS_IDENTIFIERS, MANY_RETRIES};
+use crate::world::verify::{PropertyChecker, Violation};
+
+use super::common::{STATES_AHEAD, Search, unreduced};
+
+/// How many transitions the last search may take, unless the options have a limit.
+const TRANSITIONS_EXACT: usize = 300_000;
+
+/// Decides a world, whether or not its clients retry. `exact` decides it with exact identifiers.
+pub(super) fn decided(
+    instance: &Arc<Instance>,
+    options: CheckOptions,
+    search: Search<'_>,
+    exact: &dyn Fn(&Arc<Instance>, CheckOptions) -> Checked,
+) -> Checked {
+    let [Some(watched), Some(reused)] =
+        [Retries::Watched, Retries::Reused].map(|retries| instance.with_retries(retries))
+    else {
+        return exact(instance, options);
+    };
+    let first = exact(&watched, options);
+    if !first.verdict.violation().is_some_and(|violation| is_limit(violation, MANY_RETRIES)) {
+        return first;
+    }
+    let unreduced =
+        |space: &Space| unreduced(space, options, search, "a client retries without a bound");
+    let doubt = match with_reused_identifiers(instance, &reused, &unreduced) {
+        Ok(decided) => return decided,
+        Err(doubt) => doubt,
+    };
+    let states_max = options.states_max.or(Some(TRANSITIONS_EXACT));
+    let last = exact(instance, CheckOptions { states_max, ..options });
+    let Verdict::Incomplete { reason } = &last.verdict else { return last };
+    let reason = format!(
+        "a client retries many times, each time with a new request identifier{doubt}: bound its \
+         attempts, or raise `--max-states`; {reason}"
+    );
+    last.undecided(reason)
+}
+
+/// The verdict on `instance` by searches of `reused`; or else a clause about what they have found.
+fn with_reused_identifiers(
+    instance: &Arc<Instance>,
+    reused: &Arc<Instance>,
+    search: &dyn Fn(&Space) -> Checked,
+) -> Result<Checked, String> {
+    let covering = search(&Space::covering(reused));
+    let has_whole_runs = reused.wants_answers() || reused.liveness().next().is_some();
+    match &covering.verdict {
+        Verdict::Violated(violation) if violation.limit().is_some() => Err(doubt(&covering)),
+        Verdict::Incomplete { .. } => Err(doubt(&covering)),
+        Verdict::Holds if !has_whole_runs || reused.timed() => Ok(covering),
+        Verdict::Vacuous { .. } => Ok(covering),
+        Verdict::Holds | Verdict::Violated(_) => {
+            let space = Space::with(reused, Resends::Counted);
+            let bounded = search(&space);
+            if covering.verdict == Verdict::Holds && bounded.verdict == Verdict::Holds {
+                let Checked { states, transitions, .. } = bounded;
+                let counted = CountedCopies { resends: reused.params.resends, states, transitions };
+                return Ok(Checked { liveness: Some(counted), ..covering });
+            }
+            let doubt =
+                doubt(if covering.verdict == Verdict::Holds { &bounded } else { &covering });
+            with_exact_identifiers(bounded, &space, instance).ok_or(doubt)
+        }
+    }
+}
+
+/// A violation in a space that reuses identifiers, as one of a run of `instance`, if it is one.
+fn with_exact_identifiers(
+    found: Checked,
+    space: &Space,
+    instance: &Arc<Instance>,
+) -> Option<Checked> {
+    let suspicion = found.verdict.violation().filter(|_| found.cycle.is_none())?;
+    let (trace, end) = space.exact_run(&found.trace, instance)?;
+    let is_stuck = || Space::new(instance).proves(|space| space.is_stuck(&end, STATES_AHEAD));
+    let violation = match PropertyChecker::new(instance).examine(&end) {
+        Some(violation) => violation,
+        None if suspicion.is_unanswered() && is_stuck() => suspicion.clone(),
+        None => return None,
+    };
+    Some(Checked { verdict: Verdict::Violated(violation), trace, ..found }.with_arrivals(instance))
+}
+
+/// What a search that reuses identifiers has found, as a clause of the reason for *incomplete*.
+fn doubt(found: &Checked) -> String {
+    match found.verdict.violation() {
+        Some(violation) if is_limit(violation, KEEPS_IDENTIFIERS) => {
+            format!(", and {KEEPS_IDENTIFIERS}")
+        }
+        Some(violation) if violation.limit().is_none() => {
+            format!(", and \"{}\" may be violated", violation.property)
+        }
+        _ => String::new(),
+    }
+}
+
+fn is_limit(violation: &Violation, limit: &str) -> bool {
+    violation.limit().is_some_and(|reached| reached.ends_with(limit))
+}

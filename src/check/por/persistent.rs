@@ -1,0 +1,230 @@
+//! Persistent sets (Godefroid, "Partial-Order Methods for the Verification of Concurrent Systems",
+//! 1996): in some states the search takes only the steps of one node. It may, if nothing that the
+//! others can do without this node makes a difference to it, and no property sees who goes first:
+//!
+//! 1. No fault is left, and no partition lasts.
+//! 2. The node's steps read no other part that can still change, and emit no mark that is owed.
+//! 3. Until it acts, nobody reads its state, calls it, or sends it a message that could arrive with
+//!    an effect.
+//! 4. Its state violates no property together with any state of another node.
+//! 5. *The cycle proviso:* none of its steps that change or send something can be in a cycle. So
+//!    each cycle has a state in which all steps are taken, and no node is put off for ever.
+//!
+//! Nobody declares what a node may do in the future. It is what follows its state by the local
+//! steps that the search has cached. At first none is known, so the first search takes too few
+//! steps. If it has learnt one, it begins again, and only a search that learns nothing counts.
+//!
+//! **Nothing is missed.** Take a shortest run to a local step that the last search does not know.
+//! Its earlier steps are known, so none of them interferes with a set that the search chose. Then
+//! the search has a path with the same steps in another order, and perhaps more, and it knows that
+//! step after all.
+
+use std::collections::{HashMap, HashSet};
+use std::hash::BuildHasherDefault;
+use std::sync::Arc;
+
+use crate::check::expand::cache::{Enabled, Step};
+use crate::check::expand::cycles::{self, LocalStep, LocalSteps};
+use crate::check::expand::observed::{Learnt, Reach};
+use crate::check::expand::prefilter::are_fine;
+use crate::check::expand::transitions::Steps;
+use crate::check::reduce::InjectedBug;
+use crate::check::scc::components;
+use crate::check::state::shared::Shared;
+use crate::check::state::tables::Names;
+use crate::check::state::vector::StateVector;
+use crate::protocol::NodeId;
+use crate::world::{Digest, Fate, Kind, Links, Part, Property, Topic};
+
+/// A set of ways to reach a node: first that each node is read, then each message by its name.
+type Ways = Vec<u64>;
+
+fn add(ways: &mut Ways, way: usize) {
+    ways[way / 64] |= 1 << (way % 64);
+}
+
+/// What the parts of a world can do from their contents on, by the local steps of earlier searches.
+#[derive(Default)]
+pub struct Futures {
+    /// How many local steps and queries these are.
+    known: usize,
+    messages: usize,
+    /// For each part and its contents, their place in `ways`.
+    places: Vec<Vec<usize>>,
+    ways: Vec<Ways>,
+    /// The steps that may be in a cycle.
+    cyclic: LocalSteps,
+}
+
+impl Futures {
+    /// The futures by all that was learnt, if that is a quarter more than these know, or at the end
+    /// of a search any more.
+    pub fn renewed(&self, shared: &Shared, learnt: &[&Learnt], is_done: bool) -> Option<Futures> {
+        let steps = learnt.iter().flat_map(|it| it.steps.iter()).filter(|it| !it.only_takes_away());
+        let steps: HashSet<&LocalStep> = steps.collect();
+        let reaches: HashSet<&Reach> = learnt.iter().flat_map(|it| &it.reaches).collect();
+        if steps.len() + reaches.len() <= self.known + if is_done { 0 } else { self.known / 4 } {
+            return None;
+        }
+        let interner = shared.interner();
+        let mut futures = Futures {
+            known: steps.len() + reaches.len(),
+            messages: interner.flights.values().len(),
+            cyclic: cycles::steps_in(steps.iter().copied(), &interner, false).cloned().collect(),
+            ..Futures::default()
+        };
+        for (part, table) in interner.parts.iter().enumerate() {
+            let mut next = vec![Vec::new(); table.values().len()];
+            let changes = steps.iter().flat_map(|it| &it.changes);
+            for (_, from, to) in changes.filter(|it| usize::from(it.0) == part) {
+                next[*from as usize].push(*to);
+            }
+            let mut own = vec![Vec::new(); next.len()];
+            for reach in reaches.iter().filter(|it| it.base.index() == part) {
+                let sent = reach.sent.iter().map(|name| shared.form.nodes + *name as usize);
+                own[reach.contents as usize].extend(reach.reads.iter().copied().chain(sent));
+            }
+            futures.add_part(shared, &next, &own);
+        }
+        Some(futures)
+    }
+
+    /// Adds a part, given the contents that follow each of its contents, and the ways of each.
+    fn add_part(&mut self, shared: &Shared, next: &[Vec<u32>], own: &[Vec<usize>]) {
+        let follows = shared.reductions.injected_bug != InjectedBug::SeesOneStepAhead;
+        let (none, mut places) = (self.no_ways(shared), vec![usize::MAX; next.len()]);
+        let edge = |from: u32, n: usize| next[from as usize].get(n).map(|to| Some(*to));
+        // A component comes after all that follow it.
+        components(next.len(), 0..next.len() as u32, edge, |members| {
+            let mut ways = none.clone();
+            for member in members.iter().map(|it| *it as usize) {
+                own[member].iter().for_each(|way| add(&mut ways, *way));
+                let later =
+                    next[member].iter().filter_map(|to| self.ways.get(places[*to as usize]));
+                for later in later.filter(|_| follows) {
+                    ways.iter_mut().zip(later).for_each(|(word, more)| *word |= more);
+                }
+            }
+            members.iter().for_each(|member| places[*member as usize] = self.ways.len());
+            self.ways.push(ways);
+        });
+        self.places.push(places);
+    }
+
+    fn no_ways(&self, shared: &Shared) -> Ways {
+        vec![0; (shared.form.nodes + self.messages).div_ceil(64)]
+    }
+
+    /// Whether a part can come to take one of these ways.
+    fn meets(&self, part: usize, contents: u32, ways: &Ways) -> bool {
+        let place = self.places.get(part).and_then(|places| places.get(contents as usize));
+        place.is_some_and(|it| self.ways[*it].iter().zip(ways).any(|(one, two)| one & two != 0))
+    }
+}
+
+/// Chooses persistent sets. Each thread has its own.
+#[derive(Default)]
+pub struct Persistent {
+    futures: Arc<Futures>,
+    /// By a node and its site: the ways that make a difference to it, if its steps may go first.
+    sites: HashMap<(usize, u32), Option<Ways>, BuildHasherDefault<Digest>>,
+    /// By a node and its contents, whether they violate nothing together with any others.
+    harmless: HashMap<(usize, u32), bool, BuildHasherDefault<Digest>>,
+}
+
+impl Persistent {
+    pub fn new(futures: &Arc<Futures>) -> Persistent {
+        Persistent { futures: Arc::clone(futures), ..Persistent::default() }
+    }
+
+    /// The first node whose steps are a persistent set in a state. All its topics are listed.
+    pub fn node(
+        &mut self,
+        names: &mut Names<'_>,
+        steps: &Steps,
+        state: &StateVector,
+    ) -> Option<usize> {
+        let lasting = names.lasting(&state.parts)?;
+        let Persistent { futures, sites, harmless } = self;
+        (0..state.sites.len()).find(|&node| {
+            let (part, site) = (Part::FIXED + node, state.sites[node]);
+            let ways = sites.entry((node, site)).or_insert_with(|| {
+                may_go_first(futures, names, steps, (state, node), lasting)
+                    .then(|| what_matters(futures, names, state, node))
+            });
+            let Some(ways) = ways else { return false };
+            let mut others = state.parts.iter().enumerate().filter(|it| it.0 != part);
+            let is_harmless = || is_harmless(futures, names.shared, node, state.parts[part]);
+            !others.any(|(other, contents)| futures.meets(other, *contents, ways))
+                && *harmless.entry((node, state.parts[part])).or_insert_with(is_harmless)
+        })
+    }
+}
+
+/// Whether a node has steps, and they keep the rules 2 and 5. `lasting` has the parts that can't
+/// change any more.
+fn may_go_first(
+    futures: &Futures,
+    names: &Names<'_>,
+    steps: &Steps,
+    (state, node): (&StateVector, usize),
+    lasting: u64,
+) -> bool {
+    let bug = names.shared.reductions.injected_bug;
+    let own = || steps.enabled.iter().filter(|it| it.is_of(node));
+    let is_invisible = |it: &Enabled, step: Step<'_>| {
+        let arrived = if let Topic::Arrival(name) = it.topic { Some(name as u32) } else { None };
+        let changes = step.parts().map(|(part, to)| (part as u8, state.parts[part], to)).collect();
+        let local = LocalStep { changes, arrived, sent: step.sent.to_vec() };
+        step.sort.marks == 0 && (bug == InjectedBug::NoProviso || !futures.cyclic.contains(&local))
+    };
+    own().any(|it| !it.span.is_empty())
+        && own().all(|it| it.span.reads & !lasting == 0 || bug == InjectedBug::ReadsNothingShared)
+        && own().all(|it| steps.cache.steps(it.span).all(|step| is_invisible(it, step)))
+}
+
+/// The ways to reach a node that make a difference before it acts.
+fn what_matters(
+    futures: &Futures,
+    names: &mut Names<'_>,
+    state: &StateVector,
+    node: usize,
+) -> Ways {
+    let (shared, mut ways) = (names.shared, futures.no_ways(names.shared));
+    // A message that is ignored now may be used up, and be missed where the run ends.
+    let instance = &shared.instance;
+    let ends = |it: &Property| matches!(it.kind, Kind::Quiescent | Kind::Liveness(_));
+    let uses_up = (instance.wants_answers() || instance.properties.iter().any(ends))
+        && shared.space.uses_up
+        && shared.reductions.injected_bug != InjectedBug::NoneUsedUp;
+    let inbox = names.inbox(node, state.sites[node]).to_vec();
+    add(&mut ways, node);
+    names.meet(&[futures.messages.saturating_sub(1) as u32]);
+    for name in 0..futures.messages as u32 {
+        let flight = names.flight(name).value;
+        // What comes after a message that is there already makes no other step possible.
+        let matters = match instance.params.links {
+            _ if flight.to.index() != node || inbox.contains(&name) => false,
+            Links::Fifo => inbox.iter().all(|it| names.flight(*it).value.from != flight.from),
+            Links::Unordered => uses_up || names.fate(&state.parts, name) != Fate::InVain,
+        };
+        if matters {
+            add(&mut ways, shared.form.nodes + name as usize);
+        }
+    }
+    ways
+}
+
+/// Whether the contents of a node keep rule 4.
+fn is_harmless(futures: &Futures, shared: &Shared, node: usize, contents: u32) -> bool {
+    if !shared.has_pairs() || shared.reductions.injected_bug == InjectedBug::NoPairSees {
+        return true;
+    }
+    let interner = shared.interner();
+    let of = |node: usize, name: usize| {
+        (Part::Node(NodeId(node as u8)), &*interner.parts[Part::FIXED + node].values()[name])
+    };
+    let known = futures.places.iter().skip(Part::FIXED).enumerate().filter(|it| it.0 != node);
+    let mut others = known.flat_map(|(other, all)| (0..all.len()).map(move |name| (other, name)));
+    others.all(|(other, name)| are_fine(shared, of(node, contents as usize), of(other, name)))
+}

@@ -1,0 +1,211 @@
+//! The part of one process in a search: it expands its states in rounds, and trades successors with
+//! the others. A round ends when all have taken what was sent to them, so no queue grows.
+//!
+//! A state at which a worker had to ask the interpreter is a *lesson*. All processes expand all
+//! lessons. So each has every value, local step and mark, and draws the same conclusions from them.
+
+use std::collections::HashSet;
+
+use crate::check::bfs::{self, Bfs, Found};
+use crate::check::state::shared::Shared;
+use crate::check::state::vector::StateVector;
+use crate::check::worker::Worker;
+
+use super::dictionary::{Dictionary, Foreign};
+use super::link::{OUT_OF_STEP, Scale};
+use super::packet::Packet;
+use super::saved_levels::SavedLevels;
+use super::sender::Sender;
+
+/// So many blocks of states are expanded in one round.
+const ROUND: usize = 512;
+
+pub struct Team<'a> {
+    pub scale: &'a Scale,
+    shared: &'a Shared,
+    dictionary: Dictionary,
+    /// The numbers of each process.
+    others: Vec<Foreign>,
+    /// How many values of each table the others know.
+    told: Vec<usize>,
+    /// The levels of this search in the checkpoint, if there is one.
+    saved: Option<SavedLevels<'a>>,
+}
+
+impl<'a> Team<'a> {
+    pub fn new(scale: &'a Scale, shared: &'a Shared) -> Self {
+        Team {
+            scale,
+            shared,
+            dictionary: Dictionary::new(shared, scale.deciding(shared.instance.nodes())),
+            others: vec![Foreign::default(); scale.place().1],
+            told: Vec::new(),
+            saved: SavedLevels::new(scale, shared),
+        }
+    }
+
+    pub fn is_alone(&self) -> bool {
+        self.others.len() == 1
+    }
+
+    /// Those of some states that this process owns.
+    pub fn own(&mut self, mut records: Vec<Vec<u8>>) -> Vec<Vec<u8>> {
+        if !self.is_alone() {
+            let ((me, all), shared) = (self.scale.place(), self.shared);
+            self.dictionary.update(shared);
+            records.retain(|record| self.dictionary.owner(&shared.read(record).0, all) == me);
+        }
+        records
+    }
+
+    /// These states, and those that the other processes name.
+    pub fn union(&mut self, mut records: HashSet<Vec<u8>>) -> HashSet<Vec<u8>> {
+        if self.is_alone() {
+            return records;
+        }
+        let states: Vec<u8> = records.iter().flatten().copied().collect();
+        let packets =
+            self.others.iter().map(|_| Packet { states: states.clone(), ..Packet::default() });
+        for (from, packet) in self.trade(packets.collect()) {
+            let keep = |_: &Dictionary, _: &StateVector, record: &[u8]| {
+                records.insert(record.to_vec());
+            };
+            self.dictionary.translate(self.shared, (&mut self.others[from], &packet.states), keep);
+        }
+        records
+    }
+
+    /// Sends each process its packet with the new values, and returns those of the others.
+    fn trade(&mut self, packets: Vec<Packet>) -> Vec<(usize, Packet)> {
+        self.dictionary.update(self.shared);
+        let (me, news) = (self.scale.place().0, self.dictionary.news(self.shared, &mut self.told));
+        let written = |(to, packet): (usize, Packet)| match to == me {
+            true => Vec::new(),
+            false => Packet { news: news.clone(), ..packet }.bytes(),
+        };
+        let received = self.scale.exchange(packets.into_iter().enumerate().map(written).collect());
+        let read = |(from, bytes): (usize, Vec<u8>)| {
+            let packet = postcard::from_bytes::<Packet>(&bytes);
+            let packet = packet.map_err(|_| self.scale.fail(OUT_OF_STEP.to_owned())).ok()?;
+            self.others[from].learn(&packet.news);
+            Some((from, packet))
+        };
+        received.into_iter().enumerate().filter(|it| it.0 != me).filter_map(read).collect()
+    }
+
+    /// Expands the last level, or takes the next one from the checkpoint.
+    pub fn expand(&mut self, bfs: &Bfs, workers: &mut [Worker<'a>]) -> Found {
+        if self.saved.is_none() && (self.is_alone() || bfs.is_too_deep()) {
+            return bfs.expand(workers);
+        }
+        let blocks = bfs.blocks();
+        let saved = self.saved.as_mut();
+        let found = match saved.and_then(|it| it.read(&mut self.dictionary, bfs, workers, &blocks))
+        {
+            Some(found) => found,
+            None if bfs.is_too_deep() => return Found::default(),
+            None => self.expand_and_save(bfs, workers, &blocks),
+        };
+        self.scale.failure().inspect(|why| bfs.stop_at((*why).clone()));
+        self.dictionary.doubt.inspect(|why| bfs.distrust((*why).to_owned()));
+        found
+    }
+
+    /// Also returns the lessons of this process.
+    fn in_rounds(
+        &mut self,
+        bfs: &Bfs,
+        workers: &mut [Worker<'a>],
+        blocks: &[bfs::Block],
+    ) -> (Found, Vec<u8>) {
+        let (mut found, mut all_lessons, mut rounds) =
+            (Found::default(), Vec::new(), blocks.chunks(ROUND));
+        loop {
+            let place = self.scale.place();
+            let sender = |worker| Sender::new(worker, place, &self.dictionary);
+            let mut senders: Vec<_> = workers.iter_mut().map(sender).collect();
+            found.extend(bfs.expand_blocks(&mut senders, rounds.next().unwrap_or_default()));
+            bfs.count(senders.iter().map(|it| it.post.sent).sum());
+            let lessons: Vec<u8> = senders.iter().flat_map(|it| &it.lessons).copied().collect();
+            let (transitions, has_more) = (bfs.met().transitions, rounds.len() > 0);
+            let has_stopped = bfs.has_stopped() || self.dictionary.doubt.is_some();
+            let packet = |to: usize| {
+                let [states, ahead] = [0, 1].map(|n| {
+                    Vec::from_iter(senders.iter().map(|it| &it.post.out[to][n][..])).concat()
+                });
+                Packet {
+                    lessons: lessons.clone(),
+                    states,
+                    ahead,
+                    transitions,
+                    has_more,
+                    has_stopped,
+                    ..Packet::default()
+                }
+            };
+            let packets = self.trade((0..place.1).map(packet).collect());
+            all_lessons.extend(lessons);
+            for (from, packet) in &packets {
+                let from = &mut self.others[*from];
+                packet.expand_lessons(&mut self.dictionary, from, &mut workers[0]);
+            }
+            self.dictionary.update(self.shared);
+            for (from, packet) in &packets {
+                let numbers = (&mut self.dictionary, &mut self.others[*from]);
+                packet.keep_states(numbers, self.shared, None, (bfs, &mut found));
+            }
+            let others = || packets.iter().map(|(_, packet)| packet);
+            let has_stopped = bfs
+                .stops_at(transitions + others().map(|it| it.transitions).sum::<usize>())
+                || has_stopped
+                || others().any(|it| it.has_stopped)
+                || self.scale.failure().is_some();
+            if has_stopped || !has_more && !others().any(|it| it.has_more) {
+                bfs.end_level();
+                return (found, all_lessons);
+            }
+        }
+    }
+
+    /// Expands the last level, and adds it to the checkpoint if it is whole in all processes.
+    fn expand_and_save(
+        &mut self,
+        bfs: &Bfs,
+        workers: &mut [Worker<'a>],
+        blocks: &[bfs::Block],
+    ) -> Found {
+        let transitions_before = bfs.met().transitions;
+        let before = represented(workers);
+        let initial = self.saved.as_mut().map(|saved| saved.initial_suspects(bfs, workers, blocks));
+        let (found, lessons) = self.in_rounds(bfs, workers, blocks);
+        let Some((saved, initial)) = self.saved.as_mut().zip(initial) else { return found };
+        let is_whole = self.scale.all(!bfs.has_stopped() && self.dictionary.doubt.is_none());
+        if is_whole.contains(&false) || self.scale.failure().is_some() {
+            return found;
+        }
+        let now = represented(workers);
+        let here = found.here.iter().map(|(_, record)| record).chain(&initial);
+        let summary = Packet {
+            lessons,
+            ahead: found.ahead.concat(),
+            here: here.flatten().copied().collect(),
+            transitions: bfs.met().transitions - transitions_before,
+            represented: (now.0 - before.0, now.1 - before.1),
+            copies: copies(workers),
+            ..Packet::default()
+        };
+        let states = bfs.newest(ROUND).map(|states| Packet { states, ..Packet::default() });
+        saved.write(&self.dictionary, summary, states);
+        found
+    }
+}
+
+pub fn represented(workers: &[Worker<'_>]) -> (usize, usize) {
+    workers.iter().fold((0, 0), |all, it| (all.0 + it.represented.0, all.1 + it.represented.1))
+}
+
+/// Whether a resend was not kept, a message stood, and a state was given up.
+pub fn copies(workers: &[Worker<'_>]) -> [bool; 3] {
+    let notes = |it: &Worker<'_>| it.next.copies.notes();
+    std::array::from_fn(|n| workers.iter().any(|worker| notes(worker)[n]))
+}

@@ -1,0 +1,137 @@
+//! The real run for a path with standing messages: each copy that arrives is sent before, as soon
+//! as that was possible.
+
+use std::sync::Arc;
+
+use crate::world::{Action, ActionKind, InFlightMessage, Instance, Interval, World};
+
+use super::prompt;
+use super::repeatable::{Batch, OLD_COPIES_USED_UP, SentBy, Standing, batch, batches};
+
+/// The number of steps that a counterexample may need to send its copies.
+const COPIES_SENT_MAX: usize = 10_000;
+
+/// A step of a run that is not yet a real one.
+#[derive(Clone)]
+enum Step {
+    /// An action.
+    Done(Action),
+    /// A batch that stands is in flight from here on. Its messages were sent earlier.
+    Sent(Batch),
+}
+
+/// A run of a search, each step with the world before it.
+struct Run(Vec<(World, Step)>);
+
+/// A run in which every copy that arrives was sent.
+pub struct RealRun {
+    /// Its actions, with the start first.
+    pub trace: Vec<Action>,
+    /// Its last world.
+    pub end: World,
+    /// Whether the same messages are in flight at its end as in the search.
+    pub is_exact: bool,
+}
+
+impl RealRun {
+    /// The run for a path of a search; `None` if the path can't be followed again.
+    pub fn of(standing: Standing, instance: &Arc<Instance>, trace: &[Action]) -> Option<RealRun> {
+        let (start, steps) = trace.split_first()?;
+        let (first, start) = World::started(instance, &start.choices)?;
+        let mut searched = first.clone();
+        standing.mark(&mut searched);
+        let mut run = Run(Vec::new());
+        for action in steps {
+            let next = standing.successor(&searched, action).ok()?;
+            let before = std::mem::replace(&mut searched, next);
+            match action.did {
+                OLD_COPIES_USED_UP => (),
+                ActionKind::Tick(number) => {
+                    let batch = batch(&before, number);
+                    run.0.push((before, Step::Sent(batch)));
+                }
+                _ => run.0.push((before, Step::Done(action.clone()))),
+            }
+        }
+        for _ in 0..COPIES_SENT_MAX {
+            if let Some(n) = run.0.iter().position(|(_, step)| matches!(step, Step::Sent(_))) {
+                run.send(standing, n)?;
+                continue;
+            }
+            match run.followed(&first) {
+                Ok((actions, end)) => {
+                    let counted = searched.waiting.flights.iter().filter(|it| !it.wait.stands());
+                    let is_exact = end.waiting.flights.iter().eq(counted);
+                    let trace = std::iter::once(start).chain(actions).collect();
+                    return Some(RealRun { trace, end, is_exact });
+                }
+                Err((n, lacks)) => {
+                    let world = run.0[n].0.clone();
+                    run.0.insert(n, (world, Step::Sent(vec![lacks?])));
+                }
+            }
+        }
+        None
+    }
+}
+
+impl Run {
+    /// The actions and the last world; or the first step that is not possible, and the message that
+    /// it lacks.
+    fn followed(
+        &self,
+        first: &World,
+    ) -> Result<(Vec<Action>, World), (usize, Option<InFlightMessage>)> {
+        let (mut world, mut actions) = (first.clone(), Vec::new());
+        for (n, (_, step)) in self.0.iter().enumerate() {
+            let Step::Done(action) = step else { return Err((n, None)) };
+            world = prompt::after(&world, action).map_err(|_| {
+                let lacks = match action.did {
+                    ActionKind::Deliver(from, to, msg) => {
+                        Some(InFlightMessage { from, to, msg, wait: Interval::ANY_TIME })
+                    }
+                    _ => None,
+                };
+                (n, lacks)
+            })?;
+            actions.push(action.clone());
+        }
+        Ok((actions, world))
+    }
+
+    /// Replaces a batch that was sent earlier by the steps that send it, where it begins to stand.
+    fn send(&mut self, standing: Standing, n: usize) -> Option<()> {
+        let (mut world, Step::Sent(batch)) = self.0.remove(n) else { return None };
+        let stands = |world: &World| batches(world).contains(&batch);
+        let mut since = n;
+        while since > 0 && stands(&self.0[since - 1].0) {
+            since -= 1;
+            world = self.0[since].0.clone();
+        }
+        // It does not stand before, so it is the last of these that comes to stand.
+        let mut before = match since.checked_sub(1) {
+            Some(before) => batches(&self.0[before].0),
+            None => Vec::new(),
+        };
+        let now = batches(&world);
+        before.retain(|batch| now.contains(batch));
+        let all = standing.all_standing(&world, before);
+        let mut at = all.iter().position(|it| it.batch == batch)?;
+        let mut steps = Vec::new();
+        loop {
+            match &all[at].sent {
+                SentBy::Before => steps.push(Step::Sent(all[at].batch.clone())),
+                SentBy::Timer(action) => steps.push(Step::Done(action.clone())),
+                SentBy::Arrival(earlier, action) => {
+                    steps.push(Step::Done(action.clone()));
+                    at = *earlier;
+                    continue;
+                }
+            }
+            break;
+        }
+        let steps = steps.into_iter().rev().map(|step| (world.clone(), step));
+        self.0.splice(since..since, steps.collect::<Vec<_>>());
+        Some(())
+    }
+}

@@ -1,0 +1,16 @@
+//! The representation of states: values become ids, and a global state becomes a few bytes.
+//!
+//! The `interner` gives an id to each distinct value of a component and to each message in flight,
+//! and `locals` to each local state (a node with its inbox). A global state is a `vector` of these
+//! ids, which is packed for the store. All threads use the tables in `shared`, and each has a copy
+//! in its own `tables`, so that it seldom takes a lock. `index` is a hash table of ids, `memo`
+//! caches results by id, and `growth` reports what grows if a search does not end.
+
+pub(crate) mod growth;
+pub(super) mod index;
+pub(crate) mod interner;
+pub(super) mod locals;
+pub(crate) mod memo;
+pub(super) mod shared;
+pub(super) mod tables;
+pub(crate) mod vector;

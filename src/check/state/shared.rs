@@ -1,0 +1,182 @@
+//! What all threads of a search share.
+
+use std::cell::Cell;
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, RwLock, RwLockReadGuard, RwLockWriteGuard};
+
+use crate::check::CheckOptions;
+use crate::check::reduce::Reductions;
+use crate::check::space::{Space, repeatable};
+use crate::process;
+use crate::protocol::NodeId;
+use crate::world::verify::PropertyChecker;
+use crate::world::{ActionKind, Instance, Kind, Links, Part, World};
+
+use super::interner::Interner;
+use super::locals::SiteTable;
+use super::vector::{Form, Order, StateVector};
+
+/// An edge of the graph has a bit for so many marks.
+pub const MARKS_MAX: usize = 16;
+
+thread_local!(static NAMINGS: Cell<usize> = const { Cell::new(0) });
+
+/// The data that all workers share.
+pub struct Shared {
+    /// What is searched.
+    pub space: Space,
+    /// The instance of that space.
+    pub instance: Arc<Instance>,
+    pub reductions: Reductions,
+    /// Decides whether a suspect violates a property.
+    pub property_checker: PropertyChecker,
+    interner: RwLock<Interner>,
+    /// The sites of each node.
+    sites: Vec<Mutex<SiteTable>>,
+    pub form: Form,
+    /// The order of the messages in an inbox.
+    pub order: Order,
+    /// Whether a node was met that may send something again and again without any other change.
+    /// Nearly all of what is done for such messages is left out until then.
+    sends_again: AtomicBool,
+    /// Whether such a node was met in a space that stops there.
+    pub has_endless_queue: AtomicBool,
+    /// The marks of the liveness properties.
+    liveness: Vec<&'static str>,
+    bytes_max: Option<u64>,
+    /// The reason to stop, once the limit on memory is reached within a step.
+    pub out_of_memory: OnceLock<String>,
+}
+
+impl Shared {
+    /// For a new search.
+    pub fn new(space: &Space, options: CheckOptions) -> Self {
+        let instance = &space.instance;
+        // Equal messages have equal remaining times if delays are unbounded.
+        let order = match instance.params.links {
+            Links::Unordered if instance.delay_bounds().is_none() => Order::ByName,
+            _ => Order::AsInTheWorld,
+        };
+        let marks = instance.liveness().filter_map(|(.., liveness)| liveness.mark());
+        let CheckOptions { reduce, fingerprints, injected_bug, .. } = options;
+        Shared {
+            space: space.clone(),
+            instance: Arc::clone(instance),
+            reductions: Reductions::new(instance, reduce, fingerprints, injected_bug),
+            property_checker: space.property_checker(),
+            interner: RwLock::new(Interner::new(instance, order)),
+            sites: NodeId::all(instance.nodes()).map(|_| Mutex::default()).collect(),
+            form: Form::of(instance),
+            order,
+            sends_again: AtomicBool::new(false),
+            has_endless_queue: AtomicBool::new(false),
+            liveness: marks.collect::<BTreeSet<_>>().into_iter().collect(),
+            bytes_max: options.bytes_max,
+            out_of_memory: OnceLock::new(),
+        }
+    }
+
+    /// The names of values.
+    pub fn interner(&self) -> RwLockReadGuard<'_, Interner> {
+        self.interner.read().expect("no thread panics with names")
+    }
+
+    /// The same, to add some.
+    pub fn interner_mut(&self) -> RwLockWriteGuard<'_, Interner> {
+        NAMINGS.set(NAMINGS.get() + 1);
+        self.interner.write().expect("no thread panics with names")
+    }
+
+    /// How often this thread has asked for names that it did not know.
+    pub fn namings(&self) -> usize {
+        NAMINGS.get()
+    }
+
+    /// The number of a step that only takes messages away.
+    pub fn number_of(&self, did: ActionKind) -> u32 {
+        self.interner.write().expect("no thread panics with names").number_of(did, &[])
+    }
+
+    /// The number of parts of a state.
+    pub fn parts(&self) -> usize {
+        Part::FIXED + usize::from(self.instance.nodes())
+    }
+
+    /// Whether a property is about each two nodes.
+    pub fn has_pairs(&self) -> bool {
+        self.instance.properties.iter().any(|it| it.kind == Kind::EachPair)
+    }
+
+    /// Whether it matters which local steps may be in a cycle.
+    pub fn asks_for_cycles(&self) -> bool {
+        self.instance.wants_answers() || self.instance.timed() || self.reductions.persists()
+    }
+
+    /// The sites of a node.
+    #[inline]
+    pub fn sites(&self, node: usize) -> MutexGuard<'_, SiteTable> {
+        self.sites[node].lock().expect("no thread panics with sites")
+    }
+
+    /// The state of a record, and its messages in flight.
+    pub fn read(&self, record: &[u8]) -> (StateVector, Vec<u32>) {
+        let (mut state, mut flights) = (self.form.vector(), Vec::new());
+        self.form.read(record, &mut state);
+        for (node, name) in state.sites.iter().enumerate() {
+            let table = self.sites(node);
+            let site = table.sites.get(*name);
+            state.parts[Part::FIXED + node] = site.contents;
+            flights.extend(site.inbox);
+        }
+        (state, flights)
+    }
+
+    /// The world of a record.
+    pub fn world_of(&self, record: &[u8]) -> World {
+        let (state, flights) = self.read(record);
+        self.interner().world_of(&state.parts, &flights)
+    }
+
+    /// Notes whether a node may send something again, before another thread meets this node.
+    pub fn note_repeats(&self, world: &World, node: NodeId) {
+        let matters = self.instance.resends_max().is_some();
+        if matters && !self.sends_again() && repeatable::may_repeat(world, node) {
+            self.sends_again.store(true, Ordering::Relaxed);
+        }
+        if self.space.stops_at(world, node) {
+            self.has_endless_queue.store(true, Ordering::Relaxed);
+        }
+    }
+
+    /// Whether a message may stand, or have too many copies.
+    #[inline]
+    pub fn sends_again(&self) -> bool {
+        self.sends_again.load(Ordering::Relaxed)
+    }
+
+    /// Whether the limit on memory is reached, or would be with so many more bytes.
+    pub fn is_out_of_memory(&self, more: u64) -> bool {
+        if let Err(limit) = process::within_budget(self.bytes_max, more) {
+            self.out_of_memory.get_or_init(|| limit);
+        }
+        self.out_of_memory.get().is_some()
+    }
+
+    /// The marks of liveness properties that a world's last action emitted.
+    pub fn liveness_marks(&self, world: &World) -> u16 {
+        let marks = world.waiting.marks.iter();
+        marks.fold(0, |bits, (_, mark)| bits | self.bit_of(mark.name).unwrap_or(0))
+    }
+
+    /// The bit of a mark; `None` if no liveness property has it, or there are too many.
+    pub fn bit_of(&self, mark: &str) -> Option<u16> {
+        let place = self.liveness.iter().position(|other| *other == mark);
+        place.filter(|place| *place < MARKS_MAX).map(|place| 1 << place)
+    }
+
+    /// How many marks the liveness properties have.
+    pub fn liveness_mark_count(&self) -> usize {
+        self.liveness.len()
+    }
+}

@@ -1,0 +1,129 @@
+//! A shard of the store on disk, with *delayed duplicate detection* (Stern and Dill, CAV 1998).
+//!
+//! Successors are only appended to a file. When their level is over, they are sorted and compared
+//! with the hashes of all earlier states of the shard, which are read once, from start to end.
+//! Where a hash is the same, the records themselves are compared, so no state is lost. Memory is
+//! needed only for one level of one shard. The files have no names, so they vanish with the
+//! process.
+
+use std::fs::File;
+use std::io::{self, BufWriter, Write};
+use std::path::Path;
+
+use crate::check::state::vector::hash_of;
+
+use super::read_at::read_exact_at;
+
+/// The size of a hash with the length of its record.
+const ENTRY: usize = 12;
+
+/// A file that is appended to.
+struct Log {
+    file: BufWriter<File>,
+    length: usize,
+}
+
+impl Log {
+    fn new(folder: &Path) -> io::Result<Log> {
+        Ok(Log { file: BufWriter::new(tempfile::tempfile_in(folder)?), length: 0 })
+    }
+
+    fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
+        self.length += bytes.len();
+        self.file.write_all(bytes)
+    }
+
+    /// What has been flushed.
+    fn read(&self, from: usize, to: usize) -> io::Result<Vec<u8>> {
+        let mut bytes = vec![0; to - from];
+        read_exact_at(self.file.get_ref(), &mut bytes, from as u64).map(|()| bytes)
+    }
+}
+
+pub struct Spilled {
+    /// The records of all states, and for each its hash and length.
+    records: Log,
+    entries: Log,
+    /// The successors of this level, each after its length.
+    waiting: Log,
+}
+
+impl Spilled {
+    /// Writes these states to a folder.
+    pub fn new<'a>(folder: &Path, mut records: impl Iterator<Item = &'a [u8]>) -> io::Result<Self> {
+        let mut shard = Spilled {
+            records: Log::new(folder)?,
+            entries: Log::new(folder)?,
+            waiting: Log::new(folder)?,
+        };
+        records.try_for_each(|record| shard.keep(hash_of(record), record))?;
+        shard.records.file.flush().map(|()| shard)
+    }
+
+    fn keep(&mut self, hash: u64, record: &[u8]) -> io::Result<()> {
+        self.entries.append(&hash.to_le_bytes())?;
+        self.entries.append(&(record.len() as u32).to_le_bytes())?;
+        self.records.append(record)
+    }
+
+    pub fn records(&self, from: usize, to: usize) -> io::Result<Vec<u8>> {
+        self.records.read(from, to)
+    }
+
+    /// Takes a successor, which may be a known state.
+    pub fn take(&mut self, record: &[u8]) -> io::Result<()> {
+        self.waiting.append(&(record.len() as u32).to_le_bytes())?;
+        self.waiting.append(record)
+    }
+
+    /// Keeps the successors that are new. Returns the lengths of their records.
+    pub fn settle(&mut self) -> io::Result<Vec<usize>> {
+        self.waiting.file.flush()?;
+        let (bytes, mut waiting) = (self.waiting.read(0, self.waiting.length)?, Vec::new());
+        let mut rest = &bytes[..];
+        while let Some((length, after)) = rest.split_first_chunk() {
+            let record;
+            (record, rest) = after.split_at(u32::from_le_bytes(*length) as usize);
+            waiting.push((hash_of(record), record));
+        }
+        waiting.sort_unstable();
+        waiting.dedup();
+        let (is_known, mut lengths) = (self.known(&waiting)?, Vec::new());
+        for ((hash, record), _) in waiting.into_iter().zip(is_known).filter(|it| !it.1) {
+            self.keep(hash, record)?;
+            lengths.push(record.len());
+        }
+        self.waiting.length = 0;
+        io::Seek::rewind(&mut self.waiting.file)?;
+        self.records.file.flush().map(|()| lengths)
+    }
+
+    /// For each of some sorted states, whether it is an earlier one.
+    fn known(&mut self, states: &[(u64, &[u8])]) -> io::Result<Vec<bool>> {
+        self.entries.file.flush()?;
+        let (mut is_known, mut begin) = (vec![false; states.len()], 0);
+        // Nearly all earlier states are none of these, and one bit says so.
+        let mut bits = vec![0_u64; states.len().next_power_of_two()];
+        let mask = 64 * bits.len() - 1;
+        states.iter().for_each(|it| bits[(it.0 as usize & mask) / 64] |= 1 << (it.0 % 64));
+        let end = if states.is_empty() { 0 } else { self.entries.length };
+        for from in (0..end).step_by(ENTRY << 13) {
+            for entry in
+                self.entries.read(from, end.min(from + (ENTRY << 13)))?.as_chunks::<ENTRY>().0
+            {
+                let [hash @ .., a, b, c, d] = *entry;
+                let (hash, length) =
+                    (u64::from_le_bytes(hash), u32::from_le_bytes([a, b, c, d]) as usize);
+                begin += length;
+                if bits[(hash as usize & mask) / 64] >> (hash % 64) & 1 == 1
+                    && states.binary_search_by_key(&hash, |it| it.0).is_ok()
+                    && let Ok(at) =
+                        states.binary_search(&(hash, &self.records.read(begin - length, begin)?))
+                {
+                    is_known[at] = true;
+                }
+            }
+        }
+        Ok(is_known)
+    }
+}
