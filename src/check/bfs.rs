@@ -4,7 +4,7 @@
 //!
 //! A level is the same set of states in whatever order they are found, so neither counts nor paths
 //! depend on the number of threads. States don't store how they were reached, and a level is just a
-//! range of records. To find a shortest path, the search first goes back from the goals, level by
+//! range of the store. To find a shortest path, the search first goes back from the goals, level by
 //! level, to all states that lead to them. Then it goes forward from the start, always by the first
 //! step that stays among these.
 //!
@@ -22,7 +22,7 @@ use crate::process::{self, Progress};
 use super::CheckOptions;
 use super::state::growth::Growth;
 use super::state::vector::{SleepSet, hash_of};
-use super::store::{Batch, HEAVY, Keeping, Store};
+use super::store::{Batch, HEAVY, StorageMode, Store};
 
 /// The size in bytes from which a level is expanded by several threads.
 const SMALL_LEVEL: usize = 1 << 14;
@@ -43,7 +43,7 @@ const AUDITED_FIRST: usize = 1_000;
 pub trait Step: Copy {
     /// Whether the state after it may violate a property that is not judged again on the whole
     /// state.
-    fn is_suspect(self) -> bool {
+    fn is_candidate(self) -> bool {
         false
     }
 
@@ -58,13 +58,13 @@ impl Step for () {}
 
 /// Receives a state's successors.
 pub trait Sink<S> {
-    /// Takes the record of a successor, and the facts about the step.
-    fn take(&mut self, record: &[u8], step: S);
+    /// Takes a packed successor, and the facts about the step.
+    fn take(&mut self, packed: &[u8], step: S);
 
-    /// The same from a worker that has the numbers of the successor's parts at hand.
+    /// The same from a worker that has the ids of the successor's parts at hand.
     #[inline(always)]
-    fn take_with_parts(&mut self, record: &[u8], _parts: &[u32], step: S) {
-        self.take(record, step);
+    fn take_with_parts(&mut self, packed: &[u8], _parts: &[u32], step: S) {
+        self.take(packed, step);
     }
 }
 
@@ -73,9 +73,9 @@ pub trait Worker: Send {
     /// The facts about its steps.
     type Step: Step;
 
-    /// Passes the successors of the first state in `records` to the sink. Returns where that
-    /// state's record ends.
-    fn expand(&mut self, records: &[u8], sink: &mut impl Sink<Self::Step>) -> usize;
+    /// Passes the successors of the first state in `packed_states` to the sink. Returns where that
+    /// state ends.
+    fn expand(&mut self, packed_states: &[u8], sink: &mut impl Sink<Self::Step>) -> usize;
 
     /// Sets the sleep set of the next state to expand, with partial-order reduction.
     fn set_sleep_set(&mut self, _: SleepSet) {
@@ -83,10 +83,10 @@ pub trait Worker: Send {
     }
 
     /// Calls `decides` with each property that the last expanded state may decide, by number.
-    fn judge(&mut self, decides: impl FnMut(usize));
+    fn flag_candidates(&mut self, decides: impl FnMut(usize));
 
     /// Expands a state again without the cache, and describes the difference.
-    fn audit(&mut self, record: &[u8]) -> Option<String>;
+    fn audit(&mut self, packed: &[u8]) -> Option<String>;
 
     /// Where the `Ord`, `Hash` and `Eq` of the model's types contradict each other, if they do.
     fn disagreement(&self) -> Option<String>;
@@ -100,7 +100,7 @@ pub trait Worker: Send {
     fn most_varied(&self) -> (String, Growth);
 
     /// The greatest number of messages on one link in one of these states, and the link.
-    fn busiest_link(&self, records: &[u8]) -> Option<(usize, String)>;
+    fn busiest_link(&self, packed_states: &[u8]) -> Option<(usize, String)>;
 }
 
 /// The findings in one level.
@@ -156,7 +156,7 @@ pub struct Bfs {
 /// States of one shard that are expanded in a row.
 pub struct Block {
     shard: usize,
-    /// Where their records begin and end.
+    /// Where their packed states begin and end.
     from: usize,
     to: usize,
     /// Their sleep sets, with partial-order reduction.
@@ -174,7 +174,7 @@ struct Keep<'a> {
     found: Found,
     /// Successors that are not yet in the shared count.
     met: usize,
-    /// The size of the records since the limits were checked.
+    /// The size of the packed states since the limits were checked.
     bytes: usize,
     /// When they were checked.
     reported: Instant,
@@ -182,9 +182,9 @@ struct Keep<'a> {
 
 impl<S: Step> Sink<S> for Keep<'_> {
     #[inline(always)]
-    fn take(&mut self, record: &[u8], step: S) {
+    fn take(&mut self, packed: &[u8], step: S) {
         self.met += 1;
-        self.state(record, step);
+        self.state(packed, step);
     }
 }
 
@@ -205,29 +205,29 @@ impl<'a> Keep<'a> {
 
     /// Keeps a state, and counts no transition.
     #[inline(always)]
-    fn state(&mut self, record: &[u8], step: impl Step) {
-        let hash = hash_of(record);
+    fn state(&mut self, packed: &[u8], step: impl Step) {
+        let hash = hash_of(packed);
         let shard = self.bfs.store.shard_of(hash);
         let batch = &mut self.batches[shard];
-        batch.push(hash, record);
+        batch.push(hash, packed);
         if self.sleeps {
             batch.push_asleep(step.asleep());
         }
         if batch.is_full() {
             self.add(shard, true);
         }
-        if step.is_suspect() {
-            self.suspect(record);
+        if step.is_candidate() {
+            self.add_candidate(packed);
         }
     }
 
     #[cold]
-    fn suspect(&mut self, record: &[u8]) {
-        self.found.ahead.push(record.to_vec());
+    fn add_candidate(&mut self, packed: &[u8]) {
+        self.found.ahead.push(packed.to_vec());
     }
 
-    /// Adds a batch to its shard, or leaves that for later if another thread is there. Long records
-    /// need a look at the limits at once, and none is kept beyond them.
+    /// Adds a batch to its shard, or leaves that for later if another thread is there. Long packed
+    /// states need a look at the limits at once, and none is kept beyond them.
     #[inline(never)]
     fn add(&mut self, n: usize, may_wait: bool) {
         if self.bytes + self.batches[n].bytes() >= HEAVY {
@@ -270,16 +270,16 @@ impl<'a> Keep<'a> {
 impl Bfs {
     /// Starts with the first level: the initial states.
     pub fn new(options: CheckOptions, starts: impl IntoIterator<Item = Vec<u8>>) -> Self {
-        Bfs::keeping(options, Keeping::Whole, starts)
+        Bfs::with_storage(options, StorageMode::Whole, starts)
     }
 
     /// The same with another way to keep its states.
-    fn keeping(
+    fn with_storage(
         options: CheckOptions,
-        keeping: Keeping,
+        storage_mode: StorageMode,
         starts: impl IntoIterator<Item = Vec<u8>>,
     ) -> Self {
-        let store = Store::new(options.threads, options.fingerprints, keeping);
+        let store = Store::new(options.threads, options.fingerprints, storage_mode);
         let mut bfs = Bfs {
             ends: vec![store.ends()],
             store,
@@ -295,10 +295,10 @@ impl Bfs {
             impure: Mutex::default(),
         };
         let mut keep = Keep::new(&bfs, 0);
-        starts.into_iter().for_each(|record| keep.take(&record, ()));
+        starts.into_iter().for_each(|packed| keep.take(&packed, ()));
         keep.finish();
         bfs.end_level();
-        bfs.go_on();
+        bfs.next_level();
         bfs
     }
 
@@ -306,16 +306,16 @@ impl Bfs {
     pub fn begin(
         &mut self,
         options: CheckOptions,
-        keeping: Keeping,
+        storage_mode: StorageMode,
         starts: impl IntoIterator<Item = Vec<u8>>,
     ) {
         let audited_first = self.audited_first.saturating_sub(self.met().transitions);
-        *self = Bfs { audited_first, ..Bfs::keeping(options, keeping, starts) };
+        *self = Bfs { audited_first, ..Bfs::with_storage(options, storage_mode, starts) };
     }
 
     /// Starts the next level with the new states.
-    pub fn go_on(&mut self) {
-        self.store.let_go(self.ends.last().expect("there is a level"));
+    pub fn next_level(&mut self) {
+        self.store.discard_before(self.ends.last().expect("there is a level"));
         self.ends.push(self.store.ends());
         self.before = self.met();
     }
@@ -367,7 +367,7 @@ impl Bfs {
     /// Adds states to the next level that were found elsewhere. They count as no transitions.
     pub fn add(&self, each: impl FnOnce(&mut dyn FnMut(&[u8]))) {
         let mut keep = Keep::new(self, 0);
-        each(&mut |record| keep.state(record, ()));
+        each(&mut |packed| keep.state(packed, ()));
         keep.report();
         keep.finish();
     }
@@ -377,14 +377,18 @@ impl Bfs {
         self.met.fetch_add(transitions, Ordering::Relaxed);
     }
 
-    /// The records of the states that the last level has led to, so many blocks at a time.
+    /// The packed states that the last level has led to, so many blocks at a time.
     pub fn newest(&self, blocks: usize) -> impl Iterator<Item = Vec<u8>> {
         (0..self.store.shards()).flat_map(move |shard| {
             let bounds = self.store.shard(shard).newest(blocks);
-            let records = move |n: usize| {
-                self.store.shard(shard).records(bounds[n - 1], *bounds.get(n)?).to_vec().into()
+            let packed_states = move |n: usize| {
+                self.store
+                    .shard(shard)
+                    .packed_states(bounds[n - 1], *bounds.get(n)?)
+                    .to_vec()
+                    .into()
             };
-            (1..).map_while(records)
+            (1..).map_while(packed_states)
         })
     }
 
@@ -415,8 +419,8 @@ impl Bfs {
     }
 
     /// The blocks of the last level, worker by worker in the order in which they were found. So a
-    /// worker mostly expands what it has found itself. Neighbours are similar: it knows their
-    /// sites, and these are still in the cache of its processor.
+    /// worker mostly expands what it has found itself. Neighbours are similar: it knows their local
+    /// states, and these are still in the cache of its processor.
     pub fn blocks(&self) -> Vec<Block> {
         let mut turns = Vec::new();
         for (shard, end) in self.ends.last().expect("there is a level").iter().enumerate() {
@@ -433,21 +437,22 @@ impl Bfs {
     }
 
     fn expand_block<W: Worker>(&self, worker: &mut W, block: &Block, keep: &mut Keep<'_>) {
-        let records = self.store.shard(block.shard).records(block.from, block.to).to_vec();
+        let packed_states =
+            self.store.shard(block.shard).packed_states(block.from, block.to).to_vec();
         let (mut begin, mut asleep) = (0, block.asleep.iter());
-        while begin < records.len() && !self.stop.load(Ordering::Relaxed) {
+        while begin < packed_states.len() && !self.stop.load(Ordering::Relaxed) {
             worker.set_sleep_set(asleep.next().copied().unwrap_or(0));
-            let end = begin + worker.expand(&records[begin..], keep);
+            let end = begin + worker.expand(&packed_states[begin..], keep);
             if let Some(limit) = worker.out_of_memory() {
                 self.stop_at(limit.clone());
                 break;
             }
-            let record = &records[begin..end];
-            worker.judge(|property| keep.found.here.push((property, record.to_vec())));
+            let packed = &packed_states[begin..end];
+            worker.flag_candidates(|property| keep.found.here.push((property, packed.to_vec())));
             if self.is_sampled(block.from + end, keep.met)
-                && let Some(difference) = worker.audit(record)
+                && let Some(difference) = worker.audit(packed)
             {
-                self.distrust(difference);
+                self.stop_as_nondeterministic(difference);
             }
             if keep.met >= PATIENCE {
                 keep.report();
@@ -459,14 +464,14 @@ impl Bfs {
         }
     }
 
-    /// Whether a state is audited: the first ones are, and then a sample. `end` is the end of its
-    /// record.
+    /// Whether a state is audited: the first ones are, and then a sample. `end` is where it ends in
+    /// its shard.
     fn is_sampled(&self, end: usize, met: usize) -> bool {
         end.is_multiple_of(AUDITED) || self.met.load(Ordering::Relaxed) + met < self.audited_first
     }
 
-    /// Stops, because the model is not what it has to be.
-    pub fn distrust(&self, why: String) {
+    /// Stops, because the model is not deterministic.
+    pub fn stop_as_nondeterministic(&self, why: String) {
         *self.impure.lock().expect("no thread panics with this") = Some(why);
         self.stop.store(true, Ordering::Relaxed);
     }
@@ -509,8 +514,8 @@ impl Bfs {
         process::within_budget(bytes_max, self.store.bytes_ahead()).err()
     }
 
-    /// Why the model can't be trusted, if it showed that.
-    pub fn doubt(&self, worker: &impl Worker) -> Option<String> {
+    /// How the model has shown itself to be nondeterministic, if it has.
+    pub fn nondeterminism(&self, worker: &impl Worker) -> Option<String> {
         let impure = || self.impure.lock().expect("no thread panics with this").clone();
         worker.disagreement().or_else(impure)
     }
@@ -518,7 +523,7 @@ impl Bfs {
     /// The reason to stop after the last level, or in the middle of it, if there is one. Then
     /// nothing that was found there counts.
     pub fn cut_short(&mut self, worker: &impl Worker, found: &mut Found) -> Option<String> {
-        let reason = self.doubt(worker);
+        let reason = self.nondeterminism(worker);
         let depth = self.depth();
         let reason = reason.or_else(|| {
             let limit = self.reached.get().cloned().or_else(|| self.limit())?;
@@ -538,7 +543,7 @@ impl Bfs {
         let [.., begins, ends] = &self.ends[..] else { unreachable!("there is a level") };
         let shards = begins.iter().zip(ends).enumerate();
         let links = shards.filter_map(|(shard, (begin, end))| {
-            worker.busiest_link(&self.store.shard(shard).records(*begin, *end))
+            worker.busiest_link(&self.store.shard(shard).packed_states(*begin, *end))
         });
         let (node, growth) = worker.most_varied();
         match links.max() {
@@ -561,16 +566,16 @@ impl Bfs {
         !self.is_cut
     }
 
-    /// The records of a level in one string for each shard, if they are still stored.
+    /// The packed states of a level in one string for each shard, if they are still stored.
     pub fn level(&self, n: usize) -> Vec<Vec<u8>> {
         let bounds = self.ends[n].iter().zip(&self.ends[n + 1]).enumerate();
-        let records = |(shard, (begin, end)): (usize, (&usize, &usize))| {
-            self.store.shard(shard).records(*begin, *end).to_vec()
+        let packed_states = |(shard, (begin, end)): (usize, (&usize, &usize))| {
+            self.store.shard(shard).packed_states(*begin, *end).to_vec()
         };
-        if self.options.fingerprints { Vec::new() } else { bounds.map(records).collect() }
+        if self.options.fingerprints { Vec::new() } else { bounds.map(packed_states).collect() }
     }
 
-    /// The level of a state, whose record begins there in this shard.
+    /// The level of the state that begins at this position of this shard.
     pub fn level_of(&self, (shard, begin): (usize, usize)) -> usize {
         self.ends.partition_point(|ends| ends[shard] <= begin) - 1
     }
@@ -584,13 +589,13 @@ impl Bfs {
         worker: &mut impl Worker,
         goals: (usize, HashSet<Vec<u8>>),
         steps: impl Fn(Option<&T>) -> I,
-        mut record_of: impl FnMut(&T) -> Vec<u8>,
+        mut pack: impl FnMut(&T) -> Vec<u8>,
         union: &mut dyn FnMut(HashSet<Vec<u8>>) -> HashSet<Vec<u8>>,
     ) -> Option<Vec<A>> {
         let (mut levels, mut path, mut here) =
             (self.levels_to(worker, goals, union), Vec::new(), None);
         while let Some(level) = levels.pop() {
-            let stays = |(_, next): &(A, T)| level.contains(&record_of(next));
+            let stays = |(_, next): &(A, T)| level.contains(&pack(next));
             let (action, next) = steps(here.as_ref()).into_iter().find(stays)?;
             path.push(action);
             here = Some(next);
@@ -611,13 +616,13 @@ impl Bfs {
             let mut here = HashSet::new();
             let [begins, ends] = level else { unreachable!("a window has two ends") };
             for (shard, (begin, end)) in begins.iter().zip(ends).enumerate() {
-                let records = self.store.shard(shard).records(*begin, *end).to_vec();
+                let packed_states = self.store.shard(shard).packed_states(*begin, *end).to_vec();
                 let mut begin = 0;
-                while begin < records.len() {
+                while begin < packed_states.len() {
                     let mut among = Among(ahead, false);
-                    let end = begin + worker.expand(&records[begin..], &mut among);
+                    let end = begin + worker.expand(&packed_states[begin..], &mut among);
                     if among.1 {
-                        here.insert(records[begin..end].to_vec());
+                        here.insert(packed_states[begin..end].to_vec());
                     }
                     begin = end;
                 }
@@ -638,8 +643,8 @@ pub fn omission(states: usize) -> f64 {
 struct Among<'a>(&'a HashSet<Vec<u8>>, bool);
 
 impl<S> Sink<S> for Among<'_> {
-    fn take(&mut self, record: &[u8], _: S) {
-        self.1 = self.1 || self.0.contains(record);
+    fn take(&mut self, packed: &[u8], _: S) {
+        self.1 = self.1 || self.0.contains(packed);
     }
 }
 
@@ -648,8 +653,8 @@ impl<S> Sink<S> for Among<'_> {
 pub struct All(Vec<Vec<u8>>);
 
 impl<S> Sink<S> for All {
-    fn take(&mut self, record: &[u8], _: S) {
-        self.0.push(record.to_vec());
+    fn take(&mut self, packed: &[u8], _: S) {
+        self.0.push(packed.to_vec());
     }
 }
 
@@ -661,8 +666,8 @@ impl All {
         show: impl Fn(&A) -> String,
     ) -> Option<String> {
         let (mut remembered, mut enabled) = (self.0, Vec::new());
-        for (action, record) in steps {
-            match remembered.iter().position(|other| *other == record) {
+        for (action, packed) in steps {
+            match remembered.iter().position(|other| *other == packed) {
                 Some(n) => drop(remembered.swap_remove(n)),
                 None => {
                     let action = show(&action);

@@ -7,7 +7,8 @@ use super::Verdict;
 use super::reduce::{InjectedBug, Reductions, judges_rest, needs_every_message};
 use super::space::Space;
 
-/// Why a search with a shortcut gives no counterexample: it would not be a shortest one.
+/// Why a search with a proof-only reduction gives no counterexample: it would not be a shortest
+/// one.
 pub const NO_PROOF: &str =
     "a property may be violated, and this reduction gives no counterexamples";
 
@@ -21,7 +22,7 @@ pub const NOT_SYMMETRIC: &str = "the declared symmetry does not hold";
 #[derive(Default)]
 pub struct GivenUp {
     /// Why persistent sets or quorum steps prove nothing.
-    shortcut: Option<String>,
+    proof_only: Option<String>,
     /// Why symmetry reduction is not sound.
     symmetry: Option<String>,
     dead_messages: bool,
@@ -32,8 +33,8 @@ pub struct GivenUp {
 impl GivenUp {
     /// Turns these reductions off for a new search.
     pub fn apply(&self, reductions: &mut Reductions) {
-        if let Some(why) = &self.shortcut {
-            reductions.give_up_shortcut(why);
+        if let Some(why) = &self.proof_only {
+            reductions.give_up_proof_only(why);
         }
         if let Some(why) = &self.symmetry {
             reductions.give_up_symmetry(why);
@@ -53,10 +54,10 @@ impl GivenUp {
         let has_bug = reductions.injected_bug != InjectedBug::None;
         match verdict {
             Verdict::Holds => return false,
-            Verdict::Incomplete { reason } if reductions.shortcut.is_some() => {
-                self.shortcut = Some(reason.clone());
+            Verdict::Incomplete { reason } if reductions.proof_only.is_some() => {
+                self.proof_only = Some(reason.clone());
             }
-            _ if reductions.shortcut.is_some() => self.shortcut = Some(NO_PROOF.to_owned()),
+            _ if reductions.proof_only.is_some() => self.proof_only = Some(NO_PROOF.to_owned()),
             Verdict::Incomplete { reason } if reason.starts_with(NOT_SYMMETRIC) && !has_bug => {
                 self.symmetry = Some(reason.clone());
             }

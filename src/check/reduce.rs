@@ -53,8 +53,9 @@ impl Reduce {
         matches!(self, Reduce::Dead | Reduce::All | Reduce::Persistent | Reduce::Quorum)
     }
 
-    /// The name of its shortcut, if it has one. A shortcut can only prove that nothing is violated.
-    fn shortcut(self) -> Option<&'static str> {
+    /// The name of its proof-only reduction, if it has one. Such a reduction can only prove that
+    /// nothing is violated.
+    fn proof_only(self) -> Option<&'static str> {
         match self {
             Reduce::Persistent => Some("persistent sets"),
             Reduce::Quorum => Some("quorum steps"),
@@ -96,13 +97,13 @@ pub enum InjectedBug {
     NobodyReadsBudgets,
     /// A counterexample that depends on all messages in flight is taken without the dead ones.
     TrustsTheEnd,
-    /// A shortcut is taken although a fault can still happen.
+    /// A proof-only reduction is taken although a fault can still happen.
     NoFaultComes,
     /// A node goes first although its steps read the calls or the monitors.
     ReadsNothingShared,
     /// It goes first although a later state of another node sends it a message.
     SeesOneStepAhead,
-    /// It goes first although a message could be used up before it acts.
+    /// It goes first although a message could be consumed by a no-op delivery before it acts.
     NoneUsedUp,
     /// It goes first although its state could violate a property with that of another node.
     NoPairSees,
@@ -122,7 +123,7 @@ pub(super) struct Reductions {
     /// Whether partial-order reduction is on.
     pub sleeps: bool,
     /// [`Reduce::Persistent`] or [`Reduce::Quorum`], if one of them is on.
-    pub shortcut: Option<Reduce>,
+    pub proof_only: Option<Reduce>,
     pub drops_dead: bool,
     /// Whether a property may see that a dead message was lost or duplicated, by what is left of
     /// the budgets. Then it stays in flight as long as that can happen.
@@ -164,38 +165,38 @@ impl Reductions {
         let mut reductions = Reductions {
             drops_dead: requested.dead() && obstacle.is_none(),
             shows_budgets: shows_budgets && injected_bug != InjectedBug::NobodyReadsBudgets,
-            // Which of equal partitions is the first depends on names.
+            // Which of equal partitions is the first depends on the ids of the nodes.
             merges_partitions: requested.dead()
                 && renamings.is_empty()
                 && has_equal_partitions(instance),
             requested,
             renamings,
             sleeps,
-            shortcut: requested.shortcut().map(|_| requested),
+            proof_only: requested.proof_only().map(|_| requested),
             injected_bug,
             refused,
         };
         if !few || by_fingerprint {
-            reductions.give_up_shortcut(&needs);
-        } else if let Some(why) = bars_shortcut(instance, reductions.persists()) {
-            reductions.give_up_shortcut(why);
+            reductions.give_up_proof_only(&needs);
+        } else if let Some(why) = proof_only_obstacle(instance, reductions.persists()) {
+            reductions.give_up_proof_only(why);
         }
         reductions
     }
 
     pub fn persists(&self) -> bool {
-        self.shortcut == Some(Reduce::Persistent)
+        self.proof_only == Some(Reduce::Persistent)
     }
 
     /// Whether the topics of a state that have no steps matter, too.
     #[inline]
     pub fn lists_all(&self) -> bool {
-        self.sleeps || self.shortcut.is_some()
+        self.sleeps || self.proof_only.is_some()
     }
 
-    /// Goes without the shortcut.
-    pub fn give_up_shortcut(&mut self, why: &str) {
-        let name = self.shortcut.take().and_then(Reduce::shortcut);
+    /// Goes without the proof-only reduction.
+    pub fn give_up_proof_only(&mut self, why: &str) {
+        let name = self.proof_only.take().and_then(Reduce::proof_only);
         self.refused.extend(name.map(|name| format!("{name}: {why}")));
     }
 
@@ -223,8 +224,8 @@ impl Reductions {
     }
 }
 
-/// Why a world has no shortcut: by persistent sets, or else by quorum steps.
-fn bars_shortcut(instance: &Instance, persists: bool) -> Option<&'static str> {
+/// Why a world has no proof-only reduction: by persistent sets, or else by quorum steps.
+fn proof_only_obstacle(instance: &Instance, persists: bool) -> Option<&'static str> {
     let params = &instance.params;
     let sees_all = |it: &Property| match it.kind {
         Kind::System => true,
@@ -345,7 +346,7 @@ impl std::fmt::Display for Reduction {
         if self.reduce.dead() && !self.refuses(ANY_METHOD) {
             let dead = if self.refuses(DEAD_MESSAGES) { "" } else { "dead messages and " };
             write!(f, "  {dead}equivalent partitions are omitted; `--reduce none` keeps them")?;
-            if let Some(name) = self.reduce.shortcut().filter(|_| refused.is_empty()) {
+            if let Some(name) = self.reduce.proof_only().filter(|_| refused.is_empty()) {
                 write!(f, "\n  {name} omitted states that no property depends on")?;
             }
             if self.reduce != Reduce::All {

@@ -13,21 +13,21 @@ use crate::world::{Action, Time, World};
 use super::bfs::{Bfs, Counts, Found, omission};
 use super::canonical::dead::{Dead, Proof};
 use super::expand::cycles;
-use super::expand::cycles::Hurried;
+use super::expand::cycles::UrgentSteps;
 use super::fallback::{GivenUp, NO_PROOF, NOT_PURE};
 use super::liveness::graph::{Graph, State};
 use super::liveness::lasso::{self, Lasso};
 use super::por::persistent::{Futures, Persistent};
 use super::reduce::judges_rest;
 use super::scale::link::Scale;
-use super::scale::peers::{self, Team};
+use super::scale::peers::{self, Peers};
 use super::space::{ENDLESS_QUEUE, LONG_QUEUE, Queues, Space};
 use super::state::shared::Shared;
 use super::worker::Worker;
 use super::{CheckOptions, Checked, Verdict, passes};
 
-/// Unless all states are known, so many are asked whether time stands still.
-const STATES_STANDING: usize = 20_000;
+/// Unless all states are known, so many are tested for being Zeno states.
+const ZENO_TESTS_MAX: usize = 20_000;
 
 /// A state for which that can't be decided counts for so many.
 const UNDECIDED: usize = 2_500;
@@ -41,19 +41,19 @@ struct Search<'a> {
     bfs: Bfs,
     workers: Vec<Worker<'a>>,
     /// The other processes. All take the same way through the search, and decide together.
-    team: Team<'a>,
+    peers: Peers<'a>,
     /// The counts of all of them, in the levels that count, and the number of these.
     counts: Counts,
     levels: usize,
     proof: Proof,
     /// What persistent sets rely on, and whether that has changed since the search last began.
     futures: Arc<Futures>,
-    has_learnt: bool,
+    has_new_futures: bool,
     /// The marks and judged histories of the levels that count.
     marks: BTreeSet<&'static str>,
     histories: usize,
-    /// Whether a resend was not kept, a message stood, and a state was given up because too much
-    /// stands there, in the levels that count.
+    /// Whether a resend was not kept, a message was repeatable, and a state was given up because it
+    /// has too many repeatable messages, in the levels that count.
     drops_resends: bool,
     has_standing: bool,
     gives_up: bool,
@@ -61,8 +61,8 @@ struct Search<'a> {
     represented: (usize, usize),
     /// The initial states.
     starts: Vec<World>,
-    /// For each node, how many of its sites have been tested for a long queue.
-    sites_watched: Vec<usize>,
+    /// For each node, how many of its local states have been tested for a long queue.
+    locals_watched: Vec<usize>,
     /// Whether every state was explored.
     exhausted: bool,
 }
@@ -107,12 +107,12 @@ fn search_once(shared: &Shared, options: CheckOptions, scale: &Scale) -> (Option
         shared,
         bfs: Bfs::new(CheckOptions { progress: false, ..options }, []),
         workers: (0..options.threads.max(1)).map(|_| Worker::new(shared)).collect(),
-        team: Team::new(scale, shared),
+        peers: Peers::new(scale, shared),
         counts: Counts::default(),
         levels: 0,
         proof: Proof::default(),
         futures: Arc::default(),
-        has_learnt: false,
+        has_new_futures: false,
         marks: marks.map(|(_, mark)| mark.name).collect(),
         histories: 0,
         drops_resends: false,
@@ -120,7 +120,7 @@ fn search_once(shared: &Shared, options: CheckOptions, scale: &Scale) -> (Option
         gives_up: false,
         represented: (0, 0),
         starts,
-        sites_watched: vec![0; shared.form.nodes],
+        locals_watched: vec![0; shared.layout.nodes],
         exhausted: false,
     };
     let (verdict, goals) = search.run(options);
@@ -166,14 +166,16 @@ impl Search<'_> {
         options: CheckOptions,
     ) -> Conclusion {
         let mut level = self.bfs.depth() - 1;
-        let (first, still) = self.standing_still();
-        if !still.is_empty() && (goals.is_empty() || first < level) {
-            (level, goals) = (first, still);
+        let (first, zeno) = self.first_zeno_states();
+        if !zeno.is_empty() && (goals.is_empty() || first < level) {
+            (level, goals) = (first, zeno);
         } else if first == level {
-            goals.extend(still);
+            goals.extend(zeno);
         }
-        let (checker, scale) = (&self.shared.property_checker, self.team.scale);
-        let conclusion = match self.doubt().map_or(verdict, |reason| Verdict::Incomplete { reason })
+        let (checker, scale) = (&self.shared.property_checker, self.peers.scale);
+        let conclusion = match self
+            .undecided_state()
+            .map_or(verdict, |reason| Verdict::Incomplete { reason })
         {
             _ if !goals.is_empty() => self.violated((level, goals), |world| checker.examine(world)),
             Verdict::Holds => self.whole_runs(options),
@@ -185,103 +187,104 @@ impl Search<'_> {
     }
 
     /// What some process could not decide about a state.
-    fn doubt(&self) -> Option<String> {
-        self.team.scale.all(self.shared.property_checker.doubt()).into_iter().flatten().min()
+    fn undecided_state(&self) -> Option<String> {
+        self.peers.scale.all(self.shared.property_checker.doubt()).into_iter().flatten().min()
     }
 
     /// The reason to stop after the last level, or within it, in any process.
     fn cut_short(&mut self, found: &mut Found) -> Option<String> {
         let own = self.bfs.cut_short(&self.workers[0], found);
-        let all = self.team.scale.all((self.bfs.is_whole(), own, self.bfs.store.failure()));
-        all.iter().filter_map(|it| it.2.clone()).for_each(|why| self.team.scale.fail(why));
+        let all = self.peers.scale.all((self.bfs.is_whole(), own, self.bfs.store.failure()));
+        all.iter().filter_map(|it| it.2.clone()).for_each(|why| self.peers.scale.fail(why));
         let (is_whole, reason, _) =
             all.into_iter().min_by_key(|it| it.0).expect("this process is one");
-        if !is_whole || self.team.scale.failure().is_some() {
+        if !is_whole || self.peers.scale.failure().is_some() {
             self.bfs.cut();
             *found = Found::default();
         }
-        reason.or_else(|| self.team.scale.failure().cloned())
+        reason.or_else(|| self.peers.scale.failure().cloned())
     }
 
     /// Runs until there are no new states, a property is violated, or a limit stops the search.
     /// Returns the violating states of the last level.
     fn run(&mut self, options: CheckOptions) -> (Verdict, HashSet<Vec<u8>>) {
-        let (mut suspects, by_fingerprint) = (self.begin(options), options.fingerprints);
+        let (mut candidates, by_fingerprint) = (self.begin(options), options.fingerprints);
         loop {
-            let mut found = self.team.expand(&self.bfs, &mut self.workers);
+            let mut found = self.peers.expand(&self.bfs, &mut self.workers);
             let stopped = self.cut_short(&mut found);
             if self.bfs.is_whole() && !self.proves_dead() {
-                suspects = self.begin(options);
+                candidates = self.begin(options);
                 continue;
             }
-            suspects.extend(found.here.into_iter().map(|(_, record)| record));
-            let broken = self.broken(suspects);
-            let broken = self.team.union(broken);
+            candidates.extend(found.here.into_iter().map(|(_, packed)| packed));
+            let broken = self.broken(candidates);
+            let broken = self.peers.union(broken);
             if self.bfs.is_whole() || !broken.is_empty() {
                 self.commit_counts();
             }
             if !broken.is_empty() {
                 return (Verdict::Holds, broken);
             }
-            if let Some(reason) = stopped.or_else(|| self.doubt()) {
+            if let Some(reason) = stopped.or_else(|| self.undecided_state()) {
                 return (Verdict::Incomplete { reason }, HashSet::new());
             }
-            let is_done = !self.team.scale.all(self.bfs.is_done()).contains(&false);
+            let is_done = !self.peers.scale.all(self.bfs.is_done()).contains(&false);
             let queue = if is_done { None } else { self.endless_queue() };
-            if let Some(reason) = queue.or_else(|| self.bars_shortcut(is_done)) {
+            if let Some(reason) = queue.or_else(|| self.proof_only_obstacle(is_done)) {
                 return (Verdict::Incomplete { reason: reason.to_owned() }, HashSet::new());
-            } else if self.learns_futures(is_done) && is_done {
-                suspects = self.begin(options);
+            } else if self.renews_futures(is_done) && is_done {
+                candidates = self.begin(options);
                 continue;
             } else if is_done {
                 self.exhausted = !by_fingerprint && !self.gives_up;
                 return (self.in_the_end(by_fingerprint), HashSet::new());
             }
-            self.bfs.go_on();
-            suspects = found.ahead;
+            self.bfs.next_level();
+            candidates = found.ahead;
         }
     }
 
-    /// Begins with the initial states, or begins again. Returns their records.
+    /// Begins with the initial states, or begins again. Returns them in their packed form.
     fn begin(&mut self, options: CheckOptions) -> Vec<Vec<u8>> {
-        self.has_learnt = false;
+        self.has_new_futures = false;
         for worker in &mut self.workers {
             worker.represented = (0, 0);
-            if let Some(dead) = &mut worker.next.records.dead {
+            if let Some(dead) = &mut worker.next.canonicalizer.dead {
                 *dead = Dead::new(self.shared, self.proof.refuted.clone());
             }
         }
-        let records = &mut self.workers[0].next.records;
-        let starts: Vec<_> = self.starts.iter().map(|it| records.of(it)).collect();
-        self.proof.has_dropped = records.dead.as_ref().is_some_and(|it| !it.claims.is_empty());
-        let starts = self.team.own(starts);
-        let keeping = self.team.scale.keeping(&self.shared.form);
-        self.bfs.begin(options, keeping, starts.iter().cloned());
+        let canonicalizer = &mut self.workers[0].next.canonicalizer;
+        let starts: Vec<_> = self.starts.iter().map(|it| canonicalizer.of(it)).collect();
+        self.proof.has_dropped =
+            canonicalizer.dead.as_ref().is_some_and(|it| !it.claims.is_empty());
+        let starts = self.peers.own(starts);
+        let storage_mode = self.peers.scale.storage_mode(&self.shared.layout);
+        self.bfs.begin(options, storage_mode, starts.iter().cloned());
         self.commit_counts();
         starts
     }
 
     /// Why a space that watches FIFO links stops, if some process has met a reason.
     fn endless_queue(&mut self) -> Option<&'static str> {
-        let (shared, scale) = (self.shared, self.team.scale);
+        let (shared, scale) = (self.shared, self.peers.scale);
         if shared.space.queues != Queues::Watched {
             return None;
         } else if scale.all(shared.has_endless_queue.load(Ordering::Relaxed)).contains(&true) {
             return Some(ENDLESS_QUEUE);
         }
         let mut is_long = false;
-        for (node, watched) in self.sites_watched.iter_mut().enumerate() {
-            let sites = &shared.sites(node).sites;
-            let mut new = std::mem::replace(watched, sites.count())..sites.count();
-            is_long |= new.any(|site| sites.get(site as u32).has_copies(COPIES_WATCHED));
+        for (node, watched) in self.locals_watched.iter_mut().enumerate() {
+            let locals = &shared.locals(node).locals;
+            let mut new = std::mem::replace(watched, locals.count())..locals.count();
+            is_long |= new.any(|local| locals.get(local as u32).has_copies(COPIES_WATCHED));
         }
         scale.all(is_long).contains(&true).then_some(LONG_QUEUE)
     }
 
-    /// Why the shortcut proves nothing in this world, if the search has shown that.
-    fn bars_shortcut(&self, is_done: bool) -> Option<&'static str> {
+    /// Why the proof-only reduction proves nothing in this world, if the search has shown that.
+    fn proof_only_obstacle(&self, is_done: bool) -> Option<&'static str> {
         let (shared, instance) = (self.shared, &self.shared.instance);
-        shared.reductions.shortcut?;
+        shared.reductions.proof_only?;
         let needs_ends = if shared.reductions.persists() {
             judges_rest(instance)
         } else {
@@ -297,78 +300,82 @@ impl Search<'_> {
 
     /// Tells the persistent sets of the local steps that are new, at the end or if they are many.
     /// Returns whether this search has relied on less than is known.
-    fn learns_futures(&mut self, is_done: bool) -> bool {
-        let learnt = Vec::from_iter(self.workers.iter().map(|worker| &worker.steps.learnt));
-        let renewed = || self.futures.renewed(self.shared, &learnt, is_done);
+    fn renews_futures(&mut self, is_done: bool) -> bool {
+        let observed = Vec::from_iter(self.workers.iter().map(|worker| &worker.steps.observed));
+        let renewed = || self.futures.renewed(self.shared, &observed, is_done);
         if let Some(futures) = self.shared.reductions.persists().then(renewed).flatten() {
-            (self.futures, self.has_learnt) = (Arc::new(futures), true);
+            (self.futures, self.has_new_futures) = (Arc::new(futures), true);
             for worker in &mut self.workers {
                 worker.persistent = Some(Persistent::new(&self.futures));
             }
         }
-        self.has_learnt
+        self.has_new_futures
     }
 
     /// Whether all messages that were dropped so far are dead, by all local steps so far.
     fn proves_dead(&mut self) -> bool {
         for worker in &mut self.workers {
-            for step in worker.steps.learnt.moves.drain(..) {
+            for step in worker.steps.observed.moves.drain(..) {
                 self.proof.add_step(self.shared, step);
             }
-            for claim in worker.next.records.dead.iter_mut().flat_map(|it| it.claims.drain(..)) {
+            for claim in
+                worker.next.canonicalizer.dead.iter_mut().flat_map(|it| it.claims.drain(..))
+            {
                 self.proof.add_claim(self.shared, claim);
             }
         }
-        let transitions = self.team.scale.all(self.bfs.counts().transitions).into_iter().sum();
-        self.proof.holds(&mut self.workers[0].next.records.names, transitions)
+        let transitions = self.peers.scale.all(self.bfs.counts().transitions).into_iter().sum();
+        self.proof.holds(&mut self.workers[0].next.canonicalizer.tables, transitions)
     }
 
-    /// The states in which no time can pass any more, of the first level that has one. The search
-    /// may never end because of them.
-    fn standing_still(&mut self) -> (usize, HashSet<Vec<u8>>) {
-        let mut hurried = Hurried::default();
-        for (step, next) in self.workers.iter().flat_map(|worker| &worker.steps.learnt.hurried) {
-            hurried.entry(*step).or_default().extend(next);
+    /// The Zeno states, in which no time can pass any more, of the first level that has one. The
+    /// search may never end because of them.
+    fn first_zeno_states(&mut self) -> (usize, HashSet<Vec<u8>>) {
+        let mut urgent = UrgentSteps::default();
+        for (step, next) in self.workers.iter().flat_map(|worker| &worker.steps.observed.urgent) {
+            urgent.entry(*step).or_default().extend(next);
         }
         // What follows such a state is another one, so the last level has one if the search has not
         // been through all of them.
         let last = self.bfs.depth() - 1;
-        let asked = if self.exhausted { usize::MAX } else { STATES_STANDING };
-        let may_be = !hurried.is_empty()
-            && (cycles::may_hurry_for_ever(hurried) && (!self.exhausted || self.may_cycle(false))
-                || !self.exhausted && !self.standing_at(last, &mut asked.clone()).is_empty());
+        let asked = if self.exhausted { usize::MAX } else { ZENO_TESTS_MAX };
+        let may_be = !urgent.is_empty()
+            && (cycles::may_be_zeno(urgent) && (!self.exhausted || self.may_cycle(false))
+                || !self.exhausted && !self.zeno_states_at(last, &mut asked.clone()).is_empty());
         let levels = if may_be { 0..last + 1 } else { 0..0 };
         let mut left = asked;
-        let mut still = levels.map(|level| (level, self.standing_at(level, &mut left)));
-        still.find(|(_, still)| !still.is_empty()).unwrap_or_default()
+        let mut zeno = levels.map(|level| (level, self.zeno_states_at(level, &mut left)));
+        zeno.find(|(_, zeno)| !zeno.is_empty()).unwrap_or_default()
     }
 
-    /// The states of a level in which no time can pass any more. `left` says how many are asked.
-    fn standing_at(&mut self, level: usize, left: &mut usize) -> HashSet<Vec<u8>> {
-        let (shared, mut still) = (self.shared, HashSet::new());
-        for record in self.bfs.level(level).iter().flat_map(|records| shared.form.each(records)) {
+    /// The Zeno states of a level. `left` says how many are asked.
+    fn zeno_states_at(&mut self, level: usize, left: &mut usize) -> HashSet<Vec<u8>> {
+        let (shared, mut zeno) = (self.shared, HashSet::new());
+        for packed in
+            self.bfs.level(level).iter().flat_map(|packed_states| shared.layout.each(packed_states))
+        {
             if *left == 0 {
                 break;
             }
-            let time = shared.property_checker.time(&shared.world_of(record));
+            let time = shared.property_checker.time(&shared.world_of(packed));
             if time == Time::StandsStill {
-                still.insert(record.to_vec());
+                zeno.insert(packed.to_vec());
             }
             *left = left.saturating_sub(if time == Time::Undecided { UNDECIDED } else { 1 });
         }
-        self.team.union(still)
+        self.peers.union(zeno)
     }
 
     /// Counts everything that was found so far.
     fn commit_counts(&mut self) {
         self.marks.extend(
-            self.workers.iter().flat_map(|worker| worker.steps.learnt.marks.iter().copied()),
+            self.workers.iter().flat_map(|worker| worker.steps.observed.marks.iter().copied()),
         );
         let (workers, histories) = (&self.workers, self.shared.property_checker.histories());
         let own =
             (self.bfs.counts(), peers::represented(workers), peers::copies(workers), histories);
-        let all = self.team.scale.all(own);
-        if self.team.scale.failure().is_some() {
+        let all = self.peers.scale.all(own);
+        if self.peers.scale.failure().is_some() {
             return;
         }
         let before = self.represented;
@@ -391,9 +398,9 @@ impl Search<'_> {
     }
 
     fn in_the_end(&self, by_fingerprint: bool) -> Verdict {
-        let undecided = self.team.scale.all(self.shared.property_checker.undecided());
+        let undecided = self.peers.scale.all(self.shared.property_checker.undecided());
         let reason = match undecided.into_iter().max().unwrap_or(0) {
-            0 if self.gives_up => passes::too_much_stands(),
+            0 if self.gives_up => passes::too_many_repeatable(),
             0 if by_fingerprint => format!(
                 "no explored state violates a property, but states may be missing, with a \
                  probability of at most {:.1e}{}",
@@ -420,12 +427,13 @@ impl Search<'_> {
         format!("; a search by fingerprints can't check {}", unjudged.join(" and "))
     }
 
-    /// The suspects that violate a property.
-    fn broken(&self, mut suspects: Vec<Vec<u8>>) -> HashSet<Vec<u8>> {
-        suspects.sort_unstable();
-        suspects.dedup();
-        let broken = suspects.into_iter().filter(|record| self.shared.is_broken(record)).collect();
-        // If names are not interchangeable, there may be no path to such a state.
+    /// The candidates that really violate a property.
+    fn broken(&self, mut candidates: Vec<Vec<u8>>) -> HashSet<Vec<u8>> {
+        candidates.sort_unstable();
+        candidates.dedup();
+        let broken =
+            candidates.into_iter().filter(|packed| self.shared.is_broken(packed)).collect();
+        // If the declared symmetry does not hold, there may be no path to such a state.
         if self.shared.is_refuted() { HashSet::new() } else { broken }
     }
 
@@ -436,7 +444,7 @@ impl Search<'_> {
         goals: (usize, HashSet<Vec<u8>>),
         violation: impl Fn(&World) -> Option<Violation>,
     ) -> (Verdict, Vec<Action>, Option<usize>) {
-        if self.shared.reductions.shortcut.is_some() {
+        if self.shared.reductions.proof_only.is_some() {
             return incomplete(NO_PROOF.to_owned());
         }
         let trace = self.shortest(goals);
@@ -444,7 +452,7 @@ impl Search<'_> {
         match (end.as_ref().and_then(violation), trace) {
             (Some(violation), Some(trace)) => (Verdict::Violated(violation), trace, None),
             _ => {
-                let known = self.bfs.doubt(&self.workers[0]);
+                let known = self.bfs.nondeterminism(&self.workers[0]);
                 let reason = known.unwrap_or_else(|| {
                     format!(
                         "{NOT_PURE}: the path to a violation had a different outcome when repeated"
@@ -457,28 +465,35 @@ impl Search<'_> {
 
     /// The first of the shortest paths to one of these states of one level.
     fn shortest(&mut self, goals: (usize, HashSet<Vec<u8>>)) -> Option<Vec<Action>> {
-        let (space, mut records) = (&self.shared.space, self.workers[0].next.records.twin());
+        let (space, mut canonicalizer) =
+            (&self.shared.space, self.workers[0].next.canonicalizer.twin());
         let steps = |world: Option<&World>| -> Vec<_> {
             match world {
                 Some(world) => space.steps(world).collect(),
                 None => space.starts().map(|(world, start)| (start, world)).collect(),
             }
         };
-        let union = &mut |records| self.team.union(records);
-        self.bfs.shortest(&mut self.workers[0], goals, steps, |world| records.of(world), union)
+        let union = &mut |packed_states| self.peers.union(packed_states);
+        self.bfs.shortest(
+            &mut self.workers[0],
+            goals,
+            steps,
+            |world| canonicalizer.of(world),
+            union,
+        )
     }
 
     /// Judges what no single state shows: the liveness properties, and that every call can be
     /// answered. If one is violated, returns the run.
     fn whole_runs(&mut self, options: CheckOptions) -> (Verdict, Vec<Action>, Option<usize>) {
-        // Where messages stand, another search judges the liveness properties: here a cycle could
-        // live on old copies for ever.
+        // Where messages are repeatable, another search judges the liveness properties: here a
+        // cycle could live on old copies for ever.
         let has_liveness = self.shared.instance.liveness().next().is_some() && !self.has_standing;
         let may_get_stuck = self.may_get_stuck();
         if !has_liveness && !may_get_stuck {
             return (Verdict::Holds, Vec::new(), None);
         }
-        if !self.team.is_alone() || self.team.scale.collapses {
+        if !self.peers.is_alone() || self.peers.scale.collapses {
             return self.by_the_first(options);
         }
         let store = &self.bfs.store;
@@ -491,10 +506,10 @@ impl Search<'_> {
                 return (Verdict::Incomplete { reason }, Vec::new(), None);
             }
         };
-        let lasso = match self.shared.reductions.shortcut {
+        let lasso = match self.shared.reductions.proof_only {
             _ if !has_liveness => Ok(None),
             None => lasso::broken(self.shared, &graph),
-            Some(_) if lasso::has_trap(self.shared, &graph) => Err(NO_PROOF.to_owned()),
+            Some(_) if lasso::has_violating_scc(self.shared, &graph) => Err(NO_PROOF.to_owned()),
             Some(_) => Ok(None),
         };
         match lasso {
@@ -512,14 +527,14 @@ impl Search<'_> {
             return (verdict, Vec::new(), None);
         };
         let goals = stuck.iter().filter(|state| level(state) == first);
-        let goals = goals.map(|state| graph.record(*state)).collect();
+        let goals = goals.map(|state| graph.packed(*state)).collect();
         self.violated((first, goals), |world| Some(verify::unanswered(world)))
     }
 
     /// Whole runs need all states whole in one memory. So the first process searches once more,
     /// alone, and tells the others the path by the places of its steps.
     fn by_the_first(&mut self, options: CheckOptions) -> Conclusion {
-        let (space, scale) = (&self.shared.space, self.team.scale);
+        let (space, scale) = (&self.shared.space, self.peers.scale);
         self.bfs = Bfs::new(CheckOptions { progress: false, ..options }, []);
         let own = (scale.place().0 == 0).then(|| {
             let found =
@@ -552,7 +567,7 @@ impl Search<'_> {
 
     /// With symmetry reduction a cycle may consist of renamed steps, so any world might have one.
     fn may_cycle(&self, time_passes: bool) -> bool {
-        let steps = self.workers.iter().flat_map(|worker| worker.steps.learnt.steps.iter());
+        let steps = self.workers.iter().flat_map(|worker| worker.steps.observed.steps.iter());
         let interner = self.shared.interner();
         let is_known =
             self.shared.reductions.renamings.is_empty() && !self.shared.space.needs_interpreter();

@@ -6,9 +6,9 @@ use crate::protocol::NodeId;
 use crate::world::{ActionKind, Fate, InFlight, Part, Topic};
 
 use super::bfs::{self, All, Sink, Worker as Expands};
-use super::expand::cache::{Enabled, Sort, Step};
+use super::expand::cache::{Enabled, Step, TransitionInfo};
 use super::expand::cycles::LocalStep;
-use super::expand::deltas::{Edit, Subject};
+use super::expand::deltas::{Delta, Subject};
 use super::expand::successors::Successors;
 use super::expand::ticks::Ticks;
 use super::expand::transitions::Steps;
@@ -18,12 +18,12 @@ use super::por::quorum::{Quorum, is_silent};
 use super::por::sleep::Sleep;
 use super::reduce::Reduce;
 use super::space::Space;
-use super::space::repeatable::{OLD_COPIES_USED_UP, STANDING_MAX};
+use super::space::repeatable::{DISCARD_OLD_COPIES, REPEATABLE_MAX};
 use super::state::growth::{Growth, busiest_link};
-use super::state::memo::recall;
+use super::state::memo::memoize;
 use super::state::shared::Shared;
-use super::state::tables::Names;
-use super::state::vector::{Draft, Order, SleepSet, StateVector};
+use super::state::tables::Tables;
+use super::state::vector::{Order, Patch, SleepSet, StateVector};
 
 /// Expands states. Each thread has one worker with its own caches.
 pub struct Worker<'a> {
@@ -34,7 +34,8 @@ pub struct Worker<'a> {
     sleep: Option<Sleep>,
     pub persistent: Option<Persistent>,
     quorum: Option<Quorum>,
-    /// Whether the record after a plain step may be a copy of the one before it.
+    /// Whether the packed state after a simple transition may be a patched copy of the one before
+    /// it.
     may_copy: bool,
     state: StateVector,
     /// Whether the interpreter alone has expanded it.
@@ -43,15 +44,15 @@ pub struct Worker<'a> {
     later: Vec<u32>,
     /// The sleep set of the next state to expand.
     asleep: SleepSet,
-    /// By the name of a message, the edit that takes it away.
+    /// By the id of a message, the delta that takes it away.
     removals: Vec<Option<u32>>,
     /// The states and transitions that the expanded states represent.
     pub represented: (usize, usize),
 }
 
-impl bfs::Step for Sort {
-    fn is_suspect(self) -> bool {
-        self.suspect
+impl bfs::Step for TransitionInfo {
+    fn is_candidate(self) -> bool {
+        self.is_candidate
     }
 
     fn asleep(self) -> SleepSet {
@@ -60,38 +61,38 @@ impl bfs::Step for Sort {
 }
 
 impl Expands for Worker<'_> {
-    type Step = Sort;
+    type Step = TransitionInfo;
 
-    fn expand(&mut self, records: &[u8], sink: &mut impl Sink<Sort>) -> usize {
-        let (shared, names) = (self.shared, &mut self.next.records.names);
-        let end = shared.form.read(records, &mut self.state);
-        self.steps.begin(names, &mut self.state);
+    fn expand(&mut self, packed_states: &[u8], sink: &mut impl Sink<TransitionInfo>) -> usize {
+        let (shared, tables) = (self.shared, &mut self.next.canonicalizer.tables);
+        let end = shared.layout.read(packed_states, &mut self.state);
+        self.steps.begin(tables, &mut self.state);
         (self.next.count, self.is_unlisted) = (0, false);
-        let marks = if shared.sends_again() { self.marks() } else { 0 };
-        if shared.space.needs_interpreter() || marks > STANDING_MAX {
-            self.expand_plainly(sink);
+        let flags = if shared.sends_again() { self.count_repeatable() } else { 0 };
+        if shared.space.needs_interpreter() || flags > REPEATABLE_MAX {
+            self.expand_uncached(sink);
             return end;
         }
         let Worker { steps, next, state, .. } = self;
-        steps.list(&mut next.records.names, state);
+        steps.list(&mut next.canonicalizer.tables, state);
         // A step that was new may have shown that something is sent again.
         let may_copy = self.may_copy && !shared.sends_again();
-        let draft = if may_copy { Draft::of(&records[..end]) } else { None };
-        match draft.as_ref().filter(|_| shared.reductions.shortcut.is_none()) {
-            Some(draft) => next.take_plain((state, draft), steps, sink),
-            None => steps.list_plain(state),
+        let patch = if may_copy { Patch::of(&packed_states[..end]) } else { None };
+        match patch.as_ref().filter(|_| shared.reductions.proof_only.is_none()) {
+            Some(patch) => next.take_simple((state, patch), steps, sink),
+            None => steps.list_simple(state),
         }
         if self.sleep.is_some() {
-            self.take_awake_steps(marks > 0, sink);
-        } else if shared.reductions.shortcut.is_some() && self.takes_shortcut(&draft, sink) {
+            self.take_awake_steps(flags > 0, sink);
+        } else if shared.reductions.proof_only.is_some() && self.takes_reduced_set(&patch, sink) {
             return end;
         } else if !self.steps.enabled.is_empty() {
-            self.take_listed(&draft, |_, _| true, sink);
+            self.take_listed(&patch, |_, _| true, sink);
         }
         self.pass_time(sink);
-        self.use_up(0..shared.form.nodes, sink);
-        if marks > 0 {
-            self.use_up_old_copies(sink);
+        self.take_no_ops(0..shared.layout.nodes, sink);
+        if flags > 0 {
+            self.discard_old_copies(sink);
         }
         end
     }
@@ -102,15 +103,17 @@ impl Expands for Worker<'_> {
 
     /// This engine does not distinguish properties, so the number is always 0.
     #[inline]
-    fn judge(&mut self, mut decides: impl FnMut(usize)) {
-        let states = self.next.records.orbit(&self.state);
+    fn flag_candidates(&mut self, mut decides: impl FnMut(usize)) {
+        let states = self.next.canonicalizer.orbit(&self.state);
         self.represented.0 += states;
         self.represented.1 += states * self.next.count;
         let is_stuck = !self.shared.instance.may_block
             && self.later.is_empty()
             && (self.is_unlisted || !self.steps.goes_on())
-            && self.next.records.names.is_called(&self.state.parts);
-        if is_stuck || self.next.judge.suspects_system(&mut self.next.records.names, &self.state) {
+            && self.next.canonicalizer.tables.is_called(&self.state.parts);
+        if is_stuck
+            || self.next.prefilter.flags_system(&mut self.next.canonicalizer.tables, &self.state)
+        {
             decides(0);
         }
     }
@@ -118,21 +121,21 @@ impl Expands for Worker<'_> {
     /// The caches and the interpreter differ if a handler is not a pure function of its node's
     /// state and its input. They would also if a step read a part that the interpreter did not
     /// note.
-    fn audit(&mut self, record: &[u8]) -> Option<String> {
-        // Beyond a shortcut lie states that the search leaves out, so they make no claims.
-        let has_shortcut = self.shared.reductions.shortcut.is_some();
-        let twin = self.next.records.dead.as_ref().filter(|_| has_shortcut);
+    fn audit(&mut self, packed: &[u8]) -> Option<String> {
+        // The audit reaches states that a proof-only reduction leaves out, so these make no claims.
+        let is_proof_only = self.shared.reductions.proof_only.is_some();
+        let twin = self.next.canonicalizer.dead.as_ref().filter(|_| is_proof_only);
         let twin = twin.map(|dead| dead.twin(self.shared));
-        let dead = twin.and_then(|twin| self.next.records.dead.replace(twin));
-        let (shortcuts, mut remembered) =
+        let dead = twin.and_then(|twin| self.next.canonicalizer.dead.replace(twin));
+        let (proof_only, mut remembered) =
             ((self.persistent.take(), self.quorum.take()), All::default());
-        self.expand(record, &mut remembered);
-        (self.persistent, self.quorum) = shortcuts;
-        let (space, world) = (&self.shared.space, self.shared.world_of(record));
+        self.expand(packed, &mut remembered);
+        (self.persistent, self.quorum) = proof_only;
+        let (space, world) = (&self.shared.space, self.shared.world_of(packed));
         let steps = space.steps(&world).filter(|(_, next)| !space.gives_up(next));
-        let steps = steps.map(|(action, next)| (action, self.next.records.of(&next)));
+        let steps = steps.map(|(action, next)| (action, self.next.canonicalizer.of(&next)));
         let difference = remembered.difference(steps, |action| space.instance.words(action));
-        dead.into_iter().for_each(|dead| self.next.records.dead = Some(dead));
+        dead.into_iter().for_each(|dead| self.next.canonicalizer.dead = Some(dead));
         difference.map(|it| format!("{NOT_PURE}: {it}"))
     }
 
@@ -149,13 +152,13 @@ impl Expands for Worker<'_> {
         self.shared.interner().most_varied()
     }
 
-    fn busiest_link(&self, records: &[u8]) -> Option<(usize, String)> {
+    fn busiest_link(&self, packed_states: &[u8]) -> Option<(usize, String)> {
         let (shared, interner) = (self.shared, self.shared.interner());
         let link_of = |flight: u32| {
             let flight = &interner.flights.values()[flight as usize];
             (flight.from, flight.to)
         };
-        let states = shared.form.each(records).map(|record| shared.read(record).1);
+        let states = shared.layout.each(packed_states).map(|packed| shared.read(packed).1);
         let (count, (from, to)) = busiest_link(states, link_of)?;
         Some((count, format!("from {from} to {to}")))
     }
@@ -174,10 +177,10 @@ impl<'a> Worker<'a> {
             ticks: Ticks::new(shared),
             sleep: reductions.sleeps.then(sleep),
             persistent: reductions.persists().then(Persistent::default),
-            quorum: (reductions.shortcut == Some(Reduce::Quorum))
-                .then(|| Quorum::new(shared.form.vector())),
+            quorum: (reductions.proof_only == Some(Reduce::Quorum))
+                .then(|| Quorum::new(shared.layout.vector())),
             may_copy: !reductions.sleeps && reductions.renamings.is_empty(),
-            state: shared.form.vector(),
+            state: shared.layout.vector(),
             is_unlisted: false,
             later: Vec::new(),
             asleep: 0,
@@ -186,22 +189,22 @@ impl<'a> Worker<'a> {
         }
     }
 
-    /// A number that grows whenever it learns something that is not in its caches.
-    pub fn lessons(&self) -> usize {
-        let claims = self.next.records.dead.as_ref().map_or(0, |dead| dead.claims.len());
-        self.shared.namings() + self.steps.learnt.steps.len() + claims
+    /// A number that grows with each miss in its caches.
+    pub fn cache_miss_count(&self) -> usize {
+        let claims = self.next.canonicalizer.dead.as_ref().map_or(0, |dead| dead.claims.len());
+        self.shared.interner_writes() + self.steps.observed.steps.len() + claims
     }
 
     /// Counts what the workers of an earlier run have found.
     pub fn adopt(
         &mut self,
         (states, transitions): (usize, usize),
-        [drops, stood, gives_up]: [bool; 3],
+        [drops, had_repeatable, gives_up]: [bool; 3],
     ) {
         self.represented = (self.represented.0 + states, self.represented.1 + transitions);
         let copies = &mut self.next.copies;
         copies.drops_resends |= drops;
-        copies.has_stood |= stood;
+        copies.has_repeatable |= had_repeatable;
         copies.gives_up |= gives_up;
     }
 
@@ -209,88 +212,97 @@ impl<'a> Worker<'a> {
     #[inline(never)]
     fn take_listed(
         &mut self,
-        draft: &Option<Draft>,
+        patch: &Option<Patch>,
         is_wanted: impl Fn(&Enabled, Step<'_>) -> bool,
-        sink: &mut impl Sink<Sort>,
+        sink: &mut impl Sink<TransitionInfo>,
     ) {
-        let Steps { cache, edits, enabled, menus, .. } = &mut self.steps;
+        let Steps { cache, deltas, enabled, enabled_sets, .. } = &mut self.steps;
         for it in &*enabled {
             for step in cache.steps(it.span).filter(|step| is_wanted(it, *step)) {
-                self.next.take((&self.state, draft), (it.topic, step), (&menus.ids, edits), sink);
+                self.next.take(
+                    (&self.state, patch),
+                    (it.topic, step),
+                    (&enabled_sets.pair_keys, deltas),
+                    sink,
+                );
             }
         }
     }
 
-    /// Takes only a persistent set, or quorum steps, if the state has such a shortcut.
+    /// Takes only a persistent set, or quorum steps, if that is possible in this state.
     #[inline(never)]
-    fn takes_shortcut(&mut self, draft: &Option<Draft>, sink: &mut impl Sink<Sort>) -> bool {
+    fn takes_reduced_set(
+        &mut self,
+        patch: &Option<Patch>,
+        sink: &mut impl Sink<TransitionInfo>,
+    ) -> bool {
         let Worker { steps, next, state, persistent, quorum, .. } = self;
-        let names = &mut next.records.names;
-        if let Some(node) = persistent.as_mut().and_then(|it| it.node(names, steps, state)) {
-            self.take_some(draft, &|it, _| it.is_of(node), node..node + 1, sink);
+        let tables = &mut next.canonicalizer.tables;
+        if let Some(node) = persistent.as_mut().and_then(|it| it.node(tables, steps, state)) {
+            self.take_some(patch, &|it, _| it.is_of(node), node..node + 1, sink);
             return true;
         }
         let Some(quorum) = quorum.take_if(|it| it.can_wait(steps, next, state)) else {
             return false;
         };
         let is_loud = |it: &Enabled, step: Step<'_>| !is_silent(it, step, quorum.lasting);
-        for (node, sites) in quorum.sites.iter().enumerate().filter(|it| it.1.len() > 1) {
-            for site in sites.iter().rev() {
-                self.state.sites[node] = *site;
-                self.steps.list_anew(&mut self.next.records.names, &mut self.state);
-                if *site != sites[0] {
+        for (node, locals) in quorum.locals.iter().enumerate().filter(|it| it.1.len() > 1) {
+            for local in locals.iter().rev() {
+                self.state.locals[node] = *local;
+                self.steps.list_anew(&mut self.next.canonicalizer.tables, &mut self.state);
+                if *local != locals[0] {
                     let is_wanted =
                         |it: &Enabled, step: Step<'_>| it.reads(node) && is_loud(it, step);
                     self.take_some(&None, &is_wanted, node..node + 1, sink);
                 }
             }
         }
-        self.take_some(draft, &is_loud, 0..quorum.sites.len(), sink);
+        self.take_some(patch, &is_loud, 0..quorum.locals.len(), sink);
         self.quorum = Some(quorum);
         true
     }
 
-    /// Takes some of the listed steps, and the deliveries without effect at some nodes.
+    /// Takes some of the listed steps, and the no-op deliveries at some nodes.
     fn take_some(
         &mut self,
-        draft: &Option<Draft>,
+        patch: &Option<Patch>,
         is_wanted: &dyn Fn(&Enabled, Step<'_>) -> bool,
         nodes: Range<usize>,
-        sink: &mut impl Sink<Sort>,
+        sink: &mut impl Sink<TransitionInfo>,
     ) {
-        self.take_listed(draft, is_wanted, sink);
-        self.use_up(nodes, sink);
+        self.take_listed(patch, is_wanted, sink);
+        self.take_no_ops(nodes, sink);
     }
 
-    /// How many messages stand.
-    fn marks(&mut self) -> usize {
-        let names = &mut self.next.records.names;
-        names.flights_of(&self.state).into_iter().filter(|name| names.stands(*name)).count()
+    /// How many messages are repeatable.
+    fn count_repeatable(&mut self) -> usize {
+        let tables = &mut self.next.canonicalizer.tables;
+        tables.flights_of(&self.state).into_iter().filter(|id| tables.is_repeatable(*id)).count()
     }
 
     /// Takes the steps that are not in the sleep set.
     #[inline(never)]
-    fn take_awake_steps(&mut self, has_marks: bool, sink: &mut impl Sink<Sort>) {
+    fn take_awake_steps(&mut self, has_flags: bool, sink: &mut impl Sink<TransitionInfo>) {
         // Which copies are kept depends on the order of steps, so then none of them sleeps.
-        let all_matter = has_marks || self.may_resend();
+        let all_matter = has_flags || self.may_resend();
         let Worker { sleep: Some(sleep), next, steps, .. } = self else { return };
         let (asleep, inbox) = (std::mem::take(&mut self.asleep), Successors::receiver);
-        sleep.begin(&steps.cache, &steps.enabled, |name| inbox(next, name));
+        sleep.begin(&steps.cache, &steps.enabled, |id| inbox(next, id));
         for (asked, sleeps) in sleep.topics(asleep) {
             let Enabled { topic, span, .. } = asked.enabled;
             // A message can be lost before the step that makes it dead, but not after it.
-            let may_vanish = next.records.dead.is_some() && matches!(topic, Topic::Link(_));
+            let may_vanish = next.canonicalizer.dead.is_some() && matches!(topic, Topic::Link(_));
             for mut step in steps.cache.steps(span) {
                 if sleeps {
                     next.count += 1;
                     continue;
                 } else if !all_matter && !may_vanish {
-                    step.sort.asleep = sleep.after(asleep, asked, step, |name| inbox(next, name));
+                    step.info.asleep = sleep.after(asleep, asked, step, |id| inbox(next, id));
                 }
                 next.take(
                     (&self.state, &None),
                     (topic, step),
-                    (&steps.menus.ids, &mut steps.edits),
+                    (&steps.enabled_sets.pair_keys, &mut steps.deltas),
                     sink,
                 );
             }
@@ -299,112 +311,115 @@ impl<'a> Worker<'a> {
 
     /// Whether a node can send something again and again, now or after the next step.
     fn may_resend(&mut self) -> bool {
-        let Worker { state: StateVector { parts, sites }, steps, next, .. } = self;
+        let Worker { state: StateVector { parts, locals }, steps, next, .. } = self;
         self.shared.sends_again()
-            && NodeId::all(sites.len() as u8).any(|node| {
+            && NodeId::all(locals.len() as u8).any(|node| {
                 let part = Part::Node(node).index();
-                let after = steps.changes(node.index(), sites[node.index()]);
-                after.chain([parts[part]]).any(|name| {
-                    with_part(parts, part, name, |parts| {
+                let after = steps.changes(node.index(), locals[node.index()]);
+                after.chain([parts[part]]).any(|id| {
+                    with_part(parts, part, id, |parts| {
                         !next
                             .copies
-                            .sent_again(&mut next.records.names, parts, node, None)
+                            .sent_again(&mut next.canonicalizer.tables, parts, node, None)
                             .is_empty()
                     })
                 })
             })
     }
 
-    /// A tick changes no node's state, no call and no monitor, so there is no suspect.
+    /// A tick changes no node's state, no call and no monitor, so there is no candidate violation.
     #[inline]
-    fn pass_time(&mut self, sink: &mut impl Sink<Sort>) {
+    fn pass_time(&mut self, sink: &mut impl Sink<TransitionInfo>) {
         let Worker { ticks: Some(ticks), next, .. } = self else { return };
         self.later.clear();
-        if ticks.pass(&mut next.records.names, &self.state, &mut next.state) {
+        if ticks.pass(&mut next.canonicalizer.tables, &self.state, &mut next.state) {
             self.later.clone_from(&next.state.parts);
-            next.hand_over(Sort { number: ticks.number, ..Sort::default() }, sink);
+            next.hand_over(
+                TransitionInfo { number: ticks.number, ..TransitionInfo::default() },
+                sink,
+            );
         }
     }
 
-    /// Takes the deliveries without effect that matter: see `space::used_up`.
+    /// Takes the no-op deliveries that matter: see `space::no_op`.
     #[inline(always)]
-    fn use_up(&mut self, nodes: Range<usize>, sink: &mut impl Sink<Sort>) {
+    fn take_no_ops(&mut self, nodes: Range<usize>, sink: &mut impl Sink<TransitionInfo>) {
         // Where messages keep an order of their own, each arrival is among the steps.
-        if self.shared.space.uses_up && self.shared.order == Order::ByName {
-            self.use_up_at(nodes, sink);
+        if self.shared.space.takes_no_ops && self.shared.order == Order::ById {
+            self.take_no_ops_at(nodes, sink);
         }
     }
 
     #[inline(never)]
-    fn use_up_at(&mut self, nodes: Range<usize>, sink: &mut impl Sink<Sort>) {
+    fn take_no_ops_at(&mut self, nodes: Range<usize>, sink: &mut impl Sink<TransitionInfo>) {
         for node in nodes {
-            let site = self.state.sites[node];
-            for n in 0..self.next.records.names.inbox(node, site).len() {
-                let names = &self.next.records.names;
-                let (inbox, name) = (names.inbox(node, site), names.inbox(node, site)[n]);
-                if !names.stands(name) && !names.waits(inbox, n) && self.is_last_chance(name) {
-                    self.remove(node, name, sink);
+            let local = self.state.locals[node];
+            for n in 0..self.next.canonicalizer.tables.inbox(node, local).len() {
+                let tables = &self.next.canonicalizer.tables;
+                let (inbox, id) = (tables.inbox(node, local), tables.inbox(node, local)[n]);
+                if !tables.is_repeatable(id) && !tables.waits(inbox, n) && self.is_last_chance(id) {
+                    self.remove(node, id, sink);
                 }
             }
         }
     }
 
     /// Takes the delivery that only takes a message away.
-    fn remove(&mut self, node: usize, name: u32, sink: &mut impl Sink<Sort>) {
-        let Worker { steps: Steps { edits, learnt, .. }, next, .. } = self;
-        let edit = recall(&mut self.removals, name, || {
+    fn remove(&mut self, node: usize, id: u32, sink: &mut impl Sink<TransitionInfo>) {
+        let Worker { steps: Steps { deltas, observed, .. }, next, .. } = self;
+        let delta = memoize(&mut self.removals, id, || {
             if self.shared.instance.wants_answers() {
                 let (changes, sent) = Default::default();
-                learnt.steps.insert(LocalStep { changes, arrived: Some(name), sent });
+                observed.steps.insert(LocalStep { changes, arrived: Some(id), sent });
             }
-            edits.number(Edit { subject: Some(Subject::Arrives(name)), ..Edit::default() })
+            deltas.number(Delta { subject: Some(Subject::Arrives(id)), ..Delta::default() })
         });
-        let names = &mut next.records.names;
-        let (from, to, msg) = names.flight(name).value.what();
-        let site = edits.after(names, node, self.state.sites[node], edit);
+        let tables = &mut next.canonicalizer.tables;
+        let (from, to, msg) = tables.flight(id).value.what();
+        let local = deltas.after(tables, node, self.state.locals[node], delta);
         next.reset(&self.state);
-        next.state.sites[node] = site;
+        next.state.locals[node] = local;
         next.hand_over_after(ActionKind::Deliver(from, to, msg), sink);
     }
 
     #[inline]
-    fn is_last_chance(&mut self, name: u32) -> bool {
-        let (parts, names) = (&mut self.state.parts, &mut self.next.records.names);
-        let (fate, flight) = (names.fate(parts, name), *names.flight(name));
-        let mut is_noticed = |parts: &[u32]| names.fate(parts, name) == Fate::Noticed;
+    fn is_last_chance(&mut self, id: u32) -> bool {
+        let (parts, tables) = (&mut self.state.parts, &mut self.next.canonicalizer.tables);
+        let (fate, flight) = (tables.fate(parts, id), *tables.flight(id));
+        let mut is_noticed = |parts: &[u32]| tables.fate(parts, id) == Fate::Noticed;
         let matters = match fate {
             Fate::Noticed | Fate::Waits => false,
             Fate::ByChance => true,
             Fate::InVain => {
                 let (part, node) = (flight.receiver(), flight.value.to.index());
-                let mut moves = self.steps.changes(node, self.state.sites[node]);
+                let mut moves = self.steps.changes(node, self.state.locals[node]);
                 moves.any(|after| with_part(parts, part, after, &mut is_noticed))
                     || !self.later.is_empty() && is_noticed(&self.later)
             }
         };
-        matters && !names.is_cut(parts, (flight.value.from, flight.value.to), InFlight::Held)
+        matters && !tables.is_cut(parts, (flight.value.from, flight.value.to), InFlight::Held)
     }
 
-    /// Takes the step after which only that stands which can still be sent, if a call is open.
-    fn use_up_old_copies(&mut self, sink: &mut impl Sink<Sort>) {
+    /// Takes the step after which only what can still be sent is repeatable, if a call is open.
+    fn discard_old_copies(&mut self, sink: &mut impl Sink<TransitionInfo>) {
         let Worker { state, next, .. } = self;
         next.reset(state);
-        let names = &mut next.records.names;
-        if self.shared.instance.wants_answers() && names.is_called(&state.parts) {
-            let is_kept = |names: &Names<'_>, name| !names.stands(name);
-            if next.copies.keep(names, &mut next.state, true, is_kept) && next.state != *state {
-                next.hand_over_after(OLD_COPIES_USED_UP, sink);
+        let tables = &mut next.canonicalizer.tables;
+        if self.shared.instance.wants_answers() && tables.is_called(&state.parts) {
+            let is_kept = |tables: &Tables<'_>, id| !tables.is_repeatable(id);
+            if next.copies.keep(tables, &mut next.state, true, is_kept) && next.state != *state {
+                next.hand_over_after(DISCARD_OLD_COPIES, sink);
             }
         }
     }
 
     /// Expands the state with the interpreter alone. That is slow, and rarely needed.
     #[cold]
-    fn expand_plainly(&mut self, sink: &mut impl Sink<Sort>) {
+    fn expand_uncached(&mut self, sink: &mut impl Sink<TransitionInfo>) {
         let (shared, space) = (self.shared, &self.shared.space);
-        let Successors { records, copies, count, .. } = &mut self.next;
-        let flights = records.names.flights_of(&self.state);
-        let world = records.names.world(&self.state.parts, &flights);
+        let Successors { canonicalizer, copies, count, .. } = &mut self.next;
+        let flights = canonicalizer.tables.flights_of(&self.state);
+        let world = canonicalizer.tables.world(&self.state.parts, &flights);
         // So the property checker is asked whether this is a deadlock.
         self.is_unlisted = true;
         copies.gives_up |= space.gives_up(&world);
@@ -413,21 +428,26 @@ impl<'a> Worker<'a> {
                 copies.gives_up = true;
                 continue;
             }
-            copies.has_stood |= Space::has_standing(&next);
-            self.steps.learnt.note(&world, &action, &next);
-            let suspect = shared.property_checker.examine(&next).is_some();
+            copies.has_repeatable |= Space::has_standing(&next);
+            self.steps.observed.note(&world, &action, &next);
+            let is_candidate = shared.property_checker.examine(&next).is_some();
             let number = shared.interner_mut().step_of(&action, &next);
-            let sort = Sort { suspect, number, marks: shared.liveness_marks(&next), asleep: 0 };
+            let info = TransitionInfo {
+                is_candidate,
+                number,
+                marks: shared.liveness_marks(&next),
+                asleep: 0,
+            };
             *count += 1;
-            sink.take(&records.of(&next), sort);
+            sink.take(&canonicalizer.of(&next), info);
         }
     }
 }
 
-/// Asks something of these parts, with other contents of one of them.
+/// Asks something of these parts, with another value of one of them.
 #[inline]
-fn with_part(parts: &mut [u32], part: usize, name: u32, ask: impl FnOnce(&[u32]) -> bool) -> bool {
-    let before = std::mem::replace(&mut parts[part], name);
+fn with_part(parts: &mut [u32], part: usize, id: u32, ask: impl FnOnce(&[u32]) -> bool) -> bool {
+    let before = std::mem::replace(&mut parts[part], id);
     let answer = ask(parts);
     parts[part] = before;
     answer

@@ -478,7 +478,7 @@ fn cut_short(checker: &impl Checker<WorldModel>, options: CheckOptions) -> Optio
         return Some(format!("the search stopped at depth {deepest}"));
     }
     if checker.model().gives_up.load(Ordering::Relaxed) {
-        return Some(passes::too_much_stands());
+        return Some(passes::too_many_repeatable());
     }
     let property_checker = &checker.model().property_checker;
     let undecided = property_checker.undecided();

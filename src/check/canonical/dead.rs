@@ -7,7 +7,7 @@
 //! claim is refuted, the message is kept from then on, and the search begins again with its caches
 //! full.
 //!
-//! A node's state alone does not tell what is over: a call is made only once, and crashes have a
+//! A node's state alone does not tell what is *spent*: a call is made only once, and crashes have a
 //! budget. So each claim says what had happened when it was made, and the proof leaves out the
 //! steps that would do that again.
 //!
@@ -22,48 +22,48 @@
 use std::collections::HashSet;
 
 use crate::check::reduce::InjectedBug;
-use crate::check::state::locals::Site;
-use crate::check::state::memo::{CacheIndex, recall};
+use crate::check::state::locals::LocalState;
+use crate::check::state::memo::{CacheIndex, memoize};
 use crate::check::state::shared::Shared;
-use crate::check::state::tables::Names;
+use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
 use crate::protocol::NodeId;
 use crate::world::{Content, DigestMap, Fate, Msg, Part, Renaming, Sort, Status, Topic, World};
 
-/// A node's part, and the name of its contents.
-pub type Local = (Part, u32);
+/// A node's part, and the id of its value.
+pub type NodeValue = (Part, u32);
 
 /// What can't happen again, one bit each: the first calls of each client, and [`CRASHES`].
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub struct Over(u32);
+pub struct Spent(u32);
 
 /// The clients share so many bits.
 const CALLS: usize = 29;
 const CRASHES: u32 = 1 << CALLS;
 
-impl Over {
-    /// What is over according to one part.
-    fn of(content: &Content) -> Over {
+impl Spent {
+    /// What is spent according to one part.
+    fn of(content: &Content) -> Spent {
         match content {
-            Content::Left(left) if left.crashes == 0 => Over(CRASHES),
+            Content::Left(left) if left.crashes == 0 => Spent(CRASHES),
             Content::Calls(calls) => {
                 let each = CALLS / calls.clients.len().max(1);
                 let made = calls.clients.iter().map(|it| (1 << each.min(it.made.into())) - 1);
-                Over(made.enumerate().fold(0, |bits, (n, made)| bits | made << (n * each)))
+                Spent(made.enumerate().fold(0, |bits, (n, made)| bits | made << (n * each)))
             }
-            _ => Over(0),
+            _ => Spent(0),
         }
     }
 
-    /// What must not be over for a step to happen.
-    pub fn needed_by(before: &World, after: &World) -> Over {
-        let calls = |world: &World| Over::of(&world.content(Part::Calls)).0;
+    /// What must not be spent for a step to happen.
+    pub fn needed_by(before: &World, after: &World) -> Spent {
+        let calls = |world: &World| Spent::of(&world.content(Part::Calls)).0;
         let calls = if before.system.clients == after.system.clients {
             0
         } else {
             calls(after) & !calls(before)
         };
-        Over(if after.system.left.crashes < before.system.left.crashes {
+        Spent(if after.system.left.crashes < before.system.left.crashes {
             calls | CRASHES
         } else {
             calls
@@ -77,23 +77,23 @@ impl Over {
     }
 
     /// This, and the same under every renaming.
-    fn images(self, shared: &Shared) -> impl Iterator<Item = Over> {
+    fn images(self, shared: &Shared) -> impl Iterator<Item = Spent> {
         let clients = shared.instance.params.clients as usize;
         let each = CALLS / clients.max(1);
         let image = move |by: &Renaming| {
             let moved =
                 |n: usize| (self.0 >> (n * each) & ((1 << each) - 1)) << (by.client(n) * each);
-            Over((0..clients).fold(self.0 & CRASHES, |bits, n| bits | moved(n)))
+            Spent((0..clients).fold(self.0 & CRASHES, |bits, n| bits | moved(n)))
         };
         std::iter::once(self).chain(shared.reductions.renamings.iter().map(image))
     }
 }
 
-/// That a message is dead at a state of its receiver, if something is over.
-pub type Claim = (Local, u32, Over);
+/// That a message is dead at a state of its receiver, if something is spent.
+pub type Claim = (NodeValue, u32, Spent);
 
-/// A local step: from a state to the name of the next one, unless something is over.
-pub type Move = (Local, u32, Over);
+/// A local step: from a state to the id of the next one, unless something is spent.
+pub type Move = (NodeValue, u32, Spent);
 
 /// The messages that are kept in a phase although they are ignored.
 #[derive(Clone, Default)]
@@ -104,8 +104,8 @@ pub struct Refuted {
 }
 
 impl Refuted {
-    fn has(&self, names: &Names<'_>, name: u32) -> bool {
-        let (machine, flight) = (&names.shared.instance.machine, names.flight(name).value);
+    fn has(&self, tables: &Tables<'_>, id: u32) -> bool {
+        let (machine, flight) = (&tables.shared.instance.machine, tables.flight(id).value);
         self.messages.contains(&flight.what())
             || self.variants.iter().any(|other| machine.same_kind(Sort::Msg, other.0, flight.msg.0))
     }
@@ -117,16 +117,16 @@ const DEAD: u32 = 1 << 31;
 /// Drops what is claimed to be dead. Each thread has its own.
 pub struct Dead {
     refuted: [Refuted; 2],
-    /// For each part and phase, by contents and message: [`ALIVE`], or [`DEAD`] with what was over
-    /// in all claims, or 0.
+    /// For each part and phase, by value and message: [`ALIVE`], or [`DEAD`] with what was spent in
+    /// all claims, or 0.
     known: Vec<[CacheIndex; 2]>,
-    /// For each node and its site, in each phase: what its claims need to be over, and the site
-    /// without its dead messages.
+    /// For each node and its local state, in each phase: what its claims need to be spent, and the
+    /// local state without its dead messages.
     live: Vec<Vec<[(u32, u32); 2]>>,
-    /// Room for an inbox.
+    /// A scratch buffer for an inbox.
     alive: Vec<u32>,
-    /// What is over, by the name of the calls and by that of the budgets.
-    over: [Vec<Option<Option<Over>>>; 2],
+    /// What is spent, by the id of the calls and by that of the budgets.
+    spent: [Vec<Option<Option<Spent>>>; 2],
     /// The claims that the proof has not seen yet.
     pub claims: Vec<Claim>,
 }
@@ -134,13 +134,13 @@ pub struct Dead {
 impl Dead {
     pub fn new(shared: &Shared, refuted: [Refuted; 2]) -> Dead {
         let known = vec![Default::default(); shared.parts()];
-        let live = vec![Vec::new(); shared.form.nodes];
+        let live = vec![Vec::new(); shared.layout.nodes];
         Dead {
             refuted,
             known,
             live,
             alive: Vec::new(),
-            over: Default::default(),
+            spent: Default::default(),
             claims: Vec::new(),
         }
     }
@@ -152,89 +152,94 @@ impl Dead {
 
     /// Removes the dead messages from a state.
     #[inline]
-    pub fn drop_from(&mut self, names: &mut Names<'_>, state: &mut StateVector) {
-        let Some(over) = self.over_in(names, &state.parts) else { return };
-        for (node, site) in state.sites.iter_mut().enumerate() {
-            *site = self.live(names, (node, *site), over);
+    pub fn drop_from(&mut self, tables: &mut Tables<'_>, state: &mut StateVector) {
+        let Some(spent) = self.spent_in(tables, &state.parts) else { return };
+        for (node, local) in state.locals.iter_mut().enumerate() {
+            *local = self.live(tables, (node, *local), spent);
         }
     }
 
-    /// What is over in a state; `None` if its dead messages stay.
+    /// What is spent in a state; `None` if its dead messages stay.
     #[inline]
-    pub fn over_in(&mut self, names: &mut Names<'_>, parts: &[u32]) -> Option<Over> {
+    pub fn spent_in(&mut self, tables: &mut Tables<'_>, parts: &[u32]) -> Option<Spent> {
         let mut of = |n: usize, part: Part| {
-            recall(&mut self.over[n], parts[part.index()], || {
+            memoize(&mut self.spent[n], parts[part.index()], || {
                 let (shows, it) =
-                    (names.shared.reductions.shows_budgets, names.content(parts, part));
+                    (tables.shared.reductions.shows_budgets, tables.content(parts, part));
                 let has_faults =
                     matches!(&**it, Content::Left(it) if it.losses | it.duplicates > 0);
-                (!shows || !has_faults).then(|| Over::of(it))
+                (!shows || !has_faults).then(|| Spent::of(it))
             })
         };
-        Some(Over(of(0, Part::Calls)?.0 | of(1, Part::Left)?.0))
+        Some(Spent(of(0, Part::Calls)?.0 | of(1, Part::Left)?.0))
     }
 
-    /// A site without its dead messages.
+    /// A local state without its dead messages.
     #[inline(always)]
-    pub fn live(&mut self, names: &mut Names<'_>, (node, site): (usize, u32), over: Over) -> u32 {
-        match self.live[node].get(site as usize).map(|it| it[over.phase()]) {
-            Some((needs, live)) if needs & !over.0 == 0 => live,
-            _ => self.drop_at(names, node, site, over),
+    pub fn live(
+        &mut self,
+        tables: &mut Tables<'_>,
+        (node, local): (usize, u32),
+        spent: Spent,
+    ) -> u32 {
+        match self.live[node].get(local as usize).map(|it| it[spent.phase()]) {
+            Some((needs, live)) if needs & !spent.0 == 0 => live,
+            _ => self.drop_at(tables, node, local, spent),
         }
     }
 
     #[inline(never)]
-    fn drop_at(&mut self, names: &mut Names<'_>, node: usize, site: u32, over: Over) -> u32 {
-        let Site { contents, inbox } = names.site(node, site);
+    fn drop_at(&mut self, tables: &mut Tables<'_>, node: usize, local: u32, spent: Spent) -> u32 {
+        let LocalState { value, inbox } = tables.local(node, local);
         let (part, all, mut needs) = (Part::Node(NodeId(node as u8)), inbox.len(), 0);
         let mut alive = std::mem::take(&mut self.alive);
         inbox.clone_into(&mut alive);
-        alive.retain(|name| {
-            let column = names.flight(*name).column;
-            let mut known = self.known[part.index()][over.phase()].get(contents, column);
-            if known != ALIVE && known & !over.0 != DEAD {
-                known = self.claim(names, ((part, contents), *name, over), known);
+        alive.retain(|id| {
+            let column = tables.flight(*id).column;
+            let mut known = self.known[part.index()][spent.phase()].get(value, column);
+            if known != ALIVE && known & !spent.0 != DEAD {
+                known = self.claim(tables, ((part, value), *id, spent), known);
             }
             needs |= known & !(ALIVE | DEAD);
             known == ALIVE
         });
-        let live = if alive.len() < all { names.name_site(node, contents, &alive) } else { site };
+        let live = if alive.len() < all { tables.intern_local(node, value, &alive) } else { local };
         let known = &mut self.live[node];
-        known.resize(known.len().max(site as usize + 1), [(u32::MAX, 0); 2]);
-        (known[site as usize][over.phase()], self.alive) = ((needs, live), alive);
+        known.resize(known.len().max(local as usize + 1), [(u32::MAX, 0); 2]);
+        (known[local as usize][spent.phase()], self.alive) = ((needs, live), alive);
         live
     }
 
     /// Makes a claim, unless it is known to be wrong. Returns what is known then.
     #[cold]
-    fn claim(&mut self, names: &mut Names<'_>, claim: Claim, known: u32) -> u32 {
-        let (local, name, over) = claim;
+    fn claim(&mut self, tables: &mut Tables<'_>, claim: Claim, known: u32) -> u32 {
+        let (at, id, spent) = claim;
         let known = match known {
-            0 if self.refuted[over.phase()].has(names, name) || !is_ignored(names, local, name) => {
+            0 if self.refuted[spent.phase()].has(tables, id) || !is_ignored(tables, at, id) => {
                 ALIVE
             }
-            0 => DEAD | over.0,
-            known => known & (DEAD | over.0),
+            0 => DEAD | spent.0,
+            known => known & (DEAD | spent.0),
         };
-        self.known[local.0.index()][over.phase()].set(local.1, names.flight(name).column, known);
+        self.known[at.0.index()][spent.phase()].set(at.1, tables.flight(id).column, known);
         self.claims.extend((known != ALIVE).then_some(claim));
         known
     }
 }
 
 /// Whether a node ignores a message as soon as it takes inputs.
-fn is_ignored(names: &mut Names<'_>, (part, row): Local, name: u32) -> bool {
+fn is_ignored(tables: &mut Tables<'_>, (part, row): NodeValue, id: u32) -> bool {
     // Without clocks the other parts don't matter. These are those of the first start.
-    let mut parts = vec![0; names.shared.parts()];
+    let mut parts = vec![0; tables.shared.parts()];
     parts[part.index()] = row;
-    let flight = names.flight(name).value;
-    let topic = match names.content(&parts, part).node().expect("it is a node").status {
-        Status::Up => return names.fate(&parts, name) == Fate::InVain,
+    let flight = tables.flight(id).value;
+    let topic = match tables.content(&parts, part).node().expect("it is a node").status {
+        Status::Up => return tables.fate(&parts, id) == Fate::InVain,
         Status::Absent => return false,
         Status::Down => Topic::Restart(flight.to),
         Status::Paused => Topic::Resume(flight.to),
     };
-    let (world, mut actions) = (names.world(&parts, &[]), Vec::new());
+    let (world, mut actions) = (tables.world(&parts, &[]), Vec::new());
     world.actions_about(topic, &mut actions);
     let ignores = |up: World| up.fate(&flight) == Fate::InVain;
     actions.iter().filter(|it| it.torn.is_none()).all(|it| world.after(it).is_ok_and(ignores))
@@ -243,20 +248,20 @@ fn is_ignored(names: &mut Names<'_>, (part, row): Local, name: u32) -> bool {
 /// What is known about one state of a node.
 #[derive(Default)]
 struct Known {
-    /// The contents after its local steps, and what each needs.
-    next: Vec<(u32, Over)>,
-    /// The messages that were dropped here or before, in the order of their names and phases, with
-    /// what was over in all of these claims.
-    dead: Vec<(u32, Over)>,
+    /// The values after its local steps, and what each needs.
+    next: Vec<(u32, Spent)>,
+    /// The messages that were dropped here or before, in the order of their ids and phases, with
+    /// what was spent in all of these claims.
+    dead: Vec<(u32, Spent)>,
 }
 
-/// So many transitions may always be taken in vain.
+/// So many transitions may always be wasted on searches that begin again.
 const WASTED: usize = 100_000;
 
 /// The proof that what was dropped is dead.
 #[derive(Default)]
 pub struct Proof {
-    locals: DigestMap<Local, Known>,
+    by_value: DigestMap<NodeValue, Known>,
     /// The claims that are still to be proven.
     open: Vec<Claim>,
     pub refuted: [Refuted; 2],
@@ -270,37 +275,36 @@ impl Proof {
     /// Adds a local step: what is dead before it must be dead after it.
     pub fn add_step(&mut self, shared: &Shared, ((part, from), to, needs): Move) {
         let steps = shared.part_images(part, to).map(|(_, to)| to).zip(needs.images(shared));
-        for (local, step) in shared.part_images(part, from).zip(steps) {
-            let known = self.locals.entry(local).or_default();
+        for (at, step) in shared.part_images(part, from).zip(steps) {
+            let known = self.by_value.entry(at).or_default();
             if !known.next.contains(&step) {
                 known.next.push(step);
-                self.open.extend(known.dead.iter().filter_map(|dead| after(local.0, step, *dead)));
+                self.open.extend(known.dead.iter().filter_map(|dead| after(at.0, step, *dead)));
             }
         }
     }
 
     /// Adds the claim that a message is dead.
-    pub fn add_claim(&mut self, shared: &Shared, ((part, row), name, over): Claim) {
+    pub fn add_claim(&mut self, shared: &Shared, ((part, row), id, spent): Claim) {
         self.has_dropped = true;
-        let images = shared.part_images(part, row).zip(shared.flight_images(name));
-        self.open
-            .extend(images.zip(over.images(shared)).map(|((at, name), over)| (at, name, over)));
+        let images = shared.part_images(part, row).zip(shared.flight_images(id));
+        self.open.extend(images.zip(spent.images(shared)).map(|((at, id), spent)| (at, id, spent)));
     }
 
     /// Whether all claims hold. If not, a search of so many transitions is given up.
-    pub fn holds(&mut self, names: &mut Names<'_>, transitions: usize) -> bool {
-        let refuted = self.refutations(names);
-        if refuted.is_empty() || names.shared.reductions.injected_bug == InjectedBug::IgnoredIsDead
+    pub fn holds(&mut self, tables: &mut Tables<'_>, transitions: usize) -> bool {
+        let refuted = self.refutations(tables);
+        if refuted.is_empty() || tables.shared.reductions.injected_bug == InjectedBug::IgnoredIsDead
         {
             return true;
         }
-        // If it begins again too often, a message stands for all of its variant, of which there are
+        // If it begins again too often, a message represents all of its variant, of which there are
         // few.
         let is_too_often = self.wasted > WASTED + transitions;
         self.wasted += transitions;
-        self.locals.values_mut().for_each(|known| known.dead.clear());
-        for (name, phase) in refuted {
-            let flight = names.flight(name).value;
+        self.by_value.values_mut().for_each(|known| known.dead.clear());
+        for (id, phase) in refuted {
+            let flight = tables.flight(id).value;
             for refuted in &mut self.refuted[..=phase] {
                 refuted.messages.insert(flight.what());
                 if is_too_often && !refuted.variants.contains(&flight.msg) {
@@ -313,33 +317,33 @@ impl Proof {
 
     /// Follows the open claims along the local steps. Returns each message that is noticed on the
     /// way, with the phase of its claim.
-    fn refutations(&mut self, names: &mut Names<'_>) -> Vec<(u32, usize)> {
+    fn refutations(&mut self, tables: &mut Tables<'_>) -> Vec<(u32, usize)> {
         let mut refuted = Vec::new();
-        while let Some((local, name, mut over)) = self.open.pop() {
-            let Known { next, dead } = self.locals.entry(local).or_default();
-            match dead.binary_search_by_key(&(name, over.phase()), |it| (it.0, it.1.phase())) {
+        while let Some((at, id, mut spent)) = self.open.pop() {
+            let Known { next, dead } = self.by_value.entry(at).or_default();
+            match dead.binary_search_by_key(&(id, spent.phase()), |it| (it.0, it.1.phase())) {
                 Ok(n) => {
-                    over.0 &= dead[n].1.0;
-                    if std::mem::replace(&mut dead[n].1, over) == over {
+                    spent.0 &= dead[n].1.0;
+                    if std::mem::replace(&mut dead[n].1, spent) == spent {
                         continue;
                     }
                 }
                 Err(place) => {
-                    dead.insert(place, (name, over));
-                    names.meet(&[name]);
-                    if !is_ignored(names, local, name) {
-                        refuted.push((name, over.phase()));
+                    dead.insert(place, (id, spent));
+                    tables.meet(&[id]);
+                    if !is_ignored(tables, at, id) {
+                        refuted.push((id, spent.phase()));
                         continue;
                     }
                 }
             }
-            self.open.extend(next.iter().filter_map(|step| after(local.0, *step, (name, over))));
+            self.open.extend(next.iter().filter_map(|step| after(at.0, *step, (id, spent))));
         }
         refuted
     }
 }
 
 /// What a dead message claims of the state after a local step, if that step can still happen.
-fn after(part: Part, (to, needs): (u32, Over), (name, over): (u32, Over)) -> Option<Claim> {
-    (needs.0 & over.0 == 0).then_some(((part, to), name, over))
+fn after(part: Part, (to, needs): (u32, Spent), (id, spent): (u32, Spent)) -> Option<Claim> {
+    (needs.0 & spent.0 == 0).then_some(((part, to), id, spent))
 }

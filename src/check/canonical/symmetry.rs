@@ -1,15 +1,16 @@
-//! Symmetry reduction: of all states that differ only in names, one is kept.
+//! Symmetry reduction: of all states that differ only by a renaming of nodes and clients, one is
+//! kept.
 //!
 //! The representative of an orbit is the least image of a state under the scenario's renamings. All
 //! states of an orbit have the same images, so each orbit has exactly one representative. (The
 //! usual method, sorting nodes by their states, leaves ties. Then an orbit may have several
 //! representatives, and their number depends on chance.) Images are compared by digests of their
-//! contents, so the choice depends neither on interned names nor on threads.
+//! values, so the choice depends neither on interned ids nor on threads.
 //!
 //! The number of renamings that lead to the least image gives the size of the orbit, by Lagrange's
 //! theorem. So all states and transitions are counted without being explored. A property that does
-//! not distinguish names holds in all states of an orbit or in none (Ip and Dill, "Better
-//! Verification Through Symmetry", 1996).
+//! not distinguish interchangeable nodes and clients holds in all states of an orbit or in none (Ip
+//! and Dill, "Better Verification Through Symmetry", 1996).
 //!
 //! The scenario's claim of symmetry is checked, not trusted. Each local step of the interpreter is
 //! repeated under every renaming ([`difference`]). Every transition of the search consists of such
@@ -19,8 +20,9 @@
 //! this can also happen to a symmetric protocol.
 //!
 //! Shortest paths stay shortest, and the trace is a path of the world itself: the first of the
-//! shortest ones, as without the reduction. Liveness needs to know which node owes an action, which
-//! orbits do not have. With liveness properties the search is therefore not reduced.
+//! shortest ones, as without the reduction. Liveness needs to know which node has a fairness
+//! obligation, which orbits do not have. With liveness properties the search is therefore not
+//! reduced.
 
 use std::cmp::Ordering;
 use std::sync::Arc;
@@ -28,10 +30,10 @@ use std::sync::Arc;
 use crate::check::fallback::NOT_SYMMETRIC;
 use crate::check::reduce::InjectedBug;
 use crate::check::space::prompt;
-use crate::check::state::locals::Site;
-use crate::check::state::memo::recall;
+use crate::check::state::locals::LocalState;
+use crate::check::state::memo::memoize;
 use crate::check::state::shared::Shared;
-use crate::check::state::tables::Names;
+use crate::check::state::tables::Tables;
 use crate::check::state::vector::{Order, SleepSet, StateVector};
 use crate::protocol::NodeId;
 use crate::world::{
@@ -42,18 +44,18 @@ use crate::world::{
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Image {
     digest: u64,
-    name: u32,
+    id: u32,
 }
 
-/// Computes the least images of states. The images of parts and sites are cached. Each thread has
-/// its own.
+/// Computes the least images of states. The images of parts and local states are cached. Each
+/// thread has its own.
 pub struct Orbits {
     /// For each renaming, starting with the identity: the images of the common parts and then of
-    /// the sites, by name.
+    /// the local states, by id.
     parts: Vec<Vec<Vec<Option<Image>>>>,
-    /// For each renaming: the images of the contents of each node, and last of the messages.
+    /// For each renaming: the images of the values of each node, and last of the messages.
     pieces: Vec<Vec<Vec<Option<Image>>>>,
-    /// The least image of the last state. It lacks the contents of its nodes.
+    /// The least image of the last state. It lacks the values of its nodes.
     pub representative: StateVector,
     tried: Vec<Image>,
     least: Vec<Image>,
@@ -63,11 +65,11 @@ impl Orbits {
     /// Starts with an empty cache; `None` if nothing is interchangeable.
     pub fn new(shared: &Shared) -> Option<Self> {
         let renamings = shared.reductions.renamings.len() + 1;
-        let images = vec![Image { digest: 0, name: 0 }; shared.parts()];
+        let images = vec![Image { digest: 0, id: 0 }; shared.parts()];
         (renamings > 1).then(|| Orbits {
             parts: vec![vec![Vec::new(); shared.parts()]; renamings],
-            pieces: vec![vec![Vec::new(); shared.form.nodes + 1]; renamings],
-            representative: shared.form.vector(),
+            pieces: vec![vec![Vec::new(); shared.layout.nodes + 1]; renamings],
+            representative: shared.layout.vector(),
             tried: images.clone(),
             least: images,
         })
@@ -75,11 +77,11 @@ impl Orbits {
 
     /// Finds the representative of a state. Returns the size of the orbit, and the index of the
     /// renaming that leads there.
-    pub fn find(&mut self, names: &mut Names<'_>, state: &StateVector) -> (usize, usize) {
+    pub fn find(&mut self, tables: &mut Tables<'_>, state: &StateVector) -> (usize, usize) {
         let (mut equal, mut by) = (0, 0);
         for n in 0..self.parts.len() {
-            self.rename(names, state, n);
-            match if n == 0 { Ordering::Less } else { self.compare(names.shared) } {
+            self.rename(tables, state, n);
+            match if n == 0 { Ordering::Less } else { self.compare(tables.shared) } {
                 Ordering::Less => (equal, by) = (1, n),
                 Ordering::Equal => {
                     equal += 1;
@@ -89,9 +91,9 @@ impl Orbits {
             }
             std::mem::swap(&mut self.tried, &mut self.least);
         }
-        let StateVector { parts, sites } = &mut self.representative;
-        let slots = parts[..Part::FIXED].iter_mut().chain(sites);
-        slots.zip(&self.least).for_each(|(name, image)| *name = image.name);
+        let StateVector { parts, locals } = &mut self.representative;
+        let slots = parts[..Part::FIXED].iter_mut().chain(locals);
+        slots.zip(&self.least).for_each(|(id, image)| *id = image.id);
         (self.parts.len() / equal, by)
     }
 
@@ -103,48 +105,48 @@ impl Orbits {
         tried.cmp(least).then(Ordering::Greater)
     }
 
-    fn rename(&mut self, names: &mut Names<'_>, state: &StateVector, n: usize) {
-        let (shared, by) = (names.shared, names.shared.renaming(n));
-        let slots = state.parts[..Part::FIXED].iter().chain(&state.sites);
-        for (part, name) in Part::all(shared.instance.nodes()).zip(slots) {
+    fn rename(&mut self, tables: &mut Tables<'_>, state: &StateVector, n: usize) {
+        let (shared, by) = (tables.shared, tables.shared.renaming(n));
+        let slots = state.parts[..Part::FIXED].iter().chain(&state.locals);
+        for (part, id) in Part::all(shared.instance.nodes()).zip(slots) {
             let find = || match part {
-                Part::Node(node) => image_of_site(names, &mut self.pieces[n], (node, *name), by),
-                _ => shared.image_of_part(part, *name, by),
+                Part::Node(node) => image_of_local(tables, &mut self.pieces[n], (node, *id), by),
+                _ => shared.image_of_part(part, *id, by),
             };
-            let image = recall(&mut self.parts[n][part.index()], *name, find);
+            let image = memoize(&mut self.parts[n][part.index()], *id, find);
             self.tried[by.map_or(part, |by| by.part(part)).index()] = image;
         }
     }
 }
 
-/// The image of a site. `pieces` has those of contents and messages.
+/// The image of a local state. `pieces` has those of values and messages.
 #[cold]
-fn image_of_site(
-    names: &mut Names<'_>,
+fn image_of_local(
+    tables: &mut Tables<'_>,
     pieces: &mut [Vec<Option<Image>>],
-    (node, site): (NodeId, u32),
+    (node, local): (NodeId, u32),
     by: Option<&Renaming>,
 ) -> Image {
-    let (shared, Site { contents, inbox }) = (names.shared, names.site(node.index(), site));
-    let find = || shared.image_of_part(Part::Node(node), contents, by);
-    let contents = recall(&mut pieces[node.index()], contents, find);
-    let flights = &mut pieces[shared.form.nodes];
-    let image = |name: &u32| recall(flights, *name, || shared.image_of_flight(*name, by));
+    let (shared, LocalState { value, inbox }) = (tables.shared, tables.local(node.index(), local));
+    let find = || shared.image_of_part(Part::Node(node), value, by);
+    let value = memoize(&mut pieces[node.index()], value, find);
+    let flights = &mut pieces[shared.layout.nodes];
+    let image = |id: &u32| memoize(flights, *id, || shared.image_of_flight(*id, by));
     let mut images = Vec::from_iter(inbox.iter().map(image));
     match shared.order {
-        Order::ByName => images.sort_unstable(),
+        Order::ById => images.sort_unstable(),
         Order::AsInTheWorld => shared.put_in_order(&mut images),
     }
     let (digests, mut inbox): (Vec<u64>, Vec<u32>) =
-        images.iter().map(|image| (image.digest, image.name)).unzip();
-    if shared.order == Order::ByName {
+        images.iter().map(|image| (image.digest, image.id)).unzip();
+    if shared.order == Order::ById {
         inbox.sort_unstable();
     }
-    names.meet(&inbox);
-    let name = names.name_site(by.map_or(node, |by| by.node(node)).index(), contents.name, &inbox);
+    tables.meet(&inbox);
+    let id = tables.intern_local(by.map_or(node, |by| by.node(node)).index(), value.id, &inbox);
     match shared.reductions.injected_bug {
-        InjectedBug::RoughImage => Image { name, ..contents },
-        _ => Image { digest: digest_of(&(contents.digest, digests)), name },
+        InjectedBug::RoughImage => Image { id, ..value },
+        _ => Image { digest: digest_of(&(value.digest, digests)), id },
     }
 }
 
@@ -165,54 +167,53 @@ impl Shared {
         })
     }
 
-    /// A part with the name of its contents, and the same under every renaming.
-    pub fn part_images(&self, part: Part, name: u32) -> impl Iterator<Item = (Part, u32)> {
-        let image =
-            move |by: &Renaming| (by.part(part), self.image_of_part(part, name, Some(by)).name);
-        std::iter::once((part, name)).chain(self.reductions.renamings.iter().map(image))
+    /// A part with the id of its value, and the same under every renaming.
+    pub fn part_images(&self, part: Part, id: u32) -> impl Iterator<Item = (Part, u32)> {
+        let image = move |by: &Renaming| (by.part(part), self.image_of_part(part, id, Some(by)).id);
+        std::iter::once((part, id)).chain(self.reductions.renamings.iter().map(image))
     }
 
     /// A message, and the same under every renaming.
-    pub fn flight_images(&self, name: u32) -> impl Iterator<Item = u32> {
-        let image = move |by| self.image_of_flight(name, Some(by)).name;
-        std::iter::once(name).chain(self.reductions.renamings.iter().map(image))
+    pub fn flight_images(&self, id: u32) -> impl Iterator<Item = u32> {
+        let image = move |by| self.image_of_flight(id, Some(by)).id;
+        std::iter::once(id).chain(self.reductions.renamings.iter().map(image))
     }
 
-    fn image_of_part(&self, part: Part, name: u32, by: Option<&Renaming>) -> Image {
+    fn image_of_part(&self, part: Part, id: u32, by: Option<&Renaming>) -> Image {
         let machine = &*self.instance.machine;
         let mut interner = self.interner_mut();
-        let content = Arc::clone(&interner.parts[part.index()].values()[name as usize]);
+        let content = Arc::clone(&interner.parts[part.index()].values()[id as usize]);
         let (part, image) = match by {
             Some(by) => (by.part(part), content.renamed(&self.instance, by)),
             None => match content.without_reason() {
                 Some(found) => (part, found),
-                None => return Image { digest: content.digest(machine), name },
+                None => return Image { digest: content.digest(machine), id },
             },
         };
-        Image { digest: image.digest(machine), name: interner.parts[part.index()].name(image) }
+        Image { digest: image.digest(machine), id: interner.parts[part.index()].intern(image) }
     }
 
-    fn image_of_flight(&self, name: u32, by: Option<&Renaming>) -> Image {
+    fn image_of_flight(&self, id: u32, by: Option<&Renaming>) -> Image {
         let machine = &*self.instance.machine;
         let digest = |flight: &InFlightMessage| {
             digest_of(&(flight.from, flight.to, machine.digest_of(flight.msg), flight.wait))
         };
         let mut interner = self.interner_mut();
-        let flight = *interner.flights.values()[name as usize];
+        let flight = *interner.flights.values()[id as usize];
         match by.map(|by| flight.renamed(machine, by)) {
-            None => Image { digest: digest(&flight), name },
-            Some(image) => Image { digest: digest(&image), name: interner.flights.name(image) },
+            None => Image { digest: digest(&flight), id },
+            Some(image) => Image { digest: digest(&image), id: interner.flights.intern(image) },
         }
     }
 
     /// Sorts messages in the order in which a world keeps them. Those on one link keep their order.
     fn put_in_order(&self, flights: &mut [Image]) {
         let interner = self.interner();
-        let value = |image: &Image| &*interner.flights.values()[image.name as usize];
+        let value = |image: &Image| &*interner.flights.values()[image.id as usize];
         flights.sort_by(|one, other| self.instance.order_of_flights(value(one), value(other)));
     }
 
-    /// The image of a part and its contents under every renaming.
+    /// The image of a part and its value under every renaming.
     pub fn images<'a>(
         &'a self,
         part: Part,
@@ -224,8 +225,8 @@ impl Shared {
 
     /// Whether a state violates a property. If that differs between the images of a state, the
     /// search gives no verdict.
-    pub fn is_broken(&self, record: &[u8]) -> bool {
-        let world = self.world_of(record);
+    pub fn is_broken(&self, packed: &[u8]) -> bool {
+        let world = self.world_of(packed);
         let found = self.property_checker.examine(&world);
         for by in &self.reductions.renamings {
             let image = self.property_checker.examine(&world.renamed(by));
@@ -291,7 +292,8 @@ pub fn difference<'a>(
     })
 }
 
-/// Removes the reason of a monitor's violation: it may contain names, and does not matter here.
+/// Removes the reason of a monitor's violation: it may mention nodes and clients, and does not
+/// matter here.
 fn without_reason(mut world: World) -> World {
     if let Some((_, words)) = &mut world.system.broken {
         words.clear();

@@ -2,16 +2,16 @@
 //!
 //! A query is a topic and its subject, such as the message that arrives and the state of its
 //! receiver. The interpreter notes which other parts of the world the step reads. The same query
-//! with the same contents of these parts has the same result. The cache learns which parts matter:
-//! if a result reads a part that earlier results of the same query did not read, those are
-//! discarded and computed again.
+//! with the same values of these parts has the same result. The cache learns which parts matter: if
+//! a result reads a part that earlier results of the same query did not read, those are discarded
+//! and computed again.
 
-use crate::check::state::memo::{NOTHING, Place};
+use crate::check::state::memo::{CacheSlot, NOTHING};
 use crate::world::{DigestMap, Part, Topic};
 
 use super::cycles::LocalStep;
 
-/// The contents of the parts that a result depends on, if there are at most [`FEW`].
+/// The values of the parts that a result depends on, if there are at most [`FEW`].
 type Key = (u64, u64);
 
 const FEW: usize = 4;
@@ -19,14 +19,14 @@ const FEW: usize = 4;
 /// One step, as a change of the state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change {
-    /// The changed parts and their new contents.
+    /// The changed parts and their new values.
     pub parts: Vec<(u8, u32)>,
-    /// The nodes whose sites change, and the number of each one's edit.
-    pub edits: Vec<[u32; 2]>,
+    /// The nodes whose local states change, and the id of each one's delta.
+    pub deltas: Vec<[u32; 2]>,
     /// The messages that were sent, in the world's order.
     pub sent: Vec<u32>,
     /// Other facts about the step.
-    pub sort: Sort,
+    pub info: TransitionInfo,
 }
 
 impl Change {
@@ -40,9 +40,9 @@ impl Change {
 
 /// Facts about a step besides its changes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Sort {
+pub struct TransitionInfo {
     /// Whether a changed part may violate a property by itself.
-    pub suspect: bool,
+    pub is_candidate: bool,
     /// The number of the step; 0 for a fault.
     pub number: u32,
     /// The marks of liveness properties that it emits, one bit for each property.
@@ -52,24 +52,24 @@ pub struct Sort {
 }
 
 /// A cached step, as consecutive words, since they are read together. The head has the number of
-/// changed parts and of sent messages, the sort, and the number of edits. Then come the changed
-/// parts with their contents, the edits, and the sent messages.
+/// changed parts and of sent messages, the [`TransitionInfo`], and the number of deltas. Then come
+/// the changed parts with their values, the deltas, and the sent messages.
 #[derive(Clone, Copy, Debug)]
 pub struct Step<'a> {
-    /// See [`Change::edits`].
-    pub edits: &'a [[u32; 2]],
-    /// See [`Change::sort`].
-    pub sort: Sort,
+    /// See [`Change::deltas`].
+    pub deltas: &'a [[u32; 2]],
+    /// See [`Change::info`].
+    pub info: TransitionInfo,
     parts: &'a [[u32; 2]],
     /// The messages that were sent.
     pub sent: &'a [u32],
 }
 
 impl Step<'_> {
-    /// The changed parts and their new contents.
+    /// The changed parts and their new values.
     #[inline]
     pub fn parts(self) -> impl Iterator<Item = (usize, u32)> {
-        self.parts.iter().map(|[part, name]| (*part as usize, *name))
+        self.parts.iter().map(|[part, id]| (*part as usize, *id))
     }
 }
 
@@ -98,7 +98,7 @@ impl Span {
 /// The steps about one topic in a state.
 #[derive(Clone, Copy, Debug)]
 pub struct Enabled {
-    /// A message is given by its name, not by its place.
+    /// A message is given by its id, not by its position.
     pub topic: Topic,
     pub span: Span,
     /// The part on which they always depend.
@@ -122,8 +122,8 @@ impl Enabled {
     }
 }
 
-/// From here on, an index refers to a single step, which is the only result of the query.
-const ALWAYS: Place = 1 << 31;
+/// From here on, a slot refers to a single step, which is the only result of the query.
+const ALWAYS: CacheSlot = 1 << 31;
 
 #[derive(Debug, Default)]
 struct Answers {
@@ -140,7 +140,7 @@ struct Answers {
 pub struct TransitionCache {
     steps: Vec<u32>,
     answers: Vec<Answers>,
-    /// The results that depend on more than a few parts, by their contents and then the query.
+    /// The results that depend on more than a few parts, by their values and then the query.
     wide: DigestMap<Vec<u32>, Span>,
 }
 
@@ -150,50 +150,55 @@ impl TransitionCache {
     pub fn steps(&self, span: Span) -> impl Iterator<Item = Step<'_>> {
         let mut words = &self.steps[span.first as usize..span.end as usize];
         std::iter::from_fn(move || {
-            let (&[sizes, known, number, edits], rest) = words.split_first_chunk::<HEAD>()?;
-            let sort = Sort { suspect: known >> 16 != 0, number, marks: known as u16, asleep: 0 };
+            let (&[sizes, known, number, deltas], rest) = words.split_first_chunk::<HEAD>()?;
+            let info = TransitionInfo {
+                is_candidate: known >> 16 != 0,
+                number,
+                marks: known as u16,
+                asleep: 0,
+            };
             let (parts, rest) = rest.split_at(2 * (sizes as usize & 0xff));
-            let (edits, rest) = rest.split_at(2 * edits as usize);
+            let (deltas, rest) = rest.split_at(2 * deltas as usize);
             let sent;
             (sent, words) = rest.split_at(sizes as usize >> 8);
-            Some(Step { edits: edits.as_chunks().0, sort, parts: parts.as_chunks().0, sent })
+            Some(Step { deltas: deltas.as_chunks().0, info, parts: parts.as_chunks().0, sent })
         })
     }
 
     /// The only step of a query that reads no other part, if it is such a one.
     #[inline]
-    pub fn only(&self, place: Place) -> Option<Span> {
-        let first = place.checked_sub(ALWAYS)?;
+    pub fn only(&self, slot: CacheSlot) -> Option<Span> {
+        let first = slot.checked_sub(ALWAYS)?;
         Some(Span { first, end: self.end(first), reads: 0 })
     }
 
     /// Where a step ends.
     #[inline]
     fn end(&self, at: u32) -> u32 {
-        let (sizes, edits) = (self.steps[at as usize], self.steps[at as usize + HEAD - 1]);
-        at + HEAD as u32 + 2 * (edits + (sizes & 0xff)) + (sizes >> 8)
+        let (sizes, deltas) = (self.steps[at as usize], self.steps[at as usize + HEAD - 1]);
+        at + HEAD as u32 + 2 * (deltas + (sizes & 0xff)) + (sizes >> 8)
     }
 
     fn keep(&mut self, change: &Change) {
         let parts = u8::try_from(change.parts.len()).expect("a world has fewer parts");
-        let Sort { suspect, number, marks, .. } = change.sort;
+        let TransitionInfo { is_candidate, number, marks, .. } = change.info;
         let sizes = u32::from(parts) | (change.sent.len() as u32) << 8;
-        let known = u32::from(marks) | u32::from(suspect) << 16;
-        self.steps.extend([sizes, known, number, change.edits.len() as u32]);
-        self.steps.extend(change.parts.iter().flat_map(|(part, name)| [u32::from(*part), *name]));
-        self.steps.extend(change.edits.as_flattened());
+        let known = u32::from(marks) | u32::from(is_candidate) << 16;
+        self.steps.extend([sizes, known, number, change.deltas.len() as u32]);
+        self.steps.extend(change.parts.iter().flat_map(|(part, id)| [u32::from(*part), *id]));
+        self.steps.extend(change.deltas.as_flattened());
         self.steps.extend(&change.sent);
     }
 
-    /// Looks up the result of a query for a state, unless its index is [`NOTHING`].
+    /// Looks up the result of a query for a state, unless its slot is [`NOTHING`].
     #[inline]
-    pub fn recall(&mut self, place: Place, parts: &[u32]) -> Option<Span> {
-        if let Some(span) = self.only(place) {
+    pub fn look_up(&mut self, slot: CacheSlot, parts: &[u32]) -> Option<Span> {
+        if let Some(span) = self.only(slot) {
             return Some(span);
         }
-        let answers = &mut self.answers[(place as usize).checked_sub(2)?];
+        let answers = &mut self.answers[(slot as usize).checked_sub(2)?];
         if answers.reads.len() > FEW {
-            return self.wide.get(&wide_key(place, &answers.reads, parts)).copied();
+            return self.wide.get(&wide_key(slot, &answers.reads, parts)).copied();
         }
         let key = key_of(&answers.reads, parts);
         if key != answers.last.0 {
@@ -203,32 +208,32 @@ impl TransitionCache {
     }
 
     /// Adds the result for a state: its steps, and the parts that it read besides the subject.
-    /// Returns the new index of the query.
-    pub fn learn(
+    /// Returns the new slot of the query.
+    pub fn insert(
         &mut self,
-        place: Place,
+        slot: CacheSlot,
         parts: &[u32],
         reads: &[u8],
         changes: &[Change],
-    ) -> (Place, Span) {
+    ) -> (CacheSlot, Span) {
         let first = self.steps.len() as u32;
         changes.iter().for_each(|change| self.keep(change));
         let span = Span { first, end: self.steps.len() as u32, reads: bits(reads) };
-        if place == 0 && reads.is_empty() && span.first == span.end {
+        if slot == 0 && reads.is_empty() && span.first == span.end {
             return (NOTHING, span);
         }
-        if place == 0 && reads.is_empty() && changes.len() == 1 && first < ALWAYS {
+        if slot == 0 && reads.is_empty() && changes.len() == 1 && first < ALWAYS {
             return (ALWAYS + first, span);
         }
-        let n = (place as usize).checked_sub(2).unwrap_or(self.answers.len());
+        let n = (slot as usize).checked_sub(2).unwrap_or(self.answers.len());
         self.answers.resize_with(self.answers.len().max(n + 1), Answers::default);
-        let (place, answers) = (n as u32 + 2, &mut self.answers[n]);
+        let (slot, answers) = (n as u32 + 2, &mut self.answers[n]);
         let more = reads.iter().copied().filter(|part| !answers.reads.contains(part));
         let more: Vec<u8> = more.collect();
         answers.reads.extend(&more);
         if answers.reads.len() > FEW {
-            self.wide.insert(wide_key(place, &answers.reads, parts), span);
-            return (place, span);
+            self.wide.insert(wide_key(slot, &answers.reads, parts), span);
+            return (slot, span);
         }
         let before = std::mem::replace(&mut answers.last, (key_of(&answers.reads, parts), span));
         if more.is_empty() && !answers.reads.is_empty() {
@@ -236,7 +241,7 @@ impl TransitionCache {
         } else {
             answers.known.clear();
         }
-        (place, span)
+        (slot, span)
     }
 }
 
@@ -247,10 +252,10 @@ fn bits(parts: &[u8]) -> u64 {
 
 #[inline]
 fn key_of(reads: &[u8], parts: &[u32]) -> Key {
-    let names = reads.iter().map(|part| parts[usize::from(*part)]);
-    names.fold((0, 0), |(one, other), name| (other, one << 32 | u64::from(name)))
+    let ids = reads.iter().map(|part| parts[usize::from(*part)]);
+    ids.fold((0, 0), |(one, other), id| (other, one << 32 | u64::from(id)))
 }
 
-fn wide_key(place: Place, reads: &[u8], parts: &[u32]) -> Vec<u32> {
-    reads.iter().map(|part| parts[usize::from(*part)]).chain([place]).collect()
+fn wide_key(slot: CacheSlot, reads: &[u8], parts: &[u32]) -> Vec<u32> {
+    reads.iter().map(|part| parts[usize::from(*part)]).chain([slot]).collect()
 }

@@ -1,17 +1,18 @@
-//! Copies of what is sent again and again, by their names. The space says what a node sends again
-//! (`space::standing`, `space::counted`), and this caches its answers. The audit compares the two.
+//! Limits the copies of repeatable messages in a state vector. The space says what a node sends
+//! again (`space::repeatable`, `space::bounded`), and this caches its answers. The audit compares
+//! the two.
 
 use std::collections::HashMap;
 use std::hash::BuildHasherDefault;
 
 use crate::check::space::bounded;
-use crate::check::space::repeatable::STANDING_MAX;
-use crate::check::state::tables::Names;
+use crate::check::space::repeatable::REPEATABLE_MAX;
+use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
 use crate::protocol::NodeId;
 use crate::world::{Digest, DigestMap, Part, keep_copies, with_answers};
 
-/// The contents of the parts that all nodes share.
+/// The values of the parts that all nodes share.
 type Common = [u32; Part::FIXED];
 
 /// What is sent again, by the common parts that matter. They have one bit each in `reads`.
@@ -32,65 +33,66 @@ impl Repeated {
 pub struct Copies {
     /// By the node, what it holds, and the message that arrives, if none of its timers sends it.
     repeats: DigestMap<(NodeId, u32, Option<u32>), Repeated>,
-    /// Whether a message stood in any state.
-    pub has_stood: bool,
-    /// Whether a state was given up because too much stands there.
+    /// Whether any state had a repeatable message.
+    pub has_repeatable: bool,
+    /// Whether a state was given up because it has too many repeatable messages.
     pub gives_up: bool,
     /// Whether a message was not kept because an equal one was in flight.
     pub drops_resends: bool,
 }
 
 impl Copies {
-    /// Whether a resend was not kept, a message stood, and a state was given up.
+    /// Whether a resend was not kept, a message was repeatable, and a state was given up.
     pub fn notes(&self) -> [bool; 3] {
-        [self.drops_resends, self.has_stood, self.gives_up]
+        [self.drops_resends, self.has_repeatable, self.gives_up]
     }
 
-    /// Marks what stands in a state, and removes the copies that are too many, or not kept. If no
-    /// part has changed, that stands which stood before. Returns whether the search goes on there.
+    /// Flags the repeatable messages of a state, and removes the copies that are too many, or not
+    /// kept. If no part has changed, the same messages are repeatable as before. Returns whether
+    /// the search goes on there.
     pub fn keep(
         &mut self,
-        names: &mut Names<'_>,
+        tables: &mut Tables<'_>,
         state: &mut StateVector,
         has_changed: bool,
-        is_kept: impl Fn(&Names<'_>, u32) -> bool,
+        is_kept: impl Fn(&Tables<'_>, u32) -> bool,
     ) -> bool {
-        let mut flights = names.flights_of(state);
-        flights.retain(|name| is_kept(names, *name));
+        let mut flights = tables.flights_of(state);
+        flights.retain(|id| is_kept(tables, *id));
         flights.sort_unstable();
-        let goes_on = self.keep_among(names, (&state.parts, &mut flights), has_changed);
+        let goes_on = self.keep_among(tables, (&state.parts, &mut flights), has_changed);
         if goes_on {
-            names.set_flights(state, &flights);
+            tables.set_flights(state, &flights);
         }
         goes_on
     }
 
     fn keep_among(
         &mut self,
-        names: &mut Names<'_>,
+        tables: &mut Tables<'_>,
         (parts, flights): (&[u32], &mut Vec<u32>),
         has_changed: bool,
     ) -> bool {
-        let space = &names.shared.space;
+        let space = &tables.shared.space;
         if let Some(most) = space.counted.filter(|most| bounded::has_more(flights, *most)) {
-            let (all, resends) = (flights.len(), self.all(names, parts, Vec::new(), usize::MAX));
-            keep_copies(flights, most, |name| resends.contains(name));
+            let (all, resends) = (flights.len(), self.all(tables, parts, Vec::new(), usize::MAX));
+            keep_copies(flights, most, |id| resends.contains(id));
             self.drops_resends |= flights.len() < all;
         }
-        let Some(standing) = space.standing else { return true };
-        let mut marks: Vec<u32> = flights.extract_if(.., |name| names.stands(*name)).collect();
+        let Some(repeatable) = space.repeatable else { return true };
+        let mut flags: Vec<u32> = flights.extract_if(.., |id| tables.is_repeatable(*id)).collect();
         if has_changed {
-            marks = self.all(names, parts, marks, STANDING_MAX);
+            flags = self.all(tables, parts, flags, REPEATABLE_MAX);
         }
-        if marks.len() > STANDING_MAX {
+        if flags.len() > REPEATABLE_MAX {
             self.gives_up = true;
             return false;
         }
-        if !marks.is_empty() {
-            self.has_stood = true;
-            let has_mark = |name: &u32| marks.iter().any(|mark| names.are_copies(*mark, *name));
-            keep_copies(flights, standing.other_copies, has_mark);
-            flights.extend(marks);
+        if !flags.is_empty() {
+            self.has_repeatable = true;
+            let has_flag = |id: &u32| flags.iter().any(|flag| tables.are_copies(*flag, *id));
+            keep_copies(flights, repeatable.other_copies, has_flag);
+            flights.extend(flags);
             flights.sort_unstable();
         }
         true
@@ -100,19 +102,19 @@ impl Copies {
     /// to answers may have no end.
     fn all(
         &mut self,
-        names: &mut Names<'_>,
+        tables: &mut Tables<'_>,
         parts: &[u32],
         mut first: Vec<u32>,
         most: usize,
     ) -> Vec<u32> {
-        for node in NodeId::all(names.shared.instance.nodes()) {
-            first.extend(self.sent_again(names, parts, node, None));
+        for node in NodeId::all(tables.shared.instance.nodes()) {
+            first.extend(self.sent_again(tables, parts, node, None));
         }
         let mut asked = 0;
-        with_answers(first, |name| {
+        with_answers(first, |id| {
             asked += 1;
-            let to = names.flight(*name).value.to;
-            if asked > most { Vec::new() } else { self.sent_again(names, parts, to, Some(*name)) }
+            let to = tables.flight(*id).value.to;
+            if asked > most { Vec::new() } else { self.sent_again(tables, parts, to, Some(*id)) }
         })
     }
 
@@ -120,7 +122,7 @@ impl Copies {
     /// timers.
     pub fn sent_again(
         &mut self,
-        names: &mut Names<'_>,
+        tables: &mut Tables<'_>,
         parts: &[u32],
         node: NodeId,
         arrives: Option<u32>,
@@ -130,14 +132,15 @@ impl Copies {
         if let Some(sent) = known.sent.get(&known.key(parts)) {
             return sent.clone();
         }
-        let (world, arrives) = (names.world(parts, &[]), arrives.map(|it| &names.flight(it).value));
-        let sent = match names.shared.space.standing {
-            Some(standing) => standing.sent_again(&world, node, arrives),
+        let (world, arrives) =
+            (tables.world(parts, &[]), arrives.map(|it| &tables.flight(it).value));
+        let sent = match tables.shared.space.repeatable {
+            Some(repeatable) => repeatable.sent_again(&world, node, arrives),
             None => bounded::sent_again(&world, node, arrives),
         };
-        let sent: Vec<u32> = sent.into_iter().map(|flight| names.name(flight)).collect();
+        let sent: Vec<u32> = sent.into_iter().map(|flight| tables.intern_flight(flight)).collect();
         let seen = &world.system.seen;
-        let mut others = NodeId::all(names.shared.instance.nodes()).filter(|it| *it != node);
+        let mut others = NodeId::all(tables.shared.instance.nodes()).filter(|it| *it != node);
         if !others.any(|other| seen.has(Part::Node(other))) {
             let read = Part::all(0).filter(|part| seen.has(*part));
             let reads = read.fold(known.reads, |reads, part| reads | 1 << part.index());

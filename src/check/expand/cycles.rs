@@ -3,9 +3,9 @@
 //! only worlds with cycles need the graph of all states.
 //!
 //! The answer comes from the local steps, of which there are few. In a cycle, each part of the
-//! world returns to its contents, and each message that arrives was sent. Steps that can't be in
-//! such a cycle are removed, until the others might be in one, or none is left. Remaining times
-//! don't count: only other steps than ticks set them back.
+//! world returns to its value, and each message that arrives was sent. Steps that can't be in such
+//! a cycle are removed, until the others might be in one, or none is left. Remaining times don't
+//! count: only other steps than ticks set them back.
 
 use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasherDefault, Hash};
@@ -14,10 +14,10 @@ use crate::check::scc;
 use crate::check::state::interner::Interner;
 use crate::world::{ActionKind, Content, Digest, DigestSet, InFlightMessage, Interval};
 
-/// A step without a fault, by the names of all contents and messages.
+/// A step without a fault, by the ids of all values and messages.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct LocalStep {
-    /// The changed parts, with their contents before and after.
+    /// The changed parts, with their values before and after.
     pub changes: Vec<(u8, u32, u32)>,
     /// The message that arrived.
     pub arrived: Option<u32>,
@@ -32,18 +32,18 @@ impl LocalStep {
     }
 }
 
-/// What can't wait after each step, because of it.
-pub type Hurried = HashMap<ActionKind, HashSet<ActionKind>, BuildHasherDefault<Digest>>;
+/// For each step, the steps that it makes urgent.
+pub type UrgentSteps = HashMap<ActionKind, HashSet<ActionKind>, BuildHasherDefault<Digest>>;
 
-/// Whether a step may lead at once to itself, perhaps through others. Only then can time stand
-/// still in a finite world.
-pub fn may_hurry_for_ever(mut hurried: Hurried) -> bool {
+/// Whether a step may lead at once to itself, perhaps through others. Only then can a finite world
+/// have a Zeno state, in which no time can pass any more.
+pub fn may_be_zeno(mut urgent: UrgentSteps) -> bool {
     loop {
-        let before = hurried.len();
-        let leads_on: HashSet<ActionKind> = hurried.keys().copied().collect();
-        hurried.retain(|_, next| !next.is_disjoint(&leads_on));
-        if hurried.is_empty() || hurried.len() == before {
-            return !hurried.is_empty();
+        let before = urgent.len();
+        let leads_on: HashSet<ActionKind> = urgent.keys().copied().collect();
+        urgent.retain(|_, next| !next.is_disjoint(&leads_on));
+        if urgent.is_empty() || urgent.len() == before {
+            return !urgent.is_empty();
         }
     }
 }
@@ -67,17 +67,17 @@ pub fn steps_in<'a, I: Iterator<Item = &'a LocalStep>>(
     interner: &Interner,
     time_passes: bool,
 ) -> impl Iterator<Item = &'a LocalStep> + use<'a, I> {
-    let mut contents: Numbers<(u8, Content)> = Numbers(HashMap::new());
+    let mut values: Numbers<(u8, Content)> = Numbers(HashMap::new());
     let mut known: HashMap<(u8, u32), u32> = HashMap::new();
-    let mut content = |part: u8, name: u32| {
-        *known.entry((part, name)).or_insert_with(|| {
-            let value = &interner.parts[usize::from(part)].values()[name as usize];
-            contents.of((part, if time_passes { value.timeless() } else { Content::clone(value) }))
+    let mut content = |part: u8, id: u32| {
+        *known.entry((part, id)).or_insert_with(|| {
+            let value = &interner.parts[usize::from(part)].values()[id as usize];
+            values.of((part, if time_passes { value.timeless() } else { Content::clone(value) }))
         })
     };
     let mut messages: Numbers<InFlightMessage> = Numbers(HashMap::new());
-    let mut message = |name: &u32| {
-        let flight = *interner.flights.values()[*name as usize];
+    let mut message = |id: &u32| {
+        let flight = *interner.flights.values()[*id as usize];
         messages.of(InFlightMessage { wait: Interval::ANY_TIME, ..flight })
     };
     let steps = steps.map(|step| {
@@ -91,7 +91,7 @@ pub fn steps_in<'a, I: Iterator<Item = &'a LocalStep>>(
     let mut steps: Vec<_> = steps.collect();
     loop {
         let (before, all) = (steps.len(), || steps.iter().map(|it| &it.0));
-        let component = components_of(all(), contents.0.len());
+        let component = components_of(all(), values.0.len());
         let sent: HashSet<u32> = all().flat_map(|step| step.sent.iter().copied()).collect();
         steps.retain(|(step, _)| {
             let returns = |(_, from, to): &(u8, u32, u32)| {
@@ -106,15 +106,15 @@ pub fn steps_in<'a, I: Iterator<Item = &'a LocalStep>>(
     }
 }
 
-/// For each content, the strongly connected component in the graph of all changes.
-fn components_of<'a>(steps: impl Iterator<Item = &'a LocalStep>, contents: usize) -> Vec<u32> {
-    let mut next = vec![Vec::new(); contents];
+/// For each value, the strongly connected component in the graph of all changes.
+fn components_of<'a>(steps: impl Iterator<Item = &'a LocalStep>, values: usize) -> Vec<u32> {
+    let mut next = vec![Vec::new(); values];
     for (_, from, to) in steps.flat_map(|step| &step.changes) {
         next[*from as usize].push(*to);
     }
-    let (mut component, mut count) = (vec![0; contents], 0);
+    let (mut component, mut count) = (vec![0; values], 0);
     let edge = |from: u32, n: usize| next[from as usize].get(n).map(|to| Some(*to));
-    scc::components(contents, 0..contents as u32, edge, |members| {
+    scc::components(values, 0..values as u32, edge, |members| {
         count += 1;
         members.iter().for_each(|member| component[*member as usize] = count);
     });

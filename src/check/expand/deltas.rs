@@ -1,16 +1,17 @@
-//! What a step does to a site. The site after an edit is put together once, and then looked up.
+//! Deltas: what a step does to a local state. The local state after a delta is computed once, and
+//! then looked up.
 
 use crate::check::state::interner::Table;
-use crate::check::state::tables::{MANY_MESSAGES, Names};
+use crate::check::state::tables::{MANY_MESSAGES, Tables};
 use crate::check::state::vector::Order;
 use crate::process::growth::Announcing;
 use crate::world::DigestMap;
 
-/// What a step does to one site.
+/// What a step does to one local state.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Edit {
-    /// The new contents of its node.
-    pub contents: Option<u32>,
+pub struct Delta {
+    /// The new value of its node.
+    pub value: Option<u32>,
     pub subject: Option<Subject>,
     /// The senders whose messages a partition drops, one bit each.
     pub cut: u64,
@@ -21,35 +22,35 @@ pub struct Edit {
 /// The message in the inbox that a step is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Subject {
-    /// The oldest with this name is taken out.
+    /// The oldest with this id is taken out.
     Arrives(u32),
-    /// The newest with this name is replaced by so many copies.
+    /// The newest with this id is replaced by so many copies.
     Becomes(u32, usize),
 }
 
-/// The first edits of one site, each with the site after it plus one, or else 0. They share a line
-/// of the processor's cache, and one look at all of them needs no branch.
+/// The first deltas of one local state, each with the local state after it plus one, or else 0.
+/// They share a line of the processor's cache, and one look at all of them needs no branch.
 #[derive(Clone, Copy, Default)]
 #[repr(align(32))]
 struct First {
-    edits: [u32; 4],
+    deltas: [u32; 4],
     after: [u32; 4],
 }
 
-/// Edits by number, and their results. Each thread has its own.
-pub struct Edits {
-    all: Table<Edit>,
-    /// For each node, by its site.
+/// Deltas by id, and their results. Each thread has its own.
+pub struct Deltas {
+    all: Table<Delta>,
+    /// For each node, by its local state.
     first: Vec<Vec<First>>,
-    /// For each node the other results, by its site and the edit.
+    /// For each node the other results, by its local state and the delta.
     later: Vec<DigestMap<u64, u32>>,
     inbox: Vec<u32>,
 }
 
-impl Edits {
-    pub fn new(nodes: u8) -> Edits {
+impl Deltas {
+    pub fn new(nodes: u8) -> Deltas {
         let first = vec![Vec::new(); nodes.into()];
-        Edits {
+        Deltas {
             all: Table::new(),
             first,
             later: vec![Announcing::default(); nodes.into()],
@@ -57,67 +58,67 @@ impl Edits {
         }
     }
 
-    pub fn number(&mut self, edit: Edit) -> u32 {
-        self.all.name(edit)
+    pub fn number(&mut self, delta: Delta) -> u32 {
+        self.all.intern(delta)
     }
 
-    /// The site of a node after an edit.
+    /// The local state of a node after a delta.
     #[inline(always)]
-    pub fn after(&mut self, names: &mut Names<'_>, node: usize, site: u32, edit: u32) -> u32 {
-        let known = self.first[node].get(site as usize).map_or(0, |First { edits, after }| {
-            (0..4).fold(0, |all, n| all | if edits[n] == edit { after[n] } else { 0 })
+    pub fn after(&mut self, tables: &mut Tables<'_>, node: usize, local: u32, delta: u32) -> u32 {
+        let known = self.first[node].get(local as usize).map_or(0, |First { deltas, after }| {
+            (0..4).fold(0, |all, n| all | if deltas[n] == delta { after[n] } else { 0 })
         });
-        known.checked_sub(1).unwrap_or_else(|| self.after_other(names, node, site, edit))
+        known.checked_sub(1).unwrap_or_else(|| self.after_other(tables, node, local, delta))
     }
 
     #[inline(never)]
-    fn after_other(&mut self, names: &mut Names<'_>, node: usize, site: u32, edit: u32) -> u32 {
-        let (first, key) = (&mut self.first[node], u64::from(site) << 32 | u64::from(edit));
-        if first.len() <= site as usize {
-            first.resize(site as usize + 1, First::default());
+    fn after_other(&mut self, tables: &mut Tables<'_>, node: usize, local: u32, delta: u32) -> u32 {
+        let (first, key) = (&mut self.first[node], u64::from(local) << 32 | u64::from(delta));
+        if first.len() <= local as usize {
+            first.resize(local as usize + 1, First::default());
         }
-        let free = first[site as usize].after.iter().position(|it| *it == 0);
+        let free = first[local as usize].after.iter().position(|it| *it == 0);
         if let Some(after) = free.is_none().then(|| self.later[node].get(&key)).flatten() {
             return *after;
         }
-        let after = self.apply(names, node, site, edit);
-        let first = &mut self.first[node][site as usize];
+        let after = self.apply(tables, node, local, delta);
+        let first = &mut self.first[node][local as usize];
         match free {
-            Some(n) => (first.edits[n], first.after[n]) = (edit, after + 1),
+            Some(n) => (first.deltas[n], first.after[n]) = (delta, after + 1),
             None => _ = self.later[node].insert(key, after),
         }
         after
     }
 
-    /// The site of a node after an edit, if that is asked only once.
-    pub fn apply(&mut self, names: &mut Names<'_>, node: usize, site: u32, edit: u32) -> u32 {
-        let (edit, inbox) = (&self.all.values()[edit as usize], &mut self.inbox);
-        let (shared, name, site) = (names.shared, site, names.site(node, site));
-        if site.inbox.len() > MANY_MESSAGES && shared.out_of_memory.get().is_some() {
+    /// The local state of a node after a delta, if that is asked only once.
+    pub fn apply(&mut self, tables: &mut Tables<'_>, node: usize, local: u32, delta: u32) -> u32 {
+        let (delta, inbox) = (&self.all.values()[delta as usize], &mut self.inbox);
+        let (shared, id, local) = (tables.shared, local, tables.local(node, local));
+        if local.inbox.len() > MANY_MESSAGES && shared.out_of_memory.get().is_some() {
             // The search stops, and nothing counts that it finds in this level.
-            return name;
+            return id;
         }
-        let contents = edit.contents.unwrap_or(site.contents);
-        site.inbox.clone_into(inbox);
-        match edit.subject {
-            Some(Subject::Arrives(name)) => {
-                inbox.remove(inbox.iter().position(|it| *it == name).expect("it is in flight"));
+        let value = delta.value.unwrap_or(local.value);
+        local.inbox.clone_into(inbox);
+        match delta.subject {
+            Some(Subject::Arrives(id)) => {
+                inbox.remove(inbox.iter().position(|it| *it == id).expect("it is in flight"));
             }
-            Some(Subject::Becomes(name, copies)) => {
-                let n = inbox.iter().rposition(|it| *it == name).expect("it is in flight");
-                inbox.splice(n..=n, std::iter::repeat_n(name, copies));
+            Some(Subject::Becomes(id, copies)) => {
+                let n = inbox.iter().rposition(|it| *it == id).expect("it is in flight");
+                inbox.splice(n..=n, std::iter::repeat_n(id, copies));
             }
             None => (),
         }
-        if shared.order == Order::ByName {
-            inbox.extend(&edit.sent);
+        if shared.order == Order::ById {
+            inbox.extend(&delta.sent);
             inbox.sort_unstable();
         } else {
-            edit.sent.iter().for_each(|name| names.send(inbox, *name));
+            delta.sent.iter().for_each(|id| tables.send(inbox, *id));
         }
-        if edit.cut != 0 {
-            inbox.retain(|name| edit.cut >> names.flight(*name).value.from.0 & 1 == 0);
+        if delta.cut != 0 {
+            inbox.retain(|id| delta.cut >> tables.flight(*id).value.from.0 & 1 == 0);
         }
-        names.name_site(node, contents, inbox)
+        tables.intern_local(node, value, inbox)
     }
 }

@@ -1,31 +1,33 @@
-//! What a site can do is put on its *menu* when a search first meets it. So a state needs no look
-//! at the messages that nobody notices now, and most of its steps need no look at the cache.
+//! The *enabled set* of a local state has its enabled transitions, and is computed when a search
+//! first meets that local state. So a state needs no look at the messages that nobody notices now,
+//! and most of its steps need no look at the cache.
 
 use std::ops::Range;
 
-use crate::check::state::memo::Place;
-use crate::check::state::tables::Names;
+use crate::check::state::memo::CacheSlot;
+use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
 use crate::protocol::NodeId;
 use crate::world::{DigestMap, Part, Topic};
 
 use super::cache::{Enabled, Step, TransitionCache};
-use super::deltas::Edits;
+use super::deltas::Deltas;
 
 /// The topics of a node without a message or a fault.
 pub const OWN: [fn(NodeId) -> Topic; 3] = [Topic::Timers, Topic::Resume, Topic::Restart];
 
-/// What a query of a site is about: the name of a message, or from `u32::MAX` down one of [`OWN`].
+/// What a query of a local state is about: the id of a message, or from `u32::MAX` down one of
+/// [`OWN`].
 #[derive(Clone, Copy)]
-pub struct About(u32);
+pub struct QuerySubject(u32);
 
-impl About {
-    pub fn arrival(name: u32) -> About {
-        About(name)
+impl QuerySubject {
+    pub fn arrival(id: u32) -> QuerySubject {
+        QuerySubject(id)
     }
 
-    pub fn own(n: usize) -> About {
-        About(!(n as u32))
+    pub fn own(n: usize) -> QuerySubject {
+        QuerySubject(!(n as u32))
     }
 
     #[inline]
@@ -35,29 +37,29 @@ impl About {
     }
 }
 
-/// A query that may have steps at a site, and its place in the cache.
-pub type Offer = (About, Place);
+/// A query that may have steps at a local state, and its slot in the cache.
+pub type CachedQuery = (QuerySubject, CacheSlot);
 
-/// The only step of an offer, if it is *plain*: it reads and changes no part but its node, and is
-/// neither a suspect nor marked. Most steps are.
+/// The only step of a query, if it is *simple*: it reads and changes no part but its node, and is
+/// neither a candidate violation nor marked. Most steps are.
 #[derive(Clone, Copy)]
-pub struct Plain {
-    offer: Offer,
-    /// The contents of its node after it, their [id](Names::id), and the site.
-    pub contents: u32,
-    pub id: u32,
-    pub site: u32,
-    /// See [`Sort::number`](super::cache::Sort::number).
+pub struct SimpleTransition {
+    query: CachedQuery,
+    /// The value of its node after it, the [pair key](Tables::pair_key), and the local state.
+    pub value: u32,
+    pub pair_key: u32,
+    pub local: u32,
+    /// See [`TransitionInfo::number`](super::cache::TransitionInfo::number).
     pub number: u32,
-    /// Its edits of other sites.
+    /// Its deltas of other local states.
     sends: Run,
 }
 
-impl Plain {
+impl SimpleTransition {
     /// The same as any other step.
     pub fn listed(&self, node: usize, cache: &TransitionCache) -> Enabled {
-        let span = cache.only(self.offer.1).expect("it is the only step");
-        Enabled { topic: self.offer.0.topic(node), span, base: Part::Node(NodeId(node as u8)) }
+        let span = cache.only(self.query.1).expect("it is the only step");
+        Enabled { topic: self.query.0.topic(node), span, base: Part::Node(NodeId(node as u8)) }
     }
 }
 
@@ -77,131 +79,137 @@ impl Run {
     }
 }
 
-/// The contents of a site's node with their id, its plain steps, and its other offers.
+/// The value of a local state's node with its pair key, its simple transitions, and its other
+/// queries.
 #[derive(Clone, Copy)]
-struct Menu {
-    contents: u32,
-    id: u32,
-    plain: Run,
-    offers: Run,
+struct EnabledSet {
+    value: u32,
+    pair_key: u32,
+    simple: Run,
+    queries: Run,
 }
 
-/// The menu of a site that was not met yet.
-const NEW: Menu = Menu { contents: u32::MAX, id: 0, plain: Run(0, 0), offers: Run(0, 0) };
+/// The enabled set of a local state that was not met yet.
+const NEW: EnabledSet =
+    EnabledSet { value: u32::MAX, pair_key: 0, simple: Run(0, 0), queries: Run(0, 0) };
 
-/// The menus of all sites so far.
+/// The enabled sets of all local states so far.
 #[derive(Default)]
-pub struct Menus {
-    /// For each node, by the name of its site.
-    all: Vec<Vec<Menu>>,
-    plain: Vec<Plain>,
-    offers: Vec<Offer>,
+pub struct EnabledSets {
+    /// For each node, by the id of its local state.
+    all: Vec<Vec<EnabledSet>>,
+    simple: Vec<SimpleTransition>,
+    queries: Vec<CachedQuery>,
     sends: Vec<[u32; 2]>,
-    /// The sends of each plain step, by its place in the cache.
-    sends_of: DigestMap<Place, Run>,
-    /// In the last state: the ids of the nodes' contents, the nodes with plain steps, and those
-    /// with other offers, one bit each.
-    pub ids: Vec<u32>,
-    with_plain: u64,
-    with_offers: u64,
+    /// The sends of each simple transition, by its slot in the cache.
+    sends_of: DigestMap<CacheSlot, Run>,
+    /// In the last state: the pair keys of the nodes' values, the nodes with simple transitions,
+    /// and those with other queries, one bit each.
+    pub pair_keys: Vec<u32>,
+    with_simple: u64,
+    with_queries: u64,
 }
 
-impl Menus {
-    pub fn new(nodes: usize) -> Menus {
-        Menus { all: vec![Vec::new(); nodes], ids: vec![0; nodes], ..Menus::default() }
+impl EnabledSets {
+    pub fn new(nodes: usize) -> EnabledSets {
+        EnabledSets {
+            all: vec![Vec::new(); nodes],
+            pair_keys: vec![0; nodes],
+            ..EnabledSets::default()
+        }
     }
 
-    /// Begins with a state, and adds the contents of its nodes. Returns whether all its sites have
-    /// a menu.
+    /// Begins with a state, and adds the values of its nodes. Returns whether all its local states
+    /// have an enabled set.
     #[inline(always)]
     pub fn open(&mut self, state: &mut StateVector) -> bool {
         let nodes = self.all.len();
-        let (contents, sites) = (&mut state.parts[Part::FIXED..][..nodes], &state.sites[..nodes]);
-        let (ids, mut with_plain, mut with_offers) = (&mut self.ids[..nodes], 0, 0);
+        let (value, locals) = (&mut state.parts[Part::FIXED..][..nodes], &state.locals[..nodes]);
+        let (pair_keys, mut with_simple, mut with_queries) = (&mut self.pair_keys[..nodes], 0, 0);
         for node in (0..nodes).rev() {
-            let menu = self.all[node].get(sites[node] as usize);
-            let Some(menu) = menu.filter(|it| it.contents != NEW.contents) else { return false };
-            (contents[node], ids[node]) = (menu.contents, menu.id);
-            with_plain = 2 * with_plain + u64::from(menu.plain.0 < menu.plain.1);
-            with_offers = 2 * with_offers + u64::from(menu.offers.0 < menu.offers.1);
+            let set = self.all[node].get(locals[node] as usize);
+            let Some(set) = set.filter(|it| it.value != NEW.value) else { return false };
+            (value[node], pair_keys[node]) = (set.value, set.pair_key);
+            with_simple = 2 * with_simple + u64::from(set.simple.0 < set.simple.1);
+            with_queries = 2 * with_queries + u64::from(set.queries.0 < set.queries.1);
         }
-        (self.with_plain, self.with_offers) = (with_plain, with_offers);
+        (self.with_simple, self.with_queries) = (with_simple, with_queries);
         true
     }
 
-    /// The contents of a site's node, if it has a menu.
+    /// The value of a local state's node, if it has an enabled set.
     #[inline]
-    pub fn contents(&self, node: usize, site: u32) -> Option<u32> {
-        self.all[node].get(site as usize).map(|it| it.contents).filter(|it| *it != NEW.contents)
+    pub fn value(&self, node: usize, local: u32) -> Option<u32> {
+        self.all[node].get(local as usize).map(|it| it.value).filter(|it| *it != NEW.value)
     }
 
-    /// The nodes that have plain steps in the last state.
+    /// The nodes that have simple transitions in the last state.
     #[inline(always)]
-    pub fn with_plain(&self) -> impl Iterator<Item = usize> + use<> {
-        ones(self.with_plain)
+    pub fn with_simple(&self) -> impl Iterator<Item = usize> + use<> {
+        ones(self.with_simple)
     }
 
-    /// Those that have other offers.
+    /// Those that have other queries.
     #[inline(always)]
-    pub fn with_offers(&self) -> impl Iterator<Item = usize> + use<> {
-        ones(self.with_offers)
+    pub fn with_queries(&self) -> impl Iterator<Item = usize> + use<> {
+        ones(self.with_queries)
     }
 
-    /// The plain steps of a site.
+    /// The simple transitions of a local state.
     #[inline(always)]
-    pub fn plain(&self, node: usize, site: u32) -> &[Plain] {
-        &self.plain[self.all[node][site as usize].plain.range()]
+    pub fn simple(&self, node: usize, local: u32) -> &[SimpleTransition] {
+        &self.simple[self.all[node][local as usize].simple.range()]
     }
 
-    /// Its other offers.
+    /// Its other queries.
     #[inline(always)]
-    pub fn offers(&self, node: usize, site: u32) -> &[Offer] {
-        &self.offers[self.all[node][site as usize].offers.range()]
+    pub fn queries(&self, node: usize, local: u32) -> &[CachedQuery] {
+        &self.queries[self.all[node][local as usize].queries.range()]
     }
 
-    /// The other nodes whose sites a plain step changes, each with the edit.
+    /// The other nodes whose local states a simple transition changes, each with the delta.
     #[inline(always)]
-    pub fn sends(&self, step: &Plain) -> &[[u32; 2]] {
+    pub fn sends(&self, step: &SimpleTransition) -> &[[u32; 2]] {
         &self.sends[step.sends.range()]
     }
 
-    /// Makes the menu of a site from its offers.
+    /// Makes the enabled set of a local state from its queries.
     pub fn add(
         &mut self,
-        (names, cache, edits): (&mut Names<'_>, &TransitionCache, &mut Edits),
-        (node, site): (usize, u32),
-        offers: &[Offer],
+        (tables, cache, deltas): (&mut Tables<'_>, &TransitionCache, &mut Deltas),
+        (node, local): (usize, u32),
+        queries: &[CachedQuery],
     ) {
-        let is_own = |edit: &&[u32; 2]| edit[0] as usize == node;
-        let is_plain = |step: &Step<'_>| {
+        let is_own = |delta: &&[u32; 2]| delta[0] as usize == node;
+        let is_simple = |step: &Step<'_>| {
             let is_alone = step.parts().all(|(part, _)| part == Part::FIXED + node);
-            is_alone && !step.sort.suspect && step.sort.marks == 0
+            is_alone && !step.info.is_candidate && step.info.marks == 0
         };
-        let begins = (self.plain.len(), self.offers.len());
-        for &offer in offers {
-            let Some(step) = cache.only(offer.1).and_then(|it| cache.steps(it).find(is_plain))
+        let begins = (self.simple.len(), self.queries.len());
+        for &query in queries {
+            let Some(step) = cache.only(query.1).and_then(|it| cache.steps(it).find(is_simple))
             else {
-                self.offers.push(offer);
+                self.queries.push(query);
                 continue;
             };
-            let own = step.edits.iter().find(is_own);
-            let site = own.map_or(site, |[_, edit]| edits.apply(names, node, site, *edit));
-            let sends = *self.sends_of.entry(offer.1).or_insert_with(|| {
+            let own = step.deltas.iter().find(is_own);
+            let local = own.map_or(local, |[_, delta]| deltas.apply(tables, node, local, *delta));
+            let sends = *self.sends_of.entry(query.1).or_insert_with(|| {
                 let begin = self.sends.len();
-                self.sends.extend(step.edits.iter().filter(|edit| !is_own(edit)));
+                self.sends.extend(step.deltas.iter().filter(|delta| !is_own(delta)));
                 Run::since(begin, &self.sends)
             });
-            let (contents, number) = (names.site(node, site).contents, step.sort.number);
-            let id = names.id(node, contents);
-            self.plain.push(Plain { offer, contents, id, site, number, sends });
+            let (value, number) = (tables.local(node, local).value, step.info.number);
+            let pair_key = tables.pair_key(node, value);
+            self.simple.push(SimpleTransition { query, value, pair_key, local, number, sends });
         }
-        let (menus, contents) = (&mut self.all[node], names.site(node, site).contents);
-        menus.resize(menus.len().max(site as usize + 1), NEW);
-        menus[site as usize] = Menu {
-            contents,
-            id: names.id(node, contents),
-            plain: Run::since(begins.0, &self.plain),
-            offers: Run::since(begins.1, &self.offers),
+        let (enabled_sets, value) = (&mut self.all[node], tables.local(node, local).value);
+        enabled_sets.resize(enabled_sets.len().max(local as usize + 1), NEW);
+        enabled_sets[local as usize] = EnabledSet {
+            value,
+            pair_key: tables.pair_key(node, value),
+            simple: Run::since(begins.0, &self.simple),
+            queries: Run::since(begins.1, &self.queries),
         };
     }
 }

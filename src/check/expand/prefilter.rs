@@ -1,11 +1,11 @@
-//! Finds suspects: states that may violate a property. Each property is judged once for each
-//! distinct value of what it reads. The property checker then decides whether a suspect violates a
-//! property, and which, as it does for every engine.
+//! The prefilter finds *candidate violations*: states that may violate a property. Each property is
+//! judged once for each distinct value of what it reads. The property checker then decides whether
+//! a candidate really violates a property, and which, as it does for every engine.
 
 use std::sync::Arc;
 
 use crate::check::state::shared::Shared;
-use crate::check::state::tables::Names;
+use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
 use crate::process::growth::Announcing;
 use crate::protocol::NodeId;
@@ -15,19 +15,20 @@ use crate::world::{Content, DigestSet, Instance, Kind, Part, Renaming, World};
 use super::pairs::Pairs;
 
 /// The states that are known to violate nothing.
-pub struct Judge {
+pub struct Prefilter {
     has_systems: bool,
     has_quiescent: bool,
-    /// The ids of two nodes' contents that violate nothing together, if there is such a property.
+    /// The pair keys of two nodes' values that violate nothing together, if there is such a
+    /// property.
     pairs: Option<Pairs>,
     systems: DigestSet<Box<[u32]>>,
 }
 
-impl Judge {
-    /// A judge without any results.
+impl Prefilter {
+    /// A prefilter without any results.
     pub fn new(instance: &Instance) -> Self {
         let has = |kind: Kind| instance.properties.iter().any(|property| property.kind == kind);
-        Judge {
+        Prefilter {
             has_systems: has(Kind::System),
             has_quiescent: has(Kind::Quiescent),
             pairs: has(Kind::EachPair).then(Pairs::default),
@@ -35,38 +36,39 @@ impl Judge {
         }
     }
 
-    /// Whether the contents of a part may violate a property by themselves, under any renaming.
-    pub fn suspects_part(shared: &Shared, part: Part, content: &Content) -> bool {
+    /// Whether the value of a part may violate a property by itself, under any renaming.
+    pub fn flags_part(shared: &Shared, part: Part, content: &Content) -> bool {
         let mut images = shared.images(part, content);
-        suspects(shared, part, content) || images.any(|(part, it)| suspects(shared, part, &it))
+        may_violate(shared, part, content)
+            || images.any(|(part, it)| may_violate(shared, part, &it))
     }
 
-    /// Whether it is known that the contents of a node violate no property together with any of
-    /// these, by their [ids](Names::id).
+    /// Whether it is known that the value of a node violates no property together with any of
+    /// these, by their [pair keys](Tables::pair_key).
     #[inline(always)]
-    pub fn trusts(&self, id: u32, others: &[u32]) -> bool {
-        self.pairs.as_ref().is_none_or(|pairs| pairs.has_all(id, others))
+    pub fn is_known_safe(&self, pair_key: u32, others: &[u32]) -> bool {
+        self.pairs.as_ref().is_none_or(|pairs| pairs.has_all(pair_key, others))
     }
 
-    /// Whether a changed node may violate a property together with another. `before` is the id that
-    /// it had.
-    pub fn suspects_pairs(
+    /// Whether a changed node may violate a property together with another. `before` is the pair
+    /// key that it had.
+    pub fn flags_pairs(
         &mut self,
-        names: &mut Names<'_>,
+        tables: &mut Tables<'_>,
         parts: &[u32],
         (changed, before): (usize, u32),
     ) -> bool {
-        let (shared, Some(pairs)) = (names.shared, &mut self.pairs) else { return false };
+        let (shared, Some(pairs)) = (tables.shared, &mut self.pairs) else { return false };
         let nodes = &parts[Part::FIXED..];
-        let ours = names.id(changed, nodes[changed]);
-        for (other, contents) in nodes.iter().enumerate() {
-            let theirs = if other == changed { before } else { names.id(other, *contents) };
+        let ours = tables.pair_key(changed, nodes[changed]);
+        for (other, value) in nodes.iter().enumerate() {
+            let theirs = if other == changed { before } else { tables.pair_key(other, *value) };
             if pairs.has(ours, theirs) {
                 continue;
             } else if other != changed {
                 let [one, two] = [changed.min(other), changed.max(other)].map(|node| {
                     let part = Part::Node(NodeId(node as u8));
-                    (part, Arc::clone(names.content(parts, part)))
+                    (part, Arc::clone(tables.content(parts, part)))
                 });
                 let mut images = shared.images(one.0, &one.1).zip(shared.images(two.0, &two.1));
                 if !are_fine(shared, (one.0, &one.1), (two.0, &two.1))
@@ -83,12 +85,12 @@ impl Judge {
 
     /// Whether a state may violate a property of the system, or one that is judged at rest.
     #[inline]
-    pub fn suspects_system(&mut self, names: &mut Names<'_>, state: &StateVector) -> bool {
-        (self.has_systems || self.has_quiescent) && self.suspects_whole(names, state)
+    pub fn flags_system(&mut self, tables: &mut Tables<'_>, state: &StateVector) -> bool {
+        (self.has_systems || self.has_quiescent) && self.flags_whole(tables, state)
     }
 
-    fn suspects_whole(&mut self, names: &mut Names<'_>, state: &StateVector) -> bool {
-        let shared = names.shared;
+    fn flags_whole(&mut self, tables: &mut Tables<'_>, state: &StateVector) -> bool {
+        let shared = tables.shared;
         let Shared { property_checker, instance, .. } = shared;
         let renamings = &shared.reductions.renamings;
         let world = |flights: &[u32]| shared.interner().world_of(&state.parts, flights);
@@ -97,18 +99,19 @@ impl Judge {
                 let broken = || property_checker.system(instance.machine(), &world.system);
                 caught(|| broken().is_some()).unwrap_or(true)
             };
-            if under_any_name(renamings, &world(&[]), is_broken) {
+            if under_any_renaming(renamings, &world(&[]), is_broken) {
                 return true;
             }
             self.systems.insert(state.parts.clone().into());
         }
         let is_broken = |world: &World| property_checker.at_rest(world).is_some();
-        self.has_quiescent && under_any_name(renamings, &world(&names.flights_of(state)), is_broken)
+        self.has_quiescent
+            && under_any_renaming(renamings, &world(&tables.flights_of(state)), is_broken)
     }
 }
 
-/// Whether the contents of a part may violate a property by themselves.
-fn suspects(shared: &Shared, part: Part, content: &Content) -> bool {
+/// Whether the value of a part may violate a property by itself.
+fn may_violate(shared: &Shared, part: Part, content: &Content) -> bool {
     let Shared { property_checker, instance, .. } = shared;
     match (part, content.node(), content.calls()) {
         (Part::Node(me), Some(node), _) => {
@@ -128,7 +131,8 @@ pub fn are_fine(
     (two, second): (Part, &Content),
 ) -> bool {
     let (Part::Node(one), Part::Node(two)) = (one, two) else { return true };
-    let running = |id, content| Content::node(content).and_then(|node| node.running(id));
+    let running =
+        |pair_key, content| Content::node(content).and_then(|node| node.running(pair_key));
     let (Some(ours), Some(theirs)) = (running(one, first), running(two, second)) else {
         return true;
     };
@@ -136,6 +140,10 @@ pub fn are_fine(
 }
 
 /// Whether a predicate holds for a world or one of its images.
-fn under_any_name(renamings: &[Renaming], world: &World, is_so: impl Fn(&World) -> bool) -> bool {
+fn under_any_renaming(
+    renamings: &[Renaming],
+    world: &World,
+    is_so: impl Fn(&World) -> bool,
+) -> bool {
     is_so(world) || renamings.iter().any(|by| is_so(&world.renamed(by)))
 }

@@ -1,47 +1,47 @@
 //! The local steps of a state: what is enabled about each topic, and what it changes. They come
 //! from the transition cache, and the first time from the interpreter.
 
-use crate::check::canonical::dead::Over;
+use crate::check::canonical::dead::Spent;
 use crate::check::canonical::symmetry;
 use crate::check::reduce::InjectedBug;
 use crate::check::space::prompt;
-use crate::check::state::memo::{CacheIndex, NOTHING, Place, recall};
+use crate::check::state::memo::{CacheIndex, CacheSlot, NOTHING, memoize};
 use crate::check::state::shared::Shared;
-use crate::check::state::tables::Names;
+use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
 use crate::protocol::NodeId;
 use crate::world::{Action, Content, Fate, InFlight, Part, Topic, World};
 
-use super::cache::{Change, Enabled, Sort, Span, TransitionCache};
-use super::deltas::{Edit, Edits, Subject};
-use super::enabled::{About, Menus, OWN, Offer};
-use super::observed::Learnt;
-use super::prefilter::Judge;
+use super::cache::{Change, Enabled, Span, TransitionCache, TransitionInfo};
+use super::deltas::{Delta, Deltas, Subject};
+use super::enabled::{CachedQuery, EnabledSets, OWN, QuerySubject};
+use super::observed::Observed;
+use super::prefilter::Prefilter;
 
 /// With more steps of one kind than this, each may need so much memory that the limit is checked
 /// after each of them.
 const MANY_STEPS: usize = 100;
 
-/// The position of a query in the cache: its index table, row and column.
+/// The key of a query in the cache: its index table, row and column.
 #[derive(Clone, Copy)]
-struct Spot(usize, u32, u32);
+struct CacheKey(usize, u32, u32);
 
 /// Lists the steps of states, but for the passing of time.
 pub struct Steps {
     pub cache: TransitionCache,
-    pub edits: Edits,
-    pub learnt: Learnt,
+    pub deltas: Deltas,
+    pub observed: Observed,
     /// The steps of the last state that were listed; with partial-order reduction also topics
     /// without any.
     pub enabled: Vec<Enabled>,
     /// For each part its topics, then for each part its arrivals, and last the faults of links.
     indexes: Vec<CacheIndex>,
-    pub menus: Menus,
-    /// Room for the offers of a site.
-    offers: Vec<Offer>,
-    /// By the name of the calls, whether no client will ever make one there.
+    pub enabled_sets: EnabledSets,
+    /// A scratch buffer for the queries of a local state.
+    queries: Vec<CachedQuery>,
+    /// By the id of the calls, whether no client will ever make one there.
     is_idle: Vec<Option<bool>>,
-    /// By the name of the budgets, whether any is left.
+    /// By the id of the budgets, whether any is left.
     may_fail: Vec<Option<bool>>,
 }
 
@@ -50,175 +50,183 @@ impl Steps {
     pub fn new(shared: &Shared) -> Self {
         Steps {
             cache: TransitionCache::default(),
-            edits: Edits::new(shared.instance.nodes()),
-            learnt: Learnt::default(),
+            deltas: Deltas::new(shared.instance.nodes()),
+            observed: Observed::default(),
             enabled: Vec::new(),
             indexes: (0..=2 * shared.parts()).map(|_| CacheIndex::default()).collect(),
-            menus: Menus::new(shared.form.nodes),
-            offers: Vec::new(),
+            enabled_sets: EnabledSets::new(shared.layout.nodes),
+            queries: Vec::new(),
             is_idle: Vec::new(),
             may_fail: Vec::new(),
         }
     }
 
-    /// Begins with a state that was read from its record, and adds the contents of its nodes.
+    /// Begins with a state that was unpacked, and adds the values of its nodes.
     #[inline(always)]
-    pub fn begin(&mut self, names: &mut Names<'_>, state: &mut StateVector) {
+    pub fn begin(&mut self, tables: &mut Tables<'_>, state: &mut StateVector) {
         self.enabled.clear();
-        while !self.menus.open(state) {
-            self.meet(names, state);
+        while !self.enabled_sets.open(state) {
+            self.meet(tables, state);
         }
     }
 
-    /// Makes the menus that a state lacks.
+    /// Makes the enabled sets that a state lacks.
     #[inline(never)]
-    fn meet(&mut self, names: &mut Names<'_>, state: &mut StateVector) {
-        for (node, site) in state.sites.iter().enumerate() {
-            let known = self.menus.contents(node, *site);
+    fn meet(&mut self, tables: &mut Tables<'_>, state: &mut StateVector) {
+        for (node, local) in state.locals.iter().enumerate() {
+            let known = self.enabled_sets.value(node, *local);
             state.parts[Part::FIXED + node] =
-                known.unwrap_or_else(|| names.site(node, *site).contents);
+                known.unwrap_or_else(|| tables.local(node, *local).value);
         }
-        for (node, site) in state.sites.iter().enumerate() {
-            if self.menus.contents(node, *site).is_none() {
-                self.compose(names, &state.parts, node, *site);
+        for (node, local) in state.locals.iter().enumerate() {
+            if self.enabled_sets.value(node, *local).is_none() {
+                self.add_enabled_set(tables, &state.parts, node, *local);
             }
         }
     }
 
-    /// Makes the menu of a site.
-    fn compose(&mut self, names: &mut Names<'_>, parts: &[u32], node: usize, site: u32) {
-        let (mut offers, inbox) = (std::mem::take(&mut self.offers), names.inbox(node, site));
-        let arrivals = (0..inbox.len()).filter(|n| !names.waits(inbox, *n));
-        let all = arrivals.map(|n| About::arrival(inbox[n])).chain((0..OWN.len()).map(About::own));
-        offers.clear();
-        offers.extend(all.map(|about| (about, NOTHING)));
-        offers.retain_mut(|(about, place)| {
-            *place = self.place_of(names, parts, about.topic(node)).0;
-            *place != NOTHING
+    /// Makes the enabled set of a local state.
+    fn add_enabled_set(&mut self, tables: &mut Tables<'_>, parts: &[u32], node: usize, local: u32) {
+        let (mut queries, inbox) = (std::mem::take(&mut self.queries), tables.inbox(node, local));
+        let arrivals = (0..inbox.len()).filter(|n| !tables.waits(inbox, *n));
+        let all = arrivals
+            .map(|n| QuerySubject::arrival(inbox[n]))
+            .chain((0..OWN.len()).map(QuerySubject::own));
+        queries.clear();
+        queries.extend(all.map(|about| (about, NOTHING)));
+        queries.retain_mut(|(about, slot)| {
+            *slot = self.slot_of(tables, parts, about.topic(node)).0;
+            *slot != NOTHING
         });
-        self.menus.add((names, &self.cache, &mut self.edits), (node, site), &offers);
-        self.offers = offers;
+        self.enabled_sets.add((tables, &self.cache, &mut self.deltas), (node, local), &queries);
+        self.queries = queries;
     }
 
-    /// Lists the plain steps in `enabled`.
-    pub fn list_plain(&mut self, state: &StateVector) {
-        for node in self.menus.with_plain() {
-            let steps = self.menus.plain(node, state.sites[node]).iter();
+    /// Lists the simple transitions in `enabled`.
+    pub fn list_simple(&mut self, state: &StateVector) {
+        for node in self.enabled_sets.with_simple() {
+            let steps = self.enabled_sets.simple(node, state.locals[node]).iter();
             self.enabled.extend(steps.map(|step| step.listed(node, &self.cache)));
         }
     }
 
-    /// Lists the steps of a state in `enabled`, but for the plain ones.
+    /// Lists the steps of a state in `enabled`, but for the simple transitions.
     #[inline(always)]
-    pub fn list(&mut self, names: &mut Names<'_>, state: &StateVector) {
-        let (parts, params) = (&state.parts[..], &names.shared.instance.params);
-        for node in self.menus.with_offers() {
-            for n in 0..self.menus.offers(node, state.sites[node]).len() {
-                let (about, place) = self.menus.offers(node, state.sites[node])[n];
+    pub fn list(&mut self, tables: &mut Tables<'_>, state: &StateVector) {
+        let (parts, params) = (&state.parts[..], &tables.shared.instance.params);
+        for node in self.enabled_sets.with_queries() {
+            for n in 0..self.enabled_sets.queries(node, state.locals[node]).len() {
+                let (about, slot) = self.enabled_sets.queries(node, state.locals[node])[n];
                 let base = Part::Node(NodeId(node as u8));
-                self.recall(names, parts, (about.topic(node), base), place);
+                self.list_slot(tables, parts, (about.topic(node), base), slot);
             }
         }
         let calls = parts[Part::Calls.index()];
         if self.is_idle.get(calls as usize) != Some(&Some(true)) {
             let clients = 0..params.clients as usize;
-            let asked = clients.filter(|n| self.ask(names, parts, Topic::Call(*n))).count();
-            recall(&mut self.is_idle, calls, || asked == 0);
+            let asked = clients.filter(|n| self.ask(tables, parts, Topic::Call(*n))).count();
+            memoize(&mut self.is_idle, calls, || asked == 0);
         }
         if params.faults.partitions > 0 {
-            self.ask(names, parts, Topic::Heal);
+            self.ask(tables, parts, Topic::Heal);
         }
         // Each fault has a budget, and most states come after the last one.
-        if self.may_fail(names, parts) {
-            self.list_faults(names, state);
+        if self.may_fail(tables, parts) {
+            self.list_faults(tables, state);
         }
     }
 
-    /// Lists all steps of a state in which a site has changed.
-    pub fn list_anew(&mut self, names: &mut Names<'_>, state: &mut StateVector) {
-        self.begin(names, state);
-        self.list(names, state);
-        self.list_plain(state);
+    /// Lists all steps of a state in which a local state has changed.
+    pub fn list_anew(&mut self, tables: &mut Tables<'_>, state: &mut StateVector) {
+        self.begin(tables, state);
+        self.list(tables, state);
+        self.list_simple(state);
     }
 
     /// Whether any budget of faults is left.
     #[inline(always)]
-    fn may_fail(&mut self, names: &mut Names<'_>, parts: &[u32]) -> bool {
-        let is_left = || **names.content(parts, Part::Left) != Content::Left(Default::default());
-        recall(&mut self.may_fail, parts[Part::Left.index()], is_left)
+    fn may_fail(&mut self, tables: &mut Tables<'_>, parts: &[u32]) -> bool {
+        let is_left = || **tables.content(parts, Part::Left) != Content::Left(Default::default());
+        memoize(&mut self.may_fail, parts[Part::Left.index()], is_left)
     }
 
-    fn list_faults(&mut self, names: &mut Names<'_>, state: &StateVector) {
-        let (parts, params) = (&state.parts[..], &names.shared.instance.params);
-        for (node, site) in state.sites.iter().enumerate() {
-            self.ask(names, parts, Topic::Faults(NodeId(node as u8)));
+    fn list_faults(&mut self, tables: &mut Tables<'_>, state: &StateVector) {
+        let (parts, params) = (&state.parts[..], &tables.shared.instance.params);
+        for (node, local) in state.locals.iter().enumerate() {
+            self.ask(tables, parts, Topic::Faults(NodeId(node as u8)));
             if params.faults.losses | params.faults.duplicates == 0 {
                 continue;
             }
-            for n in 0..names.inbox(node, *site).len() {
-                let inbox = names.inbox(node, *site);
-                if !names.stands(inbox[n]) && names.is_newest(inbox, n) {
-                    self.ask(names, parts, Topic::Link(inbox[n] as usize));
+            for n in 0..tables.inbox(node, *local).len() {
+                let inbox = tables.inbox(node, *local);
+                if !tables.is_repeatable(inbox[n]) && tables.is_newest(inbox, n) {
+                    self.ask(tables, parts, Topic::Link(inbox[n] as usize));
                 }
             }
         }
         if params.faults.cancels > 0 {
-            (0..params.clients as usize).for_each(|n| _ = self.ask(names, parts, Topic::Cancel(n)));
+            (0..params.clients as usize)
+                .for_each(|n| _ = self.ask(tables, parts, Topic::Cancel(n)));
         }
         if params.faults.partitions > 0 {
-            self.ask(names, parts, Topic::Partition);
+            self.ask(tables, parts, Topic::Partition);
         }
     }
 
-    /// The contents of a node after each step of the last state that changes it.
+    /// The value of a node after each step of the last state that changes it.
     #[inline]
-    pub fn changes(&self, node: usize, site: u32) -> impl Iterator<Item = u32> {
+    pub fn changes(&self, node: usize, local: u32) -> impl Iterator<Item = u32> {
         let steps = self.enabled.iter().flat_map(|enabled| self.cache.steps(enabled.span));
         let listed =
             steps.flat_map(|step| step.parts()).filter(move |it| it.0 == Part::FIXED + node);
-        listed.map(|it| it.1).chain(self.menus.plain(node, site).iter().map(|it| it.contents))
+        listed.map(|it| it.1).chain(self.enabled_sets.simple(node, local).iter().map(|it| it.value))
     }
 
     /// Whether the last state has a step that is no fault.
     #[inline]
     pub fn goes_on(&self) -> bool {
-        self.menus.with_plain().next().is_some()
+        self.enabled_sets.with_simple().next().is_some()
             || self.enabled.iter().any(|it| !it.span.is_empty() && !it.topic.is_fault())
     }
 
-    /// The place of a query in the cache, and the part on which its steps always depend.
+    /// The slot of a query in the cache, and the part on which its steps always depend.
     #[inline(always)]
-    fn place_of(&mut self, names: &mut Names<'_>, parts: &[u32], topic: Topic) -> (Place, Part) {
-        let (Spot(index, row, column), base) = spot_of(names, parts, topic);
-        let mut place = self.indexes[index].get(row, column);
-        if place == 0 {
-            self.find_out(names, parts, topic);
-            place = self.indexes[index].get(row, column);
-        }
-        (place, base)
-    }
-
-    /// Lists the steps of a topic. Returns whether it may ever have some at its spot.
-    #[inline(always)]
-    fn ask(&mut self, names: &mut Names<'_>, parts: &[u32], topic: Topic) -> bool {
-        let (place, base) = self.place_of(names, parts, topic);
-        if place != NOTHING {
-            self.recall(names, parts, (topic, base), place);
-        }
-        place != NOTHING
-    }
-
-    #[inline(always)]
-    fn recall(
+    fn slot_of(
         &mut self,
-        names: &mut Names<'_>,
+        tables: &mut Tables<'_>,
+        parts: &[u32],
+        topic: Topic,
+    ) -> (CacheSlot, Part) {
+        let (CacheKey(index, row, column), base) = cache_key_of(tables, parts, topic);
+        let mut slot = self.indexes[index].get(row, column);
+        if slot == 0 {
+            self.run_interpreter(tables, parts, topic);
+            slot = self.indexes[index].get(row, column);
+        }
+        (slot, base)
+    }
+
+    /// Lists the steps of a topic. Returns whether it may ever have some under its cache key.
+    #[inline(always)]
+    fn ask(&mut self, tables: &mut Tables<'_>, parts: &[u32], topic: Topic) -> bool {
+        let (slot, base) = self.slot_of(tables, parts, topic);
+        if slot != NOTHING {
+            self.list_slot(tables, parts, (topic, base), slot);
+        }
+        slot != NOTHING
+    }
+
+    #[inline(always)]
+    fn list_slot(
+        &mut self,
+        tables: &mut Tables<'_>,
         parts: &[u32],
         (topic, base): (Topic, Part),
-        place: Place,
+        slot: CacheSlot,
     ) {
-        let known = self.cache.recall(place, parts);
-        let span = known.unwrap_or_else(|| self.find_out(names, parts, topic));
-        if !span.is_empty() || names.shared.reductions.lists_all() {
+        let known = self.cache.look_up(slot, parts);
+        let span = known.unwrap_or_else(|| self.run_interpreter(tables, parts, topic));
+        if !span.is_empty() || tables.shared.reductions.lists_all() {
             self.enabled.push(Enabled { topic, span, base });
         }
     }
@@ -226,22 +234,22 @@ impl Steps {
     /// Runs the interpreter for one topic, on the whole world but with only the subject message in
     /// flight.
     #[cold]
-    fn find_out(&mut self, names: &mut Names<'_>, parts: &[u32], topic: Topic) -> Span {
-        let (shared, (Spot(index, row, column), base)) =
-            (names.shared, spot_of(names, parts, topic));
+    fn run_interpreter(&mut self, tables: &mut Tables<'_>, parts: &[u32], topic: Topic) -> Span {
+        let (shared, (CacheKey(index, row, column), base)) =
+            (tables.shared, cache_key_of(tables, parts, topic));
         let (topic, subject) = match topic {
-            Topic::Arrival(name) => (Topic::Arrival(0), Some(name as u32)),
-            Topic::Link(name) => (Topic::Link(0), Some(name as u32)),
+            Topic::Arrival(id) => (Topic::Arrival(0), Some(id as u32)),
+            Topic::Link(id) => (Topic::Link(0), Some(id as u32)),
             _ => (topic, None),
         };
-        let world = names.world(parts, subject.as_slice());
+        let world = tables.world(parts, subject.as_slice());
         let mut actions = Vec::new();
         world.actions_about(topic, &mut actions);
-        if let (Topic::Arrival(_), Some(name), Some(first)) = (topic, subject, actions.first())
+        if let (Topic::Arrival(_), Some(id), Some(first)) = (topic, subject, actions.first())
             && first.choices.is_empty()
-            && world.may_stay(names.flight(name).value.from, names.flight(name).value.to)
+            && world.may_stay(tables.flight(id).value.from, tables.flight(id).value.to)
         {
-            names.note_fate(parts, name, Fate::Noticed);
+            tables.note_fate(parts, id, Fate::Noticed);
         }
         let (seen, renamings) = (world.system.seen.clone(), &shared.reductions.renamings);
         let (mut changes, mut steps) = (Vec::with_capacity(actions.len()), Vec::new());
@@ -253,15 +261,15 @@ impl Steps {
             let next = prompt::after(&world, &action).expect("an enabled action can be done");
             seen.add(&next.system.seen);
             let mut change = change_of(shared, (&world, &action, &next));
-            self.add_edits(names, &mut change, (topic, subject), parts);
-            self.learnt.note(&world, &action, &next);
-            if shared.asks_for_cycles() && change.sort.number > 0 {
-                self.learnt.steps.insert(change.local_step(parts, subject));
+            self.add_deltas(tables, &mut change, (topic, subject), parts);
+            self.observed.note(&world, &action, &next);
+            if shared.asks_for_cycles() && change.info.number > 0 {
+                self.observed.steps.insert(change.local_step(parts, subject));
             }
             let is_forgotten =
                 action.is_fault() && shared.reductions.injected_bug == InjectedBug::NoFaultRevives;
             if shared.reductions.drops_dead && !is_forgotten {
-                self.learnt.note_moves(parts, &change, Over::needed_by(&world, &next));
+                self.observed.note_moves(parts, &change, Spent::needed_by(&world, &next));
             }
             changes.push(change);
             if !renamings.is_empty() {
@@ -274,62 +282,60 @@ impl Steps {
         let reads = Part::all(shared.instance.nodes()).filter(|it| seen.has(*it) && *it != base);
         let reads: Vec<u8> = reads.map(|part| part.index() as u8).collect();
         if shared.reductions.persists() && !topic.is_fault() {
-            self.learnt.note_reach((base, row), &reads, &changes);
+            self.observed.note_reach((base, row), &reads, &changes);
         }
-        let place = self.indexes[index].get(row, column);
-        let (place, span) = self.cache.learn(place, parts, &reads, &changes);
-        self.indexes[index].set(row, column, place);
+        let slot = self.indexes[index].get(row, column);
+        let (slot, span) = self.cache.insert(slot, parts, &reads, &changes);
+        self.indexes[index].set(row, column, slot);
         span
     }
 
-    /// Says what a change does to each site.
-    fn add_edits(
+    /// Says what a change does to each local state.
+    fn add_deltas(
         &mut self,
-        names: &mut Names<'_>,
+        tables: &mut Tables<'_>,
         change: &mut Change,
         (topic, subject): (Topic, Option<u32>),
         parts: &[u32],
     ) {
-        let (mut after, nodes) = (parts.to_vec(), names.shared.instance.nodes());
-        change.parts.iter().for_each(|(part, name)| after[usize::from(*part)] = *name);
-        names.meet(&change.sent);
-        let subject = subject.map(|name| match topic {
-            Topic::Link(_) => {
-                (name, Subject::Becomes(name, std::mem::take(&mut change.sent).len()))
-            }
-            _ => (name, Subject::Arrives(name)),
+        let (mut after, nodes) = (parts.to_vec(), tables.shared.instance.nodes());
+        change.parts.iter().for_each(|(part, id)| after[usize::from(*part)] = *id);
+        tables.meet(&change.sent);
+        let subject = subject.map(|id| match topic {
+            Topic::Link(_) => (id, Subject::Becomes(id, std::mem::take(&mut change.sent).len())),
+            _ => (id, Subject::Arrives(id)),
         });
         for to in NodeId::all(nodes) {
             let (part, mut cut) = (Part::Node(to).index(), 0);
             for from in NodeId::all(nodes).filter(|_| topic == Topic::Partition) {
-                cut |= u64::from(names.is_cut(&after, (from, to), InFlight::Dropped)) << from.0;
+                cut |= u64::from(tables.is_cut(&after, (from, to), InFlight::Dropped)) << from.0;
             }
-            let is_ours = |name: &u32| names.flight(*name).value.to == to;
-            let edit = Edit {
-                contents: Some(after[part]).filter(|it| *it != parts[part]),
+            let is_ours = |id: &u32| tables.flight(*id).value.to == to;
+            let delta = Delta {
+                value: Some(after[part]).filter(|it| *it != parts[part]),
                 subject: subject.filter(|it| is_ours(&it.0)).map(|it| it.1),
                 cut,
                 sent: change.sent.iter().copied().filter(is_ours).collect(),
             };
-            if edit != Edit::default() {
-                change.edits.push([to.0.into(), self.edits.number(edit)]);
+            if delta != Delta::default() {
+                change.deltas.push([to.0.into(), self.deltas.number(delta)]);
             }
         }
     }
 }
 
-/// The spot of a query, and the part on which its steps always depend.
+/// The cache key of a query, and the part on which its steps always depend.
 #[inline(always)]
-fn spot_of(names: &Names<'_>, parts: &[u32], topic: Topic) -> (Spot, Part) {
+fn cache_key_of(tables: &Tables<'_>, parts: &[u32], topic: Topic) -> (CacheKey, Part) {
     let (base, column) = match topic {
-        Topic::Arrival(name) => {
-            let flight = names.flight(name as u32);
-            let spot =
-                Spot(parts.len() + flight.receiver(), parts[flight.receiver()], flight.column);
-            return (spot, Part::Node(flight.value.to));
+        Topic::Arrival(id) => {
+            let flight = tables.flight(id as u32);
+            let key =
+                CacheKey(parts.len() + flight.receiver(), parts[flight.receiver()], flight.column);
+            return (key, Part::Node(flight.value.to));
         }
-        Topic::Link(name) => {
-            return (Spot(2 * parts.len(), parts[Part::Left.index()], name as u32), Part::Left);
+        Topic::Link(id) => {
+            return (CacheKey(2 * parts.len(), parts[Part::Left.index()], id as u32), Part::Left);
         }
         Topic::Timers(node) => (Part::Node(node), 0),
         Topic::Resume(node) => (Part::Node(node), 1),
@@ -341,27 +347,32 @@ fn spot_of(names: &Names<'_>, parts: &[u32], topic: Topic) -> (Spot, Part) {
         Topic::Partition => (Part::Partition, 1),
         Topic::Time => unreachable!("ticks have a cache of their own"),
     };
-    (Spot(base.index(), parts[base.index()], column), base)
+    (CacheKey(base.index(), parts[base.index()], column), base)
 }
 
-/// A step of the interpreter, as a change of names. It has no edits yet.
+/// A step of the interpreter, as a change of ids. It has no deltas yet.
 fn change_of(shared: &Shared, (world, action, next): (&World, &Action, &World)) -> Change {
     let mut interner = shared.interner_mut();
-    let (mut parts, mut suspect) = (Vec::new(), false);
+    let (mut parts, mut is_candidate) = (Vec::new(), false);
     for part in Part::all(shared.instance.nodes()).filter(|part| !world.agrees(next, *part)) {
         assert!(next.system.seen.has(part), "a step that changes {part:?} has read it");
         let known = interner.parts[part.index()].values().len();
-        let name = interner.name_of_part(next, part);
+        let id = interner.intern_part(next, part);
         if let Part::Node(node) = part
-            && name as usize == known
+            && id as usize == known
         {
             shared.note_repeats(next, node);
         }
-        parts.push((part.index() as u8, name));
-        let content = &interner.parts[part.index()].values()[name as usize];
-        suspect |= Judge::suspects_part(shared, part, content);
+        parts.push((part.index() as u8, id));
+        let content = &interner.parts[part.index()].values()[id as usize];
+        is_candidate |= Prefilter::flags_part(shared, part, content);
     }
-    let sent = interner.names_of_flights(next);
+    let sent = interner.intern_flights(next);
     let (number, marks) = (interner.step_of(action, next), shared.liveness_marks(next));
-    Change { parts, edits: Vec::new(), sent, sort: Sort { suspect, number, marks, asleep: 0 } }
+    Change {
+        parts,
+        deltas: Vec::new(),
+        sent,
+        info: TransitionInfo { is_candidate, number, marks, asleep: 0 },
+    }
 }

@@ -8,8 +8,8 @@ use std::cell::RefCell;
 use std::collections::HashMap;
 
 use crate::check::bfs::{Sink, Worker as Expands};
-use crate::check::canonical::Records;
-use crate::check::expand::cache::Sort;
+use crate::check::canonical::Canonicalizer;
+use crate::check::expand::cache::TransitionInfo;
 use crate::check::space::Queues;
 use crate::check::state::shared::Shared;
 use crate::check::state::vector::hash_of;
@@ -36,9 +36,9 @@ const BYTES_TO_ANALYSE: usize = 32;
 pub struct Edge {
     /// The target.
     pub to: State,
-    /// See [`Sort::number`].
+    /// See [`TransitionInfo::number`].
     pub step: u32,
-    /// See [`Sort::marks`].
+    /// See [`TransitionInfo::marks`].
     pub marks: u16,
 }
 
@@ -46,31 +46,31 @@ pub struct Edge {
 pub struct Graph<'a> {
     shared: &'a Shared,
     store: &'a Store,
-    records: RefCell<Records<'a>>,
-    /// For each shard, the number of its first state, and where each record begins and the last one
-    /// ends.
+    canonicalizer: RefCell<Canonicalizer<'a>>,
+    /// For each shard, the number of its first state, and where each packed state begins and the
+    /// last one ends.
     begins: Vec<(State, Vec<u32>)>,
     /// The index of the first edge of each state, and the end of the last state's edges.
     first: Vec<u32>,
     edges: Vec<Edge>,
-    /// For each state, the name of its calls.
+    /// For each state, the id of its calls.
     calls: Vec<u32>,
-    /// For each name of calls, whether one is open.
+    /// For each id of calls, whether one is open.
     open: Vec<bool>,
     /// What each step does, by its number less 1.
-    deeds: Vec<Deed>,
-    /// The actions that fair runs owe, by the number of the duty less 1.
-    pub duties: Vec<ActionKind>,
-    /// The duties of states that have no edge, because the space holds their actions back.
+    fairness: Vec<Fairness>,
+    /// The action of each fairness obligation, by the number of the obligation less 1.
+    pub obligations: Vec<ActionKind>,
+    /// The obligations of states that have no edge, because the space holds their actions back.
     held_back: HashMap<State, Vec<u32>>,
 }
 
-/// What a step does, for fairness. Duties are numbered from 1.
-struct Deed {
-    /// The duty that is the step's own action.
-    duty: u32,
-    /// The duties that it pays besides: an armed timer is owed nothing any more if a step arms it
-    /// anew or disarms it.
+/// What a step does, for fairness. Obligations are numbered from 1.
+struct Fairness {
+    /// The obligation that is the step's own action.
+    obligation: u32,
+    /// The other obligations that it discharges: an armed timer need not fire any more if a step
+    /// arms it anew or disarms it.
     replaced: Vec<u32>,
 }
 
@@ -83,9 +83,9 @@ pub struct Back {
 /// Collects edges.
 struct Follow<'a, 'g>(&'a mut Vec<Edge>, &'a Graph<'g>);
 
-impl Sink<Sort> for Follow<'_, '_> {
-    fn take(&mut self, record: &[u8], Sort { number, marks, .. }: Sort) {
-        let to = self.1.number_of(record).expect("all successors are stored");
+impl Sink<TransitionInfo> for Follow<'_, '_> {
+    fn take(&mut self, packed: &[u8], TransitionInfo { number, marks, .. }: TransitionInfo) {
+        let to = self.1.number_of(packed).expect("all successors are stored");
         self.0.push(Edge { to, step: number, marks });
     }
 }
@@ -112,19 +112,19 @@ impl<'a> Graph<'a> {
         let open = calls.map(|calls| calls.calls().is_some_and(|(_, open)| open)).collect();
         drop(interner);
         let (begins, first, edges, calls) = (Vec::new(), vec![0], Vec::new(), Vec::new());
-        let (deeds, duties) = (Vec::new(), Vec::new());
-        let records = RefCell::new(worker.next.records.twin());
+        let (fairness, obligations) = (Vec::new(), Vec::new());
+        let canonicalizer = RefCell::new(worker.next.canonicalizer.twin());
         let mut graph = Graph {
             shared,
             store,
-            records,
+            canonicalizer,
             begins,
             first,
             edges,
             calls,
             open,
-            deeds,
-            duties,
+            fairness,
+            obligations,
             held_back: HashMap::new(),
         };
         process::within_budget(options.bytes_max, (3 * size_of::<u32>() * store.states()) as u64)?;
@@ -134,7 +134,7 @@ impl<'a> Graph<'a> {
         for state in graph.states() {
             let begin = edges.len();
             if has_liveness || graph.is_open(state) {
-                worker.expand(&graph.record(state), &mut Follow(&mut edges, &graph));
+                worker.expand(&graph.packed(state), &mut Follow(&mut edges, &graph));
             }
             if !has_liveness {
                 graph.keep_steps(state, begin, &mut edges);
@@ -150,7 +150,7 @@ impl<'a> Graph<'a> {
         let analysis = edges.len() * size_of::<State>() + graph.first.len() * BYTES_TO_ANALYSE;
         process::within_budget(options.bytes_max, analysis as u64)?;
         graph.edges = edges;
-        (graph.deeds, graph.duties) = deeds_of(shared);
+        (graph.fairness, graph.obligations) = fairness_of(shared);
         if has_liveness && shared.space.queues == Queues::Backpressure {
             graph.states().for_each(|state| graph.note_held_back(state));
         }
@@ -159,16 +159,20 @@ impl<'a> Graph<'a> {
 
     fn note_held_back(&mut self, state: State) {
         for action in self.shared.space.held_back(&self.world_of(state)) {
-            let known = self.duties.iter().position(|duty| *duty == action.did);
-            let place = known.unwrap_or(self.duties.len());
-            self.duties.extend(known.is_none().then_some(action.did));
+            let known = self.obligations.iter().position(|obligation| *obligation == action.did);
+            let place = known.unwrap_or(self.obligations.len());
+            self.obligations.extend(known.is_none().then_some(action.did));
             self.held_back.entry(state).or_default().push(place as u32 + 1);
         }
     }
 
-    /// The duties that a state owes, some of them more than once.
-    pub fn owed(&self, state: State) -> impl Iterator<Item = u32> {
-        let own = self.edges(state).iter().map(|edge| self.duty(edge)).filter(|duty| *duty > 0);
+    /// The fairness obligations of a state, some of them more than once.
+    pub fn obligations_of(&self, state: State) -> impl Iterator<Item = u32> {
+        let own = self
+            .edges(state)
+            .iter()
+            .map(|edge| self.obligation(edge))
+            .filter(|obligation| *obligation > 0);
         own.chain(self.held_back.get(&state).into_iter().flatten().copied())
     }
 
@@ -206,26 +210,28 @@ impl<'a> Graph<'a> {
         self.states().filter(|state| near[*state as usize] == FAR).collect()
     }
 
-    /// The duty that is an edge's own action; 0 for a fault.
-    pub fn duty(&self, edge: &Edge) -> u32 {
-        edge.step.checked_sub(1).map_or(0, |step| self.deeds[step as usize].duty)
+    /// The obligation that is an edge's own action; 0 for a fault.
+    pub fn obligation(&self, edge: &Edge) -> u32 {
+        edge.step.checked_sub(1).map_or(0, |step| self.fairness[step as usize].obligation)
     }
 
-    /// The duties that a run has paid after an edge.
-    pub fn paid(&self, edge: &Edge) -> impl Iterator<Item = u32> {
-        let deed = edge.step.checked_sub(1).map(|step| &self.deeds[step as usize]);
-        deed.into_iter().flat_map(|deed| deed.replaced.iter().copied().chain([deed.duty]))
+    /// The obligations that an edge discharges.
+    pub fn discharged(&self, edge: &Edge) -> impl Iterator<Item = u32> {
+        let fairness = edge.step.checked_sub(1).map(|step| &self.fairness[step as usize]);
+        fairness
+            .into_iter()
+            .flat_map(|fairness| fairness.replaced.iter().copied().chain([fairness.obligation]))
     }
 
     fn number(&mut self) {
-        let (mut first, mut vector) = (0, self.shared.form.vector());
+        let (mut first, mut vector) = (0, self.shared.layout.vector());
         for (shard, end) in self.store.ends().into_iter().enumerate() {
             let shard = self.store.shard(shard);
-            let records = &*shard.records(0, end);
+            let packed_states = &*shard.packed_states(0, end);
             let (mut begins, mut begin) = (Vec::new(), 0);
-            while begin < records.len() {
+            while begin < packed_states.len() {
                 begins.push(begin as u32);
-                begin += self.shared.form.read(&records[begin..], &mut vector);
+                begin += self.shared.layout.read(&packed_states[begin..], &mut vector);
                 self.calls.push(vector.parts[Part::Calls.index()]);
             }
             let states = begins.len() as State;
@@ -241,26 +247,26 @@ impl<'a> Graph<'a> {
         0..first + begins.len() as State - 1
     }
 
-    /// The record of a state.
-    pub fn record(&self, state: State) -> Vec<u8> {
+    /// A state in its packed form.
+    pub fn packed(&self, state: State) -> Vec<u8> {
         let (shard, begin) = self.place(state);
         let (first, begins) = &self.begins[shard];
         let end = begins[(state - first) as usize + 1] as usize;
-        self.store.shard(shard).records(begin, end).to_vec()
+        self.store.shard(shard).packed_states(begin, end).to_vec()
     }
 
-    /// The shard of a state, and where its record begins there.
+    /// The shard of a state, and where the state begins there.
     pub fn place(&self, state: State) -> (usize, usize) {
         let shard = self.begins.partition_point(|(first, _)| *first <= state) - 1;
         let (first, begins) = &self.begins[shard];
         (shard, begins[(state - first) as usize] as usize)
     }
 
-    /// The state with this record.
-    fn number_of(&self, record: &[u8]) -> Option<State> {
-        let hash = hash_of(record);
+    /// The number of a packed state.
+    fn number_of(&self, packed: &[u8]) -> Option<State> {
+        let hash = hash_of(packed);
         let shard = self.store.shard_of(hash);
-        let begin = self.store.shard(shard).find(hash, record)?;
+        let begin = self.store.shard(shard).find(hash, packed)?;
         let (first, begins) = &self.begins[shard];
         let n = begins.binary_search(&(begin as u32)).ok()?;
         Some(first + n as State)
@@ -268,12 +274,12 @@ impl<'a> Graph<'a> {
 
     /// The number of a world's state.
     pub fn state_of(&self, world: &World) -> Option<State> {
-        self.number_of(&self.records.borrow_mut().of(world))
+        self.number_of(&self.canonicalizer.borrow_mut().of(world))
     }
 
     /// The world of a state.
     pub fn world_of(&self, state: State) -> World {
-        self.shared.world_of(&self.record(state))
+        self.shared.world_of(&self.packed(state))
     }
 
     /// The edges from a state.
@@ -333,23 +339,24 @@ impl<'a> Graph<'a> {
     }
 }
 
-/// What each step does, and the actions that fair runs owe.
-fn deeds_of(shared: &Shared) -> (Vec<Deed>, Vec<ActionKind>) {
-    let (mut numbers, mut duties) = (HashMap::new(), Vec::new());
-    let mut duty = |did: ActionKind| {
+/// What each step does, and the action of each fairness obligation.
+fn fairness_of(shared: &Shared) -> (Vec<Fairness>, Vec<ActionKind>) {
+    let (mut numbers, mut obligations) = (HashMap::new(), Vec::new());
+    let mut obligation = |did: ActionKind| {
         *numbers.entry(did).or_insert_with(|| {
-            duties.push(did);
-            duties.len() as u32
+            obligations.push(did);
+            obligations.len() as u32
         })
     };
     let interner = shared.interner();
     let steps = interner.steps.values().iter().map(|step| {
         let (did, replaced) = &**step;
-        let replaced = replaced.iter().map(|(node, timer)| duty(ActionKind::Fire(*node, *timer)));
+        let replaced =
+            replaced.iter().map(|(node, timer)| obligation(ActionKind::Fire(*node, *timer)));
         let replaced = replaced.collect();
-        Deed { duty: duty(*did), replaced }
+        Fairness { obligation: obligation(*did), replaced }
     });
-    (steps.collect(), duties)
+    (steps.collect(), obligations)
 }
 
 impl Back {

@@ -1,6 +1,6 @@
 //! Liveness properties, judged on the graph of all states. A fair run that never fulfils a property
 //! violates it. Such a run exists exactly if there is one that reaches a strongly connected
-//! component and stays there, or that ends where no action is owed.
+//! component and stays there, or that ends where fairness obliges it to no action.
 //!
 //! A run that stays in a component is fair to an action if it takes the action there, or visits a
 //! state in which the action is not enabled. A timer that a step arms anew is another timer, so the
@@ -41,25 +41,27 @@ pub fn broken<'a>(shared: &'a Shared, graph: &'a Graph<'a>) -> Result<Option<Las
         ));
     }
     let mut judged = shared.instance.liveness().map(|liveness| {
-        let judge = Judge::new(shared, graph, liveness);
+        let checker = LivenessChecker::new(shared, graph, liveness);
         match liveness.2 {
-            Liveness::AlwaysReachable(mark) => judge.lost(mark),
-            _ => judge.lasso(),
+            Liveness::AlwaysReachable(mark) => checker.lost(mark),
+            _ => checker.lasso(),
         }
     });
     match caught(|| judged.find_map(|lasso| lasso)) {
         Ok(found) => Ok(found),
         // If no state panics again, the condition is not pure, and nothing is known.
-        Err(reason) => Judge::of_panics(shared, graph).panicking().map(Some).ok_or(reason),
+        Err(reason) => {
+            LivenessChecker::of_panics(shared, graph).panicking().map(Some).ok_or(reason)
+        }
     }
 }
 
-/// Whether a fair run may stay where it owes something. That needs no path in the world, so the
-/// graph may lack states.
-pub fn has_trap<'a>(shared: &'a Shared, graph: &'a Graph<'a>) -> bool {
-    let mut judges = shared.instance.liveness().map(|it| Judge::new(shared, graph, it));
+/// Whether a fair run may stay in a component in which a property is not fulfilled. That needs no
+/// path in the world, so the graph may lack states.
+pub fn has_violating_scc<'a>(shared: &'a Shared, graph: &'a Graph<'a>) -> bool {
+    let mut checkers = shared.instance.liveness().map(|it| LivenessChecker::new(shared, graph, it));
     shared.liveness_mark_count() > MARKS_MAX
-        || judges.any(|judge| judge.traps().iter().any(|trap| *trap > 0))
+        || checkers.any(|checker| checker.fair_sccs().iter().any(|scc| *scc > 0))
 }
 
 /// Why a liveness property that no run violates means nothing, if one does: no run asks for it.
@@ -84,8 +86,8 @@ pub fn vacuous(shared: &Shared, graph: &Graph<'_>) -> Option<String> {
     })
 }
 
-/// Judges one liveness property.
-struct Judge<'a> {
+/// Checks one liveness property.
+struct LivenessChecker<'a> {
     shared: &'a Shared,
     graph: &'a Graph<'a>,
     name: &'static str,
@@ -100,7 +102,7 @@ struct Judge<'a> {
     back: Back,
 }
 
-impl<'a> Judge<'a> {
+impl<'a> LivenessChecker<'a> {
     fn new(
         shared: &'a Shared,
         graph: &'a Graph<'a>,
@@ -109,7 +111,7 @@ impl<'a> Judge<'a> {
         let starts: BTreeSet<_> =
             shared.space.starts().filter_map(|(world, _)| graph.state_of(&world)).collect();
         let machine = &shared.instance.machine;
-        let judge = |state: State| {
+        let evaluate = |state: State| {
             let system = graph.world_of(state).system;
             match liveness {
                 Liveness::Eventually => {
@@ -124,17 +126,26 @@ impl<'a> Judge<'a> {
                 }
             }
         };
-        let (triggered, open) = graph.states().map(judge).unzip();
+        let (triggered, open) = graph.states().map(evaluate).unzip();
         let mark = liveness.mark().and_then(|mark| shared.bit_of(mark)).unwrap_or(0);
         let may_end = matches!(liveness, Liveness::InfinitelyOften(_));
-        Judge { shared, graph, name, mark, may_end, triggered, open, back: graph.back() }
+        LivenessChecker { shared, graph, name, mark, may_end, triggered, open, back: graph.back() }
     }
 
-    /// Judges nothing but whether the user's code panics in some state.
+    /// Checks nothing but whether the user's code panics in some state.
     fn of_panics(shared: &'a Shared, graph: &'a Graph<'a>) -> Self {
         let (triggered, open) = (Vec::new(), Vec::new());
         let back = graph.back();
-        Judge { shared, graph, name: WELL_FORMED, mark: 0, may_end: false, triggered, open, back }
+        LivenessChecker {
+            shared,
+            graph,
+            name: WELL_FORMED,
+            mark: 0,
+            may_end: false,
+            triggered,
+            open,
+            back,
+        }
     }
 
     /// A shortest path to a state in which a condition of a liveness property panics.
@@ -152,22 +163,22 @@ impl<'a> Judge<'a> {
         edge.marks & self.mark == 0
     }
 
-    fn owes(&self, state: State, duty: u32) -> bool {
-        self.graph.owed(state).any(|owed| owed == duty)
+    fn has_obligation(&self, state: State, obligation: u32) -> bool {
+        self.graph.obligations_of(state).any(|pending| pending == obligation)
     }
 
-    fn duties(&self, state: State) -> BTreeSet<u32> {
-        self.graph.owed(state).collect()
+    fn obligations(&self, state: State) -> BTreeSet<u32> {
+        self.graph.obligations_of(state).collect()
     }
 
-    fn pays(&self, edge: &Edge, duty: u32) -> bool {
-        self.graph.paid(edge).any(|paid| paid == duty)
+    fn discharges(&self, edge: &Edge, obligation: u32) -> bool {
+        self.graph.discharged(edge).any(|discharged| discharged == obligation)
     }
 
     /// For each state the number of its component, from 1, if a fair run may stay there for ever
     /// and violate the property; otherwise 0.
-    fn traps(&self) -> Vec<u32> {
-        let mut traps = vec![0; self.open.len()];
+    fn fair_sccs(&self) -> Vec<u32> {
+        let mut fair_sccs = vec![0; self.open.len()];
         let mut number = 0;
         let inside = |state: State| self.open[state as usize];
         self.graph.components(
@@ -175,14 +186,14 @@ impl<'a> Judge<'a> {
             |edge| self.goes(edge),
             |members| {
                 number += 1;
-                members.iter().for_each(|state| traps[*state as usize] = number);
-                let stays = |edge: &&Edge| traps[edge.to as usize] == number && self.goes(edge);
+                members.iter().for_each(|state| fair_sccs[*state as usize] = number);
+                let stays = |edge: &&Edge| fair_sccs[edge.to as usize] == number && self.goes(edge);
                 if !self.is_fair(members, stays) {
-                    members.iter().for_each(|state| traps[*state as usize] = 0);
+                    members.iter().for_each(|state| fair_sccs[*state as usize] = 0);
                 }
             },
         );
-        traps
+        fair_sccs
     }
 
     /// Whether a run that stays in a component is fair: it takes every action that is enabled in
@@ -190,22 +201,22 @@ impl<'a> Judge<'a> {
     fn is_fair(&self, members: &[State], stays: impl Fn(&&Edge) -> bool) -> bool {
         let edges = |state: &State| self.graph.edges(*state).iter().filter(&stays);
         if members.iter().all(|state| edges(state).next().is_none()) {
-            return !self.may_end && self.duties(members[0]).is_empty();
+            return !self.may_end && self.obligations(members[0]).is_empty();
         }
-        let mut owed = self.duties(members[0]);
+        let mut pending = self.obligations(members[0]);
         for state in members {
-            owed.retain(|duty| self.owes(*state, *duty));
+            pending.retain(|obligation| self.has_obligation(*state, *obligation));
         }
         for edge in members.iter().flat_map(edges) {
-            owed.retain(|duty| !self.pays(edge, *duty));
+            pending.retain(|obligation| !self.discharges(edge, *obligation));
         }
-        owed.is_empty()
+        pending.is_empty()
     }
 
     /// A shortest lasso that violates the property.
     fn lasso(&self) -> Option<Lasso> {
-        let traps = self.traps();
-        let caught = self.graph.states().filter(|state| traps[*state as usize] > 0);
+        let fair_sccs = self.fair_sccs();
+        let caught = self.graph.states().filter(|state| fair_sccs[*state as usize] > 0);
         let caught: Vec<_> = caught.map(|state| (0, state)).collect();
         let open = |state: State| self.open[state as usize];
         // Distances after the property was triggered, and before.
@@ -225,45 +236,52 @@ impl<'a> Judge<'a> {
         walk.down(&triggered, |_| true);
         let stem = walk.trace.len() - 1;
         let (begin, before) = (walk.state, walk.edges.len());
-        self.walk_cycle(&mut walk, &traps);
+        self.walk_cycle(&mut walk, &fair_sccs);
         self.cut_loops(begin, walk.edges.split_off(before), &mut walk.trace);
         let length = walk.trace.len() - 1 - stem;
         let violation = Violation::new(self.name, repeated(stem, length));
         Some(Lasso { violation, trace: walk.trace, cycle: (length > 0).then_some(stem) })
     }
 
-    /// Walks a cycle in a component that takes every owed action or visits a state in which it is
-    /// not enabled.
-    fn walk_cycle(&self, walk: &mut Walk<'_, '_>, traps: &[u32]) {
+    /// Walks, within a component, a cycle that discharges every fairness obligation: it takes the
+    /// action, or visits a state in which the action is not enabled.
+    fn walk_cycle(&self, walk: &mut Walk<'_, '_>, fair_sccs: &[u32]) {
         let begin = walk.state;
-        let stays =
-            |edge: &Edge| traps[edge.to as usize] == traps[begin as usize] && self.goes(edge);
+        let stays = |edge: &Edge| {
+            fair_sccs[edge.to as usize] == fair_sccs[begin as usize] && self.goes(edge)
+        };
         let members: Vec<_> = self.graph.states().collect();
         let members = members.into_iter();
-        let members = members.filter(|state| traps[*state as usize] == traps[begin as usize]);
+        let members =
+            members.filter(|state| fair_sccs[*state as usize] == fair_sccs[begin as usize]);
         let members: Vec<State> = members.collect();
         let near = |goal: &dyn Fn(State) -> bool| {
             let goals = members.iter().filter(|state| goal(**state)).map(|state| (0, *state));
             self.back.distances(goals.collect(), |from, to| {
-                traps[from as usize] == traps[begin as usize]
+                fair_sccs[from as usize] == fair_sccs[begin as usize]
                     && self.graph.edges(from).iter().any(|edge| edge.to == to && stays(edge))
             })
         };
         let machine = &*self.shared.instance.machine;
-        let words = |duty: &u32| self.graph.duties[*duty as usize - 1].words(machine);
-        let mut owed: Vec<_> = self.duties(begin).into_iter().collect();
-        owed.sort_by_cached_key(words);
-        while let Some(duty) = owed.first().copied() {
-            let done = |edge: &Edge| self.pays(edge, duty) && stays(edge);
-            let near =
-                near(&|state| !self.owes(state, duty) || self.graph.edges(state).iter().any(done));
-            while owed.contains(&duty) {
+        let words =
+            |obligation: &u32| self.graph.obligations[*obligation as usize - 1].words(machine);
+        let mut pending: Vec<_> = self.obligations(begin).into_iter().collect();
+        pending.sort_by_cached_key(words);
+        while let Some(obligation) = pending.first().copied() {
+            let done = |edge: &Edge| self.discharges(edge, obligation) && stays(edge);
+            let near = near(&|state| {
+                !self.has_obligation(state, obligation) || self.graph.edges(state).iter().any(done)
+            });
+            while pending.contains(&obligation) {
                 let distance = near[walk.state as usize];
                 let edge = walk.step(|_, edge| match distance {
                     0 => done(edge),
                     _ => stays(edge) && near[edge.to as usize] == distance - 1,
                 });
-                owed.retain(|duty| !self.pays(&edge, *duty) && self.owes(edge.to, *duty));
+                pending.retain(|obligation| {
+                    !self.discharges(&edge, *obligation)
+                        && self.has_obligation(edge.to, *obligation)
+                });
             }
         }
         walk.down(&near(&|state| state == begin), stays);
@@ -272,12 +290,14 @@ impl<'a> Judge<'a> {
     /// Leaves out the loops of a cycle without which it is still fair, the longest first. `edges`
     /// are its edges, and its actions are the last ones of `trace`.
     fn cut_loops(&self, begin: State, mut edges: Vec<Edge>, trace: &mut Vec<Action>) {
-        let duties = self.duties(begin);
+        let obligations = self.obligations(begin);
         let is_fair = |edges: &[Edge]| {
-            let paid = |duty: u32| {
-                edges.iter().any(|edge| self.pays(edge, duty) || !self.owes(edge.to, duty))
+            let discharged = |obligation: u32| {
+                edges.iter().any(|edge| {
+                    self.discharges(edge, obligation) || !self.has_obligation(edge.to, obligation)
+                })
             };
-            !edges.is_empty() && duties.iter().all(|duty| paid(*duty))
+            !edges.is_empty() && obligations.iter().all(|obligation| discharged(*obligation))
         };
         let stem = trace.len() - edges.len();
         let mut first = 0;
@@ -316,7 +336,7 @@ impl<'a> Judge<'a> {
 
 /// A run in the world, and its position in the graph.
 struct Walk<'j, 'a> {
-    judge: &'j Judge<'a>,
+    checker: &'j LivenessChecker<'a>,
     world: World,
     state: State,
     trace: Vec<Action>,
@@ -325,10 +345,10 @@ struct Walk<'j, 'a> {
 
 impl<'j, 'a> Walk<'j, 'a> {
     /// Starts in the initial state with the least distance; `None` if it can't be reached from any.
-    fn to_nearest(judge: &'j Judge<'a>, near: &[u32]) -> Option<Self> {
-        let starts = judge.shared.space.starts().map(|(world, action)| {
-            let state = judge.graph.state_of(&world).expect("every start is stored");
-            Walk { judge, world, state, trace: vec![action], edges: Vec::new() }
+    fn to_nearest(checker: &'j LivenessChecker<'a>, near: &[u32]) -> Option<Self> {
+        let starts = checker.shared.space.starts().map(|(world, action)| {
+            let state = checker.graph.state_of(&world).expect("every start is stored");
+            Walk { checker, world, state, trace: vec![action], edges: Vec::new() }
         });
         let walk = starts.min_by_key(|walk| near[walk.state as usize])?;
         (near[walk.state as usize] < FAR).then_some(walk)
@@ -336,7 +356,7 @@ impl<'j, 'a> Walk<'j, 'a> {
 
     /// Takes the first action, in the world's order, whose edge is accepted.
     fn step(&mut self, pick: impl Fn(State, &Edge) -> bool) -> Edge {
-        let Judge { shared, graph, .. } = self.judge;
+        let LivenessChecker { shared, graph, .. } = self.checker;
         let found = shared.space.steps(&self.world).find_map(|(action, next)| {
             let number = shared.interner_mut().step_of(&action, &next);
             // The world can lose a dead message, and the graph can't.

@@ -1,4 +1,4 @@
-//! What the stages of a check share: `stages`, `fifo`, `horizon` and `retries`.
+//! What all passes of a check share.
 
 use crate::check::reduce::{Reduce, Reduction};
 use crate::check::space::Space;

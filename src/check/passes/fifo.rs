@@ -45,7 +45,7 @@ fn with_endless_queues(
     search: Search<'_>,
 ) -> Checked {
     let covering = unreduced(&Space::covering(instance), options, search);
-    let suspicion = match &covering.verdict {
+    let candidate = match &covering.verdict {
         _ if !covering.has_standing && covering.verdict.violation().is_some() => return covering,
         Verdict::Holds | Verdict::Vacuous { .. } => {
             return with_whole_runs(covering, instance, options, search);
@@ -53,7 +53,7 @@ fn with_endless_queues(
         Verdict::Violated(violation) => Some(violation.clone()),
         Verdict::Incomplete { .. } => None,
     };
-    if !suspicion.as_ref().is_some_and(|violation| violation.is_unanswered()) {
+    if !candidate.as_ref().is_some_and(|violation| violation.is_unanswered()) {
         let states_max = options.states_max.unwrap_or(usize::MAX).min(TRANSITIONS_EXACT);
         let exact =
             search(&Space::new(instance), CheckOptions { states_max: Some(states_max), ..options });
@@ -61,11 +61,11 @@ fn with_endless_queues(
             return exact;
         }
     }
-    let Some(suspicion) = suspicion else { return covering };
+    let Some(candidate) = candidate else { return covering };
     let bounded = bounded(instance, options, search);
     match bounded.verdict {
         Verdict::Violated(_) => bounded,
-        _ => covering.undecided(unconfirmed(&suspicion.property, instance)),
+        _ => covering.undecided(unconfirmed(&candidate.property, instance)),
     }
 }
 

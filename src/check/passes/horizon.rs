@@ -63,7 +63,7 @@ fn is_endless(found: &Checked, instance: &Instance) -> bool {
 /// false if that run violates nothing.
 fn confirm(found: &mut Checked, space: &Space) -> bool {
     let Verdict::Violated(violation) = &found.verdict else { return true };
-    let Some(run) = RealRun::of(space, &found.trace) else { return false };
+    let Some(run) = ConcreteRun::of(space, &found.trace) else { return false };
     if is_endless(found, &space.instance) {
         return run.is_the_path && goes_on_alike(space, &run, violation, found.cycle);
     }
@@ -81,7 +81,7 @@ fn confirm(found: &mut Checked, space: &Space) -> bool {
 /// the violation rests.
 fn goes_on_alike(
     space: &Space,
-    run: &RealRun,
+    run: &ConcreteRun,
     violation: &Violation,
     cycle: Option<usize>,
 ) -> bool {
@@ -108,7 +108,7 @@ fn goes_on_alike(
 }
 
 /// A path of a search, taken with clocks that never stop.
-struct RealRun {
+struct ConcreteRun {
     /// Its actions, with the start first.
     actions: Vec<Action>,
     /// The world after each action.
@@ -117,14 +117,14 @@ struct RealRun {
     is_the_path: bool,
 }
 
-impl RealRun {
+impl ConcreteRun {
     /// `None` if some step has no counterpart with running clocks.
-    fn of(space: &Space, path: &[Action]) -> Option<RealRun> {
+    fn of(space: &Space, path: &[Action]) -> Option<ConcreteRun> {
         let (start, steps) = path.split_first()?;
         let mut stopped = space.end_of(&path[..1])?;
         let (first, _) = World::started(&space.instance, &start.choices)?;
         let mut run =
-            RealRun { actions: vec![start.clone()], worlds: vec![first], is_the_path: true };
+            ConcreteRun { actions: vec![start.clone()], worlds: vec![first], is_the_path: true };
         for step in steps {
             let world = run.worlds.last().expect("a run has a start");
             let action = counterpart(step, &stopped, world)?;

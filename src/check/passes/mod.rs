@@ -1,10 +1,11 @@
-//! The searches of one check. Most worlds need one. Those with clocks (`horizon`), with FIFO links
-//! (`fifo`) or with clients that retry (`retries`) may need more.
+//! The passes of a check: it consists of one search or more. Most worlds need one. Those with
+//! clocks (`horizon`), with FIFO links (`fifo`) or with clients that retry (`retries`) may need
+//! more.
 //!
-//! Where messages stand (see `space::standing`), the first search judges what always holds:
-//! each state, where runs end, and the calls that nobody answers. Its counterexample is then made a
-//! real run. If that run does not confirm the violation, another search looks at what was sent
-//! together. Liveness properties are judged in a search of their own, which counts copies.
+//! Where messages are repeatable (see `space::repeatable`), the first search judges what always
+//! holds: each state, where runs end, and the calls that nobody answers. Its counterexample is then
+//! concretized. If the concrete run does not confirm the violation, another search looks at what
+//! was sent together. Liveness properties are judged in a search of their own, which counts copies.
 
 mod common;
 mod fifo;
@@ -18,8 +19,8 @@ use crate::world::Instance;
 use crate::world::verify::{PropertyChecker, Violation, repeated};
 
 use super::reduce::Reduce;
-use super::space::repeatable::STANDING_MAX;
-use super::space::{RealRun, Resends, Space, prompt};
+use super::space::repeatable::REPEATABLE_MAX;
+use super::space::{ConcreteRun, Resends, Space, prompt};
 use super::{CheckOptions, Checked, CountedCopies, Verdict};
 use common::Search;
 
@@ -27,9 +28,9 @@ use common::Search;
 const STATES_AHEAD: usize = 20_000;
 
 /// Why a search did not enter some states.
-pub(crate) fn too_much_stands() -> String {
+pub(crate) fn too_many_repeatable() -> String {
     format!(
-        "some states have too many repeatable messages: more than {STANDING_MAX}, or many copies \
+        "some states have too many repeatable messages: more than {REPEATABLE_MAX}, or many copies \
          of messages that are sent together"
     )
 }
@@ -50,7 +51,7 @@ pub(crate) fn decided(
     }
 }
 
-/// Decides a world with counterexamples that are real runs.
+/// Decides a world with counterexamples that are concrete runs.
 fn exact(instance: &Arc<Instance>, options: CheckOptions, search: Search<'_>) -> Checked {
     if instance.timed() {
         return horizon::decided(instance, options, search);
@@ -70,13 +71,13 @@ fn exact(instance: &Arc<Instance>, options: CheckOptions, search: Search<'_>) ->
     found.with_arrivals(instance)
 }
 
-/// Makes the counterexample of a search with standing messages a real run. Returns whether that
-/// run confirms the violation.
+/// Concretizes the counterexample of a search with repeatable messages. Returns whether the
+/// concrete run confirms the violation.
 fn is_real(found: &mut Checked, space: &Space) -> bool {
     let Verdict::Violated(violation) = &found.verdict else { return true };
-    let Some(standing) = space.standing else { return true };
+    let Some(repeatable) = space.repeatable else { return true };
     let instance = &space.instance;
-    let Some(run) = RealRun::of(standing, instance, &found.trace) else { return false };
+    let Some(run) = ConcreteRun::of(repeatable, instance, &found.trace) else { return false };
     let is_violated = || {
         let still = PropertyChecker::new(instance).examine(&run.end);
         still.is_some_and(|still| still.property == violation.property)
@@ -113,7 +114,7 @@ fn decided_together(
 }
 
 impl Checked {
-    /// Whether the liveness properties are still to be judged, because messages stand.
+    /// Whether the liveness properties are still to be judged, because messages are repeatable.
     fn needs_counted_copies(&self, instance: &Instance) -> bool {
         self.has_standing && self.verdict == Verdict::Holds && instance.liveness().next().is_some()
     }

@@ -43,15 +43,15 @@ pub(super) fn decided(
     }
     let unreduced =
         |space: &Space| unreduced(space, options, search, "a client retries without a bound");
-    let doubt = match with_reused_identifiers(instance, &reused, &unreduced) {
+    let finding = match with_reused_identifiers(instance, &reused, &unreduced) {
         Ok(decided) => return decided,
-        Err(doubt) => doubt,
+        Err(finding) => finding,
     };
     let states_max = options.states_max.or(Some(TRANSITIONS_EXACT));
     let last = exact(instance, CheckOptions { states_max, ..options });
     let Verdict::Incomplete { reason } = &last.verdict else { return last };
     let reason = format!(
-        "a client retries many times, each time with a new request identifier{doubt}: bound its \
+        "a client retries many times, each time with a new request identifier{finding}: bound its \
          attempts, or raise `--max-states`; {reason}"
     );
     last.undecided(reason)
@@ -66,8 +66,8 @@ fn with_reused_identifiers(
     let covering = search(&Space::covering(reused));
     let has_whole_runs = reused.wants_answers() || reused.liveness().next().is_some();
     match &covering.verdict {
-        Verdict::Violated(violation) if violation.limit().is_some() => Err(doubt(&covering)),
-        Verdict::Incomplete { .. } => Err(doubt(&covering)),
+        Verdict::Violated(violation) if violation.limit().is_some() => Err(finding(&covering)),
+        Verdict::Incomplete { .. } => Err(finding(&covering)),
         Verdict::Holds if !has_whole_runs || reused.timed() => Ok(covering),
         Verdict::Vacuous { .. } => Ok(covering),
         Verdict::Holds | Verdict::Violated(_) => {
@@ -78,9 +78,9 @@ fn with_reused_identifiers(
                 let counted = CountedCopies { resends: reused.params.resends, states, transitions };
                 return Ok(Checked { liveness: Some(counted), ..covering });
             }
-            let doubt =
-                doubt(if covering.verdict == Verdict::Holds { &bounded } else { &covering });
-            with_exact_identifiers(bounded, &space, instance).ok_or(doubt)
+            let finding =
+                finding(if covering.verdict == Verdict::Holds { &bounded } else { &covering });
+            with_exact_identifiers(bounded, &space, instance).ok_or(finding)
         }
     }
 }
@@ -91,19 +91,19 @@ fn with_exact_identifiers(
     space: &Space,
     instance: &Arc<Instance>,
 ) -> Option<Checked> {
-    let suspicion = found.verdict.violation().filter(|_| found.cycle.is_none())?;
+    let candidate = found.verdict.violation().filter(|_| found.cycle.is_none())?;
     let (trace, end) = space.exact_run(&found.trace, instance)?;
     let is_stuck = || Space::new(instance).proves(|space| space.is_stuck(&end, STATES_AHEAD));
     let violation = match PropertyChecker::new(instance).examine(&end) {
         Some(violation) => violation,
-        None if suspicion.is_unanswered() && is_stuck() => suspicion.clone(),
+        None if candidate.is_unanswered() && is_stuck() => candidate.clone(),
         None => return None,
     };
     Some(Checked { verdict: Verdict::Violated(violation), trace, ..found }.with_arrivals(instance))
 }
 
 /// What a search that reuses identifiers has found, as a clause of the reason for *incomplete*.
-fn doubt(found: &Checked) -> String {
+fn finding(found: &Checked) -> String {
     match found.verdict.violation() {
         Some(violation) if is_limit(violation, KEEPS_IDENTIFIERS) => {
             format!(", and {KEEPS_IDENTIFIERS}")

@@ -3,7 +3,8 @@
 //! others can do without this node makes a difference to it, and no property sees who goes first:
 //!
 //! 1. No fault is left, and no partition lasts.
-//! 2. The node's steps read no other part that can still change, and emit no mark that is owed.
+//! 2. The node's steps read no other part that can still change, and emit no mark of a liveness
+//!    property.
 //! 3. Until it acts, nobody reads its state, calls it, or sends it a message that could arrive with
 //!    an effect.
 //! 4. Its state violates no property together with any state of another node.
@@ -12,7 +13,8 @@
 //!
 //! Nobody declares what a node may do in the future. It is what follows its state by the local
 //! steps that the search has cached. At first none is known, so the first search takes too few
-//! steps. If it has learnt one, it begins again, and only a search that learns nothing counts.
+//! steps. If it has observed a new one, it begins again, and only a search that observes nothing
+//! new counts.
 //!
 //! **Nothing is missed.** Take a shortest run to a local step that the last search does not know.
 //! Its earlier steps are known, so none of them interferes with a set that the search chose. Then
@@ -25,31 +27,31 @@ use std::sync::Arc;
 
 use crate::check::expand::cache::{Enabled, Step};
 use crate::check::expand::cycles::{self, LocalStep, LocalSteps};
-use crate::check::expand::observed::{Learnt, Reach};
+use crate::check::expand::observed::{Observed, Reach};
 use crate::check::expand::prefilter::are_fine;
 use crate::check::expand::transitions::Steps;
 use crate::check::reduce::InjectedBug;
 use crate::check::scc::components;
 use crate::check::state::shared::Shared;
-use crate::check::state::tables::Names;
+use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
 use crate::protocol::NodeId;
 use crate::world::{Digest, Fate, Kind, Links, Part, Property, Topic};
 
-/// A set of ways to reach a node: first that each node is read, then each message by its name.
+/// A set of ways to reach a node: first that each node is read, then each message by its id.
 type Ways = Vec<u64>;
 
 fn add(ways: &mut Ways, way: usize) {
     ways[way / 64] |= 1 << (way % 64);
 }
 
-/// What the parts of a world can do from their contents on, by the local steps of earlier searches.
+/// What the parts of a world can do from their values on, by the local steps of earlier searches.
 #[derive(Default)]
 pub struct Futures {
     /// How many local steps and queries these are.
     known: usize,
     messages: usize,
-    /// For each part and its contents, their place in `ways`.
+    /// For each part and each of its values, the index in `ways`.
     places: Vec<Vec<usize>>,
     ways: Vec<Ways>,
     /// The steps that may be in a cycle.
@@ -57,12 +59,18 @@ pub struct Futures {
 }
 
 impl Futures {
-    /// The futures by all that was learnt, if that is a quarter more than these know, or at the end
-    /// of a search any more.
-    pub fn renewed(&self, shared: &Shared, learnt: &[&Learnt], is_done: bool) -> Option<Futures> {
-        let steps = learnt.iter().flat_map(|it| it.steps.iter()).filter(|it| !it.only_takes_away());
+    /// The futures by all that was observed, if that is a quarter more than these know, or at the
+    /// end of a search any more.
+    pub fn renewed(
+        &self,
+        shared: &Shared,
+        observed: &[&Observed],
+        is_done: bool,
+    ) -> Option<Futures> {
+        let steps =
+            observed.iter().flat_map(|it| it.steps.iter()).filter(|it| !it.only_takes_away());
         let steps: HashSet<&LocalStep> = steps.collect();
-        let reaches: HashSet<&Reach> = learnt.iter().flat_map(|it| &it.reaches).collect();
+        let reaches: HashSet<&Reach> = observed.iter().flat_map(|it| &it.reaches).collect();
         if steps.len() + reaches.len() <= self.known + if is_done { 0 } else { self.known / 4 } {
             return None;
         }
@@ -81,15 +89,15 @@ impl Futures {
             }
             let mut own = vec![Vec::new(); next.len()];
             for reach in reaches.iter().filter(|it| it.base.index() == part) {
-                let sent = reach.sent.iter().map(|name| shared.form.nodes + *name as usize);
-                own[reach.contents as usize].extend(reach.reads.iter().copied().chain(sent));
+                let sent = reach.sent.iter().map(|id| shared.layout.nodes + *id as usize);
+                own[reach.value as usize].extend(reach.reads.iter().copied().chain(sent));
             }
             futures.add_part(shared, &next, &own);
         }
         Some(futures)
     }
 
-    /// Adds a part, given the contents that follow each of its contents, and the ways of each.
+    /// Adds a part, given the values that follow each of its values, and the ways of each.
     fn add_part(&mut self, shared: &Shared, next: &[Vec<u32>], own: &[Vec<usize>]) {
         let follows = shared.reductions.injected_bug != InjectedBug::SeesOneStepAhead;
         let (none, mut places) = (self.no_ways(shared), vec![usize::MAX; next.len()]);
@@ -112,12 +120,12 @@ impl Futures {
     }
 
     fn no_ways(&self, shared: &Shared) -> Ways {
-        vec![0; (shared.form.nodes + self.messages).div_ceil(64)]
+        vec![0; (shared.layout.nodes + self.messages).div_ceil(64)]
     }
 
     /// Whether a part can come to take one of these ways.
-    fn meets(&self, part: usize, contents: u32, ways: &Ways) -> bool {
-        let place = self.places.get(part).and_then(|places| places.get(contents as usize));
+    fn meets(&self, part: usize, value: u32, ways: &Ways) -> bool {
+        let place = self.places.get(part).and_then(|places| places.get(value as usize));
         place.is_some_and(|it| self.ways[*it].iter().zip(ways).any(|(one, two)| one & two != 0))
     }
 }
@@ -126,9 +134,10 @@ impl Futures {
 #[derive(Default)]
 pub struct Persistent {
     futures: Arc<Futures>,
-    /// By a node and its site: the ways that make a difference to it, if its steps may go first.
-    sites: HashMap<(usize, u32), Option<Ways>, BuildHasherDefault<Digest>>,
-    /// By a node and its contents, whether they violate nothing together with any others.
+    /// By a node and its local state: the ways that make a difference to it, if its steps may go
+    /// first.
+    locals: HashMap<(usize, u32), Option<Ways>, BuildHasherDefault<Digest>>,
+    /// By a node and its value, whether that value violates nothing together with any others.
     harmless: HashMap<(usize, u32), bool, BuildHasherDefault<Digest>>,
 }
 
@@ -140,22 +149,22 @@ impl Persistent {
     /// The first node whose steps are a persistent set in a state. All its topics are listed.
     pub fn node(
         &mut self,
-        names: &mut Names<'_>,
+        tables: &mut Tables<'_>,
         steps: &Steps,
         state: &StateVector,
     ) -> Option<usize> {
-        let lasting = names.lasting(&state.parts)?;
-        let Persistent { futures, sites, harmless } = self;
-        (0..state.sites.len()).find(|&node| {
-            let (part, site) = (Part::FIXED + node, state.sites[node]);
-            let ways = sites.entry((node, site)).or_insert_with(|| {
-                may_go_first(futures, names, steps, (state, node), lasting)
-                    .then(|| what_matters(futures, names, state, node))
+        let lasting = tables.lasting(&state.parts)?;
+        let Persistent { futures, locals, harmless } = self;
+        (0..state.locals.len()).find(|&node| {
+            let (part, local) = (Part::FIXED + node, state.locals[node]);
+            let ways = locals.entry((node, local)).or_insert_with(|| {
+                may_go_first(futures, tables, steps, (state, node), lasting)
+                    .then(|| what_matters(futures, tables, state, node))
             });
             let Some(ways) = ways else { return false };
             let mut others = state.parts.iter().enumerate().filter(|it| it.0 != part);
-            let is_harmless = || is_harmless(futures, names.shared, node, state.parts[part]);
-            !others.any(|(other, contents)| futures.meets(other, *contents, ways))
+            let is_harmless = || is_harmless(futures, tables.shared, node, state.parts[part]);
+            !others.any(|(other, value)| futures.meets(other, *value, ways))
                 && *harmless.entry((node, state.parts[part])).or_insert_with(is_harmless)
         })
     }
@@ -165,18 +174,18 @@ impl Persistent {
 /// change any more.
 fn may_go_first(
     futures: &Futures,
-    names: &Names<'_>,
+    tables: &Tables<'_>,
     steps: &Steps,
     (state, node): (&StateVector, usize),
     lasting: u64,
 ) -> bool {
-    let bug = names.shared.reductions.injected_bug;
+    let bug = tables.shared.reductions.injected_bug;
     let own = || steps.enabled.iter().filter(|it| it.is_of(node));
     let is_invisible = |it: &Enabled, step: Step<'_>| {
-        let arrived = if let Topic::Arrival(name) = it.topic { Some(name as u32) } else { None };
+        let arrived = if let Topic::Arrival(id) = it.topic { Some(id as u32) } else { None };
         let changes = step.parts().map(|(part, to)| (part as u8, state.parts[part], to)).collect();
         let local = LocalStep { changes, arrived, sent: step.sent.to_vec() };
-        step.sort.marks == 0 && (bug == InjectedBug::NoProviso || !futures.cyclic.contains(&local))
+        step.info.marks == 0 && (bug == InjectedBug::NoProviso || !futures.cyclic.contains(&local))
     };
     own().any(|it| !it.span.is_empty())
         && own().all(|it| it.span.reads & !lasting == 0 || bug == InjectedBug::ReadsNothingShared)
@@ -186,45 +195,46 @@ fn may_go_first(
 /// The ways to reach a node that make a difference before it acts.
 fn what_matters(
     futures: &Futures,
-    names: &mut Names<'_>,
+    tables: &mut Tables<'_>,
     state: &StateVector,
     node: usize,
 ) -> Ways {
-    let (shared, mut ways) = (names.shared, futures.no_ways(names.shared));
-    // A message that is ignored now may be used up, and be missed where the run ends.
+    let (shared, mut ways) = (tables.shared, futures.no_ways(tables.shared));
+    // A message that is ignored now may be consumed by a no-op delivery, and be missed where the
+    // run ends.
     let instance = &shared.instance;
     let ends = |it: &Property| matches!(it.kind, Kind::Quiescent | Kind::Liveness(_));
-    let uses_up = (instance.wants_answers() || instance.properties.iter().any(ends))
-        && shared.space.uses_up
+    let takes_no_ops = (instance.wants_answers() || instance.properties.iter().any(ends))
+        && shared.space.takes_no_ops
         && shared.reductions.injected_bug != InjectedBug::NoneUsedUp;
-    let inbox = names.inbox(node, state.sites[node]).to_vec();
+    let inbox = tables.inbox(node, state.locals[node]).to_vec();
     add(&mut ways, node);
-    names.meet(&[futures.messages.saturating_sub(1) as u32]);
-    for name in 0..futures.messages as u32 {
-        let flight = names.flight(name).value;
+    tables.meet(&[futures.messages.saturating_sub(1) as u32]);
+    for id in 0..futures.messages as u32 {
+        let flight = tables.flight(id).value;
         // What comes after a message that is there already makes no other step possible.
         let matters = match instance.params.links {
-            _ if flight.to.index() != node || inbox.contains(&name) => false,
-            Links::Fifo => inbox.iter().all(|it| names.flight(*it).value.from != flight.from),
-            Links::Unordered => uses_up || names.fate(&state.parts, name) != Fate::InVain,
+            _ if flight.to.index() != node || inbox.contains(&id) => false,
+            Links::Fifo => inbox.iter().all(|it| tables.flight(*it).value.from != flight.from),
+            Links::Unordered => takes_no_ops || tables.fate(&state.parts, id) != Fate::InVain,
         };
         if matters {
-            add(&mut ways, shared.form.nodes + name as usize);
+            add(&mut ways, shared.layout.nodes + id as usize);
         }
     }
     ways
 }
 
-/// Whether the contents of a node keep rule 4.
-fn is_harmless(futures: &Futures, shared: &Shared, node: usize, contents: u32) -> bool {
+/// Whether the value of a node keeps rule 4.
+fn is_harmless(futures: &Futures, shared: &Shared, node: usize, value: u32) -> bool {
     if !shared.has_pairs() || shared.reductions.injected_bug == InjectedBug::NoPairSees {
         return true;
     }
     let interner = shared.interner();
-    let of = |node: usize, name: usize| {
-        (Part::Node(NodeId(node as u8)), &*interner.parts[Part::FIXED + node].values()[name])
+    let of = |node: usize, id: usize| {
+        (Part::Node(NodeId(node as u8)), &*interner.parts[Part::FIXED + node].values()[id])
     };
     let known = futures.places.iter().skip(Part::FIXED).enumerate().filter(|it| it.0 != node);
-    let mut others = known.flat_map(|(other, all)| (0..all.len()).map(move |name| (other, name)));
-    others.all(|(other, name)| are_fine(shared, of(node, contents as usize), of(other, name)))
+    let mut others = known.flat_map(|(other, all)| (0..all.len()).map(move |id| (other, id)));
+    others.all(|(other, id)| are_fine(shared, of(node, value as usize), of(other, id)))
 }

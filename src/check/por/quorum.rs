@@ -14,7 +14,7 @@ use crate::check::expand::cache::{Enabled, Step};
 use crate::check::expand::successors::Successors;
 use crate::check::expand::transitions::Steps;
 use crate::check::reduce::InjectedBug;
-use crate::check::state::tables::Names;
+use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
 use crate::world::{Content, InFlight, Part, Topic};
 
@@ -26,21 +26,21 @@ pub fn is_silent(enabled: &Enabled, step: Step<'_>, lasting: u64) -> bool {
     matches!(enabled.topic, Topic::Arrival(_))
         && enabled.span.reads & !lasting == 0
         && step.sent.is_empty()
-        && !step.sort.suspect
+        && !step.info.is_candidate
 }
 
 /// Whether a partition may still drop what is in flight. It can tell what has arrived.
-fn may_be_dropped(names: &mut Names<'_>, parts: &[u32]) -> bool {
-    let shared = names.shared;
+fn may_be_dropped(tables: &mut Tables<'_>, parts: &[u32]) -> bool {
+    let shared = tables.shared;
     shared.instance.params.in_flight == InFlight::Dropped
-        && matches!(&**names.content(parts, Part::Left), Content::Left(it) if it.partitions > 0)
+        && matches!(&**tables.content(parts, Part::Left), Content::Left(it) if it.partitions > 0)
         && shared.reductions.injected_bug != InjectedBug::NoFaultComes
 }
 
-/// Finds the sites that silent arrivals lead to. Each thread has its own.
+/// Finds the local states that silent arrivals lead to. Each thread has its own.
 pub struct Quorum {
-    /// For each node its site in the last state, and then those after silent arrivals.
-    pub sites: Vec<Vec<u32>>,
+    /// For each node its local state in the last state, and then those after silent arrivals.
+    pub locals: Vec<Vec<u32>>,
     /// The parts that can't change any more in that state.
     pub lasting: u64,
     skipped: StateVector,
@@ -48,7 +48,7 @@ pub struct Quorum {
 
 impl Quorum {
     pub fn new(state: StateVector) -> Quorum {
-        Quorum { sites: vec![Vec::new(); state.sites.len()], lasting: 0, skipped: state }
+        Quorum { locals: vec![Vec::new(); state.locals.len()], lasting: 0, skipped: state }
     }
 
     /// Follows the silent arrivals of a state whose steps are listed. Returns whether there are
@@ -59,29 +59,29 @@ impl Quorum {
         next: &mut Successors<'_>,
         state: &mut StateVector,
     ) -> bool {
-        let (shared, names) = (next.records.names.shared, &mut next.records.names);
-        self.lasting = names.lasting(&state.parts).unwrap_or(0);
+        let (shared, tables) = (next.canonicalizer.tables.shared, &mut next.canonicalizer.tables);
+        self.lasting = tables.lasting(&state.parts).unwrap_or(0);
         let has_silent =
             |it: &Enabled| steps.cache.steps(it.span).any(|step| is_silent(it, step, self.lasting));
-        if !steps.enabled.iter().any(has_silent) || may_be_dropped(names, &state.parts) {
+        if !steps.enabled.iter().any(has_silent) || may_be_dropped(tables, &state.parts) {
             return false;
         }
         let (mut may_rest, mut are_apart) = (true, true);
-        for node in 0..state.sites.len() {
+        for node in 0..state.locals.len() {
             let (rests, is_apart) = self.follow(steps, next, state, node);
             (may_rest, are_apart) = (may_rest && rests, are_apart && is_apart);
         }
-        let count = self.sites.iter().fold(1, |all: usize, it| all.saturating_mul(it.len()));
+        let count = self.locals.iter().fold(1, |all: usize, it| all.saturating_mul(it.len()));
         let bug = shared.reductions.injected_bug;
         let may_be_stuck = may_rest && shared.instance.wants_answers();
         are_apart
             && count <= SKIPPED_MAX
             && (!may_be_stuck || bug == InjectedBug::NoSilenceBlocks)
-            && (bug == InjectedBug::NobodySeesSilence || !self.has_suspect(next, state, count))
+            && (bug == InjectedBug::NobodySeesSilence || !self.has_candidate(next, state, count))
     }
 
-    /// Finds the sites of a node. Returns whether it has no step at one of them, and whether no
-    /// step reads two nodes.
+    /// Finds the local states of a node. Returns whether it has no step at one of them, and whether
+    /// no step reads two nodes.
     fn follow(
         &mut self,
         steps: &mut Steps,
@@ -89,10 +89,10 @@ impl Quorum {
         state: &mut StateVector,
         node: usize,
     ) -> (bool, bool) {
-        let (sites, names) = (&mut self.sites[node], &mut next.records.names);
+        let (locals, tables) = (&mut self.locals[node], &mut next.canonicalizer.tables);
         let (mut rests, mut is_apart, mut n) = (false, true, 0);
-        sites.clear();
-        sites.push(state.sites[node]);
+        locals.clear();
+        locals.push(state.locals[node]);
         loop {
             let own = || steps.enabled.iter().filter(|it| it.is_of(node));
             rests |= own().all(|it| it.span.is_empty() || it.topic.is_fault());
@@ -100,14 +100,14 @@ impl Quorum {
             for enabled in own() {
                 let all = steps.cache.steps(enabled.span);
                 for step in all.filter(|step| is_silent(enabled, *step, self.lasting)) {
-                    let after = steps.edits.after(names, node, sites[n], step.edits[0][1]);
-                    sites.extend(Some(after).filter(|_| !sites.contains(&after)));
+                    let after = steps.deltas.after(tables, node, locals[n], step.deltas[0][1]);
+                    locals.extend(Some(after).filter(|_| !locals.contains(&after)));
                 }
             }
-            n = if n + 1 < sites.len() && sites.len() <= SKIPPED_MAX { n + 1 } else { 0 };
-            if sites.len() > 1 {
-                state.sites[node] = sites[n];
-                steps.list_anew(names, state);
+            n = if n + 1 < locals.len() && locals.len() <= SKIPPED_MAX { n + 1 } else { 0 };
+            if locals.len() > 1 {
+                state.locals[node] = locals[n];
+                steps.list_anew(tables, state);
             }
             if n == 0 {
                 return (rests, is_apart);
@@ -116,25 +116,27 @@ impl Quorum {
     }
 
     /// Whether one of the states after silent arrivals may violate a property.
-    fn has_suspect(
+    fn has_candidate(
         &mut self,
         next: &mut Successors<'_>,
         state: &StateVector,
         count: usize,
     ) -> bool {
-        let (names, judge, skipped) = (&mut next.records.names, &mut next.judge, &mut self.skipped);
+        let (tables, prefilter, skipped) =
+            (&mut next.canonicalizer.tables, &mut next.prefilter, &mut self.skipped);
         skipped.clone_from(state);
         (1..count).any(|mut number| {
-            for (node, sites) in self.sites.iter().enumerate() {
-                skipped.sites[node] = sites[number % sites.len()];
-                skipped.parts[Part::FIXED + node] = names.site(node, skipped.sites[node]).contents;
-                number /= sites.len();
+            for (node, locals) in self.locals.iter().enumerate() {
+                skipped.locals[node] = locals[number % locals.len()];
+                skipped.parts[Part::FIXED + node] = tables.local(node, skipped.locals[node]).value;
+                number /= locals.len();
             }
-            let mut moved = (0..state.sites.len()).filter(|n| state.sites[*n] != skipped.sites[*n]);
+            let mut moved =
+                (0..state.locals.len()).filter(|n| state.locals[*n] != skipped.locals[*n]);
             moved.any(|node| {
-                let before = names.id(node, state.parts[Part::FIXED + node]);
-                judge.suspects_pairs(names, &skipped.parts, (node, before))
-            }) || judge.suspects_system(names, skipped)
+                let before = tables.pair_key(node, state.parts[Part::FIXED + node]);
+                prefilter.flags_pairs(tables, &skipped.parts, (node, before))
+            }) || prefilter.flags_system(tables, skipped)
         })
     }
 }

@@ -86,8 +86,8 @@ impl Sleep {
                 Topic::Arrival(n) | Topic::Link(n) => Some(receiver(n as u32)),
                 _ => None,
             };
-            // The read set is that of this result alone: what the cache has learnt from other
-            // states differs from thread to thread.
+            // The read set is that of this result alone: what the cache has seen in other states
+            // differs from thread to thread.
             let (actor, reads) = (self.actor_of(topic, inbox), 1 << base.index() | span.reads);
             if let Some(all) = self.reads.get_mut(actor as usize) {
                 *all |= reads;
@@ -137,7 +137,7 @@ impl Sleep {
             InjectedBug::BothOrders => !(1 << asked.actor.min(ACTORS_MAX)),
             _ => (1 << asked.actor) - 1,
         };
-        let heard = step.sent.iter().map(|name| inbox(*name)).chain(asked.inbox);
+        let heard = step.sent.iter().map(|id| inbox(*id)).chain(asked.inbox);
         let heard = match self.injected_bug {
             InjectedBug::KeepsReceiversAsleep => 0,
             _ => heard.fold(0, |heard: SleepSet, node| heard | 1 << node),

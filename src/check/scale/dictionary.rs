@@ -1,29 +1,29 @@
-//! What the numbers of another process mean here.
+//! Translates the ids of another process into those of this process.
 //!
-//! A process tells the digest of each value that it has given a number. The receiver has the same
+//! A process tells the digest of each value that it has given an id. The receiver has the same
 //! value once it has taken the same steps, and finds it by that digest. So a handler that is not
 //! pure, or a `Hash` that differs from process to process, leaves a digest that nobody knows. A
-//! site is told by the numbers of its contents and its messages.
+//! local state is told by the ids of its node's value and of its messages.
 
 use std::collections::HashMap;
 use std::hash::BuildHasherDefault;
 
 use serde::{Deserialize, Serialize};
 
-use crate::check::state::locals::Sites;
+use crate::check::state::locals::LocalStates;
 use crate::check::state::shared::Shared;
 use crate::check::state::vector::{Order, StateVector};
 use crate::world::{Content, Digest, Part, Words, digest_of};
 
-/// The digests of values by their numbers: a table for each part, and the last for messages.
+/// The digests of values by their ids: a table for each part, and the last for messages.
 type Digests = Vec<Vec<u64>>;
 
-/// What a process has named since it last told of it.
+/// What a process has interned since it last sent a table delta.
 #[derive(Clone, Default, Serialize, Deserialize)]
-pub struct News {
+pub struct TableDelta {
     digests: Digests,
-    /// For each node its sites, each after the number of its words.
-    sites: Vec<Vec<u32>>,
+    /// For each node its local states, each after the number of its words.
+    locals: Vec<Vec<u32>>,
 }
 
 const UNKNOWN: &str = "a handler is not pure, or a `Hash` differs between processes: a step had a \
@@ -37,18 +37,18 @@ pub struct Dictionary {
     pub digests: Digests,
     /// The parts that decide who owns a state.
     pub deciding: Vec<usize>,
-    names: Vec<HashMap<u64, u32, BuildHasherDefault<Digest>>>,
-    /// Why names can't be translated, if that has shown.
-    pub doubt: Option<&'static str>,
+    ids: Vec<HashMap<u64, u32, BuildHasherDefault<Digest>>>,
+    /// Why ids can't be translated, if that has shown.
+    pub nondeterminism: Option<&'static str>,
 }
 
-/// The numbers of one other process.
+/// The ids of one other process.
 #[derive(Clone, Default)]
 pub struct Foreign {
     digests: Digests,
-    names: Vec<Vec<Option<u32>>>,
-    /// For each node its sites, and for each of them our names of it and of its contents.
-    sites: Vec<(Sites, Vec<Option<[u32; 2]>>)>,
+    ids: Vec<Vec<Option<u32>>>,
+    /// For each node its local states, and for each of them our ids of it and of its value.
+    locals: Vec<(LocalStates, Vec<Option<[u32; 2]>>)>,
 }
 
 pub fn digest(shared: &Shared, content: &Content) -> u64 {
@@ -62,7 +62,7 @@ pub fn owner(sum: u64, processes: usize) -> usize {
     ((u128::from(mixed) * processes as u128) >> 64) as usize
 }
 
-/// What a part adds to that sum. Equal contents of two nodes don't cancel out or change places.
+/// What a part adds to that sum. Equal values of two nodes don't cancel out or change places.
 #[inline]
 pub fn share(part: usize, digest: u64) -> u64 {
     digest.rotate_left(7 * part as u32)
@@ -73,16 +73,16 @@ impl Dictionary {
         let tables = shared.parts() + 1;
         Dictionary {
             digests: vec![Vec::new(); tables],
-            names: vec![HashMap::default(); tables],
+            ids: vec![HashMap::default(); tables],
             deciding,
-            doubt: None,
+            nondeterminism: None,
         }
     }
 
-    /// Adds the values that have got a number since.
+    /// Adds the values that have got an id since.
     pub fn update(&mut self, shared: &Shared) {
         let (interner, machine) = (shared.interner(), &shared.instance.machine);
-        for (table, (digests, names)) in self.digests.iter_mut().zip(&mut self.names).enumerate() {
+        for (table, (digests, ids)) in self.digests.iter_mut().zip(&mut self.ids).enumerate() {
             let known = digests.len();
             match interner.parts.get(table) {
                 Some(part) => {
@@ -94,32 +94,32 @@ impl Dictionary {
                         .map(|it| digest_of(&(it.from, it.to, machine.digest_of(it.msg), it.wait))),
                 ),
             }
-            for (name, digest) in (0..).zip(&*digests).skip(known) {
-                if names.insert(*digest, name).is_some() {
-                    self.doubt = Some(AMBIGUOUS);
+            for (id, digest) in (0..).zip(&*digests).skip(known) {
+                if ids.insert(*digest, id).is_some() {
+                    self.nondeterminism = Some(AMBIGUOUS);
                 }
             }
         }
     }
 
     /// What comes after the first so many of each table, which then counts as told.
-    pub fn news(&self, shared: &Shared, told: &mut Vec<usize>) -> News {
-        told.resize(self.digests.len() + shared.form.nodes, 0);
-        let (values, sites) = told.split_at_mut(self.digests.len());
+    pub fn table_delta(&self, shared: &Shared, told: &mut Vec<usize>) -> TableDelta {
+        told.resize(self.digests.len() + shared.layout.nodes, 0);
+        let (values, locals) = told.split_at_mut(self.digests.len());
         let digests = |(all, told): (&Vec<u64>, &mut usize)| {
             all[std::mem::replace(told, all.len())..].to_vec()
         };
-        let sites = sites.iter_mut().enumerate().map(|(node, told)| {
-            let (all, mut words) = (&shared.sites(node).sites, Vec::new());
-            for name in std::mem::replace(told, all.count())..all.count() {
-                words.push(all.words(name).len() as u32);
-                words.extend(all.words(name));
+        let locals = locals.iter_mut().enumerate().map(|(node, told)| {
+            let (all, mut words) = (&shared.locals(node).locals, Vec::new());
+            for id in std::mem::replace(told, all.count())..all.count() {
+                words.push(all.words(id).len() as u32);
+                words.extend(all.words(id));
             }
             words
         });
-        News {
+        TableDelta {
             digests: self.digests.iter().zip(values).map(digests).collect(),
-            sites: sites.collect(),
+            locals: locals.collect(),
         }
     }
 
@@ -129,46 +129,47 @@ impl Dictionary {
         owner(shares.fold(0, u64::wrapping_add), processes)
     }
 
-    /// Calls `each` with the states of another process, as they are here, and with their records.
+    /// Calls `each` with the states of another process, as they are here, as vectors and packed.
     pub fn translate(
         &mut self,
         shared: &Shared,
-        (from, mut records): (&mut Foreign, &[u8]),
+        (from, mut packed_states): (&mut Foreign, &[u8]),
         mut each: impl FnMut(&Dictionary, &StateVector, &[u8]),
     ) {
-        let (form, mut state, mut room) = (&shared.form, shared.form.vector(), shared.form.room());
-        while !records.is_empty() && self.doubt.is_none() {
-            records = &records[form.read(records, &mut state)..];
+        let (layout, mut state, mut scratch) =
+            (&shared.layout, shared.layout.vector(), shared.layout.scratch());
+        while !packed_states.is_empty() && self.nondeterminism.is_none() {
+            packed_states = &packed_states[layout.read(packed_states, &mut state)..];
             match from.translate(self, shared, &mut state) {
-                Some(()) => each(self, &state, form.write(&state, &mut room)),
-                None => self.doubt = Some(UNKNOWN),
+                Some(()) => each(self, &state, layout.write(&state, &mut scratch)),
+                None => self.nondeterminism = Some(UNKNOWN),
             }
         }
     }
 }
 
 impl Foreign {
-    pub fn learn(&mut self, news: &News) {
-        self.digests.resize(news.digests.len(), Vec::new());
-        self.names.resize(news.digests.len(), Vec::new());
-        let tables = self.digests.iter_mut().zip(&mut self.names);
-        for ((digests, names), news) in tables.zip(&news.digests) {
-            digests.extend(news);
-            names.resize(digests.len(), None);
+    pub fn learn(&mut self, table_delta: &TableDelta) {
+        self.digests.resize(table_delta.digests.len(), Vec::new());
+        self.ids.resize(table_delta.digests.len(), Vec::new());
+        let tables = self.digests.iter_mut().zip(&mut self.ids);
+        for ((digests, ids), table_delta) in tables.zip(&table_delta.digests) {
+            digests.extend(table_delta);
+            ids.resize(digests.len(), None);
         }
-        self.sites.resize(news.sites.len(), Default::default());
-        for ((sites, names), words) in self.sites.iter_mut().zip(&news.sites) {
+        self.locals.resize(table_delta.locals.len(), Default::default());
+        for ((locals, ids), words) in self.locals.iter_mut().zip(&table_delta.locals) {
             let mut rest = &words[..];
-            while let Some(site) =
+            while let Some(local) =
                 rest.split_off_first().and_then(|n| rest.split_off(..*n as usize))
             {
-                sites.push(site);
+                locals.push(local);
             }
-            names.resize(sites.count(), None);
+            ids.resize(locals.count(), None);
         }
     }
 
-    /// Gives a state our names, unless it has a value that we don't know.
+    /// Gives a state our ids, unless it has a value that we don't know.
     #[inline]
     fn translate(
         &mut self,
@@ -176,45 +177,45 @@ impl Foreign {
         shared: &Shared,
         state: &mut StateVector,
     ) -> Option<()> {
-        for &part in &shared.form.common {
-            state.parts[part] = self.name(own, part, state.parts[part] as usize)?;
+        for &part in &shared.layout.common {
+            state.parts[part] = self.own_id(own, part, state.parts[part] as usize)?;
         }
-        for (node, site) in state.sites.iter_mut().enumerate() {
-            let known = *self.sites.get(node)?.1.get(*site as usize)?;
-            [*site, state.parts[Part::FIXED + node]] =
-                known.or_else(|| self.find_site(own, shared, node, *site))?;
+        for (node, local) in state.locals.iter_mut().enumerate() {
+            let known = *self.locals.get(node)?.1.get(*local as usize)?;
+            [*local, state.parts[Part::FIXED + node]] =
+                known.or_else(|| self.find_local(own, shared, node, *local))?;
         }
         Some(())
     }
 
     #[cold]
-    fn find_site(
+    fn find_local(
         &mut self,
         own: &Dictionary,
         shared: &Shared,
         node: usize,
-        site: u32,
+        local: u32,
     ) -> Option<[u32; 2]> {
-        let mut words = self.sites[node].0.words(site as usize).to_vec();
+        let mut words = self.locals[node].0.words(local as usize).to_vec();
         for (n, word) in words.iter_mut().enumerate() {
             let table = if n == 0 { Part::FIXED + node } else { shared.parts() };
-            *word = self.name(own, table, *word as usize)?;
+            *word = self.own_id(own, table, *word as usize)?;
         }
-        if shared.order == Order::ByName {
+        if shared.order == Order::ById {
             words[1..].sort_unstable();
         }
-        let names = [shared.sites(node).name(&words), words[0]];
-        Some(*self.sites[node].1[site as usize].insert(names))
+        let ids = [shared.locals(node).intern(&words), words[0]];
+        Some(*self.locals[node].1[local as usize].insert(ids))
     }
 
     #[inline(always)]
-    fn name(&mut self, own: &Dictionary, table: usize, name: usize) -> Option<u32> {
-        self.names.get(table)?.get(name)?.or_else(|| self.find(own, table, name))
+    fn own_id(&mut self, own: &Dictionary, table: usize, id: usize) -> Option<u32> {
+        self.ids.get(table)?.get(id)?.or_else(|| self.find(own, table, id))
     }
 
     #[cold]
-    fn find(&mut self, own: &Dictionary, table: usize, name: usize) -> Option<u32> {
-        self.names[table][name] = own.names[table].get(&self.digests[table][name]).copied();
-        self.names[table][name]
+    fn find(&mut self, own: &Dictionary, table: usize, id: usize) -> Option<u32> {
+        self.ids[table][id] = own.ids[table].get(&self.digests[table][id]).copied();
+        self.ids[table][id]
     }
 }

@@ -10,8 +10,8 @@ use std::sync::Arc;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::check::state::vector::Form;
-use crate::check::store::Keeping;
+use crate::check::state::vector::Layout;
+use crate::check::store::StorageMode;
 use crate::protocol::NodeId;
 use crate::world::Part;
 
@@ -104,12 +104,12 @@ impl Scale {
         parts.map(Part::index).collect()
     }
 
-    /// How records of this form are kept.
-    pub(crate) fn keeping(&self, form: &Form) -> Keeping {
+    /// How packed states of this layout are kept.
+    pub(crate) fn storage_mode(&self, layout: &Layout) -> StorageMode {
         match &self.spill {
-            Some(folder) => Keeping::Spilling(folder.clone()),
-            None if self.collapses => Keeping::Collapsed(form.clone()),
-            None => Keeping::Whole,
+            Some(folder) => StorageMode::Spilling(folder.clone()),
+            None if self.collapses => StorageMode::Collapsed(layout.clone()),
+            None => StorageMode::Whole,
         }
     }
 

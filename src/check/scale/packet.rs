@@ -3,18 +3,18 @@
 use serde::{Deserialize, Serialize};
 
 use crate::check::bfs::{Bfs, Found, Sink, Worker as _};
-use crate::check::expand::cache::Sort;
+use crate::check::expand::cache::TransitionInfo;
 use crate::check::state::shared::Shared;
 use crate::check::worker::Worker;
 
-use super::dictionary::{Dictionary, Foreign, News};
+use super::dictionary::{Dictionary, Foreign, TableDelta};
 
-/// A packet. Its states are records in the sender's numbers.
+/// A packet. Its states are packed with the sender's ids.
 #[derive(Default, Serialize, Deserialize)]
 pub(super) struct Packet {
-    pub news: News,
+    pub table_delta: TableDelta,
     #[serde(with = "bytes")]
-    pub lessons: Vec<u8>,
+    pub cache_misses: Vec<u8>,
     /// States of the next level, and those of them that may violate a property.
     #[serde(with = "bytes")]
     pub states: Vec<u8>,
@@ -23,8 +23,8 @@ pub(super) struct Packet {
     pub transitions: usize,
     pub has_more: bool,
     pub has_stopped: bool,
-    /// In a checkpoint: the suspects of the level itself, the states and transitions that it
-    /// represents, and what its workers noted of copies.
+    /// In a checkpoint: the candidate violations of the level itself, the states and transitions
+    /// that it represents, and what its workers noted of copies.
     pub here: Vec<u8>,
     pub represented: (usize, usize),
     pub copies: [bool; 3],
@@ -38,17 +38,18 @@ impl Packet {
         postcard::to_stdvec(self).expect("it is plain data")
     }
 
-    /// Expands the lessons, so that this process has the sender's values and steps.
-    pub fn expand_lessons(
+    /// Expands the states with cache misses, so that this process has the sender's values and
+    /// steps.
+    pub fn expand_cache_misses(
         &self,
         dictionary: &mut Dictionary,
         from: &mut Foreign,
         worker: &mut Worker<'_>,
     ) {
-        let shared = worker.next.records.names.shared;
+        let shared = worker.next.canonicalizer.tables.shared;
         dictionary.update(shared);
-        dictionary.translate(shared, (from, &self.lessons), |_, _, record| {
-            worker.expand(record, &mut Nowhere);
+        dictionary.translate(shared, (from, &self.cache_misses), |_, _, packed| {
+            worker.expand(packed, &mut Nowhere);
         });
     }
 
@@ -61,16 +62,16 @@ impl Packet {
         place: Option<(usize, usize)>,
         (bfs, found): (&Bfs, &mut Found),
     ) {
-        let mut each = |records: &[u8], keep: &mut dyn FnMut(&[u8])| {
-            dictionary.translate(shared, (from, records), |dictionary, state, record| {
+        let mut each = |packed_states: &[u8], keep: &mut dyn FnMut(&[u8])| {
+            dictionary.translate(shared, (from, packed_states), |dictionary, state, packed| {
                 if place.is_none_or(|(me, all)| dictionary.owner(state, all) == me) {
-                    keep(record);
+                    keep(packed);
                 }
             });
         };
         bfs.add(|keep| each(&self.states, keep));
-        each(&self.ahead, &mut |record| found.ahead.push(record.to_vec()));
-        each(&self.here, &mut |record| found.here.push((0, record.to_vec())));
+        each(&self.ahead, &mut |packed| found.ahead.push(packed.to_vec()));
+        each(&self.here, &mut |packed| found.here.push((0, packed.to_vec())));
     }
 }
 
@@ -88,6 +89,6 @@ mod bytes {
 
 struct Nowhere;
 
-impl Sink<Sort> for Nowhere {
-    fn take(&mut self, _: &[u8], _: Sort) {}
+impl Sink<TransitionInfo> for Nowhere {
+    fn take(&mut self, _: &[u8], _: TransitionInfo) {}
 }

@@ -1,8 +1,9 @@
 //! The part of one process in a search: it expands its states in rounds, and trades successors with
 //! the others. A round ends when all have taken what was sent to them, so no queue grows.
 //!
-//! A state at which a worker had to ask the interpreter is a *lesson*. All processes expand all
-//! lessons. So each has every value, local step and mark, and draws the same conclusions from them.
+//! A state at which a worker had to ask the interpreter is a *cache miss*. All processes expand all
+//! such states. So each has every value, local step and mark, and draws the same conclusions from
+//! them.
 
 use std::collections::HashSet;
 
@@ -20,11 +21,11 @@ use super::sender::Sender;
 /// So many blocks of states are expanded in one round.
 const ROUND: usize = 512;
 
-pub struct Team<'a> {
+pub struct Peers<'a> {
     pub scale: &'a Scale,
     shared: &'a Shared,
     dictionary: Dictionary,
-    /// The numbers of each process.
+    /// The ids of each process.
     others: Vec<Foreign>,
     /// How many values of each table the others know.
     told: Vec<usize>,
@@ -32,9 +33,9 @@ pub struct Team<'a> {
     saved: Option<SavedLevels<'a>>,
 }
 
-impl<'a> Team<'a> {
+impl<'a> Peers<'a> {
     pub fn new(scale: &'a Scale, shared: &'a Shared) -> Self {
-        Team {
+        Peers {
             scale,
             shared,
             dictionary: Dictionary::new(shared, scale.deciding(shared.instance.nodes())),
@@ -49,45 +50,46 @@ impl<'a> Team<'a> {
     }
 
     /// Those of some states that this process owns.
-    pub fn own(&mut self, mut records: Vec<Vec<u8>>) -> Vec<Vec<u8>> {
+    pub fn own(&mut self, mut packed_states: Vec<Vec<u8>>) -> Vec<Vec<u8>> {
         if !self.is_alone() {
             let ((me, all), shared) = (self.scale.place(), self.shared);
             self.dictionary.update(shared);
-            records.retain(|record| self.dictionary.owner(&shared.read(record).0, all) == me);
+            packed_states.retain(|packed| self.dictionary.owner(&shared.read(packed).0, all) == me);
         }
-        records
+        packed_states
     }
 
-    /// These states, and those that the other processes name.
-    pub fn union(&mut self, mut records: HashSet<Vec<u8>>) -> HashSet<Vec<u8>> {
+    /// These states, and those that the other processes send.
+    pub fn union(&mut self, mut packed_states: HashSet<Vec<u8>>) -> HashSet<Vec<u8>> {
         if self.is_alone() {
-            return records;
+            return packed_states;
         }
-        let states: Vec<u8> = records.iter().flatten().copied().collect();
+        let states: Vec<u8> = packed_states.iter().flatten().copied().collect();
         let packets =
             self.others.iter().map(|_| Packet { states: states.clone(), ..Packet::default() });
         for (from, packet) in self.trade(packets.collect()) {
-            let keep = |_: &Dictionary, _: &StateVector, record: &[u8]| {
-                records.insert(record.to_vec());
+            let keep = |_: &Dictionary, _: &StateVector, packed: &[u8]| {
+                packed_states.insert(packed.to_vec());
             };
             self.dictionary.translate(self.shared, (&mut self.others[from], &packet.states), keep);
         }
-        records
+        packed_states
     }
 
     /// Sends each process its packet with the new values, and returns those of the others.
     fn trade(&mut self, packets: Vec<Packet>) -> Vec<(usize, Packet)> {
         self.dictionary.update(self.shared);
-        let (me, news) = (self.scale.place().0, self.dictionary.news(self.shared, &mut self.told));
+        let (me, table_delta) =
+            (self.scale.place().0, self.dictionary.table_delta(self.shared, &mut self.told));
         let written = |(to, packet): (usize, Packet)| match to == me {
             true => Vec::new(),
-            false => Packet { news: news.clone(), ..packet }.bytes(),
+            false => Packet { table_delta: table_delta.clone(), ..packet }.bytes(),
         };
         let received = self.scale.exchange(packets.into_iter().enumerate().map(written).collect());
         let read = |(from, bytes): (usize, Vec<u8>)| {
             let packet = postcard::from_bytes::<Packet>(&bytes);
             let packet = packet.map_err(|_| self.scale.fail(OUT_OF_STEP.to_owned())).ok()?;
-            self.others[from].learn(&packet.news);
+            self.others[from].learn(&packet.table_delta);
             Some((from, packet))
         };
         received.into_iter().enumerate().filter(|it| it.0 != me).filter_map(read).collect()
@@ -107,18 +109,20 @@ impl<'a> Team<'a> {
             None => self.expand_and_save(bfs, workers, &blocks),
         };
         self.scale.failure().inspect(|why| bfs.stop_at((*why).clone()));
-        self.dictionary.doubt.inspect(|why| bfs.distrust((*why).to_owned()));
+        self.dictionary
+            .nondeterminism
+            .inspect(|why| bfs.stop_as_nondeterministic((*why).to_owned()));
         found
     }
 
-    /// Also returns the lessons of this process.
+    /// Also returns the states at which this process had a cache miss.
     fn in_rounds(
         &mut self,
         bfs: &Bfs,
         workers: &mut [Worker<'a>],
         blocks: &[bfs::Block],
     ) -> (Found, Vec<u8>) {
-        let (mut found, mut all_lessons, mut rounds) =
+        let (mut found, mut all_cache_misses, mut rounds) =
             (Found::default(), Vec::new(), blocks.chunks(ROUND));
         loop {
             let place = self.scale.place();
@@ -126,15 +130,16 @@ impl<'a> Team<'a> {
             let mut senders: Vec<_> = workers.iter_mut().map(sender).collect();
             found.extend(bfs.expand_blocks(&mut senders, rounds.next().unwrap_or_default()));
             bfs.count(senders.iter().map(|it| it.post.sent).sum());
-            let lessons: Vec<u8> = senders.iter().flat_map(|it| &it.lessons).copied().collect();
+            let cache_misses: Vec<u8> =
+                senders.iter().flat_map(|it| &it.cache_misses).copied().collect();
             let (transitions, has_more) = (bfs.met().transitions, rounds.len() > 0);
-            let has_stopped = bfs.has_stopped() || self.dictionary.doubt.is_some();
+            let has_stopped = bfs.has_stopped() || self.dictionary.nondeterminism.is_some();
             let packet = |to: usize| {
                 let [states, ahead] = [0, 1].map(|n| {
                     Vec::from_iter(senders.iter().map(|it| &it.post.out[to][n][..])).concat()
                 });
                 Packet {
-                    lessons: lessons.clone(),
+                    cache_misses: cache_misses.clone(),
                     states,
                     ahead,
                     transitions,
@@ -144,10 +149,10 @@ impl<'a> Team<'a> {
                 }
             };
             let packets = self.trade((0..place.1).map(packet).collect());
-            all_lessons.extend(lessons);
+            all_cache_misses.extend(cache_misses);
             for (from, packet) in &packets {
                 let from = &mut self.others[*from];
-                packet.expand_lessons(&mut self.dictionary, from, &mut workers[0]);
+                packet.expand_cache_misses(&mut self.dictionary, from, &mut workers[0]);
             }
             self.dictionary.update(self.shared);
             for (from, packet) in &packets {
@@ -162,7 +167,7 @@ impl<'a> Team<'a> {
                 || self.scale.failure().is_some();
             if has_stopped || !has_more && !others().any(|it| it.has_more) {
                 bfs.end_level();
-                return (found, all_lessons);
+                return (found, all_cache_misses);
             }
         }
     }
@@ -176,17 +181,19 @@ impl<'a> Team<'a> {
     ) -> Found {
         let transitions_before = bfs.met().transitions;
         let before = represented(workers);
-        let initial = self.saved.as_mut().map(|saved| saved.initial_suspects(bfs, workers, blocks));
-        let (found, lessons) = self.in_rounds(bfs, workers, blocks);
+        let initial =
+            self.saved.as_mut().map(|saved| saved.initial_candidates(bfs, workers, blocks));
+        let (found, cache_misses) = self.in_rounds(bfs, workers, blocks);
         let Some((saved, initial)) = self.saved.as_mut().zip(initial) else { return found };
-        let is_whole = self.scale.all(!bfs.has_stopped() && self.dictionary.doubt.is_none());
+        let is_whole =
+            self.scale.all(!bfs.has_stopped() && self.dictionary.nondeterminism.is_none());
         if is_whole.contains(&false) || self.scale.failure().is_some() {
             return found;
         }
         let now = represented(workers);
-        let here = found.here.iter().map(|(_, record)| record).chain(&initial);
+        let here = found.here.iter().map(|(_, packed)| packed).chain(&initial);
         let summary = Packet {
-            lessons,
+            cache_misses,
             ahead: found.ahead.concat(),
             here: here.flatten().copied().collect(),
             transitions: bfs.met().transitions - transitions_before,
@@ -204,7 +211,7 @@ pub fn represented(workers: &[Worker<'_>]) -> (usize, usize) {
     workers.iter().fold((0, 0), |all, it| (all.0 + it.represented.0, all.1 + it.represented.1))
 }
 
-/// Whether a resend was not kept, a message stood, and a state was given up.
+/// Whether a resend was not kept, a message was repeatable, and a state was given up.
 pub fn copies(workers: &[Worker<'_>]) -> [bool; 3] {
     let notes = |it: &Worker<'_>| it.next.copies.notes();
     std::array::from_fn(|n| workers.iter().any(|worker| notes(worker)[n]))

@@ -6,7 +6,7 @@
 use std::collections::HashSet;
 
 use crate::check::bfs::{self, Bfs, Block, Sink};
-use crate::check::expand::prefilter::Judge;
+use crate::check::expand::prefilter::Prefilter;
 use crate::check::state::growth::Growth;
 use crate::check::state::shared::Shared;
 use crate::check::state::vector::StateVector;
@@ -26,65 +26,65 @@ pub(super) enum Scope {
     Expanded,
 }
 
-/// The results for the contents of single parts, which many states share.
+/// The results for the values of single parts, which many states share.
 pub(super) struct Properties<'a> {
     shared: &'a Shared,
-    /// For each part, how many of its contents were evaluated.
+    /// For each part, how many of its values were evaluated.
     evaluated: Vec<usize>,
-    /// The contents that may violate a property: the index of the part, and their name.
-    suspect_contents: HashSet<(usize, u32)>,
+    /// The values that may violate a property: the index of the part, and the id of the value.
+    flagged_values: HashSet<(usize, u32)>,
 }
 
 impl<'a> Properties<'a> {
     pub fn new(shared: &'a Shared) -> Self {
         let evaluated = vec![0; shared.parts()];
-        Properties { shared, evaluated, suspect_contents: HashSet::new() }
+        Properties { shared, evaluated, flagged_values: HashSet::new() }
     }
 
     /// The states among some blocks that may violate a property.
-    pub fn suspects(
+    pub fn candidates(
         &mut self,
         bfs: &Bfs,
         workers: &mut [Worker<'a>],
         blocks: &[Block],
         scope: Scope,
     ) -> Vec<Vec<u8>> {
-        self.evaluate_new_contents();
+        self.evaluate_new_values();
         let reads_several_parts = |kind| match kind {
             Kind::EachPair => true,
             Kind::System | Kind::Quiescent => scope == Scope::Expanded,
             _ => false,
         };
         let mut kinds = self.shared.instance.properties.iter().map(|property| property.kind);
-        if self.suspect_contents.is_empty() && !kinds.any(reads_several_parts) {
+        if self.flagged_values.is_empty() && !kinds.any(reads_several_parts) {
             return Vec::new();
         }
         let evaluator = |worker| Evaluator {
             worker,
-            suspect_contents: &self.suspect_contents,
+            flagged_values: &self.flagged_values,
             scope,
-            state: self.shared.form.vector(),
-            nodes: Nodes::new(self.shared.form.nodes),
+            state: self.shared.layout.vector(),
+            nodes: Nodes::new(self.shared.layout.nodes),
         };
         let mut evaluators: Vec<_> = workers.iter_mut().map(evaluator).collect();
-        let mut suspects = Vec::new();
+        let mut candidates = Vec::new();
         for some in blocks.chunks(BLOCKS_BETWEEN_CHECKS) {
             let found = bfs.expand_blocks(&mut evaluators, some);
-            suspects.extend(found.here.into_iter().map(|(_, record)| record));
+            candidates.extend(found.here.into_iter().map(|(_, packed)| packed));
             // Adding states checks the limits, even if there are none to add.
             bfs.add(|_| ());
         }
-        suspects
+        candidates
     }
 
-    fn evaluate_new_contents(&mut self) {
+    fn evaluate_new_values(&mut self) {
         let interner = self.shared.interner();
         for part in Part::all(self.shared.instance.nodes()) {
-            let contents = interner.parts[part.index()].values();
-            let evaluated = std::mem::replace(&mut self.evaluated[part.index()], contents.len());
-            for (name, content) in contents.iter().enumerate().skip(evaluated) {
-                if Judge::suspects_part(self.shared, part, content) {
-                    self.suspect_contents.insert((part.index(), name as u32));
+            let values = interner.parts[part.index()].values();
+            let evaluated = std::mem::replace(&mut self.evaluated[part.index()], values.len());
+            for (id, content) in values.iter().enumerate().skip(evaluated) {
+                if Prefilter::flags_part(self.shared, part, content) {
+                    self.flagged_values.insert((part.index(), id as u32));
                 }
             }
         }
@@ -94,7 +94,7 @@ impl<'a> Properties<'a> {
 /// A worker that evaluates the properties in each state, and finds no successors.
 struct Evaluator<'a, 'b> {
     worker: &'a mut Worker<'b>,
-    suspect_contents: &'a HashSet<(usize, u32)>,
+    flagged_values: &'a HashSet<(usize, u32)>,
     scope: Scope,
     state: StateVector,
     nodes: Nodes,
@@ -102,63 +102,64 @@ struct Evaluator<'a, 'b> {
 
 /// The nodes of the last state. Successive states are similar, so most of them need no second look.
 struct Nodes {
-    /// The site of each node, and the id of its contents.
-    sites: Vec<Option<u32>>,
-    ids: Vec<u32>,
+    /// The local state of each node, and the pair key of its value.
+    locals: Vec<Option<u32>>,
+    pair_keys: Vec<u32>,
     /// The nodes whose pairs are still to be evaluated. All pairs of the others are known to hold.
     changed: Vec<usize>,
 }
 
 impl Nodes {
     fn new(count: usize) -> Nodes {
-        Nodes { sites: vec![None; count], ids: vec![u32::MAX; count], changed: Vec::new() }
+        Nodes { locals: vec![None; count], pair_keys: vec![u32::MAX; count], changed: Vec::new() }
     }
 }
 
 impl Evaluator<'_, '_> {
-    fn is_suspect(&mut self) -> bool {
-        let Evaluator { worker, suspect_contents, scope, state, nodes } = self;
-        let (judge, names) = (&mut worker.next.judge, &mut worker.next.records.names);
+    fn is_candidate(&mut self) -> bool {
+        let Evaluator { worker, flagged_values, scope, state, nodes } = self;
+        let (prefilter, tables) =
+            (&mut worker.next.prefilter, &mut worker.next.canonicalizer.tables);
         let mut parts = state.parts.iter().copied().enumerate();
-        if !suspect_contents.is_empty() && parts.any(|part| suspect_contents.contains(&part)) {
+        if !flagged_values.is_empty() && parts.any(|part| flagged_values.contains(&part)) {
             return true;
         }
         while let Some(node) = nodes.changed.pop() {
-            let id = nodes.ids[node];
-            let is_known = judge.trusts(id, &nodes.ids);
-            if !is_known && judge.suspects_pairs(names, &state.parts, (node, id)) {
+            let pair_key = nodes.pair_keys[node];
+            let is_known = prefilter.is_known_safe(pair_key, &nodes.pair_keys);
+            if !is_known && prefilter.flags_pairs(tables, &state.parts, (node, pair_key)) {
                 return true;
             }
         }
-        *scope == Scope::Expanded && judge.suspects_system(names, state)
+        *scope == Scope::Expanded && prefilter.flags_system(tables, state)
     }
 }
 
 impl bfs::Worker for Evaluator<'_, '_> {
     type Step = ();
 
-    fn expand(&mut self, records: &[u8], _: &mut impl Sink<()>) -> usize {
-        let names = &mut self.worker.next.records.names;
-        let end = names.shared.form.read(records, &mut self.state);
-        for (node, site) in self.state.sites.iter().copied().enumerate() {
-            if self.nodes.sites[node].replace(site) == Some(site) {
+    fn expand(&mut self, packed_states: &[u8], _: &mut impl Sink<()>) -> usize {
+        let tables = &mut self.worker.next.canonicalizer.tables;
+        let end = tables.shared.layout.read(packed_states, &mut self.state);
+        for (node, local) in self.state.locals.iter().copied().enumerate() {
+            if self.nodes.locals[node].replace(local) == Some(local) {
                 continue;
             }
-            let contents = names.site(node, site).contents;
-            self.state.parts[Part::FIXED + node] = contents;
-            let id = names.id(node, contents);
-            if std::mem::replace(&mut self.nodes.ids[node], id) != id {
+            let value = tables.local(node, local).value;
+            self.state.parts[Part::FIXED + node] = value;
+            let pair_key = tables.pair_key(node, value);
+            if std::mem::replace(&mut self.nodes.pair_keys[node], pair_key) != pair_key {
                 self.nodes.changed.push(node);
             }
         }
         end
     }
 
-    fn judge(&mut self, mut decides: impl FnMut(usize)) {
-        if self.is_suspect() {
+    fn flag_candidates(&mut self, mut decides: impl FnMut(usize)) {
+        if self.is_candidate() {
             decides(0);
             // Some pairs of this state do not hold, or were not evaluated.
-            self.nodes = Nodes::new(self.state.sites.len());
+            self.nodes = Nodes::new(self.state.locals.len());
         }
     }
 
@@ -174,7 +175,7 @@ impl bfs::Worker for Evaluator<'_, '_> {
         self.worker.most_varied()
     }
 
-    fn busiest_link(&self, records: &[u8]) -> Option<(usize, String)> {
-        self.worker.busiest_link(records)
+    fn busiest_link(&self, packed_states: &[u8]) -> Option<(usize, String)> {
+        self.worker.busiest_link(packed_states)
     }
 }

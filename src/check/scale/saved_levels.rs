@@ -40,9 +40,10 @@ pub(super) struct SavedLevels<'a> {
     search: u64,
     verifier: Verifier,
     properties: Properties<'a>,
-    /// The numbers of each file.
+    /// The ids of each file.
     files: HashMap<FileName, Foreign>,
-    /// If the current level was read: those of its states that the checkpoint lists as suspects.
+    /// If the current level was read: those of its states that the checkpoint lists as candidate
+    /// violations.
     listed: Option<HashSet<Vec<u8>>>,
     /// How many values of each table this process has written.
     written: Vec<usize>,
@@ -80,25 +81,25 @@ impl<'a> SavedLevels<'a> {
         blocks: &[Block],
     ) -> Option<Found> {
         if self.scale.is_refuted() {
-            bfs.distrust(REFUTED.to_owned());
+            bfs.stop_as_nondeterministic(REFUTED.to_owned());
             return Some(Found::default());
         }
         let next_level = || self.checkpoint.borrow_mut().next_level(self.search);
         let Some(frames) = (!bfs.is_too_deep()).then(next_level).flatten() else {
             // If the search has begun again, it evaluates the initial states itself.
             let listed = self.listed.take().filter(|_| bfs.depth() > 1)?;
-            let suspects = self.properties.suspects(bfs, workers, blocks, Scope::Reached);
-            let compared = self.compare_suspects(&suspects, &listed);
+            let candidates = self.properties.candidates(bfs, workers, blocks, Scope::Reached);
+            let compared = self.compare_candidates(&candidates, &listed);
             return (!self.all_accept(bfs, compared)).then(Found::default);
         };
         let mut found = Found::default();
         let loaded = self.learn(&frames, dictionary, &mut workers[0]).and_then(|()| {
-            let suspects = self.properties.suspects(bfs, workers, blocks, Scope::Expanded);
+            let candidates = self.properties.candidates(bfs, workers, blocks, Scope::Expanded);
             self.load(&frames, dictionary, &mut workers[0], (bfs, &mut found))?;
             let ahead = found.ahead.iter().cloned().collect();
             let mut listed = self.listed.replace(ahead).unwrap_or_default();
-            listed.extend(found.here.iter().map(|(_, record)| record.clone()));
-            self.compare_suspects(&suspects, &listed)
+            listed.extend(found.here.iter().map(|(_, packed)| packed.clone()));
+            self.compare_candidates(&candidates, &listed)
         });
         self.all_accept(bfs, loaded);
         bfs.end_level();
@@ -116,8 +117,8 @@ impl<'a> SavedLevels<'a> {
             let packet = self.packet(frame)?;
             self.verifier.verify(&packet.queries).map_err(Unusable::Stale)?;
             let file = self.files.entry(frame.file).or_default();
-            file.learn(&packet.news);
-            packet.expand_lessons(dictionary, file, worker);
+            file.learn(&packet.table_delta);
+            packet.expand_cache_misses(dictionary, file, worker);
         }
         dictionary.update(self.shared);
         Ok(())
@@ -141,7 +142,7 @@ impl<'a> SavedLevels<'a> {
                 worker.adopt(packet.represented, packet.copies);
             }
         }
-        match dictionary.doubt {
+        match dictionary.nondeterminism {
             Some(_) => {
                 Err(Unusable::Stale("this program does not reach all the saved states".into()))
             }
@@ -155,13 +156,13 @@ impl<'a> SavedLevels<'a> {
     }
 
     /// Tests that the checkpoint lists each state that violates a property now.
-    fn compare_suspects(
+    fn compare_candidates(
         &self,
-        suspects: &[Vec<u8>],
+        candidates: &[Vec<u8>],
         listed: &HashSet<Vec<u8>>,
     ) -> Result<(), Unusable> {
-        let mut unlisted = suspects.iter().filter(|record| !listed.contains(*record));
-        if unlisted.any(|record| self.shared.is_broken(record)) {
+        let mut unlisted = candidates.iter().filter(|packed| !listed.contains(*packed));
+        if unlisted.any(|packed| self.shared.is_broken(packed)) {
             return Err(Unusable::Stale("the result of a property has changed".to_owned()));
         }
         Ok(())
@@ -179,12 +180,12 @@ impl<'a> SavedLevels<'a> {
         };
         let Some(reason) = self.scale.all(stale).into_iter().flatten().next() else { return true };
         self.scale.refute(reason);
-        bfs.distrust(REFUTED.to_owned());
+        bfs.stop_as_nondeterministic(REFUTED.to_owned());
         false
     }
 
     /// The initial states that may violate a property. No step leads to them that would list them.
-    pub fn initial_suspects(
+    pub fn initial_candidates(
         &mut self,
         bfs: &Bfs,
         workers: &mut [Worker<'a>],
@@ -193,7 +194,7 @@ impl<'a> SavedLevels<'a> {
         if bfs.depth() > 1 {
             return Vec::new();
         }
-        self.properties.suspects(bfs, workers, blocks, Scope::Reached)
+        self.properties.candidates(bfs, workers, blocks, Scope::Reached)
     }
 
     /// Adds a level to the checkpoint: a summary, and then its states in some packets.
@@ -209,8 +210,8 @@ impl<'a> SavedLevels<'a> {
         if self.scale.failure().is_some() {
             return;
         }
-        let news = dictionary.news(self.shared, &mut self.written);
-        let summary = Packet { news, queries: self.recorder.take_unsaved(), ..summary };
+        let table_delta = dictionary.table_delta(self.shared, &mut self.written);
+        let summary = Packet { table_delta, queries: self.recorder.take_unsaved(), ..summary };
         let frames = std::iter::once(summary).chain(states).map(|packet| packet.bytes());
         self.scale.fail_together(self.checkpoint.borrow_mut().write(self.search, frames));
     }

@@ -3,24 +3,25 @@
 use std::collections::HashMap;
 
 use crate::check::bfs::{self, Sink};
-use crate::check::expand::cache::Sort;
+use crate::check::expand::cache::TransitionInfo;
 use crate::check::state::growth::Growth;
 use crate::check::state::shared::Shared;
 use crate::check::worker::Worker;
 
 use super::dictionary::{self, Dictionary};
 
-/// A worker that keeps only the successors that this process owns, and notes its lessons.
+/// A worker that keeps only the successors that this process owns, and notes the states at which it
+/// had a cache miss.
 pub struct Sender<'a, 'b> {
     worker: &'a mut Worker<'b>,
     pub post: Post<'a>,
-    pub lessons: Vec<u8>,
+    pub cache_misses: Vec<u8>,
 }
 
 impl<'a, 'b> Sender<'a, 'b> {
     /// For a process at a place, and what it knows before the round.
     pub fn new(worker: &'a mut Worker<'b>, place: (usize, usize), known: &'a Dictionary) -> Self {
-        let shared = worker.next.records.names.shared;
+        let shared = worker.next.canonicalizer.tables.shared;
         let post = Post {
             shared,
             place,
@@ -31,28 +32,28 @@ impl<'a, 'b> Sender<'a, 'b> {
             out: vec![Default::default(); place.1],
             sent: 0,
         };
-        Sender { worker, post, lessons: Vec::new() }
+        Sender { worker, post, cache_misses: Vec::new() }
     }
 }
 
 impl bfs::Worker for Sender<'_, '_> {
-    type Step = Sort;
+    type Step = TransitionInfo;
 
-    fn expand(&mut self, records: &[u8], sink: &mut impl Sink<Sort>) -> usize {
-        let before = self.worker.lessons();
-        let end = self.worker.expand(records, &mut Sorting(&mut self.post, sink));
-        if self.worker.lessons() != before {
-            self.lessons.extend_from_slice(&records[..end]);
+    fn expand(&mut self, packed_states: &[u8], sink: &mut impl Sink<TransitionInfo>) -> usize {
+        let before = self.worker.cache_miss_count();
+        let end = self.worker.expand(packed_states, &mut Sorting(&mut self.post, sink));
+        if self.worker.cache_miss_count() != before {
+            self.cache_misses.extend_from_slice(&packed_states[..end]);
         }
         end
     }
 
-    fn judge(&mut self, decides: impl FnMut(usize)) {
-        self.worker.judge(decides);
+    fn flag_candidates(&mut self, decides: impl FnMut(usize)) {
+        self.worker.flag_candidates(decides);
     }
 
-    fn audit(&mut self, record: &[u8]) -> Option<String> {
-        self.worker.audit(record)
+    fn audit(&mut self, packed: &[u8]) -> Option<String> {
+        self.worker.audit(packed)
     }
 
     fn disagreement(&self) -> Option<String> {
@@ -67,8 +68,8 @@ impl bfs::Worker for Sender<'_, '_> {
         self.worker.most_varied()
     }
 
-    fn busiest_link(&self, records: &[u8]) -> Option<(usize, String)> {
-        self.worker.busiest_link(records)
+    fn busiest_link(&self, packed_states: &[u8]) -> Option<(usize, String)> {
+        self.worker.busiest_link(packed_states)
     }
 }
 
@@ -79,10 +80,10 @@ pub struct Post<'a> {
     /// The digests that were known before the round, and the others.
     known: &'a Dictionary,
     new: HashMap<(usize, u32), u64>,
-    /// The name and the share of each part of the last successor, and the sum of the shares.
+    /// The id and the share of each part of the last successor, and the sum of the shares.
     last: Vec<(u32, u64)>,
     sum: u64,
-    /// For each process its states, and those of them that are suspects.
+    /// For each process its states, and those of them that are candidate violations.
     pub out: Vec<[Vec<u8>; 2]>,
     pub sent: usize,
 }
@@ -92,19 +93,18 @@ impl Post<'_> {
     #[inline]
     fn owner(&mut self, parts: &[u32]) -> usize {
         for &part in &self.known.deciding {
-            let (last, name) = (&mut self.last[part], parts[part]);
-            if last.0 == name {
+            let (last, id) = (&mut self.last[part], parts[part]);
+            if last.0 == id {
                 continue;
             }
             let shared = self.shared;
-            let new = || {
-                dictionary::digest(shared, &shared.interner().parts[part].values()[name as usize])
-            };
-            let known = self.known.digests[part].get(name as usize).copied();
-            let digest = known.unwrap_or_else(|| *self.new.entry((part, name)).or_insert_with(new));
+            let new =
+                || dictionary::digest(shared, &shared.interner().parts[part].values()[id as usize]);
+            let known = self.known.digests[part].get(id as usize).copied();
+            let digest = known.unwrap_or_else(|| *self.new.entry((part, id)).or_insert_with(new));
             let share = dictionary::share(part, digest);
             self.sum = self.sum.wrapping_sub(last.1).wrapping_add(share);
-            *last = (name, share);
+            *last = (id, share);
         }
         dictionary::owner(self.sum, self.place.1)
     }
@@ -113,21 +113,21 @@ impl Post<'_> {
 /// Gives a process's own successors to a sink, and the others to the post.
 struct Sorting<'a, 'b, S>(&'a mut Post<'b>, &'a mut S);
 
-impl<S: Sink<Sort>> Sink<Sort> for Sorting<'_, '_, S> {
-    fn take(&mut self, record: &[u8], step: Sort) {
-        let (state, _) = self.0.shared.read(record);
-        self.take_with_parts(record, &state.parts, step);
+impl<S: Sink<TransitionInfo>> Sink<TransitionInfo> for Sorting<'_, '_, S> {
+    fn take(&mut self, packed: &[u8], step: TransitionInfo) {
+        let (state, _) = self.0.shared.read(packed);
+        self.take_with_parts(packed, &state.parts, step);
     }
 
     #[inline]
-    fn take_with_parts(&mut self, record: &[u8], parts: &[u32], step: Sort) {
+    fn take_with_parts(&mut self, packed: &[u8], parts: &[u32], step: TransitionInfo) {
         let Sorting(post, own) = self;
         let to = if post.place.1 == 1 { 0 } else { post.owner(parts) };
         if to == post.place.0 {
-            return own.take(record, step);
+            return own.take(packed, step);
         }
         post.sent += 1;
-        let lists = &mut post.out[to][..=usize::from(step.suspect)];
-        lists.iter_mut().for_each(|it| it.extend_from_slice(record));
+        let lists = &mut post.out[to][..=usize::from(step.is_candidate)];
+        lists.iter_mut().for_each(|it| it.extend_from_slice(packed));
     }
 }

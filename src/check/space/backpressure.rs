@@ -2,8 +2,8 @@
 //!
 //! A timer that would send something waits while a link holds more than `resends` equal messages.
 //! The receiver can always take them, so the timer fires later. Thus each path is a run of the
-//! world, and each cycle repeats a state of it. Fairness still owes the timer that waits, or a run
-//! could put it off for ever.
+//! world, and each cycle repeats a state of it. The timer that waits is still a fairness
+//! obligation, or a run could put it off for ever.
 //!
 //! Some links may never deliver again: a lasting partition holds them, or their receiver has not
 //! joined. Those hold up no timer, and keep only the first copies of each message.

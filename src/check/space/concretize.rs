@@ -1,22 +1,22 @@
-//! The real run for a path with standing messages: each copy that arrives is sent before, as soon
-//! as that was possible.
+//! Concretizes a counterexample with repeatable messages: each copy that arrives is sent before, as
+//! soon as that was possible.
 
 use std::sync::Arc;
 
 use crate::world::{Action, ActionKind, InFlightMessage, Instance, Interval, World};
 
 use super::prompt;
-use super::repeatable::{Batch, OLD_COPIES_USED_UP, SentBy, Standing, batch, batches};
+use super::repeatable::{Batch, DISCARD_OLD_COPIES, Repeatable, SentBy, batch, batches};
 
 /// The number of steps that a counterexample may need to send its copies.
 const COPIES_SENT_MAX: usize = 10_000;
 
-/// A step of a run that is not yet a real one.
+/// A step of a run that is not yet concrete.
 #[derive(Clone)]
 enum Step {
     /// An action.
     Done(Action),
-    /// A batch that stands is in flight from here on. Its messages were sent earlier.
+    /// A repeatable batch is in flight from here on. Its messages were sent earlier.
     Sent(Batch),
 }
 
@@ -24,7 +24,7 @@ enum Step {
 struct Run(Vec<(World, Step)>);
 
 /// A run in which every copy that arrives was sent.
-pub struct RealRun {
+pub struct ConcreteRun {
     /// Its actions, with the start first.
     pub trace: Vec<Action>,
     /// Its last world.
@@ -33,19 +33,23 @@ pub struct RealRun {
     pub is_exact: bool,
 }
 
-impl RealRun {
+impl ConcreteRun {
     /// The run for a path of a search; `None` if the path can't be followed again.
-    pub fn of(standing: Standing, instance: &Arc<Instance>, trace: &[Action]) -> Option<RealRun> {
+    pub fn of(
+        repeatable: Repeatable,
+        instance: &Arc<Instance>,
+        trace: &[Action],
+    ) -> Option<ConcreteRun> {
         let (start, steps) = trace.split_first()?;
         let (first, start) = World::started(instance, &start.choices)?;
         let mut searched = first.clone();
-        standing.mark(&mut searched);
+        repeatable.flag(&mut searched);
         let mut run = Run(Vec::new());
         for action in steps {
-            let next = standing.successor(&searched, action).ok()?;
+            let next = repeatable.successor(&searched, action).ok()?;
             let before = std::mem::replace(&mut searched, next);
             match action.did {
-                OLD_COPIES_USED_UP => (),
+                DISCARD_OLD_COPIES => (),
                 ActionKind::Tick(number) => {
                     let batch = batch(&before, number);
                     run.0.push((before, Step::Sent(batch)));
@@ -55,7 +59,7 @@ impl RealRun {
         }
         for _ in 0..COPIES_SENT_MAX {
             if let Some(n) = run.0.iter().position(|(_, step)| matches!(step, Step::Sent(_))) {
-                run.send(standing, n)?;
+                run.send(repeatable, n)?;
                 continue;
             }
             match run.followed(&first) {
@@ -63,7 +67,7 @@ impl RealRun {
                     let counted = searched.waiting.flights.iter().filter(|it| !it.wait.stands());
                     let is_exact = end.waiting.flights.iter().eq(counted);
                     let trace = std::iter::once(start).chain(actions).collect();
-                    return Some(RealRun { trace, end, is_exact });
+                    return Some(ConcreteRun { trace, end, is_exact });
                 }
                 Err((n, lacks)) => {
                     let world = run.0[n].0.clone();
@@ -99,23 +103,24 @@ impl Run {
         Ok((actions, world))
     }
 
-    /// Replaces a batch that was sent earlier by the steps that send it, where it begins to stand.
-    fn send(&mut self, standing: Standing, n: usize) -> Option<()> {
+    /// Replaces a batch that was sent earlier by the steps that send it, where it becomes
+    /// repeatable.
+    fn send(&mut self, repeatable: Repeatable, n: usize) -> Option<()> {
         let (mut world, Step::Sent(batch)) = self.0.remove(n) else { return None };
-        let stands = |world: &World| batches(world).contains(&batch);
+        let is_repeatable = |world: &World| batches(world).contains(&batch);
         let mut since = n;
-        while since > 0 && stands(&self.0[since - 1].0) {
+        while since > 0 && is_repeatable(&self.0[since - 1].0) {
             since -= 1;
             world = self.0[since].0.clone();
         }
-        // It does not stand before, so it is the last of these that comes to stand.
+        // It is not repeatable before, so it is the last of these to become repeatable.
         let mut before = match since.checked_sub(1) {
             Some(before) => batches(&self.0[before].0),
             None => Vec::new(),
         };
         let now = batches(&world);
         before.retain(|batch| now.contains(batch));
-        let all = standing.all_standing(&world, before);
+        let all = repeatable.all_repeatable(&world, before);
         let mut at = all.iter().position(|it| it.batch == batch)?;
         let mut steps = Vec::new();
         loop {

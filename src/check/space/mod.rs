@@ -2,7 +2,7 @@
 //!
 //! | module | what is left out |
 //! |---|---|
-//! | `no_op` | most deliveries without effect |
+//! | `no_op` | most no-op deliveries |
 //! | `prompt` | the states in which the answer of a prompt server is in flight |
 //! | `repeatable` | how many copies are in flight of what can be sent again and again |
 //! | `bounded` | for liveness properties instead: all but a few of these copies |
@@ -12,7 +12,7 @@
 //!
 //! A space also stops the clocks at the horizon: see `crate::check::passes::horizon`.
 //!
-//! Every path of a public space stands for a run of the world, and [`Space::run`] makes it. Replay,
+//! Every path of a public space represents a run of the world, and [`Space::run`] makes it. Replay,
 //! shrinking and the simulator know only such runs.
 
 mod backpressure;
@@ -25,20 +25,21 @@ mod retired;
 mod segments;
 
 use std::collections::HashSet;
+use std::fmt;
 use std::sync::Arc;
 
 use crate::protocol::{NodeId, Retries};
 use crate::world::verify::PropertyChecker;
 use crate::world::{Action, Effort, Instance, Kind, Part, Property, Refused, World, keep_copies};
 
-pub(super) use concretize::RealRun;
-use repeatable::Standing;
+pub(super) use concretize::ConcreteRun;
+use repeatable::Repeatable;
 
 /// How a search treats what a node can send again and again without any other change, such as a
 /// retry, a heartbeat, or the answer to one. With every copy, a world would have no end.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Resends {
-    /// It stands: any number of its copies may arrive.
+    /// It is repeatable: any number of its copies may arrive.
     #[default]
     Stand,
     /// The same, and what was sent together with a copy is in flight, too.
@@ -67,14 +68,14 @@ pub(crate) enum Queues {
 }
 
 /// The states and transitions that a search explores.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Space {
     /// The scenario.
     pub instance: Arc<Instance>,
-    /// Whether it matters where runs end, so that some deliveries without effect are taken.
-    pub(super) uses_up: bool,
-    /// The rule for messages that stand, if they do.
-    pub(super) standing: Option<Standing>,
+    /// Whether it matters where runs end, so that some no-op deliveries are taken.
+    pub(super) takes_no_ops: bool,
+    /// The rule for repeatable messages, unless their copies are counted.
+    pub(super) repeatable: Option<Repeatable>,
     /// How many copies of a resend are kept, if they are counted.
     pub(super) counted: Option<usize>,
     /// Whether states at the horizon are explored, but not judged.
@@ -82,6 +83,23 @@ pub struct Space {
     pub(crate) queues: Queues,
     /// Whether the messages of given-up requests are retired.
     pub(super) retires: bool,
+}
+
+// A checkpoint identifies its search by a digest of this text, so the labels must not change.
+impl fmt::Debug for Space {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Space { instance, takes_no_ops, repeatable, counted, skips_horizon, queues, retires } =
+            self;
+        f.debug_struct("Space")
+            .field("instance", instance)
+            .field("uses_up", takes_no_ops)
+            .field("standing", repeatable)
+            .field("counted", counted)
+            .field("skips_horizon", skips_horizon)
+            .field("queues", queues)
+            .field("retires", retires)
+            .finish()
+    }
 }
 
 impl Space {
@@ -93,12 +111,13 @@ impl Space {
     /// The space that treats resends in this way.
     pub fn with(instance: &Arc<Instance>, resends: Resends) -> Space {
         let most = instance.resends_max();
-        let stands = most.is_some() && resends != Resends::Counted;
+        let is_repeatable = most.is_some() && resends != Resends::Counted;
         Space {
             instance: Arc::clone(instance),
-            uses_up: instance.uses_up(),
-            standing: stands.then(|| Standing::new(instance, resends == Resends::StandTogether)),
-            counted: most.filter(|_| !stands),
+            takes_no_ops: instance.uses_up(),
+            repeatable: is_repeatable
+                .then(|| Repeatable::new(instance, resends == Resends::StandTogether)),
+            counted: most.filter(|_| !is_repeatable),
             skips_horizon: false,
             queues: match resends {
                 Resends::Counted if instance.has_fifo_queues() => Queues::Backpressure,
@@ -117,9 +136,10 @@ impl Space {
     /// Not all of its paths are runs.
     pub(super) fn covering(instance: &Arc<Instance>) -> Space {
         let space = Space::new(instance);
-        let standing = space.standing.map(|standing| Standing { widens: true, ..standing });
+        let repeatable =
+            space.repeatable.map(|repeatable| Repeatable { widens: true, ..repeatable });
         let queues = if instance.has_fifo_queues() { Queues::Segments } else { Queues::Exact };
-        Space { standing, queues, ..space }
+        Space { repeatable, queues, ..space }
     }
 
     /// Whether `never` shows that no path does something. If retransmissions or retries may make
@@ -157,7 +177,7 @@ impl Space {
     /// The same space with every end of a run, whatever the scenario judges.
     #[must_use]
     pub fn with_ends(self) -> Space {
-        Space { uses_up: true, ..self }
+        Space { takes_no_ops: true, ..self }
     }
 
     /// Every initial state, with its action.
@@ -177,7 +197,7 @@ impl Space {
             world.system.instance = Arc::clone(&self.instance);
             retired::retire(&mut world);
         }
-        self.standing.inspect(|standing| standing.mark(&mut world));
+        self.repeatable.inspect(|repeatable| repeatable.flag(&mut world));
         if self.queues == Queues::Segments {
             segments::close(&mut world);
         }
@@ -190,10 +210,10 @@ impl Space {
             return Vec::new();
         }
         let mut actions = state.enabled_with_effect();
-        if self.uses_up {
+        if self.takes_no_ops {
             actions.extend(no_op::last_chances(state, &actions));
         }
-        actions.extend(self.standing.iter().flat_map(|standing| standing.own_steps(state)));
+        actions.extend(self.repeatable.iter().flat_map(|repeatable| repeatable.own_steps(state)));
         match self.queues {
             Queues::Segments => actions.extend(segments::actions(state)),
             Queues::Backpressure => {
@@ -204,7 +224,7 @@ impl Space {
         actions
     }
 
-    /// The actions that the search holds back in a state, although a fair run owes them.
+    /// The actions that the search holds back in a state, although they are fairness obligations.
     pub(crate) fn held_back(&self, state: &World) -> Vec<Action> {
         if self.queues != Queues::Backpressure {
             return Vec::new();
@@ -226,8 +246,8 @@ impl Space {
     /// # Errors
     /// See [`World::apply`].
     pub fn successor(&self, state: &World, action: &Action) -> Result<World, Refused> {
-        let mut next = match self.standing {
-            Some(standing) => standing.successor(state, action)?,
+        let mut next = match self.repeatable {
+            Some(repeatable) => repeatable.successor(state, action)?,
             None if self.queues == Queues::Segments => segments::successor(state, action)?,
             None => self.without_excess(prompt::after(state, action)?),
         };
@@ -286,10 +306,10 @@ impl Space {
         steps.iter().try_fold(first, |state, action| self.successor(&state, action).ok())
     }
 
-    /// The run of the world for which a path stands; `None` if it is no path.
+    /// The run of the world that a path represents; `None` if it is no path.
     pub fn run(&self, path: &[Action]) -> Option<Vec<Action>> {
-        let sent = match self.standing {
-            Some(standing) => RealRun::of(standing, &self.instance, path)?.trace,
+        let sent = match self.repeatable {
+            Some(repeatable) => ConcreteRun::of(repeatable, &self.instance, path)?.trace,
             None => path.to_vec(),
         };
         Some(prompt::each_arrival(&self.instance, sent, None).0)
@@ -313,23 +333,23 @@ impl Space {
         Some((run, world))
     }
 
-    /// Whether a message stands in a state.
+    /// Whether a state has a repeatable message.
     pub fn has_standing(state: &World) -> bool {
-        repeatable::has_marks(state)
+        repeatable::has_flags(state)
     }
 
     /// Whether its steps depend on more than the transition cache knows, so that the interpreter
     /// has to expand each state.
     pub(super) fn needs_interpreter(&self) -> bool {
-        self.standing.is_some_and(|standing| standing.together)
+        self.repeatable.is_some_and(|repeatable| repeatable.together)
             || self.retires
             || matches!(self.queues, Queues::Segments | Queues::Backpressure)
     }
 
-    /// Whether a search does not enter a state, because too much stands there.
+    /// Whether a search does not enter a state, because it has too many repeatable messages.
     pub fn gives_up(&self, state: &World) -> bool {
-        self.standing.is_some_and(|standing| standing.is_too_much(state))
-            || self.queues == Queues::Segments && segments::is_too_much(state)
+        self.repeatable.is_some_and(|repeatable| repeatable.has_too_many(state))
+            || self.queues == Queues::Segments && segments::has_too_many(state)
     }
 
     /// Whether no run without faults ends an open call or makes another one. If there are too many

@@ -1,4 +1,4 @@
-//! Deliveries without effect only take a message away. So they matter only to who asks where runs
+//! No-op deliveries only take a message away. So they matter only if a property asks where runs
 //! end, and only at the last chance: where the receiver ignores the message by chance, or would
 //! take notice of it after the next step.
 
@@ -9,20 +9,20 @@ use super::prompt;
 /// The deliveries of which nothing comes now, but something might by chance, or would after one of
 /// these actions.
 pub fn last_chances(world: &World, actions: &[Action]) -> Vec<Action> {
-    let (mut in_vain, mut last) = (Vec::new(), Vec::new());
+    let (mut no_ops, mut last) = (Vec::new(), Vec::new());
     for flight in world.deliverable().filter(|flight| !flight.wait.stands()) {
         match world.fate(flight) {
-            Fate::InVain => in_vain.push(flight),
+            Fate::InVain => no_ops.push(flight),
             Fate::ByChance => last.extend(world.used_up(flight)),
             Fate::Noticed | Fate::Waits => (),
         }
     }
     for action in actions {
-        if in_vain.is_empty() {
+        if no_ops.is_empty() {
             break;
         }
         let next = prompt::after(world, action).expect("an enabled action can be done");
-        in_vain.retain(|flight| {
+        no_ops.retain(|flight| {
             let parts = [Part::Node(flight.to), Part::Now];
             let changed = parts.into_iter().any(|part| !world.agrees(&next, part));
             let noticed = changed && next.fate(flight) == Fate::Noticed;

@@ -1,29 +1,31 @@
-//! Messages that stand: a node can send them again without any other change, as it does with a
+//! Repeatable messages: a node can send them again without any other change, as it does with a
 //! retry, a heartbeat, or the answer to one. From then on, a search may deliver them any number of
 //! times, also after their sender has moved on or crashed.
 //!
 //! So a state of the search means many worlds: those with its messages in flight, and with any
-//! number of copies of each message that stands. In the state such a message is a mark: a message
-//! in flight that is never used up. A copy that was sent together with a change, such as the first
-//! request of a call, is kept beside the mark. It has to arrive, and arrives before the mark is
+//! number of copies of each repeatable message. In the state such a message is a *flag*: a message
+//! in flight that is never consumed. A copy that was sent together with a change, such as the first
+//! request of a call, is kept beside the flag. It has to arrive, and arrives before the flag is
 //! used.
 //!
-//! **Every state is a real one.** If a run of the search delivers a standing message `k` times,
-//! then a real run sends it `k` times at the moment when it began to stand. That changes nothing
-//! else. `real_run` makes this real run of each counterexample.
+//! **Every state is a real one.** If a run of the search delivers a repeatable message `k` times,
+//! then a concrete run sends it `k` times at the moment when it became repeatable. That changes
+//! nothing else. `concretize` makes this concrete run of each counterexample.
 //!
-//! **Every end is found.** The smallest of the worlds that a state means has no copy of what
-//! stands, so this one is judged where runs end. To find calls that nobody answers, a search has a
-//! step of its own: the old copies are used up, and only that stands which can still be sent.
+//! **Every end is found.** The smallest of the worlds that a state means has no copy of a
+//! repeatable message, so this one is judged where runs end. To find calls that nobody answers, a
+//! search has a step of its own: the old copies are discarded, and only what can still be sent
+//! stays repeatable.
 //!
 //! One step may send several messages. If an old copy of one of them arrives, the others are in
-//! flight, too. A search first takes no notice of this: it may find ends that no real run has, but
-//! it misses none. If the real run of a counterexample does not confirm it, a second search decides
-//! (`Resends::StandTogether`). There, what was sent together stands as one *batch*, and another
-//! step of the search's own puts a batch in flight once more.
+//! flight, too. A search first takes no notice of this: it may find ends that no concrete run has,
+//! but it misses none. If the concrete run of a counterexample does not confirm it, a second search
+//! decides (`Resends::StandTogether`). There, what was sent together is repeatable as one *batch*,
+//! and another step of the search's own puts a batch in flight once more.
 
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::sync::Arc;
 
 use crate::protocol::NodeId;
@@ -37,29 +39,30 @@ use super::prompt;
 /// Messages that were sent together, in the order of the world.
 pub type Batch = Vec<InFlightMessage>;
 
-/// A step of the search's own: the old copies of what stands are used up. The same with a higher
-/// number puts the batch of that number in flight once more. Without clocks no other ticks exist.
-pub const OLD_COPIES_USED_UP: ActionKind = ActionKind::Tick(0);
+/// A step of the search's own: the old copies of repeatable messages are discarded. The same with a
+/// higher number puts the batch of that number in flight once more. Without clocks no other ticks
+/// exist.
+pub const DISCARD_OLD_COPIES: ActionKind = ActionKind::Tick(0);
 
-/// How many other copies of a standing message are kept if it matters where runs end. If a real run
-/// has more, fewer of them arrive in the search, so it misses no end.
+/// How many other copies of a repeatable message are kept if it matters where runs end. If a
+/// concrete run has more, fewer of them arrive in the search, so it misses no end.
 const OTHER_COPIES: usize = 2;
 
-/// The most messages or batches that may stand in a state. A search does not enter a state with
-/// more, nor one with a larger batch, or with more copies of one of its messages.
-pub const STANDING_MAX: usize = 300;
+/// The most repeatable messages or batches in a state. A search does not enter a state with more,
+/// nor one with a larger batch, or with more copies of one of its messages.
+pub const REPEATABLE_MAX: usize = 300;
 const BATCH_MAX: usize = 6;
 const COPIES_MAX: usize = 4;
 
-/// A batch that stands, and the step that sent it.
+/// A repeatable batch, and the step that sent it.
 pub struct Origin {
     pub batch: Batch,
     pub sent: SentBy,
 }
 
-/// How a batch came to stand.
+/// How a batch became repeatable.
 pub enum SentBy {
-    /// It stood before.
+    /// It was repeatable before.
     Before,
     /// A timer sent it.
     Timer(Action),
@@ -67,33 +70,50 @@ pub enum SentBy {
     Arrival(usize, Action),
 }
 
-/// The rule for messages that stand.
-#[derive(Clone, Copy, Debug)]
-pub struct Standing {
-    /// Whether they stand in batches.
+/// The rule for repeatable messages.
+#[derive(Clone, Copy)]
+pub struct Repeatable {
+    /// Whether they are repeatable in batches.
     pub together: bool,
     /// How many other copies of one are kept. Those that were sent together with a change have to
     /// arrive before a run ends. Where only states are judged, they don't matter.
     pub other_copies: usize,
-    /// Whether a message also stands once many copies of it are in flight, whoever sent them. Then
-    /// a loop of several steps has finitely many states, too, but not every state is a real one.
+    /// Whether a message also counts as repeatable once many copies of it are in flight, whoever
+    /// sent them. Then a loop of several steps has finitely many states, too, but not every state
+    /// is a real one.
     pub widens: bool,
 }
 
-impl Standing {
-    pub fn new(instance: &Instance, together: bool) -> Standing {
+// This text is part of that of a `Space`, so the labels must not change.
+impl fmt::Debug for Repeatable {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Repeatable { together, other_copies, widens } = self;
+        f.debug_struct("Standing")
+            .field("together", together)
+            .field("other_copies", other_copies)
+            .field("widens", widens)
+            .finish()
+    }
+}
+
+impl Repeatable {
+    pub fn new(instance: &Instance, together: bool) -> Repeatable {
         let ends = |kind: Kind| matches!(kind, Kind::Quiescent | Kind::Liveness(_));
         let judges_ends =
             instance.wants_answers() || instance.properties.iter().any(|it| ends(it.kind));
         let kept = if judges_ends { OTHER_COPIES } else { 0 };
-        Standing { together, other_copies: if together { usize::MAX } else { kept }, widens: false }
+        Repeatable {
+            together,
+            other_copies: if together { usize::MAX } else { kept },
+            widens: false,
+        }
     }
 
-    /// The world after an action, as a search with standing messages keeps it.
+    /// The world after an action, as a search with repeatable messages keeps it.
     pub fn successor(self, world: &World, action: &Action) -> Result<World, Refused> {
         let instance = &world.system.instance;
         let mut next = match action.did {
-            OLD_COPIES_USED_UP => {
+            DISCARD_OLD_COPIES => {
                 let none = || Refused("there are no old copies".to_owned());
                 return self.without_old_copies(world).ok_or_else(none);
             }
@@ -108,15 +128,15 @@ impl Standing {
         };
         let mut parts = Part::all(instance.nodes());
         if may_be_repeated(world, action) && parts.all(|part| world.agrees(&next, part)) {
-            // What it sends stands already.
+            // What it sends is flagged as repeatable already.
             next.waiting.flights.clone_from(&world.waiting.flights);
         }
-        self.mark(&mut next);
+        self.flag(&mut next);
         Ok(next)
     }
 
-    /// Marks what stands from now on, and removes other copies of it that don't matter.
-    pub fn mark(self, world: &mut World) {
+    /// Flags what is repeatable from now on, and removes other copies of it that don't matter.
+    pub fn flag(self, world: &mut World) {
         let instance = Arc::clone(&world.system.instance);
         let mut before = batches(world);
         if self.widens {
@@ -131,12 +151,13 @@ impl Standing {
             return;
         }
         let mut all: Vec<Batch> =
-            self.all_standing(world, before).into_iter().map(|it| it.batch).collect();
+            self.all_repeatable(world, before).into_iter().map(|it| it.batch).collect();
         all.sort_by(|one, other| order_of_batches(&instance, one, other));
         let flights = &mut world.waiting.flights;
         flights.retain(|flight| !flight.wait.stands());
-        let stands = |flight: &InFlightMessage| all.iter().any(|batch| batch.contains(flight));
-        keep_copies(flights, self.other_copies, stands);
+        let is_repeatable =
+            |flight: &InFlightMessage| all.iter().any(|batch| batch.contains(flight));
+        keep_copies(flights, self.other_copies, is_repeatable);
         for (number, batch) in (1..).zip(&all) {
             let alone = batch.len() == 1;
             let wait = if alone { Interval::STANDING } else { Interval::batch(number) };
@@ -145,26 +166,26 @@ impl Standing {
         flights.sort_by(|one, other| instance.order_of_flights(one, other));
     }
 
-    /// What stands from now on if this stood before. Each batch comes after the one to which it is
-    /// the answer.
-    pub fn all_standing(self, world: &World, before: Vec<Batch>) -> Vec<Origin> {
+    /// What is repeatable from now on if these batches were repeatable before. Each batch comes
+    /// after the one to which it is the answer.
+    pub fn all_repeatable(self, world: &World, before: Vec<Batch>) -> Vec<Origin> {
         let instance = &world.system.instance;
         let together = self.together;
-        let stood = |batch| Origin { batch, sent: SentBy::Before };
-        let mut all: Vec<Origin> = before.into_iter().map(stood).collect();
+        let had_repeatable = |batch| Origin { batch, sent: SentBy::Before };
+        let mut all: Vec<Origin> = before.into_iter().map(had_repeatable).collect();
         let add = |all: &mut Vec<Origin>, mut sent: Batch, by: &dyn Fn() -> SentBy| {
             sent.sort_by(|one, other| instance.order_of_flights(one, other));
             let apart = |sent: Batch| sent.into_iter().map(|it| vec![it]).collect();
             let batches: Vec<Batch> = if together { vec![sent] } else { apart(sent) };
             for batch in batches {
                 let is_new = !batch.is_empty() && all.iter().all(|it| it.batch != batch);
-                if is_new && all.len() <= STANDING_MAX {
+                if is_new && all.len() <= REPEATABLE_MAX {
                     all.push(Origin { batch, sent: by() });
                 }
             }
         };
         for node in NodeId::all(instance.nodes()) {
-            for (action, sent) in repeatable(world, Topic::Timers(node), None, together) {
+            for (action, sent) in repeatable_steps(world, Topic::Timers(node), None, together) {
                 add(&mut all, sent, &|| SentBy::Timer(action.clone()));
             }
         }
@@ -174,7 +195,7 @@ impl Standing {
             let distinct = (0..batch.len()).filter(|m| *m == 0 || batch[*m - 1] != batch[*m]);
             for m in distinct.filter(|_| batch.len() <= BATCH_MAX) {
                 for (action, answers) in
-                    repeatable(world, Topic::Arrival(0), Some(batch[m]), together)
+                    repeatable_steps(world, Topic::Arrival(0), Some(batch[m]), together)
                 {
                     let left = [&batch[..m], &batch[m + 1..], &answers].concat();
                     add(&mut all, left, &|| SentBy::Arrival(n, action.clone()));
@@ -185,60 +206,60 @@ impl Standing {
         all
     }
 
-    /// The marks of what a node sends without any other change: when a copy of this standing
+    /// The flags of what a node sends without any other change: when a copy of this repeatable
     /// message arrives, or else by its timers.
     pub fn sent_again(
         self,
         world: &World,
         node: NodeId,
-        mark: Option<&InFlightMessage>,
+        flag: Option<&InFlightMessage>,
     ) -> Vec<InFlightMessage> {
-        let topic = if mark.is_some() { Topic::Arrival(0) } else { Topic::Timers(node) };
-        let steps = repeatable(world, topic, mark.map(copy_of), self.together);
-        steps.into_iter().flat_map(|(_, sent)| sent).map(mark_of).collect()
+        let topic = if flag.is_some() { Topic::Arrival(0) } else { Topic::Timers(node) };
+        let steps = repeatable_steps(world, topic, flag.map(copy_of), self.together);
+        steps.into_iter().flat_map(|(_, sent)| sent).map(flag_of).collect()
     }
 
-    /// The steps that only a search takes, because of what stands.
+    /// The steps that only a search takes, because of repeatable messages.
     pub fn own_steps(self, world: &World) -> Vec<Action> {
-        if !has_marks(world) {
+        if !has_flags(world) {
             return Vec::new();
         }
-        let lacks = |mark: &&InFlightMessage| {
-            mark.wait != Interval::STANDING
-                && mark.wait.stands()
-                && !world.waiting.flights.contains(&copy_of(mark))
+        let lacks = |flag: &&InFlightMessage| {
+            flag.wait != Interval::STANDING
+                && flag.wait.stands()
+                && !world.waiting.flights.contains(&copy_of(flag))
         };
-        let batches = world.waiting.flights.iter().filter(lacks).map(|mark| mark.wait.hi);
+        let batches = world.waiting.flights.iter().filter(lacks).map(|flag| flag.wait.hi);
         let batches = batches.collect::<BTreeSet<u32>>().into_iter();
-        let used_up = self.without_old_copies(world).map(|_| OLD_COPIES_USED_UP);
+        let used_up = self.without_old_copies(world).map(|_| DISCARD_OLD_COPIES);
         batches.map(ActionKind::Tick).chain(used_up).map(Action::from).collect()
     }
 
-    /// The world in which the old copies of what stands are used up, if that is another one. Only
-    /// where a call is open does it matter.
+    /// The world in which the old copies of repeatable messages are discarded, if that is another
+    /// one. Only where a call is open does it matter.
     fn without_old_copies(self, world: &World) -> Option<World> {
-        if !world.system.instance.wants_answers() || !has_marks(world) || !world.system.is_called()
+        if !world.system.instance.wants_answers() || !has_flags(world) || !world.system.is_called()
         {
             return None;
         }
         let mut next = world.clone();
         next.waiting.flights.retain(|flight| !flight.wait.stands());
-        self.mark(&mut next);
+        self.flag(&mut next);
         (next.waiting.flights != world.waiting.flights).then_some(next)
     }
 
     /// Whether more messages can be sent again than a search looks at, or more of what is sent
     /// together is in flight.
-    pub fn is_too_much(self, world: &World) -> bool {
-        if !has_marks(world) {
+    pub fn has_too_many(self, world: &World) -> bool {
+        if !has_flags(world) {
             return false;
         }
         let (flights, batches) = (&world.waiting.flights, batches(world));
         let is_copy = |n: usize| {
-            let stands = || batches.iter().any(|batch| batch.contains(&flights[n]));
-            flights[n - COPIES_MAX] == flights[n] && stands()
+            let is_repeatable = || batches.iter().any(|batch| batch.contains(&flights[n]));
+            flights[n - COPIES_MAX] == flights[n] && is_repeatable()
         };
-        batches.len() > STANDING_MAX
+        batches.len() > REPEATABLE_MAX
             || batches.iter().any(|batch| batch.len() > BATCH_MAX)
             || self.together && (COPIES_MAX..flights.len()).any(is_copy)
     }
@@ -247,7 +268,7 @@ impl Standing {
 /// The steps about a topic that change nothing but what is in flight, each with the messages
 /// that are in flight after it. At first there is at most the message that arrives. An arrival
 /// that is ignored counts only `with_ignored`.
-pub fn repeatable(
+pub fn repeatable_steps(
     world: &World,
     topic: Topic,
     arrives: Option<InFlightMessage>,
@@ -287,7 +308,7 @@ pub fn may_repeat(world: &World, node: NodeId) -> bool {
         && timers.any(|timer| !world.waiting.is_rare(timer) && repeats(timer))
 }
 
-/// Whether an action needs nothing that is used up by it.
+/// Whether an action needs nothing that it consumes.
 fn may_be_repeated(world: &World, action: &Action) -> bool {
     match action.did {
         ActionKind::Fire(..) => true,
@@ -300,20 +321,20 @@ fn may_be_repeated(world: &World, action: &Action) -> bool {
     }
 }
 
-/// Whether a message stands.
-pub fn has_marks(world: &World) -> bool {
+/// Whether a message is flagged as repeatable.
+pub fn has_flags(world: &World) -> bool {
     world.waiting.flights.iter().any(|flight| flight.wait.stands())
 }
 
-/// The batches that stand.
+/// The repeatable batches.
 pub fn batches(world: &World) -> Vec<Batch> {
-    let marks = world.waiting.flights.iter().filter(|flight| flight.wait.stands());
+    let flags = world.waiting.flights.iter().filter(|flight| flight.wait.stands());
     let (mut alone, mut together) = (Vec::new(), BTreeMap::<u32, Batch>::new());
-    for mark in marks {
-        if mark.wait == Interval::STANDING {
-            alone.push(vec![copy_of(mark)]);
+    for flag in flags {
+        if flag.wait == Interval::STANDING {
+            alone.push(vec![copy_of(flag)]);
         } else {
-            together.entry(mark.wait.hi).or_default().push(copy_of(mark));
+            together.entry(flag.wait.hi).or_default().push(copy_of(flag));
         }
     }
     alone.into_iter().chain(together.into_values()).collect()
@@ -321,8 +342,8 @@ pub fn batches(world: &World) -> Vec<Batch> {
 
 /// The messages of a batch, by its number.
 pub fn batch(world: &World, number: u32) -> Batch {
-    let marks = world.waiting.flights.iter();
-    marks.filter(|mark| mark.wait == Interval::batch(number)).map(copy_of).collect()
+    let flags = world.waiting.flights.iter();
+    flags.filter(|flag| flag.wait == Interval::batch(number)).map(copy_of).collect()
 }
 
 fn order_of_batches(
@@ -336,12 +357,12 @@ fn order_of_batches(
     first.unwrap_or_else(|| one.len().cmp(&other.len()))
 }
 
-/// The mark that a message stands.
-fn mark_of(flight: InFlightMessage) -> InFlightMessage {
+/// The flag of a repeatable message.
+fn flag_of(flight: InFlightMessage) -> InFlightMessage {
     InFlightMessage { wait: Interval::STANDING, ..flight }
 }
 
-/// A copy of a standing message.
-fn copy_of(mark: &InFlightMessage) -> InFlightMessage {
-    InFlightMessage { wait: Interval::ANY_TIME, ..*mark }
+/// A copy of a repeatable message.
+fn copy_of(flag: &InFlightMessage) -> InFlightMessage {
+    InFlightMessage { wait: Interval::ANY_TIME, ..*flag }
 }

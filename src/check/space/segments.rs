@@ -3,17 +3,17 @@
 //!
 //! A retry or a heartbeat makes a FIFO queue of any length. So a queue here is a sequence of single
 //! messages and *segments*. A segment is a set of messages, and means any number of them in any
-//! order (a *simple regular expression*). In the state, its messages are marks with its number.
+//! order (a *simple regular expression*). In the state, its messages are flags with its number.
 //!
 //! After each step, each link ends in a segment with all that can be sent on it without any other
 //! change: by a timer, or in answer to a message of a segment at the head of a link. A message of
-//! such a segment may arrive at any time and is not used up. A step of the search's own drops the
+//! such a segment may arrive at any time and is not consumed. A step of the search's own drops the
 //! segment, and then what follows it may arrive.
 //!
 //! **Every state of the world is covered.** A step that changes nothing only sends what the last
 //! segments contain, and every other step is taken here as it is there. Where a run ends, the
 //! segments are empty. The converse fails, because a segment forgets which messages were sent
-//! together. So a violation in this space is only a suspicion.
+//! together. So a violation in this space is only a candidate.
 //!
 //! A loop of several steps, such as a retry with a pause, sends copies with changes between them.
 //! So once a queue has more than a few copies of a message, all that repeats in it becomes
@@ -26,7 +26,7 @@ use crate::world::{
     Action, ActionKind, InFlightMessage, Instance, Interval, Msg, Part, Refused, Topic, World,
 };
 
-use super::repeatable::{STANDING_MAX, has_marks, may_repeat, repeatable};
+use super::repeatable::{REPEATABLE_MAX, has_flags, may_repeat, repeatable_steps};
 
 /// How many single copies of a message a link keeps, and how many segments in a row.
 const COPIES_MAX: usize = 4;
@@ -71,9 +71,9 @@ impl Queues {
                     Item::Segment(messages) => {
                         segments += 1;
                         let wait = Interval::batch(segments);
-                        let marks = in_order(messages, instance).into_iter();
+                        let flags = in_order(messages, instance).into_iter();
                         flights
-                            .extend(marks.map(|msg| InFlightMessage { wait, ..copy(*link, msg) }));
+                            .extend(flags.map(|msg| InFlightMessage { wait, ..copy(*link, msg) }));
                     }
                 }
             }
@@ -156,15 +156,16 @@ fn drop_head((from, to): Link) -> ActionKind {
 pub fn close(world: &mut World) {
     let nodes = NodeId::all(world.system.instance.nodes());
     let repeating = Vec::from_iter(nodes.filter(|node| may_repeat(world, *node)));
-    if repeating.is_empty() && !has_marks(world) && world.waiting.flights.len() <= COPIES_MAX {
+    if repeating.is_empty() && !has_flags(world) && world.waiting.flights.len() <= COPIES_MAX {
         return;
     }
     let mut queues = Queues::of(world);
     queues.widen();
     let mut sendable: BTreeMap<Link, BTreeSet<Msg>> = BTreeMap::new();
     let mut answered = BTreeSet::new();
-    let timers =
-        repeating.into_iter().flat_map(|node| repeatable(world, Topic::Timers(node), None, false));
+    let timers = repeating
+        .into_iter()
+        .flat_map(|node| repeatable_steps(world, Topic::Timers(node), None, false));
     let mut steps = Vec::from_iter(timers);
     loop {
         for flight in steps.drain(..).flat_map(|(_, sent)| sent) {
@@ -175,11 +176,16 @@ pub fn close(world: &mut World) {
         }
         for (link, messages) in queues.heads() {
             for msg in messages.iter().filter(|msg| answered.insert((link, **msg))) {
-                steps.extend(repeatable(world, Topic::Arrival(0), Some(copy(link, *msg)), false));
+                steps.extend(repeatable_steps(
+                    world,
+                    Topic::Arrival(0),
+                    Some(copy(link, *msg)),
+                    false,
+                ));
             }
         }
         // Answers to answers may have no end.
-        if steps.is_empty() || answered.len() > STANDING_MAX {
+        if steps.is_empty() || answered.len() > REPEATABLE_MAX {
             break;
         }
     }
@@ -187,14 +193,14 @@ pub fn close(world: &mut World) {
 }
 
 /// Whether more messages can be sent again than a search looks at.
-pub fn is_too_much(world: &World) -> bool {
-    world.waiting.flights.iter().filter(|flight| flight.wait.stands()).count() > STANDING_MAX
+pub fn has_too_many(world: &World) -> bool {
+    world.waiting.flights.iter().filter(|flight| flight.wait.stands()).count() > REPEATABLE_MAX
 }
 
 /// The actions that the segments at the heads of links add to those of the world.
 pub fn actions(world: &World) -> Vec<Action> {
     let mut actions = Vec::new();
-    if !has_marks(world) {
+    if !has_flags(world) {
         return actions;
     }
     let mut alone = world.clone();

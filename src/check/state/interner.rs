@@ -1,7 +1,7 @@
-//! The interner: stores each distinct value once, and gives it a small number as its name. Values
-//! are the contents of a world's parts, and the messages in flight. Names are given in the order of
-//! discovery, which differs from run to run with several threads, so they never appear in an
-//! output.
+//! The interner: stores each distinct value once, and gives it a small number as its id. It has the
+//! values of a world's components, which the code calls *parts*, and the messages in flight. Ids
+//! are given in the order of discovery, which differs from run to run with several threads, so they
+//! never appear in an output.
 
 use std::hash::Hash;
 use std::ops::Range;
@@ -14,11 +14,11 @@ use crate::world::{
 };
 
 use super::growth::{self, Growth};
-use super::vector::{NAMES_MAX, Order};
+use super::vector::{IDS_MAX, Order};
 
-/// The values of one type, with their names.
+/// The values of one type, with their ids.
 pub struct Table<T> {
-    names: DigestMap<Arc<T>, u32>,
+    ids: DigestMap<Arc<T>, u32>,
     values: Vec<Arc<T>>,
     /// The values that were counted last, and those that were counted before them.
     latest: Range<usize>,
@@ -28,29 +28,29 @@ pub struct Table<T> {
 impl<T: Eq + Hash> Table<T> {
     /// An empty table.
     pub fn new() -> Self {
-        Table { names: Announcing::default(), values: Vec::new(), latest: 0..0, previous: 0..0 }
+        Table { ids: Announcing::default(), values: Vec::new(), latest: 0..0, previous: 0..0 }
     }
 
-    /// The name of a value. A new value gets a new name.
-    pub fn name(&mut self, value: T) -> u32 {
-        if let Some(name) = self.names.get(&value) {
-            return *name;
+    /// The id of a value. A new value gets a new id.
+    pub fn intern(&mut self, value: T) -> u32 {
+        if let Some(id) = self.ids.get(&value) {
+            return *id;
         }
-        assert!(self.values.len() < NAMES_MAX, "there are fewer values than numbers");
-        let name = self.values.len() as u32;
+        assert!(self.values.len() < IDS_MAX, "there are fewer values than numbers");
+        let id = self.values.len() as u32;
         let value = Arc::new(value);
         self.values.push(Arc::clone(&value));
-        self.names.insert(value, name);
-        name
+        self.ids.insert(value, id);
+        id
     }
 
-    /// The name of a value, if it has one.
+    /// The id of a value, if it has one.
     #[cfg(feature = "stateright")]
     pub fn get(&self, value: &T) -> Option<u32> {
-        self.names.get(value).copied()
+        self.ids.get(value).copied()
     }
 
-    /// Counts all values that have a name by now.
+    /// Counts all values that have an id by now.
     pub fn commit_counts(&mut self) {
         if self.values.len() > self.latest.end {
             let latest = self.latest.end..self.values.len();
@@ -59,7 +59,7 @@ impl<T: Eq + Hash> Table<T> {
     }
 
     /// How many values there are, and how they grow. Of the values that were counted last and
-    /// before them, the greatest text stands for all: the first would depend on the threads.
+    /// before them, the greatest text represents all: the first would depend on the threads.
     pub fn growth(&self, words: impl Fn(&T) -> String) -> Growth {
         let greatest = |range: &Range<usize>| {
             self.values[range.clone()].iter().map(|value| words(value)).max().unwrap_or_default()
@@ -68,7 +68,7 @@ impl<T: Eq + Hash> Table<T> {
         Growth { count: latest.end, before: greatest(previous), last: greatest(latest) }
     }
 
-    /// All values, in the order of their names.
+    /// All values, in the order of their ids.
     pub fn values(&self) -> &[Arc<T>] {
         &self.values
     }
@@ -78,7 +78,7 @@ impl<T: Eq + Hash> Table<T> {
 pub struct Interner {
     instance: Arc<Instance>,
     order: Order,
-    /// The contents of each part.
+    /// The value of each part.
     pub parts: Vec<Table<Content>>,
     /// The messages in flight.
     pub flights: Table<InFlightMessage>,
@@ -102,29 +102,29 @@ impl Interner {
         }
     }
 
-    /// The names of the contents of a world's parts.
-    pub fn names_of_parts(&mut self, world: &World) -> Vec<u32> {
-        Part::all(self.instance.nodes()).map(|part| self.name_of_part(world, part)).collect()
+    /// Interns the values of a world's parts, and returns their ids.
+    pub fn intern_parts(&mut self, world: &World) -> Vec<u32> {
+        Part::all(self.instance.nodes()).map(|part| self.intern_part(world, part)).collect()
     }
 
-    /// The name of the contents of a part.
-    pub fn name_of_part(&mut self, world: &World, part: Part) -> u32 {
-        self.parts[part.index()].name(world.content(part))
+    /// Interns the value of a part, and returns its id.
+    pub fn intern_part(&mut self, world: &World, part: Part) -> u32 {
+        self.parts[part.index()].intern(world.content(part))
     }
 
-    /// The names of the messages in flight, in the order of an inbox.
-    pub fn names_of_flights(&mut self, world: &World) -> Vec<u32> {
+    /// The ids of the messages in flight, in the order of an inbox.
+    pub fn intern_flights(&mut self, world: &World) -> Vec<u32> {
         let flights = world.waiting.flights.iter();
-        let mut names: Vec<u32> = flights.map(|flight| self.flights.name(*flight)).collect();
-        if self.order == Order::ByName {
-            names.sort_unstable();
+        let mut ids: Vec<u32> = flights.map(|flight| self.flights.intern(*flight)).collect();
+        if self.order == Order::ById {
+            ids.sort_unstable();
         }
-        names
+        ids
     }
 
     /// The number of the step that led to this world: 0 for a fault, and 1 for any other step if
-    /// there are no liveness properties. The action's choices don't matter, because no particular
-    /// choice is owed.
+    /// there are no liveness properties. The action's choices don't matter, because fairness
+    /// demands no particular choice.
     pub fn step_of(&mut self, action: &Action, next: &World) -> u32 {
         if action.is_fault() { 0 } else { self.number_of(action.did, &next.waiting.replaced) }
     }
@@ -134,10 +134,10 @@ impl Interner {
         if self.instance.liveness().next().is_none() {
             return 1;
         }
-        self.steps.name((did, replaced.to_vec())) + 1
+        self.steps.intern((did, replaced.to_vec())) + 1
     }
 
-    /// Counts all values that have a name by now.
+    /// Counts all values that have an id by now.
     pub fn commit_counts(&mut self) {
         self.parts.iter_mut().for_each(Table::commit_counts);
     }
@@ -156,10 +156,10 @@ impl Interner {
     /// The world with these parts and these messages in flight.
     pub fn world_of(&self, parts: &[u32], flights: &[u32]) -> World {
         let tables = self.parts.iter().zip(parts);
-        let contents = tables.map(|(table, name)| &*table.values[*name as usize]);
-        let flights = flights.iter().map(|name| *self.flights.values[*name as usize]);
+        let values = tables.map(|(table, id)| &*table.values[*id as usize]);
+        let flights = flights.iter().map(|id| *self.flights.values[*id as usize]);
         let mut flights: Vec<InFlightMessage> = flights.collect();
         flights.sort_by(|one, other| self.instance.order_of_flights(one, other));
-        World::assemble(&self.instance, contents, flights)
+        World::assemble(&self.instance, values, flights)
     }
 }

@@ -1,25 +1,26 @@
-//! Memoization by ids: a table with one dimension ([`recall`]), and one with two ([`CacheIndex`]).
+//! Memoization by ids: a table with one dimension ([`memoize`]), and one with two ([`CacheIndex`]).
 
 use crate::process::growth::Announcement;
 use crate::world::DigestMap;
 
-/// The index of the results of a query; 0 if the query is new.
-pub type Place = u32;
+/// Where the transition cache has the results of a query; 0 if the query is new.
+pub type CacheSlot = u32;
 
-/// The index for queries whose only result is that nothing is enabled.
-pub const NOTHING: Place = 1;
+/// The slot for queries whose only result is that nothing is enabled.
+pub const NOTHING: CacheSlot = 1;
 
-/// The indices of results by row and column. It is an array while that is small, and then a map.
-/// The search of actors asks for each message in each state, and mostly nothing is enabled. So each
-/// position also has a bit for that: the bits fit into the processor's cache, the indices do not.
+/// The cache slots of results by row and column. It is an array while that is small, and then a
+/// map. The search of actors asks for each message in each state, and mostly nothing is enabled. So
+/// each position also has a bit for that: the bits fit into the processor's cache, the slots do
+/// not.
 #[derive(Clone, Debug, Default)]
 pub struct CacheIndex {
     width: usize,
-    dense: Vec<Place>,
+    dense: Vec<CacheSlot>,
     nothing: Vec<u64>,
     /// The wider matrix that a new column may need at any time.
     widening: Announcement,
-    sparse: DigestMap<(u32, u32), Place>,
+    sparse: DigestMap<(u32, u32), CacheSlot>,
 }
 
 /// The maximum size of the array.
@@ -35,9 +36,9 @@ impl CacheIndex {
         known && self.nothing[at / 64] >> (at % 64) & 1 == 1
     }
 
-    /// The index at this position; 0 if there is none.
+    /// The slot at this position; 0 if there is none.
     #[inline]
-    pub fn get(&self, row: u32, column: u32) -> Place {
+    pub fn get(&self, row: u32, column: u32) -> CacheSlot {
         let (row_at, at) = (row as usize * self.width, column as usize);
         if at < self.width && row_at + at < self.dense.len() {
             return self.dense[row_at + at];
@@ -48,8 +49,8 @@ impl CacheIndex {
         self.sparse.get(&(row, column)).copied().unwrap_or(0)
     }
 
-    /// Sets the index at this position.
-    pub fn set(&mut self, row: u32, column: u32, place: Place) {
+    /// Sets the slot at this position.
+    pub fn set(&mut self, row: u32, column: u32, slot: CacheSlot) {
         let (row_at, at) = (row as usize, column as usize);
         if at >= self.width {
             self.widen((at + 1).next_power_of_two());
@@ -61,12 +62,12 @@ impl CacheIndex {
                 self.announce_widening();
             }
             let at = row_at * self.width + at;
-            self.dense[at] = place;
-            if place == NOTHING {
+            self.dense[at] = slot;
+            if slot == NOTHING {
                 self.nothing[at / 64] |= 1 << (at % 64);
             }
         } else {
-            self.sparse.insert((row, column), place);
+            self.sparse.insert((row, column), slot);
         }
     }
 
@@ -90,18 +91,18 @@ impl CacheIndex {
 
     fn announce_widening(&mut self) {
         let wider = Some(2 * self.dense.len()).filter(|wider| *wider <= DENSE);
-        self.widening.set(wider.unwrap_or(0) * size_of::<Place>());
+        self.widening.set(wider.unwrap_or(0) * size_of::<CacheSlot>());
     }
 }
 
-/// What is known about a name, which is found out the first time.
+/// The memoized result for an id. `find` computes it the first time.
 #[inline(always)]
-pub fn recall<T: Copy>(known: &mut Vec<Option<T>>, name: u32, find: impl FnOnce() -> T) -> T {
+pub fn memoize<T: Copy>(known: &mut Vec<Option<T>>, id: u32, find: impl FnOnce() -> T) -> T {
     #[cold]
-    fn learn<T: Copy>(known: &mut Vec<Option<T>>, name: usize, find: impl FnOnce() -> T) -> T {
-        known.resize(known.len().max(name + 1), None);
-        *known[name].insert(find())
+    fn learn<T: Copy>(known: &mut Vec<Option<T>>, id: usize, find: impl FnOnce() -> T) -> T {
+        known.resize(known.len().max(id + 1), None);
+        *known[id].insert(find())
     }
-    let name = name as usize;
-    known.get(name).copied().flatten().unwrap_or_else(|| learn(known, name, find))
+    let id = id as usize;
+    known.get(id).copied().flatten().unwrap_or_else(|| learn(known, id, find))
 }

@@ -14,13 +14,13 @@ use crate::world::verify::PropertyChecker;
 use crate::world::{ActionKind, Instance, Kind, Links, Part, World};
 
 use super::interner::Interner;
-use super::locals::SiteTable;
-use super::vector::{Form, Order, StateVector};
+use super::locals::LocalStateTable;
+use super::vector::{Layout, Order, StateVector};
 
 /// An edge of the graph has a bit for so many marks.
 pub const MARKS_MAX: usize = 16;
 
-thread_local!(static NAMINGS: Cell<usize> = const { Cell::new(0) });
+thread_local!(static INTERNER_WRITES: Cell<usize> = const { Cell::new(0) });
 
 /// The data that all workers share.
 pub struct Shared {
@@ -29,12 +29,12 @@ pub struct Shared {
     /// The instance of that space.
     pub instance: Arc<Instance>,
     pub reductions: Reductions,
-    /// Decides whether a suspect violates a property.
+    /// Decides whether a candidate really violates a property.
     pub property_checker: PropertyChecker,
     interner: RwLock<Interner>,
-    /// The sites of each node.
-    sites: Vec<Mutex<SiteTable>>,
-    pub form: Form,
+    /// The local states of each node.
+    locals: Vec<Mutex<LocalStateTable>>,
+    pub layout: Layout,
     /// The order of the messages in an inbox.
     pub order: Order,
     /// Whether a node was met that may send something again and again without any other change.
@@ -55,7 +55,7 @@ impl Shared {
         let instance = &space.instance;
         // Equal messages have equal remaining times if delays are unbounded.
         let order = match instance.params.links {
-            Links::Unordered if instance.delay_bounds().is_none() => Order::ByName,
+            Links::Unordered if instance.delay_bounds().is_none() => Order::ById,
             _ => Order::AsInTheWorld,
         };
         let marks = instance.liveness().filter_map(|(.., liveness)| liveness.mark());
@@ -66,8 +66,8 @@ impl Shared {
             reductions: Reductions::new(instance, reduce, fingerprints, injected_bug),
             property_checker: space.property_checker(),
             interner: RwLock::new(Interner::new(instance, order)),
-            sites: NodeId::all(instance.nodes()).map(|_| Mutex::default()).collect(),
-            form: Form::of(instance),
+            locals: NodeId::all(instance.nodes()).map(|_| Mutex::default()).collect(),
+            layout: Layout::of(instance),
             order,
             sends_again: AtomicBool::new(false),
             has_endless_queue: AtomicBool::new(false),
@@ -77,25 +77,25 @@ impl Shared {
         }
     }
 
-    /// The names of values.
+    /// The ids of values.
     pub fn interner(&self) -> RwLockReadGuard<'_, Interner> {
-        self.interner.read().expect("no thread panics with names")
+        self.interner.read().expect("no thread panics with the interner")
     }
 
     /// The same, to add some.
     pub fn interner_mut(&self) -> RwLockWriteGuard<'_, Interner> {
-        NAMINGS.set(NAMINGS.get() + 1);
-        self.interner.write().expect("no thread panics with names")
+        INTERNER_WRITES.set(INTERNER_WRITES.get() + 1);
+        self.interner.write().expect("no thread panics with the interner")
     }
 
-    /// How often this thread has asked for names that it did not know.
-    pub fn namings(&self) -> usize {
-        NAMINGS.get()
+    /// How often this thread has locked the interner to add values.
+    pub fn interner_writes(&self) -> usize {
+        INTERNER_WRITES.get()
     }
 
     /// The number of a step that only takes messages away.
     pub fn number_of(&self, did: ActionKind) -> u32 {
-        self.interner.write().expect("no thread panics with names").number_of(did, &[])
+        self.interner.write().expect("no thread panics with the interner").number_of(did, &[])
     }
 
     /// The number of parts of a state.
@@ -113,28 +113,28 @@ impl Shared {
         self.instance.wants_answers() || self.instance.timed() || self.reductions.persists()
     }
 
-    /// The sites of a node.
+    /// The local states of a node.
     #[inline]
-    pub fn sites(&self, node: usize) -> MutexGuard<'_, SiteTable> {
-        self.sites[node].lock().expect("no thread panics with sites")
+    pub fn locals(&self, node: usize) -> MutexGuard<'_, LocalStateTable> {
+        self.locals[node].lock().expect("no thread panics with local states")
     }
 
-    /// The state of a record, and its messages in flight.
-    pub fn read(&self, record: &[u8]) -> (StateVector, Vec<u32>) {
-        let (mut state, mut flights) = (self.form.vector(), Vec::new());
-        self.form.read(record, &mut state);
-        for (node, name) in state.sites.iter().enumerate() {
-            let table = self.sites(node);
-            let site = table.sites.get(*name);
-            state.parts[Part::FIXED + node] = site.contents;
-            flights.extend(site.inbox);
+    /// The vector of a packed state, and its messages in flight.
+    pub fn read(&self, packed: &[u8]) -> (StateVector, Vec<u32>) {
+        let (mut state, mut flights) = (self.layout.vector(), Vec::new());
+        self.layout.read(packed, &mut state);
+        for (node, id) in state.locals.iter().enumerate() {
+            let table = self.locals(node);
+            let local = table.locals.get(*id);
+            state.parts[Part::FIXED + node] = local.value;
+            flights.extend(local.inbox);
         }
         (state, flights)
     }
 
-    /// The world of a record.
-    pub fn world_of(&self, record: &[u8]) -> World {
-        let (state, flights) = self.read(record);
+    /// The world of a packed state.
+    pub fn world_of(&self, packed: &[u8]) -> World {
+        let (state, flights) = self.read(packed);
         self.interner().world_of(&state.parts, &flights)
     }
 
@@ -149,7 +149,7 @@ impl Shared {
         }
     }
 
-    /// Whether a message may stand, or have too many copies.
+    /// Whether a message may be repeatable, or have too many copies.
     #[inline]
     pub fn sends_again(&self) -> bool {
         self.sends_again.load(Ordering::Relaxed)

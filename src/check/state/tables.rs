@@ -1,4 +1,4 @@
-//! What one thread knows about the names in a state, so that it seldom locks the interner.
+//! A thread's copy of the interner's tables, so that it seldom locks the interner.
 
 use std::collections::HashMap;
 use std::hash::BuildHasherDefault;
@@ -10,10 +10,10 @@ use crate::world::{
     Content, Digest, Fate, Faults, InFlight, InFlightMessage, Part, World, goes_after, is_newest,
 };
 
-use super::locals::{Site, Sites};
-use super::memo::{CacheIndex, recall};
+use super::locals::{LocalState, LocalStates};
+use super::memo::{CacheIndex, memoize};
 use super::shared::Shared;
-use super::vector::{NAMES_MAX, Order, StateVector};
+use super::vector::{IDS_MAX, Order, StateVector};
 
 /// A message in flight, and its number among the messages to its receiver.
 #[derive(Clone, Copy)]
@@ -30,16 +30,16 @@ impl Flight {
     }
 }
 
-/// The values behind names, and the world's answers to questions about them.
-pub struct Names<'a> {
+/// The values behind ids, and the world's answers to questions about them.
+pub struct Tables<'a> {
     pub shared: &'a Shared,
-    contents: Vec<Vec<Arc<Content>>>,
+    values: Vec<Vec<Arc<Content>>>,
     flights: Vec<Flight>,
-    /// For each node its sites, and room for the words of another.
-    sites: Vec<Sites>,
+    /// For each node its local states, and a scratch buffer for the words of another.
+    locals: Vec<LocalStates>,
     words: Vec<u32>,
-    /// For each node, by the name of its contents; and how many have an id.
-    ids: (Vec<Vec<Option<u32>>>, u32),
+    /// The pair keys of each node, by the id of its value; and how many have a pair key.
+    pair_keys: (Vec<Vec<Option<u32>>>, u32),
     /// For each node, the number of messages to it.
     columns: Vec<u32>,
     /// What becomes of messages. There is a table for each time on the clocks and each node.
@@ -53,42 +53,42 @@ pub const MANY_MESSAGES: usize = 1_000;
 
 const FATES: [Fate; 4] = [Fate::Waits, Fate::InVain, Fate::ByChance, Fate::Noticed];
 
-impl<'a> Names<'a> {
+impl<'a> Tables<'a> {
     pub fn new(shared: &'a Shared) -> Self {
-        Names {
+        Tables {
             shared,
-            contents: vec![Vec::new(); shared.parts()],
+            values: vec![Vec::new(); shared.parts()],
             flights: Vec::new(),
-            sites: vec![Sites::default(); shared.form.nodes],
+            locals: vec![LocalStates::default(); shared.layout.nodes],
             words: Vec::new(),
-            ids: (vec![Vec::new(); shared.form.nodes], 0),
+            pair_keys: (vec![Vec::new(); shared.layout.nodes], 0),
             columns: vec![0; shared.instance.nodes().into()],
             fates: Vec::new(),
             before: HashMap::default(),
         }
     }
 
-    /// The contents of a part.
+    /// The value of a part.
     pub fn content(&mut self, parts: &[u32], part: Part) -> &Arc<Content> {
-        let (known, name) = (&mut self.contents[part.index()], parts[part.index()] as usize);
-        if name >= known.len() {
+        let (known, id) = (&mut self.values[part.index()], parts[part.index()] as usize);
+        if id >= known.len() {
             let interner = self.shared.interner();
             known.extend_from_slice(&interner.parts[part.index()].values()[known.len()..]);
         }
-        &known[name]
+        &known[id]
     }
 
-    /// The *id* of a node's contents: a number that those of no other node have in this thread.
+    /// The *pair key* of a node's value: a number that no value of another node has in this thread.
     #[inline]
-    pub fn id(&mut self, node: usize, contents: u32) -> u32 {
-        let (ids, count) = &mut self.ids;
-        recall(&mut ids[node], contents, || std::mem::replace(count, *count + 1))
+    pub fn pair_key(&mut self, node: usize, values: u32) -> u32 {
+        let (pair_keys, count) = &mut self.pair_keys;
+        memoize(&mut pair_keys[node], values, || std::mem::replace(count, *count + 1))
     }
 
-    /// Learns these messages, which another thread may have named.
+    /// Learns these messages, which another thread may have interned.
     #[inline]
     pub fn meet(&mut self, flights: &[u32]) {
-        if flights.iter().any(|name| *name as usize >= self.flights.len()) {
+        if flights.iter().any(|id| *id as usize >= self.flights.len()) {
             self.fetch_flights();
         }
     }
@@ -104,72 +104,72 @@ impl<'a> Names<'a> {
 
     /// A message that was met.
     #[inline]
-    pub fn flight(&self, name: u32) -> &Flight {
-        &self.flights[name as usize]
+    pub fn flight(&self, id: u32) -> &Flight {
+        &self.flights[id as usize]
     }
 
-    /// The name of a message.
-    pub fn name(&mut self, flight: InFlightMessage) -> u32 {
-        let name = self.shared.interner_mut().flights.name(flight);
-        self.meet(&[name]);
-        name
+    /// The id of a message.
+    pub fn intern_flight(&mut self, flight: InFlightMessage) -> u32 {
+        let id = self.shared.interner_mut().flights.intern(flight);
+        self.meet(&[id]);
+        id
     }
 
-    /// A site of a node. Another thread may have named it.
+    /// A local state of a node. Another thread may have interned it.
     #[inline]
-    pub fn site(&mut self, node: usize, name: u32) -> Site<'_> {
-        if name as usize >= self.sites[node].count() {
-            self.fetch_sites(node);
+    pub fn local(&mut self, node: usize, id: u32) -> LocalState<'_> {
+        if id as usize >= self.locals[node].count() {
+            self.fetch_locals(node);
         }
-        self.sites[node].get(name)
+        self.locals[node].get(id)
     }
 
     #[cold]
-    fn fetch_sites(&mut self, node: usize) {
-        self.sites[node].catch_up(&self.shared.sites(node).sites);
+    fn fetch_locals(&mut self, node: usize) {
+        self.locals[node].catch_up(&self.shared.locals(node).locals);
         self.fetch_flights();
     }
 
-    /// The inbox of a site that was met.
+    /// The inbox of a local state that was met.
     #[inline]
-    pub fn inbox(&self, node: usize, site: u32) -> &[u32] {
-        self.sites[node].get(site).inbox
+    pub fn inbox(&self, node: usize, local: u32) -> &[u32] {
+        self.locals[node].get(local).inbox
     }
 
-    /// The name of a site.
+    /// The id of a local state.
     #[inline]
-    pub fn name_site(&mut self, node: usize, contents: u32, inbox: &[u32]) -> u32 {
+    pub fn intern_local(&mut self, node: usize, values: u32, inbox: &[u32]) -> u32 {
         self.words.clear();
-        self.words.push(contents);
+        self.words.push(values);
         self.words.extend_from_slice(inbox);
-        let name = self.shared.sites(node).name(&self.words);
+        let id = self.shared.locals(node).intern(&self.words);
         if inbox.len() > MANY_MESSAGES {
             // The table and this copy of it grow at the same time.
-            self.shared.is_out_of_memory(2 * self.sites[node].bytes_ahead());
+            self.shared.is_out_of_memory(2 * self.locals[node].bytes_ahead());
         }
-        assert!((name as usize) < NAMES_MAX, "there are fewer sites than numbers");
-        if name as usize == self.sites[node].count() {
-            self.sites[node].push(&self.words);
+        assert!((id as usize) < IDS_MAX, "there are fewer local states than ids");
+        if id as usize == self.locals[node].count() {
+            self.locals[node].push(&self.words);
         }
-        name
+        id
     }
 
     /// The messages in flight in a state, inbox by inbox.
     pub fn flights_of(&mut self, state: &StateVector) -> Vec<u32> {
         let mut flights = Vec::new();
-        for (node, site) in state.sites.iter().enumerate() {
-            flights.extend(self.site(node, *site).inbox);
+        for (node, local) in state.locals.iter().enumerate() {
+            flights.extend(self.local(node, *local).inbox);
         }
         flights
     }
 
-    /// Gives a state the sites that its nodes have with these messages in flight.
+    /// Gives a state the local states that its nodes have with these messages in flight.
     pub fn set_flights(&mut self, state: &mut StateVector, flights: &[u32]) {
         self.meet(flights);
-        for (node, site) in state.sites.iter_mut().enumerate() {
-            let is_ours = |name: &u32| self.flight(*name).value.to.index() == node;
+        for (node, local) in state.locals.iter_mut().enumerate() {
+            let is_ours = |id: &u32| self.flight(*id).value.to.index() == node;
             let inbox = Vec::from_iter(flights.iter().copied().filter(is_ours));
-            *site = self.name_site(node, state.parts[Part::FIXED + node], &inbox);
+            *local = self.intern_local(node, state.parts[Part::FIXED + node], &inbox);
         }
     }
 
@@ -178,13 +178,13 @@ impl<'a> Names<'a> {
         self.shared.interner().world_of(parts, flights)
     }
 
-    /// Whether this is the mark of a message that stands.
+    /// Whether this is the flag of a repeatable message.
     #[inline]
-    pub fn stands(&self, name: u32) -> bool {
-        self.flight(name).value.wait.stands()
+    pub fn is_repeatable(&self, id: u32) -> bool {
+        self.flight(id).value.wait.stands()
     }
 
-    /// Whether two names are copies or marks of one message.
+    /// Whether two ids are copies or flags of one message.
     pub fn are_copies(&self, one: u32, other: u32) -> bool {
         self.flight(one).value.what() == self.flight(other).value.what()
     }
@@ -220,14 +220,14 @@ impl<'a> Names<'a> {
     /// [`goes_after`].
     #[inline]
     pub fn waits(&self, flights: &[u32], n: usize) -> bool {
-        let name = flights[n];
-        if self.stands(name) {
-            return flights.iter().any(|other| *other != name && self.are_copies(*other, name));
+        let id = flights[n];
+        if self.is_repeatable(id) {
+            return flights.iter().any(|other| *other != id && self.are_copies(*other, id));
         }
-        if n == 0 || self.shared.order == Order::ByName {
-            return n > 0 && flights[n - 1] == name;
+        if n == 0 || self.shared.order == Order::ById {
+            return n > 0 && flights[n - 1] == id;
         }
-        let (before, flight) = (&self.flight(flights[n - 1]).value, &self.flight(name).value);
+        let (before, flight) = (&self.flight(flights[n - 1]).value, &self.flight(id).value);
         let same_link = (before.from, before.to) == (flight.from, flight.to);
         let links = self.shared.instance.params.links;
         goes_after(links, same_link, before.msg == flight.msg, before.wait.ready())
@@ -235,9 +235,9 @@ impl<'a> Names<'a> {
 
     /// Whether network faults affect the message at this place: see [`is_newest`].
     pub fn is_newest(&self, flights: &[u32], n: usize) -> bool {
-        let value = |name: &u32| &self.flight(*name).value;
+        let value = |id: &u32| &self.flight(*id).value;
         match self.shared.order {
-            Order::ByName => flights.get(n + 1) != Some(&flights[n]),
+            Order::ById => flights.get(n + 1) != Some(&flights[n]),
             Order::AsInTheWorld => {
                 is_newest(value(&flights[n]), flights[n + 1..].iter().map(value))
             }
@@ -262,18 +262,18 @@ impl<'a> Names<'a> {
 
     /// What becomes of a message if it is delivered: see [`World::fate`].
     #[inline]
-    pub fn fate(&mut self, parts: &[u32], name: u32) -> Fate {
-        let flight = *self.flight(name);
+    pub fn fate(&mut self, parts: &[u32], id: u32) -> Fate {
+        let flight = *self.flight(id);
         let table = self.fates.get(self.table_of_fates(parts, &flight));
         match table.map_or(0, |table| table.get(parts[flight.receiver()], flight.column)) {
-            0 => self.note_fate(parts, name, self.world(parts, &[]).fate(&flight.value)),
+            0 => self.note_fate(parts, id, self.world(parts, &[]).fate(&flight.value)),
             known => FATES[known as usize - 1],
         }
     }
 
     /// Keeps the fate of a message, and returns it.
-    pub fn note_fate(&mut self, parts: &[u32], name: u32, fate: Fate) -> Fate {
-        let flight = *self.flight(name);
+    pub fn note_fate(&mut self, parts: &[u32], id: u32, fate: Fate) -> Fate {
+        let flight = *self.flight(id);
         let table = self.table_of_fates(parts, &flight);
         self.fates.resize_with(self.fates.len().max(table + 1), CacheIndex::default);
         let known = FATES.iter().position(|other| *other == fate).expect("it is one of these");

@@ -1,9 +1,9 @@
-//! States in less memory: each name of a record takes only as many bits as the largest of its
+//! States in less memory: each id of a packed state takes only as many bits as the largest of its
 //! kind needs, as in SPIN's COLLAPSE (Holzmann, 1997), and a slot of the table only four bytes.
 //! Only a full comparison decides, so no state is lost.
 
 use crate::check::state::index::{Index, MOST};
-use crate::check::state::vector::{Form, StateVector, hash_of_numbers};
+use crate::check::state::vector::{Layout, StateVector, hash_of_numbers};
 
 /// Widths grow by so many bits at a time, since all rows are then packed anew.
 const WIDER: u32 = 2;
@@ -82,25 +82,25 @@ impl Rows {
 
 /// All states, numbered in the order in which they came.
 pub struct Collapsed {
-    form: Form,
+    layout: Layout,
     rows: Rows,
     index: Index,
 }
 
 impl Collapsed {
-    pub fn new(form: Form) -> Collapsed {
-        let rows = Rows::new(vec![0; form.common.len() + form.nodes]);
-        Collapsed { form, rows, index: Index::default() }
+    pub fn new(layout: Layout) -> Collapsed {
+        let rows = Rows::new(vec![0; layout.common.len() + layout.nodes]);
+        Collapsed { layout, rows, index: Index::default() }
     }
 
-    /// Adds the records that are new, and says how many there are.
-    pub fn take<'a>(&mut self, records: impl Iterator<Item = &'a [u8]>) -> usize {
-        let Collapsed { form, rows, index } = self;
-        let (mut state, mut numbers, mut row) = (form.vector(), Vec::new(), Vec::new());
-        for record in records {
-            form.read(record, &mut state);
-            numbers.extend(form.common.iter().map(|part| state.parts[*part]));
-            numbers.extend_from_slice(&state.sites);
+    /// Adds the packed states that are new, and says how many there are.
+    pub fn take<'a>(&mut self, packed_states: impl Iterator<Item = &'a [u8]>) -> usize {
+        let Collapsed { layout, rows, index } = self;
+        let (mut state, mut numbers, mut row) = (layout.vector(), Vec::new(), Vec::new());
+        for packed in packed_states {
+            layout.read(packed, &mut state);
+            numbers.extend(layout.common.iter().map(|part| state.parts[*part]));
+            numbers.extend_from_slice(&state.locals);
         }
         let (before, batch) = (rows.count, numbers.chunks(rows.widths.len()));
         let hashes = Vec::from_iter(batch.clone().map(hash_of_numbers));
@@ -117,16 +117,17 @@ impl Collapsed {
         rows.count - before
     }
 
-    /// The records of the states from one number to another.
-    pub fn records(&self, from: usize, to: usize) -> Vec<u8> {
-        let (mut records, mut state, mut room) = (Vec::new(), self.form.vector(), self.form.room());
+    /// The packed states from one number to another.
+    pub fn packed_states(&self, from: usize, to: usize) -> Vec<u8> {
+        let (mut packed_states, mut state, mut scratch) =
+            (Vec::new(), self.layout.vector(), self.layout.scratch());
         for mut row in (from..to).map(|n| self.rows.get(n)) {
-            let StateVector { parts, sites } = &mut state;
-            self.form.common.iter().zip(&mut row).for_each(|(part, name)| parts[*part] = name);
-            sites.iter_mut().zip(row).for_each(|(site, name)| *site = name);
-            records.extend_from_slice(self.form.write(&state, &mut room));
+            let StateVector { parts, locals } = &mut state;
+            self.layout.common.iter().zip(&mut row).for_each(|(part, id)| parts[*part] = id);
+            locals.iter_mut().zip(row).for_each(|(local, id)| *local = id);
+            packed_states.extend_from_slice(self.layout.write(&state, &mut scratch));
         }
-        records
+        packed_states
     }
 
     /// Whether the table is almost full.
@@ -145,19 +146,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_record_is_kept_once_and_comes_back() {
-        let form = Form { common: vec![3, 4], nodes: 2 };
-        let record = |n: u32| {
+    fn each_state_is_kept_once_and_comes_back() {
+        let layout = Layout { common: vec![3, 4], nodes: 2 };
+        let packed = |n: u32| {
             let parts = vec![0, 0, 0, (1 << 30) - 1 - n % 7, 0, 0, 0];
-            form.record(&StateVector { parts, sites: vec![n, n % 3] })
+            layout.pack(&StateVector { parts, locals: vec![n, n % 3] })
         };
-        let (all, mut store) = (Vec::from_iter((0..70_000).map(record)), Collapsed::new(form));
+        let (all, mut store) = (Vec::from_iter((0..70_000).map(packed)), Collapsed::new(layout));
         for batch in all.chunks(100) {
             let twice = batch.iter().chain(batch).chain(&all[..9]).map(Vec::as_slice);
             assert_eq!(store.take(twice), batch.len());
         }
         assert_eq!(store.rows.widths, [30, 0, 18, 2]);
         assert_eq!(store.take(all.iter().map(Vec::as_slice)), 0);
-        assert!(store.records(0, all.len()) == all.concat());
+        assert!(store.packed_states(0, all.len()) == all.concat());
     }
 }

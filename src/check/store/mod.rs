@@ -1,14 +1,15 @@
-//! The store of all states. Each state is a short string of bytes, its record, and stored whole.
+//! The store: the visited set of a search. Each state is packed into a short string of bytes, and
+//! stored whole.
 //!
 //! The store consists of shards. With few threads there is one: states are then expanded in the
 //! order in which they were found, which keeps similar states close in the processor's cache. A
-//! shard has the string of all its records, in the order in which they came, and a hash table of
-//! where they begin. A record determines its own end, so nothing else is stored. Each slot of the
-//! table also has 28 bits of the record's hash, to avoid most comparisons. Only a full comparison
-//! decides, so no state is lost to a collision.
+//! shard has the string of all its packed states, in the order in which they came, and a hash table
+//! of where they begin. A packed state determines its own end, so nothing else is stored. Each slot
+//! of the table also has 28 bits of the packed state's hash, to avoid most comparisons. Only a full
+//! comparison decides, so no state is lost to a collision.
 //!
-//! By fingerprint, a slot is the hash of a record, and only the records of the last two levels are
-//! kept. Two states with the same hash then count as one, and the second is lost.
+//! By fingerprint, a slot is the hash of a packed state, and only the packed states of the last two
+//! levels are kept. Two states with the same hash then count as one, and the second is lost.
 //!
 //! There are two other ways to keep states: `collapse` and `spill`.
 
@@ -26,7 +27,7 @@ use std::sync::{Mutex, MutexGuard};
 
 use crate::process::bytes_to_double;
 
-use super::state::vector::{Form, SHORT, SleepSet};
+use super::state::vector::{Layout, SHORT, SleepSet};
 use collapse::Collapsed;
 use huge_pages::Slots;
 use spill::Spilled;
@@ -38,7 +39,7 @@ const THREADS: usize = 2;
 /// The number of shards that may go to disk. One level of one of them has to fit into memory.
 const SPILLED: usize = 64;
 
-/// How many records of a shard are expanded in a row, before the next shard.
+/// How many packed states of a shard are expanded in a row, before the next shard.
 const BLOCK: usize = 64;
 
 /// How many new states are added to a shard at once.
@@ -51,7 +52,8 @@ const WAITING: usize = 1 << 16;
 /// limits are checked.
 pub const HEAVY: usize = 1 << 22;
 
-/// The bits of a slot that have the start of a record, within 64 GiB. The others are from its hash.
+/// The bits of a slot that have the start of a packed state, within 64 GiB. The others are from its
+/// hash.
 const BEGIN: u32 = 36;
 
 /// The bits of a hash that are in a slot. They also determine the position of the slot, and so
@@ -63,13 +65,13 @@ const TAG: u64 = (1 << (u64::BITS - BEGIN)) - 1;
 const FULL_BEFORE: usize = 1 << 22;
 
 /// How states are kept.
-pub enum Keeping {
-    /// As records in memory.
+pub enum StorageMode {
+    /// As packed states in memory.
     Whole,
     /// The same, until the memory is short; then in this folder.
     Spilling(PathBuf),
-    /// Packed, for records of this form.
-    Collapsed(Form),
+    /// Collapsed, for states of this layout.
+    Collapsed(Layout),
 }
 
 /// When states were found: by which worker, and after how many batches of all workers.
@@ -77,7 +79,7 @@ pub type Turn = (usize, usize);
 
 /// The first state of a block.
 pub struct Start {
-    /// Where its record begins.
+    /// Where its bytes begin.
     pub begin: usize,
     /// How many states of its level and shard come before it.
     pub state: usize,
@@ -89,11 +91,11 @@ pub struct Start {
 pub struct Shard {
     by_fingerprint: bool,
     /// 0 for an empty slot. Otherwise the lowest bits of the hash, followed by the start of the
-    /// record plus one; or the fingerprint.
+    /// packed state plus one; or the fingerprint.
     slots: Slots,
-    /// How many bytes of records were discarded.
+    /// How many bytes of packed states were discarded.
     gone: usize,
-    records: Vec<u8>,
+    packed_states: Vec<u8>,
     states: usize,
     /// The number of states in the next level.
     fresh: usize,
@@ -101,9 +103,9 @@ pub struct Shard {
     blocks: Vec<Start>,
     room: usize,
     turn: Turn,
-    /// For each state of the next level, where its record begins, and its sleep set.
+    /// For each state of the next level, where its bytes begin, and its sleep set.
     asleep: Vec<(usize, SleepSet)>,
-    /// All its records, once they are on disk; and why that has failed.
+    /// All its packed states, once they are on disk; and why that has failed.
     spilled: Option<Spilled>,
     failure: OnceCell<io::Error>,
     /// All its states, if they are collapsed. A position is then the number of a state.
@@ -120,7 +122,7 @@ pub struct Store {
 /// New states for one shard.
 #[derive(Default)]
 pub struct Batch {
-    records: Vec<u8>,
+    packed_states: Vec<u8>,
     heads: Vec<(u64, u32)>,
     /// The sleep sets of these states, with partial-order reduction.
     asleep: Vec<SleepSet>,
@@ -128,12 +130,12 @@ pub struct Batch {
 
 impl Store {
     /// An empty store for this many threads.
-    pub fn new(threads: usize, by_fingerprint: bool, keeping: Keeping) -> Self {
-        let folder = match keeping {
-            Keeping::Whole => None,
-            Keeping::Spilling(folder) => Some(folder),
-            Keeping::Collapsed(form) => {
-                let collapsed = Some(Box::new(Collapsed::new(form)));
+    pub fn new(threads: usize, by_fingerprint: bool, storage_mode: StorageMode) -> Self {
+        let folder = match storage_mode {
+            StorageMode::Whole => None,
+            StorageMode::Spilling(folder) => Some(folder),
+            StorageMode::Collapsed(layout) => {
+                let collapsed = Some(Box::new(Collapsed::new(layout)));
                 let shards = vec![Mutex::new(Shard { collapsed, ..Shard::default() })];
                 return Store { shards, folder: None };
             }
@@ -147,7 +149,7 @@ impl Store {
     /// Moves the shards to disk, if it has a folder, and their memory is not there once more.
     pub fn spill_if(&self, is_short: impl FnOnce(u64) -> bool) {
         let Some(folder) = &self.folder else { return };
-        let bytes = |shard: &Shard| 8 * shard.slots.count() + shard.records.capacity();
+        let bytes = |shard: &Shard| 8 * shard.slots.count() + shard.packed_states.capacity();
         let bytes: usize = (0..self.shards()).map(|n| bytes(&self.shard(n))).sum();
         if bytes > 0 && is_short(bytes as u64) {
             (0..self.shards()).for_each(|n| self.shard(n).spill(folder));
@@ -176,13 +178,13 @@ impl Store {
         (0..self.shards()).find_map(failure)
     }
 
-    /// Discards the records before these positions, if states are stored by fingerprint.
-    pub fn let_go(&self, before: &[usize]) {
+    /// Discards the packed states before these positions, if states are stored by fingerprint.
+    pub fn discard_before(&self, before: &[usize]) {
         for (n, before) in before.iter().enumerate() {
             let mut shard = self.shard(n);
             if shard.by_fingerprint {
                 let gone = before - shard.gone;
-                shard.records.drain(..gone);
+                shard.packed_states.drain(..gone);
                 shard.gone = *before;
             }
         }
@@ -193,7 +195,7 @@ impl Store {
         self.shards.len()
     }
 
-    /// The shard of a record with this hash.
+    /// The shard of a packed state with this hash.
     #[inline]
     pub fn shard_of(&self, hash: u64) -> usize {
         (hash >> BEGIN) as usize & (self.shards.len() - 1)
@@ -214,7 +216,7 @@ impl Store {
         (0..self.shards()).map(|n| self.shard(n).states).sum()
     }
 
-    /// The current end of each shard's records.
+    /// The current end of each shard's packed states.
     pub fn ends(&self) -> Vec<usize> {
         (0..self.shards()).map(|n| self.shard(n).end()).collect()
     }
@@ -231,13 +233,13 @@ impl Store {
 }
 
 impl Shard {
-    /// The records between two positions.
-    pub fn records(&self, from: usize, to: usize) -> Cow<'_, [u8]> {
+    /// The packed states between two positions.
+    pub fn packed_states(&self, from: usize, to: usize) -> Cow<'_, [u8]> {
         match (&self.collapsed, &self.spilled) {
-            (Some(collapsed), _) => collapsed.records(from, to).into(),
-            (_, None) => self.records[from - self.gone..to - self.gone].into(),
+            (Some(collapsed), _) => collapsed.packed_states(from, to).into(),
+            (_, None) => self.packed_states[from - self.gone..to - self.gone].into(),
             (_, Some(spilled)) => {
-                self.or_fail(spilled.records(from, to)).unwrap_or_default().into()
+                self.or_fail(spilled.packed_states(from, to)).unwrap_or_default().into()
             }
         }
     }
@@ -252,11 +254,12 @@ impl Shard {
         }
         let mut begins = Vec::from_iter(self.slots.used().map(begin_of));
         begins.sort_unstable();
-        begins.push(self.records.len());
-        let records = begins.windows(2).map(|two| &self.records[two[0]..two[1]]);
-        self.spilled = self.or_fail(Spilled::new(folder, records));
+        begins.push(self.packed_states.len());
+        let packed_states = begins.windows(2).map(|two| &self.packed_states[two[0]..two[1]]);
+        self.spilled = self.or_fail(Spilled::new(folder, packed_states));
         if self.spilled.is_some() {
-            (self.gone, self.records, self.slots) = (self.end(), Vec::new(), Slots::default());
+            (self.gone, self.packed_states, self.slots) =
+                (self.end(), Vec::new(), Slots::default());
         }
     }
 
@@ -279,29 +282,33 @@ impl Shard {
         }
         let room =
             if self.spilled.is_some() { usize::MAX } else { TAG as usize / 5 * 4 - FULL_BEFORE };
-        !self.by_fingerprint && (self.states > room || self.records.len() >> (BEGIN - 1) > 0)
+        !self.by_fingerprint && (self.states > room || self.packed_states.len() >> (BEGIN - 1) > 0)
     }
 
-    /// A table that is almost full is replaced by one of twice its size, and so are the records.
+    /// A table that is almost full is replaced by one of twice its size, and so are the packed
+    /// states.
     fn bytes_ahead(&self) -> u64 {
         if let Some(collapsed) = &self.collapsed {
             return collapsed.bytes_ahead();
         }
         let slots = bytes_to_double::<u64>(self.states / 4 * 5, self.slots.count());
-        slots.max(bytes_to_double::<u8>(self.records.len() + HEAVY, self.records.capacity()))
+        slots.max(bytes_to_double::<u8>(
+            self.packed_states.len() + HEAVY,
+            self.packed_states.capacity(),
+        ))
     }
 
     fn end(&self) -> usize {
-        self.gone + self.records.len()
+        self.gone + self.packed_states.len()
     }
 
-    /// Adds the records that are new, and empties the batch.
+    /// Adds the packed states that are new, and empties the batch.
     pub fn take(&mut self, batch: &mut Batch, turn: Turn) {
         if std::mem::replace(&mut self.turn, turn).0 != turn.0 {
             self.room = 0;
         }
         if let Some(spilled) = &mut self.spilled {
-            let taken = batch.each().try_for_each(|record| spilled.take(record));
+            let taken = batch.each().try_for_each(|packed| spilled.take(packed));
             self.or_fail(taken);
             return batch.clear();
         } else if let Some(collapsed) = &mut self.collapsed {
@@ -315,12 +322,13 @@ impl Shard {
         let (mut table, mut from) = (std::mem::take(&mut self.slots), 0);
         let slots = table.all_mut();
         for (n, &(hash, to)) in batch.heads.iter().enumerate() {
-            let record = &batch.records[std::mem::replace(&mut from, to as usize)..to as usize];
+            let packed =
+                &batch.packed_states[std::mem::replace(&mut from, to as usize)..to as usize];
             if self.by_fingerprint {
-                self.insert_fingerprint(slots, hash.max(1), record);
+                self.insert_fingerprint(slots, hash.max(1), packed);
                 continue;
             }
-            let place = self.insert(slots, hash, record);
+            let place = self.insert(slots, hash, packed);
             batch.asleep.get(n).into_iter().for_each(|asleep| self.note_asleep(place, *asleep));
         }
         self.slots = table;
@@ -350,7 +358,7 @@ impl Shard {
     }
 
     #[inline(always)]
-    fn keep(&mut self, record: &[u8]) {
+    fn keep(&mut self, packed: &[u8]) {
         if self.room == 0 {
             self.blocks.push(Start { begin: self.end(), state: self.fresh, turn: self.turn });
             self.room = BLOCK;
@@ -358,7 +366,7 @@ impl Shard {
         self.room -= 1;
         self.fresh += 1;
         self.states += 1;
-        append(&mut self.records, record);
+        append(&mut self.packed_states, packed);
     }
 
     /// Reads all memory that the batch needs at once, so that cache misses overlap.
@@ -371,34 +379,34 @@ impl Shard {
         // A search for a slot often goes on into the next line of the cache.
         black_box(hashes().fold(0, |all, hash| all ^ slot(hash, 0) ^ slot(hash, 7)));
         if !self.by_fingerprint && self.states > 0 {
-            let record = |hash: u64| {
+            let packed = |hash: u64| {
                 let slot = slot(hash, 0);
                 // Without a branch, so that the reads don't wait for each other.
                 let is_same = (slot != 0) & (slot >> BEGIN == hash & TAG);
-                self.records[begin_of(select_unpredictable(is_same, slot, 1))]
+                self.packed_states[begin_of(select_unpredictable(is_same, slot, 1))]
             };
-            black_box(hashes().fold(0, |all, hash| all ^ record(hash)));
+            black_box(hashes().fold(0, |all, hash| all ^ packed(hash)));
         }
     }
 
-    /// Adds a state that is stored whole. Returns where its record begins, and whether it is new.
+    /// Adds a state that is stored whole. Returns where its bytes begin, and whether it is new.
     #[inline(always)]
-    fn insert(&mut self, slots: &mut [[u8; 8]], hash: u64, record: &[u8]) -> (usize, bool) {
-        let (place, found) = self.look_up(slots, hash, record);
+    fn insert(&mut self, slots: &mut [[u8; 8]], hash: u64, packed: &[u8]) -> (usize, bool) {
+        let (place, found) = self.look_up(slots, hash, packed);
         if let Some(begin) = found {
             return (begin, false);
         }
-        let begin = self.records.len();
+        let begin = self.packed_states.len();
         assert!(begin < (1 << BEGIN) - 1, "nothing is added to a full shard");
         slots[place] = (hash << BEGIN | (begin as u64 + 1)).to_ne_bytes();
-        self.keep(record);
+        self.keep(packed);
         (begin, true)
     }
 
-    /// The slot of a record, or the empty slot for it; and where the record begins, if it is
-    /// stored.
+    /// The slot of a packed state, or the empty slot for it; and where the packed state begins, if
+    /// it is stored.
     #[inline(always)]
-    fn look_up(&self, slots: &[[u8; 8]], hash: u64, record: &[u8]) -> (usize, Option<usize>) {
+    fn look_up(&self, slots: &[[u8; 8]], hash: u64, packed: &[u8]) -> (usize, Option<usize>) {
         let (tag, mask) = (hash & TAG, slots.len() - 1);
         let mut place = tag as usize & mask;
         loop {
@@ -407,19 +415,19 @@ impl Shard {
                 return (place, None);
             }
             let begin = begin_of(slot);
-            if slot >> BEGIN == tag && starts_with(&self.records[begin..], record) {
+            if slot >> BEGIN == tag && starts_with(&self.packed_states[begin..], packed) {
                 return (place, Some(begin));
             }
             place = (place + 1) & mask;
         }
     }
 
-    /// Where the record of a state begins, if it is stored whole.
-    pub fn find(&self, hash: u64, record: &[u8]) -> Option<usize> {
-        if self.slots.count() == 0 { None } else { self.look_up(self.slots.all(), hash, record).1 }
+    /// Where a packed state begins, if it is stored whole.
+    pub fn find(&self, hash: u64, packed: &[u8]) -> Option<usize> {
+        if self.slots.count() == 0 { None } else { self.look_up(self.slots.all(), hash, packed).1 }
     }
 
-    fn insert_fingerprint(&mut self, slots: &mut [[u8; 8]], hash: u64, record: &[u8]) {
+    fn insert_fingerprint(&mut self, slots: &mut [[u8; 8]], hash: u64, packed: &[u8]) {
         let mask = slots.len() - 1;
         let mut place = hash as usize & mask;
         while slots[place] != [0; 8] {
@@ -429,7 +437,7 @@ impl Shard {
             place = (place + 1) & mask;
         }
         slots[place] = hash.to_ne_bytes();
-        self.keep(record);
+        self.keep(packed);
     }
 
     #[cold]
@@ -449,11 +457,11 @@ impl Shard {
 }
 
 impl Batch {
-    /// Adds a record.
+    /// Adds a packed state.
     #[inline(always)]
-    pub fn push(&mut self, hash: u64, record: &[u8]) {
-        append(&mut self.records, record);
-        self.heads.push((hash, self.records.len() as u32));
+    pub fn push(&mut self, hash: u64, packed: &[u8]) {
+        append(&mut self.packed_states, packed);
+        self.heads.push((hash, self.packed_states.len() as u32));
     }
 
     /// Adds the sleep set of the last state.
@@ -463,7 +471,7 @@ impl Batch {
 
     fn each(&self) -> impl Iterator<Item = &[u8]> {
         let (ends, mut from) = (self.heads.iter().map(|it| it.1 as usize), 0);
-        ends.map(move |to| &self.records[std::mem::replace(&mut from, to)..to])
+        ends.map(move |to| &self.packed_states[std::mem::replace(&mut from, to)..to])
     }
 
     /// Whether the batch should be added to its shard.
@@ -477,15 +485,15 @@ impl Batch {
         self.heads.len() < WAITING && self.bytes() < HEAVY
     }
 
-    /// The size of its records.
+    /// The size of its packed states.
     #[inline]
     pub fn bytes(&self) -> usize {
-        self.records.len()
+        self.packed_states.len()
     }
 
     /// Discards the states.
     pub fn clear(&mut self) {
-        self.records.clear();
+        self.packed_states.clear();
         self.heads.clear();
         self.asleep.clear();
     }
@@ -496,29 +504,29 @@ impl Batch {
     }
 }
 
-/// Most records are short, and are copied without a call.
+/// Most packed states are short, and are copied without a call.
 #[inline(always)]
-fn append(records: &mut Vec<u8>, record: &[u8]) {
-    match <&[u8; SHORT]>::try_from(record) {
-        Ok(short) => records.extend_from_slice(short),
-        Err(_) => append_any(records, record),
+fn append(packed_states: &mut Vec<u8>, packed: &[u8]) {
+    match <&[u8; SHORT]>::try_from(packed) {
+        Ok(short) => packed_states.extend_from_slice(short),
+        Err(_) => append_any(packed_states, packed),
     }
 }
 
 #[inline(never)]
-fn append_any(records: &mut Vec<u8>, record: &[u8]) {
-    records.extend_from_slice(record);
+fn append_any(packed_states: &mut Vec<u8>, packed: &[u8]) {
+    packed_states.extend_from_slice(packed);
 }
 
 #[inline(always)]
-fn starts_with(records: &[u8], record: &[u8]) -> bool {
-    match <&[u8; SHORT]>::try_from(record) {
-        Ok(short) => records.first_chunk() == Some(short),
-        Err(_) => records.starts_with(record),
+fn starts_with(packed_states: &[u8], packed: &[u8]) -> bool {
+    match <&[u8; SHORT]>::try_from(packed) {
+        Ok(short) => packed_states.first_chunk() == Some(short),
+        Err(_) => packed_states.starts_with(packed),
     }
 }
 
-/// Where the record of a used slot begins.
+/// Where the state of a used slot begins.
 #[inline]
 fn begin_of(slot: u64) -> usize {
     (slot & ((1 << BEGIN) - 1)) as usize - 1
@@ -531,15 +539,15 @@ mod tests {
     fn batch_of(numbers: std::ops::Range<u64>) -> Batch {
         let mut batch = Batch::default();
         for number in numbers {
-            let record = [number as u8, (number >> 8) as u8, 7];
-            batch.push(crate::check::state::vector::hash_of(&record), &record);
+            let packed = [number as u8, (number >> 8) as u8, 7];
+            batch.push(crate::check::state::vector::hash_of(&packed), &packed);
         }
         batch
     }
 
     #[test]
     fn the_blocks_of_a_level_have_its_states_in_the_order_of_discovery() {
-        let store = Store::new(1, false, Keeping::Whole);
+        let store = Store::new(1, false, StorageMode::Whole);
         let mut shard = store.shard(0);
         let mut begin = 0;
         for level in [0..100, 100..101, 101..101 + 2 * BLOCK as u64] {
@@ -550,7 +558,7 @@ mod tests {
             shard.take(&mut batch_of(0..50), (0, 0));
             let blocks: Vec<_> = (0..states).step_by(BLOCK).map(|n| begin + 3 * n).collect();
             assert_eq!(Vec::from_iter(shard.take_level().0.iter().map(|it| it.begin)), blocks);
-            let first = shard.records(begin, begin + 3);
+            let first = shard.packed_states(begin, begin + 3);
             assert_eq!(*first, [level.start as u8, (level.start >> 8) as u8, 7]);
             begin = shard.end();
         }

@@ -2,8 +2,8 @@
 //!
 //! Successors are only appended to a file. When their level is over, they are sorted and compared
 //! with the hashes of all earlier states of the shard, which are read once, from start to end.
-//! Where a hash is the same, the records themselves are compared, so no state is lost. Memory is
-//! needed only for one level of one shard. The files have no names, so they vanish with the
+//! Where a hash is the same, the packed states themselves are compared, so no state is lost. Memory
+//! is needed only for one level of one shard. The files have no names, so they vanish with the
 //! process.
 
 use std::fs::File;
@@ -14,7 +14,7 @@ use crate::check::state::vector::hash_of;
 
 use super::read_at::read_exact_at;
 
-/// The size of a hash with the length of its record.
+/// The size of a hash with the length of its packed state.
 const ENTRY: usize = 12;
 
 /// A file that is appended to.
@@ -41,8 +41,8 @@ impl Log {
 }
 
 pub struct Spilled {
-    /// The records of all states, and for each its hash and length.
-    records: Log,
+    /// All packed states, and for each its hash and length.
+    packed_states: Log,
     entries: Log,
     /// The successors of this level, each after its length.
     waiting: Log,
@@ -50,52 +50,55 @@ pub struct Spilled {
 
 impl Spilled {
     /// Writes these states to a folder.
-    pub fn new<'a>(folder: &Path, mut records: impl Iterator<Item = &'a [u8]>) -> io::Result<Self> {
+    pub fn new<'a>(
+        folder: &Path,
+        mut packed_states: impl Iterator<Item = &'a [u8]>,
+    ) -> io::Result<Self> {
         let mut shard = Spilled {
-            records: Log::new(folder)?,
+            packed_states: Log::new(folder)?,
             entries: Log::new(folder)?,
             waiting: Log::new(folder)?,
         };
-        records.try_for_each(|record| shard.keep(hash_of(record), record))?;
-        shard.records.file.flush().map(|()| shard)
+        packed_states.try_for_each(|packed| shard.keep(hash_of(packed), packed))?;
+        shard.packed_states.file.flush().map(|()| shard)
     }
 
-    fn keep(&mut self, hash: u64, record: &[u8]) -> io::Result<()> {
+    fn keep(&mut self, hash: u64, packed: &[u8]) -> io::Result<()> {
         self.entries.append(&hash.to_le_bytes())?;
-        self.entries.append(&(record.len() as u32).to_le_bytes())?;
-        self.records.append(record)
+        self.entries.append(&(packed.len() as u32).to_le_bytes())?;
+        self.packed_states.append(packed)
     }
 
-    pub fn records(&self, from: usize, to: usize) -> io::Result<Vec<u8>> {
-        self.records.read(from, to)
+    pub fn packed_states(&self, from: usize, to: usize) -> io::Result<Vec<u8>> {
+        self.packed_states.read(from, to)
     }
 
     /// Takes a successor, which may be a known state.
-    pub fn take(&mut self, record: &[u8]) -> io::Result<()> {
-        self.waiting.append(&(record.len() as u32).to_le_bytes())?;
-        self.waiting.append(record)
+    pub fn take(&mut self, packed: &[u8]) -> io::Result<()> {
+        self.waiting.append(&(packed.len() as u32).to_le_bytes())?;
+        self.waiting.append(packed)
     }
 
-    /// Keeps the successors that are new. Returns the lengths of their records.
+    /// Keeps the successors that are new. Returns their lengths in bytes.
     pub fn settle(&mut self) -> io::Result<Vec<usize>> {
         self.waiting.file.flush()?;
         let (bytes, mut waiting) = (self.waiting.read(0, self.waiting.length)?, Vec::new());
         let mut rest = &bytes[..];
         while let Some((length, after)) = rest.split_first_chunk() {
-            let record;
-            (record, rest) = after.split_at(u32::from_le_bytes(*length) as usize);
-            waiting.push((hash_of(record), record));
+            let packed;
+            (packed, rest) = after.split_at(u32::from_le_bytes(*length) as usize);
+            waiting.push((hash_of(packed), packed));
         }
         waiting.sort_unstable();
         waiting.dedup();
         let (is_known, mut lengths) = (self.known(&waiting)?, Vec::new());
-        for ((hash, record), _) in waiting.into_iter().zip(is_known).filter(|it| !it.1) {
-            self.keep(hash, record)?;
-            lengths.push(record.len());
+        for ((hash, packed), _) in waiting.into_iter().zip(is_known).filter(|it| !it.1) {
+            self.keep(hash, packed)?;
+            lengths.push(packed.len());
         }
         self.waiting.length = 0;
         io::Seek::rewind(&mut self.waiting.file)?;
-        self.records.file.flush().map(|()| lengths)
+        self.packed_states.file.flush().map(|()| lengths)
     }
 
     /// For each of some sorted states, whether it is an earlier one.
@@ -117,8 +120,8 @@ impl Spilled {
                 begin += length;
                 if bits[(hash as usize & mask) / 64] >> (hash % 64) & 1 == 1
                     && states.binary_search_by_key(&hash, |it| it.0).is_ok()
-                    && let Ok(at) =
-                        states.binary_search(&(hash, &self.records.read(begin - length, begin)?))
+                    && let Ok(at) = states
+                        .binary_search(&(hash, &self.packed_states.read(begin - length, begin)?))
                 {
                     is_known[at] = true;
                 }

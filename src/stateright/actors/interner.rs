@@ -76,7 +76,7 @@ impl Kind {
     /// The order of messages in vectors.
     pub fn order(self) -> Order {
         match self {
-            Kind::Once | Kind::AnyNumber => Order::ByName,
+            Kind::Once | Kind::AnyNumber => Order::ById,
             Kind::InOrder => Order::AsInTheWorld,
         }
     }
@@ -176,7 +176,7 @@ fn name<T: Eq + Hash + Debug>(
     disagreement: &mut Option<String>,
 ) -> u32 {
     let known = table.values().len();
-    let name = table.name(value);
+    let name = table.intern(value);
     if known < table.values().len() {
         let value: &T = &table.values()[name as usize];
         // The new value equals an earlier one, but has a different hash.

@@ -98,7 +98,7 @@ impl<A: Acting, C: Sync, H: Past> Search<'_, A, C, H> {
             if !is_open.is_empty() && !is_open.contains(&true) {
                 return Some("every property is decided".to_owned());
             }
-            self.bfs.go_on();
+            self.bfs.next_level();
         }
     }
 

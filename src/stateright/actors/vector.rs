@@ -28,7 +28,7 @@ impl StateVector {
         put(self.flights.len() as u32, bytes, &mut place);
         for flight in &self.flights {
             put(flight - last, bytes, &mut place);
-            if order == Order::ByName {
+            if order == Order::ById {
                 last = *flight;
             }
         }
@@ -44,7 +44,7 @@ impl StateVector {
         self.flights.extend_from_slice(of.flights.get(n + 1..).unwrap_or_default());
     }
 
-    /// Adds sorted messages. Only for [`Order::ByName`].
+    /// Adds sorted messages. Only for [`Order::ById`].
     #[inline]
     pub fn merge(&mut self, sent: &[u32]) {
         let mut old = self.flights.len();
@@ -70,7 +70,7 @@ impl StateVector {
         for _ in 0..flights {
             let flight = last + pull(records, &mut place);
             self.flights.push(flight);
-            if order == Order::ByName {
+            if order == Order::ById {
                 last = flight;
             }
         }
@@ -117,7 +117,7 @@ mod tests {
     fn records_are_read_back_and_are_prefix_free() {
         let numbers = [0, 1, 127, 128, 300, 16_384, u32::MAX];
         let mut records: Vec<Vec<u8>> = Vec::new();
-        for order in [Order::ByName, Order::AsInTheWorld] {
+        for order in [Order::ById, Order::AsInTheWorld] {
             records.clear();
             for part in numbers {
                 for flight in numbers {

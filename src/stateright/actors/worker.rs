@@ -11,7 +11,7 @@ use stateright::{Expectation, Model};
 
 use crate::check::bfs::{All, Sink, Step as Steps, Worker as Expands};
 use crate::check::state::growth::{Growth, busiest_link};
-use crate::check::state::memo::{CacheIndex, NOTHING, Place};
+use crate::check::state::memo::{CacheIndex, CacheSlot, NOTHING};
 use crate::check::state::vector::Order;
 
 use super::interner::{Interner, Kind, Values};
@@ -141,7 +141,7 @@ pub struct Worker<'a, A: Acting, C, H: Past> {
 }
 
 /// The smaller values have special meanings.
-const FIRST: Place = NOTHING + 1;
+const FIRST: CacheSlot = NOTHING + 1;
 
 impl<A: Acting, C: Sync, H: Past> Expands for Worker<'_, A, C, H> {
     type Step = Transition;
@@ -154,7 +154,7 @@ impl<A: Acting, C: Sync, H: Past> Expands for Worker<'_, A, C, H> {
         end
     }
 
-    fn judge(&mut self, mut decides: impl FnMut(usize)) {
+    fn flag_candidates(&mut self, mut decides: impl FnMut(usize)) {
         let model = self.shared.model();
         let mut system = None;
         let history = self.state.parts[self.values.locals.len()] as usize;
@@ -346,7 +346,7 @@ impl<'a, A: Acting, C, H: Past> Worker<'a, A, C, H> {
     }
 
     #[cold]
-    fn compute_delivery(&mut self, flight: u32) -> Place {
+    fn compute_delivery(&mut self, flight: u32) -> CacheSlot {
         let envelope = Arc::clone(&self.values.envelopes[flight as usize]);
         let (to, column) = self.inboxes[flight as usize];
         let (to, row) = (to as usize, self.state.parts[to as usize]);
@@ -459,7 +459,7 @@ impl<'a, A: Acting, C, H: Past> Worker<'a, A, C, H> {
             Kind::Once => {
                 next.take_flights(state, subject);
                 next.merge(sent);
-                next.write(Order::ByName, record);
+                next.write(Order::ById, record);
             }
             Kind::AnyNumber => {
                 if let Some(n) = subject {
