@@ -93,6 +93,7 @@ pub mod prelude;
 pub mod process;
 pub mod protocol;
 pub mod report;
+pub mod run;
 #[cfg(feature = "runtime")]
 pub mod runtime;
 pub mod scenario;

@@ -13,12 +13,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::check::{CheckOptions, Verdict};
 use crate::judge::plural::counted;
+use crate::run::{Runner, Unsupported, fine_grained};
 use crate::scenario::AnyScenario;
 use crate::simulate::{self, SimulateOptions};
 use crate::world::refine::{NotRefined, refine};
 use crate::world::{Action, ActionKind, Expect, Instance, Params, World};
 
-use super::case::{Runner, Unsupported, fine_grained};
 use super::share;
 
 /// The maximum number of states of a small world.

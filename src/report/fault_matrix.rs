@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::check::{self, CheckOptions, Verdict};
 use crate::process;
 use crate::protocol::NodeId;
+use crate::run::fine_grained;
 use crate::scenario::AnyScenario;
 use crate::simulate::{self, Run};
 use crate::trace::ending::words_with_ending;
@@ -17,8 +18,6 @@ use crate::trace::{self, TraceFile};
 use crate::world::refine::refine;
 use crate::world::verify::Violation;
 use crate::world::{Clocks, Faults, Instance, Links, Params, Partition, PartitionKind};
-
-use super::case::fine_grained;
 
 /// The kinds of fault: the columns of the matrix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

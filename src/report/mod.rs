@@ -3,7 +3,10 @@
 //! [`CheckReport`] and [`SimulateReport`] hold the results of one scenario, and [`Agreement`] says
 //! whether a result is the expected one. The module [`regressions`] replays saved counterexamples.
 
-pub mod case;
+/// The earlier paths of some types of [`run`](crate::run).
+pub mod case {
+    pub use crate::run::{Description, Runner, Shrinking, Unsupported};
+}
 pub mod known_bugs;
 pub mod regressions;
 

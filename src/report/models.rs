@@ -6,12 +6,12 @@ use serde::Serialize;
 use crate::check::{CheckOptions, Verdict};
 use crate::judge::plural::counted;
 use crate::judge::{self, Model, models};
+use crate::run::{Unsupported, fine_grained};
 use crate::scenario::{AnyScenario, Profile};
 use crate::trace::{self, TraceFile};
 use crate::world::{Entry, HistoryForm, Words};
 use crate::{process, simulate};
 
-use super::case::{Unsupported, fine_grained};
 use super::costs::{Cost, costs};
 use super::fault_matrix::evidence;
 

@@ -5,10 +5,9 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::judge::plural::counted;
+use crate::run::{Runner, Unsupported};
 use crate::scenario::AnyScenario;
 use crate::simulate::SimulateOptions;
-
-use super::case::{Runner, Unsupported};
 
 /// How many seeds it takes on madsim to find the expected violation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -7,6 +7,7 @@
 use std::path::{Path, PathBuf};
 
 use crate::judge::spelling::closest;
+use crate::run::{Runner, Shrinking, Unsupported};
 use crate::scenario::{AnyScenario, named};
 use crate::simulate::SimulateOptions;
 use crate::trace::shrink::{ShrinkOptions, Size};
@@ -15,7 +16,6 @@ use crate::world::verify::Violation;
 use crate::world::{Expect, Params};
 
 use super::Agreement;
-use super::case::{Runner, Shrinking, Unsupported};
 
 /// The folder of the corpus, below the folder of the reports.
 pub const FOLDER: &str = "regressions";

@@ -88,7 +88,7 @@ impl AnyScenario {
     }
 
     /// Refuses an instance whose states can't be compared.
-    pub(super) fn searchable(&self, instance: Arc<Instance>) -> Result<Arc<Instance>, Unsupported> {
+    pub(crate) fn searchable(&self, instance: Arc<Instance>) -> Result<Arc<Instance>, Unsupported> {
         let only = || Unsupported::OnlySimulated(self.name.clone());
         if instance.machine.keeps_states() { Ok(instance) } else { Err(only()) }
     }
@@ -107,7 +107,7 @@ impl AnyScenario {
 }
 
 /// Uses fine ticks, unless other ones were requested: this allows more orders of events.
-pub(super) fn fine_grained(params: &Params) -> Params {
+pub(crate) fn fine_grained(params: &Params) -> Params {
     let scale = if params.scale == 1 { 100 } else { params.scale };
     Params { scale, ..params.clone() }
 }
