@@ -229,10 +229,13 @@ fn modules_import_each_other_in_no_cycle() {
         let path = path.strip_prefix(&src).expect("it is in src").with_extension("");
         (path.iter().filter(|part| *part != "mod").collect(), text)
     };
-    let cycles =
-        ["src/check", "src/cli", "src/report", "src/trace"].into_iter().flat_map(|folder| {
-            cyclic_imports(&sources(folder).into_iter().map(module).collect::<Vec<_>>())
-        });
+    // The folders of a group must not import each other in a cycle either.
+    let groups: [&[&str]; 4] =
+        [&["src/check"], &["src/cli"], &["src/report", "src/run"], &["src/trace"]];
+    let cycles = groups.into_iter().flat_map(|folders| {
+        let files = folders.iter().copied().flat_map(sources);
+        cyclic_imports(&files.map(module).collect::<Vec<_>>())
+    });
     let cycles: Vec<_> = cycles.collect();
     assert!(cycles.is_empty(), "these imports [from, to] form cycles: {cycles:?}");
 }

@@ -165,3 +165,13 @@ fn a_model_need_not_describe_its_types() {
     assert_eq!(model.msg_types(world::Msg(0)), 0);
     assert_eq!(model.disk_types(world::Disk::EMPTY), "");
 }
+
+/// The paths that the items of `seedbed::run` had in `seedbed::report`.
+#[allow(unused_imports, reason = "the test is that the paths exist")]
+mod earlier_paths {
+    use seedbed::report::case::{Description, Runner, Shrinking, Unsupported};
+    use seedbed::report::{
+        Agreement, CheckReport, FailedSeed, Log, SimulateReport, check_agrees, counted,
+        simulate_agrees,
+    };
+}

@@ -25,8 +25,7 @@ mod well_formed;
 
 use seedbed::check::{CheckOptions, Search};
 use seedbed::prelude::*;
-use seedbed::report::case::Runner;
-use seedbed::report::{CheckReport, SimulateReport};
+use seedbed::run::{CheckReport, Runner, SimulateReport};
 use seedbed::scenario::AnyScenario;
 use seedbed::simulate::SimulateOptions;
 use seedbed::testing::{self, Report};

@@ -78,7 +78,8 @@
 //! | [`trace`] | replay, shrinking, explanations and diagrams of counterexamples |
 //! | `runtime` | runs a protocol on real sockets and files, or on madsim (feature `runtime`) |
 //! | `stateright` | adapters to and from the stateright model checker (feature `stateright`) |
-//! | [`report`] | reports on what each protocol guarantees, and under which faults |
+//! | [`run`] | checks, simulates, replays and shrinks a scenario, and defines the results |
+//! | [`report`] | tables and pages on what each protocol guarantees, and under which faults |
 //! | [`testing`] | runs scenarios in `cargo test`, individually or as a list |
 //! | `cli` | the command line, for any list of scenarios (feature `cli`) |
 

@@ -1,7 +1,7 @@
 //! A protocol that tolerates lost saves also tolerates a power loss after a restart.
 
 use seedbed::check::CheckOptions;
-use seedbed::report::case::Runner;
+use seedbed::run::Runner;
 use seedbed::scenario::{AnyScenario, named};
 use seedbed::world::Params;
 

@@ -4,7 +4,7 @@
 use models::locks::{lease_lock, lock_server};
 use models::replication::master_slave::{self, Mode};
 use seedbed::check::{CheckOptions, Verdict, check};
-use seedbed::report::case::Runner;
+use seedbed::run::Runner;
 use seedbed::scenario::{AnyScenario, Clocks, named};
 use seedbed::trace::{TraceFile, VERSION};
 use seedbed::world::settings;

@@ -2,7 +2,7 @@
 
 use seedbed::check::CheckOptions;
 use seedbed::protocol::Checkable;
-use seedbed::report::CheckReport;
+use seedbed::run::CheckReport;
 use seedbed::scenario::{AnyScenario, Clocks};
 
 use super::*;

@@ -3,8 +3,8 @@
 use std::fmt;
 
 use seedbed::prelude::*;
-use seedbed::report::case::Unsupported;
 use seedbed::report::regressions::replay_file;
+use seedbed::run::Unsupported;
 use seedbed::scenario::AnyScenario;
 use seedbed::trace::listing::Selection;
 use seedbed::trace::shrink::ShrinkOptions;

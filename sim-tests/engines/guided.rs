@@ -2,7 +2,7 @@
 
 use seedbed::check::{CheckOptions, Verdict};
 use seedbed::prelude::*;
-use seedbed::report::CheckReport;
+use seedbed::run::CheckReport;
 use seedbed::scenario::{AnyScenario, named};
 
 use crate::toys::{N0, Toy, quiet, toys};

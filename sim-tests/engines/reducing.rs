@@ -7,7 +7,7 @@ use std::fmt::Debug;
 use models::scenarios;
 use seedbed::check::reduce::Reduce;
 use seedbed::check::{CheckOptions, Verdict};
-use seedbed::report::CheckReport;
+use seedbed::run::CheckReport;
 use seedbed::scenario::named;
 
 /// The factor for the number of random cases.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use models::scenarios;
 use seedbed::protocol::{CallId, Context, Input, NodeId, ProcessId};
-use seedbed::report::case::{Runner, Shrinking};
+use seedbed::run::{Runner, Shrinking};
 use seedbed::scenario::AnyScenario;
 use seedbed::scenario::named;
 use seedbed::simulate::{self, SimulateOptions};

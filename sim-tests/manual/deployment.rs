@@ -1,7 +1,7 @@
 //! The examples of `docs/deployment.md`, with tests of what that page says about them.
 
 use seedbed::prelude::*;
-use seedbed::report::case::Runner;
+use seedbed::run::Runner;
 use seedbed::scenario::AnyScenario;
 use seedbed::simulate::SimulateOptions;
 use serde::{Deserialize, Serialize};

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use seedbed::check::reduce::Reduce;
 use seedbed::check::{CheckOptions, Verdict};
 use seedbed::prelude::*;
-use seedbed::report::CheckReport;
+use seedbed::run::CheckReport;
 use seedbed::scenario::{AnyScenario, Interchange, Renaming};
 use serde::{Deserialize, Serialize};
 

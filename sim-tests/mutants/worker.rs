@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use seedbed::check::{CheckOptions, Verdict};
-use seedbed::report::case::Runner;
+use seedbed::run::Runner;
 use seedbed::scenario::{AnyScenario, named};
 use seedbed::simulate::SimulateOptions;
 

@@ -2,7 +2,7 @@
 
 use seedbed::check::{CheckOptions, Search};
 use seedbed::prelude::*;
-use seedbed::report::case::Runner;
+use seedbed::run::Runner;
 use seedbed::scenario::{AnyScenario, Topology};
 use seedbed::simulate::SimulateOptions;
 use seedbed::trace::TraceFile;

@@ -3,7 +3,7 @@
 
 use seedbed::check::Verdict;
 use seedbed::prelude::*;
-use seedbed::report::case::Runner;
+use seedbed::run::Runner;
 use seedbed::scenario::AnyScenario;
 use seedbed::simulate::SimulateOptions;
 use seedbed::world::{Clocks, InFlight};

@@ -8,7 +8,7 @@ use rand_chacha::rand_core::{Rng, SeedableRng};
 
 use seedbed::check::{CheckOptions, Verdict};
 use seedbed::prelude::*;
-use seedbed::report::CheckReport;
+use seedbed::run::CheckReport;
 use seedbed::scenario::AnyScenario;
 
 use super::simulated;

@@ -2,7 +2,7 @@
 
 use seedbed::check::Verdict;
 use seedbed::prelude::*;
-use seedbed::report::CheckReport;
+use seedbed::run::CheckReport;
 use seedbed::scenario::{AnyScenario, CALLS_RETURN};
 
 use super::{checked, checked_twice};

@@ -2,7 +2,7 @@
 
 use seedbed::check::Verdict;
 use seedbed::prelude::*;
-use seedbed::report::case::Runner;
+use seedbed::run::Runner;
 use seedbed::scenario::{AnyScenario, CALLS_RETURN, Node};
 use seedbed::simulate::SimulateOptions;
 use seedbed::world::Clocks;

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
 use seedbed::check::{CheckOptions, Search, Verdict};
 use seedbed::prelude::*;
-use seedbed::report::Agreement;
+use seedbed::run::Agreement;
 use seedbed::scenario::AnyScenario;
 
 use super::simulated;

@@ -1,8 +1,7 @@
 //! A seed may have a fault at any point of its run, also after the last reply.
 
 use seedbed::prelude::*;
-use seedbed::report::SimulateReport;
-use seedbed::report::case::Runner;
+use seedbed::run::{Runner, SimulateReport};
 use seedbed::scenario::AnyScenario;
 use seedbed::simulate::{self, SimulateOptions};
 use seedbed::world::{ActionKind, Budget, Clocks, Faults};

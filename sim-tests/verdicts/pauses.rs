@@ -2,7 +2,7 @@
 //! ends the lease.
 
 use seedbed::prelude::*;
-use seedbed::report::case::Runner;
+use seedbed::run::Runner;
 use seedbed::scenario::AnyScenario;
 use seedbed::simulate::SimulateOptions;
 use seedbed::world::Clocks;

@@ -6,7 +6,7 @@ use crate::check::reduce::Reduce;
 use crate::check::scale::Scale;
 use crate::check::{CheckOptions, Search, Verdict};
 use crate::process;
-use crate::report::{Agreement, CheckReport};
+use crate::run::{Agreement, CheckReport};
 use crate::scenario::{AnyScenario, named};
 use crate::trace::TraceFile;
 use crate::world::{digest_of, settings};

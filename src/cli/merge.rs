@@ -10,10 +10,10 @@ use serde::Deserialize;
 use serde_json::json;
 
 use crate::judge::plural::counted;
-use crate::report::Agreement;
 use crate::report::guarantees::Guarantee;
 use crate::report::known_bugs::TestedBug;
 use crate::report::matrix::Row;
+use crate::run::Agreement;
 use crate::scenario::{AnyScenario, named};
 use crate::simulate::shard::RULES_REVISION;
 

@@ -44,8 +44,8 @@ use serde_json::json;
 use crate::judge::plural::counted;
 use crate::process;
 use crate::report::known_bugs::TestedBug;
-use crate::report::regressions;
-use crate::report::{self, Agreement};
+use crate::report::{self, regressions};
+use crate::run::Agreement;
 use crate::scenario::{AnyScenario, catalogue, named};
 use crate::trace::TraceFile;
 

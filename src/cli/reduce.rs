@@ -2,8 +2,8 @@
 //! that of a full search.
 
 use crate::process::{self, Progress};
-use crate::report::Agreement;
 use crate::report::reduction::{ReducedWorld, Reductions, STATES_MAX, worlds};
+use crate::run::Agreement;
 use crate::scenario::AnyScenario;
 
 use super::args::BatchArgs;

@@ -5,8 +5,7 @@ use std::path::Path;
 use serde_json::json;
 
 use crate::judge::plural::counted;
-use crate::report::Agreement;
-use crate::report::case::Description;
+use crate::run::{Agreement, Description};
 use crate::scenario::AnyScenario;
 use crate::stateright::explore::{SHORT, listen};
 use crate::trace::listing::{Listing, Selection};

@@ -10,14 +10,14 @@ use serde_json::json;
 use crate::check::CheckOptions;
 use crate::judge::plural::counted_as;
 use crate::process::{self, Progress};
-use crate::report::case::Runner;
 use crate::report::fault_matrix::{Fault, FaultMatrixOptions};
 use crate::report::guarantees::{FIRST_SEEDS, Guarantee, Guarantees};
 use crate::report::known::Known;
 use crate::report::known_bugs::{KnownBugs, TestedBug, correct_version};
 use crate::report::matrix::{Cell, Row};
 use crate::report::on_madsim::OnMadsim;
-use crate::report::{self, Agreement, CheckReport, page};
+use crate::report::{self, page};
+use crate::run::{Agreement, CheckReport, Runner};
 use crate::scenario::{AnyScenario, CALLS_RETURN};
 use crate::simulate::SimulateOptions;
 

@@ -7,9 +7,8 @@ use serde_json::json;
 
 use crate::judge::plural::counted;
 use crate::process::{self, Progress};
-use crate::report::Agreement;
-use crate::report::case::Shrinking;
 use crate::report::regressions::{self, Evidence};
+use crate::run::{Agreement, Shrinking};
 use crate::scenario::AnyScenario;
 use crate::trace::TraceFile;
 use crate::trace::shrink::ShrinkOptions;

@@ -1,8 +1,7 @@
 //! `seedbed simulate`: runs seeds of the large worlds of some scenarios, all of them or a shard.
 
 use crate::process;
-use crate::report::case::Runner;
-use crate::report::{FailedSeed, SimulateReport};
+use crate::run::{FailedSeed, Runner, SimulateReport};
 use crate::scenario::AnyScenario;
 use crate::simulate::SimulateOptions;
 use crate::simulate::shard::{Tally, sum};

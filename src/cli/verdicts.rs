@@ -4,9 +4,8 @@
 use crate::check::Verdict;
 use crate::judge::plural::{counted, counted_as};
 use crate::process::Progress;
-use crate::report::Agreement;
-use crate::report::case::Runner;
 use crate::report::guarantees::Guarantee;
+use crate::run::{Agreement, Runner};
 use crate::scenario::AnyScenario;
 use crate::simulate::SimulateOptions;
 

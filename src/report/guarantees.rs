@@ -8,11 +8,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::check::Verdict;
 use crate::judge::plural::counted;
+use crate::run::{Agreement, CheckReport, SimulateReport};
 use crate::world::verify::Violation;
 
 use super::matrix::{self, Row};
 use super::on_madsim::OnMadsim;
-use super::{Agreement, CheckReport, SimulateReport};
 
 /// A script can run these seeds to notice that a report is stale.
 pub const FIRST_SEEDS: Range<u64> = 0..8;

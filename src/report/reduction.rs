@@ -5,10 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::check::reduce::Reduce;
 use crate::check::{CheckOptions, Verdict};
-use crate::run::Unsupported;
+use crate::run::{CheckReport, Unsupported};
 use crate::scenario::AnyScenario;
-
-use super::CheckReport;
 
 /// The maximum number of states that a search may generate.
 pub const STATES_MAX: usize = 6_000_000;

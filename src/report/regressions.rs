@@ -7,15 +7,13 @@
 use std::path::{Path, PathBuf};
 
 use crate::judge::spelling::closest;
-use crate::run::{Runner, Shrinking, Unsupported};
+use crate::run::{Agreement, Runner, Shrinking, Unsupported};
 use crate::scenario::{AnyScenario, named};
 use crate::simulate::SimulateOptions;
 use crate::trace::shrink::{ShrinkOptions, Size};
 use crate::trace::{TraceFile, VERSION};
 use crate::world::verify::Violation;
 use crate::world::{Expect, Params};
-
-use super::Agreement;
 
 /// The folder of the corpus, below the folder of the reports.
 pub const FOLDER: &str = "regressions";

@@ -6,8 +6,8 @@ use crate::check::guided::check_after;
 use crate::check::reduce::Reduce;
 use crate::check::scale::Scale;
 use crate::check::{CheckOptions, Checked, Search, Verdict, check_with};
+use crate::judge::plural::counted;
 use crate::process::peak_bytes;
-use crate::report::{Agreement, CheckReport, check_agrees, counted};
 use crate::scenario::AnyScenario;
 use crate::trace;
 use crate::trace::ending::words_with_ending;
@@ -15,6 +15,8 @@ use crate::trace::saved::with_start;
 use crate::world::{Expect, Instance, Params};
 
 use super::Unsupported;
+use super::agreement::Agreement;
+use super::check_report::{CheckReport, check_agrees};
 use super::vacuity::{
     beyond_horizon, clocks_in_vain, clocks_in_vain_in_runs, idle_partitions, uncovered,
 };

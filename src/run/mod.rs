@@ -1,8 +1,13 @@
-//! The types that [`AnyScenario`]'s methods `check`, `simulate`, `replay` and `shrink` take and
-//! return. The command line and the test harness both call those methods.
+//! Runs a scenario: [`AnyScenario`]'s methods `check`, `simulate`, `replay` and `shrink`, and the
+//! types that they take and return. The command line and the test harness both call these methods.
+//!
+//! [`CheckReport`] and [`SimulateReport`] hold the results of one scenario, and [`Agreement`] says
+//! whether a result is the expected one.
 
 mod adaptation;
+mod agreement;
 mod check;
+mod check_report;
 #[cfg(feature = "cli")]
 mod idle_nodes;
 mod other_properties;
@@ -10,13 +15,17 @@ mod replay;
 mod settings;
 mod shrink;
 mod simulate;
+mod simulate_report;
 mod vacuity;
 #[cfg(feature = "cli")]
 mod wording;
 
+pub use agreement::Agreement;
+pub use check_report::{CheckReport, check_agrees};
 pub use replay::Description;
 pub use shrink::Shrinking;
 pub use simulate::Runner;
+pub use simulate_report::{FailedSeed, Log, SimulateReport, simulate_agrees};
 
 use std::sync::Arc;
 

@@ -3,10 +3,12 @@
 
 use crate::check::{CheckOptions, Verdict};
 use crate::judge::plural::counted;
-use crate::report::{Agreement, CheckReport};
 use crate::scenario::AnyScenario;
 use crate::world::CALLS_RETURN;
 use crate::world::verify::WELL_FORMED;
+
+use super::agreement::Agreement;
+use super::check_report::CheckReport;
 
 impl AnyScenario {
     /// After an unexpected violation, checks each other property alone, until the search has

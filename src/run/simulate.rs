@@ -5,13 +5,14 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::report::{Agreement, FailedSeed, Log, SimulateReport, simulate_agrees};
 use crate::scenario::AnyScenario;
 use crate::simulate::spread::Spread;
 use crate::simulate::{self, Failure, Run, SimulateOptions, Simulated};
 use crate::trace::TraceFile;
 use crate::world::{Instance, Params};
 
+use super::agreement::Agreement;
+use super::simulate_report::{FailedSeed, Log, SimulateReport, simulate_agrees};
 use super::vacuity::{
     after_the_last_event, clocks_in_vain_in_runs, idle_partitions, little_happened, look_at_clocks,
     vacuous,

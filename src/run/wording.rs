@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use crate::check::Verdict;
 use crate::judge::plural::counted;
-use crate::report::{CheckReport, SimulateReport};
 use crate::scenario::AnyScenario;
 use crate::trace::evidence::{Evidence, NODES_MAX};
 use crate::trace::feasible::Feasibility;
@@ -13,6 +12,9 @@ use crate::trace::{self, TraceFile};
 use crate::world::node_names::NodeNames;
 use crate::world::wording::Wording;
 use crate::world::{Action, Armed, InFlightMessage, Words, World};
+
+use super::check_report::CheckReport;
+use super::simulate_report::SimulateReport;
 
 impl AnyScenario {
     /// The steps of a trace, with its start.

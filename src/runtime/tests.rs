@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 
 use crate::prelude::*;
-use crate::report::case::Runner;
+use crate::run::Runner;
 use crate::scenario::AnyScenario;
 use crate::simulate::SimulateOptions;
 use crate::world::refine::refine;

@@ -33,8 +33,8 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use crate::process::replace_file;
-use crate::report::case::Description;
 use crate::report::regressions;
+use crate::run::Description;
 use crate::scenario::{AnyScenario, catalogue};
 use crate::trace::svg;
 

@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use models::scenarios;
 use seedbed::check::{CheckOptions, Search, Verdict};
 use seedbed::judge::plural::counted;
-use seedbed::report::CheckReport;
 use seedbed::report::known_bugs::correct_version;
+use seedbed::run::CheckReport;
 use seedbed::scenario::{AnyScenario, named};
 
 use crate::common::{assert_current, read};

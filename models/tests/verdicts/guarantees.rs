@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 
 use models::scenarios;
 use seedbed::judge::plural::counted;
-use seedbed::report::case::Runner;
 use seedbed::report::fault_matrix::{Exhausted, Fault, FaultMatrixOptions};
 use seedbed::report::guarantees::Guarantees;
 use seedbed::report::known_bugs::correct_version;
+use seedbed::run::Runner;
 use seedbed::scenario::{AnyScenario, named};
 use seedbed::trace::TraceFile;
 

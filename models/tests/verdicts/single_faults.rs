@@ -1,9 +1,9 @@
 //! Seeds with partitions alone, and with pauses alone, break the variants that the manual names.
 
 use models::scenarios;
-use seedbed::report::case::Runner;
 use seedbed::report::fault_matrix::Fault;
 use seedbed::report::known_bugs::correct_version;
+use seedbed::run::Runner;
 use seedbed::scenario::{AnyScenario, Faults, Params, named};
 
 use crate::common::{read, until_failure};

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-use crate::report::case::Runner;
+use crate::run::Runner;
 use crate::simulate::parse_seeds;
 
 use super::scheduler;

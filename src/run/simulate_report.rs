@@ -1,0 +1,237 @@
+//! The result of simulating seeds of a scenario, as a Rust value, text and JSON.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use serde::{Serialize, Serializer};
+
+use crate::check::Verdict;
+use crate::judge::plural::counted;
+use crate::trace::TraceFile;
+use crate::world::verify::Violation;
+use crate::world::{Action, Expect, Instance, Params, refine};
+
+use super::agreement::Agreement;
+
+/// A seed whose run violated a property.
+#[derive(Clone, Debug, Serialize)]
+pub struct FailedSeed {
+    /// The seed.
+    pub seed: u64,
+    /// The violation.
+    #[serde(flatten)]
+    pub violation: Violation,
+    /// The parameters with which the trace can be replayed.
+    pub params: Params,
+    /// The steps of the run.
+    #[serde(rename = "trace")]
+    pub log: Log,
+}
+
+impl FailedSeed {
+    /// The trace file of this run of a scenario.
+    pub fn file(&self, scenario: &str) -> TraceFile {
+        let from = format!("simulate, seed {}", self.seed);
+        let file = TraceFile::new(scenario, &from, &self.params, self.log.trace());
+        TraceFile { violation: Some(self.violation.clone()), ..file }
+    }
+}
+
+/// The steps of a simulated run. They are replayed and formatted only on demand, because few logs
+/// are ever read.
+#[derive(Clone, Debug)]
+pub struct Log {
+    world: Arc<Instance>,
+    actions: Vec<Action>,
+}
+
+impl Log {
+    /// The log of a run in this world.
+    pub(crate) fn new(world: Arc<Instance>, actions: Vec<Action>) -> Log {
+        Log { world, actions }
+    }
+
+    /// The steps as text, converted to a path of the model checker if the run refines one, or else
+    /// as they were simulated. The trace continues after the last reply, so it includes the steps
+    /// that decide the final state. A long run takes up to a second.
+    pub fn trace(&self) -> Vec<String> {
+        let Log { world, actions } = self;
+        let refined = world.machine.keeps_states().then(|| refine::refine(world, actions).ok());
+        world.trace(refined.flatten().as_ref().map_or(actions, |refined| &refined.path))
+    }
+}
+
+impl Serialize for Log {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.trace().serialize(serializer)
+    }
+}
+
+/// The result of simulating seeds of one scenario. `Display` gives the text that `seedbed simulate`
+/// prints.
+#[doc(alias = "simulation result")]
+#[derive(Clone, Debug, Serialize)]
+pub struct SimulateReport {
+    /// The name of the scenario.
+    pub scenario: String,
+    /// The runner: `fast` or `madsim`.
+    pub runner: &'static str,
+    /// The seeds, as `first..end`.
+    pub seeds: String,
+    /// The number of runs.
+    pub runs: u64,
+    /// The number of events in all runs.
+    pub events: u64,
+    /// The number of messages that were delivered in all runs.
+    pub messages: u64,
+    /// The seeds that failed.
+    pub violations: Vec<FailedSeed>,
+    /// Seeds without a violation whose run was not checked in full: seed and reason.
+    pub undecided: Vec<(u64, String)>,
+    /// The scenario's liveness properties. A finite run can't violate them, so the simulator does
+    /// not check them.
+    pub liveness: Vec<&'static str>,
+    /// The number of runs that were tested and found to be paths of the model checker.
+    #[serde(rename = "lifted")]
+    pub refined: u64,
+    /// The runs that are not paths of the model checker: the seed, and the first impossible step.
+    pub unrefined: Vec<(u64, String)>,
+    /// A digest over all logs.
+    pub digest: String,
+    /// The number of runs in which a fault happened.
+    pub faulty: u64,
+    /// The number of runs in which the faults changed how some call ended.
+    pub changed_by_faults: u64,
+    /// How often each kind of fault happened.
+    pub faults: BTreeMap<&'static str, u64>,
+    /// The marks (coverage points) that were reached.
+    pub marks: BTreeSet<&'static str>,
+    /// Seeds whose second run differed, and where.
+    pub nondeterministic: Vec<(u64, String)>,
+    /// Why the simulation stopped before its last seed, if it did.
+    pub cut_short: Option<String>,
+    /// Why the pass is vacuous, if it is.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub vacuous: Option<String>,
+    /// The property that the scenario is expected to violate, if no seed violated any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub not_shown: Option<&'static str>,
+    /// The maximum number of events after the last reply of a run.
+    pub events_afterwards: u64,
+    /// Remarks on the result, such as settings that were ignored.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
+    /// Whether the result is the one that the scenario expects.
+    pub agreement: Agreement,
+    /// The scenario's parameters.
+    pub params: Params,
+    /// The run time in seconds.
+    pub seconds: f64,
+}
+
+impl SimulateReport {
+    /// The shortest run that violates the same property as the first failing seed.
+    pub fn smallest_failure(&self) -> Option<&FailedSeed> {
+        let property = &self.violations.first()?.violation.property;
+        let equal = self.violations.iter().filter(|it| it.violation.property == *property);
+        equal.min_by_key(|it| it.log.actions.len())
+    }
+
+    /// The verdict about these seeds. A violation is that of the first seed that failed.
+    pub(crate) fn verdict(&self, expect: Expect) -> Verdict {
+        if let Some((seed, event)) = self.nondeterministic.first() {
+            let reason = format!("seed {seed} is not deterministic: {event}");
+            return Verdict::Incomplete { reason };
+        }
+        let undecided = self.undecided.first().map(|(seed, why)| format!("{seed}: {why}"));
+        let vacuous = self.vacuous.clone().filter(|_| expect == Expect::Holds);
+        match (self.violations.first(), self.cut_short.clone().or(undecided), vacuous) {
+            (Some(failure), ..) => Verdict::Violated(failure.violation.clone()),
+            (_, Some(reason), _) => Verdict::Incomplete { reason },
+            (.., Some(reason)) => Verdict::Vacuous { reason },
+            _ => Verdict::Holds,
+        }
+    }
+}
+
+/// Compares a simulation's result with the expected one.
+pub fn simulate_agrees(expect: Expect, report: &SimulateReport) -> Agreement {
+    let broken =
+        |property: &str| report.violations.iter().any(|v| v.violation.property == property);
+    let sound = report.unrefined.is_empty() && report.nondeterministic.is_empty();
+    let none = report.violations.is_empty();
+    match expect.violated() {
+        _ if !sound => Agreement::Otherwise,
+        Some(property) if broken(property) => Agreement::AsExpected,
+        // The seeds ran out before one violated the property.
+        Some(_) if none => Agreement::Undecided,
+        None if none => {
+            let decided = report.cut_short.is_none() && report.undecided.is_empty();
+            let means_something = report.vacuous.is_none();
+            if decided && means_something { Agreement::AsExpected } else { Agreement::Undecided }
+        }
+        _ => Agreement::Otherwise,
+    }
+}
+
+impl std::fmt::Display for SimulateReport {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let failed = self.violations.len();
+        let SimulateReport { scenario, runs, agreement, params, .. } = self;
+        let runs = counted(runs, "run");
+        writeln!(f, "{scenario}: {failed} of {runs} failed{agreement} ({params})")?;
+        for failure in self.violations.iter().take(5) {
+            writeln!(f, "  seed {}: {}", failure.seed, failure.violation)?;
+        }
+        if failed > 5 {
+            writeln!(f, "  and {} more", failed - 5)?;
+        }
+        for (seed, reason) in self.undecided.iter().take(5) {
+            writeln!(f, "  seed {seed} is undecided: {reason}")?;
+        }
+        for (seed, reason) in self.unrefined.iter().take(5) {
+            writeln!(f, "  seed {seed} does not refine the model: {reason}")?;
+        }
+        for (seed, event) in self.nondeterministic.iter().take(5) {
+            writeln!(f, "  seed {seed} is not deterministic: {event}")?;
+        }
+        let faults = self.faults.iter().map(|(kind, count)| format!("{count} {kind}"));
+        let faults = faults.collect::<Vec<_>>().join(", ");
+        let faults = if faults.is_empty() { "none" } else { &faults };
+        // On madsim a run without the faults would be an unrelated run.
+        let mattered = match self.runner {
+            "fast" => format!(" and changed an outcome in {}", self.changed_by_faults),
+            _ => String::new(),
+        };
+        let faulty = counted(self.faulty, "run");
+        writeln!(f, "  faults happened in {faulty}{mattered}: {faults}")?;
+        for liveness in &self.liveness {
+            writeln!(f, "  not checked, since the runs are finite: {liveness}")?;
+        }
+        if let Some(reason) = &self.cut_short {
+            writeln!(f, "  incomplete: {reason}")?;
+        }
+        if let Some(reason) = &self.vacuous {
+            writeln!(f, "  vacuous: {reason}")?;
+        }
+        if let Some(property) = self.not_shown {
+            writeln!(f, "  undecided: no seed violates \"{property}\", although it is expected")?;
+        }
+        self.notes.iter().try_for_each(|note| writeln!(f, "  {note}"))?;
+        let most = counted(self.events_afterwards, "event");
+        writeln!(f, "  a run ends when nothing is pending, or {most} after the last reply")?;
+        let rate = self.messages as f64 / self.seconds.max(1e-9);
+        let [rate, time] = [format!(" ({rate:.0}/s)"), format!(" {:.2} s,", self.seconds)]
+            .map(|it| if self.seconds > 0.0 { it } else { String::new() });
+        write!(
+            f,
+            "  seeds {}, {}, {}{rate}, {} refined, digest {},{time} {}",
+            self.seeds,
+            counted(self.events, "event"),
+            counted(self.messages, "message"),
+            self.refined,
+            self.digest,
+            self.runner
+        )
+    }
+}
