@@ -7,9 +7,11 @@ compile_error!(
      replaces it: unset RUSTFLAGS, or add `--cfg madsim` to it"
 );
 
+mod busy_worlds;
+mod check;
 mod clients;
 mod dependencies;
-mod engines;
+mod end_to_end;
 mod exports;
 mod go_programs;
 mod house;
@@ -20,10 +22,12 @@ mod properties;
 mod raft_rs;
 mod randomness;
 mod semantics;
+mod simulate;
 mod sockets;
+mod stateright;
 mod toys;
+mod trace;
 mod user_crate;
-mod verdicts;
 
 use std::path::Path;
 

@@ -12,9 +12,8 @@ use seedbed::protocol::Checkable;
 use seedbed::stateright::check;
 use seedbed::world::{Links, Params};
 
+use crate::busy_worlds::{busy_world, kinds_of_time, pairs, with_all_faults};
 use crate::toys::{N0, N1, Toy, idle, quiet, toys};
-
-use super::{busy_world, kinds_of_time, pairs, with_all_faults};
 
 /// Asserts that both engines find the same, and returns the number of states.
 fn same(scenario: Scenario<Toy>, depth_max: Option<usize>, what: &str) -> usize {

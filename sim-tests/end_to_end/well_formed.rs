@@ -195,7 +195,7 @@ fn no_number_of_liveness_properties_is_a_panic() {
 #[test]
 fn panics_that_are_findings_print_nothing_and_others_do() {
     const NAME: &str = "SEEDBED_TEST_PANICS";
-    let test = "verdicts::well_formed::panics_that_are_findings_print_nothing_and_others_do";
+    let test = "end_to_end::well_formed::panics_that_are_findings_print_nothing_and_others_do";
     if std::env::var_os(NAME).is_some() {
         let panics: AnyScenario = one_call(|_, _, _| panic!("a finding")).into();
         assert!(checked(&panics).verdict.violation().is_some());

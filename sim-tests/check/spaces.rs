@@ -1,5 +1,6 @@
 //! Each space refines the world: whatever path a search takes, it stands for a run of enabled
-//! actions that ends with the same nodes, clients and monitors. (Sleep sets are in `order`.)
+//! actions that ends with the same nodes, clients and monitors. (Sleep sets are in
+//! `sleep_sets`.)
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
@@ -47,7 +48,8 @@ fn walk(space: &Space, rng: &mut ChaCha8Rng) -> Walk {
 fn refines(resends: Resends, is_prompt: bool, is_interesting: impl Fn(&Walk) -> bool) {
     let (mut rng, mut interesting) = (ChaCha8Rng::seed_from_u64(44), 0);
     let models = models::scenarios().into_iter().filter(|it| it.checkable());
-    let random: Vec<_> = (0..100).map(|_| super::dead::random_instance(&mut rng)).collect();
+    let random: Vec<_> =
+        (0..100).map(|_| super::dead_messages::random_instance(&mut rng)).collect();
     for instance in models.map(|it| it.instance(&it.small)).chain(random) {
         let space = Space::with(&instance, resends);
         if space.instance.params.prompt == is_prompt {

@@ -9,9 +9,8 @@ use seedbed::scenario::Scenario;
 use seedbed::simulate::{Run, SimulateOptions, Simulated, run, simulate};
 use seedbed::world::{Clocks, Links, Params};
 
+use crate::busy_worlds::{busy_world, kinds_of_time, with_all_faults};
 use crate::toys::{N1, Toy, idle, quiet, toys};
-
-use super::{busy_world, kinds_of_time, with_all_faults};
 
 fn options(seeds: u64, jobs: usize) -> SimulateOptions {
     SimulateOptions {

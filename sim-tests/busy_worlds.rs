@@ -1,31 +1,5 @@
-//! What the engines guarantee: shortest counterexamples, honest verdicts, logs that refine the
-//! model, and runs that depend only on their seed.
-
-mod actors;
-mod adapting;
-mod causes;
-mod checking;
-mod compact;
-mod coverage;
-mod dead;
-mod explaining;
-mod fallback;
-mod feasibility;
-mod guided;
-mod liveness;
-mod order;
-mod reducing;
-mod refining;
-mod regressions;
-mod resting;
-mod resuming;
-mod scale;
-mod shortcuts;
-mod shrinking;
-mod simulating;
-mod spaces;
-mod symmetry;
-mod testers;
+//! Worlds that use every effect, under each model of time and each kind of fault. The tests of the
+//! model checker and of the simulator share them.
 
 use seedbed::protocol::{Context, Input, NodeId};
 use seedbed::scenario::Scenario;
@@ -86,7 +60,7 @@ fn busy(toy: &mut Toy, input: Input<Toy>, ctx: &mut Context<Toy>) {
 }
 
 /// A busy world, whose calls need not finish.
-fn busy_world(params: &Params, links: Links, stopwatches: bool) -> Scenario<Toy> {
+pub(crate) fn busy_world(params: &Params, links: Links, stopwatches: bool) -> Scenario<Toy> {
     let scenario = toys(params.clone(), busy_boot, busy);
     let scenario = scenario.links(links).may_block();
     let has_rare = params.faults.rare_timers > 0;
@@ -95,7 +69,7 @@ fn busy_world(params: &Params, links: Links, stopwatches: bool) -> Scenario<Toy>
 }
 
 /// Every model of time: its name and its parameters.
-fn kinds_of_time() -> [(&'static str, Params); 5] {
+pub(crate) fn kinds_of_time() -> [(&'static str, Params); 5] {
     let base = Params { nodes: NODES.into(), clients: 2, calls: 2, ..Params::default() };
     let clocks = Params { horizon: 20, skew: 1, jump: 2, pause: 4, patience: 2, ..base };
     let delay = Some((1, 3));
@@ -135,7 +109,7 @@ type Pairs = (&'static str, Params, &'static str, Budget, Links);
 
 /// Worlds in which each model of time meets each kind of fault, and each of both meets each order
 /// of messages.
-fn pairs() -> Vec<Pairs> {
+pub(crate) fn pairs() -> Vec<Pairs> {
     let times = kinds_of_time().into_iter().enumerate();
     let with_each_fault = |(t, (time, params)): (usize, (&'static str, Params))| {
         let kinds = kinds_of_fault().into_iter().enumerate();
@@ -148,7 +122,7 @@ fn pairs() -> Vec<Pairs> {
 }
 
 /// Gives a world some of every kind of fault.
-fn with_all_faults(mut params: Params) -> Params {
+pub(crate) fn with_all_faults(mut params: Params) -> Params {
     kinds_of_fault().iter().for_each(|(_, allow)| allow(&mut params));
     params.partition_kinds = vec![
         PartitionKind::Split,

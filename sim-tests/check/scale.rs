@@ -13,9 +13,8 @@ use seedbed::scenario::{AnyScenario, named};
 use seedbed::world::Params;
 use serde_json::{Value, json};
 
+use crate::busy_worlds::{busy_world, pairs};
 use crate::toys::{Toy, idle, quiet, toys};
-
-use super::{busy_world, pairs};
 
 struct Channels {
     me: usize,

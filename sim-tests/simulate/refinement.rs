@@ -7,9 +7,8 @@ use seedbed::simulate::{Run, run};
 use seedbed::world::refine::{NotRefined, at_scale_one, refine};
 use seedbed::world::{Action, ActionKind, Clocks, CrashPoint, Instance, Links, Params, World};
 
+use crate::busy_worlds::{busy_world, kinds_of_time, pairs, with_all_faults};
 use crate::toys::{N0, N1, Step, Toy, idle, listen, number_of, quiet, toys};
-
-use super::{busy_world, kinds_of_time, pairs, with_all_faults};
 
 const SCALE: u32 = 10;
 

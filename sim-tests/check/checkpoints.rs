@@ -336,7 +336,7 @@ fn a_checkpoint_of_another_seedbed_is_stale() {
 fn a_check_of_several_searches_is_resumed() {
     let retries = crate::clients::retries::retrying(2, false);
     let fifo = retries.clone().fifo().into();
-    for scenario in [retries.into(), fifo, crate::verdicts::horizon::with_distinct_stamps(3)] {
+    for scenario in [retries.into(), fifo, crate::end_to_end::horizon::with_distinct_stamps(3)] {
         let expected = plain(&scenario);
         assert_eq!(expected["verdict"], "holds");
         for depth_max in [Some(4), None] {

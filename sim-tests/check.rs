@@ -1,0 +1,16 @@
+//! Tests of the model checker: shortest counterexamples, sound verdicts, and reductions that change
+//! no result.
+
+mod checkpoints;
+mod dead_messages;
+mod differential;
+mod fallback;
+mod guided;
+mod liveness;
+mod persistent_sets;
+mod reductions;
+mod scale;
+mod search;
+mod sleep_sets;
+mod spaces;
+mod symmetry;

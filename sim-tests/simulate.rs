@@ -1,0 +1,6 @@
+//! Tests of the simulator: a run depends only on its seed, and its log refines the model.
+
+mod coverage;
+mod determinism;
+mod quiescence;
+mod refinement;
