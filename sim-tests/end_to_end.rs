@@ -1,4 +1,4 @@
-//! What a user reads: one bug gives one verdict, in the same words, from every engine.
+//! End-to-end tests: one bug gives one verdict, in the same words, from every engine.
 
 mod afterwards;
 mod brute_force;

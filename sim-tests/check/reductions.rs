@@ -10,11 +10,6 @@ use seedbed::check::{CheckOptions, Verdict};
 use seedbed::run::CheckReport;
 use seedbed::scenario::named;
 
-/// The factor for the number of random cases.
-pub fn times() -> u32 {
-    std::env::var("SEEDBED_CASES").ok().and_then(|n| n.parse().ok()).unwrap_or(1)
-}
-
 /// The results that no reduction may change.
 fn gist(found: &CheckReport) -> impl PartialEq + Debug {
     (&found.verdict, &found.trace, found.exhausted.then_some(&found.marks))
