@@ -1,29 +1,31 @@
 //! A run of one seed.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::SeedableRng;
 
 use crate::process;
-use crate::protocol::{CallId, Chance, Chooser, NodeId};
+use crate::protocol::{Chance, Chooser, NodeId};
 use crate::world::panics::caught;
 use crate::world::verify::{PropertyChecker, Violation};
 use crate::world::{
-    Action, ActionKind, Budget, Client, Context, CrashPoint, Digest, Env, InFlight, Instance, Kind,
-    Machine, Params, Prospect, State, Status, System, Tearing, Words,
+    Action, ActionKind, Context, Digest, InFlight, Instance, Kind, Machine, Params, Prospect,
+    Status, System,
 };
 
+mod clients;
 mod ending;
 mod injection;
+mod step;
 
+pub use clients::outcomes;
 pub use ending::GAVE_UP;
 #[cfg(all(madsim, feature = "runtime"))]
 pub use ending::has_waited_enough;
 
-use super::faults::{Plan, Window, below, chance, patience_ticks, pick};
+use super::faults::{Plan, Window};
 use super::log::Log;
 use super::queue::{Due, Queue};
 use super::radix_heap::Entry;
@@ -367,10 +369,6 @@ impl Simulator {
         self.instance.properties.iter().any(|property| property.kind == Kind::Quiescent)
     }
 
-    fn clients_done(&self) -> bool {
-        (0..self.system.clients.len()).all(|client| !self.system.unfinished(client))
-    }
-
     fn pass(&mut self, ticks: u64) {
         if ticks > 0 && self.instance.timed() {
             self.system.set_time(self.queue.now);
@@ -461,215 +459,8 @@ impl Simulator {
         self.step(to, ActionKind::Deliver(from, to, message.msg));
     }
 
-    fn call(&mut self, client: usize) {
-        if self.system.clients[client].open.is_some() {
-            return;
-        }
-        let Some((node, op)) = self.system.next_call(client) else {
-            // The node is down. The client tries again later, unless it is done.
-            if self.system.unfinished(client) {
-                self.queue.add(self.instance.params.scale.into(), Due::Call(program_id(client)));
-            }
-            return;
-        };
-        let caller = &self.system.clients[client];
-        let call = CallId { process: caller.process, number: caller.made };
-        self.rare_step(node, ActionKind::Call(call, node, op));
-    }
-
-    fn cancel(&mut self, client: usize, number: u16) {
-        let Some((call, node)) = self.system.clients[client].open else { return };
-        let up = self.system.node(node).status == Status::Up;
-        if call.number != number || !up || self.healed || self.system.left.cancels == 0 {
-            return;
-        }
-        self.rare_step(node, ActionKind::Cancel(call));
-    }
-
     fn boot(&mut self, node: NodeId, did: ActionKind) {
         self.rare_step(node, did);
         self.queue.unpark();
     }
-
-    /// Performs a step of a node and what follows it: the log, the checks, network faults on the
-    /// messages just sent, and the planned faults.
-    ///
-    /// Inlined where a message arrives: there the action is known, and most events are such.
-    #[inline(always)]
-    fn step(&mut self, node: NodeId, did: ActionKind) {
-        let torn = self.act(did);
-        if torn.is_some() {
-            self.crashed(node);
-        }
-        self.log(did, Some(node), torn);
-        self.programs_go_on();
-        self.network();
-        if !self.healed {
-            self.planned_faults(node);
-        }
-    }
-
-    /// The same for all other steps.
-    #[inline(never)]
-    fn rare_step(&mut self, node: NodeId, did: ActionKind) {
-        self.step(node, did);
-    }
-
-    /// Performs an action that is not a step.
-    #[inline(never)]
-    fn happen(&mut self, did: ActionKind) {
-        self.act(did);
-        self.log(did, None, None);
-    }
-
-    /// Performs an action. A planned crash may happen in the middle of it, if it is a step with
-    /// effects.
-    #[inline(always)]
-    fn act(&mut self, did: ActionKind) -> Option<CrashPoint> {
-        self.out.chooser.choices.clear();
-        self.queue.fresh.clear();
-        self.doing = Some(did);
-        let due = self.tear_is_due();
-        let Simulator { system, machine, out, queue, faults, .. } = self;
-        let mut pick_one = |ways: usize| pick(faults, ways);
-        let tearing = if due { Tearing::Pick(&mut pick_one) } else { Tearing::Not };
-        let env = &mut Env { machine: &**machine, out, pending: queue };
-        let torn = system.act(did, tearing, env).expect("only what can happen falls due");
-        // A late join does not count as a fault, and neither do the lost saves of a crash.
-        if let Some(budget) = did.costs().first()
-            && *budget != Budget::Joins
-        {
-            self.count(*budget);
-        }
-        if torn.is_some() {
-            self.count(Budget::Crashes);
-            self.plan.tears.pop();
-        }
-        torn
-    }
-
-    #[inline(always)]
-    fn log(&mut self, did: ActionKind, node: Option<NodeId>, torn: Option<CrashPoint>) {
-        self.run.events += 1;
-        if self.keeps_log {
-            let choices = self.out.chooser.choices.iter().map(|choice| choice.taken);
-            let choices = self.run.log.add(did, choices, torn);
-            // No call can change a copy, so it need not be read again after each.
-            let mut digest = self.digest;
-            self.queue.now.hash(&mut digest);
-            did.feed((choices, torn), &*self.machine, &mut digest);
-            if let Some(state) = node.and_then(|node| self.system.nodes[node.index()].state) {
-                self.machine.digest_of(state).hash(&mut digest);
-                if self.audits > 0 {
-                    self.audit(state);
-                }
-            }
-            self.digest = digest;
-        }
-        self.doing = None;
-        if !self.queue.marks.is_empty() {
-            self.run.marks.extend(self.queue.marks.drain(..).map(|mark| mark.name));
-        }
-        let judges = self.judges_state || self.system.broken.is_some();
-        // Nothing is moved if there is no violation.
-        if judges
-            && self.run.violation.is_none()
-            && let Some(violation) = self.judge(node)
-        {
-            self.run.violation = Some(violation);
-        }
-    }
-
-    /// Gives a state its number among those before it. That shows whether its `Eq` and `Hash`
-    /// agree, which this engine does not need, and all others do.
-    #[cold]
-    fn audit(&mut self, state: State) {
-        self.audits -= 1;
-        if self.instance.machine.keeps_states() {
-            self.machine.move_to(&*self.instance.machine, state);
-        }
-    }
-
-    /// The first property that is violated after an event that changed this node.
-    #[inline(always)]
-    fn judge(&self, node: Option<NodeId>) -> Option<Violation> {
-        let Simulator { property_checker, system, .. } = self;
-        let judge = |node| property_checker.node(&*self.machine, system, node);
-        if let Some(violation) = property_checker.system(&*self.machine, system) {
-            return Some(violation);
-        }
-        match node {
-            Some(node) => judge(node),
-            // A world starts all of its nodes at once.
-            None if self.run.events == 1 => NodeId::all(self.instance.nodes()).find_map(judge),
-            None => None,
-        }
-    }
-
-    /// Plans the next call of each client whose call ended, and the cancels of new calls.
-    #[inline(always)]
-    fn programs_go_on(&mut self) {
-        if !self.queue.ended.is_empty() || !self.queue.called.is_empty() {
-            self.think_and_tire();
-        }
-    }
-
-    fn think_and_tire(&mut self) {
-        let mut ended = std::mem::take(&mut self.queue.ended);
-        for client in ended.drain(..) {
-            let end = outcome(&*self.machine, &self.system.clients[usize::from(client)]);
-            self.run.outcomes = self.run.outcomes.wrapping_add(end);
-            self.last_reply = Some(self.run.events);
-            self.think(client.into());
-        }
-        let mut called = std::mem::take(&mut self.queue.called);
-        for client in called.drain(..) {
-            self.called_at[usize::from(client)] = self.queue.now;
-            if self.may_spend(Budget::Cancels)
-                && chance(&mut self.processes, self.plan.cancels_in_1000)
-            {
-                let ticks = patience_ticks(&mut self.faults, &self.instance);
-                let number = self.system.clients[usize::from(client)].made - 1;
-                self.queue.add(ticks, Due::Cancel(client, number));
-            }
-        }
-        (self.queue.ended, self.queue.called) = (ended, called);
-    }
-
-    fn think(&mut self, client: usize) {
-        if !self.instance.eager {
-            let ticks = below(&mut self.processes, 4 * u64::from(self.instance.params.scale));
-            self.queue.add(ticks, Due::Call(program_id(client)));
-        }
-    }
-
-    /// A digest of the outcomes of each client's calls.
-    fn outcomes(&self) -> u64 {
-        self.run.outcomes.wrapping_add(outcomes(&*self.machine, &self.system))
-    }
-}
-
-/// A digest of how a client's last call ended.
-fn outcome(machine: &dyn Machine, client: &Client) -> u64 {
-    let mut end = Digest::default();
-    let digest = |ret| machine.digest_of(ret);
-    let last = client.last.map(|(op, end)| (machine.digest_of(op), end.map(digest)));
-    (client.made, last).hash(&mut end);
-    end.finish()
-}
-
-/// A digest of how each client's last call ended, and of the history.
-pub fn outcomes(machine: &dyn Machine, system: &System) -> u64 {
-    let mut ends = Digest::default();
-    let digest = |ret| machine.digest_of(ret);
-    system.clients.iter().for_each(|client| outcome(machine, client).hash(&mut ends));
-    for entry in system.history.entries() {
-        (entry.call.number, entry.ret.map(digest)).hash(&mut ends);
-        entry.items.iter().for_each(|item| digest(*item).hash(&mut ends));
-    }
-    ends.finish()
-}
-
-fn program_id(client: usize) -> u16 {
-    u16::try_from(client).expect("numbers are validated")
 }

@@ -12,29 +12,25 @@
 //! configurations, the smallest first, and shrinks those that fail. For a small configuration, the
 //! model checker then finds a shortest run with the same settings.
 
-use std::collections::BTreeMap;
+mod configuration;
+mod steps;
+
 use std::sync::Arc;
 
 use crate::check::{self, CheckOptions, Verdict};
 use crate::process;
-use crate::protocol::NodeId;
-use crate::world::refine::at_scale_one;
 use crate::world::verify::{PropertyChecker, Violation};
-use crate::world::{Action, ActionKind, CALLS_RETURN, Faults, Instance, Params, World};
+use crate::world::{Action, ActionKind, CALLS_RETURN, Instance, Params, World};
 
 pub use super::broken::{Broken, Size};
-use super::rename::Cast;
 use super::saved::Step;
-use super::{BadTrace, lenient_replay, reseed};
+use super::{BadTrace, lenient_replay};
 
 /// The first passes divide a long run into at most this many parts.
 const COARSE: usize = 32;
 
 /// Longer runs are not renamed, and keep the calls that their clients make.
 const SHORT: usize = 80;
-
-/// The maximum number of renamings for each smaller world.
-const RENAMINGS_MAX: usize = 200;
 
 /// The limits on the work that shrinking may do.
 #[derive(Clone, Copy, Debug)]
@@ -220,77 +216,6 @@ impl<'a> Shrinker<'a> {
         }
     }
 
-    /// Tries fresh seeds of smaller worlds, with the original length of ticks.
-    fn reseed(&mut self, scale: u32, events_left: u64) {
-        let mut fresh = reseed::Fresh::new(events_left);
-        while fresh.continues() && self.try_seeds(scale, &mut fresh) {}
-    }
-
-    /// Runs a few seeds of each smaller world. A failing run replaces the best one if it shrinks to
-    /// a smaller size; the next round then uses still smaller worlds. Returns false if there is no
-    /// smaller world.
-    fn try_seeds(&mut self, scale: u32, fresh: &mut reseed::Fresh) -> bool {
-        let before = fresh.seed;
-        for world in reseed::smaller_worlds(&self.best.params, &self.size(), self.nodes_min) {
-            let world = Params { scale, ..world };
-            for _ in 0..reseed::SEEDS {
-                if !fresh.continues() {
-                    return true;
-                }
-                self.tried += 1;
-                let Some(run) = fresh.run(self.build, &world, &self.property) else { continue };
-                let mut other = Shrinker::of(self.build, self.nodes_min, run, fresh.events_left);
-                other.shrink();
-                self.tried += other.tried;
-                fresh.events_left = other.steps_left;
-                fresh.futile += 1;
-                // A run whose replay does not reach the violation has no worlds.
-                if !other.worlds.is_empty() && other.size() < self.size() {
-                    *self = Shrinker { tried: self.tried, steps_left: self.steps_left, ..other };
-                    fresh.futile = 0;
-                    return true;
-                }
-            }
-        }
-        fresh.seed > before
-    }
-
-    /// Gives each tick a step of its own, as in the checker's runs.
-    fn split_ticks(&mut self) {
-        let apart = |action: &Action| match action.did {
-            ActionKind::Tick(ticks) => vec![ActionKind::Tick(1).into(); ticks as usize],
-            _ => vec![action.clone()],
-        };
-        if self.best.params.scale == 1 {
-            let run: Vec<_> = self.best.actions.iter().flat_map(apart).collect();
-            self.steps_left += run.len() as u64;
-            if let Some(candidate) = self.lenient_replay(&self.instance.clone(), &run, 0) {
-                self.accept(candidate);
-            }
-        }
-    }
-
-    /// Leaves out the ticks that change nothing but the clocks after the horizon.
-    fn leave_out_overtime(&mut self) {
-        let mut wanted = self.best.actions.clone();
-        for (action, before) in wanted.iter_mut().skip(1).zip(&self.worlds) {
-            if let ActionKind::Tick(ticks) = &mut action.did {
-                *ticks = before.ticks_left().min(*ticks);
-            }
-        }
-        if wanted != self.best.actions {
-            self.attempt(&wanted);
-        }
-    }
-
-    /// Drops what comes after the violation.
-    fn truncate_at_violation(&mut self) {
-        let whole = self.best.actions.clone();
-        if let Some(candidate) = self.lenient_replay(&self.instance.clone(), &whole, 0) {
-            self.accept(candidate);
-        }
-    }
-
     fn accept(&mut self, candidate: Candidate) {
         self.best.params = self.instance.params.clone();
         self.best.actions = candidate.actions;
@@ -310,12 +235,6 @@ impl<'a> Shrinker<'a> {
             }
             _ => false,
         }
-    }
-
-    /// Accepts a trace in another world, if it is smaller.
-    fn attempt_in(&mut self, params: &Params, wanted: &[Action]) -> bool {
-        let instance = (self.build)(params);
-        self.try_world(&instance, Size::lt, |it| it.lenient_replay(&instance, wanted, 0))
     }
 
     /// Moves to another world, if the replay there violates the property and is small enough.
@@ -396,189 +315,6 @@ impl<'a> Shrinker<'a> {
             None => Vec::new(),
         }
     }
-
-    /// Reduces the scale to one tick per unit of time, and rounds times down.
-    fn scale_to_one(&mut self) {
-        let scale = self.best.params.scale;
-        if scale > 1 {
-            let floored = at_scale_one(&self.best.actions, scale);
-            self.attempt_in(&Params { scale: 1, ..self.best.params.clone() }, &floored);
-        }
-    }
-
-    /// Lowers the fault budgets to what the run uses, and tries fewer clients, calls, nodes and
-    /// units of time.
-    fn smaller_world(&mut self) {
-        let spent = Params { faults: spent(&self.best), ..self.best.params.clone() };
-        if spent != self.best.params {
-            self.try_params(&spent);
-        }
-        self.lower(|n| &mut n.clients, 1);
-        self.lower(|n| &mut n.calls, 1);
-        self.lower(|n| &mut n.nodes, self.nodes_min);
-        let times: [fn(&mut Params) -> &mut u32; 6] = [
-            |n| &mut n.drift,
-            |n| &mut n.skew,
-            |n| &mut n.jump,
-            |n| &mut n.pause,
-            |n| &mut n.patience,
-            |n| &mut n.horizon,
-        ];
-        for time in times {
-            self.lower(time, 0);
-        }
-    }
-
-    /// Tries the same run in a world with other parameters. If these allow fewer calls, it also
-    /// tries to keep only each client's last calls, to make all calls first, and to remove the
-    /// ticks.
-    fn try_params(&mut self, params: &Params) -> bool {
-        let run = self.best.actions.clone();
-        if self.replay_in(params, &run) {
-            return true;
-        }
-        let fewer = params.calls < self.best.params.calls;
-        let variants =
-            || [with_last_calls(&run, params), with_calls_first(&run), without_ticks(&run)];
-        fewer && variants().iter().any(|variant| self.replay_in(params, variant))
-    }
-
-    /// Accepts a run in a world with other parameters, if it violates the property and is no
-    /// larger.
-    fn replay_in(&mut self, params: &Params, wanted: &[Action]) -> bool {
-        let instance = (self.build)(params);
-        self.try_world(&instance, Size::le, |it| it.lenient_replay(&instance, wanted, 0))
-    }
-
-    /// Lowers one parameter as far as the run allows: tries the least value, then a binary search.
-    fn lower(&mut self, param: fn(&mut Params) -> &mut u32, least: u32) {
-        let mut params = self.best.params.clone();
-        let (mut low, mut high) = (least, *param(&mut params));
-        while low < high && self.steps_left > 0 {
-            let middle = if low == least { low } else { low + (high - low) / 2 };
-            *param(&mut params) = middle;
-            if self.try_params(&params) {
-                high = middle;
-            } else {
-                low = middle + 1;
-            }
-        }
-    }
-
-    /// Leaves out steps of a kind: all of them, then halves, and so on, down to the given number of
-    /// parts. It begins at the end, since late steps depend on early ones.
-    fn leave_out(&mut self, kind: fn(&Action) -> bool, parts: usize) {
-        let indices = |actions: &[Action]| -> Vec<usize> {
-            (1..actions.len()).filter(|n| kind(&actions[*n])).collect()
-        };
-        let mut chunk = indices(&self.best.actions).len();
-        let least = chunk.div_ceil(parts);
-        while chunk > 0 && chunk >= least {
-            let mut end = indices(&self.best.actions).len();
-            while end > 0 && self.steps_left > 0 {
-                let of_kind = indices(&self.best.actions);
-                end = end.min(of_kind.len());
-                let left_out = &of_kind[end.saturating_sub(chunk)..end];
-                let numbered = self.best.actions.iter().enumerate();
-                let kept = numbered.filter(|(n, _)| left_out.binary_search(n).is_err());
-                let wanted: Vec<_> = kept.map(|(_, action)| action.clone()).collect();
-                self.attempt(&wanted);
-                end = end.saturating_sub(chunk);
-            }
-            chunk = if chunk == 1 { 0 } else { chunk.div_ceil(2) };
-        }
-    }
-
-    /// Leaves out sequences of one client's calls, of every length and at every place. The client
-    /// then makes its earlier calls where it made the later ones. Detours deliver the messages that
-    /// these need.
-    fn leave_out_calls(&mut self) {
-        let clients = self.best.params.clients;
-        if self.best.actions.len() > SHORT {
-            return;
-        }
-        self.detours = true;
-        for client in 0..clients {
-            let calls = |run: &[Action]| -> Vec<usize> {
-                (0..run.len()).filter(|n| caller(&run[*n], clients) == Some(client)).collect()
-            };
-            for few in (1..=calls(&self.best.actions).len()).rev() {
-                let mut from = 0;
-                while let Some(row) = calls(&self.best.actions).get(from..from + few) {
-                    let numbered = self.best.actions.iter().cloned().enumerate();
-                    let kept = numbered.filter(|(n, _)| !row.contains(n));
-                    let wanted: Vec<_> = kept.map(|(_, action)| action).collect();
-                    from += usize::from(!self.attempt(&wanted));
-                }
-            }
-        }
-        self.detours = false;
-    }
-
-    /// Tries the same run with fewer clients and nodes, under other names.
-    fn fewer_participants(&mut self) {
-        let params = self.best.params.clone();
-        if self.best.actions.len() > SHORT {
-            return;
-        }
-        let cast = Cast::of(&self.best.actions, params.clients);
-        let callers = u32::try_from(cast.callers.len()).unwrap_or(params.clients);
-        let fewest = callers.max(1).min(params.clients);
-        for clients in fewest..=params.clients {
-            for nodes in self.nodes_min..=params.nodes {
-                let fewer = Params { clients, nodes, ..params.clone() };
-                if fewer != params && self.try_renamings(&fewer, &cast) {
-                    return;
-                }
-            }
-        }
-    }
-
-    /// Tries renamings in a world with these parameters, until one makes the run smaller.
-    fn try_renamings(&mut self, params: &Params, cast: &Cast) -> bool {
-        let instance = (self.build)(params);
-        if instance.params != *params || instance.fits().is_err() {
-            return false;
-        }
-        let (world, _) = lenient_replay::start(&instance, &self.best.actions[0].choices);
-        let calls = world.enabled().into_iter().filter_map(|action| match action.did {
-            ActionKind::Call(call, node, _) => Some((call.process.0.into(), node)),
-            _ => None,
-        });
-        let homes: BTreeMap<u32, NodeId> = calls.collect();
-        let (run, clients) = (self.best.actions.clone(), self.instance.params.clients);
-        cast.renamings(&homes, instance.nodes(), RENAMINGS_MAX).iter().any(|names| {
-            let wanted: Vec<_> =
-                run.iter().filter_map(|step| names.rename(step, clients)).collect();
-            self.try_world(&instance, Size::lt, |it| it.lenient_replay(&instance, &wanted, 0))
-        })
-    }
-
-    /// Tries fewer ticks, the first value of each choice, and clock jumps by one.
-    fn lower_values(&mut self) {
-        for n in 0..self.best.actions.len() {
-            let Some(action) = self.best.actions.get(n).cloned() else { return };
-            let smaller = match action.did {
-                ActionKind::Tick(ticks) if ticks > 1 => {
-                    vec![ActionKind::Tick(1).into(), ActionKind::Tick(ticks / 2).into()]
-                }
-                ActionKind::Jump(node, by) if by.abs() > 1 => {
-                    vec![ActionKind::Jump(node, by.signum()).into()]
-                }
-                _ if action.choices.iter().any(|choice| *choice > 0) => {
-                    vec![Action { choices: vec![0; action.choices.len()], ..action }]
-                }
-                _ => Vec::new(),
-            };
-            for action in smaller {
-                let mut wanted = self.best.actions.clone();
-                wanted[n] = action;
-                if self.attempt(&wanted) {
-                    break;
-                }
-            }
-        }
-    }
 }
 
 fn is_call(action: &Action) -> bool {
@@ -598,38 +334,4 @@ fn caller(action: &Action, clients: u32) -> Option<u32> {
         ActionKind::Call(call, ..) => Some(lenient_replay::client(call, clients)),
         _ => None,
     }
-}
-
-/// Keeps only the last calls of each client.
-fn with_last_calls(run: &[Action], params: &Params) -> Vec<Action> {
-    let mut left: BTreeMap<u32, u32> = BTreeMap::new();
-    let mut kept: Vec<_> = run.iter().rev().cloned().collect();
-    kept.retain(|action| {
-        let Some(client) = caller(action, params.clients) else { return true };
-        let left = left.entry(client).or_insert(params.calls);
-        let stays = *left > 0;
-        *left = left.saturating_sub(1);
-        stays
-    });
-    kept.reverse();
-    kept
-}
-
-/// Moves all calls to the beginning.
-fn with_calls_first(run: &[Action]) -> Vec<Action> {
-    let mut moved = run.to_vec();
-    moved.sort_by_key(|action| (!matches!(action.did, ActionKind::Start), !is_call(action)));
-    moved
-}
-
-/// Removes all ticks.
-fn without_ticks(run: &[Action]) -> Vec<Action> {
-    let ticks = |action: &&Action| !matches!(action.did, ActionKind::Tick(_));
-    run.iter().filter(ticks).cloned().collect()
-}
-
-/// The faults that a run uses.
-fn spent(run: &Broken) -> Faults {
-    // The number of late nodes stays: `joins` also says how many nodes are absent at the start.
-    Faults { joins: run.params.faults.joins, ..Faults::spent(&run.actions) }
 }

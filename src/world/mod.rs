@@ -33,14 +33,17 @@ mod act;
 mod action;
 mod copies;
 mod digest;
+mod effect_sink;
 mod effort;
 mod enabled;
 mod faults;
+mod global_state;
 pub(crate) mod horizon;
 mod instance;
 pub(crate) mod limit;
 mod links;
 mod machine;
+mod no_op;
 pub(crate) mod node_names;
 mod page_cache;
 mod params;
@@ -66,12 +69,16 @@ pub use copies::{keep_copies, with_answers};
 #[doc(hidden)]
 pub use digest::{Digest, digest_of};
 pub(crate) use digest::{DigestMap, DigestSet};
+#[doc(hidden)]
+pub use effect_sink::{EffectSink, Env, Refused, Tearing};
 pub(crate) use effort::Effort;
 #[doc(hidden)]
-pub use enabled::{Fate, Topic, goes_after, is_newest};
+pub use enabled::{Topic, goes_after, is_newest};
 #[doc(hidden)]
 pub use faults::Budget;
 pub use faults::Faults;
+#[doc(hidden)]
+pub use global_state::World;
 pub use instance::{CALLS_RETURN, Expect, Instance};
 #[doc(hidden)]
 pub use instance::{Kind, Liveness, Property};
@@ -82,6 +89,8 @@ pub use machine::{
     Caller, ClockUse, Context, Disk, Effect, Event, Input, Machine, Model, Monitors, Msg, Numbered,
     Op, Ret, Sort, State, Timer, Words,
 };
+#[doc(hidden)]
+pub use no_op::Fate;
 pub(crate) use page_cache::split_survivors;
 #[cfg(feature = "runtime")]
 pub(crate) use page_cache::{PageCache, with_survivors};
@@ -92,7 +101,7 @@ pub use partition::{Partition, PartitionKind};
 #[doc(hidden)]
 pub use parts::Content;
 #[doc(hidden)]
-pub use pending::{Armed, InFlightMessage, PendingState, Refused, World};
+pub use pending::{Armed, InFlightMessage, PendingState};
 #[doc(hidden)]
 pub use prospect::Prospect;
 pub use record::HistoryForm;
@@ -107,6 +116,6 @@ pub use standstill::Time;
 pub use symmetry::Renaming;
 pub use system::Status;
 #[doc(hidden)]
-pub use system::{Client, EffectSink, Env, Node, Running, System, Tearing};
+pub use system::{Client, Node, Running, System};
 #[doc(hidden)]
 pub use time::Interval;

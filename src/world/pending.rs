@@ -4,13 +4,10 @@ use std::cmp::Ordering;
 use std::sync::Arc;
 
 use crate::judge::plural::counted;
-use crate::protocol::{CallId, Chooser, Delay, Mark, NodeId, Reading};
+use crate::protocol::{CallId, Delay, Mark, NodeId, Reading};
 
-use super::action::{Action, ActionKind};
-use super::panics::caught;
 use super::{
-    Clocks, Context, EffectSink, Env, InFlight, Instance, Interval, LinkTimes, Links, Machine, Msg,
-    Part, Status, System, Tearing, Timer, Words,
+    Clocks, Context, EffectSink, Instance, Interval, LinkTimes, Links, Msg, Refused, Timer, Words,
 };
 
 /// A message in flight.
@@ -49,7 +46,7 @@ pub struct Armed {
 /// What is pending: messages, timers, cancels and the ends of pauses.
 #[derive(Clone)]
 pub struct PendingState {
-    instance: Arc<Instance>,
+    pub(super) instance: Arc<Instance>,
     /// Messages in flight, by sender and receiver. On unordered links they are then ordered by
     /// message, so that equal networks are equal values. On FIFO links they are in the order sent.
     pub flights: Vec<InFlightMessage>,
@@ -69,204 +66,6 @@ pub struct PendingState {
     pub(crate) answers: Vec<(NodeId, NodeId, Msg)>,
 }
 
-/// A world as a value: states can be compared, hashed and copied.
-#[derive(Clone, PartialEq, Eq, Hash)]
-#[doc(alias = "global state")]
-pub struct World {
-    /// Nodes, disks, processes, budgets, history and monitors.
-    pub system: System,
-    /// What is pending.
-    pub waiting: PendingState,
-}
-
-/// An action that is not possible in a state.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{0}")]
-pub struct Refused(pub String);
-
-impl World {
-    /// Starts a world with these choices. Also returns the start as an action, and for each choice
-    /// the number of its values.
-    pub fn start(instance: &Arc<Instance>, choices: Vec<u32>) -> (World, Action, Vec<u32>) {
-        let Some((start, steps)) = instance.prefix.split_first() else {
-            return World::boot(instance, choices);
-        };
-        let (mut world, ..) = World::boot(instance, start.choices.clone());
-        steps.iter().for_each(|step| world.apply(step).expect("the prefix is a run"));
-        (world, ActionKind::Start.into(), Vec::new())
-    }
-
-    fn boot(instance: &Arc<Instance>, choices: Vec<u32>) -> (World, Action, Vec<u32>) {
-        let patience = vec![None; instance.params.clients as usize];
-        let mut world = World {
-            system: System::new(Arc::clone(instance), instance.machine()),
-            waiting: PendingState::with(instance, Vec::new(), Vec::new(), patience, Vec::new()),
-        };
-        let out = &mut Context::new(Chooser::listed(choices));
-        let pending = &mut world.waiting;
-        let env = &mut Env { machine: instance.machine(), out, pending };
-        let started = caught(|| world.system.start(env));
-        started.unwrap_or_else(|reason| world.system.panicked(reason));
-        let of = out.chooser.choices.iter().map(|choice| choice.of).collect();
-        (world, Action { did: ActionKind::Start, choices: out.taken(), torn: None }, of)
-    }
-
-    /// The start with these choices, found without trying the others; `None` if there is none.
-    pub fn started(instance: &Arc<Instance>, choices: &[u32]) -> Option<(World, Action)> {
-        let mut taken = Vec::with_capacity(choices.len());
-        loop {
-            let (world, action, of) = World::start(instance, taken.clone());
-            if taken.len() == of.len() {
-                return (taken.len() == choices.len()).then_some((world, action));
-            }
-            // The number of values of a choice may depend on earlier choices, but not on later
-            // ones.
-            let next = choices.get(taken.len()).filter(|next| **next < of[taken.len()]);
-            taken.push(*next?);
-        }
-    }
-
-    /// Every start of a world, with its action. The iterator is lazy, because with skewed clocks
-    /// there may be very many.
-    pub fn starts(instance: &Arc<Instance>) -> impl Iterator<Item = (World, Action)> + use<'_> {
-        let mut next = Some(Vec::new());
-        std::iter::from_fn(move || {
-            let (world, action, of) = World::start(instance, next.take()?);
-            next = following(&action.choices, &of);
-            Some((world, action))
-        })
-    }
-
-    /// How many ticks may pass before something urgent must happen: `Interval::FOREVER` if nothing
-    /// ever becomes urgent.
-    pub fn ticks_allowed(&self) -> u32 {
-        let flights = self.waiting.flights.iter().map(|flight| self.ticks_allowed_by(flight));
-        let nodes = NodeId::all(self.system.instance.nodes()).map(|it| self.ticks_allowed_at(it));
-        flights.chain(nodes).min().unwrap_or(Interval::FOREVER)
-    }
-
-    /// How many ticks may pass before a message must arrive.
-    pub(crate) fn ticks_allowed_by(&self, flight: &InFlightMessage) -> u32 {
-        // What arrives at a node that is down is lost, and so in time.
-        let arrives = matches!(self.system.node(flight.to).status, Status::Up | Status::Down);
-        if arrives && !self.is_held(flight) { flight.wait.hi } else { Interval::FOREVER }
-    }
-
-    /// How many ticks may pass before a node's timer must fire, or its pause must end.
-    pub(crate) fn ticks_allowed_at(&self, node: NodeId) -> u32 {
-        let first = match self.system.node(node).status {
-            Status::Up => self.waiting.timers_of(node).iter().map(|armed| armed.wait.hi).min(),
-            _ => self.waiting.pause_of(node).map(|(_, wait)| wait.hi),
-        };
-        first.unwrap_or(Interval::FOREVER)
-    }
-
-    /// For how many ticks the passing of time still changes something.
-    pub fn ticks_left(&self) -> u32 {
-        if !self.system.instance.timed() {
-            return 0;
-        }
-        let waits = self.waiting.flights.iter().map(|f| f.wait);
-        let waits = waits.chain(self.waiting.timers.iter().map(|t| t.wait));
-        let waits = waits.chain(self.waiting.pauses.iter().map(|(_, wait)| *wait));
-        let waits = waits.chain(self.waiting.patience.iter().copied().flatten());
-        let waits = waits.map(Interval::life).chain([self.waiting.links.life()]);
-        waits.max().unwrap_or(0).max(self.system.ticks_to_horizon())
-    }
-
-    /// Whether a partition holds a message.
-    pub fn is_held(&self, flight: &InFlightMessage) -> bool {
-        self.system.instance.params.in_flight == InFlight::Held
-            && self.system.blocked(flight.from, flight.to)
-    }
-
-    /// Performs an action in place. The caller has to know that it is enabled. An impossible action
-    /// is refused, and the world must not be used after that.
-    ///
-    /// # Errors
-    /// If there is no such message, timer, call or node.
-    pub fn apply(&mut self, action: &Action) -> Result<(), Refused> {
-        self.perform(action).map(drop)
-    }
-
-    /// The same. Returns how many choices there were.
-    pub(crate) fn perform(&mut self, action: &Action) -> Result<usize, Refused> {
-        if action.did == ActionKind::Start {
-            return Err(Refused("the world has started".to_owned()));
-        }
-        let World { system, waiting } = self;
-        let instance = Arc::clone(&system.instance);
-        let out = &mut Context::new(Chooser::listed(action.choices.clone()));
-        waiting.marks.clear();
-        waiting.replaced.clear();
-        waiting.answers.clear();
-        if action.is_fault() {
-            system.seen.note(Part::Left);
-        }
-        let tearing = action.torn.map_or(Tearing::Not, Tearing::At);
-        let env = &mut Env { machine: instance.machine(), out, pending: waiting };
-        match caught(|| system.act(action.did, tearing, env)) {
-            Ok(done) => drop(done?),
-            Err(reason) => system.panicked(reason),
-        }
-        Ok(out.chooser.choices.len())
-    }
-
-    /// A copy of the world, to which the action is applied.
-    ///
-    /// # Errors
-    /// See [`World::apply`].
-    pub fn after(&self, action: &Action) -> Result<World, Refused> {
-        let mut next = self.clone();
-        next.apply(action)?;
-        Ok(next)
-    }
-
-    /// The world of `instance` with this system and these pending messages and timers, whose
-    /// numbers come from another machine. The messages are in the order in which they were sent. No
-    /// call is open, and no node is paused.
-    pub fn of(
-        (instance, machine): (&Arc<Instance>, &dyn Machine),
-        system: &System,
-        flights: Vec<InFlightMessage>,
-        mut timers: Vec<Armed>,
-        links: LinkTimes,
-    ) -> World {
-        timers.sort_by_key(|armed| armed.node);
-        let patience = vec![None; system.clients.len()];
-        let waiting = PendingState::with(&system.instance, flights, timers, patience, Vec::new());
-        let waiting = PendingState { links, ..waiting };
-        World { system: system.clone(), waiting }.moved(machine, instance)
-    }
-
-    /// The world of `instance`, in which time passes, with the system of this one, in which it did
-    /// not: it came from the runtime, after so many units. There, each node's clock had jumped by
-    /// the time until its last step. `wait` tells how long a timer has still to wait.
-    #[must_use]
-    pub fn in_time(
-        &self,
-        instance: &Arc<Instance>,
-        (units, clocks): (u32, &[u32]),
-        wait: impl Fn(NodeId, Timer) -> Interval,
-    ) -> World {
-        let mut world = self.clone();
-        for (node, clock) in world.system.nodes.iter_mut().zip(clocks) {
-            node.offset -= clock.cast_signed();
-        }
-        for armed in &mut world.waiting.timers {
-            armed.wait = wait(armed.node, armed.timer);
-        }
-        let longest = instance.delay_bounds().map(|(_, longest)| instance.ticks(longest));
-        for flight in &mut world.waiting.flights {
-            flight.wait = Interval { lo: 0, hi: longest.unwrap_or(Interval::FOREVER) };
-        }
-        world.system.instance = Arc::clone(instance);
-        world.waiting.instance = Arc::clone(instance);
-        world.system.set_time(u64::from(units) * u64::from(instance.params.scale));
-        world
-    }
-}
-
 #[doc(hidden)]
 impl Instance {
     /// The order of messages in flight. On FIFO links, messages of one link stay in the order sent.
@@ -284,14 +83,6 @@ impl Instance {
     pub fn order_of_timers(&self, one: (NodeId, Timer), other: (NodeId, Timer)) -> Ordering {
         one.0.cmp(&other.0).then_with(|| self.compare(one.1, other.1))
     }
-}
-
-/// The next list of choices, where `of` has the number of values of each; `None` after the last.
-pub(super) fn following(taken: &[u32], of: &[u32]) -> Option<Vec<u32>> {
-    let last = (0..taken.len()).rev().find(|n| taken[*n] + 1 < of[*n])?;
-    let mut next = taken[..=last].to_vec();
-    next[last] += 1;
-    Some(next)
 }
 
 impl PendingState {

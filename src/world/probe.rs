@@ -3,7 +3,6 @@
 use crate::protocol::{Chooser, NodeId};
 
 use super::panics::caught;
-use super::pending::following;
 use super::{Context, Effect, EffectSink, Input, State, World};
 
 /// The result of a step that is not taken.
@@ -49,4 +48,12 @@ impl World {
         let after = caught(|| system.instance.machine.step(me, before, input, out));
         input == Input::Boot || after != Ok(before)
     }
+}
+
+/// The next list of choices, where `of` has the number of values of each; `None` after the last.
+pub(super) fn following(taken: &[u32], of: &[u32]) -> Option<Vec<u32>> {
+    let last = (0..taken.len()).rev().find(|n| taken[*n] + 1 < of[*n])?;
+    let mut next = taken[..=last].to_vec();
+    next[last] += 1;
+    Some(next)
 }

@@ -1,8 +1,12 @@
 //! How a run ends: whether the calls that are still open can return, and what only the end shows.
 
-use super::*;
-use crate::world::verify::{AtRest, no_time_passed, stands_still};
-use crate::world::{CALLS_RETURN, Time};
+use std::hash::Hasher;
+
+use crate::simulate::spread::Spread;
+use crate::world::verify::{AtRest, Violation, no_time_passed, stands_still};
+use crate::world::{CALLS_RETURN, Instance, Prospect, System, Time};
+
+use super::{Run, Simulator};
 
 /// If fewer events than this happened since time last passed, it does not stand still.
 const MANY_AT_ONCE: u64 = 50;

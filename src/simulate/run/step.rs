@@ -1,0 +1,127 @@
+//! One event of a run: performs its action, logs it, and evaluates the invariants.
+
+use std::hash::Hash;
+
+use crate::protocol::NodeId;
+use crate::simulate::faults::pick;
+use crate::world::verify::Violation;
+use crate::world::{ActionKind, Budget, CrashPoint, Env, State, Tearing, Words};
+
+use super::Simulator;
+
+impl Simulator {
+    /// Performs a step of a node and what follows it: the log, the checks, network faults on the
+    /// messages just sent, and the planned faults.
+    ///
+    /// Inlined where a message arrives: there the action is known, and most events are such.
+    #[inline(always)]
+    pub(super) fn step(&mut self, node: NodeId, did: ActionKind) {
+        let torn = self.act(did);
+        if torn.is_some() {
+            self.crashed(node);
+        }
+        self.log(did, Some(node), torn);
+        self.programs_go_on();
+        self.network();
+        if !self.healed {
+            self.planned_faults(node);
+        }
+    }
+
+    /// The same for all other steps.
+    #[inline(never)]
+    pub(super) fn rare_step(&mut self, node: NodeId, did: ActionKind) {
+        self.step(node, did);
+    }
+
+    /// Performs an action that is not a step.
+    #[inline(never)]
+    pub(super) fn happen(&mut self, did: ActionKind) {
+        self.act(did);
+        self.log(did, None, None);
+    }
+
+    /// Performs an action. A planned crash may happen in the middle of it, if it is a step with
+    /// effects.
+    #[inline(always)]
+    fn act(&mut self, did: ActionKind) -> Option<CrashPoint> {
+        self.out.chooser.choices.clear();
+        self.queue.fresh.clear();
+        self.doing = Some(did);
+        let due = self.tear_is_due();
+        let Simulator { system, machine, out, queue, faults, .. } = self;
+        let mut pick_one = |ways: usize| pick(faults, ways);
+        let tearing = if due { Tearing::Pick(&mut pick_one) } else { Tearing::Not };
+        let env = &mut Env { machine: &**machine, out, pending: queue };
+        let torn = system.act(did, tearing, env).expect("only what can happen falls due");
+        // A late join does not count as a fault, and neither do the lost saves of a crash.
+        if let Some(budget) = did.costs().first()
+            && *budget != Budget::Joins
+        {
+            self.count(*budget);
+        }
+        if torn.is_some() {
+            self.count(Budget::Crashes);
+            self.plan.tears.pop();
+        }
+        torn
+    }
+
+    #[inline(always)]
+    fn log(&mut self, did: ActionKind, node: Option<NodeId>, torn: Option<CrashPoint>) {
+        self.run.events += 1;
+        if self.keeps_log {
+            let choices = self.out.chooser.choices.iter().map(|choice| choice.taken);
+            let choices = self.run.log.add(did, choices, torn);
+            // No call can change a copy, so it need not be read again after each.
+            let mut digest = self.digest;
+            self.queue.now.hash(&mut digest);
+            did.feed((choices, torn), &*self.machine, &mut digest);
+            if let Some(state) = node.and_then(|node| self.system.nodes[node.index()].state) {
+                self.machine.digest_of(state).hash(&mut digest);
+                if self.audits > 0 {
+                    self.audit(state);
+                }
+            }
+            self.digest = digest;
+        }
+        self.doing = None;
+        if !self.queue.marks.is_empty() {
+            self.run.marks.extend(self.queue.marks.drain(..).map(|mark| mark.name));
+        }
+        let judges = self.judges_state || self.system.broken.is_some();
+        // Nothing is moved if there is no violation.
+        if judges
+            && self.run.violation.is_none()
+            && let Some(violation) = self.judge(node)
+        {
+            self.run.violation = Some(violation);
+        }
+    }
+
+    /// Gives a state its number among those before it. That shows whether its `Eq` and `Hash`
+    /// agree, which this engine does not need, and all others do.
+    #[cold]
+    fn audit(&mut self, state: State) {
+        self.audits -= 1;
+        if self.instance.machine.keeps_states() {
+            self.machine.move_to(&*self.instance.machine, state);
+        }
+    }
+
+    /// The first property that is violated after an event that changed this node.
+    #[inline(always)]
+    fn judge(&self, node: Option<NodeId>) -> Option<Violation> {
+        let Simulator { property_checker, system, .. } = self;
+        let judge = |node| property_checker.node(&*self.machine, system, node);
+        if let Some(violation) = property_checker.system(&*self.machine, system) {
+            return Some(violation);
+        }
+        match node {
+            Some(node) => judge(node),
+            // A world starts all of its nodes at once.
+            None if self.run.events == 1 => NodeId::all(self.instance.nodes()).find_map(judge),
+            None => None,
+        }
+    }
+}

@@ -1,0 +1,198 @@
+//! The passes that move a run to a smaller configuration, or find another run there.
+
+use std::collections::BTreeMap;
+
+use crate::protocol::NodeId;
+use crate::trace::rename::Cast;
+use crate::trace::{lenient_replay, reseed};
+use crate::world::refine::at_scale_one;
+use crate::world::{Action, ActionKind, Faults, Params};
+
+use super::{Broken, SHORT, Shrinker, Size, caller, is_call};
+
+/// The maximum number of renamings for each smaller world.
+const RENAMINGS_MAX: usize = 200;
+
+impl Shrinker<'_> {
+    /// Reduces the scale to one tick per unit of time, and rounds times down.
+    pub(super) fn scale_to_one(&mut self) {
+        let scale = self.best.params.scale;
+        if scale > 1 {
+            let floored = at_scale_one(&self.best.actions, scale);
+            self.attempt_in(&Params { scale: 1, ..self.best.params.clone() }, &floored);
+        }
+    }
+
+    /// Lowers the fault budgets to what the run uses, and tries fewer clients, calls, nodes and
+    /// units of time.
+    pub(super) fn smaller_world(&mut self) {
+        let spent = Params { faults: spent(&self.best), ..self.best.params.clone() };
+        if spent != self.best.params {
+            self.try_params(&spent);
+        }
+        self.lower(|n| &mut n.clients, 1);
+        self.lower(|n| &mut n.calls, 1);
+        self.lower(|n| &mut n.nodes, self.nodes_min);
+        let times: [fn(&mut Params) -> &mut u32; 6] = [
+            |n| &mut n.drift,
+            |n| &mut n.skew,
+            |n| &mut n.jump,
+            |n| &mut n.pause,
+            |n| &mut n.patience,
+            |n| &mut n.horizon,
+        ];
+        for time in times {
+            self.lower(time, 0);
+        }
+    }
+
+    /// Lowers one parameter as far as the run allows: tries the least value, then a binary search.
+    fn lower(&mut self, param: fn(&mut Params) -> &mut u32, least: u32) {
+        let mut params = self.best.params.clone();
+        let (mut low, mut high) = (least, *param(&mut params));
+        while low < high && self.steps_left > 0 {
+            let middle = if low == least { low } else { low + (high - low) / 2 };
+            *param(&mut params) = middle;
+            if self.try_params(&params) {
+                high = middle;
+            } else {
+                low = middle + 1;
+            }
+        }
+    }
+
+    /// Tries the same run in a world with other parameters. If these allow fewer calls, it also
+    /// tries to keep only each client's last calls, to make all calls first, and to remove the
+    /// ticks.
+    fn try_params(&mut self, params: &Params) -> bool {
+        let run = self.best.actions.clone();
+        if self.replay_in(params, &run) {
+            return true;
+        }
+        let fewer = params.calls < self.best.params.calls;
+        let variants =
+            || [with_last_calls(&run, params), with_calls_first(&run), without_ticks(&run)];
+        fewer && variants().iter().any(|variant| self.replay_in(params, variant))
+    }
+
+    /// Accepts a run in a world with other parameters, if it violates the property and is no
+    /// larger.
+    fn replay_in(&mut self, params: &Params, wanted: &[Action]) -> bool {
+        let instance = (self.build)(params);
+        self.try_world(&instance, Size::le, |it| it.lenient_replay(&instance, wanted, 0))
+    }
+
+    /// Accepts a trace in another world, if it is smaller.
+    fn attempt_in(&mut self, params: &Params, wanted: &[Action]) -> bool {
+        let instance = (self.build)(params);
+        self.try_world(&instance, Size::lt, |it| it.lenient_replay(&instance, wanted, 0))
+    }
+
+    /// Tries the same run with fewer clients and nodes, under other names.
+    pub(super) fn fewer_participants(&mut self) {
+        let params = self.best.params.clone();
+        if self.best.actions.len() > SHORT {
+            return;
+        }
+        let cast = Cast::of(&self.best.actions, params.clients);
+        let callers = u32::try_from(cast.callers.len()).unwrap_or(params.clients);
+        let fewest = callers.max(1).min(params.clients);
+        for clients in fewest..=params.clients {
+            for nodes in self.nodes_min..=params.nodes {
+                let fewer = Params { clients, nodes, ..params.clone() };
+                if fewer != params && self.try_renamings(&fewer, &cast) {
+                    return;
+                }
+            }
+        }
+    }
+
+    /// Tries renamings in a world with these parameters, until one makes the run smaller.
+    fn try_renamings(&mut self, params: &Params, cast: &Cast) -> bool {
+        let instance = (self.build)(params);
+        if instance.params != *params || instance.fits().is_err() {
+            return false;
+        }
+        let (world, _) = lenient_replay::start(&instance, &self.best.actions[0].choices);
+        let calls = world.enabled().into_iter().filter_map(|action| match action.did {
+            ActionKind::Call(call, node, _) => Some((call.process.0.into(), node)),
+            _ => None,
+        });
+        let homes: BTreeMap<u32, NodeId> = calls.collect();
+        let (run, clients) = (self.best.actions.clone(), self.instance.params.clients);
+        cast.renamings(&homes, instance.nodes(), RENAMINGS_MAX).iter().any(|names| {
+            let wanted: Vec<_> =
+                run.iter().filter_map(|step| names.rename(step, clients)).collect();
+            self.try_world(&instance, Size::lt, |it| it.lenient_replay(&instance, &wanted, 0))
+        })
+    }
+
+    /// Tries fresh seeds of smaller worlds, with the original length of ticks.
+    pub(super) fn reseed(&mut self, scale: u32, events_left: u64) {
+        let mut fresh = reseed::Fresh::new(events_left);
+        while fresh.continues() && self.try_seeds(scale, &mut fresh) {}
+    }
+
+    /// Runs a few seeds of each smaller world. A failing run replaces the best one if it shrinks to
+    /// a smaller size; the next round then uses still smaller worlds. Returns false if there is no
+    /// smaller world.
+    fn try_seeds(&mut self, scale: u32, fresh: &mut reseed::Fresh) -> bool {
+        let before = fresh.seed;
+        for world in reseed::smaller_worlds(&self.best.params, &self.size(), self.nodes_min) {
+            let world = Params { scale, ..world };
+            for _ in 0..reseed::SEEDS {
+                if !fresh.continues() {
+                    return true;
+                }
+                self.tried += 1;
+                let Some(run) = fresh.run(self.build, &world, &self.property) else { continue };
+                let mut other = Shrinker::of(self.build, self.nodes_min, run, fresh.events_left);
+                other.shrink();
+                self.tried += other.tried;
+                fresh.events_left = other.steps_left;
+                fresh.futile += 1;
+                // A run whose replay does not reach the violation has no worlds.
+                if !other.worlds.is_empty() && other.size() < self.size() {
+                    *self = Shrinker { tried: self.tried, steps_left: self.steps_left, ..other };
+                    fresh.futile = 0;
+                    return true;
+                }
+            }
+        }
+        fresh.seed > before
+    }
+}
+
+/// Keeps only the last calls of each client.
+fn with_last_calls(run: &[Action], params: &Params) -> Vec<Action> {
+    let mut left: BTreeMap<u32, u32> = BTreeMap::new();
+    let mut kept: Vec<_> = run.iter().rev().cloned().collect();
+    kept.retain(|action| {
+        let Some(client) = caller(action, params.clients) else { return true };
+        let left = left.entry(client).or_insert(params.calls);
+        let stays = *left > 0;
+        *left = left.saturating_sub(1);
+        stays
+    });
+    kept.reverse();
+    kept
+}
+
+/// Moves all calls to the beginning.
+fn with_calls_first(run: &[Action]) -> Vec<Action> {
+    let mut moved = run.to_vec();
+    moved.sort_by_key(|action| (!matches!(action.did, ActionKind::Start), !is_call(action)));
+    moved
+}
+
+/// Removes all ticks.
+fn without_ticks(run: &[Action]) -> Vec<Action> {
+    let ticks = |action: &&Action| !matches!(action.did, ActionKind::Tick(_));
+    run.iter().filter(ticks).cloned().collect()
+}
+
+/// The faults that a run uses.
+fn spent(run: &Broken) -> Faults {
+    // The number of late nodes stays: `joins` also says how many nodes are absent at the start.
+    Faults { joins: run.params.faults.joins, ..Faults::spent(&run.actions) }
+}
