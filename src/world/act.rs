@@ -53,9 +53,10 @@ impl System {
             }
             Call(call, node, op) => {
                 let client = self.client_of(call);
-                let next = self.next_call(client).filter(|next| *next == (node, op));
-                let next = next.ok_or_else(|| Refused(format!("no client makes {call} now")))?;
-                torn = self.call(client, next, tearing, env);
+                if self.next_call(client) != Some((node, op)) {
+                    return Err(Refused(format!("no client makes {call} now")));
+                }
+                torn = self.call(client, node, op, tearing, env);
             }
             Cancel(call) => {
                 let client = self.client_of(call);
@@ -75,15 +76,15 @@ impl System {
                 env.pending.paused(node);
             }
             Resume(node) => {
-                self.stirred = true;
+                self.has_calls_to_check = true;
                 self.node_mut(node).status = Status::Up;
                 env.pending.resumed(node);
             }
             Jump(node, by) => self.node_mut(node).offset += by,
         }
         // Otherwise no client can make a call that it could not make before.
-        if self.stirred {
-            self.eager_calls(env);
+        if self.has_calls_to_check {
+            self.make_eager_calls(env);
         }
         Ok(torn)
     }

@@ -77,11 +77,11 @@ impl World {
     /// faults, then faults, and last the deliveries without effect.
     pub fn enabled(&self) -> Vec<Action> {
         let mut actions = self.enabled_with_effect();
-        actions.extend(self.arrivals_in_vain());
+        actions.extend(self.no_op_deliveries());
         actions
     }
 
-    /// Whether [`World::enabled`] has an action, or whether so many ticks may pass.
+    /// Whether [`World::enabled`] has an action. A tick may be of any length that can pass now.
     pub fn is_enabled(&self, action: &Action) -> bool {
         match action.did {
             ActionKind::Tick(ticks) => ticks <= self.ticks_possible(),
@@ -89,18 +89,19 @@ impl World {
         }
     }
 
-    /// The first part of [`World::enabled`]: all but the deliveries without effect.
+    /// The first part of [`World::enabled`]: all actions but the no-op deliveries.
     pub(crate) fn enabled_with_effect(&self) -> Vec<Action> {
         let mut actions = Vec::new();
-        let flights = 0..self.waiting.flights.len();
-        let clients = self.system.clients.len();
-        flights.clone().for_each(|n| self.actions_about(Topic::Arrival(n), &mut actions));
-        let mut links = Some(flights);
-        for topic in Topic::all(self.system.instance.nodes(), clients) {
-            // Message faults come before the others.
-            if topic.is_fault() {
-                let flights = links.take().into_iter().flatten();
-                flights.for_each(|n| self.actions_about(Topic::Link(n), &mut actions));
+        let flights = self.waiting.flights.len();
+        for n in 0..flights {
+            self.actions_about(Topic::Arrival(n), &mut actions);
+        }
+        for topic in Topic::all(self.system.instance.nodes(), self.system.clients.len()) {
+            // `Partition` is the first fault of `Topic::all`. Message faults come before it.
+            if topic == Topic::Partition {
+                for n in 0..flights {
+                    self.actions_about(Topic::Link(n), &mut actions);
+                }
             }
             self.actions_about(topic, &mut actions);
         }
@@ -110,9 +111,9 @@ impl World {
     /// The enabled actions about one topic, in a fixed order.
     pub fn actions_about(&self, topic: Topic, actions: &mut Vec<Action>) {
         match topic {
-            Topic::Arrival(n) => self.arrival(n, actions),
-            Topic::Timers(node) => self.timers(node, false, actions),
-            Topic::Call(client) => self.call(client, actions),
+            Topic::Arrival(n) => self.add_deliveries(n, actions),
+            Topic::Timers(node) => self.add_firings(node, false, actions),
+            Topic::Call(client) => self.add_calls(client, actions),
             Topic::Time if self.ticks_left() > 0 && self.ticks_allowed() > 0 => {
                 actions.push(ActionKind::Tick(1).into());
             }
@@ -128,38 +129,40 @@ impl World {
             }
             Topic::Restart(node) => {
                 if self.system.node(node).status == Status::Down {
-                    self.each_choice(node, ActionKind::Restart(node), Input::Boot, actions);
+                    self.add_steps(node, ActionKind::Restart(node), Input::Boot, actions);
                 }
             }
-            Topic::Link(n) => self.link_faults(n, actions),
-            Topic::Partition => self.partitions(actions),
-            Topic::Faults(node) => self.node_faults(node, actions),
-            Topic::Cancel(client) => self.cancel(client, actions),
+            Topic::Link(n) => self.add_link_faults(n, actions),
+            Topic::Partition => self.add_partitions(actions),
+            Topic::Faults(node) => self.add_node_faults(node, actions),
+            Topic::Cancel(client) => self.add_cancels(client, actions),
         }
     }
 
-    /// Whether an action is enabled, and no delivery without effect. An action of another world,
-    /// with a node that this world does not have, is not enabled.
+    /// Whether an action is enabled and is not a no-op delivery. An action of another
+    /// configuration, with a node that this one does not have, is not enabled.
     pub fn allows(&self, action: &Action) -> bool {
         if action.node().is_some_and(|node| node.0 >= self.system.instance.nodes()) {
             return false;
         }
         let mut enabled = Vec::new();
-        let topics = self.topics_of(action.did);
-        topics.for_each(|topic| self.actions_about(topic, &mut enabled));
+        for topic in self.topics_of(action.did) {
+            self.actions_about(topic, &mut enabled);
+        }
         enabled.contains(action)
     }
 
     /// The topics of an action. There are several if equal messages are in flight.
     fn topics_of(&self, did: ActionKind) -> impl Iterator<Item = Topic> {
         use ActionKind::*;
-        let same = move |flight: &InFlightMessage| match did {
+        let is_subject = move |flight: &InFlightMessage| match did {
             Deliver(from, to, msg) | Lose(from, to, msg) | Duplicate(from, to, msg) => {
-                (flight.from, flight.to, flight.msg) == (from, to, msg)
+                flight.what() == (from, to, msg)
             }
             _ => false,
         };
-        let flights = self.waiting.flights.iter().enumerate().filter(move |(_, it)| same(it));
+        let flights =
+            self.waiting.flights.iter().enumerate().filter(move |(_, flight)| is_subject(flight));
         let messages = flights.map(move |(n, _)| match did {
             Deliver(..) => Topic::Arrival(n),
             _ => Topic::Link(n),
@@ -211,10 +214,11 @@ impl World {
                 return true;
             }
         }
-        // A search may put marks into a FIFO queue. The state without them is the one to judge.
-        let has_marks = self.waiting.flights.iter().any(|flight| flight.wait.stands());
-        has_marks && self.system.instance.has_fifo_queues()
-            || self.deliverable().any(|f| self.changes(f))
+        // A search may put repeatable messages into a FIFO queue. Such a state is never a deadlock:
+        // the state without them is the one to check.
+        let has_repeatable = self.waiting.flights.iter().any(|flight| flight.wait.stands());
+        (has_repeatable && self.system.instance.has_fifo_queues())
+            || self.deliverable().any(|flight| self.delivery_has_effect(flight))
     }
 
     /// Whether a call is open and only faults are enabled.
@@ -222,38 +226,42 @@ impl World {
         self.system.clients.iter().any(|client| client.open.is_some()) && !self.can_go_on()
     }
 
-    fn arrival(&self, n: usize, actions: &mut Vec<Action>) {
+    /// Adds the deliveries of the message at index `n`, except the no-op deliveries.
+    fn add_deliveries(&self, n: usize, actions: &mut Vec<Action>) {
         if !self.may_arrive(n) {
             return;
         }
         let InFlightMessage { from, to, msg, .. } = self.waiting.flights[n];
         let did = ActionKind::Deliver(from, to, msg);
         if self.system.node(to).status != Status::Down {
-            self.each_choice(to, did, Input::Recv(from, msg), actions);
+            self.add_steps(to, did, Input::Recv(from, msg), actions);
         } else if !self.may_stay(from, to) {
+            // The crashed receiver loses the message. If it may stay, that is a no-op delivery.
             actions.push(did.into());
         }
     }
 
-    /// The timers of a node that may fire: the rare ones, or all others.
-    fn timers(&self, node: NodeId, are_rare: bool, actions: &mut Vec<Action>) {
-        let up = self.system.node(node).status == Status::Up;
+    /// Adds the firings of a node's timers that are due: of the rare timers, or of all others.
+    fn add_firings(&self, node: NodeId, are_rare: bool, actions: &mut Vec<Action>) {
+        let is_up = self.system.node(node).status == Status::Up;
         let fires = if are_rare { ActionKind::FireRare } else { ActionKind::Fire };
         for Armed { timer, wait, .. } in self.waiting.timers_of(node) {
-            if up && wait.ready() && self.system.instance.machine.is_rare(*timer) == are_rare {
-                self.each_choice(node, fires(node, *timer), Input::Fired(*timer), actions);
+            if is_up && wait.ready() && self.system.instance.machine.is_rare(*timer) == are_rare {
+                self.add_steps(node, fires(node, *timer), Input::Fired(*timer), actions);
             }
         }
     }
 
-    fn call(&self, n: usize, actions: &mut Vec<Action>) {
+    /// Adds the next call of client `n`, if the client can make it now.
+    fn add_calls(&self, n: usize, actions: &mut Vec<Action>) {
         let Some((node, op)) = self.system.next_call(n) else { return };
         let client = &self.system.clients[n];
         let call = CallId { process: client.process, number: client.made };
-        self.each_choice(node, ActionKind::Call(call, node, op), Input::Call(call, op), actions);
+        self.add_steps(node, ActionKind::Call(call, node, op), Input::Call(call, op), actions);
     }
 
-    fn cancel(&self, n: usize, actions: &mut Vec<Action>) {
+    /// Adds the cancellation of client `n`'s open call, if its patience is over.
+    fn add_cancels(&self, n: usize, actions: &mut Vec<Action>) {
         let system = &self.system;
         if system.instance.params.faults.cancels == 0 {
             return;
@@ -266,7 +274,7 @@ impl World {
         }
         system.seen.note(Part::Left);
         if system.left.cancels > 0 && system.node(node).status == Status::Up {
-            self.each_choice(node, ActionKind::Cancel(call), Input::Cancel(call), actions);
+            self.add_steps(node, ActionKind::Cancel(call), Input::Cancel(call), actions);
         }
     }
 
@@ -276,6 +284,7 @@ impl World {
         (0..flights.len()).filter(|n| self.may_arrive(*n)).map(|n| &flights[n])
     }
 
+    /// Whether the message at index `n` can be delivered now.
     pub(super) fn may_arrive(&self, n: usize) -> bool {
         let (flights, links) = (&self.waiting.flights, self.system.instance.params.links);
         let flight = &flights[n];
@@ -289,14 +298,16 @@ impl World {
             && !self.is_held(flight)
     }
 
-    fn link_faults(&self, n: usize, actions: &mut Vec<Action>) {
+    /// Adds the loss and the duplication of the message at index `n`, within the budgets.
+    fn add_link_faults(&self, n: usize, actions: &mut Vec<Action>) {
         let (flights, system) = (&self.waiting.flights, &self.system);
         let budgets = &system.instance.params.faults;
         if budgets.losses | budgets.duplicates == 0 {
             return;
         }
         let InFlightMessage { from, to, msg, wait } = flights[n];
-        // To lose or to duplicate what stands means nothing.
+        // Losing or duplicating a repeatable message changes nothing, and a message from a node to
+        // itself does not cross the network.
         let later = flights[n + 1..].iter().filter(|later| !later.wait.stands());
         if from == to || wait.stands() || !is_newest(&flights[n], later) {
             return;
@@ -310,7 +321,8 @@ impl World {
         }
     }
 
-    fn partitions(&self, actions: &mut Vec<Action>) {
+    /// Adds every partition that may begin now.
+    fn add_partitions(&self, actions: &mut Vec<Action>) {
         let instance = &self.system.instance;
         if instance.params.faults.partitions == 0 || self.partition().is_some() {
             return;
@@ -318,14 +330,16 @@ impl World {
         self.system.seen.note(Part::Left);
         if self.system.left.partitions > 0 {
             let partitions = Partition::all(&instance.params.partition_kinds, instance.nodes());
-            actions.extend(partitions.into_iter().map(|it| ActionKind::Partition(it).into()));
+            actions.extend(partitions.into_iter().map(|cut| ActionKind::Partition(cut).into()));
         }
     }
 
-    fn node_faults(&self, node: NodeId, actions: &mut Vec<Action>) {
+    /// Adds a node's crashes, pause, late join, clock jumps and rare timers, within the budgets.
+    fn add_node_faults(&self, node: NodeId, actions: &mut Vec<Action>) {
         let (system, left) = (&self.system, &self.system.left);
         let Faults { crashes, pauses, jumps, joins, rare_timers, .. } =
             system.instance.params.faults;
+        // Without these budgets, the list does not depend on the state, and no part is noted.
         if crashes | pauses | jumps | joins | rare_timers == 0 {
             return;
         }
@@ -335,6 +349,7 @@ impl World {
         if may_fail && matches!(status, Status::Up | Status::Paused) && left.crashes > 0 {
             actions.push(ActionKind::Crash(node, false).into());
             if left.lost_saves > 0 && system.has_unsynced_saves(node) {
+                // A power loss is one action for each number of unsynced saves that survive it.
                 for survivors in 0..=system.survivors_max(node, &[]) {
                     let choices = with_survivors(Vec::new(), survivors);
                     actions.push(Action { choices, ..ActionKind::Crash(node, true).into() });
@@ -345,7 +360,7 @@ impl World {
             actions.push(ActionKind::Pause(node).into());
         }
         if status == Status::Absent && left.joins > 0 {
-            self.each_choice(node, ActionKind::Join(node), Input::Boot, actions);
+            self.add_steps(node, ActionKind::Join(node), Input::Boot, actions);
         }
         let jump = system.instance.params.jump.cast_signed();
         if may_fail && left.jumps > 0 && jump > 0 && status != Status::Absent {
@@ -353,24 +368,27 @@ impl World {
             actions.extend(jumps.map(|by| ActionKind::Jump(node, by).into()));
         }
         if left.rare_timers > 0 {
-            self.timers(node, true, actions);
+            self.add_firings(node, true, actions);
         }
     }
 
     /// Adds a step once for each list of choices and, if crashes may tear steps, for each prefix of
     /// its effects.
-    fn each_choice(&self, node: NodeId, did: ActionKind, input: Input, actions: &mut Vec<Action>) {
+    fn add_steps(&self, node: NodeId, did: ActionKind, input: Input, actions: &mut Vec<Action>) {
         let may_be_no_op = match did {
             ActionKind::Deliver(from, to, _) => self.may_stay(from, to),
             _ => false,
         };
-        for probe in self.probes(node, input).filter(|probe| probe.changes() || !may_be_no_op) {
+        for probe in self.probes(node, input) {
+            if may_be_no_op && !probe.changes() {
+                continue;
+            }
             actions.push(Action { did, choices: probe.taken.clone(), torn: None });
             for torn in self.system.tears(node, &probe.effects) {
                 let performed = &probe.effects[..torn.kept.into()];
-                let most =
+                let survivors_max =
                     if torn.loses_saves { self.system.survivors_max(node, performed) } else { 0 };
-                for survivors in 0..=most {
+                for survivors in 0..=survivors_max {
                     let choices = with_survivors(probe.taken.clone(), survivors);
                     actions.push(Action { did, choices, torn: Some(torn) });
                 }

@@ -6,7 +6,7 @@ use crate::protocol::{Chooser, NodeId};
 
 use super::action::{Action, ActionKind};
 use super::panics::caught;
-use super::probe::following;
+use super::probe::next_choices;
 use super::{
     Armed, Context, Env, InFlight, InFlightMessage, Instance, Interval, LinkTimes, Machine, Part,
     PendingState, Refused, Status, System, Tearing, Timer,
@@ -26,14 +26,19 @@ impl World {
     /// Starts a world with these choices. Also returns the start as an action, and for each choice
     /// the number of its values.
     pub fn start(instance: &Arc<Instance>, choices: Vec<u32>) -> (World, Action, Vec<u32>) {
+        // With a prefix, the only initial state is the state after the prefix.
         let Some((start, steps)) = instance.prefix.split_first() else {
             return World::boot(instance, choices);
         };
         let (mut world, ..) = World::boot(instance, start.choices.clone());
-        steps.iter().for_each(|step| world.apply(step).expect("the prefix is a run"));
+        for step in steps {
+            world.apply(step).expect("the prefix is a run");
+        }
         (world, ActionKind::Start.into(), Vec::new())
     }
 
+    /// Boots the nodes with these choices, and ignores the prefix. The result is as for
+    /// [`World::start`].
     fn boot(instance: &Arc<Instance>, choices: Vec<u32>) -> (World, Action, Vec<u32>) {
         let patience = vec![None; instance.params.clients as usize];
         let mut world = World {
@@ -43,24 +48,28 @@ impl World {
         let out = &mut Context::new(Chooser::listed(choices));
         let pending = &mut world.waiting;
         let env = &mut Env { machine: instance.machine(), out, pending };
-        let started = caught(|| world.system.start(env));
-        started.unwrap_or_else(|reason| world.system.panicked(reason));
-        let of = out.chooser.choices.iter().map(|choice| choice.of).collect();
-        (world, Action { did: ActionKind::Start, choices: out.taken(), torn: None }, of)
+        if let Err(reason) = caught(|| world.system.start(env)) {
+            world.system.panicked(reason);
+        }
+        let arities = out.chooser.choices.iter().map(|choice| choice.of).collect();
+        (world, Action { did: ActionKind::Start, choices: out.taken(), torn: None }, arities)
     }
 
     /// The start with these choices, found without trying the others; `None` if there is none.
     pub fn started(instance: &Arc<Instance>, choices: &[u32]) -> Option<(World, Action)> {
         let mut taken = Vec::with_capacity(choices.len());
         loop {
-            let (world, action, of) = World::start(instance, taken.clone());
-            if taken.len() == of.len() {
+            let (world, action, arities) = World::start(instance, taken.clone());
+            if taken.len() == arities.len() {
                 return (taken.len() == choices.len()).then_some((world, action));
             }
             // The number of values of a choice may depend on earlier choices, but not on later
             // ones.
-            let next = choices.get(taken.len()).filter(|next| **next < of[taken.len()]);
-            taken.push(*next?);
+            let next = *choices.get(taken.len())?;
+            if next >= arities[taken.len()] {
+                return None;
+            }
+            taken.push(next);
         }
     }
 
@@ -69,8 +78,8 @@ impl World {
     pub fn starts(instance: &Arc<Instance>) -> impl Iterator<Item = (World, Action)> + use<'_> {
         let mut next = Some(Vec::new());
         std::iter::from_fn(move || {
-            let (world, action, of) = World::start(instance, next.take()?);
-            next = following(&action.choices, &of);
+            let (world, action, arities) = World::start(instance, next.take()?);
+            next = next_choices(&action.choices, &arities);
             Some((world, action))
         })
     }
@@ -79,13 +88,15 @@ impl World {
     /// ever becomes urgent.
     pub fn ticks_allowed(&self) -> u32 {
         let flights = self.waiting.flights.iter().map(|flight| self.ticks_allowed_by(flight));
-        let nodes = NodeId::all(self.system.instance.nodes()).map(|it| self.ticks_allowed_at(it));
+        let nodes =
+            NodeId::all(self.system.instance.nodes()).map(|node| self.ticks_allowed_at(node));
         flights.chain(nodes).min().unwrap_or(Interval::FOREVER)
     }
 
     /// How many ticks may pass before a message must arrive.
     pub(crate) fn ticks_allowed_by(&self, flight: &InFlightMessage) -> u32 {
-        // What arrives at a node that is down is lost, and so in time.
+        // A message to a crashed node is lost when it arrives, so its deadline still holds. A
+        // paused or absent node takes no messages, and these don't hold up time.
         let arrives = matches!(self.system.node(flight.to).status, Status::Up | Status::Down);
         if arrives && !self.is_held(flight) { flight.wait.hi } else { Interval::FOREVER }
     }
@@ -104,12 +115,14 @@ impl World {
         if !self.system.instance.timed() {
             return 0;
         }
-        let waits = self.waiting.flights.iter().map(|f| f.wait);
-        let waits = waits.chain(self.waiting.timers.iter().map(|t| t.wait));
-        let waits = waits.chain(self.waiting.pauses.iter().map(|(_, wait)| *wait));
-        let waits = waits.chain(self.waiting.patience.iter().copied().flatten());
-        let waits = waits.map(Interval::life).chain([self.waiting.links.life()]);
-        waits.max().unwrap_or(0).max(self.system.ticks_to_horizon())
+        let PendingState { flights, timers, pauses, patience, links, .. } = &self.waiting;
+        let flights = flights.iter().map(|flight| flight.wait);
+        let timers = timers.iter().map(|armed| armed.wait);
+        let pauses = pauses.iter().map(|(_, wait)| *wait);
+        let cancels = patience.iter().copied().flatten();
+        let waits = flights.chain(timers).chain(pauses).chain(cancels);
+        let longest = waits.map(Interval::life).max().unwrap_or(0);
+        longest.max(links.life()).max(self.system.ticks_to_horizon())
     }
 
     /// Whether a partition holds a message.
@@ -127,7 +140,7 @@ impl World {
         self.perform(action).map(drop)
     }
 
-    /// The same. Returns how many choices there were.
+    /// Performs an action as [`World::apply`] does. Returns how many choices the action made.
     pub(crate) fn perform(&mut self, action: &Action) -> Result<usize, Refused> {
         if action.did == ActionKind::Start {
             return Err(Refused("the world has started".to_owned()));
@@ -144,7 +157,8 @@ impl World {
         let tearing = action.torn.map_or(Tearing::Not, Tearing::At);
         let env = &mut Env { machine: instance.machine(), out, pending: waiting };
         match caught(|| system.act(action.did, tearing, env)) {
-            Ok(done) => drop(done?),
+            Ok(Ok(_crash_point)) => {}
+            Ok(Err(refused)) => return Err(refused),
             Err(reason) => system.panicked(reason),
         }
         Ok(out.chooser.choices.len())
@@ -177,9 +191,11 @@ impl World {
         World { system: system.clone(), waiting }.moved(machine, instance)
     }
 
-    /// The world of `instance`, in which time passes, with the system of this one, in which it did
-    /// not: it came from the runtime, after so many units. There, each node's clock had jumped by
-    /// the time until its last step. `wait` tells how long a timer has still to wait.
+    /// Converts a state of the runtime, which is untimed, into a state of the timed `instance`.
+    ///
+    /// The runtime has run for `units` of time. It represents time as clock jumps: `clocks` has how
+    /// far each node's clock had jumped at that node's last step. `wait` returns the remaining time
+    /// of a timer.
     #[must_use]
     pub fn in_time(
         &self,

@@ -1,7 +1,7 @@
 //! No-op deliveries: the receiver ignores the message, or is down.
 //!
-//! Where a message [may stay](World::may_stay) in flight, a no-op delivery only removes the message.
-//! [`World::enabled`] lists these deliveries last, and a search may omit them.
+//! Where a message [may stay](World::may_stay) in flight, a no-op delivery only removes the
+//! message. [`World::enabled`] lists these deliveries last, and a search may omit them.
 
 use crate::protocol::NodeId;
 
@@ -11,13 +11,13 @@ use super::{Action, ActionKind, InFlightMessage, Input, Links, Status, World};
 /// The result of delivering a message now, on a link where a message without effect may stay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
-    /// It can't be delivered.
+    /// The message can't be delivered.
     Waits,
-    /// It is used up without effect: its receiver ignores it, or is down.
+    /// The delivery is a no-op: the receiver ignores the message, or is down.
     InVain,
-    /// For some choices it is used up without effect, and for others it has one.
+    /// The delivery is a no-op for some choices, and has an effect for others.
     ByChance,
-    /// It has an effect, whatever is chosen.
+    /// The delivery has an effect, whatever is chosen.
     Noticed,
 }
 
@@ -31,8 +31,8 @@ impl World {
         instance.params.links == Links::Unordered && !bounded
     }
 
-    /// What becomes of a message on a link on which it may stay; elsewhere every arrival is a
-    /// transition.
+    /// Classifies the delivery of a message that may stay in flight. For any other message the
+    /// result is [`Fate::Waits`], because each of its deliveries is an ordinary transition.
     pub fn fate(&self, flight: &InFlightMessage) -> Fate {
         let status = self.system.node(flight.to).status;
         if status == Status::Absent || !self.may_stay(flight.from, flight.to) {
@@ -41,63 +41,77 @@ impl World {
         if status == Status::Down {
             return Fate::InVain;
         }
-        let (mut noticed, mut ignored) = (false, false);
-        for probe in self.arrivals(flight) {
-            *(if probe.changes() { &mut noticed } else { &mut ignored }) = true;
+        let mut noticed = false;
+        let mut ignored = false;
+        for probe in self.probe_delivery(flight) {
+            if probe.changes() {
+                noticed = true;
+            } else {
+                ignored = true;
+            }
         }
         match status {
             _ if !ignored => Fate::Noticed,
             Status::Up if noticed => Fate::ByChance,
             Status::Up => Fate::InVain,
+            // The receiver is paused.
             _ => Fate::Waits,
         }
     }
 
     /// Whether the arrival of a message is a transition, for some choices.
-    pub(super) fn changes(&self, flight: &InFlightMessage) -> bool {
+    pub(super) fn delivery_has_effect(&self, flight: &InFlightMessage) -> bool {
         let is_up = self.system.node(flight.to).status == Status::Up;
         !self.may_stay(flight.from, flight.to)
-            || is_up && self.arrivals(flight).any(|probe| probe.changes())
+            || (is_up && self.probe_delivery(flight).any(|probe| probe.changes()))
     }
 
-    /// Whether an action is a delivery without effect that only uses up its message.
+    /// Whether an action is an enabled no-op delivery, which only removes its message.
     pub fn is_in_vain(&self, action: &Action) -> bool {
         let ActionKind::Deliver(from, to, msg) = action.did else { return false };
-        let mut flights = self.deliverable().filter(|flight| flight.what() == (from, to, msg));
-        let Some(flight) = flights.next().filter(|_| action.torn.is_none()) else { return false };
-        if !self.may_stay(from, to) || self.system.node(to).status == Status::Down {
-            return self.may_stay(from, to);
+        let Some(flight) = self.deliverable().find(|flight| flight.what() == (from, to, msg))
+        else {
+            return false;
+        };
+        if action.torn.is_some() || !self.may_stay(from, to) {
+            return false;
         }
-        let mut chosen = self.arrivals(flight).filter(|probe| probe.taken == action.choices);
-        chosen.next().is_some_and(|probe| !probe.changes())
+        if self.system.node(to).status == Status::Down {
+            return true;
+        }
+        let chosen = self.probe_delivery(flight).find(|probe| probe.taken == action.choices);
+        chosen.is_some_and(|probe| !probe.changes())
     }
 
-    /// The arrival of a message, if it is possible and no transition.
+    /// The no-op delivery of the message at index `n`, if one is enabled.
     pub(crate) fn arrival_in_vain(&self, n: usize) -> Option<Action> {
         let flight = &self.waiting.flights[n];
-        let may_be = self.may_stay(flight.from, flight.to) && self.may_arrive(n);
-        may_be.then(|| self.used_up(flight)).flatten()
+        if self.may_stay(flight.from, flight.to) && self.may_arrive(n) {
+            self.used_up(flight)
+        } else {
+            None
+        }
     }
 
-    /// Every arrival of which nothing comes now.
-    pub(super) fn arrivals_in_vain(&self) -> impl Iterator<Item = Action> {
-        let may_be = |flight: &&_| matches!(self.fate(flight), Fate::InVain | Fate::ByChance);
-        self.deliverable().filter(may_be).filter_map(|flight| self.used_up(flight))
+    /// All enabled no-op deliveries.
+    pub(super) fn no_op_deliveries(&self) -> impl Iterator<Item = Action> {
+        let may_be_no_op = |flight: &&_| matches!(self.fate(flight), Fate::InVain | Fate::ByChance);
+        self.deliverable().filter(may_be_no_op).filter_map(|flight| self.used_up(flight))
     }
 
-    /// The arrival of which nothing comes, with the first values of chance for which that is so.
+    /// The no-op delivery of a message, with the first list of choices that makes it one.
     pub(crate) fn used_up(&self, flight: &InFlightMessage) -> Option<Action> {
         let (from, to, msg) = flight.what();
         let action: Action = ActionKind::Deliver(from, to, msg).into();
         if self.system.node(to).status == Status::Down {
             return Some(action);
         }
-        let mut ignored = self.arrivals(flight).filter(|probe| !probe.changes());
-        ignored.next().map(|probe| Action { choices: probe.taken, ..action })
+        let ignored = self.probe_delivery(flight).find(|probe| !probe.changes())?;
+        Some(Action { choices: ignored.taken, ..action })
     }
 
     /// The result of a message's arrival, for each list of choices.
-    fn arrivals(&self, flight: &InFlightMessage) -> impl Iterator<Item = Probe> + use<'_> {
+    fn probe_delivery(&self, flight: &InFlightMessage) -> impl Iterator<Item = Probe> + use<'_> {
         let (to, input) = (flight.to, Input::Recv(flight.from, flight.msg));
         self.probes(to, input)
     }

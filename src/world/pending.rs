@@ -1,4 +1,7 @@
-//! The checker's world: a system, with its pending messages and timers as intervals of ticks.
+//! The pending events of a global state, each with an interval of remaining ticks.
+//!
+//! Messages, timers and pauses are kept sorted, so the order in which they arose does not
+//! distinguish two states. Only a FIFO link keeps its messages in the order sent.
 
 use std::cmp::Ordering;
 use std::sync::Arc;
@@ -118,7 +121,8 @@ impl PendingState {
         self.instance.machine.is_rare(timer)
     }
 
-    fn sent_last(&self, from: NodeId, to: NodeId, msg: Msg) -> Result<usize, Refused> {
+    /// The index of the newest copy of a message on a link. A repeatable message is not a copy.
+    fn newest_copy(&self, from: NodeId, to: NodeId, msg: Msg) -> Result<usize, Refused> {
         let is_copy = |flight: &InFlightMessage| flight.msg == msg && !flight.wait.stands();
         let last = self.link(from, to).rfind(|n| is_copy(&self.flights[*n]));
         last.ok_or_else(|| self.refused(msg, &format!("is in flight from {from} to {to}")))
@@ -130,12 +134,13 @@ impl PendingState {
 
     /// The indices of the messages from one node to another.
     pub(super) fn link(&self, from: NodeId, to: NodeId) -> std::ops::Range<usize> {
-        let start = self.flights.partition_point(|f| (f.from, f.to) < (from, to));
-        let end = self.flights.partition_point(|f| (f.from, f.to) <= (from, to));
+        let start = self.flights.partition_point(|flight| (flight.from, flight.to) < (from, to));
+        let end = self.flights.partition_point(|flight| (flight.from, flight.to) <= (from, to));
         start..end
     }
 
-    fn flight_time(&self, from: NodeId, to: NodeId) -> Interval {
+    /// The bounds on the delay of a message, from its departure.
+    fn delay_of_message(&self, from: NodeId, to: NodeId) -> Interval {
         let instance = &self.instance;
         match instance.params.delay {
             _ if !instance.timed() => Interval::ANY_TIME,
@@ -146,7 +151,8 @@ impl PendingState {
         }
     }
 
-    fn timer_time(&self, timer: Timer, delay: Delay) -> Interval {
+    /// The bounds on when a timer fires, from now. Clock drift widens them on both sides.
+    fn delay_of_timer(&self, timer: Timer, delay: Delay) -> Interval {
         let instance = &self.instance;
         let drift = match instance.params.clocks {
             Clocks::Asynchronous => return Interval::ANY_TIME,
@@ -163,25 +169,35 @@ impl PendingState {
 
 impl EffectSink for PendingState {
     fn passed(&mut self, ticks: u32) {
-        self.flights.iter_mut().for_each(|f| f.wait = f.wait.after(ticks));
-        self.timers.iter_mut().for_each(|t| t.wait = t.wait.after(ticks));
-        self.pauses.iter_mut().for_each(|p| p.1 = p.1.after(ticks));
-        self.patience.iter_mut().flatten().for_each(|wait| *wait = wait.after(ticks));
+        for flight in &mut self.flights {
+            flight.wait = flight.wait.after(ticks);
+        }
+        for armed in &mut self.timers {
+            armed.wait = armed.wait.after(ticks);
+        }
+        for (_, wait) in &mut self.pauses {
+            *wait = wait.after(ticks);
+        }
+        for wait in self.patience.iter_mut().flatten() {
+            *wait = wait.after(ticks);
+        }
         self.links = self.links.after(ticks.into());
     }
 
     /// Removes a message that may arrive now. Of several equal messages it takes the most urgent
     /// one, because the others can still do whatever that one could.
     fn delivered(&mut self, from: NodeId, to: NodeId, msg: Msg) -> Result<(), Refused> {
-        let fifo = self.instance.params.links == Links::Fifo;
-        let mut link = self.link(from, to);
-        let found = if fifo {
-            link.next().filter(|n| self.flights[*n].msg == msg && self.flights[*n].wait.ready())
-        } else {
-            link.find(|n| self.flights[*n].msg == msg && self.flights[*n].wait.ready())
+        let is_ready_copy =
+            |n: &usize| self.flights[*n].msg == msg && self.flights[*n].wait.ready();
+        let found = match self.instance.params.links {
+            Links::Fifo => self.link(from, to).take(1).find(is_ready_copy),
+            // Equal messages are sorted by their intervals, so the first is the most urgent.
+            Links::Unordered => self.link(from, to).find(is_ready_copy),
         };
-        let found = found
-            .ok_or_else(|| self.refused(msg, &format!("from {from} can arrive at {to} now")))?;
+        let Some(found) = found else {
+            return Err(self.refused(msg, &format!("from {from} can arrive at {to} now")));
+        };
+        // A repeatable message stays in flight.
         if !self.flights[found].wait.stands() {
             self.flights.remove(found);
         }
@@ -190,25 +206,28 @@ impl EffectSink for PendingState {
 
     /// Loses a message. Of several equal messages it takes the one sent last.
     fn lost(&mut self, from: NodeId, to: NodeId, msg: Msg) -> Result<(), Refused> {
-        let last = self.sent_last(from, to, msg)?;
+        let last = self.newest_copy(from, to, msg)?;
         self.flights.remove(last);
         Ok(())
     }
 
     fn duplicated(&mut self, from: NodeId, to: NodeId, msg: Msg) -> Result<(), Refused> {
-        let last = self.sent_last(from, to, msg)?;
+        let last = self.newest_copy(from, to, msg)?;
         self.flights.insert(last, self.flights[last]);
         Ok(())
     }
 
     fn fired(&mut self, node: NodeId, timer: Timer) -> Result<(), Refused> {
-        let armed = self.timers.iter().position(|t| (t.node, t.timer) == (node, timer));
-        let armed = armed.filter(|n| self.timers[*n].wait.ready());
-        let name = || self.instance.machine.words(timer);
-        let armed =
-            armed.ok_or_else(|| Refused(format!("{node}'s timer {} can't fire", name())))?;
-        self.timers.remove(armed);
-        Ok(())
+        match self.timers.iter().position(|armed| (armed.node, armed.timer) == (node, timer)) {
+            Some(index) if self.timers[index].wait.ready() => {
+                self.timers.remove(index);
+                Ok(())
+            }
+            _ => {
+                let name = self.instance.machine.words(timer);
+                Err(Refused(format!("{node}'s timer {name} can't fire")))
+            }
+        }
     }
 
     fn paused(&mut self, node: NodeId) {
@@ -227,44 +246,47 @@ impl EffectSink for PendingState {
     }
 
     fn healed(&mut self) -> Result<(), Refused> {
-        let early =
-            || Refused(format!("the partition lasts {}", counted(self.links.heals, "more tick")));
-        if self.links.heals > 0 { Err(early()) } else { Ok(()) }
+        if self.links.heals > 0 {
+            let remaining = counted(self.links.heals, "more tick");
+            return Err(Refused(format!("the partition lasts {remaining}")));
+        }
+        Ok(())
     }
 
     fn cut_off(&mut self, blocked: &dyn Fn(NodeId, NodeId) -> bool) {
-        self.flights.retain(|f| !blocked(f.from, f.to));
+        self.flights.retain(|flight| !blocked(flight.from, flight.to));
     }
 
     fn given_up(&mut self, _: usize, _: CallId) {}
 
     fn sent(&mut self, from: NodeId, to: NodeId, msg: Msg) {
-        let sets_out = self.links.sent(&self.instance, (from, to), 0);
-        let sets_out = u32::try_from(sets_out).expect("few messages wait for their turn");
-        let wait = self.flight_time(from, to).later(sets_out);
+        let departure = self.links.sent(&self.instance, (from, to), 0);
+        let departure = u32::try_from(departure).expect("few messages wait for their turn");
+        let wait = self.delay_of_message(from, to).later(departure);
         let flight = InFlightMessage { from, to, msg, wait };
         if self.instance.is_prompt(from, to) {
             self.answers.push(flight.what());
         }
-        let stays =
+        // The new message goes after those that compare equal: on a FIFO link, after all others.
+        let is_before =
             |other: &InFlightMessage| self.instance.order_of_flights(other, &flight).is_le();
-        let place = self.flights.partition_point(stays);
-        self.flights.insert(place, flight);
+        let index = self.flights.partition_point(is_before);
+        self.flights.insert(index, flight);
     }
 
     fn armed(&mut self, node: NodeId, timer: Timer, delay: Delay) {
         let length = if self.instance.stopwatches { delay.hi } else { 0 };
-        let armed = Armed { node, timer, wait: self.timer_time(timer, delay), length };
+        let armed = Armed { node, timer, wait: self.delay_of_timer(timer, delay), length };
         let is_before = |other: &Armed| {
             self.instance.order_of_timers((other.node, other.timer), (node, timer)).is_lt()
         };
-        let place = self.timers.partition_point(is_before);
-        match self.timers.get_mut(place) {
+        let index = self.timers.partition_point(is_before);
+        match self.timers.get_mut(index) {
             Some(other) if (other.node, other.timer) == (node, timer) => {
                 *other = armed;
                 self.replaced.push((node, timer));
             }
-            _ => self.timers.insert(place, armed),
+            _ => self.timers.insert(index, armed),
         }
     }
 
@@ -326,7 +348,7 @@ impl Eq for PendingState {}
 impl std::hash::Hash for PendingState {
     fn hash<H: std::hash::Hasher>(&self, hasher: &mut H) {
         (&self.flights, &self.timers, &self.patience, &self.pauses).hash(hasher);
-        // Other worlds keep their digests.
+        // Links that remember nothing add nothing to a digest.
         if self.links != LinkTimes::default() {
             self.links.hash(hasher);
         }

@@ -28,9 +28,9 @@ impl World {
         std::iter::from_fn(move || {
             let mut out = Context::new(Chooser::listed(next.take()?));
             let changes_state = self.probe(me, input, &mut out);
-            let of: Vec<u32> = out.chooser.choices.iter().map(|choice| choice.of).collect();
+            let arities: Vec<u32> = out.chooser.choices.iter().map(|choice| choice.of).collect();
             let taken = out.taken();
-            next = following(&taken, &of);
+            next = next_choices(&taken, &arities);
             Some(Probe { taken, effects: out.effects, changes_state })
         })
     }
@@ -50,9 +50,12 @@ impl World {
     }
 }
 
-/// The next list of choices, where `of` has the number of values of each; `None` after the last.
-pub(super) fn following(taken: &[u32], of: &[u32]) -> Option<Vec<u32>> {
-    let last = (0..taken.len()).rev().find(|n| taken[*n] + 1 < of[*n])?;
+/// The list of choices after `taken` in lexicographic order; `None` after the last list.
+///
+/// `arities` has the number of values of each choice. The result ends at the choice that changed,
+/// because later choices may depend on it. They then take their first value.
+pub(super) fn next_choices(taken: &[u32], arities: &[u32]) -> Option<Vec<u32>> {
+    let last = (0..taken.len()).rev().find(|n| taken[*n] + 1 < arities[*n])?;
     let mut next = taken[..=last].to_vec();
     next[last] += 1;
     Some(next)

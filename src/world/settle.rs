@@ -20,11 +20,11 @@ use super::{
     Disk, Faults, InFlightMessage, Interval, Msg, PendingState, State, Status, World, digest_of,
 };
 
-/// A world that floods its links with so many more messages is not followed any further.
-const FLOOD: usize = 5_000;
+/// If the number of messages in flight grows by more than this, quiescence is undecided.
+const EXTRA_MESSAGES_MAX: usize = 5_000;
 
-/// From this round on, worlds are compared with earlier ones.
-const COMPARED: usize = 8;
+/// The first round of cycle detection. Most worlds are quiescent before it, and need no copy.
+const FIRST_SNAPSHOT_ROUND: usize = 8;
 
 /// For how many more units the clocks run in each attempt to do without stopped clocks.
 const OVERTIMES: [u32; 6] = [0, 16, 64, 256, 1_024, 4_096];
@@ -41,46 +41,57 @@ pub(crate) struct Attempt {
     pub depends_on_stopped_clocks: bool,
 }
 
-/// Why a world does not come to rest.
+/// Why a world does not reach quiescence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Restless {
-    /// It comes back to an earlier state, so it changes for ever; or time stands still in it.
+    /// It returns to an earlier state, so it changes for ever; or it is a Zeno state, in which
+    /// time can never pass.
     ForEver,
     /// It still changes after the last round, and has not repeated a state.
     Undecided,
 }
 
 /// A timer: its node and its name.
-type Timer = (NodeId, super::Timer);
+type NodeTimer = (NodeId, super::Timer);
 
-/// A message: who sent it, whom it is for, and what it says.
+/// A message with its link: sender, receiver and contents.
 type Message = (NodeId, NodeId, Msg);
 
 /// The messages that arrived and the timers that fired since a node's state last changed.
-#[derive(Clone, PartialEq, Eq)]
-struct Ineffective {
+#[derive(Clone, Default, PartialEq, Eq)]
+struct NoOps {
     arrived: BTreeSet<Message>,
-    fired: BTreeSet<Timer>,
-    /// How often a message arrived whose receiver has not drawn all of its choices yet.
-    drawn: BTreeMap<Message, usize>,
+    fired: BTreeSet<NodeTimer>,
+    /// How often each message arrived whose receiver makes a choice. Such a message counts as
+    /// `arrived` only after each value of the choice was tried.
+    deliveries: BTreeMap<Message, usize>,
 }
 
-/// A world on its way to quiescence.
+/// Everything on which the following rounds depend, at the beginning of a round.
+struct Snapshot {
+    world: World,
+    no_ops: NoOps,
+    next_choice: BTreeMap<Message, usize>,
+    /// The length of the path at that time, if the path is recorded.
+    path_len: Option<usize>,
+}
+
+/// A world that is being brought to quiescence.
 struct Settling {
     world: World,
     /// The timers that were rearmed or disarmed in the current round before they could fire.
-    postponed: BTreeSet<Timer>,
-    /// Whether time passes only if nothing happens that can wait.
-    hurries: bool,
-    /// What the receiver of a message draws next, if it has a choice.
-    draws: BTreeMap<Message, usize>,
+    postponed: BTreeSet<NodeTimer>,
+    /// Whether only urgent events happen, so that time can pass.
+    urgent_only: bool,
+    /// For each message whose receiver makes a choice, the index of the delivery to take next.
+    next_choice: BTreeMap<Message, usize>,
     /// The nodes' states and disks before the last action.
     before: Vec<(Option<State>, Disk)>,
-    /// The actions so far, if somebody wants to know them.
+    /// The actions so far, if they are recorded.
     path: Option<Vec<Action>>,
-    /// The number of those actions before the ones that repeat for ever, if some do.
+    /// The length of the lasso's stem, if the path ends in a cycle.
     cycle: Option<usize>,
-    /// With more messages in flight than this, it is undecided whether the world comes to rest.
+    /// With more messages in flight than this, it is undecided whether quiescence is reached.
     flights_max: usize,
     /// The overtime at which the clocks stop.
     overtime_max: u64,
@@ -102,8 +113,8 @@ impl World {
         self.settle_until(rounds, |_| false)
     }
 
-    /// The same, but ends at the world after the first fair round if that `is_known`. Thousands of
-    /// worlds have become the same few by then.
+    /// Like [`World::settle`], but returns the world after the first fair round if that world
+    /// `is_known`. By then, thousands of worlds have converged to a few.
     pub fn settle_until(
         &self,
         rounds: usize,
@@ -116,8 +127,8 @@ impl World {
     /// The quiescent state with the actions that lead there, with clocks that don't stop.
     pub fn settled(&self, rounds: usize) -> Option<(World, Vec<Action>)> {
         let mut attempts = self.attempts_to_settle(rounds, |_| false);
-        let real = attempts.find(|attempt| !attempt.depends_on_stopped_clocks)?;
-        Some((real.end.ok()?, real.path))
+        let attempt = attempts.find(|attempt| !attempt.depends_on_stopped_clocks)?;
+        Some((attempt.end.ok()?, attempt.path))
     }
 
     /// Attempts to reach the quiescent state, or a world at which `ends` says so. In each attempt
@@ -128,7 +139,7 @@ impl World {
         ends: impl Fn(&World) -> bool,
     ) -> impl Iterator<Item = Attempt> {
         OVERTIMES.into_iter().map(move |units| {
-            let mut settling = Settling::of(self, Some(Vec::new()));
+            let mut settling = Settling::new(self, Some(Vec::new()));
             settling.overtime_max +=
                 u64::from(units) * u64::from(self.system.instance.params.scale);
             let settled = settling.settle(rounds, |world, _| ends(world));
@@ -143,26 +154,26 @@ impl World {
     /// node, with the number of rounds so far. Also returns that number.
     ///
     /// # Errors
-    /// Why the world does not come to rest within this many rounds.
+    /// If the world does not reach quiescence within this many rounds.
     pub fn come_to_rest(
         &self,
         rounds: usize,
         ends: impl FnMut(&World, usize) -> bool,
     ) -> Result<(World, usize), Restless> {
-        let mut settling = Settling::of(self, None);
+        let mut settling = Settling::new(self, None);
         let rounds = settling.settle(rounds, ends)?;
         Ok((settling.world, rounds))
     }
 
     /// Whether each message in flight has already arrived without changing anything.
-    fn has_only_old_messages(&self, ineffective: &Ineffective) -> bool {
+    fn has_only_no_op_messages(&self, no_ops: &NoOps) -> bool {
         self.arriving().all(|flight| {
-            ineffective.arrived.contains(&(flight.from, flight.to, flight.msg))
-                || flight.wait.ready() && !self.changes(flight)
+            no_ops.arrived.contains(&(flight.from, flight.to, flight.msg))
+                || (flight.wait.ready() && !self.delivery_has_effect(flight))
         })
     }
 
-    fn armed_timers(&self) -> BTreeSet<Timer> {
+    fn armed_timers(&self) -> BTreeSet<NodeTimer> {
         self.waiting.armed().map(|(timer, _)| timer).collect()
     }
 
@@ -178,18 +189,18 @@ impl World {
 }
 
 impl Settling {
-    fn of(world: &World, path: Option<Vec<Action>>) -> Self {
+    fn new(world: &World, path: Option<Vec<Action>>) -> Self {
         let mut world = world.clone();
-        // Where a run ends, no old copies of what stands are left.
+        // At the end of a run, no old copies of repeatable messages are left.
         world.waiting.flights.retain(|flight| !flight.wait.stands());
         Settling {
             postponed: BTreeSet::new(),
-            hurries: false,
-            draws: BTreeMap::new(),
+            urgent_only: false,
+            next_choice: BTreeMap::new(),
             before: Vec::new(),
             path,
             cycle: None,
-            flights_max: world.waiting.flights.len() + FLOOD,
+            flights_max: world.waiting.flights.len() + EXTRA_MESSAGES_MAX,
             overtime_max: world.system.overtime,
             depends_on_stopped_clocks: false,
             world,
@@ -214,42 +225,51 @@ impl Settling {
         mut ends: impl FnMut(&World, usize) -> bool,
     ) -> Result<usize, Restless> {
         self.recover();
-        let mut ineffective = Ineffective::nothing();
-        let (mut earlier, mut steps_to_earlier) = (None, None);
+        let mut no_ops = NoOps::default();
+        let mut snapshot: Option<Snapshot> = None;
         // The digests of the worlds after the rounds since a state last changed.
         let mut unchanged = BTreeSet::new();
         for round in 0..rounds {
-            if ineffective.is_nothing() && ends(&self.world, round) {
+            if no_ops.is_empty() && ends(&self.world, round) {
                 return Ok(round);
             }
-            // What follows depends on nothing else.
-            let is_again = |(world, so_far, draws): &(World, Ineffective, _)| {
-                *world == self.world && *so_far == ineffective && *draws == self.draws
-            };
-            if earlier.as_ref().is_some_and(is_again) {
-                self.cycle = steps_to_earlier;
+            // Brent's cycle detection: each round is compared with the last snapshot, and a
+            // snapshot is taken at each power of two.
+            if let Some(earlier) = &snapshot
+                && earlier.world == self.world
+                && earlier.no_ops == no_ops
+                && earlier.next_choice == self.next_choice
+            {
+                self.cycle = earlier.path_len;
                 return Err(Restless::ForEver);
             }
-            if round >= COMPARED && round.is_power_of_two() {
-                steps_to_earlier = self.path.as_ref().map(Vec::len);
-                earlier = Some((self.world.clone(), ineffective.clone(), self.draws.clone()));
+            if round >= FIRST_SNAPSHOT_ROUND && round.is_power_of_two() {
+                snapshot = Some(Snapshot {
+                    world: self.world.clone(),
+                    no_ops: no_ops.clone(),
+                    next_choice: self.next_choice.clone(),
+                    path_len: self.path.as_ref().map(Vec::len),
+                });
             }
             let armed = self.world.armed_timers();
-            let goes_on = self.clock_ticks() > 0 || self.world.ends_partition();
+            // While clocks run or a partition has yet to heal, a no-op may have an effect later.
+            let is_provisional = self.clock_ticks() > 0 || self.world.ends_partition();
             // A step that is not well-formed ends the run.
             if self.world.system.broken.as_ref().is_some_and(|(name, _)| *name == WELL_FORMED) {
                 return Ok(round);
             }
-            if self.fair_round(&mut ineffective)? || goes_on {
-                ineffective = Ineffective::nothing();
+            let changed = self.fair_round(&mut no_ops)?;
+            if changed || is_provisional {
+                no_ops = NoOps::default();
                 unchanged.clear();
                 self.heal();
                 continue;
             }
-            ineffective.fired.extend(armed.difference(&self.postponed));
-            let is_all_ineffective = self.world.armed_timers().is_subset(&ineffective.fired)
-                && self.world.has_only_old_messages(&ineffective);
-            if is_all_ineffective || !unchanged.insert(self.digest()) {
+            no_ops.fired.extend(armed.difference(&self.postponed));
+            let is_fixed_point = self.world.armed_timers().is_subset(&no_ops.fired)
+                && self.world.has_only_no_op_messages(&no_ops);
+            // A timer that is always rearmed never fires. Then the world repeats itself instead.
+            if is_fixed_point || !unchanged.insert(self.digest()) {
                 return Ok(round + 1);
             }
         }
@@ -262,7 +282,7 @@ impl Settling {
         let World { system, waiting } = &self.world;
         let arriving = Vec::from_iter(self.world.arriving());
         let departures = Vec::from_iter(waiting.links.departures.iter());
-        let pending = (arriving, departures, &waiting.timers, &self.draws);
+        let pending = (arriving, departures, &waiting.timers, &self.next_choice);
         digest_of(&(&system.nodes, &system.clients, pending))
     }
 
@@ -303,37 +323,33 @@ impl Settling {
     }
 }
 
-impl Ineffective {
-    fn nothing() -> Self {
-        Ineffective { arrived: BTreeSet::new(), fired: BTreeSet::new(), drawn: BTreeMap::new() }
-    }
-
-    /// A message arrives whose receiver has so many choices.
-    fn arrives(&mut self, message: Message, choices: usize) {
+impl NoOps {
+    /// Records the delivery of a message that its receiver can handle in `choices` ways.
+    fn record_delivery(&mut self, message: Message, choices: usize) {
         if choices > 1 {
-            let drawn = self.drawn.entry(message).or_default();
-            *drawn += 1;
-            if *drawn < choices {
+            let deliveries = self.deliveries.entry(message).or_default();
+            *deliveries += 1;
+            if *deliveries < choices {
                 return;
             }
         }
         self.arrived.insert(message);
     }
 
-    fn is_nothing(&self) -> bool {
-        *self == Ineffective::nothing()
+    fn is_empty(&self) -> bool {
+        *self == NoOps::default()
     }
 }
 
 impl PendingState {
     /// The armed timers that have to fire, and how long they wait.
-    pub(super) fn armed(&self) -> impl Iterator<Item = (Timer, Interval)> {
+    pub(super) fn armed(&self) -> impl Iterator<Item = (NodeTimer, Interval)> {
         let timers = self.timers.iter().filter(|armed| !self.is_rare(armed.timer));
         timers.map(|armed| ((armed.node, armed.timer), armed.wait))
     }
 
     /// The remaining time of a timer, if it is armed.
-    fn wait(&self, timer: &Timer) -> Option<Interval> {
+    fn wait(&self, timer: &NodeTimer) -> Option<Interval> {
         let mut timers = self.timers.iter();
         timers.find(|armed| (armed.node, armed.timer) == *timer).map(|armed| armed.wait)
     }

@@ -1,4 +1,11 @@
-//! A world without its pending events: the interpreter of inputs and effects.
+//! A global state without its pending events: nodes, disks, clients, budgets, history and monitors.
+//!
+//! This file has the data and the monitors. `steps` runs the handlers and interprets their effects,
+//! `calls` has the clients' calls, and `disks` has the unsynced saves.
+//!
+//! The model checker caches a transition under the parts of the state that it touched. So a method
+//! that reads or writes a part must note that part in [`System::seen`]. A part that can't change in
+//! this configuration need not be noted.
 
 mod calls;
 mod disks;
@@ -39,8 +46,11 @@ pub struct Node {
     pub status: Status,
     /// Its state, if it is up or paused.
     pub state: Option<State>,
+    /// The last save that was synced.
     pub(super) durable: Disk,
+    /// The last save, if it was not synced.
     pub(super) unsynced: Option<Disk>,
+    /// How many units the node's clock is ahead, by skew and jumps.
     pub(super) offset: i32,
 }
 
@@ -115,19 +125,19 @@ pub struct System {
     /// The first property that a step violated by itself, and the reason: a monitor's, or that
     /// steps are well-formed.
     pub broken: Option<(&'static str, String)>,
-    /// The unsynced saves that later ones have overwritten, by node. It is not in [`Node`], which
-    /// is `Copy`.
+    /// The unsynced saves that later ones have overwritten, sorted by node, and the oldest of each
+    /// node first. They are not in [`Node`], which is `Copy`.
     pub(super) overwritten: Vec<(NodeId, Disk)>,
     /// The parts that the interpreter read; no part of the state.
     pub seen: Seen,
     /// Whether a client may have become able to call since the last check.
-    pub(super) stirred: bool,
+    pub(super) has_calls_to_check: bool,
     /// Events that monitors have not seen yet. It is empty between two actions.
-    pub(super) told: Vec<Event>,
+    pub(super) new_events: Vec<Event>,
     /// Whether there are monitors.
-    pub(super) is_watched: bool,
+    pub(super) has_monitors: bool,
     /// The crash in the middle of the step that is being performed.
-    tearing: Option<CrashPoint>,
+    crash_point: Option<CrashPoint>,
 }
 
 impl System {
@@ -152,13 +162,19 @@ impl System {
         let Params { nodes, clients, .. } = system.instance.params;
         system.nodes = vec![node; nodes as usize];
         system.clients = (0..clients).map(client).collect();
-        system.stirred = true;
+        system.has_calls_to_check = true;
         if let Some(reason) = system.instance.ill_formed.clone() {
             system.ill_formed(reason);
         }
-        let planned =
-            caught(|| (0..system.clients.len()).for_each(|client| system.plan(client, machine)));
-        planned.unwrap_or_else(|reason| system.panicked(reason));
+        // The workload is the user's code, so it may panic.
+        let planned = caught(|| {
+            for client in 0..system.clients.len() {
+                system.plan_next_call(client, machine);
+            }
+        });
+        if let Err(reason) = planned {
+            system.panicked(reason);
+        }
         system
     }
 
@@ -176,20 +192,20 @@ impl System {
             broken: None,
             overwritten: Vec::new(),
             seen: Seen::default(),
-            stirred: false,
-            told: Vec::new(),
-            is_watched: instance.properties.iter().any(|property| property.kind == Kind::Events),
-            tearing: None,
+            has_calls_to_check: false,
+            new_events: Vec::new(),
+            has_monitors: instance.properties.iter().any(|property| property.kind == Kind::Events),
+            crash_point: None,
             instance,
         }
     }
 
     #[inline]
-    fn exists(&self, node: NodeId) -> bool {
+    fn has_node(&self, node: NodeId) -> bool {
         node.index() < self.nodes.len()
     }
 
-    /// Notes that a step was not well-formed.
+    /// Records that a step was not well-formed, unless there is an earlier violation.
     #[cold]
     fn ill_formed(&mut self, reason: String) {
         self.seen.note(Part::Ghosts);
@@ -201,9 +217,9 @@ impl System {
     #[cold]
     pub fn panicked(&mut self, reason: String) {
         self.ill_formed(reason);
-        self.told.clear();
-        self.stirred = false;
-        self.tearing = None;
+        self.new_events.clear();
+        self.has_calls_to_check = false;
+        self.crash_point = None;
         for node in NodeId::all(self.instance.nodes()) {
             let Node { status, state, .. } = self.nodes[node.index()];
             if state.is_none() && matches!(status, Status::Up | Status::Paused) {
@@ -214,10 +230,10 @@ impl System {
 
     /// The crash in the middle of the action that panicked, if there was one.
     pub fn torn(&self) -> Option<CrashPoint> {
-        self.tearing
+        self.crash_point
     }
 
-    /// A node.
+    /// Returns a node, and notes that it was read.
     #[inline]
     pub fn node(&self, node: NodeId) -> &Node {
         self.seen.note(Part::Node(node));
@@ -250,7 +266,7 @@ impl System {
         if self.instance.params.horizon > 0 {
             self.seen.note(Part::Now);
         }
-        // Without clocks it is always 0, and to divide takes long.
+        // Without clocks the time is always 0. That case avoids a slow division.
         let units = match self.time() {
             0 => 0,
             ticks => {
@@ -266,32 +282,36 @@ impl System {
         &mut self.nodes[node.index()]
     }
 
+    /// Keeps an event until the next update of the monitors.
     #[inline]
-    fn tell(&mut self, event: Event) {
+    fn note_event(&mut self, event: Event) {
         // Without monitors, events need not be recorded.
-        if self.is_watched {
+        if self.has_monitors {
             self.seen.note(Part::Ghosts);
-            self.told.push(event);
+            self.new_events.push(event);
         }
     }
 
-    /// From now on, nothing is told to the monitors.
+    /// Turns the monitors off: they see no further events.
     pub fn forget_monitors(&mut self) {
-        self.told.clear();
-        self.is_watched = false;
+        self.new_events.clear();
+        self.has_monitors = false;
     }
 
-    /// Passes all new events to the monitors. They happened at this node.
+    /// Passes all new events to the monitors. The events happened at the node `me`.
     #[inline]
-    fn tell_monitors(&mut self, me: NodeId, machine: &dyn Machine) {
-        if self.told.is_empty() {
+    fn update_monitors(&mut self, me: NodeId, machine: &dyn Machine) {
+        if self.new_events.is_empty() {
             return;
         }
         let node = self.nodes[me.index()].running(me);
-        let (monitors, broken) = machine.watch(self.monitors, &self.told, node);
+        let (monitors, violation) = machine.watch(self.monitors, &self.new_events, node);
         self.monitors = monitors;
-        self.told.clear();
-        if let (None, Some((property, reason))) = (&self.broken, broken) {
+        self.new_events.clear();
+        // Only the first violation is kept.
+        if self.broken.is_none()
+            && let Some((property, reason)) = violation
+        {
             self.broken = Some((self.instance.properties[property].name, reason));
         }
     }
@@ -323,7 +343,10 @@ impl Hash for System {
         self.history.hash(hasher);
         self.monitors.hash(hasher);
         self.broken.hash(hasher);
-        self.overwritten.iter().for_each(|save| save.hash(hasher));
+        // No length is hashed, so an empty list adds nothing to a digest.
+        for save in &self.overwritten {
+            save.hash(hasher);
+        }
     }
 }
 
@@ -353,7 +376,7 @@ impl fmt::Debug for System {
             all.field("partition", &partition);
         }
         all.field("faults left", &self.left).field("history", &self.history.words(machine));
-        if self.is_watched {
+        if self.has_monitors {
             all.field("monitors", &format_args!("{}", machine.words(self.monitors)));
         }
         all.finish()

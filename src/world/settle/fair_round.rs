@@ -4,78 +4,83 @@ use std::collections::BTreeMap;
 
 use crate::world::{Action, ActionKind, Interval, Time, Topic};
 
-use super::{Ineffective, Restless, Settling, Timer};
+use super::{NoOps, NodeTimer, Restless, Settling};
 
-/// How many rounds of answers to answers are delivered before timers fire. If time has not passed
-/// by then, only what can't wait happens before it does.
-const ANSWERS: usize = 64;
+/// The longest chain of replies to replies that is delivered before timers fire. After as many
+/// iterations of a round without a tick, only urgent events happen, so that time can pass.
+const REPLY_CHAIN_MAX: usize = 64;
 
-/// A round that needs more steps at one time is not continued.
-const AT_ONCE: usize = 20_000;
+/// If a round needs more iterations than this without a tick, quiescence is undecided.
+const STEPS_PER_TICK_MAX: usize = 20_000;
 
-/// What a round still owes to a timer.
-struct Debt {
-    /// How many of its choices it has tried.
+/// The fairness obligation of a round to a timer: it must fire once for each of its choices.
+struct Obligation {
+    /// How many of the timer's choices were tried.
     tried: usize,
-    /// The remaining ticks until it must have fired. A timer that is always rearmed before it
-    /// fires, like a failure detector's, is owed nothing after that.
+    /// The remaining ticks until the timer must have fired. If it is always rearmed before it
+    /// fires, like a failure detector's, the obligation expires then.
     ticks: u32,
 }
 
-impl Debt {
-    fn of(ticks: u32) -> Debt {
-        Debt { tried: 0, ticks }
-    }
-}
-
 impl Settling {
-    /// Runs one fair round. Returns whether it changed a node's state. Adds what arrives to
-    /// `arrived`.
-    pub(super) fn fair_round(&mut self, arrived: &mut Ineffective) -> Result<bool, Restless> {
+    /// Runs one fair round, and records its deliveries in `no_ops`. Returns whether the round
+    /// changed a node's state; the caller then clears `no_ops`.
+    pub(super) fn fair_round(&mut self, no_ops: &mut NoOps) -> Result<bool, Restless> {
         self.postponed.clear();
         let armed = self.world.waiting.armed();
-        let mut owed: BTreeMap<Timer, Debt> =
-            armed.map(|(timer, wait)| (timer, Debt::of(wait.life()))).collect();
+        let mut obligations: BTreeMap<NodeTimer, Obligation> = armed
+            .map(|(timer, wait)| (timer, Obligation { tried: 0, ticks: wait.life() }))
+            .collect();
+        // The round lasts until each message can arrive, the clocks stop, and the partition may
+        // heal.
         let flights = self.world.arriving().map(|flight| flight.wait.lo);
-        let mut ticks_owed = flights.max().unwrap_or(0).max(self.clock_ticks());
+        let mut ticks_to_pass = flights.max().unwrap_or(0).max(self.clock_ticks());
         if self.world.ends_partition() {
-            ticks_owed = ticks_owed.max(self.world.waiting.links.life());
+            ticks_to_pass = ticks_to_pass.max(self.world.waiting.links.life());
         }
-        let mut changed = self.deliver_all(arrived, false);
-        let mut at_once = 0;
-        while !owed.is_empty() || ticks_owed > 0 {
-            changed |= self.fire_all(&mut owed);
-            changed |= self.deliver_all(arrived, self.hurries);
+        let mut changed = self.deliver_all(no_ops, false);
+        let mut steps_in_tick = 0;
+        while !obligations.is_empty() || ticks_to_pass > 0 {
+            changed |= self.fire_all(&mut obligations);
+            changed |= self.deliver_all(no_ops, self.urgent_only);
             let ticks = self.pass_time();
-            changed |= ticks > 0 && self.deliver_all(arrived, self.hurries);
-            owed.retain(|timer, debt| {
-                debt.ticks = debt.ticks.saturating_sub(ticks);
-                let wait = self.world.waiting.wait(timer);
-                let is_owed = wait.is_some_and(|wait| wait.ready() || debt.ticks > 0);
-                if !is_owed {
-                    self.postponed.insert(*timer);
-                }
-                is_owed
-            });
-            ticks_owed = ticks_owed.saturating_sub(ticks);
-            at_once = if ticks > 0 { 0 } else { at_once + 1 };
-            if at_once == ANSWERS {
-                self.hurry()?;
+            if ticks > 0 {
+                changed |= self.deliver_all(no_ops, self.urgent_only);
             }
-            if at_once > AT_ONCE || self.is_flooded() {
+            self.expire(&mut obligations, ticks);
+            ticks_to_pass = ticks_to_pass.saturating_sub(ticks);
+            steps_in_tick = if ticks > 0 { 0 } else { steps_in_tick + 1 };
+            if steps_in_tick == REPLY_CHAIN_MAX {
+                self.restrict_to_urgent()?;
+            }
+            if steps_in_tick > STEPS_PER_TICK_MAX || self.is_flooded() {
                 return Err(Restless::Undecided);
             }
         }
         if self.is_flooded() { Err(Restless::Undecided) } else { Ok(changed) }
     }
 
+    /// Counts `ticks` against the obligations. Drops those whose timer was disarmed, or was rearmed
+    /// beyond the deadline, and notes these timers as postponed.
+    fn expire(&mut self, obligations: &mut BTreeMap<NodeTimer, Obligation>, ticks: u32) {
+        obligations.retain(|timer, obligation| {
+            obligation.ticks = obligation.ticks.saturating_sub(ticks);
+            let wait = self.world.waiting.wait(timer);
+            let remains = wait.is_some_and(|wait| wait.ready() || obligation.ticks > 0);
+            if !remains {
+                self.postponed.insert(*timer);
+            }
+            remains
+        });
+    }
+
     fn is_flooded(&self) -> bool {
         self.world.waiting.flights.len() > self.flights_max
     }
 
-    /// From now on, nothing happens that can wait, until time has passed.
-    fn hurry(&mut self) -> Result<(), Restless> {
-        self.hurries = self.world.system.instance.timed();
+    /// Lets only urgent events happen from now on. Fails if time can't pass even then.
+    fn restrict_to_urgent(&mut self) -> Result<(), Restless> {
+        self.urgent_only = self.world.system.instance.timed();
         match self.world.time() {
             Time::Passes => Ok(()),
             Time::StandsStill => Err(Restless::ForEver),
@@ -83,34 +88,40 @@ impl Settling {
         }
     }
 
-    /// Delivers what can arrive now, and the answers to it; or only what can't wait.
-    fn deliver_all(&mut self, arrived: &mut Ineffective, are_urgent: bool) -> bool {
+    /// Delivers the messages that can arrive now, or only the urgent ones, and then the replies to
+    /// them. Returns whether a node's state changed.
+    fn deliver_all(&mut self, no_ops: &mut NoOps, urgent_only: bool) -> bool {
         let mut changed = false;
         // On a FIFO link, each iteration delivers one message.
-        for _ in 0..ANSWERS.max(self.world.waiting.flights.len()) {
-            let (mut deliveries, mut in_vain, mut choices) = (Vec::new(), Vec::new(), Vec::new());
+        for _ in 0..REPLY_CHAIN_MAX.max(self.world.waiting.flights.len()) {
+            // One delivery for each message, and the number of deliveries from which it was chosen.
+            let mut deliveries = Vec::new();
+            let mut choices = Vec::new();
+            let mut no_op_deliveries = Vec::new();
             for n in 0..self.world.waiting.flights.len() {
-                if are_urgent && !self.world.waiting.flights[n].wait.urgent() {
+                if urgent_only && !self.world.waiting.flights[n].wait.urgent() {
                     continue;
                 }
                 let first = deliveries.len();
                 self.world.actions_about(Topic::Arrival(n), &mut deliveries);
                 if deliveries.len() == first {
-                    in_vain.extend(self.world.arrival_in_vain(n));
+                    no_op_deliveries.extend(self.world.arrival_in_vain(n));
                 } else {
-                    let drawn = self.draw(&deliveries[first..]);
-                    deliveries.swap(first, first + drawn);
+                    // Of this message's deliveries, only the one whose turn it is stays.
+                    let choice = self.rotate_choice(&deliveries[first..]);
+                    deliveries.swap(first, first + choice);
                     choices.push(deliveries.len() - first);
                     deliveries.truncate(first + 1);
                 }
             }
-            deliveries.extend(in_vain);
+            // The no-op deliveries come last, and have no entry in `choices`.
+            deliveries.extend(no_op_deliveries);
             if deliveries.is_empty() || self.is_flooded() {
                 break;
             }
             for (n, delivery) in deliveries.into_iter().enumerate() {
                 if let ActionKind::Deliver(from, to, msg) = delivery.did {
-                    arrived.arrives((from, to, msg), choices.get(n).copied().unwrap_or(1));
+                    no_ops.record_delivery((from, to, msg), choices.get(n).copied().unwrap_or(1));
                 }
                 changed |= self.act(delivery);
             }
@@ -118,25 +129,26 @@ impl Settling {
         changed
     }
 
-    /// Which of the arrivals of one message comes next. If the receiver has a choice, it draws
-    /// everything in turn.
-    fn draw(&mut self, arrivals: &[Action]) -> usize {
+    /// Returns the index of the next of one message's deliveries. If the receiver makes a choice,
+    /// its values are taken round-robin, which is fair.
+    fn rotate_choice(&mut self, arrivals: &[Action]) -> usize {
         let [Action { did: ActionKind::Deliver(from, to, msg), .. }, _, ..] = arrivals else {
             return 0;
         };
-        let next = self.draws.entry((*from, *to, *msg)).or_default();
-        let drawn = *next % arrivals.len();
-        *next = (drawn + 1) % arrivals.len();
-        drawn
+        let next = self.next_choice.entry((*from, *to, *msg)).or_default();
+        let choice = *next % arrivals.len();
+        *next = (choice + 1) % arrivals.len();
+        choice
     }
 
-    /// Fires every timer that is due, with the next of its choices.
-    fn fire_all(&mut self, owed: &mut BTreeMap<Timer, Debt>) -> bool {
-        let is_due = |wait: Interval| if self.hurries { wait.urgent() } else { wait.ready() };
+    /// Fires every timer that is due, with the next of its choices. Returns whether a node's state
+    /// changed.
+    fn fire_all(&mut self, obligations: &mut BTreeMap<NodeTimer, Obligation>) -> bool {
+        let is_due = |wait: Interval| if self.urgent_only { wait.urgent() } else { wait.ready() };
         let due = self.world.waiting.timers.iter().filter(|armed| is_due(armed.wait));
-        let mut due: Vec<Timer> = due.map(|armed| (armed.node, armed.timer)).collect();
-        // A timer that is owed nothing fires only if time could not pass without it.
-        due.retain(|timer| self.world.system.instance.timed() || owed.contains_key(timer));
+        let mut due: Vec<NodeTimer> = due.map(|armed| (armed.node, armed.timer)).collect();
+        // A timer without an obligation fires only if time could not pass without it.
+        due.retain(|timer| self.world.system.instance.timed() || obligations.contains_key(timer));
         let mut changed = false;
         for timer in due {
             let mut firings = Vec::new();
@@ -146,23 +158,27 @@ impl Settling {
             // The number of choices depends on the state, and an earlier step may have disarmed the
             // timer.
             let Some(last) = firings.len().checked_sub(1) else { continue };
-            let tried = owed.get(&timer).map_or(0, |debt| debt.tried.min(last));
+            let tried = obligations.get(&timer).map_or(0, |obligation| obligation.tried.min(last));
             changed |= self.act(firings.swap_remove(tried));
-            let again = self.world.waiting.wait(&timer).filter(|_| tried < last);
-            match (owed.get_mut(&timer), again) {
-                (Some(debt), Some(wait)) => *debt = Debt { tried: tried + 1, ticks: wait.life() },
-                _ => drop(owed.remove(&timer)),
+            // If the step rearmed the timer, it has to fire again with its next choice.
+            if tried < last
+                && let Some(wait) = self.world.waiting.wait(&timer)
+                && let Some(obligation) = obligations.get_mut(&timer)
+            {
+                *obligation = Obligation { tried: tried + 1, ticks: wait.life() };
+            } else {
+                obligations.remove(&timer);
             }
         }
         changed
     }
 
-    /// Lets time pass until another event may happen.
+    /// Lets time pass until another event may happen. Returns how many ticks passed.
     fn pass_time(&mut self) -> u32 {
         let waiting = &self.world.waiting;
         let timers = waiting.timers.iter().map(|timer| timer.wait.lo);
-        let los = timers.chain(waiting.flights.iter().map(|flight| flight.wait.lo));
-        let next = los.filter(|lo| *lo > 0).min().unwrap_or(Interval::FOREVER);
+        let earliest = timers.chain(waiting.flights.iter().map(|flight| flight.wait.lo));
+        let next = earliest.filter(|ticks| *ticks > 0).min().unwrap_or(Interval::FOREVER);
         let changes_for = self.world.ticks_left().max(self.clock_ticks());
         let ticks = next.min(changes_for).min(self.world.ticks_allowed());
         if ticks > 0 {

@@ -10,6 +10,19 @@ use crate::world::{
 
 use super::{Client, Status, System};
 
+impl Client {
+    /// Whether `call` is this client's open call.
+    #[inline]
+    fn has_open(&self, call: CallId) -> bool {
+        self.open.is_some_and(|(open, _)| open == call)
+    }
+
+    /// Whether this client has made `call`, as its current process or as an earlier one.
+    fn has_made(&self, call: CallId) -> bool {
+        call.process <= self.process && call.number < self.made
+    }
+}
+
 impl System {
     /// The call that a client can make now: it is idle, and the node takes inputs.
     pub fn next_call(&self, client: usize) -> Option<(NodeId, Op)> {
@@ -30,21 +43,25 @@ impl System {
         self.clients[client].next.map(|(node, _)| node)
     }
 
+    /// The client that makes a call. Of `n` clients, client `c` is the processes `c`, `c + n`, `c +
+    /// 2n` and so on.
     pub(in crate::world) fn client_of(&self, call: CallId) -> usize {
         usize::from(call.process.0) % self.clients.len()
     }
 
-    pub(super) fn plan(&mut self, client: usize, machine: &dyn Machine) {
+    /// Asks the workload for a client's next call, and stores it in [`Client::next`].
+    pub(super) fn plan_next_call(&mut self, client: usize, machine: &dyn Machine) {
         let Client { process, made: number, last, .. } = self.clients[client];
-        let name = u16::try_from(client).expect("parameters are validated");
-        let caller = Caller { client: name, process, number, last };
-        let next = machine.next_call(&caller);
-        let exists = next.is_none_or(|(node, _)| self.exists(node));
-        self.clients[client].next = next.filter(|_| exists);
-        if let (Some((node, op)), false) = (next, exists) {
-            let call = CallId { process, number };
-            let op = machine.words(op);
-            self.ill_formed(format!("{call} calls {op} at {node}, and there is no such node"));
+        let id = u16::try_from(client).expect("parameters are validated");
+        let caller = Caller { client: id, process, number, last };
+        match machine.next_call(&caller) {
+            Some((node, op)) if !self.has_node(node) => {
+                self.clients[client].next = None;
+                let call = CallId { process, number };
+                let op = machine.words(op);
+                self.ill_formed(format!("{call} calls {op} at {node}, and there is no such node"));
+            }
+            next => self.clients[client].next = next,
         }
     }
 
@@ -52,7 +69,8 @@ impl System {
     pub(in crate::world) fn call(
         &mut self,
         client: usize,
-        (node, op): (NodeId, Op),
+        node: NodeId,
+        op: Op,
         tearing: Tearing<'_>,
         env: &mut Env<'_, impl EffectSink>,
     ) -> Option<CrashPoint> {
@@ -61,22 +79,24 @@ impl System {
         assert!(caller.open.is_none(), "{} has an open call", caller.process);
         let call = CallId { process: caller.process, number: caller.made };
         caller.made += 1;
-        (caller.open, caller.asked, caller.next) = (Some((call, node)), Some(op), None);
-        self.record(|history| history.called(call, node, op));
-        self.tell(Event::Called(call, node, op));
+        caller.open = Some((call, node));
+        caller.asked = Some(op);
+        caller.next = None;
+        self.update_history(|history| history.called(call, node, op));
+        self.note_event(Event::Called(call, node, op));
         env.pending.called(client);
         self.step(node, Input::Call(call, op), tearing, env)
     }
 
     /// Makes the calls of all idle clients, in worlds with eager calls, until there are none.
-    pub(in crate::world) fn eager_calls(&mut self, env: &mut Env<'_, impl EffectSink>) {
+    pub(in crate::world) fn make_eager_calls(&mut self, env: &mut Env<'_, impl EffectSink>) {
         while self.instance.eager
-            && let Some((client, next)) =
-                (0..self.clients.len()).find_map(|n| Some((n, self.next_call(n)?)))
+            && let Some((client, (node, op))) =
+                (0..self.clients.len()).find_map(|client| Some((client, self.next_call(client)?)))
         {
-            self.call(client, next, Tearing::Not, env);
+            self.call(client, node, op, Tearing::Not, env);
         }
-        self.stirred = false;
+        self.has_calls_to_check = false;
     }
 
     /// Cancels a client's open call.
@@ -89,57 +109,63 @@ impl System {
         self.seen.note(Part::Calls);
         let (call, node) = self.clients[client].open.expect("only an open call is cancelled");
         let torn = self.step(node, Input::Cancel(call), tearing, env);
-        if self.clients[client].open.is_some_and(|(open, _)| open == call) {
-            self.end(call, Outcome::Unknown, env);
-            self.tell_monitors(node, env.machine);
+        // The step may have ended the call already, by a reply or a crash.
+        if self.clients[client].has_open(call) {
+            self.end_call(call, Outcome::Unknown, env);
+            self.update_monitors(node, env.machine);
         }
         torn
     }
 
-    /// Whether a call is open. A reply is late, and ignored, if the call was cancelled or its node
-    /// crashed. A second reply to a call is a bug of the protocol, and so is one that nobody asked
-    /// for.
-    pub(super) fn may_answer(&mut self, me: NodeId, call: CallId) -> bool {
+    /// Whether `call` is open, so that a reply or an item from the node `me` counts.
+    ///
+    /// A reply is late, and ignored, if the call was cancelled or its node crashed. A second reply
+    /// to a call is a bug of the protocol, and so is a reply to a call that was never made.
+    pub(super) fn accepts_reply(&mut self, me: NodeId, call: CallId) -> bool {
         self.seen.note(Part::Calls);
-        let client = usize::from(call.process.0).checked_rem(self.clients.len());
-        let client = client.map(|client| &self.clients[client]);
-        if client.is_some_and(|client| client.open.is_some_and(|(open, _)| open == call)) {
-            return true;
-        }
-        let was_made = client
-            .is_some_and(|client| call.process <= client.process && call.number < client.made);
-        if !was_made {
-            self.ill_formed(format!("{me} answers {call}, and there is no such call"));
-        } else if client.is_some_and(|client| client.process == call.process) {
-            self.ill_formed(format!("{me} answers {call}, which was answered before"));
+        // A configuration may have no clients.
+        let index = usize::from(call.process.0).checked_rem(self.clients.len());
+        match index.map(|index| &self.clients[index]) {
+            Some(client) if client.has_open(call) => return true,
+            Some(client) if client.has_made(call) => {
+                // After a cancellation or a crash, the client would be a new process.
+                if client.process == call.process {
+                    self.ill_formed(format!("{me} answers {call}, which was answered before"));
+                }
+            }
+            _ => self.ill_formed(format!("{me} answers {call}, and there is no such call")),
         }
         false
     }
 
-    pub(super) fn end(
+    /// Ends an open call with an outcome, and plans the client's next call.
+    pub(super) fn end_call(
         &mut self,
         call: CallId,
         outcome: Outcome<Ret>,
         env: &mut Env<'_, impl EffectSink>,
     ) {
         self.seen.note(Part::Calls);
-        self.stirred = true;
+        self.has_calls_to_check = true;
         let index = self.client_of(call);
-        self.record(|history| history.ended(call, &outcome));
-        self.tell(Event::Ended(call, outcome));
+        self.update_history(|history| history.ended(call, &outcome));
+        self.note_event(Event::Ended(call, outcome));
         env.pending.ended(index);
         let clients = u16::try_from(self.clients.len()).expect("parameters are validated");
         let client = &mut self.clients[index];
         client.open = None;
+        // As in Jepsen, a client continues as a new process after an unknown outcome, because the
+        // old call may still take effect.
         if outcome == Outcome::Unknown {
             client.process.0 += clients;
         }
-        client.last = Some((client.asked.take().expect("an open call has an operation"), outcome));
-        self.plan(index, env.machine);
+        let op = client.asked.take().expect("an open call has an operation");
+        client.last = Some((op, outcome));
+        self.plan_next_call(index, env.machine);
     }
 
     /// Changes the history, if it is recorded.
-    pub(super) fn record(&mut self, change: impl FnOnce(&mut Record)) {
+    pub(super) fn update_history(&mut self, change: impl FnOnce(&mut Record)) {
         if self.instance.history != HistoryForm::None {
             change(Arc::make_mut(&mut self.history));
         }

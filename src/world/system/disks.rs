@@ -17,17 +17,20 @@ impl System {
         self.overwritten.iter().filter(move |(owner, _)| *owner == node).map(|(_, disk)| *disk)
     }
 
+    /// A copy of a node's durable and unsynced saves.
     pub(in crate::world) fn page_cache(&self, node: NodeId) -> PageCache {
         let Node { durable, unsynced, .. } = *self.node(node);
         PageCache { durable, overwritten: self.overwritten_of(node).collect(), latest: unsynced }
     }
 
+    /// Applies `change` to a node's page cache, and stores the result.
     pub(super) fn change_disk(&mut self, me: NodeId, change: impl FnOnce(&mut PageCache)) {
         let mut cache = self.page_cache(me);
         change(&mut cache);
         let node = self.node_mut(me);
         node.durable = cache.durable;
         node.unsynced = cache.latest;
+        // The list is sorted by node, so this node's saves are one range of it.
         let begin = self.overwritten.partition_point(|(owner, _)| *owner < me);
         let end = self.overwritten.partition_point(|(owner, _)| *owner <= me);
         self.overwritten.splice(begin..end, cache.overwritten.into_iter().map(|disk| (me, disk)));
@@ -54,12 +57,13 @@ impl System {
         if self.left.crashes == 0 || self.left.torn == 0 || !self.instance.may_fail(node) {
             return Vec::new();
         }
+        // Whether the node has unsynced saves after the first `kept` effects.
         let mut unsynced = self.has_unsynced_saves(node);
-        let mut tears = Vec::new();
+        let mut points = Vec::new();
         for (kept, effect) in (0..).zip(effects) {
-            tears.push(CrashPoint { kept, loses_saves: false });
+            points.push(CrashPoint { kept, loses_saves: false });
             if unsynced && self.left.lost_saves > 0 {
-                tears.push(CrashPoint { kept, loses_saves: true });
+                points.push(CrashPoint { kept, loses_saves: true });
             }
             match effect {
                 Effect::Save(_) => unsynced = self.instance.params.faults.lost_saves > 0,
@@ -67,6 +71,6 @@ impl System {
                 _ => {}
             }
         }
-        tears
+        points
     }
 }

@@ -18,11 +18,12 @@ impl System {
                 self.node_mut(node).offset = env.out.chooser.choose(skew + 1).cast_signed();
             }
         }
-        let there = self.instance.params.nodes - self.left.joins.min(self.instance.params.nodes);
-        for node in NodeId::all(u8::try_from(there).expect("parameters are validated")) {
+        // The nodes with the highest ids are those that join late.
+        let present = self.instance.params.nodes.saturating_sub(self.left.joins);
+        for node in NodeId::all(u8::try_from(present).expect("parameters are validated")) {
             self.boot(node, Tearing::Not, env);
         }
-        self.eager_calls(env);
+        self.make_eager_calls(env);
     }
 
     /// Starts a node: at the beginning, after a crash, or when it joins.
@@ -32,12 +33,12 @@ impl System {
         tearing: Tearing<'_>,
         env: &mut Env<'_, impl EffectSink>,
     ) -> Option<CrashPoint> {
-        self.stirred = true;
+        self.has_calls_to_check = true;
         // The context may still have the stopwatches of another step.
         env.out.timers.clear();
         self.node_mut(me).status = Status::Up;
-        self.tell(Event::Booted(me));
-        self.run(me, Input::Boot, tearing, env)
+        self.note_event(Event::Booted(me));
+        self.run_handler(me, Input::Boot, tearing, env)
     }
 
     /// Passes an input to a node and performs the effects. A torn step ends in a crash.
@@ -52,18 +53,19 @@ impl System {
         if self.instance.stopwatches {
             env.pending.show_timers(me, env.out);
         }
-        self.run(me, input, tearing, env)
+        self.run_handler(me, input, tearing, env)
     }
 
+    /// Runs the protocol's `boot` or `step` at a node, and performs the effects.
     #[inline]
-    fn run(
+    fn run_handler(
         &mut self,
         me: NodeId,
         input: Input,
         tearing: Tearing<'_>,
         env: &mut Env<'_, impl EffectSink>,
     ) -> Option<CrashPoint> {
-        // A step that panicked may have left some.
+        // A step that panicked may have left effects in the context.
         env.out.effects.clear();
         env.out.clock = self.clock(me);
         let node = self.node_mut(me);
@@ -74,12 +76,12 @@ impl System {
             _ => node.state.expect("only a node that is up takes inputs"),
         };
         node.state = Some(env.machine.step(me, before, input, env.out));
-        self.perform(me, tearing, env)
+        self.perform_effects(me, tearing, env)
     }
 
     /// Performs the effects of a step in order; a torn step performs only a prefix.
     #[inline]
-    fn perform(
+    fn perform_effects(
         &mut self,
         me: NodeId,
         tearing: Tearing<'_>,
@@ -89,8 +91,8 @@ impl System {
             Tearing::Not => None,
             Tearing::At(torn) => Some(torn),
             Tearing::Pick(pick) => {
-                let options = self.tears(me, &env.out.effects);
-                (!options.is_empty()).then(|| options[pick(options.len())])
+                let points = self.tears(me, &env.out.effects);
+                if points.is_empty() { None } else { Some(points[pick(points.len())]) }
             }
         };
         if let Some(torn) = torn {
@@ -98,39 +100,43 @@ impl System {
             self.left
                 .pay(faults::tearing(torn.loses_saves))
                 .expect("a torn step is within the budgets");
-            self.tearing = Some(torn);
+            // If an effect panics, the log of the run still needs the crash point.
+            self.crash_point = Some(torn);
         }
-        let all = env.out.effects.len();
-        for n in 0..torn.map_or(all, |torn| all.min(torn.kept.into())) {
-            self.perform_one(me, env.out.effects[n], env);
+        let emitted = env.out.effects.len();
+        let performed = torn.map_or(emitted, |torn| emitted.min(torn.kept.into()));
+        for n in 0..performed {
+            self.perform_effect(me, env.out.effects[n], env);
         }
         env.out.effects.clear();
         match torn {
             Some(torn) => {
                 self.crash(me, torn.loses_saves, env);
-                self.tearing = None;
+                self.crash_point = None;
             }
-            None => self.tell_monitors(me, env.machine),
+            None => self.update_monitors(me, env.machine),
         }
         torn
     }
 
     #[inline]
-    fn perform_one(&mut self, me: NodeId, effect: Effect, env: &mut Env<'_, impl EffectSink>) {
+    fn perform_effect(&mut self, me: NodeId, effect: Effect, env: &mut Env<'_, impl EffectSink>) {
         match effect {
+            // If no save can be lost, every save is durable at once. That gives fewer states.
             Effect::Save(disk) if self.instance.params.faults.lost_saves == 0 => {
                 self.node_mut(me).durable = disk;
             }
             Effect::Save(disk) => self.change_disk(me, |cache| cache.save(disk)),
             Effect::Sync if !self.has_unsynced_saves(me) => {}
             Effect::Sync => self.change_disk(me, PageCache::sync),
-            Effect::Send(to, msg) if !self.exists(to) || !self.instance.links(me, to) => {
+            Effect::Send(to, msg) if !self.has_node(to) || !self.instance.links(me, to) => {
                 let msg = env.machine.words(msg);
-                let what = if self.exists(to) { "link" } else { "node" };
+                let what = if self.has_node(to) { "link" } else { "node" };
                 self.ill_formed(format!("{me} sends {msg} to {to}, and there is no such {what}"));
             }
             Effect::Send(to, msg) => {
-                self.tell(Event::Sent(me, to, msg));
+                self.note_event(Event::Sent(me, to, msg));
+                // A partition drops the message, unless it holds messages until it heals.
                 if !self.blocked(me, to) || self.instance.params.in_flight == InFlight::Held {
                     env.pending.sent(me, to, msg);
                 }
@@ -138,18 +144,18 @@ impl System {
             Effect::Arm(timer, delay) => env.pending.armed(me, timer, delay),
             Effect::Disarm(timer) => env.pending.disarmed(me, timer),
             Effect::Item(call, ret) => {
-                if self.may_answer(me, call) {
-                    self.record(|history| history.item(call, ret));
-                    self.tell(Event::Item(call, ret));
+                if self.accepts_reply(me, call) {
+                    self.update_history(|history| history.item(call, ret));
+                    self.note_event(Event::Item(call, ret));
                 }
             }
             Effect::Reply(call, outcome) => {
-                if self.may_answer(me, call) {
-                    self.end(call, outcome, env);
+                if self.accepts_reply(me, call) {
+                    self.end_call(call, outcome, env);
                 }
             }
             Effect::Mark(mark) => {
-                self.tell(Event::Marked(me, mark));
+                self.note_event(Event::Marked(me, mark));
                 env.pending.marked(me, mark);
             }
         }
@@ -172,13 +178,15 @@ impl System {
             });
         }
         env.pending.crashed(me);
-        self.tell(Event::Crashed(me));
+        self.note_event(Event::Crashed(me));
         self.seen.note(Part::Calls);
         for client in 0..self.clients.len() {
-            if let Some((call, _)) = self.clients[client].open.filter(|(_, at)| *at == me) {
-                self.end(call, Outcome::Unknown, env);
+            if let Some((call, callee)) = self.clients[client].open
+                && callee == me
+            {
+                self.end_call(call, Outcome::Unknown, env);
             }
         }
-        self.tell_monitors(me, env.machine);
+        self.update_monitors(me, env.machine);
     }
 }
