@@ -21,6 +21,7 @@ use crate::process::{self, Progress};
 
 use super::CheckOptions;
 use super::state::growth::Growth;
+use super::state::ids::ValueId;
 use super::state::vector::{SleepSet, hash_of};
 use super::store::{Batch, HEAVY, StorageMode, Store};
 
@@ -63,7 +64,7 @@ pub trait Sink<S> {
 
     /// The same from a worker that has the ids of the successor's parts at hand.
     #[inline(always)]
-    fn take_with_parts(&mut self, packed: &[u8], _parts: &[u32], step: S) {
+    fn take_with_parts(&mut self, packed: &[u8], _parts: &[ValueId], step: S) {
         self.take(packed, step);
     }
 }

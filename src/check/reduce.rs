@@ -210,7 +210,8 @@ impl Reductions {
     /// explored states represent this many states and transitions.
     pub fn result(
         &self,
-        (states, transitions): (usize, usize),
+        states: usize,
+        transitions: usize,
         has_dropped: bool,
     ) -> Option<Reduction> {
         let is_requested = !matches!(self.requested, Reduce::None | Reduce::Dead);

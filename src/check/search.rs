@@ -5,6 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
+use serde::{Deserialize, Serialize};
+
 use crate::judge::plural::counted_as;
 use crate::process;
 use crate::world::verify::{self, Violation};
@@ -12,6 +14,7 @@ use crate::world::{Action, Time, World};
 
 use super::bfs::{Bfs, Counts, Found, omission};
 use super::canonical::dead::{Dead, Proof};
+use super::expand::copies::ResendFlags;
 use super::expand::cycles;
 use super::expand::cycles::UrgentSteps;
 use super::fallback::{GivenUp, NO_PROOF, NOT_PURE};
@@ -22,6 +25,7 @@ use super::reduce::judges_rest;
 use super::scale::link::Scale;
 use super::scale::peers::{self, Peers};
 use super::space::{ENDLESS_QUEUE, LONG_QUEUE, Queues, Space};
+use super::state::ids::id_at;
 use super::state::shared::Shared;
 use super::worker::Worker;
 use super::{CheckOptions, Checked, Verdict, passes};
@@ -52,13 +56,10 @@ struct Search<'a> {
     /// The marks and judged histories of the levels that count.
     marks: BTreeSet<&'static str>,
     histories: usize,
-    /// Whether a resend was not kept, a message was repeatable, and a state was given up because it
-    /// has too many repeatable messages, in the levels that count.
-    drops_resends: bool,
-    has_standing: bool,
-    gives_up: bool,
+    /// What was seen of resends in the levels that count.
+    resends: ResendFlags,
     /// The states and transitions that the explored ones represent, in the levels that count.
-    represented: (usize, usize),
+    represented: Counts,
     /// The initial states.
     starts: Vec<World>,
     /// For each node, how many of its local states have been tested for a long queue.
@@ -76,7 +77,7 @@ pub fn search(space: &Space, options: CheckOptions) -> Checked {
     search_with(space, options, &Scale::default())
 }
 
-/// The same with more than the memory of one process.
+/// Runs [`search`] with more than the memory of one process.
 pub(super) fn search_with(space: &Space, options: CheckOptions, scale: &Scale) -> Checked {
     assert_eq!(options.search, super::Search::Compact, "this search belongs to stateright");
     let begin = Instant::now();
@@ -115,10 +116,11 @@ fn search_once(shared: &Shared, options: CheckOptions, scale: &Scale) -> (Option
         has_new_futures: false,
         marks: marks.map(|(_, mark)| mark.name).collect(),
         histories: 0,
-        drops_resends: false,
-        has_standing: starts.iter().any(Space::has_standing),
-        gives_up: false,
-        represented: (0, 0),
+        resends: ResendFlags {
+            has_repeatable: starts.iter().any(Space::has_standing),
+            ..ResendFlags::default()
+        },
+        represented: Counts::default(),
         starts,
         locals_watched: vec![0; shared.layout.nodes],
         exhausted: false,
@@ -129,19 +131,23 @@ fn search_once(shared: &Shared, options: CheckOptions, scale: &Scale) -> (Option
         return (None, has_dropped);
     }
     let depth = search.bfs.depth();
-    let (verdict, trace, cycle) = search.conclusion(verdict, goals, options);
+    let Conclusion { verdict, trace, cycle } = search.conclusion(verdict, goals, options);
     let counts = search.counts;
     let found = Checked {
         verdict,
         exhausted: search.exhausted,
         states: counts.states,
         transitions: counts.transitions,
-        reduction: shared.reductions.result(search.represented, has_dropped),
+        reduction: shared.reductions.result(
+            search.represented.states,
+            search.represented.transitions,
+            has_dropped,
+        ),
         depth,
         histories: search.histories,
-        has_standing: search.has_standing,
+        has_standing: search.resends.has_repeatable,
         liveness: None,
-        drops_resends: search.drops_resends,
+        drops_resends: search.resends.drops_resends,
         seconds: 0.0,
         marks: search.marks,
         trace,
@@ -150,11 +156,34 @@ fn search_once(shared: &Shared, options: CheckOptions, scale: &Scale) -> (Option
     (Some(found), has_dropped)
 }
 
-/// A verdict, the path to its violation, and the number of steps before the cycle.
-type Conclusion = (Verdict, Vec<Action>, Option<usize>);
+/// What one process has found up to the end of a level. It sends the fields in this order.
+#[derive(Clone, Serialize, Deserialize)]
+struct LevelSummary {
+    counts: Counts,
+    /// The states and transitions that the explored ones represent.
+    represented: Counts,
+    resends: ResendFlags,
+    /// How many histories were judged.
+    histories: usize,
+}
+
+/// How a search has ended.
+struct Conclusion {
+    verdict: Verdict,
+    /// The path to the violation, if there is one.
+    trace: Vec<Action>,
+    /// The number of steps before the cycle.
+    cycle: Option<usize>,
+}
+
+impl Conclusion {
+    fn without_path(verdict: Verdict) -> Conclusion {
+        Conclusion { verdict, trace: Vec::new(), cycle: None }
+    }
+}
 
 fn incomplete(reason: String) -> Conclusion {
-    (Verdict::Incomplete { reason }, Vec::new(), None)
+    Conclusion::without_path(Verdict::Incomplete { reason })
 }
 
 impl Search<'_> {
@@ -177,9 +206,9 @@ impl Search<'_> {
             .undecided_state()
             .map_or(verdict, |reason| Verdict::Incomplete { reason })
         {
-            _ if !goals.is_empty() => self.violated((level, goals), |world| checker.examine(world)),
+            _ if !goals.is_empty() => self.violated(level, goals, |world| checker.examine(world)),
             Verdict::Holds => self.whole_runs(options),
-            verdict => (verdict, Vec::new(), None),
+            verdict => Conclusion::without_path(verdict),
         };
         let Some(why) = scale.failure() else { return conclusion };
         self.exhausted = false;
@@ -195,7 +224,9 @@ impl Search<'_> {
     fn cut_short(&mut self, found: &mut Found) -> Option<String> {
         let own = self.bfs.cut_short(&self.workers[0], found);
         let all = self.peers.scale.all((self.bfs.is_whole(), own, self.bfs.store.failure()));
-        all.iter().filter_map(|it| it.2.clone()).for_each(|why| self.peers.scale.fail(why));
+        for why in all.iter().filter_map(|(.., failure)| failure.clone()) {
+            self.peers.scale.fail(why);
+        }
         let (is_whole, reason, _) =
             all.into_iter().min_by_key(|it| it.0).expect("this process is one");
         if !is_whole || self.peers.scale.failure().is_some() {
@@ -236,7 +267,7 @@ impl Search<'_> {
                 candidates = self.begin(options);
                 continue;
             } else if is_done {
-                self.exhausted = !by_fingerprint && !self.gives_up;
+                self.exhausted = !by_fingerprint && !self.resends.gives_up;
                 return (self.in_the_end(by_fingerprint), HashSet::new());
             }
             self.bfs.next_level();
@@ -248,7 +279,7 @@ impl Search<'_> {
     fn begin(&mut self, options: CheckOptions) -> Vec<Vec<u8>> {
         self.has_new_futures = false;
         for worker in &mut self.workers {
-            worker.represented = (0, 0);
+            worker.represented = Counts::default();
             if let Some(dead) = &mut worker.next.canonicalizer.dead {
                 *dead = Dead::new(self.shared, self.proof.refuted.clone());
             }
@@ -276,7 +307,7 @@ impl Search<'_> {
         for (node, watched) in self.locals_watched.iter_mut().enumerate() {
             let locals = &shared.locals(node).locals;
             let mut new = std::mem::replace(watched, locals.count())..locals.count();
-            is_long |= new.any(|local| locals.get(local as u32).has_copies(COPIES_WATCHED));
+            is_long |= new.any(|local| locals.get(id_at(local)).has_copies(COPIES_WATCHED));
         }
         scale.all(is_long).contains(&true).then_some(LONG_QUEUE)
     }
@@ -302,8 +333,9 @@ impl Search<'_> {
     /// Returns whether this search has relied on less than is known.
     fn renews_futures(&mut self, is_done: bool) -> bool {
         let observed = Vec::from_iter(self.workers.iter().map(|worker| &worker.steps.observed));
-        let renewed = || self.futures.renewed(self.shared, &observed, is_done);
-        if let Some(futures) = self.shared.reductions.persists().then(renewed).flatten() {
+        if self.shared.reductions.persists()
+            && let Some(futures) = self.futures.renewed(self.shared, &observed, is_done)
+        {
             (self.futures, self.has_new_futures) = (Arc::new(futures), true);
             for worker in &mut self.workers {
                 worker.persistent = Some(Persistent::new(&self.futures));
@@ -371,28 +403,33 @@ impl Search<'_> {
         self.marks.extend(
             self.workers.iter().flat_map(|worker| worker.steps.observed.marks.iter().copied()),
         );
-        let (workers, histories) = (&self.workers, self.shared.property_checker.histories());
-        let own =
-            (self.bfs.counts(), peers::represented(workers), peers::copies(workers), histories);
-        let all = self.peers.scale.all(own);
+        let own = LevelSummary {
+            counts: self.bfs.counts(),
+            represented: peers::represented(&self.workers),
+            resends: peers::resends(&self.workers),
+            histories: self.shared.property_checker.histories(),
+        };
+        let summaries = self.peers.scale.all(own);
         if self.peers.scale.failure().is_some() {
             return;
         }
-        let before = self.represented;
-        (self.counts, self.represented) = (Counts::default(), (0, self.starts.len()));
-        for (counts, (states, transitions), ..) in &all {
-            self.counts.states += counts.states;
-            self.counts.transitions += counts.transitions;
-            self.represented = (self.represented.0 + states, self.represented.1 + transitions);
+        self.counts = Counts::default();
+        let mut represented = Counts { states: 0, transitions: self.starts.len() };
+        // An initial state may have had a repeatable message that no worker has seen.
+        self.resends =
+            ResendFlags { has_repeatable: self.resends.has_repeatable, ..ResendFlags::default() };
+        for summary in &summaries {
+            self.counts.states += summary.counts.states;
+            self.counts.transitions += summary.counts.transitions;
+            represented.states += summary.represented.states;
+            represented.transitions += summary.represented.transitions;
+            self.resends = self.resends | summary.resends;
         }
-        if !self.bfs.is_whole() {
-            // How far the last level has come depends on the threads.
-            self.represented = before;
+        // How far a level that is not whole has come depends on the threads.
+        if self.bfs.is_whole() {
+            self.represented = represented;
         }
-        let any = |n: usize| all.iter().any(|it| it.2[n]);
-        (self.drops_resends, self.gives_up) = (any(0), any(2));
-        self.has_standing |= any(1);
-        self.histories = all.iter().map(|it| it.3).max().unwrap_or(0);
+        self.histories = summaries.iter().map(|summary| summary.histories).max().unwrap_or(0);
         self.levels = self.bfs.depth();
         self.shared.interner_mut().commit_counts();
     }
@@ -400,7 +437,7 @@ impl Search<'_> {
     fn in_the_end(&self, by_fingerprint: bool) -> Verdict {
         let undecided = self.peers.scale.all(self.shared.property_checker.undecided());
         let reason = match undecided.into_iter().max().unwrap_or(0) {
-            0 if self.gives_up => passes::too_many_repeatable(),
+            0 if self.resends.gives_up => passes::too_many_repeatable(),
             0 if by_fingerprint => format!(
                 "no explored state violates a property, but states may be missing, with a \
                  probability of at most {:.1e}{}",
@@ -441,16 +478,19 @@ impl Search<'_> {
     /// if the model does something else when it is run again.
     fn violated(
         &mut self,
-        goals: (usize, HashSet<Vec<u8>>),
+        level: usize,
+        goals: HashSet<Vec<u8>>,
         violation: impl Fn(&World) -> Option<Violation>,
-    ) -> (Verdict, Vec<Action>, Option<usize>) {
+    ) -> Conclusion {
         if self.shared.reductions.proof_only.is_some() {
             return incomplete(NO_PROOF.to_owned());
         }
-        let trace = self.shortest(goals);
+        let trace = self.shortest((level, goals));
         let end = trace.as_ref().and_then(|trace| self.shared.space.end_of(trace));
         match (end.as_ref().and_then(violation), trace) {
-            (Some(violation), Some(trace)) => (Verdict::Violated(violation), trace, None),
+            (Some(violation), Some(trace)) => {
+                Conclusion { verdict: Verdict::Violated(violation), trace, cycle: None }
+            }
             _ => {
                 let known = self.bfs.nondeterminism(&self.workers[0]);
                 let reason = known.unwrap_or_else(|| {
@@ -458,7 +498,7 @@ impl Search<'_> {
                         "{NOT_PURE}: the path to a violation had a different outcome when repeated"
                     )
                 });
-                (Verdict::Incomplete { reason }, Vec::new(), None)
+                incomplete(reason)
             }
         }
     }
@@ -485,13 +525,14 @@ impl Search<'_> {
 
     /// Judges what no single state shows: the liveness properties, and that every call can be
     /// answered. If one is violated, returns the run.
-    fn whole_runs(&mut self, options: CheckOptions) -> (Verdict, Vec<Action>, Option<usize>) {
+    fn whole_runs(&mut self, options: CheckOptions) -> Conclusion {
         // Where messages are repeatable, another search judges the liveness properties: here a
         // cycle could live on old copies for ever.
-        let has_liveness = self.shared.instance.liveness().next().is_some() && !self.has_standing;
+        let has_liveness =
+            self.shared.instance.liveness().next().is_some() && !self.resends.has_repeatable;
         let may_get_stuck = self.may_get_stuck();
         if !has_liveness && !may_get_stuck {
-            return (Verdict::Holds, Vec::new(), None);
+            return Conclusion::without_path(Verdict::Holds);
         }
         if !self.peers.is_alone() || self.peers.scale.collapses {
             return self.by_the_first(options);
@@ -503,7 +544,7 @@ impl Search<'_> {
                 let reason = format!(
                     "safety holds in every state; liveness and deadlock were not checked: {reason}"
                 );
-                return (Verdict::Incomplete { reason }, Vec::new(), None);
+                return incomplete(reason);
             }
         };
         let lasso = match self.shared.reductions.proof_only {
@@ -515,20 +556,20 @@ impl Search<'_> {
         match lasso {
             Ok(None) => (),
             Ok(Some(Lasso { violation, trace, cycle })) => {
-                return (Verdict::Violated(violation), trace, cycle);
+                return Conclusion { verdict: Verdict::Violated(violation), trace, cycle };
             }
-            Err(reason) => return (Verdict::Incomplete { reason }, Vec::new(), None),
+            Err(reason) => return incomplete(reason),
         }
         let stuck = if may_get_stuck { graph.unanswered() } else { Vec::new() };
         let level = |state: &State| self.bfs.level_of(graph.place(*state));
         let Some(first) = stuck.iter().map(level).min() else {
             let vacuous = has_liveness.then(|| lasso::vacuous(self.shared, &graph)).flatten();
             let verdict = vacuous.map_or(Verdict::Holds, |reason| Verdict::Vacuous { reason });
-            return (verdict, Vec::new(), None);
+            return Conclusion::without_path(verdict);
         };
         let goals = stuck.iter().filter(|state| level(state) == first);
         let goals = goals.map(|state| graph.packed(*state)).collect();
-        self.violated((first, goals), |world| Some(verify::unanswered(world)))
+        self.violated(first, goals, |world| Some(verify::unanswered(world)))
     }
 
     /// Whole runs need all states whole in one memory. So the first process searches once more,
@@ -557,7 +598,8 @@ impl Search<'_> {
             return incomplete("process 0 did not respond".to_owned());
         };
         let mut places = places.into_iter();
-        (verdict, space.walk(|_| places.next()).into_iter().map(|it| it.1).collect(), cycle)
+        let trace = space.walk(|_| places.next()).into_iter().map(|it| it.1).collect();
+        Conclusion { verdict, trace, cycle }
     }
 
     /// Whether a call may stay open for ever although no state is a deadlock. That takes a cycle.

@@ -5,11 +5,12 @@ use std::ops::Range;
 use crate::protocol::NodeId;
 use crate::world::{ActionKind, Fate, InFlight, Part, Topic};
 
-use super::bfs::{self, All, Sink, Worker as Expands};
+use super::bfs::{self, All, Counts, Sink, Worker as Expands};
 use super::expand::cache::{Enabled, Step, TransitionInfo};
+use super::expand::copies::ResendFlags;
 use super::expand::cycles::LocalStep;
 use super::expand::deltas::{Delta, Subject};
-use super::expand::successors::Successors;
+use super::expand::successors::{Source, Successors};
 use super::expand::ticks::Ticks;
 use super::expand::transitions::Steps;
 use super::fallback::NOT_PURE;
@@ -18,9 +19,10 @@ use super::por::quorum::{Quorum, is_silent};
 use super::por::sleep::Sleep;
 use super::reduce::Reduce;
 use super::space::Space;
-use super::space::repeatable::{DISCARD_OLD_COPIES, REPEATABLE_MAX};
+use super::space::repeatable::{REPEATABLE_MAX, SearchStep};
 use super::state::growth::{Growth, busiest_link};
-use super::state::memo::memoize;
+use super::state::ids::{DeltaId, MsgId, ValueId};
+use super::state::memo::{Memo, memoize};
 use super::state::shared::Shared;
 use super::state::tables::Tables;
 use super::state::vector::{Order, Patch, SleepSet, StateVector};
@@ -41,13 +43,13 @@ pub struct Worker<'a> {
     /// Whether the interpreter alone has expanded it.
     is_unlisted: bool,
     /// The parts after a tick; empty if none is enabled.
-    later: Vec<u32>,
+    later: Vec<ValueId>,
     /// The sleep set of the next state to expand.
     asleep: SleepSet,
     /// By the id of a message, the delta that takes it away.
-    removals: Vec<Option<u32>>,
+    removals: Memo<MsgId, DeltaId>,
     /// The states and transitions that the expanded states represent.
-    pub represented: (usize, usize),
+    pub represented: Counts,
 }
 
 impl bfs::Step for TransitionInfo {
@@ -78,9 +80,11 @@ impl Expands for Worker<'_> {
         // A step that was new may have shown that something is sent again.
         let may_copy = self.may_copy && !shared.sends_again();
         let patch = if may_copy { Patch::of(&packed_states[..end]) } else { None };
-        match patch.as_ref().filter(|_| shared.reductions.proof_only.is_none()) {
-            Some(patch) => next.take_simple((state, patch), steps, sink),
-            None => steps.list_simple(state),
+        match &patch {
+            Some(patch) if shared.reductions.proof_only.is_none() => {
+                next.take_simple(state, patch, steps, sink)
+            }
+            _ => steps.list_simple(state),
         }
         if self.sleep.is_some() {
             self.take_awake_steps(flags > 0, sink);
@@ -105,11 +109,11 @@ impl Expands for Worker<'_> {
     #[inline]
     fn flag_candidates(&mut self, mut decides: impl FnMut(usize)) {
         let states = self.next.canonicalizer.orbit(&self.state);
-        self.represented.0 += states;
-        self.represented.1 += states * self.next.count;
+        self.represented.states += states;
+        self.represented.transitions += states * self.next.count;
         let is_stuck = !self.shared.instance.may_block
             && self.later.is_empty()
-            && (self.is_unlisted || !self.steps.goes_on())
+            && (self.is_unlisted || !self.steps.has_fault_free_step())
             && self.next.canonicalizer.tables.is_called(&self.state.parts);
         if is_stuck
             || self.next.prefilter.flags_system(&mut self.next.canonicalizer.tables, &self.state)
@@ -124,9 +128,13 @@ impl Expands for Worker<'_> {
     fn audit(&mut self, packed: &[u8]) -> Option<String> {
         // The audit reaches states that a proof-only reduction leaves out, so these make no claims.
         let is_proof_only = self.shared.reductions.proof_only.is_some();
-        let twin = self.next.canonicalizer.dead.as_ref().filter(|_| is_proof_only);
-        let twin = twin.map(|dead| dead.twin(self.shared));
-        let dead = twin.and_then(|twin| self.next.canonicalizer.dead.replace(twin));
+        let dead = match &mut self.next.canonicalizer.dead {
+            Some(dead) if is_proof_only => {
+                let twin = dead.twin(self.shared);
+                Some(std::mem::replace(dead, twin))
+            }
+            _ => None,
+        };
         let (proof_only, mut remembered) =
             ((self.persistent.take(), self.quorum.take()), All::default());
         self.expand(packed, &mut remembered);
@@ -135,7 +143,9 @@ impl Expands for Worker<'_> {
         let steps = space.steps(&world).filter(|(_, next)| !space.gives_up(next));
         let steps = steps.map(|(action, next)| (action, self.next.canonicalizer.of(&next)));
         let difference = remembered.difference(steps, |action| space.instance.words(action));
-        dead.into_iter().for_each(|dead| self.next.canonicalizer.dead = Some(dead));
+        if let Some(dead) = dead {
+            self.next.canonicalizer.dead = Some(dead);
+        }
         difference.map(|it| format!("{NOT_PURE}: {it}"))
     }
 
@@ -154,8 +164,8 @@ impl Expands for Worker<'_> {
 
     fn busiest_link(&self, packed_states: &[u8]) -> Option<(usize, String)> {
         let (shared, interner) = (self.shared, self.shared.interner());
-        let link_of = |flight: u32| {
-            let flight = &interner.flights.values()[flight as usize];
+        let link_of = |flight: MsgId| {
+            let flight = interner.flights.value(flight);
             (flight.from, flight.to)
         };
         let states = shared.layout.each(packed_states).map(|packed| shared.read(packed).1);
@@ -169,7 +179,7 @@ impl<'a> Worker<'a> {
     pub fn new(shared: &'a Shared) -> Self {
         let (params, reductions) = (&shared.instance.params, &shared.reductions);
         let sleep =
-            || Sleep::new((params.nodes, params.clients), shared.order, reductions.injected_bug);
+            || Sleep::new(params.nodes, params.clients, shared.order, reductions.injected_bug);
         Worker {
             shared,
             steps: Steps::new(shared),
@@ -184,8 +194,8 @@ impl<'a> Worker<'a> {
             is_unlisted: false,
             later: Vec::new(),
             asleep: 0,
-            removals: Vec::new(),
-            represented: (0, 0),
+            removals: Memo::default(),
+            represented: Counts::default(),
         }
     }
 
@@ -196,16 +206,10 @@ impl<'a> Worker<'a> {
     }
 
     /// Counts what the workers of an earlier run have found.
-    pub fn adopt(
-        &mut self,
-        (states, transitions): (usize, usize),
-        [drops, had_repeatable, gives_up]: [bool; 3],
-    ) {
-        self.represented = (self.represented.0 + states, self.represented.1 + transitions);
-        let copies = &mut self.next.copies;
-        copies.drops_resends |= drops;
-        copies.has_repeatable |= had_repeatable;
-        copies.gives_up |= gives_up;
+    pub fn adopt(&mut self, represented: Counts, resends: ResendFlags) {
+        self.represented.states += represented.states;
+        self.represented.transitions += represented.transitions;
+        self.next.copies.flags = self.next.copies.flags | resends;
     }
 
     /// Takes those of the listed steps that are wanted.
@@ -219,12 +223,9 @@ impl<'a> Worker<'a> {
         let Steps { cache, deltas, enabled, enabled_sets, .. } = &mut self.steps;
         for it in &*enabled {
             for step in cache.steps(it.span).filter(|step| is_wanted(it, *step)) {
-                self.next.take(
-                    (&self.state, patch),
-                    (it.topic, step),
-                    (&enabled_sets.pair_keys, deltas),
-                    sink,
-                );
+                let source =
+                    Source { state: &self.state, patch, pair_keys: &enabled_sets.pair_keys };
+                self.next.take(source, it.topic, step, deltas, sink);
             }
         }
     }
@@ -299,12 +300,9 @@ impl<'a> Worker<'a> {
                 } else if !all_matter && !may_vanish {
                     step.info.asleep = sleep.after(asleep, asked, step, |id| inbox(next, id));
                 }
-                next.take(
-                    (&self.state, &None),
-                    (topic, step),
-                    (&steps.enabled_sets.pair_keys, &mut steps.deltas),
-                    sink,
-                );
+                let pair_keys = &steps.enabled_sets.pair_keys;
+                let source = Source { state: &self.state, patch: &None, pair_keys };
+                next.take(source, topic, step, &mut steps.deltas, sink);
             }
         }
     }
@@ -365,14 +363,14 @@ impl<'a> Worker<'a> {
     }
 
     /// Takes the delivery that only takes a message away.
-    fn remove(&mut self, node: usize, id: u32, sink: &mut impl Sink<TransitionInfo>) {
+    fn remove(&mut self, node: usize, id: MsgId, sink: &mut impl Sink<TransitionInfo>) {
         let Worker { steps: Steps { deltas, observed, .. }, next, .. } = self;
         let delta = memoize(&mut self.removals, id, || {
             if self.shared.instance.wants_answers() {
                 let (changes, sent) = Default::default();
                 observed.steps.insert(LocalStep { changes, arrived: Some(id), sent });
             }
-            deltas.number(Delta { subject: Some(Subject::Arrives(id)), ..Delta::default() })
+            deltas.intern(Delta { subject: Some(Subject::Arrives(id)), ..Delta::default() })
         });
         let tables = &mut next.canonicalizer.tables;
         let (from, to, msg) = tables.flight(id).value.what();
@@ -383,10 +381,10 @@ impl<'a> Worker<'a> {
     }
 
     #[inline]
-    fn is_last_chance(&mut self, id: u32) -> bool {
+    fn is_last_chance(&mut self, id: MsgId) -> bool {
         let (parts, tables) = (&mut self.state.parts, &mut self.next.canonicalizer.tables);
         let (fate, flight) = (tables.fate(parts, id), *tables.flight(id));
-        let mut is_noticed = |parts: &[u32]| tables.fate(parts, id) == Fate::Noticed;
+        let mut is_noticed = |parts: &[ValueId]| tables.fate(parts, id) == Fate::Noticed;
         let matters = match fate {
             Fate::Noticed | Fate::Waits => false,
             Fate::ByChance => true,
@@ -397,7 +395,7 @@ impl<'a> Worker<'a> {
                     || !self.later.is_empty() && is_noticed(&self.later)
             }
         };
-        matters && !tables.is_cut(parts, (flight.value.from, flight.value.to), InFlight::Held)
+        matters && !tables.is_cut(parts, flight.value.from, flight.value.to, InFlight::Held)
     }
 
     /// Takes the step after which only what can still be sent is repeatable, if a call is open.
@@ -408,7 +406,7 @@ impl<'a> Worker<'a> {
         if self.shared.instance.wants_answers() && tables.is_called(&state.parts) {
             let is_kept = |tables: &Tables<'_>, id| !tables.is_repeatable(id);
             if next.copies.keep(tables, &mut next.state, true, is_kept) && next.state != *state {
-                next.hand_over_after(DISCARD_OLD_COPIES, sink);
+                next.hand_over_after(SearchStep::DiscardOldCopies.encode(), sink);
             }
         }
     }
@@ -422,13 +420,13 @@ impl<'a> Worker<'a> {
         let world = canonicalizer.tables.world(&self.state.parts, &flights);
         // So the property checker is asked whether this is a deadlock.
         self.is_unlisted = true;
-        copies.gives_up |= space.gives_up(&world);
+        copies.flags.gives_up |= space.gives_up(&world);
         for (action, next) in space.steps(&world) {
             if space.gives_up(&next) {
-                copies.gives_up = true;
+                copies.flags.gives_up = true;
                 continue;
             }
-            copies.has_repeatable |= Space::has_standing(&next);
+            copies.flags.has_repeatable |= Space::has_standing(&next);
             self.steps.observed.note(&world, &action, &next);
             let is_candidate = shared.property_checker.examine(&next).is_some();
             let number = shared.interner_mut().step_of(&action, &next);
@@ -446,7 +444,12 @@ impl<'a> Worker<'a> {
 
 /// Asks something of these parts, with another value of one of them.
 #[inline]
-fn with_part(parts: &mut [u32], part: usize, id: u32, ask: impl FnOnce(&[u32]) -> bool) -> bool {
+fn with_part(
+    parts: &mut [ValueId],
+    part: usize,
+    id: ValueId,
+    ask: impl FnOnce(&[ValueId]) -> bool,
+) -> bool {
     let before = std::mem::replace(&mut parts[part], id);
     let answer = ask(parts);
     parts[part] = before;

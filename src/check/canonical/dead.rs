@@ -22,8 +22,9 @@
 use std::collections::HashSet;
 
 use crate::check::reduce::InjectedBug;
+use crate::check::state::ids::{LocalId, MsgId, ValueId};
 use crate::check::state::locals::LocalState;
-use crate::check::state::memo::{CacheIndex, memoize};
+use crate::check::state::memo::{CacheIndex, Memo, memoize};
 use crate::check::state::shared::Shared;
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
@@ -31,7 +32,7 @@ use crate::protocol::NodeId;
 use crate::world::{Content, DigestMap, Fate, Msg, Part, Renaming, Sort, Status, Topic, World};
 
 /// A node's part, and the id of its value.
-pub type NodeValue = (Part, u32);
+pub type NodeValue = (Part, ValueId);
 
 /// What can't happen again, one bit each: the first calls of each client, and [`CRASHES`].
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -90,10 +91,21 @@ impl Spent {
 }
 
 /// That a message is dead at a state of its receiver, if something is spent.
-pub type Claim = (NodeValue, u32, Spent);
+#[derive(Clone, Copy)]
+pub struct Claim {
+    at: NodeValue,
+    message: MsgId,
+    spent: Spent,
+}
 
-/// A local step: from a state to the id of the next one, unless something is spent.
-pub type Move = (NodeValue, u32, Spent);
+/// A local step: from one value of a node to the next.
+#[derive(Clone, Copy)]
+pub struct Move {
+    pub from: NodeValue,
+    pub to: ValueId,
+    /// What must not be spent for it to happen.
+    pub needs: Spent,
+}
 
 /// The messages that are kept in a phase although they are ignored.
 #[derive(Clone, Default)]
@@ -104,15 +116,27 @@ pub struct Refuted {
 }
 
 impl Refuted {
-    fn has(&self, tables: &Tables<'_>, id: u32) -> bool {
+    fn has(&self, tables: &Tables<'_>, id: MsgId) -> bool {
         let (machine, flight) = (&tables.shared.instance.machine, tables.flight(id).value);
         self.messages.contains(&flight.what())
             || self.variants.iter().any(|other| machine.same_kind(Sort::Msg, other.0, flight.msg.0))
     }
 }
 
+// What is known of a message at a value is one word: 0 for nothing, `ALIVE` alone, or `DEAD` with
+// the bits of a `Spent`. These are the calls in the bits 0 to 28, and the crashes in bit 29.
 const ALIVE: u32 = 1 << 30;
 const DEAD: u32 = 1 << 31;
+const _: () = assert!(CRASHES < ALIVE, "the flags lie above the bits of what is spent");
+
+/// A local state without its dead messages.
+#[derive(Clone, Copy)]
+struct Live {
+    /// What must be spent for all of its claims. All bits are set until it is computed: no state
+    /// has spent that much.
+    needs: u32,
+    local: LocalId,
+}
 
 /// Drops what is claimed to be dead. Each thread has its own.
 pub struct Dead {
@@ -122,11 +146,11 @@ pub struct Dead {
     known: Vec<[CacheIndex; 2]>,
     /// For each node and its local state, in each phase: what its claims need to be spent, and the
     /// local state without its dead messages.
-    live: Vec<Vec<[(u32, u32); 2]>>,
+    live: Vec<Vec<[Live; 2]>>,
     /// A scratch buffer for an inbox.
-    alive: Vec<u32>,
+    alive: Vec<MsgId>,
     /// What is spent, by the id of the calls and by that of the budgets.
-    spent: [Vec<Option<Option<Spent>>>; 2],
+    spent: [Memo<ValueId, Option<Spent>>; 2],
     /// The claims that the proof has not seen yet.
     pub claims: Vec<Claim>,
 }
@@ -155,13 +179,13 @@ impl Dead {
     pub fn drop_from(&mut self, tables: &mut Tables<'_>, state: &mut StateVector) {
         let Some(spent) = self.spent_in(tables, &state.parts) else { return };
         for (node, local) in state.locals.iter_mut().enumerate() {
-            *local = self.live(tables, (node, *local), spent);
+            *local = self.live(tables, node, *local, spent);
         }
     }
 
     /// What is spent in a state; `None` if its dead messages stay.
     #[inline]
-    pub fn spent_in(&mut self, tables: &mut Tables<'_>, parts: &[u32]) -> Option<Spent> {
+    pub fn spent_in(&mut self, tables: &mut Tables<'_>, parts: &[ValueId]) -> Option<Spent> {
         let mut of = |n: usize, part: Part| {
             memoize(&mut self.spent[n], parts[part.index()], || {
                 let (shows, it) =
@@ -179,17 +203,24 @@ impl Dead {
     pub fn live(
         &mut self,
         tables: &mut Tables<'_>,
-        (node, local): (usize, u32),
+        node: usize,
+        local: LocalId,
         spent: Spent,
-    ) -> u32 {
-        match self.live[node].get(local as usize).map(|it| it[spent.phase()]) {
-            Some((needs, live)) if needs & !spent.0 == 0 => live,
+    ) -> LocalId {
+        match self.live[node].get(local.index()).map(|it| it[spent.phase()]) {
+            Some(Live { needs, local: live }) if needs & !spent.0 == 0 => live,
             _ => self.drop_at(tables, node, local, spent),
         }
     }
 
     #[inline(never)]
-    fn drop_at(&mut self, tables: &mut Tables<'_>, node: usize, local: u32, spent: Spent) -> u32 {
+    fn drop_at(
+        &mut self,
+        tables: &mut Tables<'_>,
+        node: usize,
+        local: LocalId,
+        spent: Spent,
+    ) -> LocalId {
         let LocalState { value, inbox } = tables.local(node, local);
         let (part, all, mut needs) = (Part::Node(NodeId(node as u8)), inbox.len(), 0);
         let mut alive = std::mem::take(&mut self.alive);
@@ -197,23 +228,25 @@ impl Dead {
         alive.retain(|id| {
             let column = tables.flight(*id).column;
             let mut known = self.known[part.index()][spent.phase()].get(value, column);
+            // An earlier claim covers this state only if all that it needs is spent here, too.
             if known != ALIVE && known & !spent.0 != DEAD {
-                known = self.claim(tables, ((part, value), *id, spent), known);
+                known = self.claim(tables, Claim { at: (part, value), message: *id, spent }, known);
             }
             needs |= known & !(ALIVE | DEAD);
             known == ALIVE
         });
         let live = if alive.len() < all { tables.intern_local(node, value, &alive) } else { local };
         let known = &mut self.live[node];
-        known.resize(known.len().max(local as usize + 1), [(u32::MAX, 0); 2]);
-        (known[local as usize][spent.phase()], self.alive) = ((needs, live), alive);
+        known.resize(known.len().max(local.index() + 1), [Live { needs: u32::MAX, local }; 2]);
+        known[local.index()][spent.phase()] = Live { needs, local: live };
+        self.alive = alive;
         live
     }
 
     /// Makes a claim, unless it is known to be wrong. Returns what is known then.
     #[cold]
     fn claim(&mut self, tables: &mut Tables<'_>, claim: Claim, known: u32) -> u32 {
-        let (at, id, spent) = claim;
+        let Claim { at, message: id, spent } = claim;
         let known = match known {
             0 if self.refuted[spent.phase()].has(tables, id) || !is_ignored(tables, at, id) => {
                 ALIVE
@@ -221,17 +254,21 @@ impl Dead {
             0 => DEAD | spent.0,
             known => known & (DEAD | spent.0),
         };
+        debug_assert!(known == ALIVE || known & !spent.0 == DEAD, "the claim covers this state");
         self.known[at.0.index()][spent.phase()].set(at.1, tables.flight(id).column, known);
-        self.claims.extend((known != ALIVE).then_some(claim));
+        if known != ALIVE {
+            self.claims.push(claim);
+        }
         known
     }
 }
 
 /// Whether a node ignores a message as soon as it takes inputs.
-fn is_ignored(tables: &mut Tables<'_>, (part, row): NodeValue, id: u32) -> bool {
+fn is_ignored(tables: &mut Tables<'_>, at: NodeValue, id: MsgId) -> bool {
+    let (part, value) = at;
     // Without clocks the other parts don't matter. These are those of the first start.
-    let mut parts = vec![0; tables.shared.parts()];
-    parts[part.index()] = row;
+    let mut parts = vec![ValueId::FIRST; tables.shared.parts()];
+    parts[part.index()] = value;
     let flight = tables.flight(id).value;
     let topic = match tables.content(&parts, part).node().expect("it is a node").status {
         Status::Up => return tables.fate(&parts, id) == Fate::InVain,
@@ -249,10 +286,10 @@ fn is_ignored(tables: &mut Tables<'_>, (part, row): NodeValue, id: u32) -> bool 
 #[derive(Default)]
 struct Known {
     /// The values after its local steps, and what each needs.
-    next: Vec<(u32, Spent)>,
+    next: Vec<(ValueId, Spent)>,
     /// The messages that were dropped here or before, in the order of their ids and phases, with
     /// what was spent in all of these claims.
-    dead: Vec<(u32, Spent)>,
+    dead: Vec<(MsgId, Spent)>,
 }
 
 /// So many transitions may always be wasted on searches that begin again.
@@ -273,7 +310,8 @@ pub struct Proof {
 
 impl Proof {
     /// Adds a local step: what is dead before it must be dead after it.
-    pub fn add_step(&mut self, shared: &Shared, ((part, from), to, needs): Move) {
+    pub fn add_step(&mut self, shared: &Shared, step: Move) {
+        let Move { from: (part, from), to, needs } = step;
         let steps = shared.part_images(part, to).map(|(_, to)| to).zip(needs.images(shared));
         for (at, step) in shared.part_images(part, from).zip(steps) {
             let known = self.by_value.entry(at).or_default();
@@ -285,10 +323,15 @@ impl Proof {
     }
 
     /// Adds the claim that a message is dead.
-    pub fn add_claim(&mut self, shared: &Shared, ((part, row), id, spent): Claim) {
+    pub fn add_claim(&mut self, shared: &Shared, claim: Claim) {
+        let Claim { at: (part, value), message: id, spent } = claim;
         self.has_dropped = true;
-        let images = shared.part_images(part, row).zip(shared.flight_images(id));
-        self.open.extend(images.zip(spent.images(shared)).map(|((at, id), spent)| (at, id, spent)));
+        let images = shared.part_images(part, value).zip(shared.flight_images(id));
+        self.open.extend(images.zip(spent.images(shared)).map(|((at, message), spent)| Claim {
+            at,
+            message,
+            spent,
+        }));
     }
 
     /// Whether all claims hold. If not, a search of so many transitions is given up.
@@ -317,12 +360,13 @@ impl Proof {
 
     /// Follows the open claims along the local steps. Returns each message that is noticed on the
     /// way, with the phase of its claim.
-    fn refutations(&mut self, tables: &mut Tables<'_>) -> Vec<(u32, usize)> {
+    fn refutations(&mut self, tables: &mut Tables<'_>) -> Vec<(MsgId, usize)> {
         let mut refuted = Vec::new();
-        while let Some((at, id, mut spent)) = self.open.pop() {
+        while let Some(Claim { at, message: id, mut spent }) = self.open.pop() {
             let Known { next, dead } = self.by_value.entry(at).or_default();
             match dead.binary_search_by_key(&(id, spent.phase()), |it| (it.0, it.1.phase())) {
                 Ok(n) => {
+                    // The claim is followed again only if it now relies on less.
                     spent.0 &= dead[n].1.0;
                     if std::mem::replace(&mut dead[n].1, spent) == spent {
                         continue;
@@ -330,7 +374,7 @@ impl Proof {
                 }
                 Err(place) => {
                     dead.insert(place, (id, spent));
-                    tables.meet(&[id]);
+                    tables.learn_flights(&[id]);
                     if !is_ignored(tables, at, id) {
                         refuted.push((id, spent.phase()));
                         continue;
@@ -344,6 +388,7 @@ impl Proof {
 }
 
 /// What a dead message claims of the state after a local step, if that step can still happen.
-fn after(part: Part, (to, needs): (u32, Spent), (id, spent): (u32, Spent)) -> Option<Claim> {
-    (needs.0 & spent.0 == 0).then_some(((part, to), id, spent))
+fn after(part: Part, step: (ValueId, Spent), dead: (MsgId, Spent)) -> Option<Claim> {
+    let ((to, needs), (id, spent)) = (step, dead);
+    (needs.0 & spent.0 == 0).then_some(Claim { at: (part, to), message: id, spent })
 }

@@ -8,7 +8,8 @@ pub(super) mod symmetry;
 use crate::protocol::NodeId;
 use crate::world::{Content, Part, Partition, World};
 
-use super::state::memo::memoize;
+use super::state::ids::ValueId;
+use super::state::memo::{Memo, memoize};
 use super::state::shared::Shared;
 use super::state::tables::Tables;
 use super::state::vector::StateVector;
@@ -22,7 +23,7 @@ pub struct Canonicalizer<'a> {
     scratch: Vec<u8>,
     pub dead: Option<Dead>,
     /// For each partition, the first that is equal to it.
-    partitions: Vec<Option<u32>>,
+    partitions: Memo<ValueId, ValueId>,
     orbits: Option<Orbits>,
 }
 
@@ -32,7 +33,7 @@ impl<'a> Canonicalizer<'a> {
             tables: Tables::new(shared),
             scratch: shared.layout.scratch(),
             dead: shared.reductions.drops_dead.then(|| Dead::new(shared, Default::default())),
-            partitions: Vec::new(),
+            partitions: Memo::default(),
             orbits: Orbits::new(shared),
         }
     }
@@ -89,7 +90,7 @@ impl<'a> Canonicalizer<'a> {
 
 /// The id of the first partition that blocks the same links as that of a state.
 #[cold]
-fn first_equal(tables: &mut Tables<'_>, parts: &[u32]) -> u32 {
+fn first_equal(tables: &mut Tables<'_>, parts: &[ValueId]) -> ValueId {
     let (shared, nodes) = (tables.shared, tables.shared.instance.nodes());
     let mut content = Content::clone(tables.content(parts, Part::Partition));
     if let Content::Partition(Some(ours), _) = &mut content {

@@ -30,8 +30,9 @@ use std::sync::Arc;
 use crate::check::fallback::NOT_SYMMETRIC;
 use crate::check::reduce::InjectedBug;
 use crate::check::space::prompt;
+use crate::check::state::ids::{Id, LocalId, MsgId, ValueId};
 use crate::check::state::locals::LocalState;
-use crate::check::state::memo::memoize;
+use crate::check::state::memo::{Memo, memoize};
 use crate::check::state::shared::Shared;
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::{Order, SleepSet, StateVector};
@@ -42,9 +43,24 @@ use crate::world::{
 
 /// The image of a value under a renaming, ordered by its digest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Image {
+struct Image<I = u32> {
     digest: u64,
-    id: u32,
+    id: I,
+}
+
+impl<I: Id> Image<I> {
+    /// The image with a raw word as its id, for a row that has both values and local states.
+    fn untyped(self) -> Image {
+        Image { digest: self.digest, id: self.id.word() }
+    }
+}
+
+/// The images of what local states consist of, under one renaming.
+#[derive(Clone)]
+struct Pieces {
+    /// For each node, the images of its values.
+    values: Vec<Memo<ValueId, Image<ValueId>>>,
+    flights: Memo<MsgId, Image<MsgId>>,
 }
 
 /// Computes the least images of states. The images of parts and local states are cached. Each
@@ -52,9 +68,9 @@ struct Image {
 pub struct Orbits {
     /// For each renaming, starting with the identity: the images of the common parts and then of
     /// the local states, by id.
-    parts: Vec<Vec<Vec<Option<Image>>>>,
-    /// For each renaming: the images of the values of each node, and last of the messages.
-    pieces: Vec<Vec<Vec<Option<Image>>>>,
+    parts: Vec<Vec<Memo<u32, Image>>>,
+    /// For each renaming: the images of the values of each node, and of the messages.
+    pieces: Vec<Pieces>,
     /// The least image of the last state. It lacks the values of its nodes.
     pub representative: StateVector,
     tried: Vec<Image>,
@@ -67,8 +83,14 @@ impl Orbits {
         let renamings = shared.reductions.renamings.len() + 1;
         let images = vec![Image { digest: 0, id: 0 }; shared.parts()];
         (renamings > 1).then(|| Orbits {
-            parts: vec![vec![Vec::new(); shared.parts()]; renamings],
-            pieces: vec![vec![Vec::new(); shared.layout.nodes + 1]; renamings],
+            parts: vec![vec![Memo::default(); shared.parts()]; renamings],
+            pieces: vec![
+                Pieces {
+                    values: vec![Memo::default(); shared.layout.nodes],
+                    flights: Memo::default()
+                };
+                renamings
+            ],
             representative: shared.layout.vector(),
             tried: images.clone(),
             least: images,
@@ -92,8 +114,9 @@ impl Orbits {
             std::mem::swap(&mut self.tried, &mut self.least);
         }
         let StateVector { parts, locals } = &mut self.representative;
-        let slots = parts[..Part::FIXED].iter_mut().chain(locals);
-        slots.zip(&self.least).for_each(|(id, image)| *id = image.id);
+        let (common, nodes) = self.least.split_at(Part::FIXED);
+        parts.iter_mut().zip(common).for_each(|(id, image)| *id = Id::from_word(image.id));
+        locals.iter_mut().zip(nodes).for_each(|(id, image)| *id = Id::from_word(image.id));
         (self.parts.len() / equal, by)
     }
 
@@ -107,13 +130,17 @@ impl Orbits {
 
     fn rename(&mut self, tables: &mut Tables<'_>, state: &StateVector, n: usize) {
         let (shared, by) = (tables.shared, tables.shared.renaming(n));
-        let slots = state.parts[..Part::FIXED].iter().chain(&state.locals);
+        let common = state.parts[..Part::FIXED].iter().map(|id| id.word());
+        let slots = common.chain(state.locals.iter().map(|id| id.word()));
         for (part, id) in Part::all(shared.instance.nodes()).zip(slots) {
             let find = || match part {
-                Part::Node(node) => image_of_local(tables, &mut self.pieces[n], (node, *id), by),
-                _ => shared.image_of_part(part, *id, by),
+                Part::Node(node) => {
+                    image_of_local(tables, &mut self.pieces[n], node, Id::from_word(id), by)
+                        .untyped()
+                }
+                _ => shared.image_of_part(part, Id::from_word(id), by).untyped(),
             };
-            let image = memoize(&mut self.parts[n][part.index()], *id, find);
+            let image = memoize(&mut self.parts[n][part.index()], id, find);
             self.tried[by.map_or(part, |by| by.part(part)).index()] = image;
         }
     }
@@ -123,29 +150,30 @@ impl Orbits {
 #[cold]
 fn image_of_local(
     tables: &mut Tables<'_>,
-    pieces: &mut [Vec<Option<Image>>],
-    (node, local): (NodeId, u32),
+    pieces: &mut Pieces,
+    node: NodeId,
+    local: LocalId,
     by: Option<&Renaming>,
-) -> Image {
+) -> Image<LocalId> {
     let (shared, LocalState { value, inbox }) = (tables.shared, tables.local(node.index(), local));
     let find = || shared.image_of_part(Part::Node(node), value, by);
-    let value = memoize(&mut pieces[node.index()], value, find);
-    let flights = &mut pieces[shared.layout.nodes];
-    let image = |id: &u32| memoize(flights, *id, || shared.image_of_flight(*id, by));
+    let value = memoize(&mut pieces.values[node.index()], value, find);
+    let flights = &mut pieces.flights;
+    let image = |id: &MsgId| memoize(flights, *id, || shared.image_of_flight(*id, by));
     let mut images = Vec::from_iter(inbox.iter().map(image));
     match shared.order {
         Order::ById => images.sort_unstable(),
         Order::AsInTheWorld => shared.put_in_order(&mut images),
     }
-    let (digests, mut inbox): (Vec<u64>, Vec<u32>) =
+    let (digests, mut inbox): (Vec<u64>, Vec<MsgId>) =
         images.iter().map(|image| (image.digest, image.id)).unzip();
     if shared.order == Order::ById {
         inbox.sort_unstable();
     }
-    tables.meet(&inbox);
+    tables.learn_flights(&inbox);
     let id = tables.intern_local(by.map_or(node, |by| by.node(node)).index(), value.id, &inbox);
     match shared.reductions.injected_bug {
-        InjectedBug::RoughImage => Image { id, ..value },
+        InjectedBug::RoughImage => Image { digest: value.digest, id },
         _ => Image { digest: digest_of(&(value.digest, digests)), id },
     }
 }
@@ -168,21 +196,21 @@ impl Shared {
     }
 
     /// A part with the id of its value, and the same under every renaming.
-    pub fn part_images(&self, part: Part, id: u32) -> impl Iterator<Item = (Part, u32)> {
+    pub fn part_images(&self, part: Part, id: ValueId) -> impl Iterator<Item = (Part, ValueId)> {
         let image = move |by: &Renaming| (by.part(part), self.image_of_part(part, id, Some(by)).id);
         std::iter::once((part, id)).chain(self.reductions.renamings.iter().map(image))
     }
 
     /// A message, and the same under every renaming.
-    pub fn flight_images(&self, id: u32) -> impl Iterator<Item = u32> {
+    pub fn flight_images(&self, id: MsgId) -> impl Iterator<Item = MsgId> {
         let image = move |by| self.image_of_flight(id, Some(by)).id;
         std::iter::once(id).chain(self.reductions.renamings.iter().map(image))
     }
 
-    fn image_of_part(&self, part: Part, id: u32, by: Option<&Renaming>) -> Image {
+    fn image_of_part(&self, part: Part, id: ValueId, by: Option<&Renaming>) -> Image<ValueId> {
         let machine = &*self.instance.machine;
         let mut interner = self.interner_mut();
-        let content = Arc::clone(&interner.parts[part.index()].values()[id as usize]);
+        let content = Arc::clone(interner.parts[part.index()].value(id));
         let (part, image) = match by {
             Some(by) => (by.part(part), content.renamed(&self.instance, by)),
             None => match content.without_reason() {
@@ -193,13 +221,13 @@ impl Shared {
         Image { digest: image.digest(machine), id: interner.parts[part.index()].intern(image) }
     }
 
-    fn image_of_flight(&self, id: u32, by: Option<&Renaming>) -> Image {
+    fn image_of_flight(&self, id: MsgId, by: Option<&Renaming>) -> Image<MsgId> {
         let machine = &*self.instance.machine;
         let digest = |flight: &InFlightMessage| {
             digest_of(&(flight.from, flight.to, machine.digest_of(flight.msg), flight.wait))
         };
         let mut interner = self.interner_mut();
-        let flight = *interner.flights.values()[id as usize];
+        let flight = **interner.flights.value(id);
         match by.map(|by| flight.renamed(machine, by)) {
             None => Image { digest: digest(&flight), id },
             Some(image) => Image { digest: digest(&image), id: interner.flights.intern(image) },
@@ -207,9 +235,9 @@ impl Shared {
     }
 
     /// Sorts messages in the order in which a world keeps them. Those on one link keep their order.
-    fn put_in_order(&self, flights: &mut [Image]) {
+    fn put_in_order(&self, flights: &mut [Image<MsgId>]) {
         let interner = self.interner();
-        let value = |image: &Image| &*interner.flights.values()[image.id as usize];
+        let value = |image: &Image<MsgId>| &**interner.flights.value(image.id);
         flights.sort_by(|one, other| self.instance.order_of_flights(value(one), value(other)));
     }
 
@@ -256,7 +284,8 @@ impl Shared {
 /// in flight. Describes the first difference.
 pub fn difference<'a>(
     renamings: &'a [Renaming],
-    (world, topic): (&World, Topic),
+    world: &World,
+    topic: Topic,
     steps: &[(Action, World)],
 ) -> Option<(&'a Renaming, String)> {
     let instance = &world.system.instance;
@@ -271,7 +300,10 @@ pub fn difference<'a>(
         let lost = steps.iter().find(|(_, next)| {
             let image = without_reason(next.renamed(by));
             let place = outcomes.iter().position(|outcome| *outcome == image);
-            place.map(|n| outcomes.swap_remove(n)).is_none()
+            if let Some(n) = place {
+                outcomes.swap_remove(n);
+            }
+            place.is_none()
         });
         let shown = |action: &Action| {
             let node = action.node().and_then(|node| world.system.state(node));

@@ -6,10 +6,13 @@
 //! a result reads a part that earlier results of the same query did not read, those are discarded
 //! and computed again.
 
+use crate::check::state::ids::{DeltaId, Id, MsgId, NodeSet, PartSet, StepNumber, ValueId};
 use crate::check::state::memo::{CacheSlot, NOTHING};
+use crate::check::state::vector::SleepSet;
 use crate::world::{DigestMap, Part, Topic};
 
 use super::cycles::LocalStep;
+use super::deltas::NodeDelta;
 
 /// The values of the parts that a result depends on, if there are at most [`FEW`].
 type Key = (u64, u64);
@@ -20,18 +23,18 @@ const FEW: usize = 4;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change {
     /// The changed parts and their new values.
-    pub parts: Vec<(u8, u32)>,
+    pub parts: Vec<(u8, ValueId)>,
     /// The nodes whose local states change, and the id of each one's delta.
-    pub deltas: Vec<[u32; 2]>,
+    pub deltas: Vec<NodeDelta>,
     /// The messages that were sent, in the world's order.
-    pub sent: Vec<u32>,
+    pub sent: Vec<MsgId>,
     /// Other facts about the step.
     pub info: TransitionInfo,
 }
 
 impl Change {
     /// The change as a local step from a state. `arrived` is the message that arrived, if any.
-    pub fn local_step(&self, parts: &[u32], arrived: Option<u32>) -> LocalStep {
+    pub fn local_step(&self, parts: &[ValueId], arrived: Option<MsgId>) -> LocalStep {
         let changes = self.parts.iter();
         let changes = changes.map(|(part, to)| (*part, parts[usize::from(*part)], *to));
         LocalStep { changes: changes.collect(), arrived, sent: self.sent.clone() }
@@ -43,33 +46,51 @@ impl Change {
 pub struct TransitionInfo {
     /// Whether a changed part may violate a property by itself.
     pub is_candidate: bool,
-    /// The number of the step; 0 for a fault.
-    pub number: u32,
+    /// The number of the step.
+    pub number: StepNumber,
     /// The marks of liveness properties that it emits, one bit for each property.
     pub marks: u16,
     /// The sleep set after it; empty in cached steps.
-    pub asleep: u64,
+    pub asleep: SleepSet,
 }
 
-/// A cached step, as consecutive words, since they are read together. The head has the number of
-/// changed parts and of sent messages, the [`TransitionInfo`], and the number of deltas. Then come
-/// the changed parts with their values, the deltas, and the sent messages.
+/// A cached step, as consecutive words, since they are read together:
+///
+/// 1. A word with the number of changed parts in its low 8 bits, and that of sent messages above.
+/// 2. A word with the marks in its low 16 bits, and in bit 16 whether the step is a candidate.
+/// 3. The number of the step.
+/// 4. The number of deltas. These four words are the *head*.
+/// 5. Two words for each changed part: its index and its new value.
+/// 6. Two words for each delta: the node and the id of the delta.
+/// 7. The id of each sent message.
 #[derive(Clone, Copy, Debug)]
 pub struct Step<'a> {
-    /// See [`Change::deltas`].
-    pub deltas: &'a [[u32; 2]],
+    deltas: &'a [[u32; 2]],
     /// See [`Change::info`].
     pub info: TransitionInfo,
     parts: &'a [[u32; 2]],
-    /// The messages that were sent.
-    pub sent: &'a [u32],
+    sent: &'a [u32],
 }
 
 impl Step<'_> {
     /// The changed parts and their new values.
     #[inline]
-    pub fn parts(self) -> impl Iterator<Item = (usize, u32)> {
-        self.parts.iter().map(|[part, id]| (*part as usize, *id))
+    pub fn parts(self) -> impl Iterator<Item = (usize, ValueId)> {
+        self.parts.iter().map(|[part, id]| (*part as usize, ValueId::from_word(*id)))
+    }
+
+    /// The nodes whose local states change, each with its delta.
+    #[inline(always)]
+    pub fn deltas(self) -> impl Iterator<Item = NodeDelta> {
+        self.deltas
+            .iter()
+            .map(|&[node, delta]| NodeDelta { node, delta: DeltaId::from_word(delta) })
+    }
+
+    /// The messages that were sent.
+    #[inline]
+    pub fn sent(self) -> impl ExactSizeIterator<Item = MsgId> {
+        self.sent.iter().map(|id| MsgId::from_word(*id))
     }
 }
 
@@ -84,7 +105,7 @@ pub struct Span {
     /// The end of the last step's words.
     pub end: u32,
     /// The parts that the result depends on besides the subject, one bit each.
-    pub reads: u64,
+    pub reads: PartSet,
 }
 
 impl Span {
@@ -107,7 +128,7 @@ pub struct Enabled {
 
 impl Enabled {
     /// The nodes that its steps depend on, one bit each. Only for worlds with few parts.
-    pub fn nodes(&self) -> u64 {
+    pub fn nodes(&self) -> NodeSet {
         (1 << self.base.index() | self.span.reads) >> Part::FIXED
     }
 
@@ -122,7 +143,9 @@ impl Enabled {
     }
 }
 
-/// From here on, a slot refers to a single step, which is the only result of the query.
+/// From here on, a slot refers to a single step, which is the only result of the query: the
+/// rest of the slot is the index of its first word. Below, 0 is a new query, 1 is [`NOTHING`], and
+/// any other slot is the index of the query's [`Answers`] plus 2.
 const ALWAYS: CacheSlot = 1 << 31;
 
 #[derive(Debug, Default)]
@@ -150,11 +173,11 @@ impl TransitionCache {
     pub fn steps(&self, span: Span) -> impl Iterator<Item = Step<'_>> {
         let mut words = &self.steps[span.first as usize..span.end as usize];
         std::iter::from_fn(move || {
-            let (&[sizes, known, number, deltas], rest) = words.split_first_chunk::<HEAD>()?;
+            let (&[sizes, flags, number, deltas], rest) = words.split_first_chunk::<HEAD>()?;
             let info = TransitionInfo {
-                is_candidate: known >> 16 != 0,
-                number,
-                marks: known as u16,
+                is_candidate: flags >> 16 != 0,
+                number: StepNumber::from_word(number),
+                marks: flags as u16,
                 asleep: 0,
             };
             let (parts, rest) = rest.split_at(2 * (sizes as usize & 0xff));
@@ -180,19 +203,27 @@ impl TransitionCache {
     }
 
     fn keep(&mut self, change: &Change) {
+        debug_assert!(change.sent.len() < 1 << 24, "the head has 24 bits for their number");
+        debug_assert_eq!(change.info.asleep, 0, "a sleep set belongs to a state, not to a step");
+        let first = self.steps.len();
         let parts = u8::try_from(change.parts.len()).expect("a world has fewer parts");
         let TransitionInfo { is_candidate, number, marks, .. } = change.info;
         let sizes = u32::from(parts) | (change.sent.len() as u32) << 8;
-        let known = u32::from(marks) | u32::from(is_candidate) << 16;
-        self.steps.extend([sizes, known, number, change.deltas.len() as u32]);
-        self.steps.extend(change.parts.iter().flat_map(|(part, id)| [u32::from(*part), *id]));
-        self.steps.extend(change.deltas.as_flattened());
-        self.steps.extend(&change.sent);
+        let flags = u32::from(marks) | u32::from(is_candidate) << 16;
+        self.steps.extend([sizes, flags, number.word(), change.deltas.len() as u32]);
+        self.steps.extend(change.parts.iter().flat_map(|(part, id)| [u32::from(*part), id.word()]));
+        self.steps.extend(change.deltas.iter().flat_map(|it| [it.node, it.delta.word()]));
+        self.steps.extend(change.sent.iter().map(|id| id.word()));
+        debug_assert_eq!(
+            self.end(first as u32) as usize,
+            self.steps.len(),
+            "the head has the sizes"
+        );
     }
 
     /// Looks up the result of a query for a state, unless its slot is [`NOTHING`].
     #[inline]
-    pub fn look_up(&mut self, slot: CacheSlot, parts: &[u32]) -> Option<Span> {
+    pub fn look_up(&mut self, slot: CacheSlot, parts: &[ValueId]) -> Option<Span> {
         if let Some(span) = self.only(slot) {
             return Some(span);
         }
@@ -212,7 +243,7 @@ impl TransitionCache {
     pub fn insert(
         &mut self,
         slot: CacheSlot,
-        parts: &[u32],
+        parts: &[ValueId],
         reads: &[u8],
         changes: &[Change],
     ) -> (CacheSlot, Span) {
@@ -239,6 +270,7 @@ impl TransitionCache {
         if more.is_empty() && !answers.reads.is_empty() {
             answers.known.extend([before, answers.last]);
         } else {
+            // The old keys lack a part that matters, or there is only one result.
             answers.known.clear();
         }
         (slot, span)
@@ -246,16 +278,18 @@ impl TransitionCache {
 }
 
 /// Parts as a set, one bit each. It is only used for worlds with few parts.
-fn bits(parts: &[u8]) -> u64 {
+fn bits(parts: &[u8]) -> PartSet {
     parts.iter().fold(0, |bits, part| bits | 1 << (part % 64))
 }
 
 #[inline]
-fn key_of(reads: &[u8], parts: &[u32]) -> Key {
+fn key_of(reads: &[u8], parts: &[ValueId]) -> Key {
+    debug_assert!(reads.len() <= FEW, "a key has room for so many ids");
+    // The ids go to the two halves in turn, so each half has at most two.
     let ids = reads.iter().map(|part| parts[usize::from(*part)]);
-    ids.fold((0, 0), |(one, other), id| (other, one << 32 | u64::from(id)))
+    ids.fold((0, 0), |(one, other), id| (other, one << 32 | u64::from(id.word())))
 }
 
-fn wide_key(slot: CacheSlot, reads: &[u8], parts: &[u32]) -> Vec<u32> {
-    reads.iter().map(|part| parts[usize::from(*part)]).chain([slot]).collect()
+fn wide_key(slot: CacheSlot, reads: &[u8], parts: &[ValueId]) -> Vec<u32> {
+    reads.iter().map(|part| parts[usize::from(*part)].word()).chain([slot]).collect()
 }

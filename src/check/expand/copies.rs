@@ -4,27 +4,33 @@
 
 use std::collections::HashMap;
 use std::hash::BuildHasherDefault;
+use std::ops::BitOr;
+
+use serde::{Deserialize, Serialize};
 
 use crate::check::space::bounded;
 use crate::check::space::repeatable::REPEATABLE_MAX;
+use crate::check::state::ids::{MsgId, ValueId};
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
 use crate::protocol::NodeId;
 use crate::world::{Digest, DigestMap, Part, keep_copies, with_answers};
 
 /// The values of the parts that all nodes share.
-type Common = [u32; Part::FIXED];
+type Common = [ValueId; Part::FIXED];
 
 /// What is sent again, by the common parts that matter. They have one bit each in `reads`.
 #[derive(Default)]
 struct Repeated {
     reads: u8,
-    sent: HashMap<Common, Vec<u32>, BuildHasherDefault<Digest>>,
+    sent: HashMap<Common, Vec<MsgId>, BuildHasherDefault<Digest>>,
 }
 
 impl Repeated {
-    fn key(&self, parts: &[u32]) -> Common {
-        std::array::from_fn(|part| parts[part] * u32::from(self.reads >> part & 1))
+    fn key(&self, parts: &[ValueId]) -> Common {
+        std::array::from_fn(
+            |part| if self.reads >> part & 1 == 1 { parts[part] } else { ValueId::FIRST },
+        )
     }
 }
 
@@ -32,21 +38,34 @@ impl Repeated {
 #[derive(Default)]
 pub struct Copies {
     /// By the node, what it holds, and the message that arrives, if none of its timers sends it.
-    repeats: DigestMap<(NodeId, u32, Option<u32>), Repeated>,
+    repeats: DigestMap<(NodeId, ValueId, Option<MsgId>), Repeated>,
+    pub flags: ResendFlags,
+}
+
+/// What a search has seen of resends. Packets and checkpoints have the fields in this order.
+#[derive(Clone, Copy, Default, Serialize, Deserialize)]
+pub struct ResendFlags {
+    /// Whether a message was not kept because an equal one was in flight.
+    pub drops_resends: bool,
     /// Whether any state had a repeatable message.
     pub has_repeatable: bool,
     /// Whether a state was given up because it has too many repeatable messages.
     pub gives_up: bool,
-    /// Whether a message was not kept because an equal one was in flight.
-    pub drops_resends: bool,
+}
+
+impl BitOr for ResendFlags {
+    type Output = ResendFlags;
+
+    fn bitor(self, other: ResendFlags) -> ResendFlags {
+        ResendFlags {
+            drops_resends: self.drops_resends | other.drops_resends,
+            has_repeatable: self.has_repeatable | other.has_repeatable,
+            gives_up: self.gives_up | other.gives_up,
+        }
+    }
 }
 
 impl Copies {
-    /// Whether a resend was not kept, a message was repeatable, and a state was given up.
-    pub fn notes(&self) -> [bool; 3] {
-        [self.drops_resends, self.has_repeatable, self.gives_up]
-    }
-
     /// Flags the repeatable messages of a state, and removes the copies that are too many, or not
     /// kept. If no part has changed, the same messages are repeatable as before. Returns whether
     /// the search goes on there.
@@ -55,42 +74,44 @@ impl Copies {
         tables: &mut Tables<'_>,
         state: &mut StateVector,
         has_changed: bool,
-        is_kept: impl Fn(&Tables<'_>, u32) -> bool,
+        is_kept: impl Fn(&Tables<'_>, MsgId) -> bool,
     ) -> bool {
         let mut flights = tables.flights_of(state);
         flights.retain(|id| is_kept(tables, *id));
         flights.sort_unstable();
-        let goes_on = self.keep_among(tables, (&state.parts, &mut flights), has_changed);
-        if goes_on {
+        let is_entered = self.keep_among(tables, &state.parts, &mut flights, has_changed);
+        if is_entered {
             tables.set_flights(state, &flights);
         }
-        goes_on
+        is_entered
     }
 
     fn keep_among(
         &mut self,
         tables: &mut Tables<'_>,
-        (parts, flights): (&[u32], &mut Vec<u32>),
+        parts: &[ValueId],
+        flights: &mut Vec<MsgId>,
         has_changed: bool,
     ) -> bool {
         let space = &tables.shared.space;
         if let Some(most) = space.counted.filter(|most| bounded::has_more(flights, *most)) {
             let (all, resends) = (flights.len(), self.all(tables, parts, Vec::new(), usize::MAX));
             keep_copies(flights, most, |id| resends.contains(id));
-            self.drops_resends |= flights.len() < all;
+            self.flags.drops_resends |= flights.len() < all;
         }
         let Some(repeatable) = space.repeatable else { return true };
-        let mut flags: Vec<u32> = flights.extract_if(.., |id| tables.is_repeatable(*id)).collect();
+        let mut flags: Vec<MsgId> =
+            flights.extract_if(.., |id| tables.is_repeatable(*id)).collect();
         if has_changed {
             flags = self.all(tables, parts, flags, REPEATABLE_MAX);
         }
         if flags.len() > REPEATABLE_MAX {
-            self.gives_up = true;
+            self.flags.gives_up = true;
             return false;
         }
         if !flags.is_empty() {
-            self.has_repeatable = true;
-            let has_flag = |id: &u32| flags.iter().any(|flag| tables.are_copies(*flag, *id));
+            self.flags.has_repeatable = true;
+            let has_flag = |id: &MsgId| flags.iter().any(|flag| tables.are_copies(*flag, *id));
             keep_copies(flights, repeatable.other_copies, has_flag);
             flights.extend(flags);
             flights.sort_unstable();
@@ -103,10 +124,10 @@ impl Copies {
     fn all(
         &mut self,
         tables: &mut Tables<'_>,
-        parts: &[u32],
-        mut first: Vec<u32>,
+        parts: &[ValueId],
+        mut first: Vec<MsgId>,
         most: usize,
-    ) -> Vec<u32> {
+    ) -> Vec<MsgId> {
         for node in NodeId::all(tables.shared.instance.nodes()) {
             first.extend(self.sent_again(tables, parts, node, None));
         }
@@ -123,10 +144,10 @@ impl Copies {
     pub fn sent_again(
         &mut self,
         tables: &mut Tables<'_>,
-        parts: &[u32],
+        parts: &[ValueId],
         node: NodeId,
-        arrives: Option<u32>,
-    ) -> Vec<u32> {
+        arrives: Option<MsgId>,
+    ) -> Vec<MsgId> {
         let known =
             self.repeats.entry((node, parts[Part::Node(node).index()], arrives)).or_default();
         if let Some(sent) = known.sent.get(&known.key(parts)) {
@@ -138,7 +159,8 @@ impl Copies {
             Some(repeatable) => repeatable.sent_again(&world, node, arrives),
             None => bounded::sent_again(&world, node, arrives),
         };
-        let sent: Vec<u32> = sent.into_iter().map(|flight| tables.intern_flight(flight)).collect();
+        let sent: Vec<MsgId> =
+            sent.into_iter().map(|flight| tables.intern_flight(flight)).collect();
         let seen = &world.system.seen;
         let mut others = NodeId::all(tables.shared.instance.nodes()).filter(|it| *it != node);
         if !others.any(|other| seen.has(Part::Node(other))) {

@@ -11,6 +11,7 @@ use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasherDefault, Hash};
 
 use crate::check::scc;
+use crate::check::state::ids::{Id, MsgId, ValueId};
 use crate::check::state::interner::Interner;
 use crate::world::{ActionKind, Content, Digest, DigestSet, InFlightMessage, Interval};
 
@@ -18,11 +19,11 @@ use crate::world::{ActionKind, Content, Digest, DigestSet, InFlightMessage, Inte
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct LocalStep {
     /// The changed parts, with their values before and after.
-    pub changes: Vec<(u8, u32, u32)>,
+    pub changes: Vec<(u8, ValueId, ValueId)>,
     /// The message that arrived.
-    pub arrived: Option<u32>,
+    pub arrived: Option<MsgId>,
     /// The messages that were sent.
-    pub sent: Vec<u32>,
+    pub sent: Vec<MsgId>,
 }
 
 impl LocalStep {
@@ -55,9 +56,9 @@ pub type LocalSteps = DigestSet<LocalStep>;
 struct Numbers<T>(HashMap<T, u32>);
 
 impl<T: Eq + Hash> Numbers<T> {
-    fn of(&mut self, value: T) -> u32 {
+    fn of<I: Id>(&mut self, value: T) -> I {
         let next = self.0.len() as u32;
-        *self.0.entry(value).or_insert(next)
+        I::from_word(*self.0.entry(value).or_insert(next))
     }
 }
 
@@ -68,18 +69,19 @@ pub fn steps_in<'a, I: Iterator<Item = &'a LocalStep>>(
     time_passes: bool,
 ) -> impl Iterator<Item = &'a LocalStep> + use<'a, I> {
     let mut values: Numbers<(u8, Content)> = Numbers(HashMap::new());
-    let mut known: HashMap<(u8, u32), u32> = HashMap::new();
-    let mut content = |part: u8, id: u32| {
+    let mut known: HashMap<(u8, ValueId), ValueId> = HashMap::new();
+    let mut content = |part: u8, id: ValueId| {
         *known.entry((part, id)).or_insert_with(|| {
-            let value = &interner.parts[usize::from(part)].values()[id as usize];
+            let value = interner.parts[usize::from(part)].value(id);
             values.of((part, if time_passes { value.timeless() } else { Content::clone(value) }))
         })
     };
     let mut messages: Numbers<InFlightMessage> = Numbers(HashMap::new());
-    let mut message = |id: &u32| {
-        let flight = *interner.flights.values()[*id as usize];
+    let mut message = |id: &MsgId| {
+        let flight = **interner.flights.value(*id);
         messages.of(InFlightMessage { wait: Interval::ANY_TIME, ..flight })
     };
+    // The steps get new ids, under which values that differ only in remaining times are equal.
     let steps = steps.map(|step| {
         let changes = step.changes.iter();
         let changes =
@@ -92,10 +94,10 @@ pub fn steps_in<'a, I: Iterator<Item = &'a LocalStep>>(
     loop {
         let (before, all) = (steps.len(), || steps.iter().map(|it| &it.0));
         let component = components_of(all(), values.0.len());
-        let sent: HashSet<u32> = all().flat_map(|step| step.sent.iter().copied()).collect();
+        let sent: HashSet<MsgId> = all().flat_map(|step| step.sent.iter().copied()).collect();
         steps.retain(|(step, _)| {
-            let returns = |(_, from, to): &(u8, u32, u32)| {
-                component[*from as usize] == component[*to as usize]
+            let returns = |(_, from, to): &(u8, ValueId, ValueId)| {
+                component[from.index()] == component[to.index()]
             };
             step.changes.iter().all(returns)
                 && step.arrived.is_none_or(|arrived| sent.contains(&arrived))
@@ -110,7 +112,7 @@ pub fn steps_in<'a, I: Iterator<Item = &'a LocalStep>>(
 fn components_of<'a>(steps: impl Iterator<Item = &'a LocalStep>, values: usize) -> Vec<u32> {
     let mut next = vec![Vec::new(); values];
     for (_, from, to) in steps.flat_map(|step| &step.changes) {
-        next[*from as usize].push(*to);
+        next[from.index()].push(to.word());
     }
     let (mut component, mut count) = (vec![0; values], 0);
     let edge = |from: u32, n: usize| next[from as usize].get(n).map(|to| Some(*to));

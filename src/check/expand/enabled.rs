@@ -4,6 +4,7 @@
 
 use std::ops::Range;
 
+use crate::check::state::ids::{Id, LocalId, MsgId, NodeSet, PairKey, StepNumber, ValueId};
 use crate::check::state::memo::CacheSlot;
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
@@ -11,7 +12,7 @@ use crate::protocol::NodeId;
 use crate::world::{DigestMap, Part, Topic};
 
 use super::cache::{Enabled, Step, TransitionCache};
-use super::deltas::Deltas;
+use super::deltas::{Deltas, NodeDelta};
 
 /// The topics of a node without a message or a fault.
 pub const OWN: [fn(NodeId) -> Topic; 3] = [Topic::Timers, Topic::Resume, Topic::Restart];
@@ -22,8 +23,9 @@ pub const OWN: [fn(NodeId) -> Topic; 3] = [Topic::Timers, Topic::Resume, Topic::
 pub struct QuerySubject(u32);
 
 impl QuerySubject {
-    pub fn arrival(id: u32) -> QuerySubject {
-        QuerySubject(id)
+    pub fn arrival(id: MsgId) -> QuerySubject {
+        debug_assert!(!id.word() as usize >= OWN.len(), "messages and own topics do not overlap");
+        QuerySubject(id.word())
     }
 
     pub fn own(n: usize) -> QuerySubject {
@@ -38,7 +40,11 @@ impl QuerySubject {
 }
 
 /// A query that may have steps at a local state, and its slot in the cache.
-pub type CachedQuery = (QuerySubject, CacheSlot);
+#[derive(Clone, Copy)]
+pub struct CachedQuery {
+    pub about: QuerySubject,
+    pub slot: CacheSlot,
+}
 
 /// The only step of a query, if it is *simple*: it reads and changes no part but its node, and is
 /// neither a candidate violation nor marked. Most steps are.
@@ -46,36 +52,43 @@ pub type CachedQuery = (QuerySubject, CacheSlot);
 pub struct SimpleTransition {
     query: CachedQuery,
     /// The value of its node after it, the [pair key](Tables::pair_key), and the local state.
-    pub value: u32,
-    pub pair_key: u32,
-    pub local: u32,
+    pub value: ValueId,
+    pub pair_key: PairKey,
+    pub local: LocalId,
     /// See [`TransitionInfo::number`](super::cache::TransitionInfo::number).
-    pub number: u32,
+    pub number: StepNumber,
     /// Its deltas of other local states.
-    sends: Run,
+    sends: Extent,
 }
 
 impl SimpleTransition {
-    /// The same as any other step.
+    /// This step in the form in which other steps are listed.
     pub fn listed(&self, node: usize, cache: &TransitionCache) -> Enabled {
-        let span = cache.only(self.query.1).expect("it is the only step");
-        Enabled { topic: self.query.0.topic(node), span, base: Part::Node(NodeId(node as u8)) }
+        let span = cache.only(self.query.slot).expect("it is the only step");
+        Enabled { topic: self.query.about.topic(node), span, base: Part::Node(NodeId(node as u8)) }
     }
 }
 
-/// Some neighbours in a list.
+/// A range of indexes into one of the lists of [`EnabledSets`].
 #[derive(Clone, Copy)]
-struct Run(u32, u32);
+struct Extent {
+    begin: u32,
+    end: u32,
+}
 
-impl Run {
+impl Extent {
+    const EMPTY: Extent = Extent { begin: 0, end: 0 };
+
     /// What a list has from a place on.
-    fn since<T>(begin: usize, list: &[T]) -> Run {
-        Run(begin as u32, u32::try_from(list.len()).expect("there are fewer steps than numbers"))
+    fn since<T>(begin: usize, list: &[T]) -> Extent {
+        debug_assert!(begin <= list.len(), "the lists only grow");
+        let end = u32::try_from(list.len()).expect("there are fewer steps than numbers");
+        Extent { begin: begin as u32, end }
     }
 
     #[inline(always)]
     fn range(self) -> Range<usize> {
-        self.0 as usize..self.1 as usize
+        self.begin as usize..self.end as usize
     }
 }
 
@@ -83,15 +96,19 @@ impl Run {
 /// queries.
 #[derive(Clone, Copy)]
 struct EnabledSet {
-    value: u32,
-    pair_key: u32,
-    simple: Run,
-    queries: Run,
+    value: ValueId,
+    pair_key: PairKey,
+    simple: Extent,
+    queries: Extent,
 }
 
-/// The enabled set of a local state that was not met yet.
-const NEW: EnabledSet =
-    EnabledSet { value: u32::MAX, pair_key: 0, simple: Run(0, 0), queries: Run(0, 0) };
+/// The enabled set of a local state that no state has had yet.
+const NEW: EnabledSet = EnabledSet {
+    value: ValueId::NONE,
+    pair_key: PairKey::NONE,
+    simple: Extent::EMPTY,
+    queries: Extent::EMPTY,
+};
 
 /// The enabled sets of all local states so far.
 #[derive(Default)]
@@ -100,21 +117,21 @@ pub struct EnabledSets {
     all: Vec<Vec<EnabledSet>>,
     simple: Vec<SimpleTransition>,
     queries: Vec<CachedQuery>,
-    sends: Vec<[u32; 2]>,
+    sends: Vec<NodeDelta>,
     /// The sends of each simple transition, by its slot in the cache.
-    sends_of: DigestMap<CacheSlot, Run>,
+    sends_of: DigestMap<CacheSlot, Extent>,
     /// In the last state: the pair keys of the nodes' values, the nodes with simple transitions,
     /// and those with other queries, one bit each.
-    pub pair_keys: Vec<u32>,
-    with_simple: u64,
-    with_queries: u64,
+    pub pair_keys: Vec<PairKey>,
+    with_simple: NodeSet,
+    with_queries: NodeSet,
 }
 
 impl EnabledSets {
     pub fn new(nodes: usize) -> EnabledSets {
         EnabledSets {
             all: vec![Vec::new(); nodes],
-            pair_keys: vec![0; nodes],
+            pair_keys: vec![PairKey::default(); nodes],
             ..EnabledSets::default()
         }
     }
@@ -124,14 +141,15 @@ impl EnabledSets {
     #[inline(always)]
     pub fn open(&mut self, state: &mut StateVector) -> bool {
         let nodes = self.all.len();
-        let (value, locals) = (&mut state.parts[Part::FIXED..][..nodes], &state.locals[..nodes]);
+        let (values, locals) = (&mut state.parts[Part::FIXED..][..nodes], &state.locals[..nodes]);
         let (pair_keys, mut with_simple, mut with_queries) = (&mut self.pair_keys[..nodes], 0, 0);
+        // From the last node down, so that doubling moves the bit of each node to its place.
         for node in (0..nodes).rev() {
-            let set = self.all[node].get(locals[node] as usize);
+            let set = self.all[node].get(locals[node].index());
             let Some(set) = set.filter(|it| it.value != NEW.value) else { return false };
-            (value[node], pair_keys[node]) = (set.value, set.pair_key);
-            with_simple = 2 * with_simple + u64::from(set.simple.0 < set.simple.1);
-            with_queries = 2 * with_queries + u64::from(set.queries.0 < set.queries.1);
+            (values[node], pair_keys[node]) = (set.value, set.pair_key);
+            with_simple = 2 * with_simple + u64::from(set.simple.begin < set.simple.end);
+            with_queries = 2 * with_queries + u64::from(set.queries.begin < set.queries.end);
         }
         (self.with_simple, self.with_queries) = (with_simple, with_queries);
         true
@@ -139,8 +157,8 @@ impl EnabledSets {
 
     /// The value of a local state's node, if it has an enabled set.
     #[inline]
-    pub fn value(&self, node: usize, local: u32) -> Option<u32> {
-        self.all[node].get(local as usize).map(|it| it.value).filter(|it| *it != NEW.value)
+    pub fn value(&self, node: usize, local: LocalId) -> Option<ValueId> {
+        self.all[node].get(local.index()).map(|it| it.value).filter(|it| *it != NEW.value)
     }
 
     /// The nodes that have simple transitions in the last state.
@@ -157,59 +175,64 @@ impl EnabledSets {
 
     /// The simple transitions of a local state.
     #[inline(always)]
-    pub fn simple(&self, node: usize, local: u32) -> &[SimpleTransition] {
-        &self.simple[self.all[node][local as usize].simple.range()]
+    pub fn simple(&self, node: usize, local: LocalId) -> &[SimpleTransition] {
+        &self.simple[self.all[node][local.index()].simple.range()]
     }
 
     /// Its other queries.
     #[inline(always)]
-    pub fn queries(&self, node: usize, local: u32) -> &[CachedQuery] {
-        &self.queries[self.all[node][local as usize].queries.range()]
+    pub fn queries(&self, node: usize, local: LocalId) -> &[CachedQuery] {
+        &self.queries[self.all[node][local.index()].queries.range()]
     }
 
     /// The other nodes whose local states a simple transition changes, each with the delta.
     #[inline(always)]
-    pub fn sends(&self, step: &SimpleTransition) -> &[[u32; 2]] {
+    pub fn sends(&self, step: &SimpleTransition) -> &[NodeDelta] {
         &self.sends[step.sends.range()]
     }
 
     /// Makes the enabled set of a local state from its queries.
     pub fn add(
         &mut self,
-        (tables, cache, deltas): (&mut Tables<'_>, &TransitionCache, &mut Deltas),
-        (node, local): (usize, u32),
+        tables: &mut Tables<'_>,
+        cache: &TransitionCache,
+        deltas: &mut Deltas,
+        node: usize,
+        local: LocalId,
         queries: &[CachedQuery],
     ) {
-        let is_own = |delta: &&[u32; 2]| delta[0] as usize == node;
+        debug_assert!(self.value(node, local).is_none(), "an enabled set is made once");
+        let is_own = |delta: &NodeDelta| delta.node as usize == node;
         let is_simple = |step: &Step<'_>| {
             let is_alone = step.parts().all(|(part, _)| part == Part::FIXED + node);
             is_alone && !step.info.is_candidate && step.info.marks == 0
         };
-        let begins = (self.simple.len(), self.queries.len());
+        let (first_simple, first_query) = (self.simple.len(), self.queries.len());
         for &query in queries {
-            let Some(step) = cache.only(query.1).and_then(|it| cache.steps(it).find(is_simple))
+            let Some(step) = cache.only(query.slot).and_then(|it| cache.steps(it).find(is_simple))
             else {
                 self.queries.push(query);
                 continue;
             };
-            let own = step.deltas.iter().find(is_own);
-            let local = own.map_or(local, |[_, delta]| deltas.apply(tables, node, local, *delta));
-            let sends = *self.sends_of.entry(query.1).or_insert_with(|| {
+            let own = step.deltas().find(is_own);
+            let local = own.map_or(local, |own| deltas.apply(tables, node, local, own.delta));
+            // What it sends does not depend on the inbox, so all its local states share one list.
+            let sends = *self.sends_of.entry(query.slot).or_insert_with(|| {
                 let begin = self.sends.len();
-                self.sends.extend(step.deltas.iter().filter(|delta| !is_own(delta)));
-                Run::since(begin, &self.sends)
+                self.sends.extend(step.deltas().filter(|delta| !is_own(delta)));
+                Extent::since(begin, &self.sends)
             });
             let (value, number) = (tables.local(node, local).value, step.info.number);
             let pair_key = tables.pair_key(node, value);
             self.simple.push(SimpleTransition { query, value, pair_key, local, number, sends });
         }
         let (enabled_sets, value) = (&mut self.all[node], tables.local(node, local).value);
-        enabled_sets.resize(enabled_sets.len().max(local as usize + 1), NEW);
-        enabled_sets[local as usize] = EnabledSet {
+        enabled_sets.resize(enabled_sets.len().max(local.index() + 1), NEW);
+        enabled_sets[local.index()] = EnabledSet {
             value,
             pair_key: tables.pair_key(node, value),
-            simple: Run::since(begins.0, &self.simple),
-            queries: Run::since(begins.1, &self.queries),
+            simple: Extent::since(first_simple, &self.simple),
+            queries: Extent::since(first_query, &self.queries),
         };
     }
 }

@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, HashSet};
 use std::hash::BuildHasherDefault;
 
 use crate::check::canonical::dead::{Move, Spent};
+use crate::check::state::ids::{MsgId, ValueId};
 use crate::protocol::NodeId;
 use crate::world::{Action, Digest, Part, World};
 
@@ -16,10 +17,10 @@ use super::cycles::{LocalSteps, UrgentSteps};
 pub struct Reach {
     /// The part on which they always depend, and its value.
     pub base: Part,
-    pub value: u32,
+    pub value: ValueId,
     /// The nodes that they read, and the messages that they send.
     pub reads: Vec<usize>,
-    pub sent: Vec<u32>,
+    pub sent: Vec<MsgId>,
 }
 
 /// What one worker has observed.
@@ -39,22 +40,19 @@ pub struct Observed {
 
 impl Observed {
     /// Notes the reach of a query that has read these parts.
-    pub fn note_reach(&mut self, (base, value): (Part, u32), reads: &[u8], changes: &[Change]) {
+    pub fn note_reach(&mut self, base: Part, value: ValueId, reads: &[u8], changes: &[Change]) {
         let reads = reads.iter().filter_map(|part| usize::from(*part).checked_sub(Part::FIXED));
-        let steps = changes.iter().filter(|it| it.info.number > 0);
+        let steps = changes.iter().filter(|it| !it.info.number.is_fault());
         let sent = steps.flat_map(|it| it.sent.iter().copied()).collect();
         self.reaches.insert(Reach { base, value, reads: reads.collect(), sent });
     }
 
     /// Notes how a step from these parts moves its nodes.
-    pub fn note_moves(&mut self, parts: &[u32], change: &Change, needs: Spent) {
+    pub fn note_moves(&mut self, parts: &[ValueId], change: &Change, needs: Spent) {
         for (part, to) in &change.parts {
             if let Some(node) = part.checked_sub(Part::FIXED as u8) {
-                self.moves.push((
-                    (Part::Node(NodeId(node)), parts[usize::from(*part)]),
-                    *to,
-                    needs,
-                ));
+                let from = (Part::Node(NodeId(node)), parts[usize::from(*part)]);
+                self.moves.push(Move { from, to: *to, needs });
             }
         }
     }

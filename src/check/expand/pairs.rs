@@ -1,5 +1,6 @@
 //! A set of pairs of numbers.
 
+use crate::check::state::ids::Id;
 use crate::process::growth::Announcement;
 use crate::world::DigestSet;
 
@@ -19,16 +20,16 @@ pub struct Pairs {
 impl Pairs {
     /// Whether the matrix has all these columns of a row.
     #[inline(always)]
-    pub fn has_all(&self, row: u32, columns: &[u32]) -> bool {
-        let begin = row as usize * self.width;
+    pub fn has_all<I: Id>(&self, row: I, columns: &[I]) -> bool {
+        let begin = row.word() as usize * self.width;
         let Some(row) = self.dense.get(begin..begin + self.width) else { return false };
-        let has =
-            |bit: &u32| row.get(*bit as usize / 64).is_some_and(|it| it >> (bit % 64) & 1 == 1);
-        columns.iter().all(has)
+        let has = |bit: u32| row.get(bit as usize / 64).is_some_and(|it| it >> (bit % 64) & 1 == 1);
+        columns.iter().all(|column| has(column.word()))
     }
 
     #[inline]
-    pub fn has(&self, row: u32, column: u32) -> bool {
+    pub fn has<I: Id>(&self, row: I, column: I) -> bool {
+        let (row, column) = (row.word(), column.word());
         let (at, bit) = (row as usize * self.width, column as usize);
         if bit / 64 < self.width && at + bit / 64 < self.dense.len() {
             return self.dense[at + bit / 64] >> (bit % 64) & 1 == 1;
@@ -36,7 +37,8 @@ impl Pairs {
         !self.sparse.is_empty() && self.sparse.contains(&(row, column))
     }
 
-    pub fn add(&mut self, row: u32, column: u32) {
+    pub fn add<I: Id>(&mut self, row: I, column: I) {
+        let (row, column) = (row.word(), column.word());
         let (at, bit) = (row as usize, column as usize);
         if bit / 64 >= self.width {
             self.widen((bit / 64 + 1).max(self.width * 3 / 2));
@@ -44,8 +46,9 @@ impl Pairs {
         if bit / 64 < self.width && (at + 1) * self.width <= DENSE {
             if self.dense.len() < (at + 1) * self.width {
                 self.dense.resize((at + 1) * self.width, 0);
-                let wider = Some(self.dense.len() * 3 / 2).filter(|wider| *wider <= DENSE);
-                self.widening.set(wider.unwrap_or(0) * size_of::<u64>());
+                let grown = self.dense.len() * 3 / 2;
+                let wider = if grown <= DENSE { grown } else { 0 };
+                self.widening.set(wider * size_of::<u64>());
             }
             self.dense[at * self.width + bit / 64] |= 1 << (bit % 64);
         } else {
@@ -73,7 +76,7 @@ mod tests {
 
     #[test]
     fn it_has_what_was_added_in_the_matrix_and_beyond_it() {
-        let all = [0, 1, 63, 64, 700, 9_000, 1 << 29];
+        let all = [0_u32, 1, 63, 64, 700, 9_000, 1 << 29];
         let all = Vec::from_iter(all.iter().flat_map(|row| all.map(|column| (*row, column))));
         let mut pairs = Pairs::default();
         for (added, (row, column)) in all.iter().enumerate() {

@@ -4,6 +4,7 @@
 
 use std::sync::Arc;
 
+use crate::check::state::ids::{MsgId, PairKey, ValueId};
 use crate::check::state::shared::Shared;
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
@@ -21,7 +22,7 @@ pub struct Prefilter {
     /// The pair keys of two nodes' values that violate nothing together, if there is such a
     /// property.
     pairs: Option<Pairs>,
-    systems: DigestSet<Box<[u32]>>,
+    systems: DigestSet<Box<[ValueId]>>,
 }
 
 impl Prefilter {
@@ -46,7 +47,7 @@ impl Prefilter {
     /// Whether it is known that the value of a node violates no property together with any of
     /// these, by their [pair keys](Tables::pair_key).
     #[inline(always)]
-    pub fn is_known_safe(&self, pair_key: u32, others: &[u32]) -> bool {
+    pub fn is_known_safe(&self, pair_key: PairKey, others: &[PairKey]) -> bool {
         self.pairs.as_ref().is_none_or(|pairs| pairs.has_all(pair_key, others))
     }
 
@@ -55,8 +56,9 @@ impl Prefilter {
     pub fn flags_pairs(
         &mut self,
         tables: &mut Tables<'_>,
-        parts: &[u32],
-        (changed, before): (usize, u32),
+        parts: &[ValueId],
+        changed: usize,
+        before: PairKey,
     ) -> bool {
         let (shared, Some(pairs)) = (tables.shared, &mut self.pairs) else { return false };
         let nodes = &parts[Part::FIXED..];
@@ -93,7 +95,7 @@ impl Prefilter {
         let shared = tables.shared;
         let Shared { property_checker, instance, .. } = shared;
         let renamings = &shared.reductions.renamings;
-        let world = |flights: &[u32]| shared.interner().world_of(&state.parts, flights);
+        let world = |flights: &[MsgId]| shared.interner().world_of(&state.parts, flights);
         if self.has_systems && !self.systems.contains(&*state.parts) {
             let is_broken = |world: &World| {
                 let broken = || property_checker.system(instance.machine(), &world.system);
@@ -131,8 +133,7 @@ pub fn are_fine(
     (two, second): (Part, &Content),
 ) -> bool {
     let (Part::Node(one), Part::Node(two)) = (one, two) else { return true };
-    let running =
-        |pair_key, content| Content::node(content).and_then(|node| node.running(pair_key));
+    let running = |me, content| Content::node(content).and_then(|node| node.running(me));
     let (Some(ours), Some(theirs)) = (running(one, first), running(two, second)) else {
         return true;
     };

@@ -5,6 +5,7 @@ use std::mem::replace;
 use crate::check::bfs::Sink;
 use crate::check::canonical::Canonicalizer;
 use crate::check::canonical::dead::{Dead, Spent};
+use crate::check::state::ids::{Id, LocalId, MsgId, PairKey, StepNumber, id_at};
 use crate::check::state::shared::Shared;
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::{Patch, StateVector};
@@ -12,9 +13,19 @@ use crate::world::{ActionKind, Part, Topic};
 
 use super::cache::{Step, TransitionInfo};
 use super::copies::Copies;
-use super::deltas::Deltas;
+use super::deltas::{Deltas, NodeDelta};
 use super::prefilter::Prefilter;
 use super::transitions::Steps;
+
+/// The state from which a step is taken.
+#[derive(Clone, Copy)]
+pub struct Source<'a> {
+    pub state: &'a StateVector,
+    /// Its packed form, if that may be patched.
+    pub patch: &'a Option<Patch>,
+    /// The pair keys of its nodes' values.
+    pub pair_keys: &'a [PairKey],
+}
 
 /// The successors of the state that a worker expands.
 pub struct Successors<'a> {
@@ -48,7 +59,7 @@ impl<'a> Successors<'a> {
     }
 
     /// The node to which a message is sent.
-    pub fn receiver(&self, id: u32) -> u8 {
+    pub fn receiver(&self, id: MsgId) -> u8 {
         self.canonicalizer.tables.flight(id).value.to.0
     }
 
@@ -57,7 +68,8 @@ impl<'a> Successors<'a> {
     #[inline(always)]
     pub fn take_simple(
         &mut self,
-        (state, before): (&mut StateVector, &Patch),
+        state: &mut StateVector,
+        before: &Patch,
         steps: &mut Steps,
         sink: &mut impl Sink<TransitionInfo>,
     ) {
@@ -68,23 +80,26 @@ impl<'a> Successors<'a> {
         let mut dead = dead.as_mut().and_then(|it| Some((it.spent_in(tables, &state.parts)?, it)));
         for node in enabled_sets.with_simple() {
             for step in enabled_sets.simple(node, state.locals[node]) {
+                // The node's own new local state is known. Those of receivers are looked up.
                 let mut patch = *before;
-                let mut fits = patch.replace(node, live(&mut dead, tables, (node, step.local)));
-                for &[to, delta] in enabled_sets.sends(step) {
+                let mut fits = patch.replace(node, live(&mut dead, tables, node, step.local));
+                for &NodeDelta { node: to, delta } in enabled_sets.sends(step) {
                     let to = to as usize;
                     let local = deltas.after(tables, to, state.locals[to], delta);
-                    fits &= patch.replace(to, live(&mut dead, tables, (to, local)));
+                    fits &= patch.replace(to, live(&mut dead, tables, to, local));
                 }
                 if !fits {
                     enabled.push(step.listed(node, cache));
                     continue;
                 }
+                // The prefilter and the sink read the parts, so the new value is put in for them.
                 let value = replace(&mut state.parts[Part::FIXED + node], step.value);
                 let is_candidate = !prefilter.is_known_safe(step.pair_key, &enabled_sets.pair_keys)
                     && prefilter.flags_pairs(
                         tables,
                         &state.parts,
-                        (node, enabled_sets.pair_keys[node]),
+                        node,
+                        enabled_sets.pair_keys[node],
                     );
                 let info = TransitionInfo {
                     is_candidate,
@@ -97,16 +112,17 @@ impl<'a> Successors<'a> {
         }
     }
 
-    /// Hands over the state after a step, if the search enters it. `pair_keys` are those of the
-    /// state before it, and `patch` is its packed form, if that may be patched.
+    /// Hands over the state after a step, if the search enters it.
     #[inline(always)]
     pub fn take(
         &mut self,
-        (before, patch): (&StateVector, &Option<Patch>),
-        (topic, step): (Topic, Step<'_>),
-        (pair_keys, deltas): (&[u32], &mut Deltas),
+        source: Source<'_>,
+        topic: Topic,
+        step: Step<'_>,
+        deltas: &mut Deltas,
         sink: &mut impl Sink<TransitionInfo>,
     ) {
+        let Source { state: before, patch, pair_keys } = source;
         self.reset(before);
         let Successors {
             shared,
@@ -126,21 +142,22 @@ impl<'a> Successors<'a> {
                 fits = fits && is_local && replaced(&mut patch, shared.layout.slot(part), id);
             }
         }
+        // The pair keys are from before the step, so the quick test needs a single changed node.
         for (part, value) in step.parts().filter(|it| it.0 >= Part::FIXED) {
             let node = part - Part::FIXED;
             info.is_candidate = info.is_candidate
                 || !(nodes == 1
                     && prefilter.is_known_safe(tables.pair_key(node, value), pair_keys))
-                    && prefilter.flags_pairs(tables, &state.parts, (node, pair_keys[node]));
+                    && prefilter.flags_pairs(tables, &state.parts, node, pair_keys[node]);
         }
-        let dead = dead.as_mut().filter(|_| fits);
+        let dead = if fits { dead.as_mut() } else { None };
         let mut dead = dead.and_then(|it| Some((it.spent_in(tables, &state.parts)?, it)));
-        for &[node, delta] in step.deltas {
+        for NodeDelta { node, delta } in step.deltas() {
             let (node, local) = (node as usize, &mut state.locals[node as usize]);
             *local = deltas.after(tables, node, *local, delta);
-            fits = fits && replaced(&mut patch, node, live(&mut dead, tables, (node, *local)));
+            fits = fits && replaced(&mut patch, node, live(&mut dead, tables, node, *local));
         }
-        if let Some(patch) = patch.as_ref().filter(|_| fits) {
+        if fits && let Some(patch) = &patch {
             self.count += 1;
             sink.take_with_parts(patch.packed(), &state.parts, info);
         } else if !shared.sends_again() || self.keep_copies(before, topic, step) {
@@ -153,7 +170,7 @@ impl<'a> Successors<'a> {
     fn keep_copies(&mut self, before: &StateVector, topic: Topic, step: Step<'_>) -> bool {
         let (tables, changes) = (&mut self.canonicalizer.tables, step.parts().next().is_some());
         let may_be_repeated = match topic {
-            Topic::Arrival(id) => tables.is_repeatable(id as u32),
+            Topic::Arrival(id) => tables.is_repeatable(id_at(id)),
             _ => matches!(topic, Topic::Timers(_)),
         };
         if !changes && may_be_repeated && self.shared.space.repeatable.is_some() {
@@ -175,10 +192,10 @@ impl<'a> Successors<'a> {
         sink.take_with_parts(packed, &self.state.parts, info);
     }
 
-    /// The same after a step that only takes messages away.
+    /// Passes `state` to the sink after a step that only takes messages away.
     pub fn hand_over_after(&mut self, did: ActionKind, sink: &mut impl Sink<TransitionInfo>) {
         let is_owed = self.shared.instance.liveness().next().is_some();
-        let number = if is_owed { self.shared.number_of(did) } else { 1 };
+        let number = if is_owed { self.shared.number_of(did) } else { StepNumber::NO_FAULT };
         self.hand_over(TransitionInfo { number, ..TransitionInfo::default() }, sink);
     }
 }
@@ -188,12 +205,13 @@ impl<'a> Successors<'a> {
 fn live(
     dead: &mut Option<(Spent, &mut Dead)>,
     tables: &mut Tables<'_>,
-    local: (usize, u32),
-) -> u32 {
-    dead.as_mut().map_or(local.1, |(spent, dead)| dead.live(tables, local, *spent))
+    node: usize,
+    local: LocalId,
+) -> LocalId {
+    dead.as_mut().map_or(local, |(spent, dead)| dead.live(tables, node, local, *spent))
 }
 
 #[inline(always)]
-fn replaced(patch: &mut Option<Patch>, slot: usize, id: u32) -> bool {
+fn replaced(patch: &mut Option<Patch>, slot: usize, id: impl Id) -> bool {
     patch.as_mut().is_some_and(|it| it.replace(slot, id))
 }

@@ -1,7 +1,8 @@
 //! The passing of time, cached. A tick changes each part and each message by itself, and each of
 //! them may forbid it. So the interpreter is asked once for each, and not for each state.
 
-use crate::check::state::memo::memoize;
+use crate::check::state::ids::{LocalId, MsgId, StepNumber, ValueId};
+use crate::check::state::memo::{Memo, memoize};
 use crate::check::state::shared::Shared;
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::{Order, StateVector};
@@ -10,20 +11,20 @@ use crate::world::{ActionKind, DigestMap, InFlightMessage, Part};
 
 /// Whether the inbox of a local state allows a tick, and the local state after one, once that was
 /// needed.
-type Later = (bool, Option<u32>);
+type Later = (bool, Option<LocalId>);
 
 /// What one tick does.
 pub struct Ticks {
     /// The number of this step.
-    pub number: u32,
+    pub number: StepNumber,
     /// For each part and its value, the value after a tick; `None` if it allows none.
-    parts: Vec<Vec<Option<Option<u32>>>>,
+    parts: Vec<Memo<ValueId, Option<ValueId>>>,
     /// Each message after a tick.
-    flights: Vec<Option<u32>>,
+    flights: Memo<MsgId, MsgId>,
     /// By the node, its local state and the partition.
-    locals: DigestMap<(u32, u32, u32), Later>,
+    locals: DigestMap<(u32, LocalId, ValueId), Later>,
     /// Whether an urgent message must arrive first, by the message, its receiver and the partition.
-    urgent: DigestMap<(u32, u32, u32), bool>,
+    urgent: DigestMap<(MsgId, ValueId, ValueId), bool>,
 }
 
 impl Ticks {
@@ -31,8 +32,8 @@ impl Ticks {
     pub fn new(shared: &Shared) -> Option<Ticks> {
         shared.instance.timed().then(|| Ticks {
             number: shared.interner_mut().number_of(ActionKind::Tick(1), &[]),
-            parts: vec![Vec::new(); shared.parts()],
-            flights: Vec::new(),
+            parts: vec![Memo::default(); shared.parts()],
+            flights: Memo::default(),
             locals: Announcing::default(),
             urgent: Announcing::default(),
         })
@@ -56,7 +57,8 @@ impl Ticks {
             if !allows {
                 return false;
             }
-            (next.locals[node], is_known) = (later.unwrap_or(0), is_known && later.is_some());
+            (next.locals[node], is_known) =
+                (later.unwrap_or_default(), is_known && later.is_some());
         }
         for part in Part::all(tables.shared.instance.nodes()) {
             let known = &mut self.parts[part.index()];
@@ -65,10 +67,13 @@ impl Ticks {
                 None => return false,
             }
         }
-        for (node, local) in state.locals.iter().enumerate().filter(|_| !is_known) {
-            next.locals[node] =
-                self.local_after_tick(tables, (node, *local), next.parts[Part::FIXED + node]);
-            self.locals.insert(key(node), (true, Some(next.locals[node])));
+        // Local states come last: they contain the values of their nodes after the tick.
+        if !is_known {
+            for (node, local) in state.locals.iter().enumerate() {
+                next.locals[node] =
+                    self.local_after_tick(tables, node, *local, next.parts[Part::FIXED + node]);
+                self.locals.insert(key(node), (true, Some(next.locals[node])));
+            }
         }
         next != state
     }
@@ -78,9 +83,10 @@ impl Ticks {
     fn local_after_tick(
         &mut self,
         tables: &mut Tables<'_>,
-        (node, local): (usize, u32),
-        value: u32,
-    ) -> u32 {
+        node: usize,
+        local: LocalId,
+        value: ValueId,
+    ) -> LocalId {
         let mut inbox = tables.inbox(node, local).to_vec();
         for id in &mut inbox {
             let flight = tables.flight(*id).value;
@@ -94,7 +100,7 @@ impl Ticks {
         tables.intern_local(node, value, &inbox)
     }
 
-    fn arrives_first(&mut self, tables: &Tables<'_>, parts: &[u32], id: u32) -> bool {
+    fn arrives_first(&mut self, tables: &Tables<'_>, parts: &[ValueId], id: MsgId) -> bool {
         let flight = tables.flight(id);
         let key = (id, parts[flight.receiver()], parts[Part::Partition.index()]);
         let must_arrive = || tables.world(parts, &[]).ticks_allowed_by(&flight.value) == 0;
@@ -104,7 +110,7 @@ impl Ticks {
 
 /// The value of a part after a tick, if it allows one.
 #[cold]
-fn later(tables: &Tables<'_>, parts: &[u32], part: Part) -> Option<u32> {
+fn later(tables: &Tables<'_>, parts: &[ValueId], part: Part) -> Option<ValueId> {
     let mut world = tables.world(parts, &[]);
     if matches!(part, Part::Node(node) if world.ticks_allowed_at(node) == 0) {
         return None;

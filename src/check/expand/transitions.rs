@@ -5,7 +5,8 @@ use crate::check::canonical::dead::Spent;
 use crate::check::canonical::symmetry;
 use crate::check::reduce::InjectedBug;
 use crate::check::space::prompt;
-use crate::check::state::memo::{CacheIndex, CacheSlot, NOTHING, memoize};
+use crate::check::state::ids::{LocalId, MsgId, ValueId, id_at};
+use crate::check::state::memo::{CacheIndex, CacheSlot, Memo, NOTHING, memoize};
 use crate::check::state::shared::Shared;
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
@@ -13,7 +14,7 @@ use crate::protocol::NodeId;
 use crate::world::{Action, Content, Fate, InFlight, Part, Topic, World};
 
 use super::cache::{Change, Enabled, Span, TransitionCache, TransitionInfo};
-use super::deltas::{Delta, Deltas, Subject};
+use super::deltas::{Delta, Deltas, NodeDelta, Subject};
 use super::enabled::{CachedQuery, EnabledSets, OWN, QuerySubject};
 use super::observed::Observed;
 use super::prefilter::Prefilter;
@@ -24,7 +25,7 @@ const MANY_STEPS: usize = 100;
 
 /// The key of a query in the cache: its index table, row and column.
 #[derive(Clone, Copy)]
-struct CacheKey(usize, u32, u32);
+struct CacheKey(usize, ValueId, u32);
 
 /// Lists the steps of states, but for the passing of time.
 pub struct Steps {
@@ -40,9 +41,9 @@ pub struct Steps {
     /// A scratch buffer for the queries of a local state.
     queries: Vec<CachedQuery>,
     /// By the id of the calls, whether no client will ever make one there.
-    is_idle: Vec<Option<bool>>,
+    is_idle: Memo<ValueId, bool>,
     /// By the id of the budgets, whether any is left.
-    may_fail: Vec<Option<bool>>,
+    may_fail: Memo<ValueId, bool>,
 }
 
 impl Steps {
@@ -56,8 +57,8 @@ impl Steps {
             indexes: (0..=2 * shared.parts()).map(|_| CacheIndex::default()).collect(),
             enabled_sets: EnabledSets::new(shared.layout.nodes),
             queries: Vec::new(),
-            is_idle: Vec::new(),
-            may_fail: Vec::new(),
+            is_idle: Memo::default(),
+            may_fail: Memo::default(),
         }
     }
 
@@ -66,13 +67,13 @@ impl Steps {
     pub fn begin(&mut self, tables: &mut Tables<'_>, state: &mut StateVector) {
         self.enabled.clear();
         while !self.enabled_sets.open(state) {
-            self.meet(tables, state);
+            self.add_enabled_sets(tables, state);
         }
     }
 
     /// Makes the enabled sets that a state lacks.
     #[inline(never)]
-    fn meet(&mut self, tables: &mut Tables<'_>, state: &mut StateVector) {
+    fn add_enabled_sets(&mut self, tables: &mut Tables<'_>, state: &mut StateVector) {
         for (node, local) in state.locals.iter().enumerate() {
             let known = self.enabled_sets.value(node, *local);
             state.parts[Part::FIXED + node] =
@@ -86,19 +87,25 @@ impl Steps {
     }
 
     /// Makes the enabled set of a local state.
-    fn add_enabled_set(&mut self, tables: &mut Tables<'_>, parts: &[u32], node: usize, local: u32) {
+    fn add_enabled_set(
+        &mut self,
+        tables: &mut Tables<'_>,
+        parts: &[ValueId],
+        node: usize,
+        local: LocalId,
+    ) {
         let (mut queries, inbox) = (std::mem::take(&mut self.queries), tables.inbox(node, local));
         let arrivals = (0..inbox.len()).filter(|n| !tables.waits(inbox, *n));
         let all = arrivals
             .map(|n| QuerySubject::arrival(inbox[n]))
             .chain((0..OWN.len()).map(QuerySubject::own));
         queries.clear();
-        queries.extend(all.map(|about| (about, NOTHING)));
-        queries.retain_mut(|(about, slot)| {
+        queries.extend(all.map(|about| CachedQuery { about, slot: NOTHING }));
+        queries.retain_mut(|CachedQuery { about, slot }| {
             *slot = self.slot_of(tables, parts, about.topic(node)).0;
             *slot != NOTHING
         });
-        self.enabled_sets.add((tables, &self.cache, &mut self.deltas), (node, local), &queries);
+        self.enabled_sets.add(tables, &self.cache, &mut self.deltas, node, local, &queries);
         self.queries = queries;
     }
 
@@ -116,13 +123,14 @@ impl Steps {
         let (parts, params) = (&state.parts[..], &tables.shared.instance.params);
         for node in self.enabled_sets.with_queries() {
             for n in 0..self.enabled_sets.queries(node, state.locals[node]).len() {
-                let (about, slot) = self.enabled_sets.queries(node, state.locals[node])[n];
+                let CachedQuery { about, slot } =
+                    self.enabled_sets.queries(node, state.locals[node])[n];
                 let base = Part::Node(NodeId(node as u8));
-                self.list_slot(tables, parts, (about.topic(node), base), slot);
+                self.list_slot(tables, parts, about.topic(node), base, slot);
             }
         }
         let calls = parts[Part::Calls.index()];
-        if self.is_idle.get(calls as usize) != Some(&Some(true)) {
+        if self.is_idle.get(calls) != Some(true) {
             let clients = 0..params.clients as usize;
             let asked = clients.filter(|n| self.ask(tables, parts, Topic::Call(*n))).count();
             memoize(&mut self.is_idle, calls, || asked == 0);
@@ -145,7 +153,7 @@ impl Steps {
 
     /// Whether any budget of faults is left.
     #[inline(always)]
-    fn may_fail(&mut self, tables: &mut Tables<'_>, parts: &[u32]) -> bool {
+    fn may_fail(&mut self, tables: &mut Tables<'_>, parts: &[ValueId]) -> bool {
         let is_left = || **tables.content(parts, Part::Left) != Content::Left(Default::default());
         memoize(&mut self.may_fail, parts[Part::Left.index()], is_left)
     }
@@ -160,13 +168,14 @@ impl Steps {
             for n in 0..tables.inbox(node, *local).len() {
                 let inbox = tables.inbox(node, *local);
                 if !tables.is_repeatable(inbox[n]) && tables.is_newest(inbox, n) {
-                    self.ask(tables, parts, Topic::Link(inbox[n] as usize));
+                    self.ask(tables, parts, Topic::Link(inbox[n].index()));
                 }
             }
         }
         if params.faults.cancels > 0 {
-            (0..params.clients as usize)
-                .for_each(|n| _ = self.ask(tables, parts, Topic::Cancel(n)));
+            for client in 0..params.clients as usize {
+                self.ask(tables, parts, Topic::Cancel(client));
+            }
         }
         if params.faults.partitions > 0 {
             self.ask(tables, parts, Topic::Partition);
@@ -175,7 +184,7 @@ impl Steps {
 
     /// The value of a node after each step of the last state that changes it.
     #[inline]
-    pub fn changes(&self, node: usize, local: u32) -> impl Iterator<Item = u32> {
+    pub fn changes(&self, node: usize, local: LocalId) -> impl Iterator<Item = ValueId> {
         let steps = self.enabled.iter().flat_map(|enabled| self.cache.steps(enabled.span));
         let listed =
             steps.flat_map(|step| step.parts()).filter(move |it| it.0 == Part::FIXED + node);
@@ -184,7 +193,7 @@ impl Steps {
 
     /// Whether the last state has a step that is no fault.
     #[inline]
-    pub fn goes_on(&self) -> bool {
+    pub fn has_fault_free_step(&self) -> bool {
         self.enabled_sets.with_simple().next().is_some()
             || self.enabled.iter().any(|it| !it.span.is_empty() && !it.topic.is_fault())
     }
@@ -194,7 +203,7 @@ impl Steps {
     fn slot_of(
         &mut self,
         tables: &mut Tables<'_>,
-        parts: &[u32],
+        parts: &[ValueId],
         topic: Topic,
     ) -> (CacheSlot, Part) {
         let (CacheKey(index, row, column), base) = cache_key_of(tables, parts, topic);
@@ -208,10 +217,10 @@ impl Steps {
 
     /// Lists the steps of a topic. Returns whether it may ever have some under its cache key.
     #[inline(always)]
-    fn ask(&mut self, tables: &mut Tables<'_>, parts: &[u32], topic: Topic) -> bool {
+    fn ask(&mut self, tables: &mut Tables<'_>, parts: &[ValueId], topic: Topic) -> bool {
         let (slot, base) = self.slot_of(tables, parts, topic);
         if slot != NOTHING {
-            self.list_slot(tables, parts, (topic, base), slot);
+            self.list_slot(tables, parts, topic, base, slot);
         }
         slot != NOTHING
     }
@@ -220,8 +229,9 @@ impl Steps {
     fn list_slot(
         &mut self,
         tables: &mut Tables<'_>,
-        parts: &[u32],
-        (topic, base): (Topic, Part),
+        parts: &[ValueId],
+        topic: Topic,
+        base: Part,
         slot: CacheSlot,
     ) {
         let known = self.cache.look_up(slot, parts);
@@ -234,12 +244,18 @@ impl Steps {
     /// Runs the interpreter for one topic, on the whole world but with only the subject message in
     /// flight.
     #[cold]
-    fn run_interpreter(&mut self, tables: &mut Tables<'_>, parts: &[u32], topic: Topic) -> Span {
+    fn run_interpreter(
+        &mut self,
+        tables: &mut Tables<'_>,
+        parts: &[ValueId],
+        topic: Topic,
+    ) -> Span {
         let (shared, (CacheKey(index, row, column), base)) =
             (tables.shared, cache_key_of(tables, parts, topic));
+        // The interpreter names a message by its position, and here it is the only one in flight.
         let (topic, subject) = match topic {
-            Topic::Arrival(id) => (Topic::Arrival(0), Some(id as u32)),
-            Topic::Link(id) => (Topic::Link(0), Some(id as u32)),
+            Topic::Arrival(id) => (Topic::Arrival(0), Some(id_at(id))),
+            Topic::Link(id) => (Topic::Link(0), Some(id_at(id))),
             _ => (topic, None),
         };
         let world = tables.world(parts, subject.as_slice());
@@ -260,10 +276,10 @@ impl Steps {
             }
             let next = prompt::after(&world, &action).expect("an enabled action can be done");
             seen.add(&next.system.seen);
-            let mut change = change_of(shared, (&world, &action, &next));
-            self.add_deltas(tables, &mut change, (topic, subject), parts);
+            let mut change = change_of(shared, &world, &action, &next);
+            self.add_deltas(tables, &mut change, topic, subject, parts);
             self.observed.note(&world, &action, &next);
-            if shared.asks_for_cycles() && change.info.number > 0 {
+            if shared.asks_for_cycles() && !change.info.number.is_fault() {
                 self.observed.steps.insert(change.local_step(parts, subject));
             }
             let is_forgotten =
@@ -276,13 +292,13 @@ impl Steps {
                 steps.push((action, next));
             }
         }
-        if let Some((by, why)) = symmetry::difference(renamings, (&world, topic), &steps) {
+        if let Some((by, why)) = symmetry::difference(renamings, &world, topic, &steps) {
             shared.refuse(by, &why);
         }
         let reads = Part::all(shared.instance.nodes()).filter(|it| seen.has(*it) && *it != base);
         let reads: Vec<u8> = reads.map(|part| part.index() as u8).collect();
         if shared.reductions.persists() && !topic.is_fault() {
-            self.observed.note_reach((base, row), &reads, &changes);
+            self.observed.note_reach(base, row, &reads, &changes);
         }
         let slot = self.indexes[index].get(row, column);
         let (slot, span) = self.cache.insert(slot, parts, &reads, &changes);
@@ -295,30 +311,36 @@ impl Steps {
         &mut self,
         tables: &mut Tables<'_>,
         change: &mut Change,
-        (topic, subject): (Topic, Option<u32>),
-        parts: &[u32],
+        topic: Topic,
+        subject: Option<MsgId>,
+        parts: &[ValueId],
     ) {
         let (mut after, nodes) = (parts.to_vec(), tables.shared.instance.nodes());
         change.parts.iter().for_each(|(part, id)| after[usize::from(*part)] = *id);
-        tables.meet(&change.sent);
+        tables.learn_flights(&change.sent);
         let subject = subject.map(|id| match topic {
+            // What is in flight after a fault of a link are the copies of the message itself.
             Topic::Link(_) => (id, Subject::Becomes(id, std::mem::take(&mut change.sent).len())),
             _ => (id, Subject::Arrives(id)),
         });
         for to in NodeId::all(nodes) {
             let (part, mut cut) = (Part::Node(to).index(), 0);
-            for from in NodeId::all(nodes).filter(|_| topic == Topic::Partition) {
-                cut |= u64::from(tables.is_cut(&after, (from, to), InFlight::Dropped)) << from.0;
+            if topic == Topic::Partition {
+                for from in NodeId::all(nodes) {
+                    cut |= u64::from(tables.is_cut(&after, from, to, InFlight::Dropped)) << from.0;
+                }
             }
-            let is_ours = |id: &u32| tables.flight(*id).value.to == to;
+            let is_ours = |id: &MsgId| tables.flight(*id).value.to == to;
             let delta = Delta {
-                value: Some(after[part]).filter(|it| *it != parts[part]),
+                value: (after[part] != parts[part]).then_some(after[part]),
                 subject: subject.filter(|it| is_ours(&it.0)).map(|it| it.1),
                 cut,
                 sent: change.sent.iter().copied().filter(is_ours).collect(),
             };
             if delta != Delta::default() {
-                change.deltas.push([to.0.into(), self.deltas.number(delta)]);
+                change
+                    .deltas
+                    .push(NodeDelta { node: to.0.into(), delta: self.deltas.intern(delta) });
             }
         }
     }
@@ -326,10 +348,10 @@ impl Steps {
 
 /// The cache key of a query, and the part on which its steps always depend.
 #[inline(always)]
-fn cache_key_of(tables: &Tables<'_>, parts: &[u32], topic: Topic) -> (CacheKey, Part) {
+fn cache_key_of(tables: &Tables<'_>, parts: &[ValueId], topic: Topic) -> (CacheKey, Part) {
     let (base, column) = match topic {
         Topic::Arrival(id) => {
-            let flight = tables.flight(id as u32);
+            let flight = tables.flight(id_at(id));
             let key =
                 CacheKey(parts.len() + flight.receiver(), parts[flight.receiver()], flight.column);
             return (key, Part::Node(flight.value.to));
@@ -351,7 +373,7 @@ fn cache_key_of(tables: &Tables<'_>, parts: &[u32], topic: Topic) -> (CacheKey, 
 }
 
 /// A step of the interpreter, as a change of ids. It has no deltas yet.
-fn change_of(shared: &Shared, (world, action, next): (&World, &Action, &World)) -> Change {
+fn change_of(shared: &Shared, world: &World, action: &Action, next: &World) -> Change {
     let mut interner = shared.interner_mut();
     let (mut parts, mut is_candidate) = (Vec::new(), false);
     for part in Part::all(shared.instance.nodes()).filter(|part| !world.agrees(next, *part)) {
@@ -359,12 +381,12 @@ fn change_of(shared: &Shared, (world, action, next): (&World, &Action, &World)) 
         let known = interner.parts[part.index()].values().len();
         let id = interner.intern_part(next, part);
         if let Part::Node(node) = part
-            && id as usize == known
+            && id.index() == known
         {
             shared.note_repeats(next, node);
         }
         parts.push((part.index() as u8, id));
-        let content = &interner.parts[part.index()].values()[id as usize];
+        let content = interner.parts[part.index()].value(id);
         is_candidate |= Prefilter::flags_part(shared, part, content);
     }
     let sent = interner.intern_flights(next);

@@ -11,6 +11,7 @@ use crate::check::bfs::{Sink, Worker as Expands};
 use crate::check::canonical::Canonicalizer;
 use crate::check::expand::cache::TransitionInfo;
 use crate::check::space::Queues;
+use crate::check::state::ids::{StepNumber, ValueId};
 use crate::check::state::shared::Shared;
 use crate::check::state::vector::hash_of;
 use crate::check::store::Store;
@@ -37,7 +38,7 @@ pub struct Edge {
     /// The target.
     pub to: State,
     /// See [`TransitionInfo::number`].
-    pub step: u32,
+    pub step: StepNumber,
     /// See [`TransitionInfo::marks`].
     pub marks: u16,
 }
@@ -54,7 +55,7 @@ pub struct Graph<'a> {
     first: Vec<u32>,
     edges: Vec<Edge>,
     /// For each state, the id of its calls.
-    calls: Vec<u32>,
+    calls: Vec<ValueId>,
     /// For each id of calls, whether one is open.
     open: Vec<bool>,
     /// What each step does, by its number less 1.
@@ -161,7 +162,9 @@ impl<'a> Graph<'a> {
         for action in self.shared.space.held_back(&self.world_of(state)) {
             let known = self.obligations.iter().position(|obligation| *obligation == action.did);
             let place = known.unwrap_or(self.obligations.len());
-            self.obligations.extend(known.is_none().then_some(action.did));
+            if known.is_none() {
+                self.obligations.push(action.did);
+            }
             self.held_back.entry(state).or_default().push(place as u32 + 1);
         }
     }
@@ -180,7 +183,7 @@ impl<'a> Graph<'a> {
     /// changes the calls, it is enough.
     fn keep_steps(&self, state: State, begin: usize, edges: &mut Vec<Edge>) {
         let mut own = edges.split_off(begin);
-        own.retain(|edge| edge.step > 0);
+        own.retain(|edge| !edge.step.is_fault());
         match own.iter().find(|edge| self.changes_calls(state, edge)) {
             Some(edge) => edges.push(*edge),
             None => edges.extend(own),
@@ -188,36 +191,36 @@ impl<'a> Graph<'a> {
     }
 
     fn is_open(&self, state: State) -> bool {
-        self.open[self.calls[state as usize] as usize]
+        self.open[self.calls[state as usize].index()]
     }
 
     fn changes_calls(&self, state: State, edge: &Edge) -> bool {
-        edge.step > 0 && self.calls[state as usize] != self.calls[edge.to as usize]
+        !edge.step.is_fault() && self.calls[state as usize] != self.calls[edge.to as usize]
     }
 
     /// The states with an open call from which no run without faults ends a call or makes one.
     /// Clients make finitely many calls. So there is such a state if and only if some call can't be
     /// answered any more, whatever the other clients do.
     pub fn unanswered(&self) -> Vec<State> {
-        let goes_on = |state: &State| {
+        let makes_progress = |state: &State| {
             !self.is_open(*state)
                 || self.edges(*state).iter().any(|edge| self.changes_calls(*state, edge))
         };
-        let goals = self.states().filter(goes_on).map(|state| (0, state)).collect();
+        let goals = self.states().filter(makes_progress).map(|state| (0, state)).collect();
         let near = self.back().distances(goals, |from, to| {
-            self.edges(from).iter().any(|edge| edge.to == to && edge.step > 0)
+            self.edges(from).iter().any(|edge| edge.to == to && !edge.step.is_fault())
         });
         self.states().filter(|state| near[*state as usize] == FAR).collect()
     }
 
     /// The obligation that is an edge's own action; 0 for a fault.
     pub fn obligation(&self, edge: &Edge) -> u32 {
-        edge.step.checked_sub(1).map_or(0, |step| self.fairness[step as usize].obligation)
+        edge.step.index().map_or(0, |step| self.fairness[step].obligation)
     }
 
     /// The obligations that an edge discharges.
     pub fn discharged(&self, edge: &Edge) -> impl Iterator<Item = u32> {
-        let fairness = edge.step.checked_sub(1).map(|step| &self.fairness[step as usize]);
+        let fairness = edge.step.index().map(|step| &self.fairness[step]);
         fairness
             .into_iter()
             .flat_map(|fairness| fairness.replaced.iter().copied().chain([fairness.obligation]))

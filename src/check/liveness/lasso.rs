@@ -317,11 +317,11 @@ impl<'a> LivenessChecker<'a> {
 
     /// A shortest path to a state from which the mark can't be reached without a fault.
     fn lost(&self, mark: &str) -> Option<Lasso> {
-        let goal = |edge: &Edge| edge.step > 0 && !self.goes(edge);
+        let goal = |edge: &Edge| !edge.step.is_fault() && !self.goes(edge);
         let good = |state: &State| self.graph.edges(*state).iter().any(goal);
         let goals = self.graph.states().filter(good).map(|state| (0, state)).collect();
         let near = self.back.distances(goals, |from, to| {
-            self.graph.edges(from).iter().any(|edge| edge.to == to && edge.step > 0)
+            self.graph.edges(from).iter().any(|edge| edge.to == to && !edge.step.is_fault())
         });
         let is_lost = |state: &State| self.open[*state as usize] && near[*state as usize] == FAR;
         let lost = self.graph.states().filter(is_lost);

@@ -65,7 +65,7 @@ fn confirm(found: &mut Checked, space: &Space) -> bool {
     let Verdict::Violated(violation) = &found.verdict else { return true };
     let Some(run) = ConcreteRun::of(space, &found.trace) else { return false };
     if is_endless(found, &space.instance) {
-        return run.is_the_path && goes_on_alike(space, &run, violation, found.cycle);
+        return run.is_the_path && continues_alike(space, &run, violation, found.cycle);
     }
     let end = run.worlds.last().expect("a run has a start");
     if run.is_the_path && end.system.overtime == 0 {
@@ -79,7 +79,7 @@ fn confirm(found: &mut Checked, space: &Space) -> bool {
 
 /// Whether neither the property of an endless violation depends on the time, nor a step on which
 /// the violation rests.
-fn goes_on_alike(
+fn continues_alike(
     space: &Space,
     run: &ConcreteRun,
     violation: &Violation,

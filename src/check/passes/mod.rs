@@ -152,7 +152,7 @@ impl Checked {
         self.undecided(reason)
     }
 
-    /// The same with every arrival as a step of its own.
+    /// This result with every arrival as a step of its own.
     pub(super) fn with_arrivals(self, instance: &Arc<Instance>) -> Self {
         let (trace, cycle) = prompt::each_arrival(instance, self.trace, self.cycle);
         let verdict = match (self.verdict, cycle) {

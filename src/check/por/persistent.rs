@@ -32,6 +32,7 @@ use crate::check::expand::prefilter::are_fine;
 use crate::check::expand::transitions::Steps;
 use crate::check::reduce::InjectedBug;
 use crate::check::scc::components;
+use crate::check::state::ids::{Id, LocalId, MsgId, PartSet, ValueId, id_at};
 use crate::check::state::shared::Shared;
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
@@ -85,12 +86,12 @@ impl Futures {
             let mut next = vec![Vec::new(); table.values().len()];
             let changes = steps.iter().flat_map(|it| &it.changes);
             for (_, from, to) in changes.filter(|it| usize::from(it.0) == part) {
-                next[*from as usize].push(*to);
+                next[from.index()].push(to.word());
             }
             let mut own = vec![Vec::new(); next.len()];
             for reach in reaches.iter().filter(|it| it.base.index() == part) {
-                let sent = reach.sent.iter().map(|id| shared.layout.nodes + *id as usize);
-                own[reach.value as usize].extend(reach.reads.iter().copied().chain(sent));
+                let sent = reach.sent.iter().map(|id| shared.layout.nodes + id.index());
+                own[reach.value.index()].extend(reach.reads.iter().copied().chain(sent));
             }
             futures.add_part(shared, &next, &own);
         }
@@ -124,8 +125,8 @@ impl Futures {
     }
 
     /// Whether a part can come to take one of these ways.
-    fn meets(&self, part: usize, value: u32, ways: &Ways) -> bool {
-        let place = self.places.get(part).and_then(|places| places.get(value as usize));
+    fn may_take(&self, part: usize, value: ValueId, ways: &Ways) -> bool {
+        let place = self.places.get(part).and_then(|places| places.get(value.index()));
         place.is_some_and(|it| self.ways[*it].iter().zip(ways).any(|(one, two)| one & two != 0))
     }
 }
@@ -136,9 +137,9 @@ pub struct Persistent {
     futures: Arc<Futures>,
     /// By a node and its local state: the ways that make a difference to it, if its steps may go
     /// first.
-    locals: HashMap<(usize, u32), Option<Ways>, BuildHasherDefault<Digest>>,
+    locals: HashMap<(usize, LocalId), Option<Ways>, BuildHasherDefault<Digest>>,
     /// By a node and its value, whether that value violates nothing together with any others.
-    harmless: HashMap<(usize, u32), bool, BuildHasherDefault<Digest>>,
+    harmless: HashMap<(usize, ValueId), bool, BuildHasherDefault<Digest>>,
 }
 
 impl Persistent {
@@ -158,13 +159,13 @@ impl Persistent {
         (0..state.locals.len()).find(|&node| {
             let (part, local) = (Part::FIXED + node, state.locals[node]);
             let ways = locals.entry((node, local)).or_insert_with(|| {
-                may_go_first(futures, tables, steps, (state, node), lasting)
+                may_go_first(futures, tables, steps, state, node, lasting)
                     .then(|| what_matters(futures, tables, state, node))
             });
             let Some(ways) = ways else { return false };
             let mut others = state.parts.iter().enumerate().filter(|it| it.0 != part);
             let is_harmless = || is_harmless(futures, tables.shared, node, state.parts[part]);
-            !others.any(|(other, value)| futures.meets(other, *value, ways))
+            !others.any(|(other, value)| futures.may_take(other, *value, ways))
                 && *harmless.entry((node, state.parts[part])).or_insert_with(is_harmless)
         })
     }
@@ -176,15 +177,16 @@ fn may_go_first(
     futures: &Futures,
     tables: &Tables<'_>,
     steps: &Steps,
-    (state, node): (&StateVector, usize),
-    lasting: u64,
+    state: &StateVector,
+    node: usize,
+    lasting: PartSet,
 ) -> bool {
     let bug = tables.shared.reductions.injected_bug;
     let own = || steps.enabled.iter().filter(|it| it.is_of(node));
     let is_invisible = |it: &Enabled, step: Step<'_>| {
-        let arrived = if let Topic::Arrival(id) = it.topic { Some(id as u32) } else { None };
+        let arrived = if let Topic::Arrival(id) = it.topic { Some(id_at(id)) } else { None };
         let changes = step.parts().map(|(part, to)| (part as u8, state.parts[part], to)).collect();
-        let local = LocalStep { changes, arrived, sent: step.sent.to_vec() };
+        let local = LocalStep { changes, arrived, sent: step.sent().collect() };
         step.info.marks == 0 && (bug == InjectedBug::NoProviso || !futures.cyclic.contains(&local))
     };
     own().any(|it| !it.span.is_empty())
@@ -209,8 +211,8 @@ fn what_matters(
         && shared.reductions.injected_bug != InjectedBug::NoneUsedUp;
     let inbox = tables.inbox(node, state.locals[node]).to_vec();
     add(&mut ways, node);
-    tables.meet(&[futures.messages.saturating_sub(1) as u32]);
-    for id in 0..futures.messages as u32 {
+    tables.learn_flights(&[id_at(futures.messages.saturating_sub(1))]);
+    for id in (0..futures.messages).map(id_at::<MsgId>) {
         let flight = tables.flight(id).value;
         // What comes after a message that is there already makes no other step possible.
         let matters = match instance.params.links {
@@ -219,14 +221,14 @@ fn what_matters(
             Links::Unordered => takes_no_ops || tables.fate(&state.parts, id) != Fate::InVain,
         };
         if matters {
-            add(&mut ways, shared.layout.nodes + id as usize);
+            add(&mut ways, shared.layout.nodes + id.index());
         }
     }
     ways
 }
 
 /// Whether the value of a node keeps rule 4.
-fn is_harmless(futures: &Futures, shared: &Shared, node: usize, value: u32) -> bool {
+fn is_harmless(futures: &Futures, shared: &Shared, node: usize, value: ValueId) -> bool {
     if !shared.has_pairs() || shared.reductions.injected_bug == InjectedBug::NoPairSees {
         return true;
     }
@@ -236,5 +238,5 @@ fn is_harmless(futures: &Futures, shared: &Shared, node: usize, value: u32) -> b
     };
     let known = futures.places.iter().skip(Part::FIXED).enumerate().filter(|it| it.0 != node);
     let mut others = known.flat_map(|(other, all)| (0..all.len()).map(move |id| (other, id)));
-    others.all(|(other, id)| are_fine(shared, of(node, value as usize), of(other, id)))
+    others.all(|(other, id)| are_fine(shared, of(node, value.index()), of(other, id)))
 }

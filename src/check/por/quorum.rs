@@ -14,6 +14,7 @@ use crate::check::expand::cache::{Enabled, Step};
 use crate::check::expand::successors::Successors;
 use crate::check::expand::transitions::Steps;
 use crate::check::reduce::InjectedBug;
+use crate::check::state::ids::{LocalId, PartSet, ValueId};
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
 use crate::world::{Content, InFlight, Part, Topic};
@@ -22,15 +23,15 @@ use crate::world::{Content, InFlight, Part, Topic};
 const SKIPPED_MAX: usize = 4_096;
 
 /// Whether a step is silent. `lasting` has the parts that can't change any more.
-pub fn is_silent(enabled: &Enabled, step: Step<'_>, lasting: u64) -> bool {
+pub fn is_silent(enabled: &Enabled, step: Step<'_>, lasting: PartSet) -> bool {
     matches!(enabled.topic, Topic::Arrival(_))
         && enabled.span.reads & !lasting == 0
-        && step.sent.is_empty()
+        && step.sent().len() == 0
         && !step.info.is_candidate
 }
 
 /// Whether a partition may still drop what is in flight. It can tell what has arrived.
-fn may_be_dropped(tables: &mut Tables<'_>, parts: &[u32]) -> bool {
+fn may_be_dropped(tables: &mut Tables<'_>, parts: &[ValueId]) -> bool {
     let shared = tables.shared;
     shared.instance.params.in_flight == InFlight::Dropped
         && matches!(&**tables.content(parts, Part::Left), Content::Left(it) if it.partitions > 0)
@@ -40,9 +41,9 @@ fn may_be_dropped(tables: &mut Tables<'_>, parts: &[u32]) -> bool {
 /// Finds the local states that silent arrivals lead to. Each thread has its own.
 pub struct Quorum {
     /// For each node its local state in the last state, and then those after silent arrivals.
-    pub locals: Vec<Vec<u32>>,
+    pub locals: Vec<Vec<LocalId>>,
     /// The parts that can't change any more in that state.
-    pub lasting: u64,
+    pub lasting: PartSet,
     skipped: StateVector,
 }
 
@@ -100,8 +101,11 @@ impl Quorum {
             for enabled in own() {
                 let all = steps.cache.steps(enabled.span);
                 for step in all.filter(|step| is_silent(enabled, *step, self.lasting)) {
-                    let after = steps.deltas.after(tables, node, locals[n], step.deltas[0][1]);
-                    locals.extend(Some(after).filter(|_| !locals.contains(&after)));
+                    let own = step.deltas().next().expect("an arrival changes its receiver");
+                    let after = steps.deltas.after(tables, node, locals[n], own.delta);
+                    if !locals.contains(&after) {
+                        locals.push(after);
+                    }
                 }
             }
             n = if n + 1 < locals.len() && locals.len() <= SKIPPED_MAX { n + 1 } else { 0 };
@@ -135,7 +139,7 @@ impl Quorum {
                 (0..state.locals.len()).filter(|n| state.locals[*n] != skipped.locals[*n]);
             moved.any(|node| {
                 let before = tables.pair_key(node, state.parts[Part::FIXED + node]);
-                prefilter.flags_pairs(tables, &skipped.parts, (node, before))
+                prefilter.flags_pairs(tables, &skipped.parts, node, before)
             }) || prefilter.flags_system(tables, skipped)
         })
     }

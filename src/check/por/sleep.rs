@@ -23,6 +23,7 @@
 
 use crate::check::expand::cache::{Enabled, Step, TransitionCache};
 use crate::check::reduce::{ACTORS_MAX, InjectedBug};
+use crate::check::state::ids::{MsgId, PartSet, id_at};
 use crate::check::state::vector::{Order, SleepSet};
 use crate::world::{Part, Topic};
 
@@ -33,7 +34,7 @@ pub struct Deferred {
     /// The actor that takes these steps: a node's or a client's number, or a higher one.
     pub actor: u32,
     /// The parts that the steps depend on.
-    reads: u64,
+    reads: PartSet,
     /// The receiver of the message, if the topic is about one.
     inbox: Option<u8>,
 }
@@ -46,13 +47,13 @@ pub struct Sleep {
     actors: u32,
     asked: Vec<Deferred>,
     /// For each actor, the parts that its steps read and those that they write.
-    reads: Vec<u64>,
-    writes: Vec<u64>,
+    reads: Vec<PartSet>,
+    writes: Vec<PartSet>,
 }
 
 impl Sleep {
     /// For a world with this many nodes and clients.
-    pub fn new((nodes, clients): (u32, u32), order: Order, injected_bug: InjectedBug) -> Self {
+    pub fn new(nodes: u32, clients: u32, order: Order, injected_bug: InjectedBug) -> Self {
         let actors = nodes + clients;
         let none = vec![0; actors as usize];
         Sleep {
@@ -72,7 +73,7 @@ impl Sleep {
         &mut self,
         cache: &TransitionCache,
         all: &[Enabled],
-        receiver: impl Fn(u32) -> u8,
+        receiver: impl Fn(MsgId) -> u8,
     ) {
         self.asked.clear();
         self.reads.fill(1 << Part::Calls.index());
@@ -83,7 +84,7 @@ impl Sleep {
         for &enabled in all {
             let Enabled { topic, span, base } = enabled;
             let inbox = match topic {
-                Topic::Arrival(n) | Topic::Link(n) => Some(receiver(n as u32)),
+                Topic::Arrival(n) | Topic::Link(n) => Some(receiver(id_at(n))),
                 _ => None,
             };
             // The read set is that of this result alone: what the cache has seen in other states
@@ -122,7 +123,7 @@ impl Sleep {
         asleep: SleepSet,
         asked: &Deferred,
         step: Step<'_>,
-        inbox: impl Fn(u32) -> u8,
+        inbox: impl Fn(MsgId) -> u8,
     ) -> SleepSet {
         let apart = match asked.enabled.topic {
             Topic::Time | Topic::Heal | Topic::Partition => return 0,
@@ -137,7 +138,7 @@ impl Sleep {
             InjectedBug::BothOrders => !(1 << asked.actor.min(ACTORS_MAX)),
             _ => (1 << asked.actor) - 1,
         };
-        let heard = step.sent.iter().map(|id| inbox(*id)).chain(asked.inbox);
+        let heard = step.sent().map(inbox).chain(asked.inbox);
         let heard = match self.injected_bug {
             InjectedBug::KeepsReceiversAsleep => 0,
             _ => heard.fold(0, |heard: SleepSet, node| heard | 1 << node),
@@ -159,6 +160,6 @@ impl Sleep {
 }
 
 /// The parts that a step changes, one bit each.
-fn changed(step: Step<'_>) -> u64 {
+fn changed(step: Step<'_>) -> PartSet {
     step.parts().fold(0, |parts, (part, _)| parts | 1 << part)
 }

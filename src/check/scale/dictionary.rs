@@ -10,7 +10,8 @@ use std::hash::BuildHasherDefault;
 
 use serde::{Deserialize, Serialize};
 
-use crate::check::state::locals::LocalStates;
+use crate::check::state::ids::{Id, LocalId, MsgId, ValueId, id_at};
+use crate::check::state::locals::{LocalState, LocalStates};
 use crate::check::state::shared::Shared;
 use crate::check::state::vector::{Order, StateVector};
 use crate::world::{Content, Digest, Part, Words, digest_of};
@@ -48,7 +49,14 @@ pub struct Foreign {
     digests: Digests,
     ids: Vec<Vec<Option<u32>>>,
     /// For each node its local states, and for each of them our ids of it and of its value.
-    locals: Vec<(LocalStates, Vec<Option<[u32; 2]>>)>,
+    locals: Vec<(LocalStates, Vec<Option<OwnLocal>>)>,
+}
+
+/// Our ids of a local state of another process, and of its node's value.
+#[derive(Clone, Copy)]
+struct OwnLocal {
+    local: LocalId,
+    value: ValueId,
 }
 
 pub fn digest(shared: &Shared, content: &Content) -> u64 {
@@ -112,8 +120,9 @@ impl Dictionary {
         let locals = locals.iter_mut().enumerate().map(|(node, told)| {
             let (all, mut words) = (&shared.locals(node).locals, Vec::new());
             for id in std::mem::replace(told, all.count())..all.count() {
-                words.push(all.words(id).len() as u32);
-                words.extend(all.words(id));
+                let local = all.get(id_at(id));
+                words.push(1 + local.inbox.len() as u32);
+                words.extend(local.words());
             }
             words
         });
@@ -124,7 +133,7 @@ impl Dictionary {
     }
 
     pub fn owner(&self, state: &StateVector, processes: usize) -> usize {
-        let digest = |part: usize| self.digests[part][state.parts[part] as usize];
+        let digest = |part: usize| self.digests[part][state.parts[part].index()];
         let shares = self.deciding.iter().map(|part| share(*part, digest(*part)));
         owner(shares.fold(0, u64::wrapping_add), processes)
     }
@@ -133,7 +142,8 @@ impl Dictionary {
     pub fn translate(
         &mut self,
         shared: &Shared,
-        (from, mut packed_states): (&mut Foreign, &[u8]),
+        from: &mut Foreign,
+        mut packed_states: &[u8],
         mut each: impl FnMut(&Dictionary, &StateVector, &[u8]),
     ) {
         let (layout, mut state, mut scratch) =
@@ -163,7 +173,8 @@ impl Foreign {
             while let Some(local) =
                 rest.split_off_first().and_then(|n| rest.split_off(..*n as usize))
             {
-                locals.push(local);
+                let inbox = Vec::from_iter(local[1..].iter().map(|id| MsgId::from_word(*id)));
+                locals.push(LocalState { value: ValueId::from_word(local[0]), inbox: &inbox });
             }
             ids.resize(locals.count(), None);
         }
@@ -178,12 +189,13 @@ impl Foreign {
         state: &mut StateVector,
     ) -> Option<()> {
         for &part in &shared.layout.common {
-            state.parts[part] = self.own_id(own, part, state.parts[part] as usize)?;
+            state.parts[part] = self.own_id(own, part, state.parts[part])?;
         }
         for (node, local) in state.locals.iter_mut().enumerate() {
-            let known = *self.locals.get(node)?.1.get(*local as usize)?;
-            [*local, state.parts[Part::FIXED + node]] =
-                known.or_else(|| self.find_local(own, shared, node, *local))?;
+            let known = *self.locals.get(node)?.1.get(local.index())?;
+            let ours = known.or_else(|| self.find_local(own, shared, node, *local))?;
+            *local = ours.local;
+            state.parts[Part::FIXED + node] = ours.value;
         }
         Some(())
     }
@@ -194,23 +206,26 @@ impl Foreign {
         own: &Dictionary,
         shared: &Shared,
         node: usize,
-        local: u32,
-    ) -> Option<[u32; 2]> {
-        let mut words = self.locals[node].0.words(local as usize).to_vec();
-        for (n, word) in words.iter_mut().enumerate() {
-            let table = if n == 0 { Part::FIXED + node } else { shared.parts() };
-            *word = self.own_id(own, table, *word as usize)?;
+        local: LocalId,
+    ) -> Option<OwnLocal> {
+        let LocalState { value, inbox } = self.locals[node].0.get(local);
+        let mut inbox = inbox.to_vec();
+        let value = self.own_id(own, Part::FIXED + node, value)?;
+        for id in &mut inbox {
+            *id = self.own_id(own, shared.parts(), *id)?;
         }
+        // Our ids have another order than those of the other process.
         if shared.order == Order::ById {
-            words[1..].sort_unstable();
+            inbox.sort_unstable();
         }
-        let ids = [shared.locals(node).intern(&words), words[0]];
-        Some(*self.locals[node].1[local as usize].insert(ids))
+        let ours = shared.locals(node).intern(LocalState { value, inbox: &inbox });
+        Some(*self.locals[node].1[local.index()].insert(OwnLocal { local: ours, value }))
     }
 
     #[inline(always)]
-    fn own_id(&mut self, own: &Dictionary, table: usize, id: usize) -> Option<u32> {
-        self.ids.get(table)?.get(id)?.or_else(|| self.find(own, table, id))
+    fn own_id<I: Id>(&mut self, own: &Dictionary, table: usize, id: I) -> Option<I> {
+        let id = id.word() as usize;
+        self.ids.get(table)?.get(id)?.or_else(|| self.find(own, table, id)).map(I::from_word)
     }
 
     #[cold]

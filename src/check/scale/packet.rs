@@ -2,8 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::check::bfs::{Bfs, Found, Sink, Worker as _};
+use crate::check::bfs::{Bfs, Counts, Found, Sink, Worker as _};
 use crate::check::expand::cache::TransitionInfo;
+use crate::check::expand::copies::ResendFlags;
 use crate::check::state::shared::Shared;
 use crate::check::worker::Worker;
 
@@ -26,8 +27,8 @@ pub(super) struct Packet {
     /// In a checkpoint: the candidate violations of the level itself, the states and transitions
     /// that it represents, and what its workers noted of copies.
     pub here: Vec<u8>,
-    pub represented: (usize, usize),
-    pub copies: [bool; 3],
+    pub represented: Counts,
+    pub copies: ResendFlags,
     /// In a checkpoint: the new entries of the recorder's log.
     #[serde(with = "bytes")]
     pub queries: Vec<u8>,
@@ -48,7 +49,7 @@ impl Packet {
     ) {
         let shared = worker.next.canonicalizer.tables.shared;
         dictionary.update(shared);
-        dictionary.translate(shared, (from, &self.cache_misses), |_, _, packed| {
+        dictionary.translate(shared, from, &self.cache_misses, |_, _, packed| {
             worker.expand(packed, &mut Nowhere);
         });
     }
@@ -63,7 +64,7 @@ impl Packet {
         (bfs, found): (&Bfs, &mut Found),
     ) {
         let mut each = |packed_states: &[u8], keep: &mut dyn FnMut(&[u8])| {
-            dictionary.translate(shared, (from, packed_states), |dictionary, state, packed| {
+            dictionary.translate(shared, from, packed_states, |dictionary, state, packed| {
                 if place.is_none_or(|(me, all)| dictionary.owner(state, all) == me) {
                     keep(packed);
                 }

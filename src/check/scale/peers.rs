@@ -7,7 +7,8 @@
 
 use std::collections::HashSet;
 
-use crate::check::bfs::{self, Bfs, Found};
+use crate::check::bfs::{self, Bfs, Counts, Found};
+use crate::check::expand::copies::ResendFlags;
 use crate::check::state::shared::Shared;
 use crate::check::state::vector::StateVector;
 use crate::check::worker::Worker;
@@ -71,7 +72,7 @@ impl<'a> Peers<'a> {
             let keep = |_: &Dictionary, _: &StateVector, packed: &[u8]| {
                 packed_states.insert(packed.to_vec());
             };
-            self.dictionary.translate(self.shared, (&mut self.others[from], &packet.states), keep);
+            self.dictionary.translate(self.shared, &mut self.others[from], &packet.states, keep);
         }
         packed_states
     }
@@ -108,10 +109,12 @@ impl<'a> Peers<'a> {
             None if bfs.is_too_deep() => return Found::default(),
             None => self.expand_and_save(bfs, workers, &blocks),
         };
-        self.scale.failure().inspect(|why| bfs.stop_at((*why).clone()));
-        self.dictionary
-            .nondeterminism
-            .inspect(|why| bfs.stop_as_nondeterministic((*why).to_owned()));
+        if let Some(why) = self.scale.failure() {
+            bfs.stop_at(why.clone());
+        }
+        if let Some(why) = self.dictionary.nondeterminism {
+            bfs.stop_as_nondeterministic(why.to_owned());
+        }
         found
     }
 
@@ -197,8 +200,11 @@ impl<'a> Peers<'a> {
             ahead: found.ahead.concat(),
             here: here.flatten().copied().collect(),
             transitions: bfs.met().transitions - transitions_before,
-            represented: (now.0 - before.0, now.1 - before.1),
-            copies: copies(workers),
+            represented: Counts {
+                states: now.states - before.states,
+                transitions: now.transitions - before.transitions,
+            },
+            copies: resends(workers),
             ..Packet::default()
         };
         let states = bfs.newest(ROUND).map(|states| Packet { states, ..Packet::default() });
@@ -207,12 +213,15 @@ impl<'a> Peers<'a> {
     }
 }
 
-pub fn represented(workers: &[Worker<'_>]) -> (usize, usize) {
-    workers.iter().fold((0, 0), |all, it| (all.0 + it.represented.0, all.1 + it.represented.1))
+/// The states and transitions that the states of these workers represent.
+pub fn represented(workers: &[Worker<'_>]) -> Counts {
+    Counts {
+        states: workers.iter().map(|worker| worker.represented.states).sum(),
+        transitions: workers.iter().map(|worker| worker.represented.transitions).sum(),
+    }
 }
 
-/// Whether a resend was not kept, a message was repeatable, and a state was given up.
-pub fn copies(workers: &[Worker<'_>]) -> [bool; 3] {
-    let notes = |it: &Worker<'_>| it.next.copies.notes();
-    std::array::from_fn(|n| workers.iter().any(|worker| notes(worker)[n]))
+/// What any of these workers has seen of resends.
+pub fn resends(workers: &[Worker<'_>]) -> ResendFlags {
+    workers.iter().fold(ResendFlags::default(), |all, worker| all | worker.next.copies.flags)
 }

@@ -8,6 +8,7 @@ use std::collections::HashSet;
 use crate::check::bfs::{self, Bfs, Block, Sink};
 use crate::check::expand::prefilter::Prefilter;
 use crate::check::state::growth::Growth;
+use crate::check::state::ids::{LocalId, PairKey, ValueId, id_at};
 use crate::check::state::shared::Shared;
 use crate::check::state::vector::StateVector;
 use crate::check::worker::Worker;
@@ -32,7 +33,7 @@ pub(super) struct Properties<'a> {
     /// For each part, how many of its values were evaluated.
     evaluated: Vec<usize>,
     /// The values that may violate a property: the index of the part, and the id of the value.
-    flagged_values: HashSet<(usize, u32)>,
+    flagged_values: HashSet<(usize, ValueId)>,
 }
 
 impl<'a> Properties<'a> {
@@ -84,7 +85,7 @@ impl<'a> Properties<'a> {
             let evaluated = std::mem::replace(&mut self.evaluated[part.index()], values.len());
             for (id, content) in values.iter().enumerate().skip(evaluated) {
                 if Prefilter::flags_part(self.shared, part, content) {
-                    self.flagged_values.insert((part.index(), id as u32));
+                    self.flagged_values.insert((part.index(), id_at(id)));
                 }
             }
         }
@@ -94,7 +95,7 @@ impl<'a> Properties<'a> {
 /// A worker that evaluates the properties in each state, and finds no successors.
 struct Evaluator<'a, 'b> {
     worker: &'a mut Worker<'b>,
-    flagged_values: &'a HashSet<(usize, u32)>,
+    flagged_values: &'a HashSet<(usize, ValueId)>,
     scope: Scope,
     state: StateVector,
     nodes: Nodes,
@@ -103,15 +104,19 @@ struct Evaluator<'a, 'b> {
 /// The nodes of the last state. Successive states are similar, so most of them need no second look.
 struct Nodes {
     /// The local state of each node, and the pair key of its value.
-    locals: Vec<Option<u32>>,
-    pair_keys: Vec<u32>,
+    locals: Vec<Option<LocalId>>,
+    pair_keys: Vec<PairKey>,
     /// The nodes whose pairs are still to be evaluated. All pairs of the others are known to hold.
     changed: Vec<usize>,
 }
 
 impl Nodes {
     fn new(count: usize) -> Nodes {
-        Nodes { locals: vec![None; count], pair_keys: vec![u32::MAX; count], changed: Vec::new() }
+        Nodes {
+            locals: vec![None; count],
+            pair_keys: vec![PairKey::NONE; count],
+            changed: Vec::new(),
+        }
     }
 }
 
@@ -127,7 +132,7 @@ impl Evaluator<'_, '_> {
         while let Some(node) = nodes.changed.pop() {
             let pair_key = nodes.pair_keys[node];
             let is_known = prefilter.is_known_safe(pair_key, &nodes.pair_keys);
-            if !is_known && prefilter.flags_pairs(tables, &state.parts, (node, pair_key)) {
+            if !is_known && prefilter.flags_pairs(tables, &state.parts, node, pair_key) {
                 return true;
             }
         }

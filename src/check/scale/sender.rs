@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use crate::check::bfs::{self, Sink};
 use crate::check::expand::cache::TransitionInfo;
 use crate::check::state::growth::Growth;
+use crate::check::state::ids::ValueId;
 use crate::check::state::shared::Shared;
 use crate::check::worker::Worker;
 
@@ -27,7 +28,7 @@ impl<'a, 'b> Sender<'a, 'b> {
             place,
             known,
             new: HashMap::new(),
-            last: vec![(u32::MAX, 0); shared.parts()],
+            last: vec![(ValueId::NONE, 0); shared.parts()],
             sum: 0,
             out: vec![Default::default(); place.1],
             sent: 0,
@@ -79,9 +80,9 @@ pub struct Post<'a> {
     place: (usize, usize),
     /// The digests that were known before the round, and the others.
     known: &'a Dictionary,
-    new: HashMap<(usize, u32), u64>,
+    new: HashMap<(usize, ValueId), u64>,
     /// The id and the share of each part of the last successor, and the sum of the shares.
-    last: Vec<(u32, u64)>,
+    last: Vec<(ValueId, u64)>,
     sum: u64,
     /// For each process its states, and those of them that are candidate violations.
     pub out: Vec<[Vec<u8>; 2]>,
@@ -91,16 +92,15 @@ pub struct Post<'a> {
 impl Post<'_> {
     /// The sum changes only by the parts in which a state differs from the one before it.
     #[inline]
-    fn owner(&mut self, parts: &[u32]) -> usize {
+    fn owner(&mut self, parts: &[ValueId]) -> usize {
         for &part in &self.known.deciding {
             let (last, id) = (&mut self.last[part], parts[part]);
             if last.0 == id {
                 continue;
             }
             let shared = self.shared;
-            let new =
-                || dictionary::digest(shared, &shared.interner().parts[part].values()[id as usize]);
-            let known = self.known.digests[part].get(id as usize).copied();
+            let new = || dictionary::digest(shared, shared.interner().parts[part].value(id));
+            let known = self.known.digests[part].get(id.index()).copied();
             let digest = known.unwrap_or_else(|| *self.new.entry((part, id)).or_insert_with(new));
             let share = dictionary::share(part, digest);
             self.sum = self.sum.wrapping_sub(last.1).wrapping_add(share);
@@ -120,7 +120,7 @@ impl<S: Sink<TransitionInfo>> Sink<TransitionInfo> for Sorting<'_, '_, S> {
     }
 
     #[inline]
-    fn take_with_parts(&mut self, packed: &[u8], parts: &[u32], step: TransitionInfo) {
+    fn take_with_parts(&mut self, packed: &[u8], parts: &[ValueId], step: TransitionInfo) {
         let Sorting(post, own) = self;
         let to = if post.place.1 == 1 { 0 } else { post.owner(parts) };
         if to == post.place.0 {

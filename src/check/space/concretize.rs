@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::world::{Action, ActionKind, InFlightMessage, Instance, Interval, World};
 
 use super::prompt;
-use super::repeatable::{Batch, DISCARD_OLD_COPIES, Repeatable, SentBy, batch, batches};
+use super::repeatable::{Batch, Repeatable, SearchStep, SentBy, batch, batches};
 
 /// The number of steps that a counterexample may need to send its copies.
 const COPIES_SENT_MAX: usize = 10_000;
@@ -48,13 +48,13 @@ impl ConcreteRun {
         for action in steps {
             let next = repeatable.successor(&searched, action).ok()?;
             let before = std::mem::replace(&mut searched, next);
-            match action.did {
-                DISCARD_OLD_COPIES => (),
-                ActionKind::Tick(number) => {
+            match SearchStep::decode(action.did) {
+                Some(SearchStep::DiscardOldCopies) => (),
+                Some(SearchStep::RepeatBatch(number)) => {
                     let batch = batch(&before, number);
                     run.0.push((before, Step::Sent(batch)));
                 }
-                _ => run.0.push((before, Step::Done(action.clone()))),
+                None => run.0.push((before, Step::Done(action.clone()))),
             }
         }
         for _ in 0..COPIES_SENT_MAX {

@@ -42,7 +42,7 @@ pub enum Resends {
     /// It is repeatable: any number of its copies may arrive.
     #[default]
     Stand,
-    /// The same, and what was sent together with a copy is in flight, too.
+    /// Resends are repeatable, and what was sent together with a copy is in flight, too.
     StandTogether,
     /// At most `resends` copies are in flight, as the parameters say.
     Counted,
@@ -59,7 +59,7 @@ pub(crate) const LONG_QUEUE: &str = "a FIFO link has many equal messages";
 pub(crate) enum Queues {
     /// It keeps every copy. So does every space of another world.
     Exact,
-    /// The same, but a search stops once it meets a node that retransmits, or a long queue.
+    /// It keeps every copy, but a search stops at a node that retransmits, or at a long queue.
     Watched,
     /// See `segments`.
     Segments,
@@ -197,7 +197,9 @@ impl Space {
             world.system.instance = Arc::clone(&self.instance);
             retired::retire(&mut world);
         }
-        self.repeatable.inspect(|repeatable| repeatable.flag(&mut world));
+        if let Some(repeatable) = self.repeatable {
+            repeatable.flag(&mut world);
+        }
         if self.queues == Queues::Segments {
             segments::close(&mut world);
         }
@@ -355,10 +357,10 @@ impl Space {
     /// Whether no run without faults ends an open call or makes another one. If there are too many
     /// states, or if it depends on clocks that have stopped, the answer is no.
     pub(crate) fn is_stuck(&self, world: &World, states_max: usize) -> bool {
-        let goes_on = |before: &World, action: &Action, next: &World| {
+        let makes_progress = |before: &World, action: &Action, next: &World| {
             !before.agrees(next, Part::Calls) || before.depends_on_stopped_clocks(action)
         };
-        world.system.is_called() && self.never_leads_to(world, goes_on, states_max)
+        world.system.is_called() && self.never_leads_to(world, makes_progress, states_max)
     }
 
     /// Whether no path without faults leads to a step of some kind. If there are too many states,

@@ -26,7 +26,9 @@ pub fn last_chances(world: &World, actions: &[Action]) -> Vec<Action> {
             let parts = [Part::Node(flight.to), Part::Now];
             let changed = parts.into_iter().any(|part| !world.agrees(&next, part));
             let noticed = changed && next.fate(flight) == Fate::Noticed;
-            last.extend(noticed.then(|| world.used_up(flight)).flatten());
+            if noticed {
+                last.extend(world.used_up(flight));
+            }
             !noticed
         });
     }

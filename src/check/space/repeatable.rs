@@ -39,10 +39,39 @@ use super::prompt;
 /// Messages that were sent together, in the order of the world.
 pub type Batch = Vec<InFlightMessage>;
 
-/// A step of the search's own: the old copies of repeatable messages are discarded. The same with a
-/// higher number puts the batch of that number in flight once more. Without clocks no other ticks
-/// exist.
-pub const DISCARD_OLD_COPIES: ActionKind = ActionKind::Tick(0);
+/// A step that only a search takes, because of repeatable messages.
+///
+/// A trace is a list of actions, so such a step is written as a tick: messages are repeatable only
+/// without clocks, where no other ticks exist.
+#[derive(Clone, Copy)]
+pub enum SearchStep {
+    /// The old copies of repeatable messages are discarded.
+    DiscardOldCopies,
+    /// The batch with this number, from 1, is put in flight once more.
+    RepeatBatch(u32),
+}
+
+impl SearchStep {
+    /// The step that an action encodes, in a space with repeatable messages.
+    pub fn decode(did: ActionKind) -> Option<SearchStep> {
+        match did {
+            ActionKind::Tick(0) => Some(SearchStep::DiscardOldCopies),
+            ActionKind::Tick(number) => Some(SearchStep::RepeatBatch(number)),
+            _ => None,
+        }
+    }
+
+    /// The step as an action of a trace.
+    pub fn encode(self) -> ActionKind {
+        match self {
+            SearchStep::DiscardOldCopies => ActionKind::Tick(0),
+            SearchStep::RepeatBatch(number) => {
+                debug_assert!(number > 0, "batches are numbered from 1");
+                ActionKind::Tick(number)
+            }
+        }
+    }
+}
 
 /// How many other copies of a repeatable message are kept if it matters where runs end. If a
 /// concrete run has more, fewer of them arrive in the search, so it misses no end.
@@ -112,19 +141,19 @@ impl Repeatable {
     /// The world after an action, as a search with repeatable messages keeps it.
     pub fn successor(self, world: &World, action: &Action) -> Result<World, Refused> {
         let instance = &world.system.instance;
-        let mut next = match action.did {
-            DISCARD_OLD_COPIES => {
+        let mut next = match SearchStep::decode(action.did) {
+            Some(SearchStep::DiscardOldCopies) => {
                 let none = || Refused("there are no old copies".to_owned());
                 return self.without_old_copies(world).ok_or_else(none);
             }
-            ActionKind::Tick(number) => {
+            Some(SearchStep::RepeatBatch(number)) => {
                 let mut next = world.clone();
                 next.waiting.flights.extend(batch(world, number));
                 let order = |one: &_, other: &_| instance.order_of_flights(one, other);
                 next.waiting.flights.sort_by(order);
                 return Ok(next);
             }
-            _ => prompt::after(world, action)?,
+            None => prompt::after(world, action)?,
         };
         let mut parts = Part::all(instance.nodes());
         if may_be_repeated(world, action) && parts.all(|part| world.agrees(&next, part)) {
@@ -231,8 +260,9 @@ impl Repeatable {
         };
         let batches = world.waiting.flights.iter().filter(lacks).map(|flag| flag.wait.hi);
         let batches = batches.collect::<BTreeSet<u32>>().into_iter();
-        let used_up = self.without_old_copies(world).map(|_| DISCARD_OLD_COPIES);
-        batches.map(ActionKind::Tick).chain(used_up).map(Action::from).collect()
+        let discard = self.without_old_copies(world).map(|_| SearchStep::DiscardOldCopies);
+        let steps = batches.map(SearchStep::RepeatBatch).chain(discard);
+        steps.map(|step| Action::from(step.encode())).collect()
     }
 
     /// The world in which the old copies of repeatable messages are discarded, if that is another

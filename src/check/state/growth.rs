@@ -54,9 +54,9 @@ fn shortened(text: &str) -> String {
 
 /// The greatest number of messages on one link in one of some states, and the link. `states` has
 /// the messages of each, and `link_of` gives the link of a message.
-pub fn busiest_link<L: Ord>(
-    states: impl Iterator<Item = Vec<u32>>,
-    link_of: impl Fn(u32) -> L,
+pub fn busiest_link<M, L: Ord>(
+    states: impl Iterator<Item = Vec<M>>,
+    link_of: impl Fn(M) -> L,
 ) -> Option<(usize, L)> {
     let mut busiest = None;
     for flights in states {

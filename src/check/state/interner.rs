@@ -14,30 +14,31 @@ use crate::world::{
 };
 
 use super::growth::{self, Growth};
+use super::ids::{Id, MsgId, StepNumber, ValueId, id_at};
 use super::vector::{IDS_MAX, Order};
 
 /// The values of one type, with their ids.
-pub struct Table<T> {
-    ids: DigestMap<Arc<T>, u32>,
+pub struct Table<T, I = u32> {
+    ids: DigestMap<Arc<T>, I>,
     values: Vec<Arc<T>>,
     /// The values that were counted last, and those that were counted before them.
     latest: Range<usize>,
     previous: Range<usize>,
 }
 
-impl<T: Eq + Hash> Table<T> {
+impl<T: Eq + Hash, I: Id> Table<T, I> {
     /// An empty table.
     pub fn new() -> Self {
         Table { ids: Announcing::default(), values: Vec::new(), latest: 0..0, previous: 0..0 }
     }
 
     /// The id of a value. A new value gets a new id.
-    pub fn intern(&mut self, value: T) -> u32 {
+    pub fn intern(&mut self, value: T) -> I {
         if let Some(id) = self.ids.get(&value) {
             return *id;
         }
         assert!(self.values.len() < IDS_MAX, "there are fewer values than numbers");
-        let id = self.values.len() as u32;
+        let id = id_at(self.values.len());
         let value = Arc::new(value);
         self.values.push(Arc::clone(&value));
         self.ids.insert(value, id);
@@ -46,7 +47,7 @@ impl<T: Eq + Hash> Table<T> {
 
     /// The id of a value, if it has one.
     #[cfg(feature = "stateright")]
-    pub fn get(&self, value: &T) -> Option<u32> {
+    pub fn get(&self, value: &T) -> Option<I> {
         self.ids.get(value).copied()
     }
 
@@ -68,6 +69,12 @@ impl<T: Eq + Hash> Table<T> {
         Growth { count: latest.end, before: greatest(previous), last: greatest(latest) }
     }
 
+    /// The value with an id.
+    #[inline]
+    pub fn value(&self, id: I) -> &Arc<T> {
+        &self.values[id.word() as usize]
+    }
+
     /// All values, in the order of their ids.
     pub fn values(&self) -> &[Arc<T>] {
         &self.values
@@ -79,9 +86,9 @@ pub struct Interner {
     instance: Arc<Instance>,
     order: Order,
     /// The value of each part.
-    pub parts: Vec<Table<Content>>,
+    pub parts: Vec<Table<Content, ValueId>>,
     /// The messages in flight.
-    pub flights: Table<InFlightMessage>,
+    pub flights: Table<InFlightMessage, MsgId>,
     /// The steps without a fault, for liveness properties: the action, and the timers that it
     /// replaced.
     pub steps: Table<(ActionKind, Vec<(NodeId, Timer)>)>,
@@ -103,19 +110,19 @@ impl Interner {
     }
 
     /// Interns the values of a world's parts, and returns their ids.
-    pub fn intern_parts(&mut self, world: &World) -> Vec<u32> {
+    pub fn intern_parts(&mut self, world: &World) -> Vec<ValueId> {
         Part::all(self.instance.nodes()).map(|part| self.intern_part(world, part)).collect()
     }
 
     /// Interns the value of a part, and returns its id.
-    pub fn intern_part(&mut self, world: &World, part: Part) -> u32 {
+    pub fn intern_part(&mut self, world: &World, part: Part) -> ValueId {
         self.parts[part.index()].intern(world.content(part))
     }
 
     /// The ids of the messages in flight, in the order of an inbox.
-    pub fn intern_flights(&mut self, world: &World) -> Vec<u32> {
+    pub fn intern_flights(&mut self, world: &World) -> Vec<MsgId> {
         let flights = world.waiting.flights.iter();
-        let mut ids: Vec<u32> = flights.map(|flight| self.flights.intern(*flight)).collect();
+        let mut ids: Vec<MsgId> = flights.map(|flight| self.flights.intern(*flight)).collect();
         if self.order == Order::ById {
             ids.sort_unstable();
         }
@@ -125,16 +132,20 @@ impl Interner {
     /// The number of the step that led to this world: 0 for a fault, and 1 for any other step if
     /// there are no liveness properties. The action's choices don't matter, because fairness
     /// demands no particular choice.
-    pub fn step_of(&mut self, action: &Action, next: &World) -> u32 {
-        if action.is_fault() { 0 } else { self.number_of(action.did, &next.waiting.replaced) }
+    pub fn step_of(&mut self, action: &Action, next: &World) -> StepNumber {
+        if action.is_fault() {
+            StepNumber::FAULT
+        } else {
+            self.number_of(action.did, &next.waiting.replaced)
+        }
     }
 
     /// The number of a step without a fault that replaces these timers.
-    pub fn number_of(&mut self, did: ActionKind, replaced: &[(NodeId, Timer)]) -> u32 {
+    pub fn number_of(&mut self, did: ActionKind, replaced: &[(NodeId, Timer)]) -> StepNumber {
         if self.instance.liveness().next().is_none() {
-            return 1;
+            return StepNumber::NO_FAULT;
         }
-        self.steps.intern((did, replaced.to_vec())) + 1
+        StepNumber::at(self.steps.intern((did, replaced.to_vec())))
     }
 
     /// Counts all values that have an id by now.
@@ -154,10 +165,10 @@ impl Interner {
     }
 
     /// The world with these parts and these messages in flight.
-    pub fn world_of(&self, parts: &[u32], flights: &[u32]) -> World {
+    pub fn world_of(&self, parts: &[ValueId], flights: &[MsgId]) -> World {
         let tables = self.parts.iter().zip(parts);
-        let values = tables.map(|(table, id)| &*table.values[*id as usize]);
-        let flights = flights.iter().map(|id| *self.flights.values[*id as usize]);
+        let values = tables.map(|(table, id)| &**table.value(*id));
+        let flights = flights.iter().map(|id| **self.flights.value(*id));
         let mut flights: Vec<InFlightMessage> = flights.collect();
         flights.sort_by(|one, other| self.instance.order_of_flights(one, other));
         World::assemble(&self.instance, values, flights)

@@ -6,20 +6,32 @@
 use crate::process::bytes_to_double;
 use crate::process::growth::Announcement;
 
+use super::ids::{Id, LocalId, MsgId, ValueId, id_at};
 use super::index::Index;
-use super::vector::hash_of_numbers;
+use super::vector::hash_of_words;
 
 /// The id of a node's value, and those of the messages in its inbox.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub struct LocalState<'a> {
-    pub value: u32,
-    pub inbox: &'a [u32],
+    pub value: ValueId,
+    pub inbox: &'a [MsgId],
 }
 
 impl LocalState<'_> {
+    /// Its row of words.
+    #[inline]
+    pub fn words(self) -> impl Iterator<Item = u32> {
+        std::iter::once(self.value.word()).chain(self.inbox.iter().map(|id| id.word()))
+    }
+
+    #[inline]
+    fn hash(self) -> u64 {
+        hash_of_words(self.words())
+    }
+
     /// Whether its inbox has some message at least so many times.
     pub fn has_copies(self, least: usize) -> bool {
-        let copies = |id: &u32| self.inbox.iter().filter(|other| *other == id).count();
+        let copies = |id: &MsgId| self.inbox.iter().filter(|other| *other == id).count();
         self.inbox.len() >= least && self.inbox.iter().any(|id| copies(id) >= least)
     }
 }
@@ -28,7 +40,10 @@ impl LocalState<'_> {
 /// its inbox.
 #[derive(Clone, Default)]
 pub struct LocalStates {
-    words: Vec<u32>,
+    /// The words have the type of messages, so that an inbox is a slice of them. The first word of
+    /// a row is no message: `get` and `push` convert it.
+    words: Vec<MsgId>,
+    /// Where each row ends, which is where the next one begins. No row is empty.
     ends: Vec<usize>,
 }
 
@@ -40,19 +55,17 @@ impl LocalStates {
     }
 
     #[inline]
-    pub fn words(&self, id: usize) -> &[u32] {
-        &self.words[id.checked_sub(1).map_or(0, |before| self.ends[before])..self.ends[id]]
+    pub fn get(&self, id: LocalId) -> LocalState<'_> {
+        let begin = id.index().checked_sub(1).map_or(0, |before| self.ends[before]);
+        let row = &self.words[begin..self.ends[id.index()]];
+        LocalState { value: ValueId::from_word(row[0].word()), inbox: &row[1..] }
     }
 
     #[inline]
-    pub fn get(&self, id: u32) -> LocalState<'_> {
-        let words = self.words(id as usize);
-        LocalState { value: words[0], inbox: &words[1..] }
-    }
-
-    #[inline]
-    pub fn push(&mut self, words: &[u32]) {
-        self.words.extend_from_slice(words);
+    pub fn push(&mut self, local: LocalState<'_>) {
+        self.words.reserve(1 + local.inbox.len());
+        self.words.push(MsgId::from_word(local.value.word()));
+        self.words.extend_from_slice(local.inbox);
         self.ends.push(self.words.len());
     }
 
@@ -63,6 +76,7 @@ impl LocalStates {
 
     /// Copies what is new in a list that begins with this one.
     pub fn catch_up(&mut self, with: &LocalStates) {
+        debug_assert_eq!(self.ends.last(), with.ends[..self.count()].last(), "it is a prefix");
         self.words.extend_from_slice(&with.words[self.words.len()..]);
         self.ends.extend_from_slice(&with.ends[self.ends.len()..]);
     }
@@ -78,19 +92,19 @@ pub struct LocalStateTable {
 }
 
 impl LocalStateTable {
-    /// The id of the local state with these words. A new local state gets a new id.
+    /// The id of a local state. A new local state gets a new id.
     #[inline]
-    pub fn intern(&mut self, words: &[u32]) -> u32 {
+    pub fn intern(&mut self, local: LocalState<'_>) -> LocalId {
         let LocalStateTable { locals, index, growth } = self;
-        index.reserve(1, 16, |id| hash_of_numbers(locals.words(id)));
-        let is_it = |id| locals.words(id).iter().eq(words);
-        let (id, is_new) = index.number(hash_of_numbers(words), is_it);
+        index.reserve(1, 16, |id| locals.get(id_at(id)).hash());
+        let is_it = |id| locals.get(id_at(id)) == local;
+        let (id, is_new) = index.number(local.hash(), is_it);
         if is_new {
-            locals.push(words);
+            locals.push(local);
             // It then takes four slots for each local state, and the old ones are freed first.
             let added = 3 * size_of::<u32>() * locals.count();
             growth.set(if index.bytes_ahead() > 0 { added } else { 0 });
         }
-        id
+        LocalId::from_word(id)
     }
 }

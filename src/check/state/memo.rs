@@ -1,7 +1,11 @@
 //! Memoization by ids: a table with one dimension ([`memoize`]), and one with two ([`CacheIndex`]).
 
+use std::marker::PhantomData;
+
 use crate::process::growth::Announcement;
 use crate::world::DigestMap;
+
+use super::ids::Id;
 
 /// Where the transition cache has the results of a query; 0 if the query is new.
 pub type CacheSlot = u32;
@@ -15,11 +19,15 @@ pub const NOTHING: CacheSlot = 1;
 /// not.
 #[derive(Clone, Debug, Default)]
 pub struct CacheIndex {
+    /// The columns of the array: 0, or a power of two.
     width: usize,
+    /// Whole rows, one after another: a position is at `row * width + column`.
     dense: Vec<CacheSlot>,
+    /// One bit for each slot of the array, which is set once that slot is [`NOTHING`].
     nothing: Vec<u64>,
     /// The wider matrix that a new column may need at any time.
     widening: Announcement,
+    /// The positions that did not fit into the array when they were set.
     sparse: DigestMap<(u32, u32), CacheSlot>,
 }
 
@@ -38,7 +46,8 @@ impl CacheIndex {
 
     /// The slot at this position; 0 if there is none.
     #[inline]
-    pub fn get(&self, row: u32, column: u32) -> CacheSlot {
+    pub fn get(&self, row: impl Id, column: u32) -> CacheSlot {
+        let row = row.word();
         let (row_at, at) = (row as usize * self.width, column as usize);
         if at < self.width && row_at + at < self.dense.len() {
             return self.dense[row_at + at];
@@ -50,7 +59,8 @@ impl CacheIndex {
     }
 
     /// Sets the slot at this position.
-    pub fn set(&mut self, row: u32, column: u32, slot: CacheSlot) {
+    pub fn set(&mut self, row: impl Id, column: u32, slot: CacheSlot) {
+        let row = row.word();
         let (row_at, at) = (row as usize, column as usize);
         if at >= self.width {
             self.widen((at + 1).next_power_of_two());
@@ -62,6 +72,8 @@ impl CacheIndex {
                 self.announce_widening();
             }
             let at = row_at * self.width + at;
+            debug_assert!(self.dense.len().is_multiple_of(self.width), "rows are whole");
+            debug_assert_eq!(self.nothing.len(), self.dense.len().div_ceil(64));
             self.dense[at] = slot;
             if slot == NOTHING {
                 self.nothing[at / 64] |= 1 << (at % 64);
@@ -90,19 +102,41 @@ impl CacheIndex {
     }
 
     fn announce_widening(&mut self) {
-        let wider = Some(2 * self.dense.len()).filter(|wider| *wider <= DENSE);
-        self.widening.set(wider.unwrap_or(0) * size_of::<CacheSlot>());
+        let doubled = 2 * self.dense.len();
+        let wider = if doubled <= DENSE { doubled } else { 0 };
+        self.widening.set(wider * size_of::<CacheSlot>());
+    }
+}
+
+/// Results by one kind of id: see [`memoize`].
+#[derive(Clone)]
+pub struct Memo<I, T> {
+    known: Vec<Option<T>>,
+    key: PhantomData<I>,
+}
+
+impl<I, T> Default for Memo<I, T> {
+    fn default() -> Self {
+        Memo { known: Vec::new(), key: PhantomData }
+    }
+}
+
+impl<I: Id, T: Copy> Memo<I, T> {
+    /// The result for an id, if it was computed.
+    #[inline(always)]
+    pub fn get(&self, id: I) -> Option<T> {
+        self.known.get(id.word() as usize).copied().flatten()
     }
 }
 
 /// The memoized result for an id. `find` computes it the first time.
 #[inline(always)]
-pub fn memoize<T: Copy>(known: &mut Vec<Option<T>>, id: u32, find: impl FnOnce() -> T) -> T {
+pub fn memoize<I: Id, T: Copy>(memo: &mut Memo<I, T>, id: I, find: impl FnOnce() -> T) -> T {
     #[cold]
     fn learn<T: Copy>(known: &mut Vec<Option<T>>, id: usize, find: impl FnOnce() -> T) -> T {
         known.resize(known.len().max(id + 1), None);
         *known[id].insert(find())
     }
-    let id = id as usize;
+    let (known, id) = (&mut memo.known, id.word() as usize);
     known.get(id).copied().flatten().unwrap_or_else(|| learn(known, id, find))
 }

@@ -5,8 +5,10 @@
 //! ids, which is packed for the store. All threads use the tables in `shared`, and each has a copy
 //! in its own `tables`, so that it seldom takes a lock. `index` is a hash table of ids, `memo`
 //! caches results by id, and `growth` reports what grows if a search does not end.
+//! Each kind of id has its type in `ids`.
 
 pub(crate) mod growth;
+pub(crate) mod ids;
 pub(super) mod index;
 pub(crate) mod interner;
 pub(super) mod locals;

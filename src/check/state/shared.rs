@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
+use super::ids::{MsgId, StepNumber};
 use crate::check::CheckOptions;
 use crate::check::reduce::Reductions;
 use crate::check::space::{Space, repeatable};
@@ -82,7 +83,7 @@ impl Shared {
         self.interner.read().expect("no thread panics with the interner")
     }
 
-    /// The same, to add some.
+    /// The ids of values, locked to add some.
     pub fn interner_mut(&self) -> RwLockWriteGuard<'_, Interner> {
         INTERNER_WRITES.set(INTERNER_WRITES.get() + 1);
         self.interner.write().expect("no thread panics with the interner")
@@ -94,7 +95,7 @@ impl Shared {
     }
 
     /// The number of a step that only takes messages away.
-    pub fn number_of(&self, did: ActionKind) -> u32 {
+    pub fn number_of(&self, did: ActionKind) -> StepNumber {
         self.interner.write().expect("no thread panics with the interner").number_of(did, &[])
     }
 
@@ -120,7 +121,7 @@ impl Shared {
     }
 
     /// The vector of a packed state, and its messages in flight.
-    pub fn read(&self, packed: &[u8]) -> (StateVector, Vec<u32>) {
+    pub fn read(&self, packed: &[u8]) -> (StateVector, Vec<MsgId>) {
         let (mut state, mut flights) = (self.layout.vector(), Vec::new());
         self.layout.read(packed, &mut state);
         for (node, id) in state.locals.iter().enumerate() {

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::hash::BuildHasherDefault;
 use std::sync::Arc;
 
+use super::ids::{Id, LocalId, MsgId, PairKey, PartSet, ValueId};
 use crate::check::reduce::InjectedBug;
 use crate::protocol::NodeId;
 use crate::world::{
@@ -11,7 +12,7 @@ use crate::world::{
 };
 
 use super::locals::{LocalState, LocalStates};
-use super::memo::{CacheIndex, memoize};
+use super::memo::{CacheIndex, Memo, memoize};
 use super::shared::Shared;
 use super::vector::{IDS_MAX, Order, StateVector};
 
@@ -35,17 +36,19 @@ pub struct Tables<'a> {
     pub shared: &'a Shared,
     values: Vec<Vec<Arc<Content>>>,
     flights: Vec<Flight>,
-    /// For each node its local states, and a scratch buffer for the words of another.
+    /// For each node its local states.
     locals: Vec<LocalStates>,
-    words: Vec<u32>,
-    /// The pair keys of each node, by the id of its value; and how many have a pair key.
-    pair_keys: (Vec<Vec<Option<u32>>>, u32),
+
+    /// The pair keys of each node, by the id of its value.
+    pair_keys: Vec<Memo<ValueId, PairKey>>,
+    /// How many values have a pair key.
+    pair_key_count: u32,
     /// For each node, the number of messages to it.
     columns: Vec<u32>,
     /// What becomes of messages. There is a table for each time on the clocks and each node.
     fates: Vec<CacheIndex>,
     /// Whether one message comes before another one on their link.
-    before: HashMap<(u32, u32), bool, BuildHasherDefault<Digest>>,
+    before: HashMap<(MsgId, MsgId), bool, BuildHasherDefault<Digest>>,
 }
 
 /// An inbox with more messages needs so much memory that the limit is checked after each.
@@ -60,8 +63,9 @@ impl<'a> Tables<'a> {
             values: vec![Vec::new(); shared.parts()],
             flights: Vec::new(),
             locals: vec![LocalStates::default(); shared.layout.nodes],
-            words: Vec::new(),
-            pair_keys: (vec![Vec::new(); shared.layout.nodes], 0),
+
+            pair_keys: vec![Memo::default(); shared.layout.nodes],
+            pair_key_count: 0,
             columns: vec![0; shared.instance.nodes().into()],
             fates: Vec::new(),
             before: HashMap::default(),
@@ -69,8 +73,8 @@ impl<'a> Tables<'a> {
     }
 
     /// The value of a part.
-    pub fn content(&mut self, parts: &[u32], part: Part) -> &Arc<Content> {
-        let (known, id) = (&mut self.values[part.index()], parts[part.index()] as usize);
+    pub fn content(&mut self, parts: &[ValueId], part: Part) -> &Arc<Content> {
+        let (known, id) = (&mut self.values[part.index()], parts[part.index()].index());
         if id >= known.len() {
             let interner = self.shared.interner();
             known.extend_from_slice(&interner.parts[part.index()].values()[known.len()..]);
@@ -78,17 +82,20 @@ impl<'a> Tables<'a> {
         &known[id]
     }
 
-    /// The *pair key* of a node's value: a number that no value of another node has in this thread.
+    /// The pair key of a node's value. Keys are given in the order in which they are asked for.
     #[inline]
-    pub fn pair_key(&mut self, node: usize, values: u32) -> u32 {
-        let (pair_keys, count) = &mut self.pair_keys;
-        memoize(&mut pair_keys[node], values, || std::mem::replace(count, *count + 1))
+    pub fn pair_key(&mut self, node: usize, value: ValueId) -> PairKey {
+        memoize(&mut self.pair_keys[node], value, || {
+            let key = PairKey::from_word(self.pair_key_count);
+            self.pair_key_count += 1;
+            key
+        })
     }
 
     /// Learns these messages, which another thread may have interned.
     #[inline]
-    pub fn meet(&mut self, flights: &[u32]) {
-        if flights.iter().any(|id| *id as usize >= self.flights.len()) {
+    pub fn learn_flights(&mut self, flights: &[MsgId]) {
+        if flights.iter().any(|id| id.index() >= self.flights.len()) {
             self.fetch_flights();
         }
     }
@@ -102,23 +109,23 @@ impl<'a> Tables<'a> {
         }
     }
 
-    /// A message that was met.
+    /// A message that this thread has learnt.
     #[inline]
-    pub fn flight(&self, id: u32) -> &Flight {
-        &self.flights[id as usize]
+    pub fn flight(&self, id: MsgId) -> &Flight {
+        &self.flights[id.index()]
     }
 
     /// The id of a message.
-    pub fn intern_flight(&mut self, flight: InFlightMessage) -> u32 {
+    pub fn intern_flight(&mut self, flight: InFlightMessage) -> MsgId {
         let id = self.shared.interner_mut().flights.intern(flight);
-        self.meet(&[id]);
+        self.learn_flights(&[id]);
         id
     }
 
     /// A local state of a node. Another thread may have interned it.
     #[inline]
-    pub fn local(&mut self, node: usize, id: u32) -> LocalState<'_> {
-        if id as usize >= self.locals[node].count() {
+    pub fn local(&mut self, node: usize, id: LocalId) -> LocalState<'_> {
+        if id.index() >= self.locals[node].count() {
             self.fetch_locals(node);
         }
         self.locals[node].get(id)
@@ -130,32 +137,31 @@ impl<'a> Tables<'a> {
         self.fetch_flights();
     }
 
-    /// The inbox of a local state that was met.
+    /// The inbox of a local state that this thread has learnt.
     #[inline]
-    pub fn inbox(&self, node: usize, local: u32) -> &[u32] {
+    pub fn inbox(&self, node: usize, local: LocalId) -> &[MsgId] {
         self.locals[node].get(local).inbox
     }
 
     /// The id of a local state.
     #[inline]
-    pub fn intern_local(&mut self, node: usize, values: u32, inbox: &[u32]) -> u32 {
-        self.words.clear();
-        self.words.push(values);
-        self.words.extend_from_slice(inbox);
-        let id = self.shared.locals(node).intern(&self.words);
+    pub fn intern_local(&mut self, node: usize, value: ValueId, inbox: &[MsgId]) -> LocalId {
+        let local = LocalState { value, inbox };
+        let id = self.shared.locals(node).intern(local);
         if inbox.len() > MANY_MESSAGES {
             // The table and this copy of it grow at the same time.
             self.shared.is_out_of_memory(2 * self.locals[node].bytes_ahead());
         }
-        assert!((id as usize) < IDS_MAX, "there are fewer local states than ids");
-        if id as usize == self.locals[node].count() {
-            self.locals[node].push(&self.words);
+        assert!(id.index() < IDS_MAX, "there are fewer local states than ids");
+        // If other threads have added local states in between, `local` fetches this one with them.
+        if id.index() == self.locals[node].count() {
+            self.locals[node].push(local);
         }
         id
     }
 
     /// The messages in flight in a state, inbox by inbox.
-    pub fn flights_of(&mut self, state: &StateVector) -> Vec<u32> {
+    pub fn flights_of(&mut self, state: &StateVector) -> Vec<MsgId> {
         let mut flights = Vec::new();
         for (node, local) in state.locals.iter().enumerate() {
             flights.extend(self.local(node, *local).inbox);
@@ -164,34 +170,34 @@ impl<'a> Tables<'a> {
     }
 
     /// Gives a state the local states that its nodes have with these messages in flight.
-    pub fn set_flights(&mut self, state: &mut StateVector, flights: &[u32]) {
-        self.meet(flights);
+    pub fn set_flights(&mut self, state: &mut StateVector, flights: &[MsgId]) {
+        self.learn_flights(flights);
         for (node, local) in state.locals.iter_mut().enumerate() {
-            let is_ours = |id: &u32| self.flight(*id).value.to.index() == node;
+            let is_ours = |id: &MsgId| self.flight(*id).value.to.index() == node;
             let inbox = Vec::from_iter(flights.iter().copied().filter(is_ours));
             *local = self.intern_local(node, state.parts[Part::FIXED + node], &inbox);
         }
     }
 
     /// The world with these parts and these messages in flight.
-    pub fn world(&self, parts: &[u32], flights: &[u32]) -> World {
+    pub fn world(&self, parts: &[ValueId], flights: &[MsgId]) -> World {
         self.shared.interner().world_of(parts, flights)
     }
 
     /// Whether this is the flag of a repeatable message.
     #[inline]
-    pub fn is_repeatable(&self, id: u32) -> bool {
+    pub fn is_repeatable(&self, id: MsgId) -> bool {
         self.flight(id).value.wait.stands()
     }
 
     /// Whether two ids are copies or flags of one message.
-    pub fn are_copies(&self, one: u32, other: u32) -> bool {
+    pub fn are_copies(&self, one: MsgId, other: MsgId) -> bool {
         self.flight(one).value.what() == self.flight(other).value.what()
     }
 
     /// The common parts that never change again, one bit each, if no fault is left and no partition
     /// lasts.
-    pub fn lasting(&mut self, parts: &[u32]) -> Option<u64> {
+    pub fn lasting(&mut self, parts: &[ValueId]) -> Option<PartSet> {
         let Content::Left(left) = &**self.content(parts, Part::Left) else { return None };
         // These two only say how a crash may go.
         let is_spent = Faults { torn: 0, lost_saves: 0, ..*left } == Faults::default();
@@ -203,12 +209,12 @@ impl<'a> Tables<'a> {
     }
 
     /// Whether a call is open.
-    pub fn is_called(&mut self, parts: &[u32]) -> bool {
+    pub fn is_called(&mut self, parts: &[ValueId]) -> bool {
         self.content(parts, Part::Calls).calls().is_some_and(|(_, open)| open)
     }
 
     /// Whether a partition blocks a link, and does this with what is in flight there.
-    pub fn is_cut(&mut self, parts: &[u32], (from, to): (NodeId, NodeId), how: InFlight) -> bool {
+    pub fn is_cut(&mut self, parts: &[ValueId], from: NodeId, to: NodeId, how: InFlight) -> bool {
         let instance = &self.shared.instance;
         let Content::Partition(Some(cut), _) = &**self.content(parts, Part::Partition) else {
             return false;
@@ -219,7 +225,7 @@ impl<'a> Tables<'a> {
     /// Whether the message at this place of an inbox has to wait for another one: see
     /// [`goes_after`].
     #[inline]
-    pub fn waits(&self, flights: &[u32], n: usize) -> bool {
+    pub fn waits(&self, flights: &[MsgId], n: usize) -> bool {
         let id = flights[n];
         if self.is_repeatable(id) {
             return flights.iter().any(|other| *other != id && self.are_copies(*other, id));
@@ -234,8 +240,8 @@ impl<'a> Tables<'a> {
     }
 
     /// Whether network faults affect the message at this place: see [`is_newest`].
-    pub fn is_newest(&self, flights: &[u32], n: usize) -> bool {
-        let value = |id: &u32| &self.flight(*id).value;
+    pub fn is_newest(&self, flights: &[MsgId], n: usize) -> bool {
+        let value = |id: &MsgId| &self.flight(*id).value;
         match self.shared.order {
             Order::ById => flights.get(n + 1) != Some(&flights[n]),
             Order::AsInTheWorld => {
@@ -245,10 +251,10 @@ impl<'a> Tables<'a> {
     }
 
     /// Puts a message into an inbox, where the world would.
-    pub fn send(&mut self, flights: &mut Vec<u32>, sent: u32) {
+    pub fn send(&mut self, flights: &mut Vec<MsgId>, sent: MsgId) {
         let new = self.flight(sent).value;
         let place = flights.partition_point(|other| {
-            let old = &self.flights[*other as usize].value;
+            let old = &self.flights[other.index()].value;
             let is_before = || self.shared.instance.order_of_flights(old, &new).is_le();
             // Only the values of messages take long to compare.
             if (old.from, old.to) == (new.from, new.to) {
@@ -262,7 +268,7 @@ impl<'a> Tables<'a> {
 
     /// What becomes of a message if it is delivered: see [`World::fate`].
     #[inline]
-    pub fn fate(&mut self, parts: &[u32], id: u32) -> Fate {
+    pub fn fate(&mut self, parts: &[ValueId], id: MsgId) -> Fate {
         let flight = *self.flight(id);
         let table = self.fates.get(self.table_of_fates(parts, &flight));
         match table.map_or(0, |table| table.get(parts[flight.receiver()], flight.column)) {
@@ -272,7 +278,7 @@ impl<'a> Tables<'a> {
     }
 
     /// Keeps the fate of a message, and returns it.
-    pub fn note_fate(&mut self, parts: &[u32], id: u32, fate: Fate) -> Fate {
+    pub fn note_fate(&mut self, parts: &[ValueId], id: MsgId, fate: Fate) -> Fate {
         let flight = *self.flight(id);
         let table = self.table_of_fates(parts, &flight);
         self.fates.resize_with(self.fates.len().max(table + 1), CacheIndex::default);
@@ -281,7 +287,7 @@ impl<'a> Tables<'a> {
         fate
     }
 
-    fn table_of_fates(&self, parts: &[u32], flight: &Flight) -> usize {
-        parts[Part::Now.index()] as usize * self.columns.len() + flight.value.to.index()
+    fn table_of_fates(&self, parts: &[ValueId], flight: &Flight) -> usize {
+        parts[Part::Now.index()].index() * self.columns.len() + flight.value.to.index()
     }
 }

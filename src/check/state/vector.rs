@@ -4,8 +4,14 @@
 //! part that can change. An id takes two bytes, or four if it is large. Shorter packed states are
 //! filled up to 16 bytes, so most have just as many, and are copied and compared at once. Packed
 //! states are prefix-free: none is the beginning of another.
+//!
+//! The bytes are read as *halves*: little-endian numbers of 16 bits. A half below `0xc000` is a
+//! small id. Any other is `0xc000` plus the upper 14 bits of a large id, and the next half has its
+//! lower 16 bits. An id has only one encoding, so equal states have equal bytes.
 
 use crate::world::{Faults, Instance, Part};
+
+use super::ids::{Id, LocalId, ValueId};
 
 /// The order of the messages in an inbox.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,9 +26,20 @@ pub enum Order {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StateVector {
     /// The value of each part. That of a node is also in its local state.
-    pub parts: Vec<u32>,
+    pub parts: Vec<ValueId>,
     /// The local state of each node.
-    pub locals: Vec<u32>,
+    pub locals: Vec<LocalId>,
+}
+
+#[cfg(test)]
+impl StateVector {
+    /// The state with these ids.
+    pub fn of_words(parts: &[u32], locals: &[u32]) -> StateVector {
+        StateVector {
+            parts: parts.iter().copied().map(Id::from_word).collect(),
+            locals: locals.iter().copied().map(Id::from_word).collect(),
+        }
+    }
 }
 
 /// A sleep set: a set of actors (nodes and clients), with one bit each.
@@ -67,7 +84,10 @@ impl Layout {
 
     /// A vector to read into.
     pub fn vector(&self) -> StateVector {
-        StateVector { parts: vec![0; Part::FIXED + self.nodes], locals: vec![0; self.nodes] }
+        StateVector {
+            parts: vec![ValueId::FIRST; Part::FIXED + self.nodes],
+            locals: vec![LocalId::default(); self.nodes],
+        }
     }
 
     /// A scratch buffer that holds any packed state.
@@ -78,9 +98,12 @@ impl Layout {
     /// Packs a state into the beginning of a [scratch buffer](Layout::scratch).
     #[inline]
     pub fn write<'a>(&self, state: &StateVector, scratch: &'a mut [u8]) -> &'a [u8] {
+        debug_assert_eq!(state.locals.len(), self.nodes);
+        // The padding is part of the packed state, so it must not keep bytes of an earlier one.
         scratch[..SHORT].fill(0);
         let (halves, mut place) = (scratch.as_chunks_mut().0, 0);
         let mut put = |id: u32| {
+            debug_assert!((id as usize) < IDS_MAX, "a large id has 30 bits");
             if id >= LARGE {
                 halves[place] = high_half(id).to_le_bytes();
                 place += 1;
@@ -88,8 +111,8 @@ impl Layout {
             halves[place] = (id as u16).to_le_bytes();
             place += 1;
         };
-        state.locals.iter().for_each(|local| put(*local));
-        self.common.iter().for_each(|part| put(state.parts[*part]));
+        state.locals.iter().for_each(|local| put(local.word()));
+        self.common.iter().for_each(|part| put(state.parts[*part].word()));
         &scratch[..SHORT.max(2 * place)]
     }
 
@@ -108,9 +131,17 @@ impl Layout {
         if !are_small(&ids) || self.nodes + self.common.len() > ids.len() {
             return self.read_long(packed_states, state);
         }
+        // All ids are small, so each half is one id, and the rest is padding.
         let (locals, common) = ids.split_at(self.nodes);
-        state.locals.iter_mut().zip(locals).for_each(|(local, id)| *local = (*id).into());
-        self.common.iter().zip(common).for_each(|(part, id)| state.parts[*part] = (*id).into());
+        state
+            .locals
+            .iter_mut()
+            .zip(locals)
+            .for_each(|(local, id)| *local = Id::from_word((*id).into()));
+        self.common
+            .iter()
+            .zip(common)
+            .for_each(|(part, id)| state.parts[*part] = Id::from_word((*id).into()));
         SHORT
     }
 
@@ -124,8 +155,8 @@ impl Layout {
             }
             id => id,
         };
-        state.locals.iter_mut().for_each(|local| *local = pull());
-        self.common.iter().for_each(|part| state.parts[*part] = pull());
+        state.locals.iter_mut().for_each(|local| *local = Id::from_word(pull()));
+        self.common.iter().for_each(|part| state.parts[*part] = Id::from_word(pull()));
         SHORT.max(2 * (all - halves.len()))
     }
 
@@ -171,10 +202,13 @@ impl Patch {
 
     /// Replaces the id in a [slot](Layout::slot). Returns whether the new one takes as many bytes.
     #[inline(always)]
-    pub fn replace(&mut self, slot: usize, id: u32) -> bool {
+    pub fn replace(&mut self, slot: usize, id: impl Id) -> bool {
+        debug_assert!(2 * slot < self.length as usize, "the packed state has this slot");
+        let id = id.word();
         if self.large != 0 {
             return self.replace_among_large(slot, id);
         }
+        // The remainder changes no slot. It only spares the check of bounds.
         self.halves[slot % Patch::HALVES] = (id as u16).to_le_bytes();
         id < LARGE
     }
@@ -182,7 +216,9 @@ impl Patch {
     #[inline(never)]
     fn replace_among_large(&mut self, slot: usize, id: u32) -> bool {
         let is_large = self.large >> slot & 1 == 1;
+        // Each large id up to this slot, itself included, moves its low half by one place.
         let place = slot + (self.large << (31 - slot)).count_ones() as usize;
+        // For a small id, the next line overwrites this one.
         self.halves[place - usize::from(is_large)] = high_half(id).to_le_bytes();
         self.halves[place] = (id as u16).to_le_bytes();
         is_large == (id >= LARGE)
@@ -222,8 +258,14 @@ fn mix(a: u64, b: u64) -> u64 {
 /// A hash of some numbers.
 #[inline]
 pub fn hash_of_numbers(numbers: &[u32]) -> u64 {
-    let add = |hash: u64, it: &u32| (hash.rotate_left(23) ^ u64::from(*it)).wrapping_mul(KEYS[1]);
-    mix(numbers.iter().fold(KEYS[0], add), KEYS[2])
+    hash_of_words(numbers.iter().copied())
+}
+
+/// A hash of some words that are not in one slice.
+#[inline]
+pub fn hash_of_words(words: impl Iterator<Item = u32>) -> u64 {
+    let add = |hash: u64, it: u32| (hash.rotate_left(23) ^ u64::from(it)).wrapping_mul(KEYS[1]);
+    mix(words.fold(KEYS[0], add), KEYS[2])
 }
 
 /// A hash of a packed state.
@@ -259,7 +301,7 @@ mod tests {
         let numbers = [0, 1, 127, 128, LARGE - 1, LARGE, 1 << 16, IDS_MAX as u32 - 1];
         let mut packed_states = Vec::new();
         for (part, local) in numbers.iter().flat_map(|one| numbers.map(|other| (*one, other))) {
-            let state = StateVector { parts: vec![0, 0, 0, part, 7, 0, 0], locals: vec![9, local] };
+            let state = StateVector::of_words(&[0, 0, 0, part, 7, 0, 0], &[9, local]);
             let (packed, mut again) = (layout.pack(&state), layout.vector());
             assert_eq!(layout.read(&packed, &mut again), packed.len());
             assert_eq!(again, state);
@@ -279,7 +321,7 @@ mod tests {
         let ids = [0, LARGE - 1, LARGE, 0x1_ffff];
         let state = |n: usize| {
             let [a, b, c, d, e] = [0, 2, 4, 6, 8].map(|shift| ids[n >> shift & 3]);
-            StateVector { parts: vec![0, d, 0, e, 0, 0, 0, 0], locals: vec![a, b, c] }
+            StateVector::of_words(&[0, d, 0, e, 0, 0, 0, 0], &[a, b, c])
         };
         for (n, slot) in (0..1 << 10).flat_map(|n| (0..5).map(move |slot| (n, slot))) {
             for (new, id) in ids.into_iter().enumerate() {

@@ -2,6 +2,7 @@
 //! kind needs, as in SPIN's COLLAPSE (Holzmann, 1997), and a slot of the table only four bytes.
 //! Only a full comparison decides, so no state is lost.
 
+use crate::check::state::ids::Id;
 use crate::check::state::index::{Index, MOST};
 use crate::check::state::vector::{Layout, StateVector, hash_of_numbers};
 
@@ -99,8 +100,8 @@ impl Collapsed {
         let (mut state, mut numbers, mut row) = (layout.vector(), Vec::new(), Vec::new());
         for packed in packed_states {
             layout.read(packed, &mut state);
-            numbers.extend(layout.common.iter().map(|part| state.parts[*part]));
-            numbers.extend_from_slice(&state.locals);
+            numbers.extend(layout.common.iter().map(|part| state.parts[*part].word()));
+            numbers.extend(state.locals.iter().map(|local| local.word()));
         }
         let (before, batch) = (rows.count, numbers.chunks(rows.widths.len()));
         let hashes = Vec::from_iter(batch.clone().map(hash_of_numbers));
@@ -123,8 +124,12 @@ impl Collapsed {
             (Vec::new(), self.layout.vector(), self.layout.scratch());
         for mut row in (from..to).map(|n| self.rows.get(n)) {
             let StateVector { parts, locals } = &mut state;
-            self.layout.common.iter().zip(&mut row).for_each(|(part, id)| parts[*part] = id);
-            locals.iter_mut().zip(row).for_each(|(local, id)| *local = id);
+            self.layout
+                .common
+                .iter()
+                .zip(&mut row)
+                .for_each(|(part, id)| parts[*part] = Id::from_word(id));
+            locals.iter_mut().zip(row).for_each(|(local, id)| *local = Id::from_word(id));
             packed_states.extend_from_slice(self.layout.write(&state, &mut scratch));
         }
         packed_states
@@ -149,8 +154,8 @@ mod tests {
     fn each_state_is_kept_once_and_comes_back() {
         let layout = Layout { common: vec![3, 4], nodes: 2 };
         let packed = |n: u32| {
-            let parts = vec![0, 0, 0, (1 << 30) - 1 - n % 7, 0, 0, 0];
-            layout.pack(&StateVector { parts, locals: vec![n, n % 3] })
+            let parts = [0, 0, 0, (1 << 30) - 1 - n % 7, 0, 0, 0];
+            layout.pack(&StateVector::of_words(&parts, &[n, n % 3]))
         };
         let (all, mut store) = (Vec::from_iter((0..70_000).map(packed)), Collapsed::new(layout));
         for batch in all.chunks(100) {
