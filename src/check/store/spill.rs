@@ -12,10 +12,14 @@ use std::path::Path;
 
 use crate::check::state::vector::hash_of;
 
+use super::frontier::Frontier;
 use super::read_at::read_exact_at;
 
-/// The size of a hash with the length of its packed state.
+/// The size of an entry: a hash in 8 bytes, and the length of its packed state in 4.
 const ENTRY: usize = 12;
+
+/// So many bytes of entries are read at once.
+const CHUNK: usize = ENTRY << 13;
 
 /// A file that is appended to.
 struct Log {
@@ -46,6 +50,8 @@ pub struct Spilled {
     entries: Log,
     /// The successors of this level, each after its length.
     waiting: Log,
+    /// The position after the last state. After an error, `packed_states` may be longer.
+    end: usize,
 }
 
 impl Spilled {
@@ -58,9 +64,17 @@ impl Spilled {
             packed_states: Log::new(folder)?,
             entries: Log::new(folder)?,
             waiting: Log::new(folder)?,
+            end: 0,
         };
         packed_states.try_for_each(|packed| shard.keep(hash_of(packed), packed))?;
-        shard.packed_states.file.flush().map(|()| shard)
+        shard.packed_states.file.flush()?;
+        shard.end = shard.packed_states.length;
+        Ok(shard)
+    }
+
+    /// The position after the last state.
+    pub fn end(&self) -> usize {
+        self.end
     }
 
     fn keep(&mut self, hash: u64, packed: &[u8]) -> io::Result<()> {
@@ -79,8 +93,8 @@ impl Spilled {
         self.waiting.append(packed)
     }
 
-    /// Keeps the successors that are new. Returns their lengths in bytes.
-    pub fn settle(&mut self) -> io::Result<Vec<usize>> {
+    /// Keeps the successors that are new, and adds them to the frontier once all are written.
+    pub fn settle(&mut self, frontier: &mut Frontier) -> io::Result<()> {
         self.waiting.file.flush()?;
         let (bytes, mut waiting) = (self.waiting.read(0, self.waiting.length)?, Vec::new());
         let mut rest = &bytes[..];
@@ -91,14 +105,22 @@ impl Spilled {
         }
         waiting.sort_unstable();
         waiting.dedup();
-        let (is_known, mut lengths) = (self.known(&waiting)?, Vec::new());
-        for ((hash, packed), _) in waiting.into_iter().zip(is_known).filter(|it| !it.1) {
-            self.keep(hash, packed)?;
-            lengths.push(packed.len());
+        let is_known = self.known(&waiting)?;
+        let mut lengths = Vec::new();
+        for ((hash, packed), is_known) in waiting.into_iter().zip(is_known) {
+            if !is_known {
+                self.keep(hash, packed)?;
+                lengths.push(packed.len());
+            }
         }
         self.waiting.length = 0;
         io::Seek::rewind(&mut self.waiting.file)?;
-        self.packed_states.file.flush().map(|()| lengths)
+        self.packed_states.file.flush()?;
+        for length in lengths {
+            frontier.push(self.end);
+            self.end += length;
+        }
+        Ok(())
     }
 
     /// For each of some sorted states, whether it is an earlier one.
@@ -108,12 +130,12 @@ impl Spilled {
         // Nearly all earlier states are none of these, and one bit says so.
         let mut bits = vec![0_u64; states.len().next_power_of_two()];
         let mask = 64 * bits.len() - 1;
-        states.iter().for_each(|it| bits[(it.0 as usize & mask) / 64] |= 1 << (it.0 % 64));
+        for (hash, _) in states {
+            bits[(*hash as usize & mask) / 64] |= 1 << (hash % 64);
+        }
         let end = if states.is_empty() { 0 } else { self.entries.length };
-        for from in (0..end).step_by(ENTRY << 13) {
-            for entry in
-                self.entries.read(from, end.min(from + (ENTRY << 13)))?.as_chunks::<ENTRY>().0
-            {
+        for from in (0..end).step_by(CHUNK) {
+            for entry in self.entries.read(from, end.min(from + CHUNK))?.as_chunks::<ENTRY>().0 {
                 let [hash @ .., a, b, c, d] = *entry;
                 let (hash, length) =
                     (u64::from_le_bytes(hash), u32::from_le_bytes([a, b, c, d]) as usize);

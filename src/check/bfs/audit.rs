@@ -1,0 +1,70 @@
+//! The audit: some states are expanded again without the cache. A difference shows that the model
+//! is not deterministic.
+
+use std::sync::atomic::Ordering;
+
+use super::Bfs;
+use super::worker::{Sink, Worker};
+
+/// One in this many states is audited: expanded again without the cache.
+const AUDIT_PERIOD: usize = 1_009;
+
+/// So are the first states, until this many successors were found.
+pub(super) const FULL_AUDIT_TRANSITIONS: usize = 1_000;
+
+impl Bfs {
+    /// Whether a state is audited: the first ones are, and then a sample. `end` is where it ends in
+    /// its shard, and `uncounted` are the transitions that the thread has not yet reported.
+    pub(super) fn is_audited(&self, end: usize, uncounted: usize) -> bool {
+        end.is_multiple_of(AUDIT_PERIOD)
+            || self.transitions.load(Ordering::Relaxed) + uncounted < self.full_audit_transitions
+    }
+
+    /// Stops, because the model is not deterministic.
+    pub fn stop_as_nondeterministic(&self, why: String) {
+        *self.audit_failure.lock().expect("no thread panics with this") = Some(why);
+        self.stopped.store(true, Ordering::Relaxed);
+    }
+
+    /// How the model has shown itself to be nondeterministic, if it has.
+    pub fn nondeterminism(&self, worker: &impl Worker) -> Option<String> {
+        let audit_failure =
+            || self.audit_failure.lock().expect("no thread panics with this").clone();
+        worker.disagreement().or_else(audit_failure)
+    }
+}
+
+/// Collects all successors.
+#[derive(Debug, Default)]
+pub struct All(Vec<Vec<u8>>);
+
+impl<S> Sink<S> for All {
+    fn take(&mut self, packed: &[u8], _: S) {
+        self.0.push(packed.to_vec());
+    }
+}
+
+impl All {
+    /// Compares them with the successors without the cache, and describes the difference.
+    pub fn difference<A>(
+        self,
+        steps: impl IntoIterator<Item = (A, Vec<u8>)>,
+        show: impl Fn(&A) -> String,
+    ) -> Option<String> {
+        let (mut cached, mut enabled) = (self.0, Vec::new());
+        for (action, packed) in steps {
+            match cached.iter().position(|other| *other == packed) {
+                Some(n) => drop(cached.swap_remove(n)),
+                None => {
+                    let action = show(&action);
+                    return Some(format!("`{action}` had a different outcome when repeated"));
+                }
+            }
+            enabled.push(action);
+        }
+        (!cached.is_empty()).then(|| {
+            let enabled = enabled.iter().map(show).collect::<Vec<_>>().join("; ");
+            format!("a cached step is not enabled; the enabled steps are: {enabled}")
+        })
+    }
+}

@@ -1,0 +1,147 @@
+//! The expansion of one level: its blocks are divided among the threads, which steal from each
+//! other.
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use crate::check::state::vector::SleepSet;
+use crate::check::store::{Discovery, Level};
+
+use super::buffer::SuccessorBuffer;
+use super::worker::Worker;
+use super::{Bfs, Found};
+
+/// The size in bytes from which a level is expanded by several threads.
+const PARALLEL_LEVEL_BYTES: usize = 1 << 14;
+
+/// A thread checks the limits once for this many successors.
+const LIMIT_CHECK_TRANSITIONS: usize = 1 << 13;
+
+/// It also checks them after so long, because slow successors are those that need most memory.
+const LIMIT_CHECK_INTERVAL: Duration = Duration::from_millis(10);
+
+/// States of one shard that are expanded in a row.
+pub struct Block {
+    shard: usize,
+    /// Where their packed states begin and end.
+    from: usize,
+    to: usize,
+    discovery: Discovery,
+    /// Their sleep sets, with partial-order reduction.
+    sleep_sets: Vec<SleepSet>,
+}
+
+/// The blocks with which one thread begins.
+struct Share<'a> {
+    blocks: &'a [Block],
+    /// The index of the first block that no thread has claimed.
+    next: AtomicUsize,
+}
+
+impl Share<'_> {
+    fn claim(&self) -> Option<&Block> {
+        self.blocks.get(self.next.fetch_add(1, Ordering::Relaxed))
+    }
+}
+
+impl Bfs {
+    /// Expands the last level, unless it is too deep.
+    pub fn expand<W: Worker>(&self, workers: &mut [W]) -> Found {
+        if self.is_too_deep() {
+            return Found::default();
+        }
+        let found = self.expand_blocks(workers, &self.blocks());
+        self.end_level();
+        found
+    }
+
+    /// Expands some blocks of the last level. Each worker begins with a share of its own, and then
+    /// helps the others.
+    pub fn expand_blocks<W: Worker>(&self, workers: &mut [W], blocks: &[Block]) -> Found {
+        let bytes: usize = blocks.iter().map(|block| block.to - block.from).sum();
+        let threads = if bytes < PARALLEL_LEVEL_BYTES { 1 } else { workers.len() };
+        let shares = blocks.chunks(blocks.len().div_ceil(threads).max(1));
+        let shares =
+            Vec::from_iter(shares.map(|blocks| Share { blocks, next: AtomicUsize::new(0) }));
+        let work = |n: usize, worker: &mut W| {
+            let mut buffer = SuccessorBuffer::new(self, n);
+            for share in shares.iter().cycle().skip(n).take(shares.len()) {
+                while let Some(block) = share.claim() {
+                    self.expand_block(worker, block, &mut buffer);
+                }
+            }
+            buffer.finish()
+        };
+        let (first, others) = workers[..threads].split_first_mut().expect("there is a worker");
+        std::thread::scope(|scope| {
+            let mut handles = Vec::new();
+            for (n, worker) in (1..).zip(others) {
+                handles.push(scope.spawn(move || work(n, worker)));
+            }
+            let mut found = work(0, first);
+            for handle in handles {
+                found.extend(handle.join().expect("no worker panics"));
+            }
+            found
+        })
+    }
+
+    /// The blocks of the last level, worker by worker in the order in which they were found. So a
+    /// worker mostly expands what it has found itself. Neighbours are similar: it knows their local
+    /// states, and these are still in the cache of its processor.
+    pub fn blocks(&self) -> Vec<Block> {
+        let mut blocks = Vec::new();
+        for (shard, end) in self.ends.last().expect("there is a level").iter().enumerate() {
+            let Level { blocks: starts, sleep_sets } = self.store.shard(shard).take_level();
+            for (n, start) in starts.iter().enumerate() {
+                // A block ends where the next one begins, or with the level.
+                let next = starts.get(n + 1);
+                let states = start.state..next.map_or(sleep_sets.len(), |next| next.state);
+                blocks.push(Block {
+                    shard,
+                    from: start.begin,
+                    to: next.map_or(*end, |next| next.begin),
+                    discovery: start.discovery,
+                    sleep_sets: sleep_sets.get(states).unwrap_or_default().to_vec(),
+                });
+            }
+        }
+        blocks.sort_by_key(|block| block.discovery);
+        blocks
+    }
+
+    fn expand_block<W: Worker>(
+        &self,
+        worker: &mut W,
+        block: &Block,
+        buffer: &mut SuccessorBuffer<'_>,
+    ) {
+        // A copy, because the shard must be unlocked to take the successors.
+        let packed_states =
+            self.store.shard(block.shard).packed_states(block.from, block.to).to_vec();
+        let mut sleep_sets = block.sleep_sets.iter();
+        let mut begin = 0;
+        while begin < packed_states.len() && !self.stopped.load(Ordering::Relaxed) {
+            worker.set_sleep_set(sleep_sets.next().copied().unwrap_or(0));
+            let end = begin + worker.expand(&packed_states[begin..], buffer);
+            if let Some(limit) = worker.out_of_memory() {
+                self.stop_at(limit.clone());
+                break;
+            }
+            let packed = &packed_states[begin..end];
+            worker.flag_candidates(|property| buffer.found.here.push((property, packed.to_vec())));
+            if self.is_audited(block.from + end, buffer.transitions)
+                && let Some(difference) = worker.audit(packed)
+            {
+                self.stop_as_nondeterministic(difference);
+            }
+            if buffer.transitions >= LIMIT_CHECK_TRANSITIONS {
+                buffer.check_limits();
+            }
+            begin = end;
+        }
+        if buffer.limits_checked_at.elapsed() >= LIMIT_CHECK_INTERVAL {
+            buffer.check_limits();
+        }
+    }
+}

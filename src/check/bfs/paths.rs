@@ -1,0 +1,78 @@
+//! Shortest paths without parent pointers.
+//!
+//! The search first goes back from the goals, level by level, to all states that lead to them. Then
+//! it goes forward from the start, always by the first step that stays among these.
+
+use std::collections::HashSet;
+
+use super::Bfs;
+use super::worker::{Sink, Worker};
+
+impl Bfs {
+    /// The actions of the first of the shortest paths to one of these states of one level. `steps`
+    /// lists the actions of a state with their successors, or the starts for `None`. The result is
+    /// `None` if the path can't be replayed, because the model is not deterministic. `union` adds
+    /// to some states of a level those of other processes.
+    pub fn shortest<T, A, I: IntoIterator<Item = (A, T)>>(
+        &self,
+        worker: &mut impl Worker,
+        goals: (usize, HashSet<Vec<u8>>),
+        steps: impl Fn(Option<&T>) -> I,
+        mut pack: impl FnMut(&T) -> Vec<u8>,
+        union: &mut dyn FnMut(HashSet<Vec<u8>>) -> HashSet<Vec<u8>>,
+    ) -> Option<Vec<A>> {
+        let (goal_level, goals) = goals;
+        let mut levels = self.levels_to(worker, goal_level, goals, union);
+        let mut path = Vec::new();
+        let mut here = None;
+        while let Some(level) = levels.pop() {
+            let stays = |(_, next): &(A, T)| level.contains(&pack(next));
+            let (action, next) = steps(here.as_ref()).into_iter().find(stays)?;
+            path.push(action);
+            here = Some(next);
+        }
+        Some(path)
+    }
+
+    /// These states of one level and, for each earlier level, the states that lead to them.
+    fn levels_to(
+        &self,
+        worker: &mut impl Worker,
+        goal_level: usize,
+        goals: HashSet<Vec<u8>>,
+        union: &mut dyn FnMut(HashSet<Vec<u8>>) -> HashSet<Vec<u8>>,
+    ) -> Vec<HashSet<Vec<u8>>> {
+        let mut levels = vec![goals];
+        for level in self.ends[..=goal_level].windows(2).rev() {
+            let ahead = levels.last().expect("there are goals");
+            let mut here = HashSet::new();
+            let [begins, ends] = level else { unreachable!("a window has two ends") };
+            for (shard, (begin, end)) in begins.iter().zip(ends).enumerate() {
+                let packed_states = self.store.shard(shard).packed_states(*begin, *end).to_vec();
+                let mut begin = 0;
+                while begin < packed_states.len() {
+                    let mut sink = ReachesTarget { targets: ahead, is_reached: false };
+                    let end = begin + worker.expand(&packed_states[begin..], &mut sink);
+                    if sink.is_reached {
+                        here.insert(packed_states[begin..end].to_vec());
+                    }
+                    begin = end;
+                }
+            }
+            levels.push(union(here));
+        }
+        levels
+    }
+}
+
+/// Notes whether one of a state's successors is a target.
+struct ReachesTarget<'a> {
+    targets: &'a HashSet<Vec<u8>>,
+    is_reached: bool,
+}
+
+impl<S> Sink<S> for ReachesTarget<'_> {
+    fn take(&mut self, packed: &[u8], _: S) {
+        self.is_reached = self.is_reached || self.targets.contains(packed);
+    }
+}

@@ -1,0 +1,117 @@
+//! A batch: successors that wait to be added to one shard. A shard is locked once for a whole
+//! batch, and the cache misses of its states overlap.
+
+use crate::check::state::vector::{SHORT, SleepSet};
+
+/// How many states are added to a shard at once.
+const BATCH_STATES: usize = 256;
+
+/// How many states may wait for a shard that another thread has locked.
+const WAITING_STATES_MAX: usize = 1 << 16;
+
+/// The size in bytes from which a batch is full even if it has fewer states, and after which the
+/// limits are checked.
+pub const BATCH_BYTES_MAX: usize = 1 << 22;
+
+/// One state of a batch. Its bytes begin where those of the previous state end.
+struct Entry {
+    hash: u64,
+    end: u32,
+}
+
+/// Successors for one shard, which may be known states.
+#[derive(Default)]
+pub struct Batch {
+    packed_states: Vec<u8>,
+    entries: Vec<Entry>,
+    /// One for each state with partial-order reduction, and otherwise none.
+    sleep_sets: Vec<SleepSet>,
+}
+
+impl Batch {
+    /// Adds a packed state.
+    #[inline(always)]
+    pub fn push(&mut self, hash: u64, packed: &[u8]) {
+        append(&mut self.packed_states, packed);
+        debug_assert!(u32::try_from(self.packed_states.len()).is_ok());
+        self.entries.push(Entry { hash, end: self.packed_states.len() as u32 });
+    }
+
+    /// Adds the sleep set of the last state.
+    pub fn push_sleep_set(&mut self, sleep_set: SleepSet) {
+        self.sleep_sets.push(sleep_set);
+        debug_assert_eq!(self.sleep_sets.len(), self.entries.len());
+    }
+
+    /// The hash and the bytes of each state.
+    #[inline(always)]
+    pub(super) fn states(&self) -> impl Iterator<Item = (u64, &[u8])> {
+        let mut begin = 0;
+        self.entries.iter().map(move |entry| {
+            let packed = &self.packed_states[begin..entry.end as usize];
+            begin = entry.end as usize;
+            (entry.hash, packed)
+        })
+    }
+
+    #[inline(always)]
+    pub(super) fn hashes(&self) -> impl Iterator<Item = u64> {
+        self.entries.iter().map(|entry| entry.hash)
+    }
+
+    /// The sleep set of the state with this index, with partial-order reduction.
+    #[inline(always)]
+    pub(super) fn sleep_set(&self, index: usize) -> Option<SleepSet> {
+        self.sleep_sets.get(index).copied()
+    }
+
+    /// The number of states.
+    #[inline]
+    pub(super) fn len(&self) -> usize {
+        self.entries.len()
+    }
+
+    /// Whether the batch should be added to its shard. If the shard is locked, the batch grows, and
+    /// is full again at the next multiple.
+    #[inline]
+    pub fn is_full(&self) -> bool {
+        self.len().is_multiple_of(BATCH_STATES) || self.bytes() >= BATCH_BYTES_MAX
+    }
+
+    /// Whether the batch may grow some more.
+    pub fn can_wait(&self) -> bool {
+        self.len() < WAITING_STATES_MAX && self.bytes() < BATCH_BYTES_MAX
+    }
+
+    /// The size of its packed states.
+    #[inline]
+    pub fn bytes(&self) -> usize {
+        self.packed_states.len()
+    }
+
+    /// Discards the states.
+    pub fn clear(&mut self) {
+        self.packed_states.clear();
+        self.entries.clear();
+        self.sleep_sets.clear();
+    }
+
+    /// Whether the batch is empty.
+    pub fn is_empty(&self) -> bool {
+        self.entries.is_empty()
+    }
+}
+
+/// Most packed states are short, and are copied without a call.
+#[inline(always)]
+pub(super) fn append(packed_states: &mut Vec<u8>, packed: &[u8]) {
+    match <&[u8; SHORT]>::try_from(packed) {
+        Ok(short) => packed_states.extend_from_slice(short),
+        Err(_) => append_any(packed_states, packed),
+    }
+}
+
+#[inline(never)]
+fn append_any(packed_states: &mut Vec<u8>, packed: &[u8]) {
+    packed_states.extend_from_slice(packed);
+}
