@@ -2,7 +2,8 @@
 //! shards with `merge`.
 
 use std::fs;
-use std::net::TcpListener;
+use std::io::Write;
+use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::path::Path;
 use std::process::{Child, Output, Stdio};
 
@@ -39,12 +40,13 @@ pub fn assert_ends(output: &Output, status: i32, words: &str) {
     assert!(output.status.code() == Some(status) && said.matches(words).count() == 1, "{output:?}");
 }
 
-/// Writes the file `hosts`, as an editor may save it.
-fn two_hosts(folder: &Path) {
+/// Writes the file `hosts`, as an editor may save it. Returns the address of process 0.
+fn two_hosts(folder: &Path) -> SocketAddr {
     let free = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
     let [one, other] = free.map(|it| it.local_addr().unwrap());
     fs::write(folder.join("hosts"), format!("\u{feff}# two\r\n{one} # first\r\n\r\n{other}"))
         .unwrap();
+    one
 }
 
 #[test]
@@ -165,6 +167,41 @@ fn processes_that_can_not_work_together_say_why() {
     ] {
         assert_ends(&run(folder, &format!("{YARDSTICK} {options}")), 2, words);
     }
+}
+
+#[test]
+fn connections_of_other_programs_do_not_stop_the_start() {
+    let folder = temporary();
+    let folder = folder.path();
+    let address = two_hosts(folder);
+    let check = "check lease-lock/unfenced --json";
+    let both = format!("{check} --processes 2 --hosts hosts --process");
+    let mut first = start(folder, &format!("{both} 0"));
+    let mut connect = || loop {
+        if let Ok(stream) = TcpStream::connect(address) {
+            return stream;
+        }
+        assert!(first.try_wait().unwrap().is_none(), "process 0 has ended");
+        std::thread::sleep(std::time::Duration::from_millis(1));
+    };
+    // More silent connections than a process keeps open.
+    let mut open = Vec::from_iter((0..80).map(|_| connect()));
+    let half_a_greeting = b"seedbed1\x01\0\0\0".as_slice();
+    let impossible_greeting = [b"seedbed1".as_slice(), &[0xff; 16]].concat();
+    let messages: [&[u8]; 4] = [b"", half_a_greeting, &impossible_greeting, &[b'x'; 100]];
+    for bytes in messages {
+        let [mut stays, mut closes] = [connect(), connect()];
+        stays.write_all(bytes).unwrap();
+        closes.write_all(bytes).unwrap();
+        open.push(stays);
+    }
+    let second = run(folder, &format!("{both} 1"));
+    let first = first.wait_with_output().unwrap();
+    for output in [&first, &second] {
+        assert!(output.status.success() && output.stderr.is_empty(), "{output:?}");
+    }
+    assert_eq!(report(&first), report(&run(folder, check)));
+    drop(open);
 }
 
 /// Runs a command in three shards, one for each way to number them, and merges them.

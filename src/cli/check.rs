@@ -57,14 +57,16 @@ fn all(catalogue: &[AnyScenario], options: &Check) -> Status {
         reports.push(if is_first { finished(scenario, report, options)? } else { report });
     }
     if let Some(failure) = failure() {
+        // The reason of a search that this failure has stopped also names the last complete level.
         let told = match reports.last().map(|report| &report.verdict) {
             Some(Verdict::Incomplete { reason }) if reason.contains(failure) => reason,
             _ => failure,
         };
-        if !failure.ends_with(" is lost") {
-            return Err(UsageError(told.clone()));
-        } else if !options.scale.started || failure.starts_with("process 0 ") {
-            warn!("seedbed: {told}");
+        match scale.and_then(Scale::lost_process) {
+            None => return Err(UsageError(told.clone())),
+            // The processes that process 0 has started share its terminal, and leave this to it.
+            Some(lost) if options.scale.started && lost != 0 => (),
+            Some(_) => warn!("seedbed: {told}"),
         }
     }
     let is_whole = reports.len() == scenarios.len();

@@ -138,7 +138,7 @@ fn addresses(path: &Path, all: usize) -> Result<Vec<String>, UsageError> {
 #[cfg(feature = "timely")]
 fn linked(addresses: &[String], me: usize) -> Result<Scale, UsageError> {
     let link = crate::check::scale::Timely::connect(addresses, me).map_err(UsageError)?;
-    Ok(Scale::default().linked(link))
+    Ok(Scale::default().with_transport(link))
 }
 
 #[cfg(not(feature = "timely"))]

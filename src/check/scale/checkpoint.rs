@@ -26,6 +26,13 @@ struct Level {
     frames: Vec<Frame>,
 }
 
+/// The file of one process in an earlier run.
+struct SavedFile {
+    header: Header,
+    /// The frames of each of its complete levels.
+    levels: Vec<Vec<Frame>>,
+}
+
 /// The run that process 0 has claimed for all processes.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(super) struct Claim {
@@ -165,40 +172,43 @@ impl Checkpoint {
                 }
             }
         }
-        other_search.filter(|_| !has_own_run && self.stale.is_none()).map_or(Ok(()), Err)
+        match other_search {
+            Some(refusal) if !has_own_run && self.stale.is_none() => Err(refusal),
+            _ => Ok(()),
+        }
     }
 
     /// The levels that all files of a run have.
     fn levels_of(&self, run: usize) -> Result<Vec<Level>, String> {
-        let mut files: Vec<(Header, Vec<Vec<Frame>>)> = Vec::new();
+        let mut files: Vec<SavedFile> = Vec::new();
         for name in self.files()?.into_iter().filter(|name| name.run == run) {
             let Some(reader) = Reader::open(&self.folder, name)? else { continue };
             let (path, header) = (name.path(&self.folder), &reader.header);
             if header.process != name.process {
                 let process = header.process;
                 return Err(format!("{} belongs to process {process}", path.display()));
-            } else if files.first().is_some_and(|(first, _)| first.id != header.id) {
+            } else if files.first().is_some_and(|first| first.header.id != header.id) {
                 return Err(format!("{} belongs to another run", path.display()));
             } else if program_difference(header).is_some() {
                 // The processes of this run were different builds.
                 return Ok(Vec::new());
             }
-            files.push((header.clone(), reader.levels()?));
+            files.push(SavedFile { header: header.clone(), levels: reader.levels()? });
         }
-        let processes = files.first().map_or(1, |(header, _)| header.processes);
-        let is_missing = |process: &usize| files.iter().all(|file| file.0.process != *process);
+        let processes = files.first().map_or(1, |first| first.header.processes);
+        let is_missing = |process: &usize| files.iter().all(|file| file.header.process != *process);
         if let Some(process) = (0..processes).find(is_missing) {
             // All processes create their files before any writes a level. If the run is under way,
             // the missing file may have appeared since the folder was listed.
             let name = FileName { run, process };
-            let has_levels = files.iter().any(|(_, levels)| !levels.is_empty());
+            let has_levels = files.iter().any(|file| !file.levels.is_empty());
             if has_levels && Reader::open(&self.folder, name)?.is_none() {
                 return Err(format!("{} is missing or empty", name.path(&self.folder).display()));
             }
             return Ok(Vec::new());
         }
         let level = |index: usize| {
-            let parts = files.iter().map(|(_, levels)| levels.get(index).cloned());
+            let parts = files.iter().map(|file| file.levels.get(index).cloned());
             let frames = parts.collect::<Option<Vec<_>>>()?.concat();
             Some(Level { run, search: frames.first()?.search(), frames })
         };

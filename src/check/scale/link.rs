@@ -34,6 +34,41 @@ pub trait Link {
     fn exchange(&mut self, packets: Vec<Vec<u8>>) -> Result<Vec<Vec<u8>>, String>;
 }
 
+/// Why a search can't go on.
+pub(crate) struct Failure {
+    pub message: String,
+    /// The process to which the connection was lost, if that is the cause.
+    pub lost_process: Option<usize>,
+}
+
+impl From<String> for Failure {
+    fn from(message: String) -> Failure {
+        Failure { message, lost_process: None }
+    }
+}
+
+/// A [`Link`] whose failures have a cause beside their text.
+pub(crate) trait Transport {
+    /// See [`Link::place`].
+    fn rank(&self) -> (usize, usize);
+
+    /// See [`Link::exchange`].
+    fn all_to_all(&mut self, packets: Vec<Vec<u8>>) -> Result<Vec<Vec<u8>>, Failure>;
+}
+
+/// A user's link, of whose failures only the text is known.
+struct UserLink<L>(L);
+
+impl<L: Link> Transport for UserLink<L> {
+    fn rank(&self) -> (usize, usize) {
+        self.0.place()
+    }
+
+    fn all_to_all(&mut self, packets: Vec<Vec<u8>>) -> Result<Vec<Vec<u8>>, Failure> {
+        self.0.exchange(packets).map_err(Failure::from)
+    }
+}
+
 /// The resources of a search beyond plain memory: other processes, a checkpoint, and compressed or
 /// on-disk storage of states.
 ///
@@ -41,7 +76,7 @@ pub trait Link {
 #[doc(alias("distributed model checking", "external memory"))]
 #[derive(Default)]
 pub struct Scale {
-    link: Option<RefCell<Box<dyn Link>>>,
+    link: Option<RefCell<Box<dyn Transport>>>,
     pub(super) checkpoint: Option<RefCell<Checkpoint>>,
     /// The protocol of the running check, if that has a checkpoint.
     pub(super) recorder: RefCell<Option<Arc<Recorder>>>,
@@ -51,7 +86,7 @@ pub struct Scale {
     pub(crate) collapses: bool,
     /// The nodes that decide who owns a state; if there is none, all parts do.
     deciding: Vec<NodeId>,
-    failure: OnceCell<String>,
+    failure: OnceCell<Failure>,
 }
 
 impl Scale {
@@ -59,7 +94,12 @@ impl Scale {
     /// with the same options.
     #[must_use]
     pub fn linked(self, link: impl Link + 'static) -> Scale {
-        Scale { link: Some(RefCell::new(Box::new(link))), ..self }
+        self.with_transport(UserLink(link))
+    }
+
+    /// Like [`linked`](Self::linked), but a failure keeps its cause.
+    pub(crate) fn with_transport(self, transport: impl Transport + 'static) -> Scale {
+        Scale { link: Some(RefCell::new(Box::new(transport))), ..self }
     }
 
     /// Saves each completed level to `checkpoint`. The search resumes from the levels that the
@@ -115,21 +155,29 @@ impl Scale {
 
     /// Returns the index of this process and the number of processes.
     pub fn place(&self) -> (usize, usize) {
-        self.link.as_ref().map_or((0, 1), |link| link.borrow().place())
+        self.link.as_ref().map_or((0, 1), |link| link.borrow().rank())
     }
 
     /// Returns the error, if the transport, the checkpoint or the spill folder has failed.
     pub fn failure(&self) -> Option<&String> {
-        self.failure.get()
+        self.failure.get().map(|failure| &failure.message)
+    }
+
+    /// The process to which the connection was lost, if that is the failure.
+    #[cfg_attr(not(feature = "cli"), allow(dead_code))]
+    pub(crate) fn lost_process(&self) -> Option<usize> {
+        self.failure.get()?.lost_process
     }
 
     pub(crate) fn fail(&self, why: String) {
-        self.failure.get_or_init(|| why);
+        self.failure.get_or_init(|| why.into());
     }
 
     /// Fails in all processes if something has failed in one of them.
     pub(super) fn fail_together(&self, own: Result<(), String>) {
-        self.all(own.err()).into_iter().flatten().for_each(|why| self.fail(why));
+        if let Some(why) = self.all(own.err()).into_iter().flatten().next() {
+            self.fail(why);
+        }
     }
 
     /// Returns a note for the report, if the checkpoint was stale and the search started again.
@@ -157,7 +205,13 @@ impl Scale {
         if self.failure().is_some() {
             return Vec::new();
         }
-        link.borrow_mut().exchange(packets).map_err(|why| self.fail(why)).unwrap_or_default()
+        match link.borrow_mut().all_to_all(packets) {
+            Ok(received) => received,
+            Err(failure) => {
+                self.failure.get_or_init(|| failure);
+                Vec::new()
+            }
+        }
     }
 
     /// Sends a value to all processes, and returns the values of all processes in the order of

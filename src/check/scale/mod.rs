@@ -23,12 +23,14 @@
 //! beginning.
 
 // `peers` and `sender` run the rounds, `dictionary` translates ids, and a `packet` travels over
-// `timely` and `sockets`. `checkpoint`, `run_file` and `saved_levels` store the levels. On
-// `resume`, `program` compares the executables, `recorder` and `verifier` compare the answer to
-// each `query`, and `properties` compares the violations.
+// `timely` and `sockets`, after their `handshake`. `checkpoint`, `run_file` and `saved_levels`
+// store the levels. On `resume`, `program` compares the executables, `recorder` and `verifier`
+// compare the answer to each `query`, and `properties` compares the violations.
 
 mod checkpoint;
 mod dictionary;
+#[cfg(feature = "timely")]
+mod handshake;
 pub(super) mod link;
 mod packet;
 pub(super) mod peers;

@@ -50,7 +50,7 @@ impl Packet {
         let shared = worker.next.canonicalizer.tables.shared;
         dictionary.update(shared);
         dictionary.translate(shared, from, &self.cache_misses, |_, _, packed| {
-            worker.expand(packed, &mut Nowhere);
+            worker.expand(packed, &mut Discard);
         });
     }
 
@@ -88,8 +88,9 @@ mod bytes {
     }
 }
 
-struct Nowhere;
+/// A sink that drops all successors.
+struct Discard;
 
-impl Sink<TransitionInfo> for Nowhere {
+impl Sink<TransitionInfo> for Discard {
     fn take(&mut self, _: &[u8], _: TransitionInfo) {}
 }

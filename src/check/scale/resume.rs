@@ -42,7 +42,11 @@ fn agree_on_levels(scale: &Scale, checkpoint: &RefCell<Checkpoint>) {
     let programs = scale.all(Program::running());
     let difference = programs.iter().find_map(|program| program.difference(programs[0]));
     let mut adopted = Ok(());
-    if let Some(reason) = stale.or(difference.filter(|_| !segments.is_empty())) {
+    if let Some(reason) = stale {
+        checkpoint.discard(reason);
+    } else if let Some(reason) = difference
+        && !segments.is_empty()
+    {
         checkpoint.discard(reason);
     } else if segments != own_segments {
         adopted = checkpoint.adopt(&segments);

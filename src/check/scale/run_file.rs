@@ -202,7 +202,11 @@ impl Writer {
     pub fn create(path: PathBuf, header: &Header) -> io::Result<Writer> {
         let line = serde_json::to_string(header)? + "\n";
         let mut file = File::create_new(&path)?;
-        file.write_all(line.as_bytes()).inspect_err(|_| _ = file.set_len(0))?;
+        if let Err(error) = file.write_all(line.as_bytes()) {
+            // Readers skip an empty file, but refuse half a header.
+            let _ = file.set_len(0);
+            return Err(error);
+        }
         Ok(Writer { path, file, levels: 0 })
     }
 

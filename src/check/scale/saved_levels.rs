@@ -84,10 +84,16 @@ impl<'a> SavedLevels<'a> {
             bfs.stop_as_nondeterministic(REFUTED.to_owned());
             return Some(Found::default());
         }
-        let next_level = || self.checkpoint.borrow_mut().next_level(self.search);
-        let Some(frames) = (!bfs.is_too_deep()).then(next_level).flatten() else {
-            // If the search has begun again, it evaluates the initial states itself.
-            let listed = self.listed.take().filter(|_| bfs.depth() > 1)?;
+        let frames = match bfs.is_too_deep() {
+            true => None,
+            false => self.checkpoint.borrow_mut().next_level(self.search),
+        };
+        let Some(frames) = frames else {
+            let listed = self.listed.take()?;
+            if bfs.depth() <= 1 {
+                // The search has begun again, and evaluates the initial states itself.
+                return None;
+            }
             let candidates = self.properties.candidates(bfs, workers, blocks, Scope::Reached);
             let compared = self.compare_candidates(&candidates, &listed);
             return (!self.all_accept(bfs, compared)).then(Found::default);
@@ -95,7 +101,7 @@ impl<'a> SavedLevels<'a> {
         let mut found = Found::default();
         let loaded = self.learn(&frames, dictionary, &mut workers[0]).and_then(|()| {
             let candidates = self.properties.candidates(bfs, workers, blocks, Scope::Expanded);
-            self.load(&frames, dictionary, &mut workers[0], (bfs, &mut found))?;
+            self.load(&frames, dictionary, &mut workers[0], bfs, &mut found)?;
             let ahead = found.ahead.iter().cloned().collect();
             let mut listed = self.listed.replace(ahead).unwrap_or_default();
             listed.extend(found.here.iter().map(|(_, packed)| packed.clone()));
@@ -130,7 +136,8 @@ impl<'a> SavedLevels<'a> {
         frames: &[Frame],
         dictionary: &mut Dictionary,
         worker: &mut Worker<'_>,
-        (bfs, found): (&Bfs, &mut Found),
+        bfs: &Bfs,
+        found: &mut Found,
     ) -> Result<(), Unusable> {
         let place @ (me, processes) = self.scale.place();
         for frame in frames {
@@ -220,7 +227,7 @@ impl<'a> SavedLevels<'a> {
     fn begin_run(&self) {
         let mut checkpoint = self.checkpoint.borrow_mut();
         let is_first = self.scale.place().0 == 0;
-        let claim = is_first.then(|| checkpoint.claim_run());
+        let claim = if is_first { Some(checkpoint.claim_run()) } else { None };
         let Some(claim) = self.scale.all(claim).swap_remove(0) else { return };
         let joined = match claim {
             Ok(claim) if !is_first => checkpoint.join_run(claim),

@@ -15,7 +15,7 @@ use super::dictionary::{self, Dictionary};
 /// had a cache miss.
 pub struct Sender<'a, 'b> {
     worker: &'a mut Worker<'b>,
-    pub post: Post<'a>,
+    pub post: Outbox<'a>,
     pub cache_misses: Vec<u8>,
 }
 
@@ -23,14 +23,16 @@ impl<'a, 'b> Sender<'a, 'b> {
     /// For a process at a place, and what it knows before the round.
     pub fn new(worker: &'a mut Worker<'b>, place: (usize, usize), known: &'a Dictionary) -> Self {
         let shared = worker.next.canonicalizer.tables.shared;
-        let post = Post {
+        let (process, processes) = place;
+        let post = Outbox {
             shared,
-            place,
+            process,
+            processes,
             known,
             new: HashMap::new(),
-            last: vec![(ValueId::NONE, 0); shared.parts()],
+            last: vec![PartShare { id: ValueId::NONE, share: 0 }; shared.parts()],
             sum: 0,
-            out: vec![Default::default(); place.1],
+            out: vec![Default::default(); processes],
             sent: 0,
         };
         Sender { worker, post, cache_misses: Vec::new() }
@@ -42,7 +44,8 @@ impl bfs::Worker for Sender<'_, '_> {
 
     fn expand(&mut self, packed_states: &[u8], sink: &mut impl Sink<TransitionInfo>) -> usize {
         let before = self.worker.cache_miss_count();
-        let end = self.worker.expand(packed_states, &mut Sorting(&mut self.post, sink));
+        let end =
+            self.worker.expand(packed_states, &mut Router { outbox: &mut self.post, own: sink });
         if self.worker.cache_miss_count() != before {
             self.cache_misses.extend_from_slice(&packed_states[..end]);
         }
@@ -74,28 +77,37 @@ impl bfs::Worker for Sender<'_, '_> {
     }
 }
 
+/// The id of one part of a state, and what it adds to the sum that determines the state's owner.
+#[derive(Clone, Copy)]
+struct PartShare {
+    id: ValueId,
+    share: u64,
+}
+
 /// The successors of one round that other processes own.
-pub struct Post<'a> {
+pub struct Outbox<'a> {
     shared: &'a Shared,
-    place: (usize, usize),
+    /// The number of this process, and how many there are.
+    process: usize,
+    processes: usize,
     /// The digests that were known before the round, and the others.
     known: &'a Dictionary,
     new: HashMap<(usize, ValueId), u64>,
     /// The id and the share of each part of the last successor, and the sum of the shares.
-    last: Vec<(ValueId, u64)>,
+    last: Vec<PartShare>,
     sum: u64,
     /// For each process its states, and those of them that are candidate violations.
     pub out: Vec<[Vec<u8>; 2]>,
     pub sent: usize,
 }
 
-impl Post<'_> {
+impl Outbox<'_> {
     /// The sum changes only by the parts in which a state differs from the one before it.
     #[inline]
     fn owner(&mut self, parts: &[ValueId]) -> usize {
         for &part in &self.known.deciding {
             let (last, id) = (&mut self.last[part], parts[part]);
-            if last.0 == id {
+            if last.id == id {
                 continue;
             }
             let shared = self.shared;
@@ -103,31 +115,37 @@ impl Post<'_> {
             let known = self.known.digests[part].get(id.index()).copied();
             let digest = known.unwrap_or_else(|| *self.new.entry((part, id)).or_insert_with(new));
             let share = dictionary::share(part, digest);
-            self.sum = self.sum.wrapping_sub(last.1).wrapping_add(share);
-            *last = (id, share);
+            self.sum = self.sum.wrapping_sub(last.share).wrapping_add(share);
+            *last = PartShare { id, share };
         }
-        dictionary::owner(self.sum, self.place.1)
+        dictionary::owner(self.sum, self.processes)
     }
 }
 
-/// Gives a process's own successors to a sink, and the others to the post.
-struct Sorting<'a, 'b, S>(&'a mut Post<'b>, &'a mut S);
+/// Gives a process's own successors to a sink, and the others to the outbox.
+struct Router<'a, 'b, S> {
+    outbox: &'a mut Outbox<'b>,
+    own: &'a mut S,
+}
 
-impl<S: Sink<TransitionInfo>> Sink<TransitionInfo> for Sorting<'_, '_, S> {
+impl<S: Sink<TransitionInfo>> Sink<TransitionInfo> for Router<'_, '_, S> {
     fn take(&mut self, packed: &[u8], step: TransitionInfo) {
-        let (state, _) = self.0.shared.read(packed);
+        let (state, _) = self.outbox.shared.read(packed);
         self.take_with_parts(packed, &state.parts, step);
     }
 
     #[inline]
     fn take_with_parts(&mut self, packed: &[u8], parts: &[ValueId], step: TransitionInfo) {
-        let Sorting(post, own) = self;
-        let to = if post.place.1 == 1 { 0 } else { post.owner(parts) };
-        if to == post.place.0 {
+        let Router { outbox, own } = self;
+        let to = if outbox.processes == 1 { 0 } else { outbox.owner(parts) };
+        if to == outbox.process {
             return own.take(packed, step);
         }
-        post.sent += 1;
-        let lists = &mut post.out[to][..=usize::from(step.is_candidate)];
-        lists.iter_mut().for_each(|it| it.extend_from_slice(packed));
+        outbox.sent += 1;
+        // A candidate violation goes into both lists.
+        let lists = &mut outbox.out[to][..=usize::from(step.is_candidate)];
+        for list in lists {
+            list.extend_from_slice(packed);
+        }
     }
 }
