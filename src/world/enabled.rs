@@ -285,7 +285,7 @@ impl World {
     }
 
     /// Whether the message at index `n` can be delivered now.
-    pub(super) fn may_arrive(&self, n: usize) -> bool {
+    pub(crate) fn may_arrive(&self, n: usize) -> bool {
         let (flights, links) = (&self.waiting.flights, self.system.instance.params.links);
         let flight = &flights[n];
         let waits_for = |before: &InFlightMessage| {

@@ -55,7 +55,7 @@ mod prospect;
 mod record;
 pub(crate) mod second_judge;
 mod seen;
-mod settle;
+pub(crate) mod settle;
 mod standstill;
 mod symmetry;
 mod system;

@@ -8,9 +8,8 @@ use crate::protocol::NodeId;
 
 use super::symmetry::Mapping;
 use super::{
-    Armed, Client, Departure, Digest, Disk, Faults, InFlightMessage, Instance, Interval, LinkTimes,
-    Model, Monitors, Node, Part, Partition, PendingState, Record, Renaming, Ret, System, Words,
-    World,
+    Armed, Client, Departure, Digest, Disk, Faults, InFlightMessage, Instance, Interval, Model,
+    Monitors, Node, Part, Partition, PendingState, Record, Renaming, Ret, System, Words, World,
 };
 
 /// The contents of one part.
@@ -91,6 +90,37 @@ impl World {
         }
     }
 
+    /// Replaces the contents of a part.
+    pub(crate) fn set_content(&mut self, part: Part, content: &Content) {
+        let World { system, waiting } = self;
+        match content {
+            Content::Partition(partition, heals) => {
+                (system.partition, waiting.links.heals) = (*partition, *heals);
+            }
+            Content::Left(left) => system.left.clone_from(left),
+            Content::Now(now) => system.now = *now,
+            Content::Calls(calls) => {
+                system.clients.clone_from(&calls.clients);
+                system.history = Arc::clone(&calls.history);
+                waiting.patience.clone_from(&calls.patience);
+            }
+            Content::Ghosts(Ghosts { monitors, broken }) => {
+                (system.monitors, system.broken) = (*monitors, broken.clone());
+            }
+            Content::Node(place) => {
+                let Part::Node(me) = part else { unreachable!("only a node has these contents") };
+                system.nodes[me.index()] = place.node;
+                let overwritten = place.overwritten.iter().map(|disk| (me, *disk));
+                replace_entries(&mut system.overwritten, me, |save| save.0, overwritten);
+                let timers = place.timers.iter().copied();
+                replace_entries(&mut waiting.timers, me, |armed| armed.node, timers);
+                replace_entries(&mut waiting.pauses, me, |pause| pause.0, place.pause.into_iter());
+                let departures = place.departures.iter().copied();
+                replace_entries(&mut waiting.links.departures, me, |it| it.from, departures);
+            }
+        }
+    }
+
     /// Whether a part has the same contents in both worlds.
     pub fn agrees(&self, other: &World, part: Part) -> bool {
         let (ours, theirs) = (&self.system, &other.system);
@@ -125,41 +155,34 @@ impl World {
     /// If the contents are not those of a world's parts.
     pub fn assemble<'a>(
         instance: &Arc<Instance>,
-        contents: impl Iterator<Item = &'a Content>,
+        mut contents: impl Iterator<Item = &'a Content>,
         flights: Vec<InFlightMessage>,
     ) -> World {
         let mut system = System::blank(Arc::clone(instance));
-        let (mut timers, mut pauses) = (Vec::new(), Vec::new());
-        let (mut patience, mut links) = (Vec::new(), LinkTimes::default());
-        for content in contents {
-            match content {
-                Content::Partition(partition, heals) => {
-                    (system.partition, links.heals) = (*partition, *heals);
-                }
-                Content::Left(left) => system.left = left.clone(),
-                Content::Now(now) => system.now = *now,
-                Content::Calls(calls) => {
-                    system.clients.clone_from(&calls.clients);
-                    system.history = Arc::clone(&calls.history);
-                    patience.clone_from(&calls.patience);
-                }
-                Content::Ghosts(Ghosts { monitors, broken }) => {
-                    (system.monitors, system.broken) = (*monitors, broken.clone());
-                }
-                Content::Node(place) => {
-                    let me = NodeId(system.nodes.len() as u8);
-                    system.nodes.push(place.node);
-                    system.overwritten.extend(place.overwritten.iter().map(|disk| (me, *disk)));
-                    timers.extend_from_slice(&place.timers);
-                    pauses.extend(place.pause);
-                    links.departures.extend_from_slice(&place.departures);
-                }
-            }
+        system.nodes = vec![Node::ABSENT; instance.nodes().into()];
+        let waiting = PendingState::with(instance, flights, Vec::new(), Vec::new(), Vec::new());
+        let mut world = World { system, waiting };
+        for part in Part::all(instance.nodes()) {
+            world.set_content(part, contents.next().expect("a world has all its parts"));
         }
-        assert_eq!(system.nodes.len(), usize::from(instance.nodes()), "a world has all its parts");
-        let mut waiting = PendingState::with(instance, flights, timers, patience, pauses);
-        waiting.links = links;
-        World { system, waiting }
+        world
+    }
+}
+
+/// Replaces the entries of one node in a list that is sorted by node.
+#[inline]
+fn replace_entries<T>(
+    list: &mut Vec<T>,
+    node: NodeId,
+    owner: impl Fn(&T) -> NodeId,
+    entries: impl ExactSizeIterator<Item = T>,
+) {
+    let begin = list.iter().take_while(|entry| owner(entry) < node).count();
+    let count = list[begin..].iter().take_while(|entry| owner(entry) == node).count();
+    if count == entries.len() {
+        list[begin..].iter_mut().zip(entries).for_each(|(old, new)| *old = new);
+    } else {
+        list.splice(begin..begin + count, entries);
     }
 }
 
@@ -224,6 +247,20 @@ impl Content {
                 pause.iter_mut().for_each(|(_, wait)| *wait = Interval::ANY_TIME);
             }
             Content::Left(_) | Content::Ghosts(_) => {}
+        }
+        content
+    }
+
+    /// These contents without what is pending: only what a [`System`] has, and a property can read.
+    pub(crate) fn without_pending(&self) -> Content {
+        let mut content = self.clone();
+        match &mut content {
+            Content::Calls(calls) => calls.patience.clear(),
+            Content::Partition(_, heals) => *heals = 0,
+            Content::Node(place) => {
+                (place.timers, place.pause, place.departures) = (Vec::new(), None, Vec::new());
+            }
+            Content::Left(_) | Content::Now(_) | Content::Ghosts(_) => {}
         }
         content
     }

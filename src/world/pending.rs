@@ -116,6 +116,14 @@ impl PendingState {
         &self.timers[start..end]
     }
 
+    /// Puts a message in flight, after those that compare equal: on a FIFO link, after all others.
+    pub(crate) fn insert_flight(&mut self, flight: InFlightMessage) {
+        let is_before =
+            |other: &InFlightMessage| self.instance.order_of_flights(other, &flight).is_le();
+        let index = self.flights.partition_point(is_before);
+        self.flights.insert(index, flight);
+    }
+
     /// Whether a timer need not fire.
     pub(crate) fn is_rare(&self, timer: Timer) -> bool {
         self.instance.machine.is_rare(timer)
@@ -267,11 +275,7 @@ impl EffectSink for PendingState {
         if self.instance.is_prompt(from, to) {
             self.answers.push(flight.what());
         }
-        // The new message goes after those that compare equal: on a FIFO link, after all others.
-        let is_before =
-            |other: &InFlightMessage| self.instance.order_of_flights(other, &flight).is_le();
-        let index = self.flights.partition_point(is_before);
-        self.flights.insert(index, flight);
+        self.insert_flight(flight);
     }
 
     fn armed(&mut self, node: NodeId, timer: Timer, delay: Delay) {

@@ -29,6 +29,9 @@ impl Part {
     /// The number of parts that are not nodes.
     pub const FIXED: usize = 5;
 
+    const COMMON: [Part; Part::FIXED] =
+        [Part::Partition, Part::Left, Part::Now, Part::Calls, Part::Ghosts];
+
     /// The part's index. Nodes come last.
     pub fn index(self) -> usize {
         match self {
@@ -41,11 +44,17 @@ impl Part {
         }
     }
 
+    /// The part with this index.
+    pub(crate) fn at(index: usize) -> Part {
+        match index.checked_sub(Part::FIXED) {
+            Some(node) => Part::Node(NodeId(node as u8)),
+            None => Part::COMMON[index],
+        }
+    }
+
     /// All parts of a world with this many nodes, by index.
     pub fn all(nodes: u8) -> impl Iterator<Item = Part> {
-        [Part::Partition, Part::Left, Part::Now, Part::Calls, Part::Ghosts]
-            .into_iter()
-            .chain(NodeId::all(nodes).map(Part::Node))
+        Part::COMMON.into_iter().chain(NodeId::all(nodes).map(Part::Node))
     }
 }
 

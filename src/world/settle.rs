@@ -8,6 +8,7 @@
 //! violation in the quiescent state is a real one if no step depends on the stopped clocks.
 
 mod fair_round;
+mod interpreter;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,9 +17,11 @@ use crate::protocol::NodeId;
 use super::action::{Action, ActionKind};
 
 use super::verify::WELL_FORMED;
-use super::{
-    Disk, Faults, InFlightMessage, Interval, Msg, PendingState, State, Status, World, digest_of,
-};
+use super::{Faults, InFlightMessage, Interval, Msg, PendingState, Status, World, digest_of};
+use fair_round::{RoundEnd, Scratch};
+
+pub(crate) use fair_round::Schedule;
+pub(crate) use interpreter::{Interpreter, Uncached};
 
 /// If the number of messages in flight grows by more than this, quiescence is undecided.
 const EXTRA_MESSAGES_MAX: usize = 5_000;
@@ -76,17 +79,20 @@ struct Snapshot {
     path_len: Option<usize>,
 }
 
-/// A world that is being brought to quiescence.
-struct Settling {
-    world: World,
-    /// The timers that were rearmed or disarmed in the current round before they could fire.
-    postponed: BTreeSet<NodeTimer>,
-    /// Whether only urgent events happen, so that time can pass.
-    urgent_only: bool,
-    /// For each message whose receiver makes a choice, the index of the delivery to take next.
-    next_choice: BTreeMap<Message, usize>,
-    /// The nodes' states and disks before the last action.
-    before: Vec<(Option<State>, Disk)>,
+/// A world that is being brought to quiescence, and the interpreter that takes its steps.
+pub(crate) struct Settling<I> {
+    pub world: World,
+    pub interpreter: I,
+    schedule: Schedule,
+    /// The timers that had an obligation at the beginning of the current round.
+    armed: Vec<NodeTimer>,
+    /// Those that were rearmed or disarmed before they could fire.
+    postponed: Vec<NodeTimer>,
+    no_ops: NoOps,
+    /// Whether the current round may still show a fixed point: it has changed no node's state, the
+    /// clocks have stopped, and no partition has yet to heal. Only then are its no-ops recorded.
+    is_idle: bool,
+    scratch: Scratch,
     /// The actions so far, if they are recorded.
     path: Option<Vec<Action>>,
     /// The length of the lasso's stem, if the path ends in a cycle.
@@ -139,7 +145,8 @@ impl World {
         ends: impl Fn(&World) -> bool,
     ) -> impl Iterator<Item = Attempt> {
         OVERTIMES.into_iter().map(move |units| {
-            let mut settling = Settling::new(self, Some(Vec::new()));
+            let mut settling = Settling::new(self.clone(), Uncached::default());
+            settling.path = Some(Vec::new());
             settling.overtime_max +=
                 u64::from(units) * u64::from(self.system.instance.params.scale);
             let settled = settling.settle(rounds, |world, _| ends(world));
@@ -160,7 +167,7 @@ impl World {
         rounds: usize,
         ends: impl FnMut(&World, usize) -> bool,
     ) -> Result<(World, usize), Restless> {
-        let mut settling = Settling::new(self, None);
+        let mut settling = Settling::new(self.clone(), Uncached::default());
         let rounds = settling.settle(rounds, ends)?;
         Ok((settling.world, rounds))
     }
@@ -171,10 +178,6 @@ impl World {
             no_ops.arrived.contains(&(flight.from, flight.to, flight.msg))
                 || (flight.wait.ready() && !self.delivery_has_effect(flight))
         })
-    }
-
-    fn armed_timers(&self) -> BTreeSet<NodeTimer> {
-        self.waiting.armed().map(|(timer, _)| timer).collect()
     }
 
     /// The messages that will arrive. Those to a node that never joins wait for ever, and so do
@@ -188,19 +191,19 @@ impl World {
     }
 }
 
-impl Settling {
-    fn new(world: &World, path: Option<Vec<Action>>) -> Self {
-        let mut world = world.clone();
-        // At the end of a run, no old copies of repeatable messages are left.
-        world.waiting.flights.retain(|flight| !flight.wait.stands());
+impl<I: Interpreter> Settling<I> {
+    pub fn new(world: World, interpreter: I) -> Self {
         Settling {
-            postponed: BTreeSet::new(),
-            urgent_only: false,
-            next_choice: BTreeMap::new(),
-            before: Vec::new(),
-            path,
+            interpreter,
+            schedule: Schedule::default(),
+            armed: Vec::new(),
+            postponed: Vec::new(),
+            no_ops: NoOps::default(),
+            is_idle: false,
+            scratch: Scratch::default(),
+            path: None,
             cycle: None,
-            flights_max: world.waiting.flights.len() + EXTRA_MESSAGES_MAX,
+            flights_max: 0,
             overtime_max: world.system.overtime,
             depends_on_stopped_clocks: false,
             world,
@@ -217,28 +220,27 @@ impl Settling {
         system.ticks_to_horizon().saturating_add(overtime)
     }
 
-    /// Ends all faults and runs fair rounds until the world is quiescent, or `ends` says so.
-    /// Returns how many rounds that took.
-    fn settle(
+    /// Ends all faults and runs fair rounds until the world is quiescent, `ends` says so, or the
+    /// interpreter [knows the rest](Interpreter::knows_rest). Returns how many rounds that took.
+    pub fn settle(
         &mut self,
         rounds: usize,
         mut ends: impl FnMut(&World, usize) -> bool,
     ) -> Result<usize, Restless> {
         self.recover();
-        let mut no_ops = NoOps::default();
         let mut snapshot: Option<Snapshot> = None;
         // The digests of the worlds after the rounds since a state last changed.
         let mut unchanged = BTreeSet::new();
         for round in 0..rounds {
-            if no_ops.is_empty() && ends(&self.world, round) {
+            if self.no_ops.is_empty() && ends(&self.world, round) {
                 return Ok(round);
             }
             // Brent's cycle detection: each round is compared with the last snapshot, and a
             // snapshot is taken at each power of two.
             if let Some(earlier) = &snapshot
                 && earlier.world == self.world
-                && earlier.no_ops == no_ops
-                && earlier.next_choice == self.next_choice
+                && earlier.no_ops == self.no_ops
+                && earlier.next_choice == self.schedule.next_choice
             {
                 self.cycle = earlier.path_len;
                 return Err(Restless::ForEver);
@@ -246,34 +248,40 @@ impl Settling {
             if round >= FIRST_SNAPSHOT_ROUND && round.is_power_of_two() {
                 snapshot = Some(Snapshot {
                     world: self.world.clone(),
-                    no_ops: no_ops.clone(),
-                    next_choice: self.next_choice.clone(),
+                    no_ops: self.no_ops.clone(),
+                    next_choice: self.schedule.next_choice.clone(),
                     path_len: self.path.as_ref().map(Vec::len),
                 });
             }
-            let armed = self.world.armed_timers();
-            // While clocks run or a partition has yet to heal, a no-op may have an effect later.
-            let is_provisional = self.clock_ticks() > 0 || self.world.ends_partition();
             // A step that is not well-formed ends the run.
             if self.world.system.broken.as_ref().is_some_and(|(name, _)| *name == WELL_FORMED) {
                 return Ok(round);
             }
-            let changed = self.fair_round(&mut no_ops)?;
-            if changed || is_provisional {
-                no_ops = NoOps::default();
+            // While clocks run or a partition has yet to heal, a no-op may have an effect later.
+            self.is_idle = self.clock_ticks() == 0 && !self.world.ends_partition();
+            if self.fair_round(round)? == RoundEnd::RestIsKnown {
+                return Ok(round);
+            }
+            if !self.is_idle {
+                self.no_ops = NoOps::default();
                 unchanged.clear();
                 self.heal();
                 continue;
             }
-            no_ops.fired.extend(armed.difference(&self.postponed));
-            let is_fixed_point = self.world.armed_timers().is_subset(&no_ops.fired)
-                && self.world.has_only_no_op_messages(&no_ops);
+            let fired = self.armed.iter().filter(|timer| !self.postponed.contains(timer));
+            self.no_ops.fired.extend(fired);
             // A timer that is always rearmed never fires. Then the world repeats itself instead.
-            if is_fixed_point || !unchanged.insert(self.digest()) {
+            if self.is_fixed_point() || !unchanged.insert(self.digest()) {
                 return Ok(round + 1);
             }
         }
         Err(Restless::Undecided)
+    }
+
+    /// Whether everything that is pending has already happened without changing anything.
+    fn is_fixed_point(&self) -> bool {
+        self.world.waiting.armed().all(|(timer, _)| self.no_ops.fired.contains(&timer))
+            && self.world.has_only_no_op_messages(&self.no_ops)
     }
 
     /// The digest of what decides the nodes' further steps. It omits monitors, and messages that
@@ -282,21 +290,26 @@ impl Settling {
         let World { system, waiting } = &self.world;
         let arriving = Vec::from_iter(self.world.arriving());
         let departures = Vec::from_iter(waiting.links.departures.iter());
-        let pending = (arriving, departures, &waiting.timers, &self.next_choice);
+        let pending = (arriving, departures, &waiting.timers, &self.schedule.next_choice);
         digest_of(&(&system.nodes, &system.clients, pending))
     }
 
-    /// Ends all faults: empties the budgets, heals the partition if it may end now, and restarts or
-    /// resumes every node that has joined.
+    /// Begins a run, and ends all faults: empties the budgets, heals the partition if it may end
+    /// now, and restarts or resumes every node that has joined.
     fn recover(&mut self) {
+        self.schedule.reset();
+        self.no_ops = NoOps::default();
+        // At the end of a run, no old copies of repeatable messages are left.
+        self.world.waiting.flights.retain(|flight| !flight.wait.stands());
+        self.flights_max = self.world.waiting.flights.len() + EXTRA_MESSAGES_MAX;
         self.world.system.left = Faults::default();
         self.heal();
         for node in NodeId::all(self.world.system.instance.nodes()) {
             match self.world.system.node(node).status {
                 Status::Down => self.act(ActionKind::Restart(node).into()),
                 Status::Paused => self.act(ActionKind::Resume(node).into()),
-                Status::Up | Status::Absent => false,
-            };
+                Status::Up | Status::Absent => {}
+            }
         }
     }
 
@@ -306,20 +319,19 @@ impl Settling {
         }
     }
 
-    /// Performs an enabled action. Returns whether it changed a node's state or disk.
-    fn act(&mut self, action: Action) -> bool {
+    /// Performs an enabled action.
+    #[inline]
+    fn act(&mut self, action: Action) {
         if self.path.is_some() && !self.depends_on_stopped_clocks && self.clock_ticks() == 0 {
             self.depends_on_stopped_clocks = self.world.depends_on_time(&action);
         }
-        let Settling { world, before, path, overtime_max, .. } = self;
-        before.clear();
-        before.extend(world.system.nodes.iter().map(|node| (node.state, node.disk())));
-        world.apply(&action).expect("only what is enabled is done");
-        world.system.overtime = world.system.overtime.min(*overtime_max);
-        if let Some(path) = path {
+        if self.interpreter.apply(&mut self.world, &action) {
+            self.is_idle = false;
+        }
+        self.world.system.overtime = self.world.system.overtime.min(self.overtime_max);
+        if let Some(path) = &mut self.path {
             path.push(action);
         }
-        before.iter().zip(&world.system.nodes).any(|(old, node)| *old != (node.state, node.disk()))
     }
 }
 

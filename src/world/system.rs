@@ -66,6 +66,15 @@ pub struct Running {
 }
 
 impl Node {
+    /// A node that has never run.
+    pub(super) const ABSENT: Node = Node {
+        status: Status::Absent,
+        state: None,
+        durable: Disk::EMPTY,
+        unsynced: None,
+        offset: 0,
+    };
+
     /// The node's last save, synced or not.
     #[inline]
     pub fn disk(&self) -> Disk {
@@ -143,13 +152,7 @@ pub struct System {
 impl System {
     /// A system whose nodes have not started.
     pub fn new(instance: Arc<Instance>, machine: &dyn Machine) -> Self {
-        let node = Node {
-            status: Status::Absent,
-            state: None,
-            durable: Disk::EMPTY,
-            unsynced: None,
-            offset: 0,
-        };
+        let node = Node::ABSENT;
         let client = |n: u32| Client {
             process: ProcessId(u16::try_from(n).expect("parameters are validated")),
             made: 0,

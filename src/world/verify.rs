@@ -17,8 +17,8 @@ use super::second_judge::SecondJudge;
 use super::settle::Restless;
 use super::standstill::{STEPS_AT_ONCE, Time};
 use super::{
-    CALLS_RETURN, DigestMap, HistoryForm, Instance, Kind, Liveness, Machine, Property, Record,
-    Running, System, World,
+    CALLS_RETURN, Client, DigestMap, HistoryForm, Instance, Kind, Liveness, Machine, Property,
+    Record, Running, System, World,
 };
 
 /// It is not known whether a world comes to rest if it still changes after this many fair rounds.
@@ -384,8 +384,7 @@ impl PropertyChecker {
         let Some((_, first)) = of_kind(&self.instance, Kind::Quiescent).next() else {
             return AtRest::Holds;
         };
-        let is_called = world.system.is_called() && self.instance.calls_must_return();
-        if world.system.may_call() || is_called || self.skips(world) {
+        if self.goes_on(world) {
             return AtRest::GoesOn;
         }
         match self.rest_with_stopped_clocks(world, first) {
@@ -396,11 +395,18 @@ impl PropertyChecker {
         }
     }
 
+    /// Whether a world is not brought to rest, because its run has yet to go on.
+    pub(crate) fn goes_on(&self, world: &World) -> bool {
+        let is_called = world.system.is_called() && self.instance.calls_must_return();
+        world.system.may_call() || is_called || self.skips(world)
+    }
+
     /// Lets the clocks stop later and later, until the violation is gone or does not depend on it.
     fn rest_with_running_clocks(&self, world: &World, first: &'static str) -> AtRest {
-        let goes_on = |end: &World| end.system.clients != world.system.clients;
+        let clients = &world.system.clients;
+        let goes_on = |end: &World| end.system.clients != *clients;
         for attempt in world.attempts_to_settle(ROUNDS_TO_SETTLE, goes_on) {
-            let result = self.judge_end(world, attempt.end.as_ref().map_err(|why| *why), first);
+            let result = self.judge_end(clients, attempt.end.as_ref().map_err(|why| *why), first);
             let AtRest::Breaks(violation) = &result else { return result };
             let is_judged_by_time = |end: &World| {
                 let mut properties = of_kind(&self.instance, Kind::Quiescent);
@@ -438,10 +444,10 @@ impl PropertyChecker {
         };
         let (end, rounds) = match world.come_to_rest(ROUNDS_TO_SETTLE, ends) {
             Ok(end) => end,
-            Err(why) => return self.judge_end(world, Err(why), first),
+            Err(why) => return self.judge_end(clients, Err(why), first),
         };
         if known.is_none() || end.system.clients != *clients {
-            let result = self.judge_end(world, Ok(&end), first);
+            let result = self.judge_end(clients, Ok(&end), first);
             if result != AtRest::Holds {
                 return result;
             }
@@ -457,10 +463,16 @@ impl PropertyChecker {
         AtRest::Holds
     }
 
-    /// Judges where the path from a world to quiescence has ended.
+    /// Whether nothing is violated where the path to quiescence from a world with these clients has
+    /// ended.
+    pub(crate) fn is_fine_end(&self, clients: &[Client], end: &World) -> bool {
+        matches!(self.judge_end(clients, Ok(end), ""), AtRest::Holds | AtRest::GoesOn)
+    }
+
+    /// Judges where the path to quiescence from a world with these clients has ended.
     fn judge_end(
         &self,
-        world: &World,
+        clients: &[Client],
         end: Result<&World, Restless>,
         first: &'static str,
     ) -> AtRest {
@@ -476,7 +488,7 @@ impl PropertyChecker {
             return AtRest::Breaks(Violation::panicked(reason));
         }
         // It is judged after that call has returned.
-        if end.system.clients != world.system.clients {
+        if end.system.clients != clients {
             return AtRest::GoesOn;
         }
         self.end(end).map_or(AtRest::Holds, AtRest::Breaks)

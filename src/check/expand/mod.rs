@@ -3,12 +3,14 @@
 //! `enabled` keeps the enabled set of each local state. `transitions` looks up the result of each
 //! local step in the `cache`, and runs the interpreter on a miss. `successors` applies the cached
 //! `deltas` to the state vector, `ticks` caches the passing of time, and `copies` limits the copies
-//! of repeatable messages. The `prefilter` flags candidate violations, with a set of safe `pairs`.
+//! of repeatable messages. The `prefilter` flags candidate violations, with a set of safe `pairs`,
+//! the cached `conditions` on whole systems, and the shared runs to `quiescence`.
 //!
 //! `observed` collects what else the interpreter has shown. From these local steps, `cycles`
 //! decides whether the state graph may have a cycle.
 
 pub(super) mod cache;
+pub(super) mod conditions;
 pub(super) mod copies;
 pub(super) mod cycles;
 pub(super) mod deltas;
@@ -16,6 +18,7 @@ pub(super) mod enabled;
 pub(super) mod observed;
 mod pairs;
 pub(super) mod prefilter;
+mod quiescence;
 pub(super) mod successors;
 pub(super) mod ticks;
 pub(super) mod transitions;

@@ -4,36 +4,38 @@
 
 use std::sync::Arc;
 
-use crate::check::state::ids::{MsgId, PairKey, ValueId};
+use crate::check::state::ids::{PairKey, ValueId};
 use crate::check::state::shared::Shared;
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
-use crate::process::growth::Announcing;
 use crate::protocol::NodeId;
 use crate::world::panics::caught;
-use crate::world::{Content, DigestSet, Instance, Kind, Part, Renaming, World};
+use crate::world::{Content, Kind, Part, Renaming, World};
 
+use super::conditions::ConditionCache;
 use super::pairs::Pairs;
+use super::quiescence::Quiescence;
 
 /// The states that are known to violate nothing.
 pub struct Prefilter {
-    has_systems: bool,
-    has_quiescent: bool,
     /// The pair keys of two nodes' values that violate nothing together, if there is such a
     /// property.
     pairs: Option<Pairs>,
-    systems: DigestSet<Box<[ValueId]>>,
+    /// Whether a system may violate a property, if there is a property of the system.
+    systems: Option<ConditionCache<bool>>,
+    has_quiescent: bool,
+    quiescence: Option<Box<Quiescence>>,
 }
 
 impl Prefilter {
     /// A prefilter without any results.
-    pub fn new(instance: &Instance) -> Self {
-        let has = |kind: Kind| instance.properties.iter().any(|property| property.kind == kind);
+    pub fn new(shared: &Shared) -> Self {
+        let has = |kind| shared.instance.properties.iter().any(|property| property.kind == kind);
         Prefilter {
-            has_systems: has(Kind::System),
-            has_quiescent: has(Kind::Quiescent),
             pairs: has(Kind::EachPair).then(Pairs::default),
-            systems: Announcing::default(),
+            systems: has(Kind::System).then(|| ConditionCache::new(shared.parts())),
+            has_quiescent: has(Kind::Quiescent),
+            quiescence: None,
         }
     }
 
@@ -88,27 +90,33 @@ impl Prefilter {
     /// Whether a state may violate a property of the system, or one that is judged at rest.
     #[inline]
     pub fn flags_system(&mut self, tables: &mut Tables<'_>, state: &StateVector) -> bool {
-        (self.has_systems || self.has_quiescent) && self.flags_whole(tables, state)
+        self.systems.is_some() && self.flags_invariant(tables, &state.parts)
+            || self.has_quiescent && self.flags_end(tables, state)
     }
 
-    fn flags_whole(&mut self, tables: &mut Tables<'_>, state: &StateVector) -> bool {
-        let shared = tables.shared;
-        let Shared { property_checker, instance, .. } = shared;
+    fn flags_invariant(&mut self, tables: &mut Tables<'_>, parts: &[ValueId]) -> bool {
+        let (shared, Some(systems)) = (tables.shared, &mut self.systems) else { return false };
+        let is_broken = |world: &World| {
+            let broken =
+                || shared.property_checker.system(shared.instance.machine(), &world.system);
+            caught(|| broken().is_some()).unwrap_or(true)
+        };
         let renamings = &shared.reductions.renamings;
-        let world = |flights: &[MsgId]| shared.interner().world_of(&state.parts, flights);
-        if self.has_systems && !self.systems.contains(&*state.parts) {
-            let is_broken = |world: &World| {
-                let broken = || property_checker.system(instance.machine(), &world.system);
-                caught(|| broken().is_some()).unwrap_or(true)
-            };
-            if under_any_renaming(renamings, &world(&[]), is_broken) {
-                return true;
+        systems.get(tables, parts, |world| under_any_renaming(renamings, world, is_broken))
+    }
+
+    fn flags_end(&mut self, tables: &mut Tables<'_>, state: &StateVector) -> bool {
+        let (shared, renamings) = (tables.shared, &tables.shared.reductions.renamings);
+        // The way to quiescence goes by the names of nodes, so each image has its own.
+        if renamings.is_empty() && !shared.space.needs_interpreter() {
+            let new = || Box::new(Quiescence::new(tables.world(&state.parts, &[])));
+            if self.quiescence.get_or_insert_with(new).is_fine(tables, state) {
+                return false;
             }
-            self.systems.insert(state.parts.clone().into());
         }
-        let is_broken = |world: &World| property_checker.at_rest(world).is_some();
-        self.has_quiescent
-            && under_any_renaming(renamings, &world(&tables.flights_of(state)), is_broken)
+        let flights = tables.flights_of(state);
+        let is_broken = |world: &World| shared.property_checker.at_rest(world).is_some();
+        under_any_renaming(renamings, &tables.world(&state.parts, &flights), is_broken)
     }
 }
 

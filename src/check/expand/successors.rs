@@ -46,7 +46,7 @@ impl<'a> Successors<'a> {
             state: shared.layout.vector(),
             canonicalizer: Canonicalizer::new(shared),
             copies: Copies::default(),
-            prefilter: Prefilter::new(&shared.instance),
+            prefilter: Prefilter::new(shared),
             count: 0,
         }
     }

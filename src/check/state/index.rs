@@ -48,6 +48,26 @@ impl Index {
         black_box(hashes.iter().fold(0, |all, hash| all ^ self.slots[self.place(*hash)]));
     }
 
+    /// Forgets all numbers, and keeps the slots.
+    pub fn clear(&mut self) {
+        self.slots.fill(0);
+        self.count = 0;
+    }
+
+    /// The number of a value, if it has one.
+    #[inline]
+    pub fn find(&self, hash: u64, is_it: impl Fn(usize) -> bool) -> Option<usize> {
+        let (mut place, tag) = (self.place(hash), hash as u32 & !self.mask);
+        loop {
+            let slot = *self.slots.get(place)?;
+            let number = ((slot & self.mask) as usize).checked_sub(1)?;
+            if slot & !self.mask == tag && is_it(number) {
+                return Some(number);
+            }
+            place = if place + 1 == self.slots.len() { 0 } else { place + 1 };
+        }
+    }
+
     /// The number of a value, and whether it is new.
     #[inline]
     pub fn number(&mut self, hash: u64, is_it: impl Fn(usize) -> bool) -> (u32, bool) {

@@ -4,13 +4,14 @@
 //! and `locals` to each local state (a node with its inbox). A global state is a `vector` of these
 //! ids, which is packed for the store. All threads use the tables in `shared`, and each has a copy
 //! in its own `tables`, so that it seldom takes a lock. `index` is a hash table of ids, `memo`
-//! caches results by id, and `growth` reports what grows if a search does not end.
-//! Each kind of id has its type in `ids`.
+//! caches results by id and `keys` by longer keys, and `growth` reports what grows if a search does
+//! not end. Each kind of id has its type in `ids`.
 
 pub(crate) mod growth;
 pub(crate) mod ids;
 pub(super) mod index;
 pub(crate) mod interner;
+pub(super) mod keys;
 pub(super) mod locals;
 pub(crate) mod memo;
 pub(super) mod shared;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::world::{Action, ActionKind, Interval, Time, Topic};
+use crate::world::{Action, ActionKind, Interval, Time};
 
-use super::{NoOps, NodeTimer, Restless, Settling};
+use super::{Interpreter, Message, NodeTimer, Restless, Settling};
 
 /// The longest chain of replies to replies that is delivered before timers fire. After as many
 /// iterations of a round without a tick, only urgent events happen, so that time can pass.
@@ -14,7 +14,9 @@ const REPLY_CHAIN_MAX: usize = 64;
 const STEPS_PER_TICK_MAX: usize = 20_000;
 
 /// The fairness obligation of a round to a timer: it must fire once for each of its choices.
+#[derive(Hash)]
 struct Obligation {
+    timer: NodeTimer,
     /// How many of the timer's choices were tried.
     tried: usize,
     /// The remaining ticks until the timer must have fired. If it is always rearmed before it
@@ -22,15 +24,88 @@ struct Obligation {
     ticks: u32,
 }
 
-impl Settling {
-    /// Runs one fair round, and records its deliveries in `no_ops`. Returns whether the round
-    /// changed a node's state; the caller then clears `no_ops`.
-    pub(super) fn fair_round(&mut self, no_ops: &mut NoOps) -> Result<bool, Restless> {
+/// The state of the scheduler. Together with the world, it determines all further steps.
+#[derive(Default, Hash)]
+pub(crate) struct Schedule {
+    /// What the current round still owes to timers.
+    obligations: Vec<Obligation>,
+    /// How many ticks the current round still lasts at least.
+    ticks_to_pass: u32,
+    /// The iterations of the current round since time last passed.
+    steps_in_tick: usize,
+    /// Whether only urgent events happen, so that time can pass.
+    urgent_only: bool,
+    /// For each message whose receiver makes a choice, the index of the delivery to take next.
+    pub(super) next_choice: BTreeMap<Message, usize>,
+}
+
+impl Schedule {
+    /// Forgets what lasts from one round to the next.
+    pub(super) fn reset(&mut self) {
+        self.urgent_only = false;
+        self.next_choice.clear();
+    }
+
+    fn obligation_of(&self, timer: NodeTimer) -> Option<usize> {
+        self.obligations.iter().position(|obligation| obligation.timer == timer)
+    }
+}
+
+/// Buffers that keep their memory from one step to the next.
+#[derive(Default)]
+pub(super) struct Scratch {
+    /// The actions from which one is chosen.
+    enabled: Vec<Action>,
+    /// One delivery for each message, with the number of deliveries from which it was chosen.
+    deliveries: Vec<(Action, usize)>,
+    no_op_deliveries: Vec<Action>,
+    due: Vec<NodeTimer>,
+}
+
+/// Why a round has ended.
+#[derive(PartialEq, Eq)]
+pub(super) enum RoundEnd {
+    Complete,
+    RestIsKnown,
+}
+
+impl<I: Interpreter> Settling<I> {
+    /// Runs the fair round with this number.
+    pub(super) fn fair_round(&mut self, round: usize) -> Result<RoundEnd, Restless> {
+        self.begin_round();
+        self.deliver_all(false);
+        loop {
+            if self.interpreter.knows_rest(&self.world, &self.schedule, round) {
+                return Ok(RoundEnd::RestIsKnown);
+            }
+            if self.schedule.obligations.is_empty() && self.schedule.ticks_to_pass == 0 {
+                break;
+            }
+            self.fire_all();
+            self.deliver_all(self.schedule.urgent_only);
+            let ticks = self.pass_time();
+            if ticks > 0 {
+                self.deliver_all(self.schedule.urgent_only);
+            }
+            self.count_ticks(ticks);
+            if self.schedule.steps_in_tick == REPLY_CHAIN_MAX {
+                self.restrict_to_urgent()?;
+            }
+            if self.schedule.steps_in_tick > STEPS_PER_TICK_MAX || self.is_flooded() {
+                return Err(Restless::Undecided);
+            }
+        }
+        if self.is_flooded() { Err(Restless::Undecided) } else { Ok(RoundEnd::Complete) }
+    }
+
+    fn begin_round(&mut self) {
         self.postponed.clear();
-        let armed = self.world.waiting.armed();
-        let mut obligations: BTreeMap<NodeTimer, Obligation> = armed
-            .map(|(timer, wait)| (timer, Obligation { tried: 0, ticks: wait.life() }))
-            .collect();
+        self.armed.clear();
+        self.schedule.obligations.clear();
+        for (timer, wait) in self.world.waiting.armed() {
+            self.armed.push(timer);
+            self.schedule.obligations.push(Obligation { timer, tried: 0, ticks: wait.life() });
+        }
         // The round lasts until each message can arrive, the clocks stop, and the partition may
         // heal.
         let flights = self.world.arriving().map(|flight| flight.wait.lo);
@@ -38,37 +113,22 @@ impl Settling {
         if self.world.ends_partition() {
             ticks_to_pass = ticks_to_pass.max(self.world.waiting.links.life());
         }
-        let mut changed = self.deliver_all(no_ops, false);
-        let mut steps_in_tick = 0;
-        while !obligations.is_empty() || ticks_to_pass > 0 {
-            changed |= self.fire_all(&mut obligations);
-            changed |= self.deliver_all(no_ops, self.urgent_only);
-            let ticks = self.pass_time();
-            if ticks > 0 {
-                changed |= self.deliver_all(no_ops, self.urgent_only);
-            }
-            self.expire(&mut obligations, ticks);
-            ticks_to_pass = ticks_to_pass.saturating_sub(ticks);
-            steps_in_tick = if ticks > 0 { 0 } else { steps_in_tick + 1 };
-            if steps_in_tick == REPLY_CHAIN_MAX {
-                self.restrict_to_urgent()?;
-            }
-            if steps_in_tick > STEPS_PER_TICK_MAX || self.is_flooded() {
-                return Err(Restless::Undecided);
-            }
-        }
-        if self.is_flooded() { Err(Restless::Undecided) } else { Ok(changed) }
+        self.schedule.ticks_to_pass = ticks_to_pass;
+        self.schedule.steps_in_tick = 0;
     }
 
-    /// Counts `ticks` against the obligations. Drops those whose timer was disarmed, or was rearmed
-    /// beyond the deadline, and notes these timers as postponed.
-    fn expire(&mut self, obligations: &mut BTreeMap<NodeTimer, Obligation>, ticks: u32) {
-        obligations.retain(|timer, obligation| {
+    /// Counts `ticks` against the round and its obligations. Drops those whose timer was disarmed,
+    /// or was rearmed beyond the deadline, and notes these timers as postponed.
+    fn count_ticks(&mut self, ticks: u32) {
+        let schedule = &mut self.schedule;
+        schedule.ticks_to_pass = schedule.ticks_to_pass.saturating_sub(ticks);
+        schedule.steps_in_tick = if ticks > 0 { 0 } else { schedule.steps_in_tick + 1 };
+        schedule.obligations.retain_mut(|obligation| {
             obligation.ticks = obligation.ticks.saturating_sub(ticks);
-            let wait = self.world.waiting.wait(timer);
+            let wait = self.world.waiting.wait(&obligation.timer);
             let remains = wait.is_some_and(|wait| wait.ready() || obligation.ticks > 0);
             if !remains {
-                self.postponed.insert(*timer);
+                self.postponed.push(obligation.timer);
             }
             remains
         });
@@ -80,7 +140,7 @@ impl Settling {
 
     /// Lets only urgent events happen from now on. Fails if time can't pass even then.
     fn restrict_to_urgent(&mut self) -> Result<(), Restless> {
-        self.urgent_only = self.world.system.instance.timed();
+        self.schedule.urgent_only = self.world.system.instance.timed();
         match self.world.time() {
             Time::Passes => Ok(()),
             Time::StandsStill => Err(Restless::ForEver),
@@ -89,88 +149,94 @@ impl Settling {
     }
 
     /// Delivers the messages that can arrive now, or only the urgent ones, and then the replies to
-    /// them. Returns whether a node's state changed.
-    fn deliver_all(&mut self, no_ops: &mut NoOps, urgent_only: bool) -> bool {
-        let mut changed = false;
+    /// them.
+    fn deliver_all(&mut self, urgent_only: bool) {
+        let mut deliveries = std::mem::take(&mut self.scratch.deliveries);
         // On a FIFO link, each iteration delivers one message.
         for _ in 0..REPLY_CHAIN_MAX.max(self.world.waiting.flights.len()) {
-            // One delivery for each message, and the number of deliveries from which it was chosen.
-            let mut deliveries = Vec::new();
-            let mut choices = Vec::new();
-            let mut no_op_deliveries = Vec::new();
-            for n in 0..self.world.waiting.flights.len() {
-                if urgent_only && !self.world.waiting.flights[n].wait.urgent() {
-                    continue;
-                }
-                let first = deliveries.len();
-                self.world.actions_about(Topic::Arrival(n), &mut deliveries);
-                if deliveries.len() == first {
-                    no_op_deliveries.extend(self.world.arrival_in_vain(n));
-                } else {
-                    // Of this message's deliveries, only the one whose turn it is stays.
-                    let choice = self.rotate_choice(&deliveries[first..]);
-                    deliveries.swap(first, first + choice);
-                    choices.push(deliveries.len() - first);
-                    deliveries.truncate(first + 1);
-                }
-            }
-            // The no-op deliveries come last, and have no entry in `choices`.
-            deliveries.extend(no_op_deliveries);
+            self.choose_deliveries(urgent_only, &mut deliveries);
             if deliveries.is_empty() || self.is_flooded() {
                 break;
             }
-            for (n, delivery) in deliveries.into_iter().enumerate() {
-                if let ActionKind::Deliver(from, to, msg) = delivery.did {
-                    no_ops.record_delivery((from, to, msg), choices.get(n).copied().unwrap_or(1));
+            for (delivery, choices) in deliveries.drain(..) {
+                if self.is_idle
+                    && let ActionKind::Deliver(from, to, msg) = delivery.did
+                {
+                    self.no_ops.record_delivery((from, to, msg), choices);
                 }
-                changed |= self.act(delivery);
+                self.act(delivery);
             }
         }
-        changed
+        self.scratch.deliveries = deliveries;
     }
 
-    /// Returns the index of the next of one message's deliveries. If the receiver makes a choice,
-    /// its values are taken round-robin, which is fair.
-    fn rotate_choice(&mut self, arrivals: &[Action]) -> usize {
-        let [Action { did: ActionKind::Deliver(from, to, msg), .. }, _, ..] = arrivals else {
-            return 0;
-        };
-        let next = self.next_choice.entry((*from, *to, *msg)).or_default();
-        let choice = *next % arrivals.len();
-        *next = (choice + 1) % arrivals.len();
-        choice
-    }
-
-    /// Fires every timer that is due, with the next of its choices. Returns whether a node's state
-    /// changed.
-    fn fire_all(&mut self, obligations: &mut BTreeMap<NodeTimer, Obligation>) -> bool {
-        let is_due = |wait: Interval| if self.urgent_only { wait.urgent() } else { wait.ready() };
-        let due = self.world.waiting.timers.iter().filter(|armed| is_due(armed.wait));
-        let mut due: Vec<NodeTimer> = due.map(|armed| (armed.node, armed.timer)).collect();
-        // A timer without an obligation fires only if time could not pass without it.
-        due.retain(|timer| self.world.system.instance.timed() || obligations.contains_key(timer));
-        let mut changed = false;
-        for timer in due {
-            let mut firings = Vec::new();
-            self.world.actions_about(Topic::Timers(timer.0), &mut firings);
-            let name = ActionKind::Fire(timer.0, timer.1);
-            firings.retain(|action| action.did == name);
-            // The number of choices depends on the state, and an earlier step may have disarmed the
-            // timer.
-            let Some(last) = firings.len().checked_sub(1) else { continue };
-            let tried = obligations.get(&timer).map_or(0, |obligation| obligation.tried.min(last));
-            changed |= self.act(firings.swap_remove(tried));
-            // If the step rearmed the timer, it has to fire again with its next choice.
-            if tried < last
-                && let Some(wait) = self.world.waiting.wait(&timer)
-                && let Some(obligation) = obligations.get_mut(&timer)
-            {
-                *obligation = Obligation { tried: tried + 1, ticks: wait.life() };
-            } else {
-                obligations.remove(&timer);
+    /// Chooses one delivery for each message that can arrive now. The no-op deliveries come last.
+    fn choose_deliveries(&mut self, urgent_only: bool, deliveries: &mut Vec<(Action, usize)>) {
+        let Scratch { enabled, no_op_deliveries, .. } = &mut self.scratch;
+        deliveries.clear();
+        for (n, flight) in self.world.waiting.flights.iter().enumerate() {
+            if urgent_only && !flight.wait.urgent() {
+                continue;
+            }
+            enabled.clear();
+            no_op_deliveries.extend(self.interpreter.deliveries(&self.world, n, enabled));
+            let choices = enabled.len();
+            let mut choice = 0;
+            // If the receiver makes a choice, its values are taken round-robin, which is fair.
+            if choices > 1 {
+                let next = self.schedule.next_choice.entry(flight.what()).or_default();
+                choice = *next % choices;
+                *next = (choice + 1) % choices;
+            }
+            if choices > 0 {
+                deliveries.push((enabled.swap_remove(choice), choices));
             }
         }
-        changed
+        deliveries.extend(no_op_deliveries.drain(..).map(|delivery| (delivery, 1)));
+    }
+
+    /// Fires every timer that is due.
+    fn fire_all(&mut self) {
+        let (schedule, timed) = (&self.schedule, self.world.system.instance.timed());
+        let mut due = std::mem::take(&mut self.scratch.due);
+        for armed in &self.world.waiting.timers {
+            let timer = (armed.node, armed.timer);
+            let is_due =
+                if schedule.urgent_only { armed.wait.urgent() } else { armed.wait.ready() };
+            // A timer without an obligation fires only if time could not pass without it.
+            if is_due && (timed || schedule.obligation_of(timer).is_some()) {
+                due.push(timer);
+            }
+        }
+        for timer in due.drain(..) {
+            self.fire(timer);
+        }
+        self.scratch.due = due;
+    }
+
+    /// Fires a timer with the next of its choices.
+    fn fire(&mut self, timer: NodeTimer) {
+        let firings = &mut self.scratch.enabled;
+        firings.clear();
+        self.interpreter.firings(&self.world, timer.0, firings);
+        firings.retain(|action| action.did == ActionKind::Fire(timer.0, timer.1));
+        // The number of choices depends on the state, and an earlier step may have disarmed the
+        // timer.
+        let Some(last) = firings.len().checked_sub(1) else { return };
+        let owed = self.schedule.obligation_of(timer);
+        let tried = owed.map_or(0, |n| self.schedule.obligations[n].tried.min(last));
+        let firing = firings.swap_remove(tried);
+        self.act(firing);
+        let Some(owed) = owed else { return };
+        // If the step rearmed the timer, it has to fire again with its next choice.
+        if tried < last
+            && let Some(wait) = self.world.waiting.wait(&timer)
+        {
+            let again = Obligation { timer, tried: tried + 1, ticks: wait.life() };
+            self.schedule.obligations[owed] = again;
+        } else {
+            self.schedule.obligations.remove(owed);
+        }
     }
 
     /// Lets time pass until another event may happen. Returns how many ticks passed.

@@ -1,0 +1,167 @@
+//! Brings the states of a search to quiescence, for the properties of `in_the_end`.
+//!
+//! The fair rounds are those of `world::settle`, as in every engine. Two things make them fast:
+//!
+//! - Their steps come from a cache (`steps`), so the protocol runs once for each distinct one.
+//! - Runs share their results. The runs from most states soon merge, for example as soon as the
+//!   messages in flight have arrived. After each iteration of a round, the world and the state of
+//!   the scheduler are looked up. If an earlier run has gone on from there to a quiescent state in
+//!   which all properties hold, this run would take the same steps, so it stops.
+//!
+//! The no-ops so far are no part of that key: they decide only how soon a fixed point is noticed.
+//! If a run ends in any other way, the property checker repeats it without a cache, and decides.
+
+mod read_sets;
+mod steps;
+
+use crate::check::state::ids::ValueId;
+use crate::check::state::keys::{Key, KeyTable};
+use crate::check::state::memo::{Memo, memoize};
+use crate::check::state::tables::Tables;
+use crate::check::state::vector::StateVector;
+use crate::protocol::NodeId;
+use crate::world::settle::{Interpreter, Schedule, Settling};
+use crate::world::verify::ROUNDS_TO_SETTLE;
+use crate::world::{Action, Client, Content, Faults, Part, World};
+
+use steps::CachedSteps;
+
+/// With so many results, all are discarded. A breadth-first search has left most of them behind.
+const RESULTS_MAX: usize = 1 << 16;
+
+/// A run with more rounds is left to the property checker. It is a few less than its own limit,
+/// because a shared result may be off by the rounds that it takes to notice a fixed point.
+const ROUNDS_MAX: usize = ROUNDS_TO_SETTLE - 16;
+
+/// Decides for one thread which states come to rest without a violation.
+pub struct Quiescence {
+    settling: Settling<SharingRuns>,
+    /// For each part, the cache's id of each value of the search.
+    ids: Vec<Memo<ValueId, ValueId>>,
+    /// The clients at the beginning of the current run.
+    clients: Vec<Client>,
+}
+
+/// The cached steps, and the results of earlier runs.
+struct SharingRuns {
+    steps: CachedSteps,
+    /// For points of runs, after how many more rounds they were quiescent without a violation.
+    results: KeyTable<Option<u16>>,
+    key: Key,
+    /// The clients at the beginning of the current run.
+    clients: Vec<Client>,
+    /// The points of the current run, by their number in `results`, each with its round.
+    points: Vec<(usize, usize)>,
+    /// The remaining rounds of the current run, once it has merged with an earlier one.
+    remaining: Option<usize>,
+}
+
+impl Quiescence {
+    /// Starts with empty caches. `world` is any world of the search.
+    pub fn new(world: World) -> Quiescence {
+        let steps = CachedSteps::new(&world);
+        let ids = Part::all(world.system.instance.nodes()).map(|_| Memo::default()).collect();
+        let runs = SharingRuns {
+            steps,
+            results: KeyTable::default(),
+            key: Key::default(),
+            clients: Vec::new(),
+            points: Vec::new(),
+            remaining: None,
+        };
+        Quiescence { settling: Settling::new(world, runs), ids, clients: Vec::new() }
+    }
+
+    /// Whether a state is known to violate no property of the end.
+    pub fn is_fine(&mut self, tables: &mut Tables<'_>, state: &StateVector) -> bool {
+        let checker = &tables.shared.property_checker;
+        self.load_parts(tables, &state.parts);
+        if checker.goes_on(&self.settling.world) {
+            return true;
+        }
+        let Settling { world, interpreter: runs, .. } = &mut self.settling;
+        world.waiting.flights.clear();
+        for (node, local) in state.locals.iter().enumerate() {
+            for n in 0..tables.local(node, *local).inbox.len() {
+                world.waiting.insert_flight(tables.flight(tables.inbox(node, *local)[n]).value);
+            }
+        }
+        runs.begin(world);
+        // Once a call has ended, nothing is judged. The run then stops after its current round.
+        self.clients.clone_from(&world.system.clients);
+        let call_ended = |world: &World, _| world.system.clients != self.clients;
+        let settled = self.settling.settle(ROUNDS_MAX, call_ended);
+        let Settling { world, interpreter: runs, .. } = &mut self.settling;
+        let Ok(rounds) = settled else { return false };
+        let rounds = rounds + runs.remaining.unwrap_or(0);
+        let is_fine = rounds <= ROUNDS_MAX
+            && (runs.remaining.is_some() || checker.is_fine_end(&runs.clients, world));
+        if is_fine {
+            for (point, round) in runs.points.drain(..) {
+                *runs.results.value_mut(point) = Some((rounds - round) as u16);
+            }
+        }
+        is_fine
+    }
+
+    /// Gives the world the parts of a state, but no budgets of faults.
+    fn load_parts(&mut self, tables: &mut Tables<'_>, parts: &[ValueId]) {
+        let Settling { world, interpreter: SharingRuns { steps, .. }, .. } = &mut self.settling;
+        for (part, ids) in Part::all(tables.shared.instance.nodes()).zip(&mut self.ids) {
+            let id = memoize(ids, parts[part.index()], || match part {
+                Part::Left => steps.intern(part, Content::Left(Faults::default())),
+                _ => steps.intern(part, Content::clone(tables.content(parts, part))),
+            });
+            steps.load(world, part, id);
+        }
+    }
+}
+
+impl SharingRuns {
+    /// Begins a run from this world.
+    fn begin(&mut self, world: &World) {
+        if self.results.len() >= RESULTS_MAX {
+            self.results.clear();
+        }
+        self.clients.clone_from(&world.system.clients);
+        self.points.clear();
+        self.remaining = None;
+    }
+}
+
+impl Interpreter for SharingRuns {
+    #[inline]
+    fn deliveries(&mut self, world: &World, n: usize, actions: &mut Vec<Action>) -> Option<Action> {
+        self.steps.deliveries(world, n, actions)
+    }
+
+    #[inline]
+    fn firings(&mut self, world: &World, node: NodeId, actions: &mut Vec<Action>) {
+        self.steps.firings(world, node, actions);
+    }
+
+    #[inline]
+    fn apply(&mut self, world: &mut World, action: &Action) -> bool {
+        self.steps.apply(world, action)
+    }
+
+    fn knows_rest(&mut self, world: &World, schedule: &Schedule, round: usize) -> bool {
+        // After a call has ended, this run judges nothing, but one that begins here does.
+        if world.system.clients != self.clients {
+            return false;
+        }
+        self.key.begin((self.steps.parts(), &world.waiting.flights, schedule));
+        // A long run fills the table only so far, but it still finds what is there.
+        let point = if self.points.len() < RESULTS_MAX {
+            Some(self.results.intern(self.key.bytes(), || None))
+        } else {
+            self.results.find(self.key.bytes())
+        };
+        let Some(point) = point else { return false };
+        self.remaining = self.results.value(point).map(usize::from);
+        if self.remaining.is_none() && self.points.len() < RESULTS_MAX {
+            self.points.push((point, round));
+        }
+        self.remaining.is_some()
+    }
+}

@@ -1,0 +1,171 @@
+//! The cached steps of a world on its way to quiescence.
+//!
+//! Beside the world, this keeps the id of each of its parts. A cached step replaces some parts and
+//! puts some messages in flight. The ids are not those of the search: these runs reach values
+//! before the search does, and what the search has interned must follow from its levels alone.
+
+use crate::check::state::ids::ValueId;
+use crate::check::state::interner::Table;
+use crate::protocol::NodeId;
+use crate::world::settle::{Interpreter, Uncached};
+use crate::world::{
+    Action, ActionKind, Content, DigestMap, EffectSink, InFlightMessage, Interval, Part, Seen,
+    World,
+};
+
+use super::read_sets::{ReadSet, ReadSetCache};
+
+/// The enabled deliveries of a message.
+struct Deliveries {
+    with_effect: Box<[Action]>,
+    no_op: Option<Box<Action>>,
+}
+
+/// What an action does, besides taking away the message that it delivers.
+struct Effects {
+    parts: Box<[(Part, ValueId)]>,
+    sent: Box<[InFlightMessage]>,
+    /// Whether it changes a node's state or disk.
+    changes_state: bool,
+}
+
+/// Takes the steps of one world, which nothing else may change but for its messages in flight.
+pub struct CachedSteps {
+    /// The values of each part, and the id of the one that the world has.
+    values: Vec<Table<Content, ValueId>>,
+    parts: Vec<ValueId>,
+    deliveries: ReadSetCache<Deliveries>,
+    firings: ReadSetCache<Box<[Action]>>,
+    effects: ReadSetCache<Effects>,
+    /// The value of a part after so many ticks.
+    later: DigestMap<(Part, ValueId, u32), ValueId>,
+}
+
+impl CachedSteps {
+    pub fn new(world: &World) -> CachedSteps {
+        let parts = Part::all(world.system.instance.nodes()).count();
+        CachedSteps {
+            values: (0..parts).map(|_| Table::new()).collect(),
+            parts: vec![ValueId::NONE; parts],
+            deliveries: ReadSetCache::default(),
+            firings: ReadSetCache::default(),
+            effects: ReadSetCache::default(),
+            later: DigestMap::default(),
+        }
+    }
+
+    /// The ids of the world's parts.
+    pub fn parts(&self) -> &[ValueId] {
+        &self.parts
+    }
+
+    pub fn intern(&mut self, part: Part, content: Content) -> ValueId {
+        self.values[part.index()].intern(content)
+    }
+
+    /// Gives a part of the world another value.
+    #[inline]
+    pub fn load(&mut self, world: &mut World, part: Part, id: ValueId) {
+        if self.parts[part.index()] != id {
+            self.parts[part.index()] = id;
+            world.set_content(part, self.values[part.index()].value(id));
+        }
+    }
+
+    /// A tick changes each part by itself, and runs no code of the protocol.
+    fn pass_time(&mut self, world: &mut World, tick: &Action, ticks: u32) {
+        world.apply(tick).expect("a tick is never refused");
+        for part in Part::all(world.system.instance.nodes()) {
+            if !matches!(part, Part::Left | Part::Ghosts) {
+                let (id, values) = (&mut self.parts[part.index()], &mut self.values[part.index()]);
+                let later = self.later.entry((part, *id, ticks));
+                *id = *later.or_insert_with(|| values.intern(world.content(part)));
+            }
+        }
+    }
+}
+
+impl Interpreter for CachedSteps {
+    fn deliveries(&mut self, world: &World, n: usize, actions: &mut Vec<Action>) -> Option<Action> {
+        if !world.may_arrive(n) {
+            return None;
+        }
+        let flight = world.waiting.flights[n];
+        let receiver = Part::Node(flight.to);
+        let query = (flight.what(), self.parts[receiver.index()]);
+        let known = self.deliveries.get(query, &self.parts, || {
+            let (world, mut with_effect) = (isolated(world, Some(flight)), Vec::new());
+            let no_op = Uncached::default().deliveries(&world, 0, &mut with_effect).map(Box::new);
+            (Deliveries { with_effect: with_effect.into(), no_op }, reads(&world, receiver))
+        });
+        actions.extend_from_slice(&known.with_effect);
+        known.no_op.as_deref().cloned()
+    }
+
+    fn firings(&mut self, world: &World, node: NodeId, actions: &mut Vec<Action>) {
+        let query = (node, self.parts[Part::Node(node).index()]);
+        let known = self.firings.get(query, &self.parts, || {
+            let (world, mut firings) = (isolated(world, None), Vec::new());
+            Uncached::default().firings(&world, node, &mut firings);
+            (firings.into(), reads(&world, Part::Node(node)))
+        });
+        actions.extend_from_slice(known);
+    }
+
+    fn apply(&mut self, world: &mut World, action: &Action) -> bool {
+        let mut delivered = None;
+        match action.did {
+            ActionKind::Tick(ticks) => {
+                self.pass_time(world, action, ticks);
+                return false;
+            }
+            ActionKind::Deliver(from, to, msg) => {
+                world.waiting.delivered(from, to, msg).expect("only what is enabled is done");
+                delivered = Some(InFlightMessage { from, to, msg, wait: Interval::AT_ONCE });
+            }
+            _ => {}
+        }
+        // The only other action without a node is the end of a partition.
+        let base = action.node().map_or(Part::Partition, Part::Node);
+        let CachedSteps { values, parts, effects, .. } = self;
+        let effects = effects.get((action, parts[base.index()]), parts, || {
+            let mut next = isolated(world, delivered);
+            let changes_state = Uncached::default().apply(&mut next, action);
+            let mut parts = Vec::new();
+            for part in Part::all(world.system.instance.nodes()) {
+                if !world.agrees(&next, part) {
+                    next.system.seen.note(part);
+                    parts.push((part, values[part.index()].intern(next.content(part))));
+                }
+            }
+            let reads = reads(&next, base);
+            let sent = next.waiting.flights.into();
+            (Effects { parts: parts.into(), sent, changes_state }, reads)
+        });
+        for &(part, id) in &effects.parts {
+            parts[part.index()] = id;
+            world.set_content(part, values[part.index()].value(id));
+        }
+        for flight in &effects.sent {
+            world.waiting.insert_flight(*flight);
+        }
+        effects.changes_state
+    }
+}
+
+/// A copy of a world with at most one message in flight, and with an empty read set.
+fn isolated(world: &World, flight: Option<InFlightMessage>) -> World {
+    let mut copy = world.clone();
+    copy.waiting.flights.clear();
+    copy.waiting.flights.extend(flight);
+    copy.system.seen = Seen::default();
+    copy
+}
+
+/// The parts that were read, but for the `base` of the query, and for the budgets, which are empty.
+fn reads(world: &World, base: Part) -> ReadSet {
+    let parts = Part::all(world.system.instance.nodes());
+    parts
+        .filter(|part| world.system.seen.has(*part) && ![base, Part::Left].contains(part))
+        .collect()
+}
