@@ -52,3 +52,14 @@ pub fn components(
         }
     }
 }
+
+/// For each vertex of a graph, the number of its component. `edges` has the targets of each vertex.
+pub fn numbered(edges: &[Vec<u32>]) -> Vec<u32> {
+    let (mut component, mut count) = (vec![0; edges.len()], 0);
+    let edge = |from: u32, n: usize| edges[from as usize].get(n).map(|to| Some(*to));
+    components(edges.len(), 0..edges.len() as u32, edge, |members| {
+        count += 1;
+        members.iter().for_each(|member| component[*member as usize] = count);
+    });
+    component
+}

@@ -199,6 +199,39 @@ impl<'a> Worker<'a> {
         }
     }
 
+    pub fn tables(&mut self) -> &mut Tables<'a> {
+        &mut self.next.canonicalizer.tables
+    }
+
+    /// The state that it has expanded last, and the values behind its ids.
+    pub fn expanded(&mut self) -> (&StateVector, &mut Tables<'a>) {
+        (&self.state, &mut self.next.canonicalizer.tables)
+    }
+
+    /// Whether a local step without a fault changes a part of a packed state in a wanted way, from
+    /// one value to another. This computes no successor.
+    pub fn has_change(
+        &mut self,
+        packed: &[u8],
+        is_wanted: impl Fn(usize, ValueId, ValueId) -> bool,
+    ) -> bool {
+        let Worker { shared, steps, next, state, .. } = self;
+        let tables = &mut next.canonicalizer.tables;
+        shared.layout.read(packed, state);
+        steps.begin(tables, state);
+        let is_wanted = |part: usize, to: ValueId| is_wanted(part, state.parts[part], to);
+        for node in steps.enabled_sets.with_simple() {
+            let mut simple = steps.enabled_sets.simple(node, state.locals[node]).iter();
+            if simple.any(|step| is_wanted(Part::FIXED + node, step.value)) {
+                return true;
+            }
+        }
+        steps.list_without_faults(tables, state);
+        let listed = steps.enabled.iter().flat_map(|enabled| steps.cache.steps(enabled.span));
+        let mut changes = listed.filter(|step| !step.info.number.is_fault()).flat_map(Step::parts);
+        changes.any(|(part, to)| is_wanted(part, to))
+    }
+
     /// A number that grows with each miss in its caches.
     pub fn cache_miss_count(&self) -> usize {
         let claims = self.next.canonicalizer.dead.as_ref().map_or(0, |dead| dead.claims.len());

@@ -42,9 +42,8 @@ impl Bfs {
             return Some(limit);
         }
         let bytes_max = self.options.bytes_max;
-        // The tables spill while there is still room for them to double.
-        let is_short = |bytes| process::within_budget(bytes_max, 2 * bytes).is_err();
-        self.store.spill_if(|bytes| !process::interrupted() && is_short(bytes));
+        let is_short = |bytes| process::within_budget(bytes_max, bytes).is_err();
+        self.store.shrink_if(|bytes| !process::interrupted() && is_short(bytes));
         if let Some(failure) = self.store.failure() {
             return Some(failure);
         }

@@ -197,17 +197,12 @@ impl Bfs {
     }
 
     /// The packed states of a level in one string for each shard, if they are still stored.
-    pub fn level(&self, n: usize) -> Vec<Vec<u8>> {
-        let bounds = self.ends[n].iter().zip(&self.ends[n + 1]).enumerate();
-        let packed_states = |(shard, (begin, end)): (usize, (&usize, &usize))| {
-            self.store.shard(shard).packed_states(*begin, *end).to_vec()
-        };
-        if self.options.fingerprints { Vec::new() } else { bounds.map(packed_states).collect() }
-    }
-
-    /// The level of the state that begins at this position of this shard.
-    pub fn level_of(&self, (shard, begin): (usize, usize)) -> usize {
-        self.ends.partition_point(|ends| ends[shard] <= begin) - 1
+    pub fn level(&self, n: usize) -> impl Iterator<Item = Vec<u8>> {
+        let shards = if self.options.fingerprints { 0 } else { self.store.shards() };
+        (0..shards).map(move |shard| {
+            let (begin, end) = (self.ends[n][shard], self.ends[n + 1][shard]);
+            self.store.shard(shard).packed_states(begin, end).into_owned()
+        })
     }
 }
 

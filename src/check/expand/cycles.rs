@@ -114,11 +114,5 @@ fn components_of<'a>(steps: impl Iterator<Item = &'a LocalStep>, values: usize) 
     for (_, from, to) in steps.flat_map(|step| &step.changes) {
         next[from.index()].push(to.word());
     }
-    let (mut component, mut count) = (vec![0; values], 0);
-    let edge = |from: u32, n: usize| next[from as usize].get(n).map(|to| Some(*to));
-    scc::components(values, 0..values as u32, edge, |members| {
-        count += 1;
-        members.iter().for_each(|member| component[*member as usize] = count);
-    });
-    component
+    scc::numbered(&next)
 }

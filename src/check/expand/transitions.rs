@@ -120,6 +120,16 @@ impl Steps {
     /// Lists the steps of a state in `enabled`, but for the simple transitions.
     #[inline(always)]
     pub fn list(&mut self, tables: &mut Tables<'_>, state: &StateVector) {
+        self.list_without_faults(tables, state);
+        // Each fault has a budget, and most states come after the last one.
+        if self.may_fail(tables, &state.parts) {
+            self.list_faults(tables, state);
+        }
+    }
+
+    /// The first part of [`Steps::list`]: all topics but those that have only faults.
+    #[inline(always)]
+    pub fn list_without_faults(&mut self, tables: &mut Tables<'_>, state: &StateVector) {
         let (parts, params) = (&state.parts[..], &tables.shared.instance.params);
         for node in self.enabled_sets.with_queries() {
             for n in 0..self.enabled_sets.queries(node, state.locals[node]).len() {
@@ -137,10 +147,6 @@ impl Steps {
         }
         if params.faults.partitions > 0 {
             self.ask(tables, parts, Topic::Heal);
-        }
-        // Each fault has a budget, and most states come after the last one.
-        if self.may_fail(tables, parts) {
-            self.list_faults(tables, state);
         }
     }
 

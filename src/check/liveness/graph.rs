@@ -1,4 +1,5 @@
-//! The graph of all stored states, for properties that no single state can show.
+//! The graph of all stored states, in which a shortest counterexample to a liveness property is
+//! found.
 //!
 //! States are numbered in the order in which they are stored. With several threads this order
 //! differs from run to run, so no output depends on it. Edges are found by expanding every state
@@ -10,15 +11,18 @@ use std::collections::HashMap;
 use crate::check::bfs::{Sink, Worker as Expands};
 use crate::check::canonical::Canonicalizer;
 use crate::check::expand::cache::TransitionInfo;
+use crate::check::expand::conditions::ConditionCache;
 use crate::check::space::Queues;
-use crate::check::state::ids::{StepNumber, ValueId};
+use crate::check::state::ids::StepNumber;
 use crate::check::state::shared::Shared;
 use crate::check::state::vector::hash_of;
 use crate::check::store::Store;
 use crate::check::worker::Worker;
 use crate::check::{CheckOptions, scc};
 use crate::process;
-use crate::world::{ActionKind, Part, World};
+use crate::world::World;
+
+use super::fairness::{Fairness, Obligation};
 
 /// The number of a state.
 pub type State = u32;
@@ -27,7 +31,7 @@ pub type State = u32;
 pub const FAR: u32 = u32::MAX;
 
 /// The memory budget is checked once for this many states.
-const PATIENCE: usize = 1 << 12;
+const CHECK_INTERVAL: usize = 1 << 12;
 
 /// The memory for each state that components and distances need, besides the reversed edges.
 const BYTES_TO_ANALYSE: usize = 32;
@@ -54,25 +58,9 @@ pub struct Graph<'a> {
     /// The index of the first edge of each state, and the end of the last state's edges.
     first: Vec<u32>,
     edges: Vec<Edge>,
-    /// For each state, the id of its calls.
-    calls: Vec<ValueId>,
-    /// For each id of calls, whether one is open.
-    open: Vec<bool>,
-    /// What each step does, by its number less 1.
-    fairness: Vec<Fairness>,
-    /// The action of each fairness obligation, by the number of the obligation less 1.
-    pub obligations: Vec<ActionKind>,
+    pub fairness: Fairness,
     /// The obligations of states that have no edge, because the space holds their actions back.
-    held_back: HashMap<State, Vec<u32>>,
-}
-
-/// What a step does, for fairness. Obligations are numbered from 1.
-struct Fairness {
-    /// The obligation that is the step's own action.
-    obligation: u32,
-    /// The other obligations that it discharges: an armed timer need not fire any more if a step
-    /// arms it anew or disarms it.
-    replaced: Vec<u32>,
+    held_back: HashMap<State, Vec<Obligation>>,
 }
 
 /// The edges in reverse.
@@ -93,57 +81,37 @@ impl Sink<TransitionInfo> for Follow<'_, '_> {
 
 impl<'a> Graph<'a> {
     /// The graph of all states that a search has stored, with all of their successors; or the limit
-    /// that stopped it. Without liveness properties it has only the edges that
-    /// [`Graph::unanswered`] needs.
+    /// that stopped it.
     pub fn of<'w: 'a>(
         shared: &'a Shared,
         worker: &mut Worker<'w>,
         store: &'a Store,
         options: CheckOptions,
     ) -> Result<Self, String> {
-        if store.is_spilled() {
-            return Err(
-                "cycle detection needs all states in memory, but some are on disk".to_owned()
-            );
+        if let Some(where_they_are) = store.not_whole() {
+            return Err(format!("the graph needs all states in memory, but {where_they_are}"));
         } else if store.ends().iter().any(|end| u32::try_from(*end).is_err()) {
-            return Err("there are too many states for cycle detection".to_owned());
+            return Err("there are too many states for the graph".to_owned());
         }
-        let interner = shared.interner();
-        let calls = interner.parts[Part::Calls.index()].values().iter();
-        let open = calls.map(|calls| calls.calls().is_some_and(|(_, open)| open)).collect();
-        drop(interner);
-        let (begins, first, edges, calls) = (Vec::new(), vec![0], Vec::new(), Vec::new());
-        let (fairness, obligations) = (Vec::new(), Vec::new());
-        let canonicalizer = RefCell::new(worker.next.canonicalizer.twin());
         let mut graph = Graph {
             shared,
             store,
-            canonicalizer,
-            begins,
-            first,
-            edges,
-            calls,
-            open,
-            fairness,
-            obligations,
+            canonicalizer: RefCell::new(worker.next.canonicalizer.twin()),
+            begins: Vec::new(),
+            first: vec![0],
+            edges: Vec::new(),
+            fairness: Fairness::default(),
             held_back: HashMap::new(),
         };
-        process::within_budget(options.bytes_max, (3 * size_of::<u32>() * store.states()) as u64)?;
+        process::within_budget(options.bytes_max, (2 * size_of::<u32>() * store.states()) as u64)?;
         graph.number();
-        let has_liveness = shared.instance.liveness().next().is_some();
         let mut edges = Vec::new();
         for state in graph.states() {
-            let begin = edges.len();
-            if has_liveness || graph.is_open(state) {
-                worker.expand(&graph.packed(state), &mut Follow(&mut edges, &graph));
-            }
-            if !has_liveness {
-                graph.keep_steps(state, begin, &mut edges);
-            }
+            worker.expand(&graph.packed(state), &mut Follow(&mut edges, &graph));
             graph
                 .first
                 .push(u32::try_from(edges.len()).expect("there are fewer edges than numbers"));
-            if (state as usize).is_multiple_of(PATIENCE) {
+            if (state as usize).is_multiple_of(CHECK_INTERVAL) {
                 let next = process::bytes_to_double::<Edge>(edges.len(), edges.capacity());
                 process::within_budget(options.bytes_max, next)?;
             }
@@ -151,8 +119,8 @@ impl<'a> Graph<'a> {
         let analysis = edges.len() * size_of::<State>() + graph.first.len() * BYTES_TO_ANALYSE;
         process::within_budget(options.bytes_max, analysis as u64)?;
         graph.edges = edges;
-        (graph.fairness, graph.obligations) = fairness_of(shared);
-        if has_liveness && shared.space.queues == Queues::Backpressure {
+        graph.fairness.update(shared);
+        if shared.space.queues == Queues::Backpressure {
             graph.states().for_each(|state| graph.note_held_back(state));
         }
         Ok(graph)
@@ -160,70 +128,27 @@ impl<'a> Graph<'a> {
 
     fn note_held_back(&mut self, state: State) {
         for action in self.shared.space.held_back(&self.world_of(state)) {
-            let known = self.obligations.iter().position(|obligation| *obligation == action.did);
-            let place = known.unwrap_or(self.obligations.len());
-            if known.is_none() {
-                self.obligations.push(action.did);
-            }
-            self.held_back.entry(state).or_default().push(place as u32 + 1);
+            let obligation = self.fairness.obligation_of(action.did);
+            self.held_back.entry(state).or_default().push(obligation);
         }
     }
 
     /// The fairness obligations of a state, some of them more than once.
-    pub fn obligations_of(&self, state: State) -> impl Iterator<Item = u32> {
-        let own = self
-            .edges(state)
-            .iter()
-            .map(|edge| self.obligation(edge))
-            .filter(|obligation| *obligation > 0);
+    pub fn obligations_of(&self, state: State) -> impl Iterator<Item = Obligation> + Clone {
+        let own = self.edges(state).iter().filter_map(|edge| self.fairness.obligation(edge.step));
         own.chain(self.held_back.get(&state).into_iter().flatten().copied())
     }
 
-    /// Removes the faults from the last edges, which are those of a state. If one of the others
-    /// changes the calls, it is enough.
-    fn keep_steps(&self, state: State, begin: usize, edges: &mut Vec<Edge>) {
-        let mut own = edges.split_off(begin);
-        own.retain(|edge| !edge.step.is_fault());
-        match own.iter().find(|edge| self.changes_calls(state, edge)) {
-            Some(edge) => edges.push(*edge),
-            None => edges.extend(own),
-        }
-    }
-
-    fn is_open(&self, state: State) -> bool {
-        self.open[self.calls[state as usize].index()]
-    }
-
-    fn changes_calls(&self, state: State, edge: &Edge) -> bool {
-        !edge.step.is_fault() && self.calls[state as usize] != self.calls[edge.to as usize]
-    }
-
-    /// The states with an open call from which no run without faults ends a call or makes one.
-    /// Clients make finitely many calls. So there is such a state if and only if some call can't be
-    /// answered any more, whatever the other clients do.
-    pub fn unanswered(&self) -> Vec<State> {
-        let makes_progress = |state: &State| {
-            !self.is_open(*state)
-                || self.edges(*state).iter().any(|edge| self.changes_calls(*state, edge))
+    /// The result of a condition on the system, for each state.
+    pub fn labels<T: Copy>(&self, evaluate: impl Fn(&World) -> T) -> Vec<T> {
+        let tables = &mut self.canonicalizer.borrow_mut().tables;
+        let mut cache = ConditionCache::new(self.shared.parts());
+        let mut vector = self.shared.layout.vector();
+        let label = |state: State| {
+            tables.unpack(&self.packed(state), &mut vector);
+            cache.get(tables, &vector.parts, &evaluate)
         };
-        let goals = self.states().filter(makes_progress).map(|state| (0, state)).collect();
-        let near = self.back().distances(goals, |from, to| {
-            self.edges(from).iter().any(|edge| edge.to == to && !edge.step.is_fault())
-        });
-        self.states().filter(|state| near[*state as usize] == FAR).collect()
-    }
-
-    /// The obligation that is an edge's own action; 0 for a fault.
-    pub fn obligation(&self, edge: &Edge) -> u32 {
-        edge.step.index().map_or(0, |step| self.fairness[step].obligation)
-    }
-
-    /// The obligations that an edge discharges.
-    pub fn discharged(&self, edge: &Edge) -> impl Iterator<Item = u32> {
-        let fairness = edge.step.index().map(|step| &self.fairness[step]);
-        fairness
-            .into_iter()
-            .flat_map(|fairness| fairness.replaced.iter().copied().chain([fairness.obligation]))
+        self.states().map(label).collect()
     }
 
     fn number(&mut self) {
@@ -235,7 +160,6 @@ impl<'a> Graph<'a> {
             while begin < packed_states.len() {
                 begins.push(begin as u32);
                 begin += self.shared.layout.read(&packed_states[begin..], &mut vector);
-                self.calls.push(vector.parts[Part::Calls.index()]);
             }
             let states = begins.len() as State;
             begins.push(begin as u32);
@@ -251,7 +175,7 @@ impl<'a> Graph<'a> {
     }
 
     /// A state in its packed form.
-    pub fn packed(&self, state: State) -> Vec<u8> {
+    fn packed(&self, state: State) -> Vec<u8> {
         let (shard, begin) = self.place(state);
         let (first, begins) = &self.begins[shard];
         let end = begins[(state - first) as usize + 1] as usize;
@@ -259,7 +183,7 @@ impl<'a> Graph<'a> {
     }
 
     /// The shard of a state, and where the state begins there.
-    pub fn place(&self, state: State) -> (usize, usize) {
+    fn place(&self, state: State) -> (usize, usize) {
         let shard = self.begins.partition_point(|(first, _)| *first <= state) - 1;
         let (first, begins) = &self.begins[shard];
         (shard, begins[(state - first) as usize] as usize)
@@ -311,20 +235,6 @@ impl<'a> Graph<'a> {
         Back { first, from }
     }
 
-    /// Whether some run never ends.
-    pub fn has_cycle(&self) -> bool {
-        let mut found = false;
-        self.components(
-            |_| true,
-            |_| true,
-            |members| {
-                let first = members[0];
-                found |= members.len() > 1 || self.edges(first).iter().any(|edge| edge.to == first);
-            },
-        );
-        found
-    }
-
     /// Passes the members of each strongly connected component to `take`. Only states in `inside`
     /// and edges in `goes` count.
     pub fn components(
@@ -340,26 +250,6 @@ impl<'a> Graph<'a> {
         let roots = self.states().filter(|state| inside(*state));
         scc::components(self.first.len(), roots, edge, take);
     }
-}
-
-/// What each step does, and the action of each fairness obligation.
-fn fairness_of(shared: &Shared) -> (Vec<Fairness>, Vec<ActionKind>) {
-    let (mut numbers, mut obligations) = (HashMap::new(), Vec::new());
-    let mut obligation = |did: ActionKind| {
-        *numbers.entry(did).or_insert_with(|| {
-            obligations.push(did);
-            obligations.len() as u32
-        })
-    };
-    let interner = shared.interner();
-    let steps = interner.steps.values().iter().map(|step| {
-        let (did, replaced) = &**step;
-        let replaced =
-            replaced.iter().map(|(node, timer)| obligation(ActionKind::Fire(*node, *timer)));
-        let replaced = replaced.collect();
-        Fairness { obligation: obligation(*did), replaced }
-    });
-    (steps.collect(), obligations)
 }
 
 impl Back {

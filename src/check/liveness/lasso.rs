@@ -2,12 +2,6 @@
 //! violates it. Such a run exists exactly if there is one that reaches a strongly connected
 //! component and stays there, or that ends where fairness obliges it to no action.
 //!
-//! A run that stays in a component is fair to an action if it takes the action there, or visits a
-//! state in which the action is not enabled. A timer that a step arms anew is another timer, so the
-//! run is fair to the old one. The run may visit all states and take all edges of its component. So
-//! it is enough to check each maximal component once (Lichtenstein and Pnueli,
-//! "Checking that finite state concurrent programs satisfy their linear specification", 1985).
-//!
 //! The counterexample is a lasso: a shortest stem to a violating component, and a fair cycle in it.
 //! Both are found by distances and then replayed in the world, always by the first action that
 //! follows them. So they do not depend on how the graph is numbered.
@@ -17,8 +11,10 @@ use std::collections::BTreeSet;
 use crate::check::state::shared::{MARKS_MAX, Shared};
 use crate::world::panics::caught;
 use crate::world::verify::{Violation, WELL_FORMED, repeated};
-use crate::world::{Action, CALLS_RETURN, Liveness, System, World};
+use crate::world::{Action, Liveness, World};
 
+use super::fair_sccs::Property;
+use super::fairness::Obligation;
 use super::graph::{Back, Edge, FAR, Graph, State};
 
 /// A run that violates a liveness property.
@@ -40,9 +36,9 @@ pub fn broken<'a>(shared: &'a Shared, graph: &'a Graph<'a>) -> Result<Option<Las
             "the liveness properties use {marks} marks, but the limit is {MARKS_MAX}"
         ));
     }
-    let mut judged = shared.instance.liveness().map(|liveness| {
-        let checker = LivenessChecker::new(shared, graph, liveness);
-        match liveness.2 {
+    let mut judged = Property::all(&shared.instance).map(|property| {
+        let checker = LivenessChecker::new(shared, graph, property);
+        match property.liveness {
             Liveness::AlwaysReachable(mark) => checker.lost(mark),
             _ => checker.lasso(),
         }
@@ -59,31 +55,10 @@ pub fn broken<'a>(shared: &'a Shared, graph: &'a Graph<'a>) -> Result<Option<Las
 /// Whether a fair run may stay in a component in which a property is not fulfilled. That needs no
 /// path in the world, so the graph may lack states.
 pub fn has_violating_scc<'a>(shared: &'a Shared, graph: &'a Graph<'a>) -> bool {
-    let mut checkers = shared.instance.liveness().map(|it| LivenessChecker::new(shared, graph, it));
+    let properties = Property::all(&shared.instance);
+    let mut checkers = properties.map(|property| LivenessChecker::new(shared, graph, property));
     shared.liveness_mark_count() > MARKS_MAX
         || checkers.any(|checker| checker.fair_sccs().iter().any(|scc| *scc > 0))
-}
-
-/// Why a liveness property that no run violates means nothing, if one does: no run asks for it.
-pub fn vacuous(shared: &Shared, graph: &Graph<'_>) -> Option<String> {
-    let machine = &shared.instance.machine;
-    shared.instance.liveness().find_map(|(property, name, liveness)| match liveness {
-        Liveness::LeadsTo => {
-            // A call that is answered at once is open in no state, and has returned all the same.
-            let has_called = |system: &System| {
-                name == CALLS_RETURN && system.clients.iter().any(|client| client.made > 0)
-            };
-            let is_triggered = |state: State| {
-                let system = graph.world_of(state).system;
-                machine.is_owed(property, &system) || has_called(&system)
-            };
-            let reason = || format!("no state triggers \"{name}\"");
-            (!graph.states().any(is_triggered)).then(reason)
-        }
-        Liveness::InfinitelyOften(_) => (!graph.has_cycle())
-            .then(|| format!("every run terminates, so \"{name}\" applies to none")),
-        Liveness::Eventually | Liveness::AlwaysReachable(_) => None,
-    })
 }
 
 /// Checks one liveness property.
@@ -103,33 +78,24 @@ struct LivenessChecker<'a> {
 }
 
 impl<'a> LivenessChecker<'a> {
-    fn new(
-        shared: &'a Shared,
-        graph: &'a Graph<'a>,
-        (property, name, liveness): (usize, &'static str, Liveness),
-    ) -> Self {
-        let starts: BTreeSet<_> =
-            shared.space.starts().filter_map(|(world, _)| graph.state_of(&world)).collect();
-        let machine = &shared.instance.machine;
-        let evaluate = |state: State| {
-            let system = graph.world_of(state).system;
-            match liveness {
-                Liveness::Eventually => {
-                    (starts.contains(&state), !machine.holds(property, &system))
-                }
-                Liveness::LeadsTo => {
-                    (machine.is_owed(property, &system), !machine.holds(property, &system))
-                }
-                Liveness::InfinitelyOften(_) => (true, true),
-                Liveness::AlwaysReachable(_) => {
-                    (true, (0..system.clients.len()).any(|client| system.unfinished(client)))
-                }
+    fn new(shared: &'a Shared, graph: &'a Graph<'a>, property: Property) -> Self {
+        let labels = graph.labels(|world| property.label(&world.system));
+        let mut triggered = Vec::from_iter(labels.iter().map(|label| label.triggers));
+        if property.liveness == Liveness::Eventually {
+            for start in shared.space.starts().filter_map(|(world, _)| graph.state_of(&world)) {
+                triggered[start as usize] = true;
             }
-        };
-        let (triggered, open) = graph.states().map(evaluate).unzip();
-        let mark = liveness.mark().and_then(|mark| shared.bit_of(mark)).unwrap_or(0);
-        let may_end = matches!(liveness, Liveness::InfinitelyOften(_));
-        LivenessChecker { shared, graph, name, mark, may_end, triggered, open, back: graph.back() }
+        }
+        LivenessChecker {
+            shared,
+            graph,
+            name: property.name,
+            mark: property.mark(shared),
+            may_end: property.may_end(),
+            triggered,
+            open: labels.iter().map(|label| label.is_open).collect(),
+            back: graph.back(),
+        }
     }
 
     /// Checks nothing but whether the user's code panics in some state.
@@ -163,16 +129,16 @@ impl<'a> LivenessChecker<'a> {
         edge.marks & self.mark == 0
     }
 
-    fn has_obligation(&self, state: State, obligation: u32) -> bool {
+    fn has_obligation(&self, state: State, obligation: Obligation) -> bool {
         self.graph.obligations_of(state).any(|pending| pending == obligation)
     }
 
-    fn obligations(&self, state: State) -> BTreeSet<u32> {
+    fn obligations(&self, state: State) -> BTreeSet<Obligation> {
         self.graph.obligations_of(state).collect()
     }
 
-    fn discharges(&self, edge: &Edge, obligation: u32) -> bool {
-        self.graph.discharged(edge).any(|discharged| discharged == obligation)
+    fn discharges(&self, edge: &Edge, obligation: Obligation) -> bool {
+        self.graph.fairness.discharges(edge.step, obligation)
     }
 
     /// For each state the number of its component, from 1, if a fair run may stay there for ever
@@ -196,21 +162,11 @@ impl<'a> LivenessChecker<'a> {
         fair_sccs
     }
 
-    /// Whether a run that stays in a component is fair: it takes every action that is enabled in
-    /// all states of the component, or replaces the timer that would fire.
+    /// Whether a fair run may stay in a component, by the edges that stay there.
     fn is_fair(&self, members: &[State], stays: impl Fn(&&Edge) -> bool) -> bool {
-        let edges = |state: &State| self.graph.edges(*state).iter().filter(&stays);
-        if members.iter().all(|state| edges(state).next().is_none()) {
-            return !self.may_end && self.obligations(members[0]).is_empty();
-        }
-        let mut pending = self.obligations(members[0]);
-        for state in members {
-            pending.retain(|obligation| self.has_obligation(*state, *obligation));
-        }
-        for edge in members.iter().flat_map(edges) {
-            pending.retain(|obligation| !self.discharges(edge, *obligation));
-        }
-        pending.is_empty()
+        let obligations = members.iter().map(|state| self.graph.obligations_of(*state));
+        let inner_edges = members.iter().flat_map(|state| self.graph.edges(*state)).filter(stays);
+        self.graph.fairness.is_fair(obligations, inner_edges.map(|edge| edge.step), self.may_end)
     }
 
     /// A shortest lasso that violates the property.
@@ -250,11 +206,8 @@ impl<'a> LivenessChecker<'a> {
         let stays = |edge: &Edge| {
             fair_sccs[edge.to as usize] == fair_sccs[begin as usize] && self.goes(edge)
         };
-        let members: Vec<_> = self.graph.states().collect();
-        let members = members.into_iter();
-        let members =
-            members.filter(|state| fair_sccs[*state as usize] == fair_sccs[begin as usize]);
-        let members: Vec<State> = members.collect();
+        let is_member = |state: &State| fair_sccs[*state as usize] == fair_sccs[begin as usize];
+        let members = Vec::from_iter(self.graph.states().filter(is_member));
         let near = |goal: &dyn Fn(State) -> bool| {
             let goals = members.iter().filter(|state| goal(**state)).map(|state| (0, *state));
             self.back.distances(goals.collect(), |from, to| {
@@ -264,7 +217,7 @@ impl<'a> LivenessChecker<'a> {
         };
         let machine = &*self.shared.instance.machine;
         let words =
-            |obligation: &u32| self.graph.obligations[*obligation as usize - 1].words(machine);
+            |obligation: &Obligation| self.graph.fairness.action(*obligation).words(machine);
         let mut pending: Vec<_> = self.obligations(begin).into_iter().collect();
         pending.sort_by_cached_key(words);
         while let Some(obligation) = pending.first().copied() {
@@ -292,7 +245,7 @@ impl<'a> LivenessChecker<'a> {
     fn cut_loops(&self, begin: State, mut edges: Vec<Edge>, trace: &mut Vec<Action>) {
         let obligations = self.obligations(begin);
         let is_fair = |edges: &[Edge]| {
-            let discharged = |obligation: u32| {
+            let discharged = |obligation: Obligation| {
                 edges.iter().any(|edge| {
                     self.discharges(edge, obligation) || !self.has_obligation(edge.to, obligation)
                 })

@@ -1,8 +1,19 @@
 //! Liveness: the properties of whole runs, which are checked after the last level.
 //!
-//! `graph` builds the graph of all stored states, and finds calls that can't be answered any more.
-//! `lasso` looks in it for a fair strongly connected component that violates a property, and makes
-//! the counterexample: a stem and a cycle.
+//! Both questions are about strongly connected components (SCCs): whether an open call can still be
+//! answered (`answers`), and whether a fair run can avoid a goal for ever (`fair_sccs`, by the rules
+//! of `fairness`). They are decided `on_the_fly`: a depth-first search computes successors with the
+//! cached transitions, and needs neither the store's hash table nor any stored edge. So the states
+//! may be on disk, or in other processes. It stops at `irreversible` steps, which no cycle has, and
+//! so it visits few states from each root.
+//!
+//! Only a counterexample to a liveness property needs the `graph` of all states, in which `lasso`
+//! finds a shortest stem and a cycle. So does the property `always_reachable`.
 
+pub(super) mod answers;
+pub(super) mod fair_sccs;
+mod fairness;
 pub(super) mod graph;
+pub(super) mod irreversible;
 pub(super) mod lasso;
+pub(super) mod on_the_fly;

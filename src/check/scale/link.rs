@@ -10,7 +10,7 @@ use std::sync::Arc;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::check::state::vector::Layout;
+use crate::check::state::shared::Shared;
 use crate::check::store::StorageMode;
 use crate::protocol::NodeId;
 use crate::world::Part;
@@ -144,12 +144,15 @@ impl Scale {
         parts.map(Part::index).collect()
     }
 
-    /// How packed states of this layout are kept.
-    pub(crate) fn storage_mode(&self, layout: &Layout) -> StorageMode {
+    /// How the states of a search are kept.
+    pub(in crate::check) fn storage_mode(&self, shared: &Shared) -> StorageMode {
+        let layout = &shared.layout;
         match &self.spill {
             Some(folder) => StorageMode::Spilling(folder.clone()),
             None if self.collapses => StorageMode::Collapsed(layout.clone()),
-            None => StorageMode::Whole,
+            // Only the exact table merges the sleep sets of a state.
+            None if shared.reductions.sleeps => StorageMode::Whole,
+            None => StorageMode::Collapsing(layout.clone()),
         }
     }
 

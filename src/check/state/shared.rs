@@ -111,7 +111,15 @@ impl Shared {
 
     /// Whether it matters which local steps may be in a cycle.
     pub fn asks_for_cycles(&self) -> bool {
-        self.instance.wants_answers() || self.instance.timed() || self.reductions.persists()
+        let instance = &self.instance;
+        let has_liveness = instance.liveness().next().is_some();
+        instance.wants_answers() || has_liveness || instance.timed() || self.reductions.persists()
+    }
+
+    /// Whether each transition consists of local steps that some worker has observed. With symmetry
+    /// reduction it may be a renamed one, and the interpreter alone records none.
+    pub fn knows_local_steps(&self) -> bool {
+        self.reductions.renamings.is_empty() && !self.space.needs_interpreter()
     }
 
     /// The local states of a node.
@@ -156,9 +164,14 @@ impl Shared {
         self.sends_again.load(Ordering::Relaxed)
     }
 
+    /// Fails with the reason if so many more bytes would exceed the limit on memory.
+    pub fn within_budget(&self, more: u64) -> Result<(), String> {
+        process::within_budget(self.bytes_max, more)
+    }
+
     /// Whether the limit on memory is reached, or would be with so many more bytes.
     pub fn is_out_of_memory(&self, more: u64) -> bool {
-        if let Err(limit) = process::within_budget(self.bytes_max, more) {
+        if let Err(limit) = self.within_budget(more) {
             self.out_of_memory.get_or_init(|| limit);
         }
         self.out_of_memory.get().is_some()

@@ -160,6 +160,16 @@ impl<'a> Tables<'a> {
         id
     }
 
+    /// Reads the first of some packed states, with the values of its nodes. Returns where it ends.
+    #[inline]
+    pub fn unpack(&mut self, packed_states: &[u8], state: &mut StateVector) -> usize {
+        let end = self.shared.layout.read(packed_states, state);
+        for (node, local) in state.locals.iter().enumerate() {
+            state.parts[Part::FIXED + node] = self.local(node, *local).value;
+        }
+        end
+    }
+
     /// The messages in flight in a state, inbox by inbox.
     pub fn flights_of(&mut self, state: &StateVector) -> Vec<MsgId> {
         let mut flights = Vec::new();

@@ -4,10 +4,16 @@
 
 use crate::check::state::ids::Id;
 use crate::check::state::index::{Index, MOST};
-use crate::check::state::vector::{Layout, StateVector, hash_of_numbers};
+use crate::check::state::vector::{Layout, hash_of_numbers};
 
 /// Widths grow by so many bits at a time, since all rows are then packed anew.
 const WIDER: u32 = 2;
+
+/// The position of one state in so many is kept. The others follow from the lengths of the states.
+const SAMPLED: usize = 32;
+
+/// So many states of an exact table are collapsed at once.
+const BATCH: usize = 256;
 
 /// Rows of numbers, each number with the width of its column.
 struct Rows {
@@ -86,52 +92,91 @@ pub struct Collapsed {
     layout: Layout,
     rows: Rows,
     index: Index,
+    /// The positions that every [`SAMPLED`]th state would have in a string of all packed states,
+    /// and the end of that string.
+    positions: Vec<usize>,
+    end: usize,
 }
 
 impl Collapsed {
-    pub fn new(layout: Layout) -> Collapsed {
+    pub fn new(layout: &Layout) -> Collapsed {
         let rows = Rows::new(vec![0; layout.common.len() + layout.nodes]);
-        Collapsed { layout, rows, index: Index::default() }
+        let layout = layout.clone();
+        Collapsed { layout, rows, index: Index::default(), positions: Vec::new(), end: 0 }
     }
 
-    /// Adds the packed states that are new, and says how many there are.
-    pub fn take<'a>(&mut self, packed_states: impl Iterator<Item = &'a [u8]>) -> usize {
-        let Collapsed { layout, rows, index } = self;
-        let (mut state, mut numbers, mut row) = (layout.vector(), Vec::new(), Vec::new());
+    /// Collapses a string of distinct packed states.
+    pub fn of(layout: &Layout, packed_states: &[u8]) -> Collapsed {
+        let mut collapsed = Collapsed::new(layout);
+        let mut states = layout.each(packed_states).peekable();
+        while states.peek().is_some() {
+            collapsed.insert(states.by_ref().take(BATCH), |_| {});
+        }
+        collapsed
+    }
+
+    /// Adds the packed states that are new, and passes the position of each to `added`.
+    pub fn insert<'a>(
+        &mut self,
+        packed_states: impl Iterator<Item = &'a [u8]>,
+        mut added: impl FnMut(usize),
+    ) {
+        let Collapsed { layout, rows, index, positions, end } = self;
+        let (mut state, mut numbers, mut lengths) = (layout.vector(), Vec::new(), Vec::new());
         for packed in packed_states {
-            layout.read(packed, &mut state);
+            lengths.push(layout.read(packed, &mut state));
             numbers.extend(layout.common.iter().map(|part| state.parts[*part].word()));
             numbers.extend(state.locals.iter().map(|local| local.word()));
         }
-        let (before, batch) = (rows.count, numbers.chunks(rows.widths.len()));
-        let hashes = Vec::from_iter(batch.clone().map(hash_of_numbers));
+        let batch = numbers.chunks(rows.widths.len());
+        let (hashes, mut row) = (Vec::from_iter(batch.clone().map(hash_of_numbers)), Vec::new());
         index.reserve(hashes.len(), 7, |n| {
             rows.read(n, &mut row);
             hash_of_numbers(&row)
         });
         index.look_ahead(&hashes);
-        for (hash, row) in hashes.into_iter().zip(batch) {
-            if index.number(hash, |other| rows.get(other).eq(row.iter().copied())).1 {
+        for ((hash, row), length) in hashes.into_iter().zip(batch).zip(lengths) {
+            let (_, is_new) = index.number(hash, |other| rows.get(other).eq(row.iter().copied()));
+            if is_new {
+                if rows.count.is_multiple_of(SAMPLED) {
+                    positions.push(*end);
+                }
                 rows.push(row);
+                added(*end);
+                *end += length;
             }
         }
-        rows.count - before
     }
 
-    /// The packed states from one number to another.
+    /// The position after the last state.
+    pub fn end(&self) -> usize {
+        self.end
+    }
+
+    /// The packed states between two positions.
     pub fn packed_states(&self, from: usize, to: usize) -> Vec<u8> {
-        let (mut packed_states, mut state, mut scratch) =
-            (Vec::new(), self.layout.vector(), self.layout.scratch());
-        for mut row in (from..to).map(|n| self.rows.get(n)) {
-            let StateVector { parts, locals } = &mut state;
-            self.layout
-                .common
-                .iter()
-                .zip(&mut row)
-                .for_each(|(part, id)| parts[*part] = Id::from_word(id));
-            locals.iter_mut().zip(row).for_each(|(local, id)| *local = Id::from_word(id));
-            packed_states.extend_from_slice(self.layout.write(&state, &mut scratch));
+        let mut packed_states = Vec::with_capacity(to - from);
+        let Some(sample) = self.positions.partition_point(|at| *at <= from).checked_sub(1) else {
+            return packed_states;
+        };
+        let (mut state, mut scratch) = (self.layout.vector(), self.layout.scratch());
+        let (mut number, mut position) = (sample * SAMPLED, self.positions[sample]);
+        while position < to {
+            let mut row = self.rows.get(number);
+            for (part, id) in self.layout.common.iter().zip(&mut row) {
+                state.parts[*part] = Id::from_word(id);
+            }
+            for (local, id) in state.locals.iter_mut().zip(row) {
+                *local = Id::from_word(id);
+            }
+            let packed = self.layout.write(&state, &mut scratch);
+            if position >= from {
+                packed_states.extend_from_slice(packed);
+            }
+            number += 1;
+            position += packed.len();
         }
+        debug_assert_eq!(packed_states.len(), to - from, "a position is the beginning of a state");
         packed_states
     }
 
@@ -149,21 +194,28 @@ impl Collapsed {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::check::state::vector::StateVector;
 
     #[test]
-    fn each_state_is_kept_once_and_comes_back() {
-        let layout = Layout { common: vec![3, 4], nodes: 2 };
+    fn each_state_is_kept_once_and_comes_back_from_its_position() {
+        let layout = Layout { common: vec![0, 1, 2, 3, 4], nodes: 2 };
         let packed = |n: u32| {
             let parts = [0, 0, 0, (1 << 30) - 1 - n % 7, 0, 0, 0];
             layout.pack(&StateVector::of_words(&parts, &[n, n % 3]))
         };
-        let (all, mut store) = (Vec::from_iter((0..70_000).map(packed)), Collapsed::new(layout));
+        let all = Vec::from_iter((0..70_000).map(packed));
+        assert_ne!(all[0].len(), all[69_999].len());
+        let whole = all[..1_000].concat();
+        let (mut store, mut positions) = (Collapsed::of(&layout, &whole), Vec::new());
         for batch in all.chunks(100) {
             let twice = batch.iter().chain(batch).chain(&all[..9]).map(Vec::as_slice);
-            assert_eq!(store.take(twice), batch.len());
+            store.insert(twice, |position| positions.push(position));
         }
-        assert_eq!(store.rows.widths, [30, 0, 18, 2]);
-        assert_eq!(store.take(all.iter().map(Vec::as_slice)), 0);
-        assert!(store.packed_states(0, all.len()) == all.concat());
+        assert_eq!((positions.len(), positions[0]), (69_000, whole.len()));
+        assert_eq!(store.rows.widths, [0, 0, 0, 30, 0, 18, 2]);
+        assert!(store.packed_states(0, store.end()) == all.concat());
+        for (bounds, state) in positions.windows(2).zip(&all[1_000..]).step_by(7) {
+            assert_eq!(store.packed_states(bounds[0], bounds[1]), *state);
+        }
     }
 }

@@ -109,6 +109,11 @@ impl ExactTable {
         &self.packed_states
     }
 
+    /// Frees the hash table, and returns the string of all packed states.
+    pub fn into_packed_states(self) -> Vec<u8> {
+        self.packed_states
+    }
+
     /// Each packed state, in the order of discovery.
     pub fn states(&self) -> impl Iterator<Item = &[u8]> {
         let mut bounds = Vec::from_iter(self.slots.used().map(begin_of));

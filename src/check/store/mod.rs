@@ -9,7 +9,7 @@
 //! - `exact`: whole states in a hash table. This is the default.
 //! - `fingerprints`: only their hashes, so a collision loses a state.
 //! - `spill`: whole states on disk, once the memory is short.
-//! - `collapse`: compressed states in memory.
+//! - `collapse`: compressed states in memory, from the start or once the memory is short.
 
 mod batch;
 mod collapse;
@@ -42,6 +42,9 @@ const THREADS_PER_SHARD: usize = 2;
 /// The number of shards that may go to disk. One level of one of them has to fit into memory.
 const SPILLED_SHARDS: usize = 64;
 
+/// A smaller store is not what has filled the memory, so it is not collapsed.
+const COLLAPSED_BYTES_MIN: u64 = 1 << 22;
+
 /// The bits of a hash from this one on select the shard. Lower bits select the slot within it.
 const SHARD_SHIFT: u32 = 36;
 
@@ -49,7 +52,9 @@ const SHARD_SHIFT: u32 = 36;
 pub enum StorageMode {
     /// As packed states in memory.
     Whole,
-    /// The same, until the memory is short; then in this folder.
+    /// Whole until the memory is short; then collapsed, for states of this layout.
+    Collapsing(Layout),
+    /// Whole until the memory is short; then in this folder.
     Spilling(PathBuf),
     /// Collapsed, for states of this layout.
     Collapsed(Layout),
@@ -58,28 +63,24 @@ pub enum StorageMode {
 /// All states.
 pub struct Store {
     shards: Vec<Mutex<Shard>>,
-    /// Where they may go.
-    folder: Option<PathBuf>,
+    mode: StorageMode,
 }
 
 impl Store {
     /// An empty store for this many threads.
-    pub fn new(threads: usize, by_fingerprint: bool, storage_mode: StorageMode) -> Self {
-        let folder = match storage_mode {
-            StorageMode::Whole => None,
-            StorageMode::Spilling(folder) => Some(folder),
-            StorageMode::Collapsed(layout) => {
-                let table = Table::Collapsed { states: Box::new(Collapsed::new(layout)), count: 0 };
-                return Store { shards: vec![Mutex::new(Shard::new(table))], folder: None };
-            }
-        };
+    pub fn new(threads: usize, by_fingerprint: bool, mode: StorageMode) -> Self {
         let shards = (threads / THREADS_PER_SHARD).next_power_of_two();
-        let shards = if folder.is_some() { shards.max(SPILLED_SHARDS) } else { shards };
-        let table = || match by_fingerprint {
-            true => Table::Fingerprints(FingerprintTable::default()),
-            false => Table::Exact(ExactTable::default()),
+        let shards = match mode {
+            StorageMode::Whole | StorageMode::Collapsing(_) => shards,
+            StorageMode::Spilling(_) => shards.max(SPILLED_SHARDS),
+            StorageMode::Collapsed(_) => 1,
         };
-        Store { shards: (0..shards).map(|_| Mutex::new(Shard::new(table()))).collect(), folder }
+        let table = || match &mode {
+            StorageMode::Collapsed(layout) => Table::Collapsed(Box::new(Collapsed::new(layout))),
+            _ if by_fingerprint => Table::Fingerprints(FingerprintTable::default()),
+            _ => Table::Exact(ExactTable::default()),
+        };
+        Store { shards: (0..shards).map(|_| Mutex::new(Shard::new(table()))).collect(), mode }
     }
 
     /// Locks one shard after the other.
@@ -87,20 +88,30 @@ impl Store {
         (0..self.shards()).map(|n| self.shard(n))
     }
 
-    /// Moves the shards to disk, if the store has a folder and `is_short` says so of their size.
-    pub fn spill_if(&self, is_short: impl FnOnce(u64) -> bool) {
-        let Some(folder) = &self.folder else { return };
-        let bytes: usize = self.each_shard().map(|shard| shard.spillable_bytes()).sum();
-        if bytes > 0 && is_short(bytes as u64) {
-            for mut shard in self.each_shard() {
-                shard.spill(folder);
+    /// Moves whole states to disk, or collapses them, if the mode allows that. `is_short` says
+    /// whether so many more bytes would exceed the budget.
+    pub fn shrink_if(&self, is_short: impl Fn(u64) -> bool) {
+        let bytes =
+            self.each_shard().map(|shard| shard.bytes_of_whole_states() as u64).sum::<u64>();
+        match &self.mode {
+            // The tables spill while there is still room for them to double.
+            StorageMode::Spilling(folder) if bytes > 0 && is_short(2 * bytes) => {
+                self.each_shard().for_each(|mut shard| shard.spill(folder));
             }
+            // For a moment, the whole states and the collapsed ones are both there.
+            StorageMode::Collapsing(layout)
+                if bytes >= COLLAPSED_BYTES_MIN && is_short(self.bytes_ahead().max(bytes / 4)) =>
+            {
+                self.each_shard().for_each(|mut shard| shard.collapse(layout));
+            }
+            _ => {}
         }
     }
 
-    /// Whether its states are on disk. Then single ones can't be looked up.
-    pub fn is_spilled(&self) -> bool {
-        self.shard(0).is_spilled()
+    /// How the states are kept, unless they are whole and in memory. Then single ones can't be
+    /// looked up.
+    pub fn not_whole(&self) -> Option<&'static str> {
+        self.shard(0).not_whole()
     }
 
     /// Ends a level: on disk, only now is it known which of its successors are new.
@@ -112,9 +123,9 @@ impl Store {
 
     /// Why the disk has failed, if it has.
     pub fn failure(&self) -> Option<String> {
-        let folder = self.folder.as_ref()?.display();
+        let StorageMode::Spilling(folder) = &self.mode else { return None };
         let error = self.each_shard().find_map(|shard| shard.failure().map(ToString::to_string))?;
-        Some(format!("states can't be stored in {folder}: {error}"))
+        Some(format!("states can't be stored in {}: {error}", folder.display()))
     }
 
     /// Discards the packed states before these positions, if states are stored by fingerprint.

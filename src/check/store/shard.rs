@@ -1,12 +1,14 @@
 //! A shard: one part of the visited set, in one of four modes, and its frontier.
 //!
 //! A shard only appends states, so a level is a range of *positions*. A position is an offset in
-//! the string of all packed states; with collapse compression it is the number of a state.
+//! the string of all packed states, also if that string is on disk or compressed.
 
 use std::borrow::Cow;
 use std::cell::OnceCell;
 use std::io;
 use std::path::Path;
+
+use crate::check::state::vector::Layout;
 
 use super::batch::Batch;
 use super::collapse::Collapsed;
@@ -15,12 +17,12 @@ use super::fingerprints::FingerprintTable;
 use super::frontier::{Discovery, Frontier, Level};
 use super::spill::Spilled;
 
-/// How a shard keeps its states. The only change of mode is from `Exact` to `Spilled`.
+/// How a shard keeps its states. Only `Exact` changes its mode, to `Spilled` or `Collapsed`.
 pub(super) enum Table {
     Exact(ExactTable),
     Fingerprints(FingerprintTable),
     Spilled(Box<Spilled>),
-    Collapsed { states: Box<Collapsed>, count: usize },
+    Collapsed(Box<Collapsed>),
 }
 
 /// One part of the states.
@@ -53,12 +55,8 @@ impl Shard {
                     self.fail(error);
                 }
             }
-            Table::Collapsed { states, count } => {
-                let new_states = states.take(batch.states().map(|(_, packed)| packed));
-                for position in *count..*count + new_states {
-                    frontier.push(position);
-                }
-                *count += new_states;
+            Table::Collapsed(states) => {
+                states.insert(batch.states().map(|(_, packed)| packed), |at| frontier.push(at));
             }
         }
         batch.clear();
@@ -76,7 +74,7 @@ impl Shard {
                     Cow::default()
                 }
             },
-            Table::Collapsed { states, .. } => states.packed_states(from, to).into(),
+            Table::Collapsed(states) => states.packed_states(from, to).into(),
         }
     }
 
@@ -84,7 +82,7 @@ impl Shard {
     pub fn find(&self, hash: u64, packed: &[u8]) -> Option<usize> {
         match &self.table {
             Table::Exact(table) => table.find(hash, packed),
-            Table::Fingerprints(_) | Table::Spilled(_) | Table::Collapsed { .. } => None,
+            Table::Fingerprints(_) | Table::Spilled(_) | Table::Collapsed(_) => None,
         }
     }
 
@@ -111,7 +109,7 @@ impl Shard {
             Table::Exact(table) => table.packed_states().len(),
             Table::Fingerprints(table) => table.end(),
             Table::Spilled(spilled) => spilled.end(),
-            Table::Collapsed { count, .. } => *count,
+            Table::Collapsed(states) => states.end(),
         }
     }
 
@@ -120,7 +118,7 @@ impl Shard {
         match &self.table {
             Table::Exact(table) => table.is_full(self.states()),
             Table::Fingerprints(_) | Table::Spilled(_) => false,
-            Table::Collapsed { states, .. } => states.is_full(),
+            Table::Collapsed(states) => states.is_full(),
         }
     }
 
@@ -130,7 +128,7 @@ impl Shard {
             Table::Exact(table) => table.bytes_ahead(self.states()),
             Table::Fingerprints(table) => table.bytes_ahead(self.states()),
             Table::Spilled(_) => 0,
-            Table::Collapsed { states, .. } => states.bytes_ahead(),
+            Table::Collapsed(states) => states.bytes_ahead(),
         }
     }
 
@@ -141,8 +139,8 @@ impl Shard {
         }
     }
 
-    /// The memory that [`spill`](Self::spill) would free.
-    pub(super) fn spillable_bytes(&self) -> usize {
+    /// The memory of the exact table, if the shard has one.
+    pub(super) fn bytes_of_whole_states(&self) -> usize {
         if let Table::Exact(table) = &self.table { table.bytes() } else { 0 }
     }
 
@@ -161,8 +159,22 @@ impl Shard {
         }
     }
 
-    pub(super) fn is_spilled(&self) -> bool {
-        matches!(self.table, Table::Spilled(_))
+    /// Collapses an exact table. All positions stay valid.
+    pub(super) fn collapse(&mut self, layout: &Layout) {
+        if let Table::Exact(table) = &mut self.table {
+            let packed_states = std::mem::take(table).into_packed_states();
+            self.table = Table::Collapsed(Box::new(Collapsed::of(layout, &packed_states)));
+            debug_assert_eq!(self.end(), packed_states.len());
+        }
+    }
+
+    pub(super) fn not_whole(&self) -> Option<&'static str> {
+        match self.table {
+            Table::Exact(_) => None,
+            Table::Fingerprints(_) => Some("only their fingerprints are kept"),
+            Table::Spilled(_) => Some("some are on disk"),
+            Table::Collapsed(_) => Some("they fit only with compression"),
+        }
     }
 
     /// On disk, adds those successors of the level to the frontier that are new.

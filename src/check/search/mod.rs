@@ -1,4 +1,11 @@
-//! The search: finds the violations of each level, and the verdict.
+//! One search: the loop over its levels, which finds the violations in each of them.
+//!
+//! After the last level come the `zeno` states and the properties of `whole_runs`. The `conclusion`
+//! has the verdict and the counterexample.
+
+mod conclusion;
+mod whole_runs;
+mod zeno;
 
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
@@ -9,17 +16,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::judge::plural::counted_as;
 use crate::process;
-use crate::world::verify::{self, Violation};
-use crate::world::{Action, Time, World};
+use crate::world::World;
 
 use super::bfs::{Bfs, Counts, Found, omission};
 use super::canonical::dead::{Dead, Proof};
 use super::expand::copies::ResendFlags;
 use super::expand::cycles;
-use super::expand::cycles::UrgentSteps;
-use super::fallback::{GivenUp, NO_PROOF, NOT_PURE};
-use super::liveness::graph::{Graph, State};
-use super::liveness::lasso::{self, Lasso};
+use super::fallback::GivenUp;
 use super::por::persistent::{Futures, Persistent};
 use super::reduce::judges_rest;
 use super::scale::link::Scale;
@@ -29,12 +32,7 @@ use super::state::ids::id_at;
 use super::state::shared::Shared;
 use super::worker::Worker;
 use super::{CheckOptions, Checked, Verdict, passes};
-
-/// Unless all states are known, so many are tested for being Zeno states.
-const ZENO_TESTS_MAX: usize = 20_000;
-
-/// A state for which that can't be decided counts for so many.
-const UNDECIDED: usize = 2_500;
+use conclusion::Conclusion;
 
 /// A search that watches FIFO links stops at a queue with so many equal messages.
 const COPIES_WATCHED: usize = 8;
@@ -167,54 +165,7 @@ struct LevelSummary {
     histories: usize,
 }
 
-/// How a search has ended.
-struct Conclusion {
-    verdict: Verdict,
-    /// The path to the violation, if there is one.
-    trace: Vec<Action>,
-    /// The number of steps before the cycle.
-    cycle: Option<usize>,
-}
-
-impl Conclusion {
-    fn without_path(verdict: Verdict) -> Conclusion {
-        Conclusion { verdict, trace: Vec::new(), cycle: None }
-    }
-}
-
-fn incomplete(reason: String) -> Conclusion {
-    Conclusion::without_path(Verdict::Incomplete { reason })
-}
-
 impl Search<'_> {
-    /// What follows from the levels, of which the last may have violating states.
-    fn conclusion(
-        &mut self,
-        verdict: Verdict,
-        mut goals: HashSet<Vec<u8>>,
-        options: CheckOptions,
-    ) -> Conclusion {
-        let mut level = self.bfs.depth() - 1;
-        let (first, zeno) = self.first_zeno_states();
-        if !zeno.is_empty() && (goals.is_empty() || first < level) {
-            (level, goals) = (first, zeno);
-        } else if first == level {
-            goals.extend(zeno);
-        }
-        let (checker, scale) = (&self.shared.property_checker, self.peers.scale);
-        let conclusion = match self
-            .undecided_state()
-            .map_or(verdict, |reason| Verdict::Incomplete { reason })
-        {
-            _ if !goals.is_empty() => self.violated(level, goals, |world| checker.examine(world)),
-            Verdict::Holds => self.whole_runs(options),
-            verdict => Conclusion::without_path(verdict),
-        };
-        let Some(why) = scale.failure() else { return conclusion };
-        self.exhausted = false;
-        incomplete(format!("{why}; the last complete level is {}", self.levels))
-    }
-
     /// What some process could not decide about a state.
     fn undecided_state(&self) -> Option<String> {
         self.peers.scale.all(self.shared.property_checker.doubt()).into_iter().flatten().min()
@@ -268,7 +219,7 @@ impl Search<'_> {
                 continue;
             } else if is_done {
                 self.exhausted = !by_fingerprint && !self.resends.gives_up;
-                return (self.in_the_end(by_fingerprint), HashSet::new());
+                return (self.verdict_on_states(by_fingerprint), HashSet::new());
             }
             self.bfs.next_level();
             candidates = found.ahead;
@@ -289,7 +240,7 @@ impl Search<'_> {
         self.proof.has_dropped =
             canonicalizer.dead.as_ref().is_some_and(|it| !it.claims.is_empty());
         let starts = self.peers.own(starts);
-        let storage_mode = self.peers.scale.storage_mode(&self.shared.layout);
+        let storage_mode = self.peers.scale.storage_mode(self.shared);
         self.bfs.begin(options, storage_mode, starts.iter().cloned());
         self.commit_counts();
         starts
@@ -360,44 +311,6 @@ impl Search<'_> {
         self.proof.holds(&mut self.workers[0].next.canonicalizer.tables, transitions)
     }
 
-    /// The Zeno states, in which no time can pass any more, of the first level that has one. The
-    /// search may never end because of them.
-    fn first_zeno_states(&mut self) -> (usize, HashSet<Vec<u8>>) {
-        let mut urgent = UrgentSteps::default();
-        for (step, next) in self.workers.iter().flat_map(|worker| &worker.steps.observed.urgent) {
-            urgent.entry(*step).or_default().extend(next);
-        }
-        // What follows such a state is another one, so the last level has one if the search has not
-        // been through all of them.
-        let last = self.bfs.depth() - 1;
-        let asked = if self.exhausted { usize::MAX } else { ZENO_TESTS_MAX };
-        let may_be = !urgent.is_empty()
-            && (cycles::may_be_zeno(urgent) && (!self.exhausted || self.may_cycle(false))
-                || !self.exhausted && !self.zeno_states_at(last, &mut asked.clone()).is_empty());
-        let levels = if may_be { 0..last + 1 } else { 0..0 };
-        let mut left = asked;
-        let mut zeno = levels.map(|level| (level, self.zeno_states_at(level, &mut left)));
-        zeno.find(|(_, zeno)| !zeno.is_empty()).unwrap_or_default()
-    }
-
-    /// The Zeno states of a level. `left` says how many are asked.
-    fn zeno_states_at(&mut self, level: usize, left: &mut usize) -> HashSet<Vec<u8>> {
-        let (shared, mut zeno) = (self.shared, HashSet::new());
-        for packed in
-            self.bfs.level(level).iter().flat_map(|packed_states| shared.layout.each(packed_states))
-        {
-            if *left == 0 {
-                break;
-            }
-            let time = shared.property_checker.time(&shared.world_of(packed));
-            if time == Time::StandsStill {
-                zeno.insert(packed.to_vec());
-            }
-            *left = left.saturating_sub(if time == Time::Undecided { UNDECIDED } else { 1 });
-        }
-        self.peers.union(zeno)
-    }
-
     /// Counts everything that was found so far.
     fn commit_counts(&mut self) {
         self.marks.extend(
@@ -434,7 +347,8 @@ impl Search<'_> {
         self.shared.interner_mut().commit_counts();
     }
 
-    fn in_the_end(&self, by_fingerprint: bool) -> Verdict {
+    /// The verdict after the last level, if no state violates a property.
+    fn verdict_on_states(&self, by_fingerprint: bool) -> Verdict {
         let undecided = self.peers.scale.all(self.shared.property_checker.undecided());
         let reason = match undecided.into_iter().max().unwrap_or(0) {
             0 if self.resends.gives_up => passes::too_many_repeatable(),
@@ -474,145 +388,16 @@ impl Search<'_> {
         if self.shared.is_refuted() { HashSet::new() } else { broken }
     }
 
-    /// The violation in one of these states of one level, and a shortest path to it. There is none
-    /// if the model does something else when it is run again.
-    fn violated(
-        &mut self,
-        level: usize,
-        goals: HashSet<Vec<u8>>,
-        violation: impl Fn(&World) -> Option<Violation>,
-    ) -> Conclusion {
-        if self.shared.reductions.proof_only.is_some() {
-            return incomplete(NO_PROOF.to_owned());
-        }
-        let trace = self.shortest((level, goals));
-        let end = trace.as_ref().and_then(|trace| self.shared.space.end_of(trace));
-        match (end.as_ref().and_then(violation), trace) {
-            (Some(violation), Some(trace)) => {
-                Conclusion { verdict: Verdict::Violated(violation), trace, cycle: None }
-            }
-            _ => {
-                let known = self.bfs.nondeterminism(&self.workers[0]);
-                let reason = known.unwrap_or_else(|| {
-                    format!(
-                        "{NOT_PURE}: the path to a violation had a different outcome when repeated"
-                    )
-                });
-                incomplete(reason)
-            }
-        }
-    }
-
-    /// The first of the shortest paths to one of these states of one level.
-    fn shortest(&mut self, goals: (usize, HashSet<Vec<u8>>)) -> Option<Vec<Action>> {
-        let (space, mut canonicalizer) =
-            (&self.shared.space, self.workers[0].next.canonicalizer.twin());
-        let steps = |world: Option<&World>| -> Vec<_> {
-            match world {
-                Some(world) => space.steps(world).collect(),
-                None => space.starts().map(|(world, start)| (start, world)).collect(),
-            }
-        };
-        let union = &mut |packed_states| self.peers.union(packed_states);
-        self.bfs.shortest(
-            &mut self.workers[0],
-            goals,
-            steps,
-            |world| canonicalizer.of(world),
-            union,
-        )
-    }
-
-    /// Judges what no single state shows: the liveness properties, and that every call can be
-    /// answered. If one is violated, returns the run.
-    fn whole_runs(&mut self, options: CheckOptions) -> Conclusion {
-        // Where messages are repeatable, another search judges the liveness properties: here a
-        // cycle could live on old copies for ever.
-        let has_liveness =
-            self.shared.instance.liveness().next().is_some() && !self.resends.has_repeatable;
-        let may_get_stuck = self.may_get_stuck();
-        if !has_liveness && !may_get_stuck {
-            return Conclusion::without_path(Verdict::Holds);
-        }
-        if !self.peers.is_alone() || self.peers.scale.collapses {
-            return self.by_the_first(options);
-        }
-        let store = &self.bfs.store;
-        let graph = match Graph::of(self.shared, &mut self.workers[0], store, options) {
-            Ok(graph) => graph,
-            Err(reason) => {
-                let reason = format!(
-                    "safety holds in every state; liveness and deadlock were not checked: {reason}"
-                );
-                return incomplete(reason);
-            }
-        };
-        let lasso = match self.shared.reductions.proof_only {
-            _ if !has_liveness => Ok(None),
-            None => lasso::broken(self.shared, &graph),
-            Some(_) if lasso::has_violating_scc(self.shared, &graph) => Err(NO_PROOF.to_owned()),
-            Some(_) => Ok(None),
-        };
-        match lasso {
-            Ok(None) => (),
-            Ok(Some(Lasso { violation, trace, cycle })) => {
-                return Conclusion { verdict: Verdict::Violated(violation), trace, cycle };
-            }
-            Err(reason) => return incomplete(reason),
-        }
-        let stuck = if may_get_stuck { graph.unanswered() } else { Vec::new() };
-        let level = |state: &State| self.bfs.level_of(graph.place(*state));
-        let Some(first) = stuck.iter().map(level).min() else {
-            let vacuous = has_liveness.then(|| lasso::vacuous(self.shared, &graph)).flatten();
-            let verdict = vacuous.map_or(Verdict::Holds, |reason| Verdict::Vacuous { reason });
-            return Conclusion::without_path(verdict);
-        };
-        let goals = stuck.iter().filter(|state| level(state) == first);
-        let goals = goals.map(|state| graph.packed(*state)).collect();
-        self.violated(first, goals, |world| Some(verify::unanswered(world)))
-    }
-
-    /// Whole runs need all states whole in one memory. So the first process searches once more,
-    /// alone, and tells the others the path by the places of its steps.
-    fn by_the_first(&mut self, options: CheckOptions) -> Conclusion {
-        let (space, scale) = (&self.shared.space, self.peers.scale);
-        self.bfs = Bfs::new(CheckOptions { progress: false, ..options }, []);
-        let own = (scale.place().0 == 0).then(|| {
-            let found =
-                search_once(self.shared, options, &Scale::default()).0.expect("it has states");
-            let verdict = match found.verdict {
-                Verdict::Incomplete { reason } if !found.exhausted => {
-                    let why = "safety holds in every state; liveness and deadlock were not \
-                               checked: in a single process,";
-                    Verdict::Incomplete { reason: format!("{why} {reason}") }
-                }
-                verdict => verdict,
-            };
-            let mut actions = found.trace.iter();
-            let places = space.walk(|steps| {
-                actions.next().and_then(|next| steps.iter().position(|it| it == next))
-            });
-            (verdict, Vec::from_iter(places.into_iter().map(|it| it.0)), found.cycle)
-        });
-        let Some((verdict, places, cycle)) = scale.all(own).swap_remove(0) else {
-            return incomplete("process 0 did not respond".to_owned());
-        };
-        let mut places = places.into_iter();
-        let trace = space.walk(|_| places.next()).into_iter().map(|it| it.1).collect();
-        Conclusion { verdict, trace, cycle }
-    }
-
     /// Whether a call may stay open for ever although no state is a deadlock. That takes a cycle.
     fn may_get_stuck(&self) -> bool {
         self.shared.instance.wants_answers() && self.may_cycle(true)
     }
 
-    /// With symmetry reduction a cycle may consist of renamed steps, so any world might have one.
+    /// Whether the local steps allow a cycle, with or without ticks.
     fn may_cycle(&self, time_passes: bool) -> bool {
         let steps = self.workers.iter().flat_map(|worker| worker.steps.observed.steps.iter());
         let interner = self.shared.interner();
-        let is_known =
-            self.shared.reductions.renamings.is_empty() && !self.shared.space.needs_interpreter();
-        !is_known || cycles::steps_in(steps, &interner, time_passes).next().is_some()
+        !self.shared.knows_local_steps()
+            || cycles::steps_in(steps, &interner, time_passes).next().is_some()
     }
 }

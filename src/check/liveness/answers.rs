@@ -1,0 +1,83 @@
+//! Whether every open call can still be answered.
+//!
+//! A state is *stuck* if a call is open, and no run without faults from there ends a call or makes
+//! one. Clients make finitely many calls. So there is such a state if and only if some call can't
+//! be answered any more, whatever the other clients do.
+//!
+//! All that follows a stuck state without a fault is stuck, too. So if any state is stuck, a whole
+//! bottom component of the graph is, and none of its states has an irreversible step. To find out
+//! whether there is one, a search may therefore stop at the first such step. Most states have one.
+
+use crate::check::expand::cache::TransitionInfo;
+use crate::check::state::ids::ValueId;
+use crate::check::state::tables::Tables;
+use crate::check::state::vector::StateVector;
+use crate::check::worker::Worker;
+use crate::world::Part;
+
+use super::irreversible::LocalComponents;
+use super::on_the_fly::{DepthFirst, Follow, Query};
+
+/// Looks for a step that changes the calls; with `components`, also for an irreversible one.
+struct Progress<'c> {
+    components: Option<&'c LocalComponents>,
+}
+
+impl Query for Progress<'_> {
+    #[inline]
+    fn follow(
+        &mut self,
+        _: &mut Tables<'_>,
+        from: &[ValueId],
+        to: &[ValueId],
+        step: TransitionInfo,
+    ) -> Follow {
+        let calls = Part::Calls.index();
+        if step.number.is_fault() {
+            Follow::No
+        } else if from[calls] != to[calls]
+            || self.components.is_some_and(|it| it.separate(from, to))
+        {
+            Follow::Goal
+        } else {
+            Follow::Yes
+        }
+    }
+}
+
+/// Tests one state after the other for being stuck.
+pub struct StuckStates<'w, 'a, 'c> {
+    search: DepthFirst<'w, 'a, Progress<'c>>,
+    state: StateVector,
+}
+
+impl<'w, 'a, 'c> StuckStates<'w, 'a, 'c> {
+    /// Without `components` it finds every stuck state. With them it is faster, and finds only
+    /// those that reach no irreversible step.
+    pub fn new(worker: &'w mut Worker<'a>, components: Option<&'c LocalComponents>) -> Self {
+        let state = worker.tables().shared.layout.vector();
+        StuckStates { search: DepthFirst::new(worker, Progress { components }), state }
+    }
+
+    /// Whether a packed state is stuck.
+    ///
+    /// # Errors
+    /// If the memory runs out, or the process is interrupted.
+    pub fn is_stuck(&mut self, packed: &[u8]) -> Result<bool, String> {
+        let DepthFirst { worker, query, .. } = &mut self.search;
+        let tables = worker.tables();
+        tables.shared.layout.read(packed, &mut self.state);
+        if !tables.is_called(&self.state.parts) {
+            return Ok(false);
+        }
+        if let Some(components) = query.components {
+            let is_progress = |part, from, to| {
+                part == Part::Calls.index() || components.is_irreversible(part, from, to)
+            };
+            if worker.has_change(packed, is_progress) {
+                return Ok(false);
+            }
+        }
+        Ok(!self.search.reaches_goal(packed)?)
+    }
+}

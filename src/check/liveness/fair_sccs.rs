@@ -1,0 +1,189 @@
+//! Proves a liveness property without the graph of all states, and tells whether it is vacuous.
+//!
+//! A fair run violates a property if it reaches a state that *triggers* it, and from there on stays
+//! in states in which it is *open*: not fulfilled yet. Such a run ends up in a fair strongly
+//! connected component of the open states. So there are two proofs:
+//!
+//! 1. The open states have no fair component at all. A component has no irreversible step, so each
+//!    search stays near its root.
+//! 2. No triggering state reaches one. These searches follow all steps between open states.
+//!
+//! The obligations that a space holds back are ignored here. That only makes more components fair.
+
+use crate::check::expand::cache::TransitionInfo;
+use crate::check::expand::conditions::ConditionCache;
+use crate::check::state::ids::ValueId;
+use crate::check::state::shared::Shared;
+use crate::check::state::tables::Tables;
+use crate::check::state::vector::StateVector;
+use crate::check::worker::Worker;
+use crate::world::panics::caught;
+use crate::world::{CALLS_RETURN, Instance, Liveness, System};
+
+use super::fairness::Fairness;
+use super::irreversible::LocalComponents;
+use super::on_the_fly::{DepthFirst, Follow, Query, Scc};
+
+/// A liveness property of the scenario.
+#[derive(Clone, Copy)]
+pub struct Property {
+    /// Its position among all properties.
+    pub number: usize,
+    pub name: &'static str,
+    pub liveness: Liveness,
+}
+
+/// What a property says of one state.
+#[derive(Clone, Copy)]
+pub struct Label {
+    /// Whether the state triggers it, also if it is no initial state.
+    pub triggers: bool,
+    pub is_open: bool,
+}
+
+impl Property {
+    pub fn all(instance: &Instance) -> impl Iterator<Item = Property> {
+        instance.liveness().map(|(number, name, liveness)| Property { number, name, liveness })
+    }
+
+    /// Evaluates its conditions, which may panic.
+    pub fn label(self, system: &System) -> Label {
+        let machine = &system.instance.machine;
+        let triggers = match self.liveness {
+            Liveness::Eventually => false,
+            Liveness::LeadsTo => machine.is_owed(self.number, system),
+            Liveness::InfinitelyOften(_) | Liveness::AlwaysReachable(_) => true,
+        };
+        let is_open = match self.liveness {
+            Liveness::Eventually | Liveness::LeadsTo => !machine.holds(self.number, system),
+            Liveness::InfinitelyOften(_) => true,
+            Liveness::AlwaysReachable(_) => (0..system.clients.len()).any(|n| system.unfinished(n)),
+        };
+        Label { triggers, is_open }
+    }
+
+    /// The bit of the mark that a violating cycle does not emit; 0 if there is none.
+    pub fn mark(self, shared: &Shared) -> u16 {
+        self.liveness.mark().and_then(|mark| shared.bit_of(mark)).unwrap_or(0)
+    }
+
+    /// Whether a run that ends fulfils it.
+    pub fn may_end(self) -> bool {
+        matches!(self.liveness, Liveness::InfinitelyOften(_))
+    }
+
+    /// Whether a state shows that this property of the kind `LeadsTo` is not vacuous.
+    pub fn is_exercised(self, system: &System) -> bool {
+        // A call that is answered at once is open in no state, and has returned all the same.
+        let has_called = system.clients.iter().any(|client| client.made > 0);
+        self.label(system).triggers || self.name == CALLS_RETURN && has_called
+    }
+}
+
+/// Looks for a fair component of open states.
+struct FairOpenScc<'a, 'c> {
+    shared: &'a Shared,
+    property: Property,
+    mark: u16,
+    /// With these, irreversible steps are not followed.
+    components: Option<&'c LocalComponents>,
+    /// The label of each state; `None` if a condition panics.
+    labels: ConditionCache<Option<Label>>,
+    fairness: Fairness,
+}
+
+impl FairOpenScc<'_, '_> {
+    #[inline]
+    fn label(&mut self, tables: &mut Tables<'_>, parts: &[ValueId]) -> Option<Label> {
+        self.labels.get(tables, parts, |world| caught(|| self.property.label(&world.system)).ok())
+    }
+}
+
+impl Query for FairOpenScc<'_, '_> {
+    #[inline]
+    fn follow(
+        &mut self,
+        tables: &mut Tables<'_>,
+        from: &[ValueId],
+        to: &[ValueId],
+        step: TransitionInfo,
+    ) -> Follow {
+        if !self.fairness.knows(step.number) {
+            self.fairness.update(self.shared);
+        }
+        if step.marks & self.mark != 0 || self.components.is_some_and(|it| it.separate(from, to)) {
+            return Follow::No;
+        }
+        match self.label(tables, to) {
+            Some(Label { is_open: true, .. }) => Follow::Yes,
+            Some(Label { is_open: false, .. }) => Follow::No,
+            None => Follow::Goal,
+        }
+    }
+
+    fn is_goal(&mut self, scc: Scc<'_>) -> bool {
+        let fairness = &self.fairness;
+        let obligations = scc.enabled().map(|steps| steps.filter_map(|it| fairness.obligation(it)));
+        fairness.is_fair(obligations, scc.inner_steps(), self.property.may_end())
+    }
+}
+
+/// One of the two proofs of a property.
+pub struct Proof<'w, 'a, 'c> {
+    search: DepthFirst<'w, 'a, FairOpenScc<'a, 'c>>,
+    state: StateVector,
+}
+
+impl<'w, 'a, 'c> Proof<'w, 'a, 'c> {
+    /// The first proof with `components`, and the second one without.
+    pub fn new(
+        worker: &'w mut Worker<'a>,
+        property: Property,
+        components: Option<&'c LocalComponents>,
+    ) -> Self {
+        let shared = worker.tables().shared;
+        let query = FairOpenScc {
+            shared,
+            property,
+            mark: property.mark(shared),
+            components,
+            labels: ConditionCache::new(shared.parts()),
+            fairness: Fairness::default(),
+        };
+        Proof { search: DepthFirst::new(worker, query), state: shared.layout.vector() }
+    }
+
+    /// Whether the proof fails at a packed state: a search from there finds a fair component, or a
+    /// condition panics.
+    ///
+    /// # Errors
+    /// If the memory runs out, or the process is interrupted.
+    pub fn fails_at(&mut self, packed: &[u8], is_initial: bool) -> Result<bool, String> {
+        let DepthFirst { worker, query, .. } = &mut self.search;
+        worker.tables().unpack(packed, &mut self.state);
+        let Some(label) = query.label(worker.tables(), &self.state.parts) else { return Ok(true) };
+        let triggers =
+            label.triggers || is_initial && query.property.liveness == Liveness::Eventually;
+        let is_root = label.is_open && (triggers || query.components.is_some());
+        Ok(is_root && self.search.reaches_goal(packed)?)
+    }
+}
+
+/// Looks for any cycle, among the steps that are not irreversible.
+pub struct Cycle<'c>(pub Option<&'c LocalComponents>);
+
+impl Query for Cycle<'_> {
+    fn follow(
+        &mut self,
+        _: &mut Tables<'_>,
+        from: &[ValueId],
+        to: &[ValueId],
+        _: TransitionInfo,
+    ) -> Follow {
+        if self.0.is_some_and(|it| it.separate(from, to)) { Follow::No } else { Follow::Yes }
+    }
+
+    fn is_goal(&mut self, scc: Scc<'_>) -> bool {
+        scc.inner_steps().next().is_some()
+    }
+}

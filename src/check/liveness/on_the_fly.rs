@@ -1,0 +1,292 @@
+//! Tarjan's algorithm on a graph that is not stored: the worker computes the successors of each
+//! state when the search reaches it. A [`Query`] says which edges count.
+//!
+//! Searches from several roots share what they have found, in a table of their own. That table is
+//! only a cache: between two roots it may be emptied, so it needs about as much memory as the
+//! largest single search.
+
+use std::ops::Range;
+
+use crate::check::bfs::{Sink, Worker as _};
+use crate::check::expand::cache::TransitionInfo;
+use crate::check::state::ids::{StepNumber, ValueId};
+use crate::check::state::keys::KeyTable;
+use crate::check::state::tables::Tables;
+use crate::check::state::vector::StateVector;
+use crate::check::worker::Worker;
+
+/// The table is emptied when it has so many states, unless that has wasted work.
+const STATES_CACHED: usize = 1 << 15;
+
+/// Work counts as wasted if the searches expand more than so many states for each root.
+const EXPANSIONS_PER_ROOT: usize = 4;
+
+/// The memory budget is checked once for so many expanded states.
+const CHECK_INTERVAL: usize = 1 << 12;
+
+/// What a search does with an edge.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Follow {
+    No,
+    Yes,
+    /// The search has reached a goal, and ends.
+    Goal,
+}
+
+/// A question about the states that a root reaches.
+pub trait Query {
+    /// What to do with an edge between states with these parts.
+    fn follow(
+        &mut self,
+        tables: &mut Tables<'_>,
+        from: &[ValueId],
+        to: &[ValueId],
+        step: TransitionInfo,
+    ) -> Follow;
+
+    /// Whether a strongly connected component of the followed edges is a goal.
+    fn is_goal(&mut self, _scc: Scc<'_>) -> bool {
+        false
+    }
+}
+
+/// A strongly connected component.
+#[derive(Clone, Copy)]
+pub struct Scc<'s> {
+    members: &'s [Member],
+    edges: &'s [Edge],
+    states: &'s KeyTable<Status>,
+}
+
+impl<'s> Scc<'s> {
+    /// For each member, the steps of all its edges.
+    pub fn enabled(self) -> impl Iterator<Item = impl Iterator<Item = StepNumber> + Clone> {
+        let edges = self.members.iter().map(move |member| &self.edges[member.edges.clone()]);
+        edges.map(|edges| edges.iter().map(|edge| edge.step))
+    }
+
+    /// The steps of the followed edges that stay within the component.
+    pub fn inner_steps(self) -> impl Iterator<Item = StepNumber> {
+        // An edge of a member can't lead to an earlier state on the stack.
+        let is_member = move |to: usize| matches!(self.states.value(to), Status::OnStack(_));
+        let edges = self.edges[self.members[0].edges.start..].iter();
+        edges.filter(move |edge| edge.to.is_some_and(is_member)).map(|edge| edge.step)
+    }
+}
+
+/// What is known of a state.
+#[derive(Clone, Copy)]
+enum Status {
+    Unexplored,
+    /// It has this position on the stack.
+    OnStack(u32),
+    Decided {
+        reaches_goal: bool,
+    },
+}
+
+struct Edge {
+    /// The number of the target, if the edge is followed.
+    to: Option<usize>,
+    step: StepNumber,
+}
+
+/// A state on Tarjan's stack: it is visited, and its component is not complete.
+struct Member {
+    state: usize,
+    edges: Range<usize>,
+}
+
+/// A state on the path of the depth-first search.
+struct Frame {
+    /// Its position on the stack, and the lowest position that it is known to reach.
+    position: usize,
+    low_link: usize,
+    /// Its edges that are not taken yet.
+    remaining: Range<usize>,
+}
+
+/// The successors of one state.
+#[derive(Default)]
+struct Successors {
+    packed_states: Vec<u8>,
+    /// Where each one is in `packed_states`, and the step to it.
+    steps: Vec<(Range<usize>, TransitionInfo)>,
+}
+
+impl Sink<TransitionInfo> for Successors {
+    #[inline]
+    fn take(&mut self, packed: &[u8], step: TransitionInfo) {
+        let begin = self.packed_states.len();
+        self.packed_states.extend_from_slice(packed);
+        self.steps.push((begin..self.packed_states.len(), step));
+    }
+}
+
+/// Searches from one root after the other, for one query.
+pub struct DepthFirst<'w, 'a, Q> {
+    pub worker: &'w mut Worker<'a>,
+    pub query: Q,
+    states: KeyTable<Status>,
+    stack: Vec<Member>,
+    /// The edges of the states on the stack, in their order.
+    edges: Vec<Edge>,
+    path: Vec<Frame>,
+    successors: Successors,
+    /// What to do with each of the successors.
+    follows: Vec<Follow>,
+    target: StateVector,
+    /// The size at which the table is emptied, and the work since that last happened.
+    capacity: usize,
+    roots: usize,
+    expansions: usize,
+}
+
+impl<'w, 'a, Q: Query> DepthFirst<'w, 'a, Q> {
+    pub fn new(worker: &'w mut Worker<'a>, query: Q) -> Self {
+        DepthFirst {
+            target: worker.tables().shared.layout.vector(),
+            worker,
+            query,
+            states: KeyTable::default(),
+            stack: Vec::new(),
+            edges: Vec::new(),
+            path: Vec::new(),
+            successors: Successors::default(),
+            follows: Vec::new(),
+            capacity: STATES_CACHED,
+            roots: 0,
+            expansions: 0,
+        }
+    }
+
+    /// Whether the followed edges lead from a packed state to a goal.
+    ///
+    /// # Errors
+    /// If the memory runs out, or the process is interrupted.
+    pub fn reaches_goal(&mut self, root: &[u8]) -> Result<bool, String> {
+        self.make_room();
+        let root = self.states.intern(root, || Status::Unexplored);
+        if let Status::Decided { reaches_goal } = *self.states.value(root) {
+            return Ok(reaches_goal);
+        }
+        let reaches_goal = self.search(root)?;
+        // Each state on the stack reaches the end of the path. Without a goal, none is left.
+        debug_assert!(reaches_goal || self.stack.is_empty());
+        for member in self.stack.drain(..) {
+            *self.states.value_mut(member.state) = Status::Decided { reaches_goal };
+        }
+        self.edges.clear();
+        self.path.clear();
+        Ok(reaches_goal)
+    }
+
+    /// Empties a full table, or lets it grow if its states were needed again. So all searches
+    /// together take linear time.
+    fn make_room(&mut self) {
+        self.roots += 1;
+        if self.states.len() < self.capacity {
+            return;
+        }
+        if self.expansions > EXPANSIONS_PER_ROOT * self.roots {
+            self.capacity = 2 * self.states.len();
+        } else {
+            self.states.clear();
+            (self.roots, self.expansions) = (0, 0);
+        }
+    }
+
+    fn search(&mut self, root: usize) -> Result<bool, String> {
+        let mut has_goal = self.visit(root)?;
+        while !has_goal && let Some(frame) = self.path.last_mut() {
+            let Some(edge) = frame.remaining.next() else {
+                has_goal = self.backtrack();
+                continue;
+            };
+            let Some(to) = self.edges[edge].to else { continue };
+            match *self.states.value(to) {
+                Status::Unexplored => has_goal = self.visit(to)?,
+                Status::OnStack(position) => frame.low_link = frame.low_link.min(position as usize),
+                Status::Decided { reaches_goal } => has_goal = reaches_goal,
+            }
+        }
+        Ok(has_goal)
+    }
+
+    /// Expands a state, and makes it the end of the path. Returns whether an edge leads to a goal,
+    /// or to a state that is known to reach one.
+    fn visit(&mut self, state: usize) -> Result<bool, String> {
+        self.expand(state)?;
+        let (position, first_edge) = (self.stack.len(), self.edges.len());
+        *self.states.value_mut(state) = Status::OnStack(position as u32);
+        let has_goal = self.classify_edges() || self.add_edges();
+        let edges = first_edge..self.edges.len();
+        self.stack.push(Member { state, edges: edges.clone() });
+        self.path.push(Frame { position, low_link: position, remaining: edges });
+        Ok(has_goal)
+    }
+
+    fn expand(&mut self, state: usize) -> Result<(), String> {
+        self.expansions += 1;
+        if self.expansions.is_multiple_of(CHECK_INTERVAL) {
+            let stacks = size_of_val(self.edges.as_slice()) + size_of_val(self.stack.as_slice());
+            self.worker.tables().shared.within_budget(self.states.bytes_used() + stacks as u64)?;
+        }
+        self.successors.packed_states.clear();
+        self.successors.steps.clear();
+        self.worker.expand(self.states.key(state), &mut self.successors);
+        self.worker.out_of_memory().map_or(Ok(()), |limit| Err(limit.clone()))
+    }
+
+    /// Asks the query about each successor. Returns whether one is a goal.
+    fn classify_edges(&mut self) -> bool {
+        let (source, tables) = self.worker.expanded();
+        self.follows.clear();
+        for (range, step) in &self.successors.steps {
+            tables.unpack(&self.successors.packed_states[range.clone()], &mut self.target);
+            let follow = self.query.follow(tables, &source.parts, &self.target.parts, *step);
+            if follow == Follow::Goal {
+                return true;
+            }
+            self.follows.push(follow);
+        }
+        false
+    }
+
+    /// Keeps the edges to the successors. Returns whether one of them is known to reach a goal.
+    fn add_edges(&mut self) -> bool {
+        for ((range, step), follow) in self.successors.steps.iter().zip(&self.follows) {
+            let mut to = None;
+            if *follow == Follow::Yes {
+                let packed = &self.successors.packed_states[range.clone()];
+                let target = self.states.intern(packed, || Status::Unexplored);
+                if let Status::Decided { reaches_goal: true } = self.states.value(target) {
+                    return true;
+                }
+                to = Some(target);
+            }
+            self.edges.push(Edge { to, step: step.number });
+        }
+        false
+    }
+
+    /// Leaves the last state of the path. Returns whether that completes a component that is a
+    /// goal.
+    fn backtrack(&mut self) -> bool {
+        let Frame { position, low_link, .. } = self.path.pop().expect("the path has a state");
+        if low_link < position {
+            let parent = self.path.last_mut().expect("the root has the lowest position");
+            parent.low_link = parent.low_link.min(low_link);
+            return false;
+        }
+        let members = &self.stack[position..];
+        if self.query.is_goal(Scc { members, edges: &self.edges, states: &self.states }) {
+            return true;
+        }
+        self.edges.truncate(members[0].edges.start);
+        for member in self.stack.drain(position..) {
+            *self.states.value_mut(member.state) = Status::Decided { reaches_goal: false };
+        }
+        false
+    }
+}

@@ -1,0 +1,243 @@
+//! After the last level: the liveness properties, and that every open call can be answered.
+//!
+//! Each process goes through its own states, wherever they are stored, and the searches of
+//! `liveness` compute what follows them. The processes then decide together.
+
+use std::collections::HashSet;
+
+use crate::check::bfs::Bfs;
+use crate::check::expand::conditions::ConditionCache;
+use crate::check::fallback::NO_PROOF;
+use crate::check::liveness::answers::StuckStates;
+use crate::check::liveness::fair_sccs::{Cycle, Proof, Property};
+use crate::check::liveness::graph::Graph;
+use crate::check::liveness::irreversible::LocalComponents;
+use crate::check::liveness::lasso::{self, Lasso};
+use crate::check::liveness::on_the_fly::DepthFirst;
+use crate::check::scale::link::Scale;
+use crate::check::state::shared::{MARKS_MAX, Shared};
+use crate::check::{CheckOptions, Verdict};
+use crate::world::{Liveness, verify};
+
+use super::conclusion::{Conclusion, incomplete};
+use super::{Search, search_once};
+
+/// How the reason begins if a limit ends the search here.
+const UNCHECKED: &str = "safety holds in every state; liveness and deadlock were not checked";
+
+/// The stored states of all processes.
+#[derive(Clone, Copy)]
+struct States<'s> {
+    shared: &'s Shared,
+    bfs: &'s Bfs,
+    scale: &'s Scale,
+}
+
+impl States<'_> {
+    /// Whether any state passes a test, which gets the packed state and its level.
+    fn any(
+        self,
+        mut test: impl FnMut(&[u8], usize) -> Result<bool, String>,
+    ) -> Result<bool, String> {
+        let mut own = Ok(false);
+        for level in 0..self.bfs.depth() {
+            own = self.any_own(level, |packed| test(packed, level));
+            if own != Ok(false) {
+                break;
+            }
+        }
+        self.in_any_process(own)
+    }
+
+    /// Whether any of this process's states of one level passes a test.
+    fn any_own(
+        self,
+        level: usize,
+        mut test: impl FnMut(&[u8]) -> Result<bool, String>,
+    ) -> Result<bool, String> {
+        self.shared.within_budget(0)?;
+        for packed_states in self.bfs.level(level) {
+            for packed in self.shared.layout.each(&packed_states) {
+                if test(packed)? {
+                    return Ok(true);
+                }
+            }
+        }
+        // States that could not be read from the disk were not tested.
+        self.bfs.store.failure().map_or(Ok(false), Err)
+    }
+
+    /// Combines the answers of all processes. The first error counts before any answer.
+    fn in_any_process(self, own: Result<bool, String>) -> Result<bool, String> {
+        self.scale.all(own).into_iter().try_fold(false, |any, answer| Ok(any | answer?))
+    }
+}
+
+impl Search<'_> {
+    /// Judges what no single state shows. If a property is violated, the conclusion has the run.
+    pub(super) fn whole_runs(&mut self, options: CheckOptions) -> Conclusion {
+        self.try_whole_runs(options).unwrap_or_else(|why| incomplete(format!("{UNCHECKED}: {why}")))
+    }
+
+    fn try_whole_runs(&mut self, options: CheckOptions) -> Result<Conclusion, String> {
+        // Where messages are repeatable, another search judges the liveness properties: here a
+        // cycle could live on old copies for ever.
+        let mut properties = Vec::from_iter(Property::all(&self.shared.instance));
+        if self.resends.has_repeatable {
+            properties.clear();
+        }
+        let may_get_stuck = self.peers.scale.all(self.may_get_stuck()).contains(&true);
+        if properties.is_empty() && !may_get_stuck {
+            return Ok(Conclusion::without_path(Verdict::Holds));
+        }
+        let components = LocalComponents::new(self.shared, &self.workers);
+        let components = components.as_ref();
+        if !self.proves_liveness(&properties, components)? {
+            if !self.peers.is_alone() || self.peers.scale.collapses {
+                return Ok(self.in_first_process(options));
+            } else if let Some(conclusion) = self.liveness_in_graph(options)? {
+                return Ok(conclusion);
+            }
+        }
+        if may_get_stuck && let Some(conclusion) = self.first_stuck_state(components)? {
+            return Ok(conclusion);
+        }
+        for property in properties {
+            if let Some(reason) = self.vacuity(property, components)? {
+                return Ok(Conclusion::without_path(Verdict::Vacuous { reason }));
+            }
+        }
+        Ok(Conclusion::without_path(Verdict::Holds))
+    }
+
+    /// Whether the properties can be proved without the graph of all states.
+    fn proves_liveness(
+        &mut self,
+        properties: &[Property],
+        components: Option<&LocalComponents>,
+    ) -> Result<bool, String> {
+        let states = States { shared: self.shared, bfs: &self.bfs, scale: self.peers.scale };
+        for property in properties {
+            if matches!(property.liveness, Liveness::AlwaysReachable(_))
+                || self.shared.liveness_mark_count() > MARKS_MAX
+            {
+                return Ok(false);
+            }
+            let mut proves = |components| {
+                let mut proof = Proof::new(&mut self.workers[0], *property, components);
+                states.any(|packed, level| proof.fails_at(packed, level == 0)).map(|fails| !fails)
+            };
+            // The second proof is about paths, which a proof-only reduction does not preserve.
+            let has_all_paths = self.shared.reductions.proof_only.is_none();
+            if !(components.is_some() && proves(components)? || has_all_paths && proves(None)?) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    /// The conclusion, unless the graph of all states shows that all liveness properties hold.
+    fn liveness_in_graph(&mut self, options: CheckOptions) -> Result<Option<Conclusion>, String> {
+        let shared = self.shared;
+        let graph = Graph::of(shared, &mut self.workers[0], &self.bfs.store, options)?;
+        let lasso = match shared.reductions.proof_only {
+            None => lasso::broken(shared, &graph),
+            Some(_) if lasso::has_violating_scc(shared, &graph) => Err(NO_PROOF.to_owned()),
+            Some(_) => Ok(None),
+        };
+        Ok(match lasso {
+            Ok(None) => None,
+            Ok(Some(Lasso { violation, trace, cycle })) => {
+                Some(Conclusion { verdict: Verdict::Violated(violation), trace, cycle })
+            }
+            Err(reason) => Some(incomplete(reason)),
+        })
+    }
+
+    /// The violation in the first level with a state from which no call can be answered, if any.
+    fn first_stuck_state(
+        &mut self,
+        components: Option<&LocalComponents>,
+    ) -> Result<Option<Conclusion>, String> {
+        let states = States { shared: self.shared, bfs: &self.bfs, scale: self.peers.scale };
+        if components.is_some() {
+            let mut quickly = StuckStates::new(&mut self.workers[0], components);
+            if !states.any(|packed, _| quickly.is_stuck(packed))? {
+                return Ok(None);
+            }
+        }
+        let mut exactly = StuckStates::new(&mut self.workers[0], None);
+        for level in 0..self.bfs.depth() {
+            let mut stuck = HashSet::new();
+            let collected = states.any_own(level, |packed| {
+                if exactly.is_stuck(packed)? {
+                    stuck.insert(packed.to_vec());
+                }
+                Ok(false)
+            });
+            if states.in_any_process(collected.map(|_| !stuck.is_empty()))? {
+                drop(exactly);
+                let stuck = self.peers.union(stuck);
+                return Ok(Some(self.violated(level, stuck, |end| Some(verify::unanswered(end)))));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Why a property that no run violates means nothing, if no run puts it to the test.
+    fn vacuity(
+        &mut self,
+        property: Property,
+        components: Option<&LocalComponents>,
+    ) -> Result<Option<String>, String> {
+        let states = States { shared: self.shared, bfs: &self.bfs, scale: self.peers.scale };
+        let (worker, name) = (&mut self.workers[0], property.name);
+        match property.liveness {
+            Liveness::LeadsTo => {
+                let (tables, mut state) = (worker.tables(), self.shared.layout.vector());
+                let mut cache = ConditionCache::new(self.shared.parts());
+                let is_exercised = states.any(|packed, _| {
+                    tables.unpack(packed, &mut state);
+                    Ok(cache.get(tables, &state.parts, |it| property.is_exercised(&it.system)))
+                })?;
+                Ok((!is_exercised).then(|| format!("no state triggers \"{name}\"")))
+            }
+            Liveness::InfinitelyOften(_) => {
+                let mut search = DepthFirst::new(worker, Cycle(components));
+                let has_cycle = states.any(|packed, _| search.reaches_goal(packed))?;
+                let reason = || format!("every run terminates, so \"{name}\" applies to none");
+                Ok((!has_cycle).then(reason))
+            }
+            Liveness::Eventually | Liveness::AlwaysReachable(_) => Ok(None),
+        }
+    }
+
+    /// The graph needs all states whole in one memory. So the first process searches once more,
+    /// alone, and tells the others the path by the places of its steps.
+    fn in_first_process(&mut self, options: CheckOptions) -> Conclusion {
+        let (space, scale) = (&self.shared.space, self.peers.scale);
+        self.bfs = Bfs::new(CheckOptions { progress: false, ..options }, []);
+        let own = (scale.place().0 == 0).then(|| {
+            let found =
+                search_once(self.shared, options, &Scale::default()).0.expect("it has states");
+            let verdict = match found.verdict {
+                Verdict::Incomplete { reason } if !found.exhausted => {
+                    let reason = format!("{UNCHECKED}: in a single process, {reason}");
+                    Verdict::Incomplete { reason }
+                }
+                verdict => verdict,
+            };
+            let mut actions = found.trace.iter();
+            let places = space.walk(|steps| {
+                actions.next().and_then(|next| steps.iter().position(|it| it == next))
+            });
+            (verdict, Vec::from_iter(places.into_iter().map(|it| it.0)), found.cycle)
+        });
+        let Some((verdict, places, cycle)) = scale.all(own).swap_remove(0) else {
+            return incomplete("process 0 did not respond".to_owned());
+        };
+        let mut places = places.into_iter();
+        let trace = space.walk(|_| places.next()).into_iter().map(|it| it.1).collect();
+        Conclusion { verdict, trace, cycle }
+    }
+}
