@@ -80,18 +80,23 @@ impl Expands for Worker<'_> {
         // A step that was new may have shown that something is sent again.
         let may_copy = self.may_copy && !shared.sends_again();
         let patch = if may_copy { Patch::of(&packed_states[..end]) } else { None };
-        match &patch {
-            Some(patch) if shared.reductions.proof_only.is_none() => {
-                next.take_simple(state, patch, steps, sink)
+        if let Some(before) = &patch
+            && shared.reductions.proof_only.is_none()
+        {
+            next.take_simple(state, before, steps, sink);
+            if steps.enabled.iter().any(|it| it.guarded.is_none()) {
+                self.take_listed(&patch, |it| it.guarded.is_none(), |_, _| true, sink);
             }
-            _ => steps.list_simple(state),
-        }
-        if self.sleep.is_some() {
-            self.take_awake_steps(flags > 0, sink);
-        } else if shared.reductions.proof_only.is_some() && self.takes_reduced_set(&patch, sink) {
-            return end;
-        } else if !self.steps.enabled.is_empty() {
-            self.take_listed(&patch, |_, _| true, sink);
+        } else {
+            steps.list_simple(state);
+            if self.sleep.is_some() {
+                self.take_awake_steps(flags > 0, sink);
+            } else if shared.reductions.proof_only.is_some() && self.takes_reduced_set(&patch, sink)
+            {
+                return end;
+            } else {
+                self.take_listed(&patch, |_| true, |_, _| true, sink);
+            }
         }
         self.pass_time(sink);
         self.take_no_ops(0..shared.layout.nodes, sink);
@@ -208,28 +213,31 @@ impl<'a> Worker<'a> {
         (&self.state, &mut self.next.canonicalizer.tables)
     }
 
-    /// Whether a local step without a fault changes a part of a packed state in a wanted way, from
-    /// one value to another. This computes no successor.
-    pub fn has_change(
+    /// Goes through the local steps of a packed state that are no faults, without computing a
+    /// successor. `stops` learns of each whether `is_wanted` says so of one of its changes: a part,
+    /// with its value before and after. Returns whether it has stopped.
+    pub fn any_local_step(
         &mut self,
         packed: &[u8],
         is_wanted: impl Fn(usize, ValueId, ValueId) -> bool,
+        mut stops: impl FnMut(bool) -> bool,
     ) -> bool {
         let Worker { shared, steps, next, state, .. } = self;
         let tables = &mut next.canonicalizer.tables;
         shared.layout.read(packed, state);
         steps.begin(tables, state);
-        let is_wanted = |part: usize, to: ValueId| is_wanted(part, state.parts[part], to);
+        let is_wanted = |(part, to): (usize, ValueId)| {
+            state.parts[part] != to && is_wanted(part, state.parts[part], to)
+        };
         for node in steps.enabled_sets.with_simple() {
             let mut simple = steps.enabled_sets.simple(node, state.locals[node]).iter();
-            if simple.any(|step| is_wanted(Part::FIXED + node, step.value)) {
+            if simple.any(|step| stops(is_wanted((Part::FIXED + node, step.value)))) {
                 return true;
             }
         }
         steps.list_without_faults(tables, state);
-        let listed = steps.enabled.iter().flat_map(|enabled| steps.cache.steps(enabled.span));
-        let mut changes = listed.filter(|step| !step.info.number.is_fault()).flat_map(Step::parts);
-        changes.any(|(part, to)| is_wanted(part, to))
+        let mut listed = steps.enabled.iter().flat_map(|enabled| steps.cache.steps(enabled.span));
+        listed.any(|step| !step.info.number.is_fault() && stops(step.parts().any(is_wanted)))
     }
 
     /// A number that grows with each miss in its caches.
@@ -245,16 +253,17 @@ impl<'a> Worker<'a> {
         self.next.copies.flags = self.next.copies.flags | resends;
     }
 
-    /// Takes those of the listed steps that are wanted.
+    /// Takes the wanted steps of those listed topics that are still `open`.
     #[inline(never)]
     fn take_listed(
         &mut self,
         patch: &Option<Patch>,
+        is_open: impl Fn(&Enabled) -> bool,
         is_wanted: impl Fn(&Enabled, Step<'_>) -> bool,
         sink: &mut impl Sink<TransitionInfo>,
     ) {
         let Steps { cache, deltas, enabled, enabled_sets, .. } = &mut self.steps;
-        for it in &*enabled {
+        for it in enabled.iter().filter(|it| is_open(it)) {
             for step in cache.steps(it.span).filter(|step| is_wanted(it, *step)) {
                 let source =
                     Source { state: &self.state, patch, pair_keys: &enabled_sets.pair_keys };
@@ -304,14 +313,13 @@ impl<'a> Worker<'a> {
         nodes: Range<usize>,
         sink: &mut impl Sink<TransitionInfo>,
     ) {
-        self.take_listed(patch, is_wanted, sink);
+        self.take_listed(patch, |_| true, is_wanted, sink);
         self.take_no_ops(nodes, sink);
     }
 
     /// How many messages are repeatable.
     fn count_repeatable(&mut self) -> usize {
-        let tables = &mut self.next.canonicalizer.tables;
-        tables.flights_of(&self.state).into_iter().filter(|id| tables.is_repeatable(*id)).count()
+        self.next.copies.count_flags(&mut self.next.canonicalizer.tables, &self.state)
     }
 
     /// Takes the steps that are not in the sleep set.
@@ -437,8 +445,8 @@ impl<'a> Worker<'a> {
         next.reset(state);
         let tables = &mut next.canonicalizer.tables;
         if self.shared.instance.wants_answers() && tables.is_called(&state.parts) {
-            let is_kept = |tables: &Tables<'_>, id| !tables.is_repeatable(id);
-            if next.copies.keep(tables, &mut next.state, true, is_kept) && next.state != *state {
+            next.copies.remove_flags(tables, &mut next.state);
+            if next.copies.keep(tables, &mut next.state, true) && next.state != *state {
                 next.hand_over_after(SearchStep::DiscardOldCopies.encode(), sink);
             }
         }

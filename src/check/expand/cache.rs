@@ -6,7 +6,9 @@
 //! a result reads a part that earlier results of the same query did not read, those are discarded
 //! and computed again.
 
-use crate::check::state::ids::{DeltaId, Id, MsgId, NodeSet, PartSet, StepNumber, ValueId};
+use crate::check::state::ids::{
+    DeltaId, GuardedId, Id, MsgId, NodeSet, PartSet, StepNumber, ValueId,
+};
 use crate::check::state::memo::{CacheSlot, NOTHING};
 use crate::check::state::vector::SleepSet;
 use crate::world::{DigestMap, Part, Topic};
@@ -124,6 +126,8 @@ pub struct Enabled {
     pub span: Span,
     /// The part on which they always depend.
     pub base: Part,
+    /// Where the enabled sets have its only step as a simple transition, if they do.
+    pub guarded: Option<GuardedId>,
 }
 
 impl Enabled {
@@ -150,10 +154,13 @@ const ALWAYS: CacheSlot = 1 << 31;
 
 #[derive(Debug, Default)]
 struct Answers {
-    /// The parts that the results depend on.
-    reads: Vec<u8>,
+    /// The first [`FEW`] of `reads`, filled up with the last of them. They are next to `last`,
+    /// because a look-up mostly needs only these two.
+    few: [u8; FEW],
     /// The result that was asked for last. Neighbours in a level mostly have the same.
     last: (Key, Span),
+    /// The parts that the results depend on.
+    reads: Vec<u8>,
     /// All results, if there are several.
     known: DigestMap<Key, Span>,
 }
@@ -231,8 +238,8 @@ impl TransitionCache {
         if answers.reads.len() > FEW {
             return self.wide.get(&wide_key(slot, &answers.reads, parts)).copied();
         }
-        let key = key_of(&answers.reads, parts);
-        if key != answers.last.0 {
+        let key = key_of(answers.few, parts);
+        if key != answers.last.0 && !answers.reads.is_empty() {
             answers.last = (key, *answers.known.get(&key)?);
         }
         Some(answers.last.1)
@@ -249,7 +256,7 @@ impl TransitionCache {
     ) -> (CacheSlot, Span) {
         let first = self.steps.len() as u32;
         changes.iter().for_each(|change| self.keep(change));
-        let span = Span { first, end: self.steps.len() as u32, reads: bits(reads) };
+        let mut span = Span { first, end: self.steps.len() as u32, reads: bits(reads) };
         if slot == 0 && reads.is_empty() && span.first == span.end {
             return (NOTHING, span);
         }
@@ -262,11 +269,20 @@ impl TransitionCache {
         let more = reads.iter().copied().filter(|part| !answers.reads.contains(part));
         let more: Vec<u8> = more.collect();
         answers.reads.extend(&more);
+        if let Some(last) = answers.reads.last() {
+            answers.few = std::array::from_fn(|n| *answers.reads.get(n).unwrap_or(last));
+        }
+        // A step often reads a part without depending on it. Equal results share their words.
+        let words = |span: Span| &self.steps[span.first as usize..span.end as usize];
+        if words(answers.last.1) == words(span) {
+            self.steps.truncate(first as usize);
+            span = Span { reads: span.reads, ..answers.last.1 };
+        }
         if answers.reads.len() > FEW {
             self.wide.insert(wide_key(slot, &answers.reads, parts), span);
             return (slot, span);
         }
-        let before = std::mem::replace(&mut answers.last, (key_of(&answers.reads, parts), span));
+        let before = std::mem::replace(&mut answers.last, (key_of(answers.few, parts), span));
         if more.is_empty() && !answers.reads.is_empty() {
             answers.known.extend([before, answers.last]);
         } else {
@@ -283,11 +299,9 @@ fn bits(parts: &[u8]) -> PartSet {
 }
 
 #[inline]
-fn key_of(reads: &[u8], parts: &[ValueId]) -> Key {
-    debug_assert!(reads.len() <= FEW, "a key has room for so many ids");
-    // The ids go to the two halves in turn, so each half has at most two.
-    let ids = reads.iter().map(|part| parts[usize::from(*part)]);
-    ids.fold((0, 0), |(one, other), id| (other, one << 32 | u64::from(id.word())))
+fn key_of(reads: [u8; FEW], parts: &[ValueId]) -> Key {
+    let [a, b, c, d] = reads.map(|part| u64::from(parts[usize::from(part)].word()));
+    (a << 32 | b, c << 32 | d)
 }
 
 fn wide_key(slot: CacheSlot, reads: &[u8], parts: &[ValueId]) -> Vec<u32> {

@@ -2,16 +2,20 @@
 //!
 //! A condition reads nodes, disks, calls, budgets and clocks. It can't read messages in flight,
 //! timers or other remaining times, in which most states differ.
+//!
+//! The cache is direct-mapped: a projection has one slot, and evicts what was there. A slot has the
+//! whole projection, so a collision only costs another evaluation.
 
-use crate::check::state::ids::ValueId;
+use crate::check::state::ids::{Id, ValueId};
 use crate::check::state::interner::Table;
-use crate::check::state::keys::{Key, KeyTable};
 use crate::check::state::memo::{Memo, memoize};
 use crate::check::state::tables::Tables;
+use crate::check::state::vector::hash_of_numbers;
 use crate::world::{Content, Part, World};
 
-/// With so many results, all are discarded. A breadth-first search has left most of them behind.
-const RESULTS_MAX: usize = 1 << 16;
+/// The number of slots at first, and at most. A breadth-first search leaves old projections behind.
+const SLOTS_MIN: usize = 1 << 6;
+const SLOTS_MAX: usize = 1 << 15;
 
 /// The distinct projections of one part's values.
 struct Projections {
@@ -22,8 +26,13 @@ struct Projections {
 /// The results of one condition.
 pub struct ConditionCache<T> {
     projections: Vec<Projections>,
-    results: KeyTable<T>,
-    key: Key,
+    /// For each slot its result, and the ids of its projection.
+    results: Vec<Option<T>>,
+    keys: Vec<u32>,
+    /// The misses since the cache last grew.
+    misses: usize,
+    /// The projection of the last state.
+    key: Vec<u32>,
     /// The world of the last miss, and the ids of its parts.
     world: Option<World>,
     parts: Vec<ValueId>,
@@ -35,8 +44,10 @@ impl<T: Copy> ConditionCache<T> {
         let projections = || Projections { of_value: Memo::default(), all: Table::new() };
         ConditionCache {
             projections: std::iter::repeat_with(projections).take(parts).collect(),
-            results: KeyTable::default(),
-            key: Key::default(),
+            results: vec![None; SLOTS_MIN],
+            keys: vec![0; SLOTS_MIN * parts],
+            misses: 0,
+            key: vec![0; parts],
             world: None,
             parts: vec![ValueId::NONE; parts],
         }
@@ -50,20 +61,33 @@ impl<T: Copy> ConditionCache<T> {
         parts: &[ValueId],
         evaluate: impl FnOnce(&World) -> T,
     ) -> T {
-        self.key.begin(());
         for (index, Projections { of_value, all }) in self.projections.iter_mut().enumerate() {
             let project = || all.intern(tables.content(parts, Part::at(index)).without_pending());
-            self.key.push(memoize(of_value, parts[index], project));
+            self.key[index] = memoize(of_value, parts[index], project).word();
         }
-        if let Some(number) = self.results.find(self.key.bytes()) {
-            return *self.results.value(number);
+        let slot = hash_of_numbers(&self.key) as usize & (self.results.len() - 1);
+        let key = slot * parts.len()..(slot + 1) * parts.len();
+        if let Some(result) = self.results[slot]
+            && self.keys[key.clone()].iter().eq(&self.key)
+        {
+            return result;
         }
         let result = evaluate(self.world_of(tables, parts));
-        if self.results.len() >= RESULTS_MAX {
-            self.results.clear();
-        }
-        self.results.intern(self.key.bytes(), || result);
+        self.results[slot] = Some(result);
+        self.keys[key].copy_from_slice(&self.key);
+        self.count_miss();
         result
+    }
+
+    /// After as many misses as there are slots, starts again with more slots.
+    fn count_miss(&mut self) {
+        self.misses += 1;
+        if self.misses > self.results.len() && self.results.len() < SLOTS_MAX {
+            let slots = 2 * self.results.len();
+            self.results = vec![None; slots];
+            self.keys = vec![0; slots * self.key.len()];
+            self.misses = 0;
+        }
     }
 
     /// The world with these parts, and without messages. Most parts are those of the last miss.

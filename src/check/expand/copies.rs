@@ -1,16 +1,24 @@
 //! Limits the copies of repeatable messages in a state vector. The space says what a node sends
 //! again (`space::repeatable`, `space::bounded`), and this caches its answers. The audit compares
 //! the two.
+//!
+//! What a node sends again depends on its value and on the flags in its inbox, and so on its local
+//! state. So each local state *requires* some flags in other inboxes. These are added until no
+//! local state changes any more. All of that is cached by local state, and no inbox is rebuilt.
 
 use std::collections::HashMap;
 use std::hash::BuildHasherDefault;
 use std::ops::BitOr;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
 use crate::check::space::bounded;
 use crate::check::space::repeatable::REPEATABLE_MAX;
-use crate::check::state::ids::{MsgId, ValueId};
+use crate::check::state::ids::{LocalId, MsgId, NodeSet, ValueId};
+use crate::check::state::interner::Table;
+use crate::check::state::locals::LocalState;
+use crate::check::state::memo::{Memo, memoize};
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
 use crate::protocol::NodeId;
@@ -26,19 +34,44 @@ struct Repeated {
     sent: HashMap<Common, Vec<MsgId>, BuildHasherDefault<Digest>>,
 }
 
-impl Repeated {
-    fn key(&self, parts: &[ValueId]) -> Common {
-        std::array::from_fn(
-            |part| if self.reads >> part & 1 == 1 { parts[part] } else { ValueId::FIRST },
-        )
-    }
+/// The values of the common parts in `reads`.
+fn project(parts: &[ValueId], reads: u8) -> Common {
+    std::array::from_fn(|part| if reads >> part & 1 == 1 { parts[part] } else { ValueId::FIRST })
 }
 
+/// What the inbox of a local state has.
+#[derive(Clone, Copy)]
+struct Inbox {
+    /// How many flags.
+    flags: u32,
+    /// Whether it has more equal messages than a space with counted copies keeps of a resend.
+    has_excess: bool,
+    /// The local state without the other copies of flagged messages that the space does not keep.
+    trimmed: LocalId,
+}
+
+/// The id of a sorted list of flags with one receiver.
+type FlagsId = u32;
+
+/// The flags that a local state requires, for each of their receivers.
+type Required = Arc<[(usize, FlagsId)]>;
+
 /// Keeps the copies that the space keeps.
-#[derive(Default)]
 pub struct Copies {
     /// By the node, what it holds, and the message that arrives, if none of its timers sends it.
     repeats: DigestMap<(NodeId, ValueId, Option<MsgId>), Repeated>,
+    /// The common parts that any of these has read, one bit each.
+    reads: u8,
+    /// Whether one of them was not cached, because it has read another node.
+    has_read_node: bool,
+    /// For each node, by its local state.
+    inboxes: Vec<Memo<LocalId, Inbox>>,
+    without_flags: Vec<Memo<LocalId, LocalId>>,
+    flag_lists: Table<Vec<MsgId>, FlagsId>,
+    /// By the node, its local state, and the common parts in `reads`.
+    required: DigestMap<(usize, LocalId, Common), Required>,
+    /// The local state of a list's receiver after these flags are added.
+    with_flags: DigestMap<(FlagsId, LocalId), LocalId>,
     pub flags: ResendFlags,
 }
 
@@ -66,77 +99,182 @@ impl BitOr for ResendFlags {
 }
 
 impl Copies {
-    /// Flags the repeatable messages of a state, and removes the copies that are too many, or not
-    /// kept. If no part has changed, the same messages are repeatable as before. Returns whether
-    /// the search goes on there.
+    pub fn new(nodes: usize) -> Copies {
+        Copies {
+            repeats: DigestMap::default(),
+            reads: 0,
+            has_read_node: false,
+            inboxes: vec![Memo::default(); nodes],
+            without_flags: vec![Memo::default(); nodes],
+            flag_lists: Table::new(),
+            required: DigestMap::default(),
+            with_flags: DigestMap::default(),
+            flags: ResendFlags::default(),
+        }
+    }
+
+    /// Flags the repeatable messages of a state, and removes the copies that are too many. If no
+    /// part has changed, the same messages are repeatable as before. Returns whether the search
+    /// enters that state.
     pub fn keep(
         &mut self,
         tables: &mut Tables<'_>,
         state: &mut StateVector,
         has_changed: bool,
-        is_kept: impl Fn(&Tables<'_>, MsgId) -> bool,
-    ) -> bool {
-        let mut flights = tables.flights_of(state);
-        flights.retain(|id| is_kept(tables, *id));
-        flights.sort_unstable();
-        let is_entered = self.keep_among(tables, &state.parts, &mut flights, has_changed);
-        if is_entered {
-            tables.set_flights(state, &flights);
-        }
-        is_entered
-    }
-
-    fn keep_among(
-        &mut self,
-        tables: &mut Tables<'_>,
-        parts: &[ValueId],
-        flights: &mut Vec<MsgId>,
-        has_changed: bool,
     ) -> bool {
         let space = &tables.shared.space;
-        if let Some(most) = space.counted.filter(|most| bounded::has_more(flights, *most)) {
-            let (all, resends) = (flights.len(), self.all(tables, parts, Vec::new(), usize::MAX));
-            keep_copies(flights, most, |id| resends.contains(id));
-            self.flags.drops_resends |= flights.len() < all;
+        if let Some(most) = space.counted {
+            let mut locals = state.locals.iter().enumerate();
+            if locals.any(|(node, local)| self.inbox(tables, node, *local).has_excess) {
+                self.drop_excess(tables, state, most);
+            }
         }
-        let Some(repeatable) = space.repeatable else { return true };
-        let mut flags: Vec<MsgId> =
-            flights.extract_if(.., |id| tables.is_repeatable(*id)).collect();
+        if space.repeatable.is_none() {
+            return true;
+        }
         if has_changed {
-            flags = self.all(tables, parts, flags, REPEATABLE_MAX);
+            self.add_required_flags(tables, state);
         }
-        if flags.len() > REPEATABLE_MAX {
+        let flags = self.count_flags(tables, state);
+        if flags > REPEATABLE_MAX {
             self.flags.gives_up = true;
             return false;
         }
-        if !flags.is_empty() {
-            self.flags.has_repeatable = true;
-            let has_flag = |id: &MsgId| flags.iter().any(|flag| tables.are_copies(*flag, *id));
-            keep_copies(flights, repeatable.other_copies, has_flag);
-            flights.extend(flags);
-            flights.sort_unstable();
+        self.flags.has_repeatable |= flags > 0;
+        for (node, local) in state.locals.iter_mut().enumerate() {
+            *local = self.inbox(tables, node, *local).trimmed;
         }
         true
     }
 
-    /// These messages, what timers send again, and the answers to at most so many of them: answers
-    /// to answers may have no end.
-    fn all(
+    /// How many messages of a state are repeatable.
+    pub fn count_flags(&mut self, tables: &mut Tables<'_>, state: &StateVector) -> usize {
+        let locals = state.locals.iter().enumerate();
+        locals.map(|(node, local)| self.inbox(tables, node, *local).flags as usize).sum()
+    }
+
+    /// Removes all flags from a state.
+    pub fn remove_flags(&mut self, tables: &mut Tables<'_>, state: &mut StateVector) {
+        for (node, local) in state.locals.iter_mut().enumerate() {
+            *local = memoize(&mut self.without_flags[node], *local, || {
+                let LocalState { value, inbox } = tables.local(node, *local);
+                let mut inbox = inbox.to_vec();
+                inbox.retain(|id| !tables.is_repeatable(*id));
+                tables.intern_local(node, value, &inbox)
+            });
+        }
+    }
+
+    #[inline]
+    fn inbox(&mut self, tables: &mut Tables<'_>, node: usize, local: LocalId) -> Inbox {
+        memoize(&mut self.inboxes[node], local, || {
+            let space = &tables.shared.space;
+            let LocalState { value, inbox } = tables.local(node, local);
+            let (mut inbox, mut trimmed) = (inbox.to_vec(), local);
+            debug_assert!(inbox.is_sorted(), "where messages are resent, inboxes are sorted by id");
+            let flags =
+                Vec::from_iter(inbox.iter().copied().filter(|id| tables.is_repeatable(*id)));
+            let has_excess = space.counted.is_some_and(|most| bounded::has_more(&inbox, most));
+            if let Some(repeatable) = space.repeatable {
+                let is_other_copy = |id: &MsgId| {
+                    !flags.contains(id) && flags.iter().any(|flag| tables.are_copies(*flag, *id))
+                };
+                keep_copies(&mut inbox, repeatable.other_copies, is_other_copy);
+                trimmed = tables.intern_local(node, value, &inbox);
+            }
+            Inbox { flags: flags.len() as u32, has_excess, trimmed }
+        })
+    }
+
+    /// Removes the resends of which more than `most` copies are in flight.
+    fn drop_excess(&mut self, tables: &mut Tables<'_>, state: &mut StateVector, most: usize) {
+        let (mut flights, parts) = (tables.flights_of(state), &state.parts);
+        let (all, nodes) = (flights.len(), NodeId::all(tables.shared.instance.nodes()));
+        let by_timers = nodes.flat_map(|node| self.sent_again(tables, parts, node, None)).collect();
+        let resends = with_answers(by_timers, |id| {
+            self.sent_again(tables, parts, tables.flight(*id).value.to, Some(*id))
+        });
+        keep_copies(&mut flights, most, |id| resends.contains(id));
+        if flights.len() < all {
+            self.flags.drops_resends = true;
+            tables.set_flights(state, &flights);
+        }
+    }
+
+    /// Adds the flags that the local states require, until none is missing or there are too many:
+    /// answers to answers may have no end.
+    fn add_required_flags(&mut self, tables: &mut Tables<'_>, state: &mut StateVector) {
+        // The nodes whose local states may require more, one bit each.
+        let mut pending: NodeSet = NodeSet::MAX >> (NodeSet::BITS as usize - state.locals.len());
+        while pending != 0 {
+            let node = pending.trailing_zeros() as usize;
+            pending &= pending - 1;
+            for &(to, list) in &*self.required(tables, &state.parts, node, state.locals[node]) {
+                let local = self.with_flags(tables, to, state.locals[to], list);
+                if local != state.locals[to] {
+                    state.locals[to] = local;
+                    pending |= 1 << to;
+                    if self.count_flags(tables, state) > REPEATABLE_MAX {
+                        return;
+                    }
+                }
+            }
+        }
+    }
+
+    /// The flags of what a local state sends again: by its timers, and in answer to its own flags.
+    fn required(
         &mut self,
         tables: &mut Tables<'_>,
         parts: &[ValueId],
-        mut first: Vec<MsgId>,
-        most: usize,
-    ) -> Vec<MsgId> {
-        for node in NodeId::all(tables.shared.instance.nodes()) {
-            first.extend(self.sent_again(tables, parts, node, None));
+        node: usize,
+        local: LocalId,
+    ) -> Required {
+        if let Some(known) = self.required.get(&(node, local, project(parts, self.reads))) {
+            return Arc::clone(known);
         }
-        let mut asked = 0;
-        with_answers(first, |id| {
-            asked += 1;
-            let to = tables.flight(*id).value.to;
-            if asked > most { Vec::new() } else { self.sent_again(tables, parts, to, Some(*id)) }
-        })
+        let (me, reads) = (NodeId(node as u8), self.reads);
+        self.has_read_node = false;
+        let mut flags = self.sent_again(tables, parts, me, None);
+        for id in tables.local(node, local).inbox.to_vec() {
+            if tables.is_repeatable(id) {
+                flags.extend(self.sent_again(tables, parts, me, Some(id)));
+            }
+        }
+        let receiver = |id: &MsgId| tables.flight(*id).value.to.index();
+        flags.sort_unstable_by_key(|id| (receiver(id), *id));
+        flags.dedup();
+        let lists = flags.chunk_by(|one, next| receiver(one) == receiver(next));
+        let required: Required =
+            lists.map(|list| (receiver(&list[0]), self.flag_lists.intern(list.to_vec()))).collect();
+        if self.reads != reads {
+            // The old keys lack a part that matters.
+            self.required.clear();
+        }
+        if !self.has_read_node {
+            self.required.insert((node, local, project(parts, self.reads)), Arc::clone(&required));
+        }
+        required
+    }
+
+    /// A local state with those flags of a list that it lacks.
+    fn with_flags(
+        &mut self,
+        tables: &mut Tables<'_>,
+        node: usize,
+        local: LocalId,
+        list: FlagsId,
+    ) -> LocalId {
+        if let Some(known) = self.with_flags.get(&(list, local)) {
+            return *known;
+        }
+        let LocalState { value, inbox } = tables.local(node, local);
+        let missing = self.flag_lists.value(list).iter().filter(|flag| !inbox.contains(flag));
+        let mut inbox = Vec::from_iter(inbox.iter().chain(missing).copied());
+        inbox.sort_unstable();
+        let after = tables.intern_local(node, value, &inbox);
+        self.with_flags.insert((list, local), after);
+        after
     }
 
     /// What a node sends without any other change: when this message arrives, or else by its
@@ -150,7 +288,7 @@ impl Copies {
     ) -> Vec<MsgId> {
         let known =
             self.repeats.entry((node, parts[Part::Node(node).index()], arrives)).or_default();
-        if let Some(sent) = known.sent.get(&known.key(parts)) {
+        if let Some(sent) = known.sent.get(&project(parts, known.reads)) {
             return sent.clone();
         }
         let (world, arrives) =
@@ -163,14 +301,18 @@ impl Copies {
             sent.into_iter().map(|flight| tables.intern_flight(flight)).collect();
         let seen = &world.system.seen;
         let mut others = NodeId::all(tables.shared.instance.nodes()).filter(|it| *it != node);
-        if !others.any(|other| seen.has(Part::Node(other))) {
-            let read = Part::all(0).filter(|part| seen.has(*part));
-            let reads = read.fold(known.reads, |reads, part| reads | 1 << part.index());
-            if reads != std::mem::replace(&mut known.reads, reads) {
-                known.sent.clear();
-            }
-            known.sent.insert(known.key(parts), sent.clone());
+        if others.any(|other| seen.has(Part::Node(other))) {
+            self.has_read_node = true;
+            return sent;
         }
+        let read = Part::all(0).filter(|part| seen.has(*part));
+        let reads = read.fold(known.reads, |reads, part| reads | 1 << part.index());
+        if reads != known.reads {
+            known.reads = reads;
+            known.sent.clear();
+            self.reads |= reads;
+        }
+        known.sent.insert(project(parts, reads), sent.clone());
         sent
     }
 }

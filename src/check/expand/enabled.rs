@@ -1,17 +1,23 @@
 //! The *enabled set* of a local state has its enabled transitions, and is computed when a search
 //! first meets that local state. So a state needs no look at the messages that nobody notices now,
 //! and most of its steps need no look at the cache.
+//!
+//! A step that reads budgets, calls or monitors must be looked up in each state. But it mostly has
+//! the same result, and changes only its node. The enabled set keeps the first such result as a
+//! *guarded* transition, which stands for the step whenever the look-up finds that result.
 
 use std::ops::Range;
 
-use crate::check::state::ids::{Id, LocalId, MsgId, NodeSet, PairKey, StepNumber, ValueId};
+use crate::check::state::ids::{
+    GuardedId, Id, LocalId, MsgId, NodeSet, PairKey, StepNumber, ValueId, id_at,
+};
 use crate::check::state::memo::CacheSlot;
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
 use crate::protocol::NodeId;
 use crate::world::{DigestMap, Part, Topic};
 
-use super::cache::{Enabled, Step, TransitionCache};
+use super::cache::{Enabled, Span, Step, TransitionCache};
 use super::deltas::{Deltas, NodeDelta};
 
 /// The topics of a node without a message or a fault.
@@ -46,6 +52,18 @@ pub struct CachedQuery {
     pub slot: CacheSlot,
 }
 
+/// A query whose result has to be looked up.
+#[derive(Clone, Copy)]
+pub struct OpenQuery {
+    pub query: CachedQuery,
+    /// The first word of the result that is its guarded transition, and that transition. Until it
+    /// has one, the word is [`NO_RESULT`].
+    guard: u32,
+    guarded: GuardedId,
+}
+
+const NO_RESULT: u32 = u32::MAX;
+
 /// The only step of a query, if it is *simple*: it reads and changes no part but its node, and is
 /// neither a candidate violation nor marked. Most steps are.
 #[derive(Clone, Copy)]
@@ -65,7 +83,8 @@ impl SimpleTransition {
     /// This step in the form in which other steps are listed.
     pub fn listed(&self, node: usize, cache: &TransitionCache) -> Enabled {
         let span = cache.only(self.query.slot).expect("it is the only step");
-        Enabled { topic: self.query.about.topic(node), span, base: Part::Node(NodeId(node as u8)) }
+        let base = Part::Node(NodeId(node as u8));
+        Enabled { topic: self.query.about.topic(node), span, base, guarded: None }
     }
 }
 
@@ -110,16 +129,31 @@ const NEW: EnabledSet = EnabledSet {
     queries: Extent::EMPTY,
 };
 
+/// A local state, and its node.
+#[derive(Clone, Copy)]
+pub struct Local {
+    pub node: usize,
+    pub id: LocalId,
+}
+
+/// What transitions are made from.
+pub struct Caches<'c, 'a> {
+    pub tables: &'c mut Tables<'a>,
+    pub results: &'c TransitionCache,
+    pub deltas: &'c mut Deltas,
+}
+
 /// The enabled sets of all local states so far.
 #[derive(Default)]
 pub struct EnabledSets {
     /// For each node, by the id of its local state.
     all: Vec<Vec<EnabledSet>>,
     simple: Vec<SimpleTransition>,
-    queries: Vec<CachedQuery>,
+    queries: Vec<OpenQuery>,
+    guarded: Vec<SimpleTransition>,
     sends: Vec<NodeDelta>,
-    /// The sends of each simple transition, by its slot in the cache.
-    sends_of: DigestMap<CacheSlot, Extent>,
+    /// The sends of each simple transition, by its first word in the cache.
+    sends_of: DigestMap<u32, Extent>,
     /// In the last state: the pair keys of the nodes' values, the nodes with simple transitions,
     /// and those with other queries, one bit each.
     pub pair_keys: Vec<PairKey>,
@@ -179,10 +213,43 @@ impl EnabledSets {
         &self.simple[self.all[node][local.index()].simple.range()]
     }
 
-    /// Its other queries.
+    /// The positions of its other queries.
     #[inline(always)]
-    pub fn queries(&self, node: usize, local: LocalId) -> &[CachedQuery] {
-        &self.queries[self.all[node][local.index()].queries.range()]
+    pub fn queries(&self, node: usize, local: LocalId) -> Range<usize> {
+        self.all[node][local.index()].queries.range()
+    }
+
+    #[inline(always)]
+    pub fn query(&self, position: usize) -> CachedQuery {
+        self.queries[position].query
+    }
+
+    #[inline(always)]
+    pub fn guarded(&self, id: GuardedId) -> &SimpleTransition {
+        &self.guarded[id.index()]
+    }
+
+    /// The guarded transition of the query at a position, if that has this result. The first result
+    /// that changes only its node becomes that transition.
+    #[inline(always)]
+    pub fn guarded_for(
+        &mut self,
+        mut caches: Caches<'_, '_>,
+        at: Local,
+        position: usize,
+        result: Span,
+    ) -> Option<GuardedId> {
+        let OpenQuery { query, guard, guarded } = self.queries[position];
+        if guard == result.first {
+            return Some(guarded);
+        } else if guard != NO_RESULT {
+            return None;
+        }
+        let step = self.simple_transition(&mut caches, at, query, result)?;
+        let guarded = id_at(self.guarded.len());
+        self.guarded.push(step);
+        self.queries[position] = OpenQuery { query, guard: result.first, guarded };
+        Some(guarded)
     }
 
     /// The other nodes whose local states a simple transition changes, each with the delta.
@@ -192,40 +259,21 @@ impl EnabledSets {
     }
 
     /// Makes the enabled set of a local state from its queries.
-    pub fn add(
-        &mut self,
-        tables: &mut Tables<'_>,
-        cache: &TransitionCache,
-        deltas: &mut Deltas,
-        node: usize,
-        local: LocalId,
-        queries: &[CachedQuery],
-    ) {
+    pub fn add(&mut self, mut caches: Caches<'_, '_>, at: Local, queries: &[CachedQuery]) {
+        let Local { node, id: local } = at;
         debug_assert!(self.value(node, local).is_none(), "an enabled set is made once");
-        let is_own = |delta: &NodeDelta| delta.node as usize == node;
-        let is_simple = |step: &Step<'_>| {
-            let is_alone = step.parts().all(|(part, _)| part == Part::FIXED + node);
-            is_alone && !step.info.is_candidate && step.info.marks == 0
-        };
         let (first_simple, first_query) = (self.simple.len(), self.queries.len());
         for &query in queries {
-            let Some(step) = cache.only(query.slot).and_then(|it| cache.steps(it).find(is_simple))
-            else {
-                self.queries.push(query);
-                continue;
-            };
-            let own = step.deltas().find(is_own);
-            let local = own.map_or(local, |own| deltas.apply(tables, node, local, own.delta));
-            // What it sends does not depend on the inbox, so all its local states share one list.
-            let sends = *self.sends_of.entry(query.slot).or_insert_with(|| {
-                let begin = self.sends.len();
-                self.sends.extend(step.deltas().filter(|delta| !is_own(delta)));
-                Extent::since(begin, &self.sends)
-            });
-            let (value, number) = (tables.local(node, local).value, step.info.number);
-            let pair_key = tables.pair_key(node, value);
-            self.simple.push(SimpleTransition { query, value, pair_key, local, number, sends });
+            let only = caches.results.only(query.slot);
+            match only.and_then(|result| self.simple_transition(&mut caches, at, query, result)) {
+                Some(step) => self.simple.push(step),
+                None => {
+                    let guarded = GuardedId::default();
+                    self.queries.push(OpenQuery { query, guard: NO_RESULT, guarded });
+                }
+            }
         }
+        let tables = caches.tables;
         let (enabled_sets, value) = (&mut self.all[node], tables.local(node, local).value);
         enabled_sets.resize(enabled_sets.len().max(local.index() + 1), NEW);
         enabled_sets[local.index()] = EnabledSet {
@@ -234,6 +282,37 @@ impl EnabledSets {
             simple: Extent::since(first_simple, &self.simple),
             queries: Extent::since(first_query, &self.queries),
         };
+    }
+
+    /// A result as a simple transition, if it is a single step that changes no part but its node,
+    /// and is neither a candidate violation nor marked.
+    #[inline]
+    fn simple_transition(
+        &mut self,
+        caches: &mut Caches<'_, '_>,
+        at: Local,
+        query: CachedQuery,
+        result: Span,
+    ) -> Option<SimpleTransition> {
+        let (Caches { tables, results, deltas }, node) = (caches, at.node);
+        let mut steps = results.steps(result);
+        let step: Step<'_> = steps.next()?;
+        let is_alone = step.parts().all(|(part, _)| part == Part::FIXED + node);
+        if !is_alone || step.info.is_candidate || step.info.marks != 0 || steps.next().is_some() {
+            return None;
+        }
+        let is_own = |delta: &NodeDelta| delta.node as usize == node;
+        let own = step.deltas().find(is_own);
+        let local = own.map_or(at.id, |own| deltas.apply(tables, node, at.id, own.delta));
+        // What it sends does not depend on the inbox, so all its local states share one list.
+        let sends = *self.sends_of.entry(result.first).or_insert_with(|| {
+            let begin = self.sends.len();
+            self.sends.extend(step.deltas().filter(|delta| !is_own(delta)));
+            Extent::since(begin, &self.sends)
+        });
+        let (value, number) = (tables.local(node, local).value, step.info.number);
+        let pair_key = tables.pair_key(node, value);
+        Some(SimpleTransition { query, value, pair_key, local, number, sends })
     }
 }
 

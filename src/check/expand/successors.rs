@@ -14,6 +14,7 @@ use crate::world::{ActionKind, Part, Topic};
 use super::cache::{Step, TransitionInfo};
 use super::copies::Copies;
 use super::deltas::{Deltas, NodeDelta};
+use super::enabled::{EnabledSets, SimpleTransition};
 use super::prefilter::Prefilter;
 use super::transitions::Steps;
 
@@ -45,7 +46,7 @@ impl<'a> Successors<'a> {
             shared,
             state: shared.layout.vector(),
             canonicalizer: Canonicalizer::new(shared),
-            copies: Copies::default(),
+            copies: Copies::new(shared.layout.nodes),
             prefilter: Prefilter::new(shared),
             count: 0,
         }
@@ -63,8 +64,9 @@ impl<'a> Successors<'a> {
         self.canonicalizer.tables.flight(id).value.to.0
     }
 
-    /// Hands over the states after the simple transitions of a state. Each is packed by patching a
-    /// few ids of that state. If one of these has another length, the step is listed instead.
+    /// Hands over the states after the simple and the guarded transitions of a state. Each is packed
+    /// by patching a few ids of that state. If one of these has another length, the step is left to
+    /// [`Successors::take`]: it is then listed, and not as a guarded one.
     #[inline(always)]
     pub fn take_simple(
         &mut self,
@@ -77,37 +79,20 @@ impl<'a> Successors<'a> {
             canonicalizer: Canonicalizer { tables, dead, .. }, prefilter, count, ..
         } = self;
         let Steps { enabled_sets, deltas, cache, enabled, .. } = steps;
-        let mut dead = dead.as_mut().and_then(|it| Some((it.spent_in(tables, &state.parts)?, it)));
+        let dead = dead.as_mut().and_then(|it| Some((it.spent_in(tables, &state.parts)?, it)));
+        let mut patcher =
+            Patcher { tables, dead, prefilter, deltas, enabled_sets, state, before, count };
+        for listed in enabled.iter_mut() {
+            let Some(id) = listed.guarded else { continue };
+            if !patcher.take(listed.base.index() - Part::FIXED, enabled_sets.guarded(id), sink) {
+                listed.guarded = None;
+            }
+        }
         for node in enabled_sets.with_simple() {
-            for step in enabled_sets.simple(node, state.locals[node]) {
-                // The node's own new local state is known. Those of receivers are looked up.
-                let mut patch = *before;
-                let mut fits = patch.replace(node, live(&mut dead, tables, node, step.local));
-                for &NodeDelta { node: to, delta } in enabled_sets.sends(step) {
-                    let to = to as usize;
-                    let local = deltas.after(tables, to, state.locals[to], delta);
-                    fits &= patch.replace(to, live(&mut dead, tables, to, local));
-                }
-                if !fits {
+            for step in enabled_sets.simple(node, patcher.state.locals[node]) {
+                if !patcher.take(node, step, sink) {
                     enabled.push(step.listed(node, cache));
-                    continue;
                 }
-                // The prefilter and the sink read the parts, so the new value is put in for them.
-                let value = replace(&mut state.parts[Part::FIXED + node], step.value);
-                let is_candidate = !prefilter.is_known_safe(step.pair_key, &enabled_sets.pair_keys)
-                    && prefilter.flags_pairs(
-                        tables,
-                        &state.parts,
-                        node,
-                        enabled_sets.pair_keys[node],
-                    );
-                let info = TransitionInfo {
-                    is_candidate,
-                    number: step.number,
-                    ..TransitionInfo::default()
-                };
-                sink.take_with_parts(patch.packed(), &state.parts, info);
-                (state.parts[Part::FIXED + node], *count) = (value, *count + 1);
             }
         }
     }
@@ -178,7 +163,7 @@ impl<'a> Successors<'a> {
             self.reset(before);
             return true;
         }
-        self.copies.keep(tables, &mut self.state, changes, |_, _| true)
+        self.copies.keep(tables, &mut self.state, changes)
     }
 
     /// Passes `state` to the sink.
@@ -197,6 +182,53 @@ impl<'a> Successors<'a> {
         let is_owed = self.shared.instance.liveness().next().is_some();
         let number = if is_owed { self.shared.number_of(did) } else { StepNumber::NO_FAULT };
         self.hand_over(TransitionInfo { number, ..TransitionInfo::default() }, sink);
+    }
+}
+
+/// Makes the successors of one state by patching its packed form.
+struct Patcher<'p, 'a> {
+    tables: &'p mut Tables<'a>,
+    dead: Option<(Spent, &'p mut Dead)>,
+    prefilter: &'p mut Prefilter,
+    deltas: &'p mut Deltas,
+    enabled_sets: &'p EnabledSets,
+    state: &'p mut StateVector,
+    before: &'p Patch,
+    count: &'p mut usize,
+}
+
+impl Patcher<'_, '_> {
+    /// Hands over the state after a simple transition of a node, unless it has another length.
+    #[inline(always)]
+    fn take(
+        &mut self,
+        node: usize,
+        step: &SimpleTransition,
+        sink: &mut impl Sink<TransitionInfo>,
+    ) -> bool {
+        let Patcher { tables, dead, prefilter, deltas, enabled_sets, state, .. } = self;
+        // The node's own new local state is known. Those of receivers are looked up.
+        let mut patch = *self.before;
+        let mut fits = patch.replace(node, live(dead, tables, node, step.local));
+        for &NodeDelta { node: to, delta } in enabled_sets.sends(step) {
+            let to = to as usize;
+            let local = deltas.after(tables, to, state.locals[to], delta);
+            fits &= patch.replace(to, live(dead, tables, to, local));
+        }
+        if !fits {
+            return false;
+        }
+        // The prefilter and the sink read the parts, so the new value is put in for them.
+        let value = replace(&mut state.parts[Part::FIXED + node], step.value);
+        let pair_keys = &enabled_sets.pair_keys;
+        let is_candidate = !prefilter.is_known_safe(step.pair_key, pair_keys)
+            && prefilter.flags_pairs(tables, &state.parts, node, pair_keys[node]);
+        let info =
+            TransitionInfo { is_candidate, number: step.number, ..TransitionInfo::default() };
+        sink.take_with_parts(patch.packed(), &state.parts, info);
+        state.parts[Part::FIXED + node] = value;
+        *self.count += 1;
+        true
     }
 }
 

@@ -7,11 +7,7 @@ use crate::check::state::shared::Shared;
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::{Order, StateVector};
 use crate::process::growth::Announcing;
-use crate::world::{ActionKind, DigestMap, InFlightMessage, Part};
-
-/// Whether the inbox of a local state allows a tick, and the local state after one, once that was
-/// needed.
-type Later = (bool, Option<LocalId>);
+use crate::world::{ActionKind, DigestMap, InFlight, InFlightMessage, Part};
 
 /// What one tick does.
 pub struct Ticks {
@@ -21,8 +17,12 @@ pub struct Ticks {
     parts: Vec<Memo<ValueId, Option<ValueId>>>,
     /// Each message after a tick.
     flights: Memo<MsgId, MsgId>,
-    /// By the node, its local state and the partition.
-    locals: DigestMap<(u32, LocalId, ValueId), Later>,
+    /// For each node and its local state, the local state after a tick.
+    locals: Vec<Memo<LocalId, LocalId>>,
+    /// Whether the inbox of a local state allows a tick: for each node, under the first
+    /// partition or if none holds messages; and otherwise by node, local state and partition.
+    allows: Vec<Memo<LocalId, bool>>,
+    allows_in_partition: DigestMap<(usize, LocalId, ValueId), bool>,
     /// Whether an urgent message must arrive first, by the message, its receiver and the partition.
     urgent: DigestMap<(MsgId, ValueId, ValueId), bool>,
 }
@@ -34,7 +34,9 @@ impl Ticks {
             number: shared.interner_mut().number_of(ActionKind::Tick(1), &[]),
             parts: vec![Memo::default(); shared.parts()],
             flights: Memo::default(),
-            locals: Announcing::default(),
+            locals: vec![Memo::default(); shared.layout.nodes],
+            allows: vec![Memo::default(); shared.layout.nodes],
+            allows_in_partition: Announcing::default(),
             urgent: Announcing::default(),
         })
     }
@@ -46,19 +48,10 @@ impl Ticks {
         state: &StateVector,
         next: &mut StateVector,
     ) -> bool {
-        let (parts, mut is_known) = (&state.parts, true);
-        let key = |node: usize| (node as u32, state.locals[node], parts[Part::Partition.index()]);
-        for (node, local) in state.locals.iter().enumerate() {
-            let (allows, later) = self.locals.get(&key(node)).copied().unwrap_or_else(|| {
-                let mut inbox = tables.inbox(node, *local).iter();
-                let allows = !inbox.any(|id| self.arrives_first(tables, parts, *id));
-                *self.locals.entry(key(node)).or_insert((allows, None))
-            });
-            if !allows {
-                return false;
-            }
-            (next.locals[node], is_known) =
-                (later.unwrap_or_default(), is_known && later.is_some());
+        let parts = &state.parts;
+        if !state.locals.iter().enumerate().all(|(node, it)| self.allows(tables, parts, node, *it))
+        {
+            return false;
         }
         for part in Part::all(tables.shared.instance.nodes()) {
             let known = &mut self.parts[part.index()];
@@ -68,44 +61,60 @@ impl Ticks {
             }
         }
         // Local states come last: they contain the values of their nodes after the tick.
-        if !is_known {
-            for (node, local) in state.locals.iter().enumerate() {
-                next.locals[node] =
-                    self.local_after_tick(tables, node, *local, next.parts[Part::FIXED + node]);
-                self.locals.insert(key(node), (true, Some(next.locals[node])));
-            }
+        for (node, local) in state.locals.iter().enumerate() {
+            let value = next.parts[Part::FIXED + node];
+            let later = || local_after_tick(tables, &mut self.flights, node, *local, value);
+            next.locals[node] = memoize(&mut self.locals[node], *local, later);
         }
         next != state
     }
 
-    /// A local state after a tick, after which its node has this value.
-    #[cold]
-    fn local_after_tick(
+    /// Whether no message in the inbox of a local state has to arrive before the next tick.
+    #[inline]
+    fn allows(
         &mut self,
-        tables: &mut Tables<'_>,
+        tables: &Tables<'_>,
+        parts: &[ValueId],
         node: usize,
         local: LocalId,
-        value: ValueId,
-    ) -> LocalId {
-        let mut inbox = tables.inbox(node, local).to_vec();
-        for id in &mut inbox {
-            let flight = tables.flight(*id).value;
-            let later =
-                || tables.intern_flight(InFlightMessage { wait: flight.wait.after(1), ..flight });
-            *id = memoize(&mut self.flights, *id, later);
+    ) -> bool {
+        let partition = parts[Part::Partition.index()];
+        let mut arrives_first = |id: &MsgId| {
+            let flight = tables.flight(*id);
+            let must_arrive = || tables.world(parts, &[]).ticks_allowed_by(&flight.value) == 0;
+            let key = (*id, parts[flight.receiver()], partition);
+            flight.value.wait.urgent() && *self.urgent.entry(key).or_insert_with(must_arrive)
+        };
+        let allows = || !tables.inbox(node, local).iter().any(&mut arrives_first);
+        if partition == ValueId::FIRST || tables.shared.instance.params.in_flight != InFlight::Held
+        {
+            memoize(&mut self.allows[node], local, allows)
+        } else {
+            *self.allows_in_partition.entry((node, local, partition)).or_insert_with(allows)
         }
-        if tables.shared.order == Order::ById {
-            inbox.sort_unstable();
-        }
-        tables.intern_local(node, value, &inbox)
     }
+}
 
-    fn arrives_first(&mut self, tables: &Tables<'_>, parts: &[ValueId], id: MsgId) -> bool {
-        let flight = tables.flight(id);
-        let key = (id, parts[flight.receiver()], parts[Part::Partition.index()]);
-        let must_arrive = || tables.world(parts, &[]).ticks_allowed_by(&flight.value) == 0;
-        flight.value.wait.urgent() && *self.urgent.entry(key).or_insert_with(must_arrive)
+/// A local state after a tick, after which its node has this value.
+#[cold]
+fn local_after_tick(
+    tables: &mut Tables<'_>,
+    flights: &mut Memo<MsgId, MsgId>,
+    node: usize,
+    local: LocalId,
+    value: ValueId,
+) -> LocalId {
+    let mut inbox = tables.inbox(node, local).to_vec();
+    for id in &mut inbox {
+        let flight = tables.flight(*id).value;
+        let later =
+            || tables.intern_flight(InFlightMessage { wait: flight.wait.after(1), ..flight });
+        *id = memoize(flights, *id, later);
     }
+    if tables.shared.order == Order::ById {
+        inbox.sort_unstable();
+    }
+    tables.intern_local(node, value, &inbox)
 }
 
 /// The value of a part after a tick, if it allows one.

@@ -15,7 +15,7 @@ use crate::world::{Action, Content, Fate, InFlight, Part, Topic, World};
 
 use super::cache::{Change, Enabled, Span, TransitionCache, TransitionInfo};
 use super::deltas::{Delta, Deltas, NodeDelta, Subject};
-use super::enabled::{CachedQuery, EnabledSets, OWN, QuerySubject};
+use super::enabled::{CachedQuery, Caches, EnabledSets, Local, OWN, QuerySubject};
 use super::observed::Observed;
 use super::prefilter::Prefilter;
 
@@ -105,7 +105,8 @@ impl Steps {
             *slot = self.slot_of(tables, parts, about.topic(node)).0;
             *slot != NOTHING
         });
-        self.enabled_sets.add(tables, &self.cache, &mut self.deltas, node, local, &queries);
+        let caches = Caches { tables, results: &self.cache, deltas: &mut self.deltas };
+        self.enabled_sets.add(caches, Local { node, id: local }, &queries);
         self.queries = queries;
     }
 
@@ -132,11 +133,17 @@ impl Steps {
     pub fn list_without_faults(&mut self, tables: &mut Tables<'_>, state: &StateVector) {
         let (parts, params) = (&state.parts[..], &tables.shared.instance.params);
         for node in self.enabled_sets.with_queries() {
-            for n in 0..self.enabled_sets.queries(node, state.locals[node]).len() {
-                let CachedQuery { about, slot } =
-                    self.enabled_sets.queries(node, state.locals[node])[n];
-                let base = Part::Node(NodeId(node as u8));
-                self.list_slot(tables, parts, about.topic(node), base, slot);
+            let (at, base) =
+                (Local { node, id: state.locals[node] }, Part::Node(NodeId(node as u8)));
+            for position in self.enabled_sets.queries(node, at.id) {
+                let CachedQuery { about, slot } = self.enabled_sets.query(position);
+                let (topic, mut guarded) = (about.topic(node), None);
+                let span = self.result(tables, parts, topic, slot);
+                if !span.is_empty() {
+                    let caches = Caches { tables, results: &self.cache, deltas: &mut self.deltas };
+                    guarded = self.enabled_sets.guarded_for(caches, at, position, span);
+                }
+                self.push(tables, Enabled { topic, span, base, guarded });
             }
         }
         let calls = parts[Part::Calls.index()];
@@ -226,24 +233,29 @@ impl Steps {
     fn ask(&mut self, tables: &mut Tables<'_>, parts: &[ValueId], topic: Topic) -> bool {
         let (slot, base) = self.slot_of(tables, parts, topic);
         if slot != NOTHING {
-            self.list_slot(tables, parts, topic, base, slot);
+            let span = self.result(tables, parts, topic, slot);
+            self.push(tables, Enabled { topic, span, base, guarded: None });
         }
         slot != NOTHING
     }
 
+    /// The steps of a query in a state.
     #[inline(always)]
-    fn list_slot(
+    fn result(
         &mut self,
         tables: &mut Tables<'_>,
         parts: &[ValueId],
         topic: Topic,
-        base: Part,
         slot: CacheSlot,
-    ) {
+    ) -> Span {
         let known = self.cache.look_up(slot, parts);
-        let span = known.unwrap_or_else(|| self.run_interpreter(tables, parts, topic));
-        if !span.is_empty() || tables.shared.reductions.lists_all() {
-            self.enabled.push(Enabled { topic, span, base });
+        known.unwrap_or_else(|| self.run_interpreter(tables, parts, topic))
+    }
+
+    #[inline(always)]
+    fn push(&mut self, tables: &Tables<'_>, enabled: Enabled) {
+        if !enabled.span.is_empty() || tables.shared.reductions.lists_all() {
+            self.enabled.push(enabled);
         }
     }
 

@@ -74,7 +74,7 @@ impl<'w, 'a, 'c> StuckStates<'w, 'a, 'c> {
             let is_progress = |part, from, to| {
                 part == Part::Calls.index() || components.is_irreversible(part, from, to)
             };
-            if worker.has_change(packed, is_progress) {
+            if worker.any_local_step(packed, is_progress, |makes_progress| makes_progress) {
                 return Ok(false);
             }
         }

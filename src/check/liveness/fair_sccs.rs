@@ -162,11 +162,28 @@ impl<'w, 'a, 'c> Proof<'w, 'a, 'c> {
         let DepthFirst { worker, query, .. } = &mut self.search;
         worker.tables().unpack(packed, &mut self.state);
         let Some(label) = query.label(worker.tables(), &self.state.parts) else { return Ok(true) };
-        let triggers =
-            label.triggers || is_initial && query.property.liveness == Liveness::Eventually;
-        let is_root = label.is_open && (triggers || query.components.is_some());
+        let is_root = label.is_open
+            && match query.components {
+                Some(components) => may_stay(worker, components, packed),
+                None => {
+                    label.triggers || is_initial && query.property.liveness == Liveness::Eventually
+                }
+            };
         Ok(is_root && self.search.reaches_goal(packed)?)
     }
+}
+
+/// Whether a search for fair components has to begin at a state. Ticks and no-op deliveries alone
+/// make no cycle. So a fair component has a state with a local step that is not irreversible, or it
+/// is a single state without any local step.
+fn may_stay(worker: &mut Worker<'_>, components: &LocalComponents, packed: &[u8]) -> bool {
+    let mut has_step = false;
+    let is_reversible = |is_irreversible: bool| {
+        has_step = true;
+        !is_irreversible
+    };
+    let is_irreversible = |part, from, to| components.is_irreversible(part, from, to);
+    worker.any_local_step(packed, is_irreversible, is_reversible) || !has_step
 }
 
 /// Looks for any cycle, among the steps that are not irreversible.

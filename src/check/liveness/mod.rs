@@ -1,11 +1,11 @@
 //! Liveness: the properties of whole runs, which are checked after the last level.
 //!
 //! Both questions are about strongly connected components (SCCs): whether an open call can still be
-//! answered (`answers`), and whether a fair run can avoid a goal for ever (`fair_sccs`, by the rules
-//! of `fairness`). They are decided `on_the_fly`: a depth-first search computes successors with the
-//! cached transitions, and needs neither the store's hash table nor any stored edge. So the states
-//! may be on disk, or in other processes. It stops at `irreversible` steps, which no cycle has, and
-//! so it visits few states from each root.
+//! answered (`answers`), and whether a fair run can avoid a goal for ever (`fair_sccs`, by the
+//! rules of `fairness`). They are decided `on_the_fly`: a depth-first search computes successors
+//! with the cached transitions, and needs neither the store's hash table nor any stored edge. So
+//! the states may be on disk, or in other processes. It stops at `irreversible` steps, which no
+//! cycle has, and so it visits few states from each root.
 //!
 //! Only a counterexample to a liveness property needs the `graph` of all states, in which `lasso`
 //! finds a shortest stem and a cycle. So does the property `always_reachable`.

@@ -243,7 +243,8 @@ impl<'w, 'a, Q: Query> DepthFirst<'w, 'a, Q> {
         let (source, tables) = self.worker.expanded();
         self.follows.clear();
         for (range, step) in &self.successors.steps {
-            tables.unpack(&self.successors.packed_states[range.clone()], &mut self.target);
+            let packed = &self.successors.packed_states[range.clone()];
+            tables.unpack_successor(packed, source, &mut self.target);
             let follow = self.query.follow(tables, &source.parts, &self.target.parts, *step);
             if follow == Follow::Goal {
                 return true;

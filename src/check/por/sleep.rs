@@ -82,7 +82,7 @@ impl Sleep {
         }
         self.writes.fill(0);
         for &enabled in all {
-            let Enabled { topic, span, base } = enabled;
+            let Enabled { topic, span, base, .. } = enabled;
             let inbox = match topic {
                 Topic::Arrival(n) | Topic::Link(n) => Some(receiver(id_at(n))),
                 _ => None,

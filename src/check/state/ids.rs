@@ -53,6 +53,8 @@ ids! {
     MsgId;
     /// The id of a delta. Each thread numbers its deltas by itself.
     DeltaId;
+    /// The id of a guarded transition of a local state. Each thread numbers these by itself.
+    GuardedId;
     /// The *pair key* of a node's value: a number that no value of another node has in this thread.
     PairKey;
 }
@@ -69,7 +71,7 @@ macro_rules! indexes {
     )*};
 }
 
-indexes!(ValueId, LocalId, MsgId);
+indexes!(ValueId, LocalId, MsgId, GuardedId);
 
 /// The id of a position in a table.
 #[inline(always)]

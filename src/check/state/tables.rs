@@ -160,14 +160,30 @@ impl<'a> Tables<'a> {
         id
     }
 
-    /// Reads the first of some packed states, with the values of its nodes. Returns where it ends.
+    /// Reads a packed state, with the values of its nodes.
     #[inline]
-    pub fn unpack(&mut self, packed_states: &[u8], state: &mut StateVector) -> usize {
-        let end = self.shared.layout.read(packed_states, state);
+    pub fn unpack(&mut self, packed: &[u8], state: &mut StateVector) {
+        self.shared.layout.read(packed, state);
         for (node, local) in state.locals.iter().enumerate() {
             state.parts[Part::FIXED + node] = self.local(node, *local).value;
         }
-        end
+    }
+
+    /// Unpacks a successor of `source`, with which it shares most local states.
+    #[inline]
+    pub fn unpack_successor(
+        &mut self,
+        packed: &[u8],
+        source: &StateVector,
+        next: &mut StateVector,
+    ) {
+        self.shared.layout.read(packed, next);
+        for (node, local) in next.locals.iter().enumerate() {
+            let part = Part::FIXED + node;
+            let is_same = *local == source.locals[node];
+            next.parts[part] =
+                if is_same { source.parts[part] } else { self.local(node, *local).value };
+        }
     }
 
     /// The messages in flight in a state, inbox by inbox.

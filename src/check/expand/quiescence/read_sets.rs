@@ -8,7 +8,7 @@ use std::hash::Hash;
 
 use crate::check::state::ids::ValueId;
 use crate::check::state::keys::{Key, KeyTable};
-use crate::world::Part;
+use crate::world::{DigestMap, Part};
 
 /// Parts, with one bit for the index of each.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -22,25 +22,25 @@ impl FromIterator<Part> for ReadSet {
 
 /// What is known about a query.
 #[derive(Clone, Copy)]
-enum Query {
-    /// It reads nothing, and has the result with this index.
-    Constant(usize),
-    Reads(ReadSet),
+struct Known {
+    /// The index of its first result, which is its only one if it reads nothing.
+    first: usize,
+    reads: ReadSet,
 }
 
 /// Results by query, and by the values of the parts that they read.
-pub struct ReadSetCache<V> {
-    queries: KeyTable<Query>,
+pub struct ReadSetCache<Q, V> {
+    queries: DigestMap<Q, Known>,
     /// The indices of the results of queries that read something.
     by_values: KeyTable<usize>,
     results: Vec<V>,
     key: Key,
 }
 
-impl<V> Default for ReadSetCache<V> {
+impl<Q, V> Default for ReadSetCache<Q, V> {
     fn default() -> Self {
         ReadSetCache {
-            queries: KeyTable::default(),
+            queries: DigestMap::default(),
             by_values: KeyTable::default(),
             results: Vec::new(),
             key: Key::default(),
@@ -48,42 +48,40 @@ impl<V> Default for ReadSetCache<V> {
     }
 }
 
-impl<V> ReadSetCache<V> {
+impl<Q: Eq + Hash, V> ReadSetCache<Q, V> {
     /// The result of a query in a world with these parts. On a miss, `compute` returns it with the
     /// parts that it has read.
     #[inline]
     pub fn get(
         &mut self,
-        query: impl Hash,
+        query: Q,
         parts: &[ValueId],
         compute: impl FnOnce() -> (V, ReadSet),
     ) -> &V {
-        self.key.begin(query);
-        let number = self.queries.intern(self.key.bytes(), || Query::Reads(ReadSet::default()));
-        let known = match *self.queries.value(number) {
-            Query::Constant(index) => Some(index),
-            Query::Reads(reads) => {
-                self.set_key(number, reads, parts);
+        let index = match self.queries.get(&query).copied() {
+            Some(known) if known.reads == ReadSet::default() => Some(known.first),
+            Some(known) => {
+                self.set_key(known, parts);
                 self.by_values.find(self.key.bytes()).map(|key| *self.by_values.value(key))
             }
+            None => None,
         };
-        let index = known.unwrap_or_else(|| self.insert(number, parts, compute()));
+        let index = index.unwrap_or_else(|| {
+            let (result, reads) = compute();
+            self.insert(query, parts, result, reads)
+        });
         &self.results[index]
     }
 
     #[cold]
-    fn insert(&mut self, number: usize, parts: &[ValueId], computed: (V, ReadSet)) -> usize {
-        let (result, mut reads) = computed;
+    fn insert(&mut self, query: Q, parts: &[ValueId], result: V, reads: ReadSet) -> usize {
         let index = self.results.len();
         self.results.push(result);
-        if let Query::Reads(earlier) = self.queries.value(number) {
-            reads.0 |= earlier.0;
-        }
-        if reads == ReadSet::default() {
-            *self.queries.value_mut(number) = Query::Constant(index);
-        } else {
-            *self.queries.value_mut(number) = Query::Reads(reads);
-            self.set_key(number, reads, parts);
+        let known = self.queries.entry(query).or_insert(Known { first: index, reads });
+        known.reads.0 |= reads.0;
+        let known = *known;
+        if known.reads != ReadSet::default() {
+            self.set_key(known, parts);
             self.by_values.intern(self.key.bytes(), || index);
         }
         index
@@ -91,9 +89,9 @@ impl<V> ReadSetCache<V> {
 
     /// The read sets of a query only grow, so the number of values tells them apart.
     #[inline]
-    fn set_key(&mut self, number: usize, reads: ReadSet, parts: &[ValueId]) {
-        self.key.begin(number);
-        let mut bits = reads.0;
+    fn set_key(&mut self, query: Known, parts: &[ValueId]) {
+        self.key.begin(query.first);
+        let mut bits = query.reads.0;
         while bits != 0 {
             self.key.push(parts[bits.trailing_zeros() as usize]);
             bits &= bits - 1;

@@ -9,7 +9,7 @@ use crate::check::state::interner::Table;
 use crate::protocol::NodeId;
 use crate::world::settle::{Interpreter, Uncached};
 use crate::world::{
-    Action, ActionKind, Content, DigestMap, EffectSink, InFlightMessage, Interval, Part, Seen,
+    Action, ActionKind, Content, DigestMap, EffectSink, InFlightMessage, Interval, Msg, Part, Seen,
     World,
 };
 
@@ -34,9 +34,10 @@ pub struct CachedSteps {
     /// The values of each part, and the id of the one that the world has.
     values: Vec<Table<Content, ValueId>>,
     parts: Vec<ValueId>,
-    deliveries: ReadSetCache<Deliveries>,
-    firings: ReadSetCache<Box<[Action]>>,
-    effects: ReadSetCache<Effects>,
+    /// The query of each is its subject, with the value of the part at which it happens.
+    deliveries: ReadSetCache<(NodeId, NodeId, Msg, ValueId), Deliveries>,
+    firings: ReadSetCache<(NodeId, ValueId), Box<[Action]>>,
+    effects: ReadSetCache<(Action, ValueId), Effects>,
     /// The value of a part after so many ticks.
     later: DigestMap<(Part, ValueId, u32), ValueId>,
 }
@@ -92,7 +93,7 @@ impl Interpreter for CachedSteps {
         }
         let flight = world.waiting.flights[n];
         let receiver = Part::Node(flight.to);
-        let query = (flight.what(), self.parts[receiver.index()]);
+        let query = (flight.from, flight.to, flight.msg, self.parts[receiver.index()]);
         let known = self.deliveries.get(query, &self.parts, || {
             let (world, mut with_effect) = (isolated(world, Some(flight)), Vec::new());
             let no_op = Uncached::default().deliveries(&world, 0, &mut with_effect).map(Box::new);
@@ -128,7 +129,7 @@ impl Interpreter for CachedSteps {
         // The only other action without a node is the end of a partition.
         let base = action.node().map_or(Part::Partition, Part::Node);
         let CachedSteps { values, parts, effects, .. } = self;
-        let effects = effects.get((action, parts[base.index()]), parts, || {
+        let effects = effects.get((action.clone(), parts[base.index()]), parts, || {
             let mut next = isolated(world, delivered);
             let changes_state = Uncached::default().apply(&mut next, action);
             let mut parts = Vec::new();
