@@ -63,7 +63,7 @@ impl GivenUp {
             }
             Verdict::Incomplete { reason } if reason.starts_with(NOT_PURE) && has_dropped => {
                 // Quiescence lies beyond the levels for which dropped messages are proven dead.
-                self.impurity = Some(reason.clone()).filter(|_| !judges_rest(instance));
+                self.impurity = (!judges_rest(instance)).then(|| reason.clone());
                 self.dead_messages = true;
                 return !has_bug;
             }

@@ -12,7 +12,8 @@ use super::{Checked, Verdict};
 /// each. The counterexample begins with them.
 pub(crate) fn check_after(
     instance: &Arc<Instance>,
-    (run, worlds): (&[Action], &[World]),
+    run: &[Action],
+    worlds: &[World],
     check: impl FnOnce(&Arc<Instance>) -> Checked,
 ) -> Checked {
     let property_checker = PropertyChecker::new(instance);

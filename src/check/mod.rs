@@ -39,7 +39,7 @@
 //
 //   passes, guided   choose the searches of a check
 //   search           the level loop and the verdict of one search
-//   scale, liveness  several processes and checkpoints; the state graph and lassos
+//   scale, liveness  several processes and checkpoints; open calls, fair cycles and lassos
 //   worker           expands one state
 //   por              sleep sets, persistent sets and quorum steps
 //   expand           cached transitions, and the successors that are assembled from them

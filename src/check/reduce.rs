@@ -159,7 +159,7 @@ impl Reductions {
             refused.push(format!("{DEAD_MESSAGES}: {why}"));
         }
         let mut properties = instance.properties.iter().filter(|it| it.name != CALLS_RETURN);
-        // No budget is left at rest.
+        // No budget is left in a quiescent state.
         let shows_budgets =
             properties.any(|it| matches!(it.kind, Kind::System | Kind::Liveness(_)));
         let mut reductions = Reductions {
@@ -264,8 +264,8 @@ fn keeps_dead(instance: &Instance) -> Option<&'static str> {
 }
 
 /// Whether only a search that keeps dead messages finds the right counterexample to a property. The
-/// way to rest leads beyond the levels that are proven, and a cycle must repeat all that is in
-/// flight.
+/// path to quiescence leads beyond the levels that are proven, and a cycle must repeat all that is
+/// in flight.
 pub(super) fn needs_every_message(instance: &Instance, property: &str) -> bool {
     judges_rest(instance) || instance.liveness().any(|(_, name, _)| name == property)
 }
@@ -347,7 +347,9 @@ impl std::fmt::Display for Reduction {
         if self.reduce.dead() && !self.refuses(ANY_METHOD) {
             let dead = if self.refuses(DEAD_MESSAGES) { "" } else { "dead messages and " };
             write!(f, "  {dead}equivalent partitions are omitted; `--reduce none` keeps them")?;
-            if let Some(name) = self.reduce.proof_only().filter(|_| refused.is_empty()) {
+            if refused.is_empty()
+                && let Some(name) = self.reduce.proof_only()
+            {
                 write!(f, "\n  {name} omitted states that no property depends on")?;
             }
             if self.reduce != Reduce::All {

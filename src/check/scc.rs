@@ -14,38 +14,42 @@ pub fn components(
     mut take: impl FnMut(&[u32]),
 ) {
     // When each state was discovered, from 1, and the earliest state that it is known to reach.
-    let (mut met, mut low) = (vec![0; states], vec![0; states]);
+    let (mut discovered, mut low) = (vec![0; states], vec![0; states]);
     let (mut clock, mut open) = (0, Vec::new());
     let mut path: Vec<(u32, usize)> = Vec::new();
     for root in roots {
-        if met[root as usize] == 0 {
+        if discovered[root as usize] == 0 {
             path.push((root, 0));
         }
         while let Some((state, next)) = path.last_mut() {
             let here = *state as usize;
-            if met[here] == 0 {
+            if discovered[here] == 0 {
                 clock += 1;
-                (met[here], low[here]) = (clock, clock);
+                (discovered[here], low[here]) = (clock, clock);
                 open.push(*state);
             }
             if let Some(to) = edge(*state, *next) {
                 *next += 1;
                 let there = to.map_or(here, |to| to as usize);
-                if met[there] == 0 {
+                if discovered[there] == 0 {
                     path.push((there as u32, 0));
                 } else if low[there] != DONE {
-                    low[here] = low[here].min(met[there]);
+                    low[here] = low[here].min(discovered[there]);
                 }
                 continue;
             }
             let reached = low[here];
-            if reached == met[here] {
+            if reached == discovered[here] {
                 let first = open.iter().rposition(|other| other == state).expect("it is open");
                 take(&open[first..]);
-                open.drain(first..).for_each(|member| low[member as usize] = DONE);
+                for member in open.drain(first..) {
+                    low[member as usize] = DONE;
+                }
             }
             path.pop();
-            if let Some((before, _)) = path.last().filter(|_| reached != met[here]) {
+            if reached != discovered[here]
+                && let Some((before, _)) = path.last()
+            {
                 let before = *before as usize;
                 low[before] = low[before].min(reached);
             }
@@ -59,7 +63,9 @@ pub fn numbered(edges: &[Vec<u32>]) -> Vec<u32> {
     let edge = |from: u32, n: usize| edges[from as usize].get(n).map(|to| Some(*to));
     components(edges.len(), 0..edges.len() as u32, edge, |members| {
         count += 1;
-        members.iter().for_each(|member| component[*member as usize] = count);
+        for member in members.iter() {
+            component[*member as usize] = count;
+        }
     });
     component
 }

@@ -148,7 +148,7 @@ fn joined(
         return Err(UsageError(format!("`{flag}` needs a single scenario: name one variant")));
     }
     let search = in_words(scenarios, from, options)?;
-    // With collapsed states, liveness is checked by another algorithm, so all processes must agree.
+    // With collapsed states, process 0 searches again for a lasso, so all processes must agree.
     let collapsed = scale.collapse.then(|| ", collapsed".to_owned());
     let limits = [(options.max_states, "states"), (options.max_depth, "levels")];
     let limits = limits.map(|(most, what)| most.map(|most| format!(", up to {most} {what}")));

@@ -93,7 +93,7 @@ impl AnyScenario {
         let (start, path) = trace::followed(&instance, &with_start(steps))?;
         let (worlds, actions): (Vec<_>, Vec<_>) = path.into_iter().unzip();
         let run: Vec<_> = std::iter::once(start).chain(actions.into_iter().flatten()).collect();
-        let found = check_after(&instance, (&run, &worlds), |guided| check(guided, options));
+        let found = check_after(&instance, &run, &worlds, |guided| check(guided, options));
         let mut report = self.check_report(&instance, &options, found);
         let given = counted(run.len() - 1, "given step");
         report.notes.push(format!("the verdict covers only the runs that begin with the {given}"));

@@ -65,7 +65,7 @@ fn faults(mut counted: Faults) -> BTreeMap<&'static str, u64> {
 }
 
 /// Checks a refined path: every state, the history at its end, and the state in which its last
-/// world comes to rest.
+/// world is quiescent.
 fn check(refined: &Refinement, end: &End, run: &mut Run) {
     let property_checker = PropertyChecker::new(&run.world);
     let start = World::started(&run.world, &refined.path[0].choices);

@@ -121,7 +121,7 @@ fn states(world: &World) -> Vec<Option<State>> {
     world.system.nodes.iter().map(|node| node.state).collect()
 }
 
-/// Whether all nodes have these states after some steps, and keep them until the world is at rest.
+/// Whether all nodes have these states after some steps, and keep them until quiescence.
 fn decides(world: &World, path: &[Action], rest: &[Option<State>], steps_left: &mut usize) -> bool {
     let take = |world: World, action: &Action| {
         world.is_enabled(action).then(|| world.after(action).ok()).flatten()

@@ -357,8 +357,8 @@ impl Replayed {
     }
 
     /// Ends the run where its violation stands. That is the first state that violates the property,
-    /// since nothing that comes later changes this. If the property is judged at rest, it is the
-    /// state in which the world has come to rest, or the end of the cycle that it repeats instead.
+    /// since nothing that comes later changes this. For a property of the end, it is the
+    /// quiescent state, or the end of the cycle that it repeats instead.
     #[doc(hidden)]
     pub fn end_where_violated(&mut self, property_checker: &PropertyChecker) {
         let Some(violation) = self.violation.as_ref().filter(|_| self.cycle.is_none()) else {

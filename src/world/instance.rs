@@ -43,7 +43,7 @@ pub enum Kind {
 /// What every fair run must do, or be able to do.
 ///
 /// Only an infinite run violates a liveness property. No single state shows that, and no run of the
-/// simulator, which ends. The checker decides it on the graph of all states. It assumes weak
+/// simulator, which ends. The checker decides it once it has all states. It assumes weak
 /// fairness: an action that stays enabled happens in the end. That covers each message's arrival,
 /// each timer, each client's next call, the passing of time and the end of faults. It covers no
 /// fault and no particular choice.

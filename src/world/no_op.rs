@@ -84,10 +84,10 @@ impl World {
     }
 
     /// The no-op delivery of the message at index `n`, if one is enabled.
-    pub(crate) fn arrival_in_vain(&self, n: usize) -> Option<Action> {
+    pub(crate) fn no_op_delivery_at(&self, n: usize) -> Option<Action> {
         let flight = &self.waiting.flights[n];
         if self.may_stay(flight.from, flight.to) && self.may_arrive(n) {
-            self.used_up(flight)
+            self.no_op_delivery(flight)
         } else {
             None
         }
@@ -96,11 +96,11 @@ impl World {
     /// All enabled no-op deliveries.
     pub(super) fn no_op_deliveries(&self) -> impl Iterator<Item = Action> {
         let may_be_no_op = |flight: &&_| matches!(self.fate(flight), Fate::InVain | Fate::ByChance);
-        self.deliverable().filter(may_be_no_op).filter_map(|flight| self.used_up(flight))
+        self.deliverable().filter(may_be_no_op).filter_map(|flight| self.no_op_delivery(flight))
     }
 
     /// The no-op delivery of a message, with the first list of choices that makes it one.
-    pub(crate) fn used_up(&self, flight: &InFlightMessage) -> Option<Action> {
+    pub(crate) fn no_op_delivery(&self, flight: &InFlightMessage) -> Option<Action> {
         let (from, to, msg) = flight.what();
         let action: Action = ActionKind::Deliver(from, to, msg).into();
         if self.system.node(to).status == Status::Down {

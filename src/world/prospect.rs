@@ -12,7 +12,7 @@ const ROUNDS: usize = 64;
 pub enum Prospect {
     /// One makes a call, or a call returns.
     GoesOn,
-    /// The world comes to rest, and every open call waits for ever.
+    /// The world becomes quiescent, and every open call waits for ever.
     Stuck,
     /// There is a run that repeats a state, and no call returns in it.
     Repeats,

@@ -152,7 +152,6 @@ pub struct System {
 impl System {
     /// A system whose nodes have not started.
     pub fn new(instance: Arc<Instance>, machine: &dyn Machine) -> Self {
-        let node = Node::ABSENT;
         let client = |n: u32| Client {
             process: ProcessId(u16::try_from(n).expect("parameters are validated")),
             made: 0,
@@ -163,7 +162,7 @@ impl System {
         };
         let mut system = System::blank(instance);
         let Params { nodes, clients, .. } = system.instance.params;
-        system.nodes = vec![node; nodes as usize];
+        system.nodes = vec![Node::ABSENT; nodes as usize];
         system.clients = (0..clients).map(client).collect();
         system.has_calls_to_check = true;
         if let Some(reason) = system.instance.ill_formed.clone() {

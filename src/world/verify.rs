@@ -21,14 +21,14 @@ use super::{
     Record, Running, System, World,
 };
 
-/// It is not known whether a world comes to rest if it still changes after this many fair rounds.
+/// If a world still changes after this many fair rounds, it is undecided whether it ever stops.
 #[doc(hidden)]
 pub const ROUNDS_TO_SETTLE: usize = 10_000;
 
-/// How many worlds are remembered because they come to rest without a violation.
+/// How many worlds are remembered because they reach quiescence without a violation.
 const RESTING_MAX: usize = 50_000;
 
-/// On a long way to rest, one world in so many is remembered.
+/// On a long path to quiescence, one world in so many is remembered.
 const KEPT: usize = 16;
 
 /// The property that a deadlock violates. A call that hangs has one name in every engine, so this
@@ -112,7 +112,7 @@ pub fn repeated(begin: usize, length: usize) -> String {
     }
 }
 
-/// The result of the properties that are judged at rest.
+/// The result of the properties that are judged in a quiescent state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AtRest {
     /// Every such property holds.
@@ -131,7 +131,7 @@ pub struct PropertyChecker {
     /// What the whole system is judged by, after every step.
     of_system: Vec<(usize, &'static str)>,
     histories: Mutex<Announcing<HashMap<Arc<Record>, Option<Violation>>>>,
-    /// Worlds that come to rest without a violation, and after how many rounds.
+    /// Worlds that reach quiescence without a violation, and after how many rounds.
     resting: Mutex<DigestMap<World, usize>>,
     undecided: AtomicU64,
     /// What could not be decided about a state.
@@ -359,7 +359,7 @@ impl PropertyChecker {
         stuck.then(|| Violation::new(CALLS_RETURN, DEADLOCK))
     }
 
-    /// Brings the world to rest, unless a client goes on, and judges the state there.
+    /// Runs the world to quiescence, unless a client goes on, and judges that state.
     pub fn at_rest(&self, world: &World) -> Option<Violation> {
         match self.rest(world) {
             AtRest::Holds | AtRest::GoesOn => None,
@@ -378,7 +378,7 @@ impl PropertyChecker {
         if doubts.contains(&stopped_clocks) { stopped_clocks } else { unsettled(property) }
     }
 
-    /// Brings the world to rest, unless a client goes on, and judges the state there. A world that
+    /// Runs the world to quiescence, unless a client goes on, and judges that state. A world that
     /// changes for ever violates the first property.
     pub fn rest(&self, world: &World) -> AtRest {
         let Some((_, first)) = of_kind(&self.instance, Kind::Quiescent).next() else {
@@ -395,7 +395,7 @@ impl PropertyChecker {
         }
     }
 
-    /// Whether a world is not brought to rest, because its run has yet to go on.
+    /// Whether a world is not run to quiescence, because its run has yet to go on.
     pub(crate) fn goes_on(&self, world: &World) -> bool {
         let is_called = world.system.is_called() && self.instance.calls_must_return();
         world.system.may_call() || is_called || self.skips(world)
@@ -466,7 +466,7 @@ impl PropertyChecker {
     /// Whether nothing is violated where the path to quiescence from a world with these clients has
     /// ended.
     pub(crate) fn is_fine_end(&self, clients: &[Client], end: &World) -> bool {
-        matches!(self.judge_end(clients, Ok(end), ""), AtRest::Holds | AtRest::GoesOn)
+        matches!(self.judge_reached_end(clients, end), AtRest::Holds | AtRest::GoesOn)
     }
 
     /// Judges where the path to quiescence from a world with these clients has ended.
@@ -476,13 +476,16 @@ impl PropertyChecker {
         end: Result<&World, Restless>,
         first: &'static str,
     ) -> AtRest {
-        let end = match end {
-            Ok(end) => end,
-            Err(Restless::Undecided) => return AtRest::Unsettled(first),
+        match end {
+            Ok(end) => self.judge_reached_end(clients, end),
+            Err(Restless::Undecided) => AtRest::Unsettled(first),
             Err(Restless::ForEver) => {
-                return AtRest::Breaks(Violation::new(first, "the world never comes to rest"));
+                AtRest::Breaks(Violation::new(first, "the world never comes to rest"))
             }
-        };
+        }
+    }
+
+    fn judge_reached_end(&self, clients: &[Client], end: &World) -> AtRest {
         if let Some((WELL_FORMED, reason)) = &end.system.broken {
             let reason = format!("on the way to the quiescent state, {reason}");
             return AtRest::Breaks(Violation::panicked(reason));

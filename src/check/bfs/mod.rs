@@ -126,7 +126,7 @@ impl Bfs {
         starts: impl IntoIterator<Item = Vec<u8>>,
     ) {
         let full_audit_transitions =
-            self.full_audit_transitions.saturating_sub(self.met().transitions);
+            self.full_audit_transitions.saturating_sub(self.running_counts().transitions);
         *self = Bfs { full_audit_transitions, ..Bfs::with_storage(options, storage_mode, starts) };
     }
 
@@ -134,18 +134,18 @@ impl Bfs {
     pub fn next_level(&mut self) {
         self.store.discard_before(self.ends.last().expect("there is a level"));
         self.ends.push(self.store.ends());
-        self.counts_before = self.met();
+        self.counts_before = self.running_counts();
     }
 
     /// The counts so far, with those of a level that is not whole.
-    pub fn met(&self) -> Counts {
+    pub fn running_counts(&self) -> Counts {
         let transitions = self.transitions.load(Ordering::Relaxed);
         Counts { states: self.store.states(), transitions }
     }
 
     /// The counts. If a limit stopped the search, the successors of the last level don't count.
     pub fn counts(&self) -> Counts {
-        if self.is_cut { self.counts_before } else { self.met() }
+        if self.is_cut { self.counts_before } else { self.running_counts() }
     }
 
     /// The number of levels.

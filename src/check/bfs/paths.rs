@@ -16,12 +16,12 @@ impl Bfs {
     pub fn shortest<T, A, I: IntoIterator<Item = (A, T)>>(
         &self,
         worker: &mut impl Worker,
-        goals: (usize, HashSet<Vec<u8>>),
+        goal_level: usize,
+        goals: HashSet<Vec<u8>>,
         steps: impl Fn(Option<&T>) -> I,
         mut pack: impl FnMut(&T) -> Vec<u8>,
         union: &mut dyn FnMut(HashSet<Vec<u8>>) -> HashSet<Vec<u8>>,
     ) -> Option<Vec<A>> {
-        let (goal_level, goals) = goals;
         let mut levels = self.levels_to(worker, goal_level, goals, union);
         let mut path = Vec::new();
         let mut here = None;

@@ -345,7 +345,9 @@ impl Proof {
         // few.
         let is_too_often = self.wasted > WASTED + transitions;
         self.wasted += transitions;
-        self.by_value.values_mut().for_each(|known| known.dead.clear());
+        for known in self.by_value.values_mut() {
+            known.dead.clear();
+        }
         for (id, phase) in refuted {
             let flight = tables.flight(id).value;
             for refuted in &mut self.refuted[..=phase] {

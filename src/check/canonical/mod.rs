@@ -72,7 +72,9 @@ impl<'a> Canonicalizer<'a> {
     /// The packed representative of a world.
     pub fn of(&mut self, world: &World) -> Vec<u8> {
         let shared = self.tables.shared;
-        NodeId::all(shared.instance.nodes()).for_each(|node| shared.note_repeats(world, node));
+        for node in NodeId::all(shared.instance.nodes()) {
+            shared.note_repeats(world, node);
+        }
         let mut interner = shared.interner_mut();
         let (parts, flights) = (interner.intern_parts(world), interner.intern_flights(world));
         drop(interner);

@@ -115,8 +115,12 @@ impl Orbits {
         }
         let StateVector { parts, locals } = &mut self.representative;
         let (common, nodes) = self.least.split_at(Part::FIXED);
-        parts.iter_mut().zip(common).for_each(|(id, image)| *id = Id::from_word(image.id));
-        locals.iter_mut().zip(nodes).for_each(|(id, image)| *id = Id::from_word(image.id));
+        for (id, image) in parts.iter_mut().zip(common) {
+            *id = Id::from_word(image.id);
+        }
+        for (id, image) in locals.iter_mut().zip(nodes) {
+            *id = Id::from_word(image.id);
+        }
         (self.parts.len() / equal, by)
     }
 

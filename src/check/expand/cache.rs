@@ -255,7 +255,9 @@ impl TransitionCache {
         changes: &[Change],
     ) -> (CacheSlot, Span) {
         let first = self.steps.len() as u32;
-        changes.iter().for_each(|change| self.keep(change));
+        for change in changes.iter() {
+            self.keep(change);
+        }
         let mut span = Span { first, end: self.steps.len() as u32, reads: bits(reads) };
         if slot == 0 && reads.is_empty() && span.first == span.end {
             return (NOTHING, span);

@@ -1,6 +1,6 @@
 //! Whether runs may come back to an earlier state. If none does, every run ends, and a call that
 //! nobody answers is a state in which only faults are enabled: the search itself finds that. So
-//! only worlds with cycles need the graph of all states.
+//! only worlds with cycles need the searches of `liveness::answers`.
 //!
 //! The answer comes from the local steps, of which there are few. In a cycle, each part of the
 //! world returns to its value, and each message that arrives was sent. Steps that can't be in such
@@ -13,7 +13,7 @@ use std::hash::{BuildHasherDefault, Hash};
 use crate::check::scc;
 use crate::check::state::ids::{Id, MsgId, ValueId};
 use crate::check::state::interner::Interner;
-use crate::world::{ActionKind, Content, Digest, DigestSet, InFlightMessage, Interval};
+use crate::world::{ActionKind, Content, Digest, DigestMap, DigestSet, InFlightMessage, Interval};
 
 /// A step without a fault, by the ids of all values and messages.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -53,7 +53,7 @@ pub fn may_be_zeno(mut urgent: UrgentSteps) -> bool {
 pub type LocalSteps = DigestSet<LocalStep>;
 
 /// Numbers for values, from 0.
-struct Numbers<T>(HashMap<T, u32>);
+struct Numbers<T>(HashMap<T, u32, BuildHasherDefault<Digest>>);
 
 impl<T: Eq + Hash> Numbers<T> {
     fn of<I: Id>(&mut self, value: T) -> I {
@@ -68,15 +68,15 @@ pub fn steps_in<'a, I: Iterator<Item = &'a LocalStep>>(
     interner: &Interner,
     time_passes: bool,
 ) -> impl Iterator<Item = &'a LocalStep> + use<'a, I> {
-    let mut values: Numbers<(u8, Content)> = Numbers(HashMap::new());
-    let mut known: HashMap<(u8, ValueId), ValueId> = HashMap::new();
+    let mut values: Numbers<(u8, Content)> = Numbers(HashMap::default());
+    let mut known: DigestMap<(u8, ValueId), ValueId> = DigestMap::default();
     let mut content = |part: u8, id: ValueId| {
         *known.entry((part, id)).or_insert_with(|| {
             let value = interner.parts[usize::from(part)].value(id);
             values.of((part, if time_passes { value.timeless() } else { Content::clone(value) }))
         })
     };
-    let mut messages: Numbers<InFlightMessage> = Numbers(HashMap::new());
+    let mut messages: Numbers<InFlightMessage> = Numbers(HashMap::default());
     let mut message = |id: &MsgId| {
         let flight = **interner.flights.value(*id);
         messages.of(InFlightMessage { wait: Interval::ANY_TIME, ..flight })
@@ -94,7 +94,7 @@ pub fn steps_in<'a, I: Iterator<Item = &'a LocalStep>>(
     loop {
         let (before, all) = (steps.len(), || steps.iter().map(|it| &it.0));
         let component = components_of(all(), values.0.len());
-        let sent: HashSet<MsgId> = all().flat_map(|step| step.sent.iter().copied()).collect();
+        let sent: DigestSet<MsgId> = all().flat_map(|step| step.sent.iter().copied()).collect();
         steps.retain(|(step, _)| {
             let returns = |(_, from, to): &(u8, ValueId, ValueId)| {
                 component[from.index()] == component[to.index()]

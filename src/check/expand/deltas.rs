@@ -150,7 +150,9 @@ impl Deltas {
             inbox.extend(&delta.sent);
             inbox.sort_unstable();
         } else {
-            delta.sent.iter().for_each(|id| tables.send(inbox, *id));
+            for id in delta.sent.iter() {
+                tables.send(inbox, *id);
+            }
         }
         if delta.cut != 0 {
             inbox.retain(|id| delta.cut >> tables.flight(*id).value.from.0 & 1 == 0);

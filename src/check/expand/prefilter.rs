@@ -75,8 +75,9 @@ impl Prefilter {
                     (part, Arc::clone(tables.content(parts, part)))
                 });
                 let mut images = shared.images(one.0, &one.1).zip(shared.images(two.0, &two.1));
-                if !are_fine(shared, (one.0, &one.1), (two.0, &two.1))
-                    || images.any(|(one, two)| !are_fine(shared, (one.0, &one.1), (two.0, &two.1)))
+                if !are_fine(shared, [(one.0, &one.1), (two.0, &two.1)])
+                    || images
+                        .any(|(one, two)| !are_fine(shared, [(one.0, &one.1), (two.0, &two.1)]))
                 {
                     return true;
                 }
@@ -87,7 +88,7 @@ impl Prefilter {
         false
     }
 
-    /// Whether a state may violate a property of the system, or one that is judged at rest.
+    /// Whether a state may violate a property of the system, or one of the quiescent state.
     #[inline]
     pub fn flags_system(&mut self, tables: &mut Tables<'_>, state: &StateVector) -> bool {
         self.systems.is_some() && self.flags_invariant(tables, &state.parts)
@@ -135,16 +136,12 @@ fn may_violate(shared: &Shared, part: Part, content: &Content) -> bool {
 }
 
 /// Whether two nodes violate no property together.
-pub fn are_fine(
-    shared: &Shared,
-    (one, first): (Part, &Content),
-    (two, second): (Part, &Content),
-) -> bool {
-    let (Part::Node(one), Part::Node(two)) = (one, two) else { return true };
-    let running = |me, content| Content::node(content).and_then(|node| node.running(me));
-    let (Some(ours), Some(theirs)) = (running(one, first), running(two, second)) else {
-        return true;
-    };
+pub fn are_fine(shared: &Shared, nodes: [(Part, &Content); 2]) -> bool {
+    let running = nodes.map(|(part, content)| match part {
+        Part::Node(me) => content.node()?.running(me),
+        _ => None,
+    });
+    let [Some(ours), Some(theirs)] = running else { return true };
     shared.property_checker.are_fine_together(ours, theirs)
 }
 

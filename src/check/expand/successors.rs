@@ -64,9 +64,9 @@ impl<'a> Successors<'a> {
         self.canonicalizer.tables.flight(id).value.to.0
     }
 
-    /// Hands over the states after the simple and the guarded transitions of a state. Each is packed
-    /// by patching a few ids of that state. If one of these has another length, the step is left to
-    /// [`Successors::take`]: it is then listed, and not as a guarded one.
+    /// Hands over the states after the simple and the guarded transitions of a state. Each is
+    /// packed by patching a few ids of that state. If one of these has another length, the step is
+    /// left to [`Successors::take`]: it is then listed, and not as a guarded one.
     #[inline(always)]
     pub fn take_simple(
         &mut self,

@@ -334,7 +334,9 @@ impl Steps {
         parts: &[ValueId],
     ) {
         let (mut after, nodes) = (parts.to_vec(), tables.shared.instance.nodes());
-        change.parts.iter().for_each(|(part, id)| after[usize::from(*part)] = *id);
+        for (part, id) in change.parts.iter() {
+            after[usize::from(*part)] = *id;
+        }
         tables.learn_flights(&change.sent);
         let subject = subject.map(|id| match topic {
             // What is in flight after a fault of a link are the copies of the message itself.

@@ -88,8 +88,11 @@ impl<'a> Graph<'a> {
         store: &'a Store,
         options: CheckOptions,
     ) -> Result<Self, String> {
-        if let Some(where_they_are) = store.not_whole() {
-            return Err(format!("the graph needs all states in memory, but {where_they_are}"));
+        if let Some(obstacle) = store.not_whole() {
+            return Err(format!(
+                "a liveness property may be violated, and to decide that needs all states in \
+                 memory, but {obstacle}"
+            ));
         } else if store.ends().iter().any(|end| u32::try_from(*end).is_err()) {
             return Err("there are too many states for the graph".to_owned());
         }
@@ -121,7 +124,9 @@ impl<'a> Graph<'a> {
         graph.edges = edges;
         graph.fairness.update(shared);
         if shared.space.queues == Queues::Backpressure {
-            graph.states().for_each(|state| graph.note_held_back(state));
+            for state in graph.states() {
+                graph.note_held_back(state);
+            }
         }
         Ok(graph)
     }

@@ -1,15 +1,16 @@
 //! Irreversible steps: those that are in no cycle of the state graph.
 //!
 //! In a cycle, each part of the world returns to its value. So consider the graph of one part's
-//! values, with an edge for each local step without a fault, and without remaining times, which
-//! ticks change. A step that takes a part to another strongly connected component of its graph
-//! can't be undone. Nor can a fault, because it spends a budget.
+//! values, without their remaining times, which ticks change. It has an edge for each local step
+//! that may be in a cycle (`expand::cycles`). A transition that takes a part to another strongly
+//! connected component of its graph can't be undone. Nor can a fault, because it spends a budget.
 //!
 //! The local steps are complete only after the last level.
 
 use std::collections::HashMap;
 use std::hash::BuildHasherDefault;
 
+use crate::check::expand::cycles;
 use crate::check::scc;
 use crate::check::state::ids::ValueId;
 use crate::check::state::shared::Shared;
@@ -28,8 +29,8 @@ impl LocalComponents {
         // Values that differ only in their remaining times are one vertex.
         let mut vertices: HashMap<(usize, Content), u32, BuildHasherDefault<Digest>> =
             HashMap::default();
-        let mut vertex_of = Vec::new();
-        for (part, table) in shared.interner().parts.iter().enumerate() {
+        let (interner, mut vertex_of) = (shared.interner(), Vec::new());
+        for (part, table) in interner.parts.iter().enumerate() {
             let vertex = |value: &Content| {
                 let new = vertices.len() as u32;
                 *vertices.entry((part, value.timeless())).or_insert(new)
@@ -38,7 +39,8 @@ impl LocalComponents {
         }
         let mut edges = vec![Vec::new(); vertices.len()];
         let steps = workers.iter().flat_map(|worker| worker.steps.observed.steps.iter());
-        for &(part, from, to) in steps.flat_map(|step| &step.changes) {
+        let in_cycles = cycles::steps_in(steps, &interner, true);
+        for &(part, from, to) in in_cycles.flat_map(|step| &step.changes) {
             let vertex_of = &vertex_of[usize::from(part)];
             edges[vertex_of[from.index()] as usize].push(vertex_of[to.index()]);
         }

@@ -152,10 +152,14 @@ impl<'a> LivenessChecker<'a> {
             |edge| self.goes(edge),
             |members| {
                 number += 1;
-                members.iter().for_each(|state| fair_sccs[*state as usize] = number);
+                for state in members.iter() {
+                    fair_sccs[*state as usize] = number;
+                }
                 let stays = |edge: &&Edge| fair_sccs[edge.to as usize] == number && self.goes(edge);
                 if !self.is_fair(members, stays) {
-                    members.iter().for_each(|state| fair_sccs[*state as usize] = 0);
+                    for state in members.iter() {
+                        fair_sccs[*state as usize] = 0;
+                    }
                 }
             },
         );

@@ -11,6 +11,8 @@ mod common;
 mod fifo;
 mod horizon;
 mod retries;
+#[cfg(test)]
+mod tests;
 
 use std::sync::Arc;
 use std::time::Instant;

@@ -107,14 +107,20 @@ impl Futures {
         components(next.len(), 0..next.len() as u32, edge, |members| {
             let mut ways = none.clone();
             for member in members.iter().map(|it| *it as usize) {
-                own[member].iter().for_each(|way| add(&mut ways, *way));
+                for way in own[member].iter() {
+                    add(&mut ways, *way);
+                }
                 let later =
                     next[member].iter().filter_map(|to| self.ways.get(places[*to as usize]));
                 for later in later.filter(|_| follows) {
-                    ways.iter_mut().zip(later).for_each(|(word, more)| *word |= more);
+                    for (word, more) in ways.iter_mut().zip(later) {
+                        *word |= more;
+                    }
                 }
             }
-            members.iter().for_each(|member| places[*member as usize] = self.ways.len());
+            for member in members.iter() {
+                places[*member as usize] = self.ways.len();
+            }
             self.ways.push(ways);
         });
         self.places.push(places);
@@ -238,5 +244,5 @@ fn is_harmless(futures: &Futures, shared: &Shared, node: usize, value: ValueId) 
     };
     let known = futures.places.iter().skip(Part::FIXED).enumerate().filter(|it| it.0 != node);
     let mut others = known.flat_map(|(other, all)| (0..all.len()).map(move |id| (other, id)));
-    others.all(|(other, id)| are_fine(shared, of(node, value.index()), of(other, id)))
+    others.all(|(other, id)| are_fine(shared, [of(node, value.index()), of(other, id)]))
 }

@@ -3,7 +3,7 @@
 //! A process tells the digest of each value that it has given an id. The receiver has the same
 //! value once it has taken the same steps, and finds it by that digest. So a handler that is not
 //! pure, or a `Hash` that differs from process to process, leaves a digest that nobody knows. A
-//! local state is told by the ids of its node's value and of its messages.
+//! local state is sent as the ids of its node's value and of its messages.
 
 use std::collections::HashMap;
 use std::hash::BuildHasherDefault;
@@ -110,16 +110,16 @@ impl Dictionary {
         }
     }
 
-    /// What comes after the first so many of each table, which then counts as told.
-    pub fn table_delta(&self, shared: &Shared, told: &mut Vec<usize>) -> TableDelta {
-        told.resize(self.digests.len() + shared.layout.nodes, 0);
-        let (values, locals) = told.split_at_mut(self.digests.len());
-        let digests = |(all, told): (&Vec<u64>, &mut usize)| {
-            all[std::mem::replace(told, all.len())..].to_vec()
+    /// What comes after the first so many of each table, which then counts as sent.
+    pub fn table_delta(&self, shared: &Shared, sent: &mut Vec<usize>) -> TableDelta {
+        sent.resize(self.digests.len() + shared.layout.nodes, 0);
+        let (values, locals) = sent.split_at_mut(self.digests.len());
+        let digests = |(all, sent): (&Vec<u64>, &mut usize)| {
+            all[std::mem::replace(sent, all.len())..].to_vec()
         };
-        let locals = locals.iter_mut().enumerate().map(|(node, told)| {
+        let locals = locals.iter_mut().enumerate().map(|(node, sent)| {
             let (all, mut words) = (&shared.locals(node).locals, Vec::new());
-            for id in std::mem::replace(told, all.count())..all.count() {
+            for id in std::mem::replace(sent, all.count())..all.count() {
                 let local = all.get(id_at(id));
                 words.push(1 + local.inbox.len() as u32);
                 words.extend(local.words());

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 
 use crate::process;
 
-/// So long a process waits for the others to start.
+/// How long a process waits for the others to start.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 const DIAL_TIMEOUT: Duration = Duration::from_secs(1);

@@ -58,10 +58,12 @@ impl Packet {
     /// process at this place owns.
     pub fn keep_states(
         &self,
-        (dictionary, from): (&mut Dictionary, &mut Foreign),
+        dictionary: &mut Dictionary,
+        from: &mut Foreign,
         shared: &Shared,
         place: Option<(usize, usize)>,
-        (bfs, found): (&Bfs, &mut Found),
+        bfs: &Bfs,
+        found: &mut Found,
     ) {
         let mut each = |packed_states: &[u8], keep: &mut dyn FnMut(&[u8])| {
             dictionary.translate(shared, from, packed_states, |dictionary, state, packed| {

@@ -1,5 +1,5 @@
-//! The part of one process in a search: it expands its states in rounds, and trades successors with
-//! the others. A round ends when all have taken what was sent to them, so no queue grows.
+//! The part of one process in a search: it expands its states in rounds, and exchanges successors
+//! with the others. A round ends when all have taken what was sent to them, so no queue grows.
 //!
 //! A state at which a worker had to ask the interpreter is a *cache miss*. All processes expand all
 //! such states. So each has every value, local step and mark, and draws the same conclusions from
@@ -29,7 +29,7 @@ pub struct Peers<'a> {
     /// The ids of each process.
     others: Vec<Foreign>,
     /// How many values of each table the others know.
-    told: Vec<usize>,
+    sent_counts: Vec<usize>,
     /// The levels of this search in the checkpoint, if there is one.
     saved: Option<SavedLevels<'a>>,
 }
@@ -41,7 +41,7 @@ impl<'a> Peers<'a> {
             shared,
             dictionary: Dictionary::new(shared, scale.deciding(shared.instance.nodes())),
             others: vec![Foreign::default(); scale.place().1],
-            told: Vec::new(),
+            sent_counts: Vec::new(),
             saved: SavedLevels::new(scale, shared),
         }
     }
@@ -68,7 +68,7 @@ impl<'a> Peers<'a> {
         let states: Vec<u8> = packed_states.iter().flatten().copied().collect();
         let packets =
             self.others.iter().map(|_| Packet { states: states.clone(), ..Packet::default() });
-        for (from, packet) in self.trade(packets.collect()) {
+        for (from, packet) in self.exchange(packets.collect()) {
             let keep = |_: &Dictionary, _: &StateVector, packed: &[u8]| {
                 packed_states.insert(packed.to_vec());
             };
@@ -78,10 +78,10 @@ impl<'a> Peers<'a> {
     }
 
     /// Sends each process its packet with the new values, and returns those of the others.
-    fn trade(&mut self, packets: Vec<Packet>) -> Vec<(usize, Packet)> {
+    fn exchange(&mut self, packets: Vec<Packet>) -> Vec<(usize, Packet)> {
         self.dictionary.update(self.shared);
         let (me, table_delta) =
-            (self.scale.place().0, self.dictionary.table_delta(self.shared, &mut self.told));
+            (self.scale.place().0, self.dictionary.table_delta(self.shared, &mut self.sent_counts));
         let written = |(to, packet): (usize, Packet)| match to == me {
             true => Vec::new(),
             false => Packet { table_delta: table_delta.clone(), ..packet }.bytes(),
@@ -132,14 +132,14 @@ impl<'a> Peers<'a> {
             let sender = |worker| Sender::new(worker, place, &self.dictionary);
             let mut senders: Vec<_> = workers.iter_mut().map(sender).collect();
             found.extend(bfs.expand_blocks(&mut senders, rounds.next().unwrap_or_default()));
-            bfs.count(senders.iter().map(|it| it.post.sent).sum());
+            bfs.count(senders.iter().map(|it| it.outbox.sent).sum());
             let cache_misses: Vec<u8> =
                 senders.iter().flat_map(|it| &it.cache_misses).copied().collect();
-            let (transitions, has_more) = (bfs.met().transitions, rounds.len() > 0);
+            let (transitions, has_more) = (bfs.running_counts().transitions, rounds.len() > 0);
             let has_stopped = bfs.has_stopped() || self.dictionary.nondeterminism.is_some();
             let packet = |to: usize| {
                 let [states, ahead] = [0, 1].map(|n| {
-                    Vec::from_iter(senders.iter().map(|it| &it.post.out[to][n][..])).concat()
+                    Vec::from_iter(senders.iter().map(|it| &it.outbox.out[to][n][..])).concat()
                 });
                 Packet {
                     cache_misses: cache_misses.clone(),
@@ -151,7 +151,7 @@ impl<'a> Peers<'a> {
                     ..Packet::default()
                 }
             };
-            let packets = self.trade((0..place.1).map(packet).collect());
+            let packets = self.exchange((0..place.1).map(packet).collect());
             all_cache_misses.extend(cache_misses);
             for (from, packet) in &packets {
                 let from = &mut self.others[*from];
@@ -159,8 +159,8 @@ impl<'a> Peers<'a> {
             }
             self.dictionary.update(self.shared);
             for (from, packet) in &packets {
-                let numbers = (&mut self.dictionary, &mut self.others[*from]);
-                packet.keep_states(numbers, self.shared, None, (bfs, &mut found));
+                let from = &mut self.others[*from];
+                packet.keep_states(&mut self.dictionary, from, self.shared, None, bfs, &mut found);
             }
             let others = || packets.iter().map(|(_, packet)| packet);
             let has_stopped = bfs
@@ -182,7 +182,7 @@ impl<'a> Peers<'a> {
         workers: &mut [Worker<'a>],
         blocks: &[bfs::Block],
     ) -> Found {
-        let transitions_before = bfs.met().transitions;
+        let transitions_before = bfs.running_counts().transitions;
         let before = represented(workers);
         let initial =
             self.saved.as_mut().map(|saved| saved.initial_candidates(bfs, workers, blocks));
@@ -199,7 +199,7 @@ impl<'a> Peers<'a> {
             cache_misses,
             ahead: found.ahead.concat(),
             here: here.flatten().copied().collect(),
-            transitions: bfs.met().transitions - transitions_before,
+            transitions: bfs.running_counts().transitions - transitions_before,
             represented: Counts {
                 states: now.states - before.states,
                 transitions: now.transitions - before.transitions,

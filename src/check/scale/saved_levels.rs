@@ -143,7 +143,7 @@ impl<'a> SavedLevels<'a> {
         for frame in frames {
             let packet = self.packet(frame)?;
             let file = self.files.entry(frame.file).or_default();
-            packet.keep_states((dictionary, file), self.shared, Some(place), (bfs, found));
+            packet.keep_states(dictionary, file, self.shared, Some(place), bfs, found);
             if frame.file.process % processes == me {
                 bfs.count(packet.transitions);
                 worker.adopt(packet.represented, packet.copies);

@@ -15,7 +15,7 @@ use super::dictionary::{self, Dictionary};
 /// had a cache miss.
 pub struct Sender<'a, 'b> {
     worker: &'a mut Worker<'b>,
-    pub post: Outbox<'a>,
+    pub outbox: Outbox<'a>,
     pub cache_misses: Vec<u8>,
 }
 
@@ -24,7 +24,7 @@ impl<'a, 'b> Sender<'a, 'b> {
     pub fn new(worker: &'a mut Worker<'b>, place: (usize, usize), known: &'a Dictionary) -> Self {
         let shared = worker.next.canonicalizer.tables.shared;
         let (process, processes) = place;
-        let post = Outbox {
+        let outbox = Outbox {
             shared,
             process,
             processes,
@@ -35,7 +35,7 @@ impl<'a, 'b> Sender<'a, 'b> {
             out: vec![Default::default(); processes],
             sent: 0,
         };
-        Sender { worker, post, cache_misses: Vec::new() }
+        Sender { worker, outbox, cache_misses: Vec::new() }
     }
 }
 
@@ -45,7 +45,7 @@ impl bfs::Worker for Sender<'_, '_> {
     fn expand(&mut self, packed_states: &[u8], sink: &mut impl Sink<TransitionInfo>) -> usize {
         let before = self.worker.cache_miss_count();
         let end =
-            self.worker.expand(packed_states, &mut Router { outbox: &mut self.post, own: sink });
+            self.worker.expand(packed_states, &mut Router { outbox: &mut self.outbox, own: sink });
         if self.worker.cache_miss_count() != before {
             self.cache_misses.extend_from_slice(&packed_states[..end]);
         }

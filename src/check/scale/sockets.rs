@@ -15,7 +15,7 @@ use timely::communication::networking::MessageHeader;
 
 use super::handshake::{self, Connections};
 
-/// So long a process waits for a heartbeat.
+/// How long a process waits for a heartbeat.
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(7);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(5);

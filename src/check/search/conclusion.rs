@@ -68,7 +68,7 @@ impl Search<'_> {
         if self.shared.reductions.proof_only.is_some() {
             return incomplete(NO_PROOF.to_owned());
         }
-        let trace = self.shortest((level, goals));
+        let trace = self.shortest(level, goals);
         let end = trace.as_ref().and_then(|trace| self.shared.space.end_of(trace));
         match (end.as_ref().and_then(violation), trace) {
             (Some(violation), Some(trace)) => {
@@ -87,7 +87,7 @@ impl Search<'_> {
     }
 
     /// The first of the shortest paths to one of these states of one level.
-    fn shortest(&mut self, goals: (usize, HashSet<Vec<u8>>)) -> Option<Vec<Action>> {
+    fn shortest(&mut self, level: usize, goals: HashSet<Vec<u8>>) -> Option<Vec<Action>> {
         let (space, mut canonicalizer) =
             (&self.shared.space, self.workers[0].next.canonicalizer.twin());
         let steps = |world: Option<&World>| -> Vec<_> {
@@ -99,6 +99,7 @@ impl Search<'_> {
         let union = &mut |packed_states| self.peers.union(packed_states);
         self.bfs.shortest(
             &mut self.workers[0],
+            level,
             goals,
             steps,
             |world| canonicalizer.of(world),

@@ -13,7 +13,7 @@ pub fn last_chances(world: &World, actions: &[Action]) -> Vec<Action> {
     for flight in world.deliverable().filter(|flight| !flight.wait.stands()) {
         match world.fate(flight) {
             Fate::InVain => no_ops.push(flight),
-            Fate::ByChance => last.extend(world.used_up(flight)),
+            Fate::ByChance => last.extend(world.no_op_delivery(flight)),
             Fate::Noticed | Fate::Waits => (),
         }
     }
@@ -27,7 +27,7 @@ pub fn last_chances(world: &World, actions: &[Action]) -> Vec<Action> {
             let changed = parts.into_iter().any(|part| !world.agrees(&next, part));
             let noticed = changed && next.fate(flight) == Fate::Noticed;
             if noticed {
-                last.extend(world.used_up(flight));
+                last.extend(world.no_op_delivery(flight));
             }
             !noticed
         });

@@ -113,7 +113,7 @@ pub struct Repeatable {
     pub widens: bool,
 }
 
-// This text is part of that of a `Space`, so the labels must not change.
+// A `Space`'s `Debug` output includes this and identifies a checkpoint, so the labels must stay.
 impl fmt::Debug for Repeatable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Repeatable { together, other_copies, widens } = self;
@@ -200,8 +200,8 @@ impl Repeatable {
     pub fn all_repeatable(self, world: &World, before: Vec<Batch>) -> Vec<Origin> {
         let instance = &world.system.instance;
         let together = self.together;
-        let had_repeatable = |batch| Origin { batch, sent: SentBy::Before };
-        let mut all: Vec<Origin> = before.into_iter().map(had_repeatable).collect();
+        let from_before = |batch| Origin { batch, sent: SentBy::Before };
+        let mut all: Vec<Origin> = before.into_iter().map(from_before).collect();
         let add = |all: &mut Vec<Origin>, mut sent: Batch, by: &dyn Fn() -> SentBy| {
             sent.sort_by(|one, other| instance.order_of_flights(one, other));
             let apart = |sent: Batch| sent.into_iter().map(|it| vec![it]).collect();
@@ -310,7 +310,7 @@ pub fn repeatable_steps(
     let mut actions = Vec::new();
     bare.actions_about(topic, &mut actions);
     if with_ignored && arrives.is_some() {
-        actions.extend(bare.arrival_in_vain(0));
+        actions.extend(bare.no_op_delivery_at(0));
     }
     let after = |action: Action| {
         let next = prompt::after(&bare, &action).expect("an enabled action can be done");

@@ -39,7 +39,9 @@ impl Index {
         for first in (0..count).step_by(64) {
             let hashes = Vec::from_iter((first..count.min(first + 64)).map(&mut hash));
             self.look_ahead(&hashes);
-            hashes.into_iter().for_each(|hash| _ = self.number(hash, |_| false));
+            for hash in hashes.into_iter() {
+                _ = self.number(hash, |_| false);
+            }
         }
     }
 

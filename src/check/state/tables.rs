@@ -109,7 +109,7 @@ impl<'a> Tables<'a> {
         }
     }
 
-    /// A message that this thread has learnt.
+    /// A message that was copied from the shared tables.
     #[inline]
     pub fn flight(&self, id: MsgId) -> &Flight {
         &self.flights[id.index()]
@@ -137,7 +137,7 @@ impl<'a> Tables<'a> {
         self.fetch_flights();
     }
 
-    /// The inbox of a local state that this thread has learnt.
+    /// The inbox of a local state that was copied from the shared tables.
     #[inline]
     pub fn inbox(&self, node: usize, local: LocalId) -> &[MsgId] {
         self.locals[node].get(local).inbox

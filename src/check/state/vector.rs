@@ -111,8 +111,12 @@ impl Layout {
             halves[place] = (id as u16).to_le_bytes();
             place += 1;
         };
-        state.locals.iter().for_each(|local| put(local.word()));
-        self.common.iter().for_each(|part| put(state.parts[*part].word()));
+        for local in state.locals.iter() {
+            put(local.word());
+        }
+        for part in self.common.iter() {
+            put(state.parts[*part].word());
+        }
         &scratch[..SHORT.max(2 * place)]
     }
 
@@ -133,15 +137,12 @@ impl Layout {
         }
         // All ids are small, so each half is one id, and the rest is padding.
         let (locals, common) = ids.split_at(self.nodes);
-        state
-            .locals
-            .iter_mut()
-            .zip(locals)
-            .for_each(|(local, id)| *local = Id::from_word((*id).into()));
-        self.common
-            .iter()
-            .zip(common)
-            .for_each(|(part, id)| state.parts[*part] = Id::from_word((*id).into()));
+        for (local, id) in state.locals.iter_mut().zip(locals) {
+            *local = Id::from_word((*id).into());
+        }
+        for (part, id) in self.common.iter().zip(common) {
+            state.parts[*part] = Id::from_word((*id).into());
+        }
         SHORT
     }
 
@@ -155,8 +156,12 @@ impl Layout {
             }
             id => id,
         };
-        state.locals.iter_mut().for_each(|local| *local = Id::from_word(pull()));
-        self.common.iter().for_each(|part| state.parts[*part] = Id::from_word(pull()));
+        for local in state.locals.iter_mut() {
+            *local = Id::from_word(pull());
+        }
+        for part in self.common.iter() {
+            state.parts[*part] = Id::from_word(pull());
+        }
         SHORT.max(2 * (all - halves.len()))
     }
 

@@ -96,13 +96,17 @@ impl Store {
         match &self.mode {
             // The tables spill while there is still room for them to double.
             StorageMode::Spilling(folder) if bytes > 0 && is_short(2 * bytes) => {
-                self.each_shard().for_each(|mut shard| shard.spill(folder));
+                for mut shard in self.each_shard() {
+                    shard.spill(folder);
+                }
             }
             // For a moment, the whole states and the collapsed ones are both there.
             StorageMode::Collapsing(layout)
                 if bytes >= COLLAPSED_BYTES_MIN && is_short(self.bytes_ahead().max(bytes / 4)) =>
             {
-                self.each_shard().for_each(|mut shard| shard.collapse(layout));
+                for mut shard in self.each_shard() {
+                    shard.collapse(layout);
+                }
             }
             _ => {}
         }

@@ -113,7 +113,7 @@ impl Shard {
         }
     }
 
-    /// The disk has no limit here. Nor have fingerprints, because a slot has the whole hash.
+    /// Whether the table is almost full. Spilled states and fingerprints have no limit.
     pub(super) fn is_full(&self) -> bool {
         match &self.table {
             Table::Exact(table) => table.is_full(self.states()),

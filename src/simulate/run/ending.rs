@@ -127,8 +127,8 @@ impl Simulator {
         }
     }
 
-    /// Brings the world to rest, as the checker does, and judges the state there. After healing,
-    /// the run has continued until its limit of events, and may still not have come to rest.
+    /// Runs the world to quiescence, as the checker does, and judges that state. After healing,
+    /// the run has continued until its limit of events, and may still not be quiescent.
     fn judge_rest(&mut self) {
         if !self.settles() {
             return;

@@ -35,7 +35,7 @@ impl Interpreter for Uncached {
     fn deliveries(&mut self, world: &World, n: usize, actions: &mut Vec<Action>) -> Option<Action> {
         let listed = actions.len();
         world.actions_about(Topic::Arrival(n), actions);
-        if actions.len() == listed { world.arrival_in_vain(n) } else { None }
+        if actions.len() == listed { world.no_op_delivery_at(n) } else { None }
     }
 
     fn firings(&mut self, world: &World, node: NodeId, actions: &mut Vec<Action>) {

@@ -33,12 +33,12 @@ const RESULTS_MAX: usize = 1 << 16;
 /// because a shared result may be off by the rounds that it takes to notice a fixed point.
 const ROUNDS_MAX: usize = ROUNDS_TO_SETTLE - 16;
 
-/// Decides for one thread which states come to rest without a violation.
+/// Decides for one thread which states reach quiescence without a violation.
 pub struct Quiescence {
     settling: Settling<SharingRuns>,
     /// For each part, the cache's id of each value of the search.
     ids: Vec<Memo<ValueId, ValueId>>,
-    /// The clients at the beginning of the current run.
+    /// A copy of [`SharingRuns::clients`], to read while the run has borrowed those.
     clients: Vec<Client>,
 }
 
