@@ -60,6 +60,28 @@ fn a_world_settles_whatever_chance_does() {
     assert!(found.verdict.violation().is_some(), "{found}");
 }
 
+/// No heartbeat is in flight at the end of a round, and the first choice ignores it.
+#[test]
+fn a_periodic_message_is_handled_with_each_choice_before_quiescence() {
+    let boot = |_: &mut Toy, _, ctx: &mut Context<Toy>| {
+        if ctx.me != N1 {
+            ctx.arm(0, 2);
+        }
+    };
+    let step = |toy: &mut Toy, input: Input<Toy>, ctx: &mut Context<Toy>| match input {
+        Input::Fired(timer) => {
+            ctx.send(N1, 1);
+            ctx.arm(timer, 2);
+        }
+        _ if ctx.choose(2) == 1 => toy.log = vec![1],
+        _ => {}
+    };
+    let params = Params { clocks: Clocks::Perfect, delay: Some((0, 0)), ..quiet(2) };
+    let has_noticed = |system: &System<'_, Toy>| system.nodes().any(|toy| !toy.log.is_empty());
+    let scenario = toys(params, boot, step).in_the_end("noticed", has_noticed);
+    assert_eq!(checked_twice(scenario).verdict, Verdict::Holds);
+}
+
 #[test]
 fn a_request_that_is_ignored_by_chance_is_lost() {
     let steps = [

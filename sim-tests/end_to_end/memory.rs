@@ -52,6 +52,12 @@ fn a_short_counterexample_is_shown_although_the_world_floods_its_links() {
 }
 
 #[test]
+fn messages_that_pile_up_on_the_way_to_quiescence_are_not_kept_for_each_round() {
+    let (text, _) = limited(80_000, &["check", "pile", "--max-depth", "3", "--threads", "1"]);
+    assert!(text.contains("the search stopped at depth 3"), "{text}");
+}
+
+#[test]
 fn a_flood_on_the_way_to_quiescence_is_undecided() {
     let (text, status) = limited(100_000, &["check", "rumours"]);
     assert!(status == Some(3) && text.contains("did not become quiescent"), "{text}");

@@ -15,6 +15,8 @@ enum Habit {
     Arm,
     /// It passes every message on to all other nodes.
     Gossip,
+    /// It sends 3,000 messages, one at a time, to a node that may never join.
+    Pile,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -44,6 +46,11 @@ impl Protocol for Endless {
                 self.count |= u64::from(matches!(input, Fired(_)));
                 ctx.broadcast(ctx.others(), 0);
             }
+            (Habit::Pile, Fired(_)) if ctx.me == NodeId(0) && self.count < 3_000 => {
+                self.count += 1;
+                ctx.send(NodeId(1), self.count as u32);
+                ctx.arm(0, 1);
+            }
             _ => {}
         }
     }
@@ -59,5 +66,6 @@ fn main() -> ExitCode {
     scenarios.push(both_fired);
     scenarios.push(gossip.named("rumours").in_the_end("anything", |_| true));
     scenarios.push(world(("pairs", Habit::Count)).each_pair("anything", |_, _| true));
+    scenarios.push(world(("pile", Habit::Pile)).nodes(2).joins(1).in_the_end("anything", |_| true));
     seedbed::main(scenarios)
 }

@@ -19,7 +19,7 @@ use super::{Run, SimulateOptions, Simulated, gather, in_order_of_seeds, part};
 /// of an unchanged scenario gets another run, or a search another result. Shards of other revisions
 /// are stale. Shards that record no revision have revision 0.
 #[cfg(feature = "cli")]
-pub(crate) const RULES_REVISION: u32 = 1;
+pub(crate) const RULES_REVISION: u32 = 2;
 
 /// The results of a range of seeds. The fields are those of [`Simulated`].
 #[derive(Clone, Debug, Serialize, Deserialize)]

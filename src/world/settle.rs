@@ -9,6 +9,7 @@
 
 mod fair_round;
 mod interpreter;
+mod schedule;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,9 +20,9 @@ use super::action::{Action, ActionKind};
 use super::verify::WELL_FORMED;
 use super::{Faults, InFlightMessage, Interval, Msg, PendingState, Status, World, digest_of};
 use fair_round::{RoundEnd, Scratch};
+use schedule::Schedule;
 
-pub(crate) use fair_round::Schedule;
-pub(crate) use interpreter::{Interpreter, Uncached};
+pub(crate) use interpreter::{Interpreter, Point, Uncached};
 
 /// If the number of messages in flight grows by more than this, quiescence is undecided.
 const EXTRA_MESSAGES_MAX: usize = 5_000;
@@ -92,6 +93,8 @@ pub(crate) struct Settling<I> {
     /// Whether the current round may still show a fixed point: it has changed no node's state, the
     /// clocks have stopped, and no partition has yet to heal. Only then are its no-ops recorded.
     is_idle: bool,
+    /// Whether the current round has delivered a message with a choice that is still untried.
+    has_untried_choice: bool,
     scratch: Scratch,
     /// The actions so far, if they are recorded.
     path: Option<Vec<Action>>,
@@ -200,6 +203,7 @@ impl<I: Interpreter> Settling<I> {
             postponed: Vec::new(),
             no_ops: NoOps::default(),
             is_idle: false,
+            has_untried_choice: false,
             scratch: Scratch::default(),
             path: None,
             cycle: None,
@@ -278,10 +282,31 @@ impl<I: Interpreter> Settling<I> {
         Err(Restless::Undecided)
     }
 
-    /// Whether everything that is pending has already happened without changing anything.
+    /// Whether everything that is pending has already happened without changing anything. A message
+    /// that is no longer in flight may be sent again, and then be handled with another choice.
     fn is_fixed_point(&self) -> bool {
-        self.world.waiting.armed().all(|(timer, _)| self.no_ops.fired.contains(&timer))
+        !self.has_untried_choice
+            && self.world.waiting.armed().all(|(timer, _)| self.no_ops.fired.contains(&timer))
             && self.world.has_only_no_op_messages(&self.no_ops)
+    }
+
+    /// Goes on after [`Settling::settle`] has found a quiescent world. Returns whether the world
+    /// repeats itself within so many rounds without a change of state, or the interpreter knows so.
+    pub fn never_changes(&mut self, rounds: usize) -> bool {
+        let mut digests = BTreeSet::new();
+        for _ in 0..rounds {
+            if !self.is_idle {
+                return false;
+            } else if !digests.insert(self.digest()) {
+                return true;
+            }
+            match self.fair_round(0) {
+                Ok(RoundEnd::Complete) => {}
+                Ok(RoundEnd::RestIsKnown) => return self.is_idle,
+                Err(_) => return false,
+            }
+        }
+        false
     }
 
     /// The digest of what decides the nodes' further steps. It omits monitors, and messages that
@@ -336,16 +361,18 @@ impl<I: Interpreter> Settling<I> {
 }
 
 impl NoOps {
-    /// Records the delivery of a message that its receiver can handle in `choices` ways.
-    fn record_delivery(&mut self, message: Message, choices: usize) {
+    /// Records the delivery of a message that its receiver can handle in `choices` ways. Returns
+    /// whether all of them have been tried.
+    fn record_delivery(&mut self, message: Message, choices: usize) -> bool {
         if choices > 1 {
             let deliveries = self.deliveries.entry(message).or_default();
             *deliveries += 1;
             if *deliveries < choices {
-                return;
+                return false;
             }
         }
         self.arrived.insert(message);
+        true
     }
 
     fn is_empty(&self) -> bool {

@@ -2,8 +2,8 @@
 //! state when the search reaches it. A [`Query`] says which edges count.
 //!
 //! Searches from several roots share what they have found, in a table of their own. That table is
-//! only a cache: between two roots it may be emptied, so it needs about as much memory as the
-//! largest single search.
+//! only a cache, which is emptied between two roots when it is full. It grows only for a single
+//! search, or where the searches would otherwise repeat much of their work.
 
 use std::ops::Range;
 
@@ -14,6 +14,7 @@ use crate::check::state::keys::KeyTable;
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
 use crate::check::worker::Worker;
+use crate::process::bytes_to_double;
 
 /// The table is emptied when it has so many states, unless that has wasted work.
 const STATES_CACHED: usize = 1 << 15;
@@ -23,6 +24,12 @@ const EXPANSIONS_PER_ROOT: usize = 4;
 
 /// The memory budget is checked once for so many expanded states.
 const CHECK_INTERVAL: usize = 1 << 12;
+
+/// States and edges are numbered in 32 bits. The limit leaves room for one more interval.
+const NUMBERS_MAX: usize = 1 << 30;
+
+/// The target of an edge that is not followed.
+const NOWHERE: u32 = u32::MAX;
 
 /// What a search does with an edge.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -61,16 +68,18 @@ pub struct Scc<'s> {
 impl<'s> Scc<'s> {
     /// For each member, the steps of all its edges.
     pub fn enabled(self) -> impl Iterator<Item = impl Iterator<Item = StepNumber> + Clone> {
-        let edges = self.members.iter().map(move |member| &self.edges[member.edges.clone()]);
+        let edges = self.members.iter().map(move |member| &self.edges[member.edges()]);
         edges.map(|edges| edges.iter().map(|edge| edge.step))
     }
 
     /// The steps of the followed edges that stay within the component.
     pub fn inner_steps(self) -> impl Iterator<Item = StepNumber> {
         // An edge of a member can't lead to an earlier state on the stack.
-        let is_member = move |to: usize| matches!(self.states.value(to), Status::OnStack(_));
-        let edges = self.edges[self.members[0].edges.start..].iter();
-        edges.filter(move |edge| edge.to.is_some_and(is_member)).map(|edge| edge.step)
+        let is_member = move |to: u32| {
+            to != NOWHERE && matches!(self.states.value(to as usize), Status::OnStack(_))
+        };
+        let edges = self.edges[self.members[0].edges().start..].iter();
+        edges.filter(move |edge| is_member(edge.to)).map(|edge| edge.step)
     }
 }
 
@@ -86,24 +95,30 @@ enum Status {
 }
 
 struct Edge {
-    /// The number of the target, if the edge is followed.
-    to: Option<usize>,
+    /// The number of the target, or [`NOWHERE`].
+    to: u32,
     step: StepNumber,
 }
 
 /// A state on Tarjan's stack: it is visited, and its component is not complete.
 struct Member {
-    state: usize,
-    edges: Range<usize>,
+    state: u32,
+    edges: Range<u32>,
+}
+
+impl Member {
+    fn edges(&self) -> Range<usize> {
+        self.edges.start as usize..self.edges.end as usize
+    }
 }
 
 /// A state on the path of the depth-first search.
 struct Frame {
     /// Its position on the stack, and the lowest position that it is known to reach.
-    position: usize,
-    low_link: usize,
+    position: u32,
+    low_link: u32,
     /// Its edges that are not taken yet.
-    remaining: Range<usize>,
+    remaining: Range<u32>,
 }
 
 /// The successors of one state.
@@ -174,7 +189,7 @@ impl<'w, 'a, Q: Query> DepthFirst<'w, 'a, Q> {
         // Each state on the stack reaches the end of the path. Without a goal, none is left.
         debug_assert!(reaches_goal || self.stack.is_empty());
         for member in self.stack.drain(..) {
-            *self.states.value_mut(member.state) = Status::Decided { reaches_goal };
+            *self.states.value_mut(member.state as usize) = Status::Decided { reaches_goal };
         }
         self.edges.clear();
         self.path.clear();
@@ -203,10 +218,13 @@ impl<'w, 'a, Q: Query> DepthFirst<'w, 'a, Q> {
                 has_goal = self.backtrack();
                 continue;
             };
-            let Some(to) = self.edges[edge].to else { continue };
+            let to = match self.edges[edge as usize].to {
+                NOWHERE => continue,
+                to => to as usize,
+            };
             match *self.states.value(to) {
                 Status::Unexplored => has_goal = self.visit(to)?,
-                Status::OnStack(position) => frame.low_link = frame.low_link.min(position as usize),
+                Status::OnStack(position) => frame.low_link = frame.low_link.min(position),
                 Status::Decided { reaches_goal } => has_goal = reaches_goal,
             }
         }
@@ -217,11 +235,11 @@ impl<'w, 'a, Q: Query> DepthFirst<'w, 'a, Q> {
     /// or to a state that is known to reach one.
     fn visit(&mut self, state: usize) -> Result<bool, String> {
         self.expand(state)?;
-        let (position, first_edge) = (self.stack.len(), self.edges.len());
-        *self.states.value_mut(state) = Status::OnStack(position as u32);
+        let (position, first_edge) = (self.stack.len() as u32, self.edges.len() as u32);
+        *self.states.value_mut(state) = Status::OnStack(position);
         let has_goal = self.classify_edges() || self.add_edges();
-        let edges = first_edge..self.edges.len();
-        self.stack.push(Member { state, edges: edges.clone() });
+        let edges = first_edge..self.edges.len() as u32;
+        self.stack.push(Member { state: state as u32, edges: edges.clone() });
         self.path.push(Frame { position, low_link: position, remaining: edges });
         Ok(has_goal)
     }
@@ -229,13 +247,20 @@ impl<'w, 'a, Q: Query> DepthFirst<'w, 'a, Q> {
     fn expand(&mut self, state: usize) -> Result<(), String> {
         self.expansions += 1;
         if self.expansions.is_multiple_of(CHECK_INTERVAL) {
-            let stacks = size_of_val(self.edges.as_slice()) + size_of_val(self.stack.as_slice());
-            self.worker.tables().shared.within_budget(self.states.bytes_used() + stacks as u64)?;
+            self.check_limits()?;
         }
         self.successors.packed_states.clear();
         self.successors.steps.clear();
         self.worker.expand(self.states.key(state), &mut self.successors);
         self.worker.out_of_memory().map_or(Ok(()), |limit| Err(limit.clone()))
+    }
+
+    fn check_limits(&mut self) -> Result<(), String> {
+        if self.edges.len().max(self.states.len()) > NUMBERS_MAX {
+            return Err("there are too many states for cycle detection".to_owned());
+        }
+        let edges = bytes_to_double::<Edge>(self.edges.len(), self.edges.capacity());
+        self.worker.tables().shared.within_budget(edges.max(self.states.bytes_ahead()))
     }
 
     /// Asks the query about each successor. Returns whether one is a goal.
@@ -257,14 +282,14 @@ impl<'w, 'a, Q: Query> DepthFirst<'w, 'a, Q> {
     /// Keeps the edges to the successors. Returns whether one of them is known to reach a goal.
     fn add_edges(&mut self) -> bool {
         for ((range, step), follow) in self.successors.steps.iter().zip(&self.follows) {
-            let mut to = None;
+            let mut to = NOWHERE;
             if *follow == Follow::Yes {
                 let packed = &self.successors.packed_states[range.clone()];
                 let target = self.states.intern(packed, || Status::Unexplored);
                 if let Status::Decided { reaches_goal: true } = self.states.value(target) {
                     return true;
                 }
-                to = Some(target);
+                to = target as u32;
             }
             self.edges.push(Edge { to, step: step.number });
         }
@@ -280,13 +305,14 @@ impl<'w, 'a, Q: Query> DepthFirst<'w, 'a, Q> {
             parent.low_link = parent.low_link.min(low_link);
             return false;
         }
+        let position = position as usize;
         let members = &self.stack[position..];
         if self.query.is_goal(Scc { members, edges: &self.edges, states: &self.states }) {
             return true;
         }
-        self.edges.truncate(members[0].edges.start);
+        self.edges.truncate(members[0].edges().start);
         for member in self.stack.drain(position..) {
-            *self.states.value_mut(member.state) = Status::Decided { reaches_goal: false };
+            *self.states.value_mut(member.state as usize) = Status::Decided { reaches_goal: false };
         }
         false
     }

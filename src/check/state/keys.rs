@@ -2,6 +2,8 @@
 
 use std::hash::{Hash, Hasher};
 
+use crate::process::bytes_to_double;
+
 use super::index::Index;
 use super::vector::hash_of;
 
@@ -128,9 +130,15 @@ impl<V> KeyTable<V> {
         self.index.clear();
     }
 
-    /// The memory that is in use. The next growth needs about as much again.
+    /// The memory of the keys and values.
     pub fn bytes_used(&self) -> u64 {
         (self.bytes.len() + size_of_val(self.entries.as_slice())) as u64
+    }
+
+    /// The memory that the next growth needs, if that comes soon.
+    pub fn bytes_ahead(&self) -> u64 {
+        let keys = bytes_to_double::<u8>(self.bytes.len(), self.bytes.capacity());
+        keys.max(bytes_to_double::<(usize, V)>(self.len(), self.entries.capacity()))
     }
 }
 

@@ -1,10 +1,9 @@
 //! A fair round: every message in flight arrives, and every armed timer fires when it is due.
 
-use std::collections::BTreeMap;
-
 use crate::world::{Action, ActionKind, Interval, Time};
 
-use super::{Interpreter, Message, NodeTimer, Restless, Settling};
+use super::schedule::Obligation;
+use super::{Interpreter, NodeTimer, Point, Restless, Settling};
 
 /// The longest chain of replies to replies that is delivered before timers fire. After as many
 /// iterations of a round without a tick, only urgent events happen, so that time can pass.
@@ -12,44 +11,6 @@ const REPLY_CHAIN_MAX: usize = 64;
 
 /// If a round needs more iterations than this without a tick, quiescence is undecided.
 const STEPS_PER_TICK_MAX: usize = 20_000;
-
-/// The fairness obligation of a round to a timer: it must fire once for each of its choices.
-#[derive(Hash)]
-struct Obligation {
-    timer: NodeTimer,
-    /// How many of the timer's choices were tried.
-    tried: usize,
-    /// The remaining ticks until the timer must have fired. If it is always rearmed before it
-    /// fires, like a failure detector's, the obligation expires then.
-    ticks: u32,
-}
-
-/// The state of the scheduler. Together with the world, it determines all further steps.
-#[derive(Default, Hash)]
-pub(crate) struct Schedule {
-    /// What the current round still owes to timers.
-    obligations: Vec<Obligation>,
-    /// How many ticks the current round still lasts at least.
-    ticks_to_pass: u32,
-    /// The iterations of the current round since time last passed.
-    steps_in_tick: usize,
-    /// Whether only urgent events happen, so that time can pass.
-    urgent_only: bool,
-    /// For each message whose receiver makes a choice, the index of the delivery to take next.
-    pub(super) next_choice: BTreeMap<Message, usize>,
-}
-
-impl Schedule {
-    /// Forgets what lasts from one round to the next.
-    pub(super) fn reset(&mut self) {
-        self.urgent_only = false;
-        self.next_choice.clear();
-    }
-
-    fn obligation_of(&self, timer: NodeTimer) -> Option<usize> {
-        self.obligations.iter().position(|obligation| obligation.timer == timer)
-    }
-}
 
 /// Buffers that keep their memory from one step to the next.
 #[derive(Default)]
@@ -75,7 +36,8 @@ impl<I: Interpreter> Settling<I> {
         self.begin_round();
         self.deliver_all(false);
         loop {
-            if self.interpreter.knows_rest(&self.world, &self.schedule, round) {
+            let (world, schedule, is_idle) = (&self.world, &self.schedule, self.is_idle);
+            if self.interpreter.knows_rest(Point { world, schedule, round, is_idle }) {
                 return Ok(RoundEnd::RestIsKnown);
             }
             if self.schedule.obligations.is_empty() && self.schedule.ticks_to_pass == 0 {
@@ -99,6 +61,7 @@ impl<I: Interpreter> Settling<I> {
     }
 
     fn begin_round(&mut self) {
+        self.has_untried_choice = false;
         self.postponed.clear();
         self.armed.clear();
         self.schedule.obligations.clear();
@@ -162,7 +125,8 @@ impl<I: Interpreter> Settling<I> {
                 if self.is_idle
                     && let ActionKind::Deliver(from, to, msg) = delivery.did
                 {
-                    self.no_ops.record_delivery((from, to, msg), choices);
+                    self.has_untried_choice |=
+                        !self.no_ops.record_delivery((from, to, msg), choices);
                 }
                 self.act(delivery);
             }

@@ -3,7 +3,18 @@
 use crate::protocol::NodeId;
 use crate::world::{Action, Disk, State, Topic, World};
 
-use super::fair_round::Schedule;
+use super::schedule::Schedule;
+
+/// Where a run is, between two iterations of a round.
+pub(crate) struct Point<'a> {
+    pub world: &'a World,
+    pub schedule: &'a Schedule,
+    /// The number of rounds before the current one.
+    pub round: usize,
+    /// Whether the round may still show a fixed point. Then it also depends on the no-ops so far
+    /// when the run ends. Otherwise the world and the schedule determine all the rest.
+    pub is_idle: bool,
+}
 
 /// Lists and performs the actions of a world.
 pub(crate) trait Interpreter {
@@ -17,9 +28,8 @@ pub(crate) trait Interpreter {
     /// Performs an enabled action. Returns whether it changed a node's state or disk.
     fn apply(&mut self, world: &mut World, action: &Action) -> bool;
 
-    /// Whether it is known how the run goes on from here, so that it can stop. `round` counts the
-    /// rounds before the current one.
-    fn knows_rest(&mut self, _world: &World, _schedule: &Schedule, _round: usize) -> bool {
+    /// Whether it is known how the run goes on from here, so that it can stop.
+    fn knows_rest(&mut self, _: Point<'_>) -> bool {
         false
     }
 }

@@ -8,8 +8,12 @@
 //!   the scheduler are looked up. If an earlier run has gone on from there to a quiescent state in
 //!   which all properties hold, this run would take the same steps, so it stops.
 //!
-//! The no-ops so far are no part of that key: they decide only how soon a fixed point is noticed.
-//! If a run ends in any other way, the property checker repeats it without a cache, and decides.
+//! In an *idle* round, which has changed no state yet, two such runs may still end at different
+//! times, because they have seen different no-ops. So these points are shared only if no state ever
+//! changes after them. Then it does not matter when a run ends, and no result depends on which
+//! state was first.
+//!
+//! If a run ends with a violation or not at all, the property checker repeats it, and decides.
 
 mod read_sets;
 mod steps;
@@ -20,14 +24,18 @@ use crate::check::state::memo::{Memo, memoize};
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
 use crate::protocol::NodeId;
-use crate::world::settle::{Interpreter, Schedule, Settling};
+use crate::world::settle::{Interpreter, Point, Settling};
 use crate::world::verify::ROUNDS_TO_SETTLE;
 use crate::world::{Action, Client, Content, Faults, Part, World};
 
 use steps::CachedSteps;
 
-/// With so many results, all are discarded. A breadth-first search has left most of them behind.
-const RESULTS_MAX: usize = 1 << 16;
+/// When the results take so many bytes, all are discarded before the next run. A breadth-first
+/// search has left most of them behind. A single run adds at most as much again.
+const RESULT_BYTES_MAX: u64 = 1 << 22;
+
+/// For so many rounds a quiescent world runs on, to show that it repeats itself.
+const ROUNDS_TO_REPEAT: usize = 64;
 
 /// A run with more rounds is left to the property checker. It is a few less than its own limit,
 /// because a shared result may be off by the rounds that it takes to notice a fixed point.
@@ -50,8 +58,10 @@ struct SharingRuns {
     key: Key,
     /// The clients at the beginning of the current run.
     clients: Vec<Client>,
-    /// The points of the current run, by their number in `results`, each with its round.
+    /// The points of the current run, by their number in `results`, each with its round: those
+    /// that are not idle, and the idle ones after the last of these.
     points: Vec<(usize, usize)>,
+    idle_points: Vec<(usize, usize)>,
     /// The remaining rounds of the current run, once it has merged with an earlier one.
     remaining: Option<usize>,
 }
@@ -67,6 +77,7 @@ impl Quiescence {
             key: Key::default(),
             clients: Vec::new(),
             points: Vec::new(),
+            idle_points: Vec::new(),
             remaining: None,
         };
         Quiescence { settling: Settling::new(world, runs), ids, clients: Vec::new() }
@@ -97,11 +108,23 @@ impl Quiescence {
         let is_fine = rounds <= ROUNDS_MAX
             && (runs.remaining.is_some() || checker.is_fine_end(&runs.clients, world));
         if is_fine {
-            for (point, round) in runs.points.drain(..) {
-                *runs.results.value_mut(point) = Some((rounds - round) as u16);
-            }
+            self.share(rounds);
         }
         is_fine
+    }
+
+    /// Keeps the result of a run that was quiescent after so many rounds, without a violation.
+    fn share(&mut self, rounds: usize) {
+        let SharingRuns { results, points, idle_points, remaining, .. } =
+            &mut self.settling.interpreter;
+        keep(results, points, rounds);
+        // If the run has merged at an idle point, it is known that nothing changes any more.
+        if !idle_points.is_empty()
+            && (remaining.is_some() || self.settling.never_changes(ROUNDS_TO_REPEAT))
+        {
+            let SharingRuns { results, idle_points, .. } = &mut self.settling.interpreter;
+            keep(results, idle_points, rounds);
+        }
     }
 
     /// Gives the world the parts of a state, but no budgets of faults.
@@ -117,14 +140,22 @@ impl Quiescence {
     }
 }
 
+/// Notes at each point of a run how many of its rounds remain.
+fn keep(results: &mut KeyTable<Option<u16>>, points: &[(usize, usize)], rounds: usize) {
+    for &(number, round) in points {
+        *results.value_mut(number) = Some((rounds - round) as u16);
+    }
+}
+
 impl SharingRuns {
     /// Begins a run from this world.
     fn begin(&mut self, world: &World) {
-        if self.results.len() >= RESULTS_MAX {
+        if self.results.bytes_used() >= RESULT_BYTES_MAX {
             self.results.clear();
         }
         self.clients.clone_from(&world.system.clients);
         self.points.clear();
+        self.idle_points.clear();
         self.remaining = None;
     }
 }
@@ -145,22 +176,27 @@ impl Interpreter for SharingRuns {
         self.steps.apply(world, action)
     }
 
-    fn knows_rest(&mut self, world: &World, schedule: &Schedule, round: usize) -> bool {
+    fn knows_rest(&mut self, point: Point<'_>) -> bool {
+        let Point { world, schedule, round, is_idle } = point;
         // After a call has ended, this run judges nothing, but one that begins here does.
-        if world.system.clients != self.clients {
+        let has_ended_call = world.system.clients != self.clients;
+        if !is_idle || has_ended_call {
+            self.idle_points.clear();
+        }
+        if has_ended_call {
             return false;
         }
-        self.key.begin((self.steps.parts(), &world.waiting.flights, schedule));
-        // A long run fills the table only so far, but it still finds what is there.
-        let point = if self.points.len() < RESULTS_MAX {
+        self.key.begin((self.steps.parts(), &world.waiting.flights, schedule, is_idle));
+        let number = if self.results.bytes_used() < 2 * RESULT_BYTES_MAX {
             Some(self.results.intern(self.key.bytes(), || None))
         } else {
             self.results.find(self.key.bytes())
         };
-        let Some(point) = point else { return false };
-        self.remaining = self.results.value(point).map(usize::from);
-        if self.remaining.is_none() && self.points.len() < RESULTS_MAX {
-            self.points.push((point, round));
+        let Some(number) = number else { return false };
+        self.remaining = self.results.value(number).map(usize::from);
+        if self.remaining.is_none() {
+            let points = if is_idle { &mut self.idle_points } else { &mut self.points };
+            points.push((number, round));
         }
         self.remaining.is_some()
     }
