@@ -15,3 +15,4 @@ mod search;
 mod sleep_sets;
 mod spaces;
 mod symmetry;
+mod whole_runs;

@@ -135,9 +135,35 @@ fn states_on_disk_or_collapsed_are_all_there() {
     });
     assert_eq!(report(&spilled), report(&run(folder.path(), &check)));
     assert_eq!(report(&spilled), report(&run(folder.path(), &format!("{check} --collapse"))));
-    let in_memory = run(folder.path(), &format!("{check} --max-bytes 60M"));
-    assert_eq!(report(&in_memory)["verdict"], "incomplete");
     assert_eq!(fs::read_dir(folder.path().join("states")).unwrap().count(), 0);
+}
+
+#[test]
+fn a_search_collapses_its_states_before_it_runs_out_of_memory() {
+    let folder = temporary();
+    let check = |options: &str| run(folder.path(), &format!("{YARDSTICK} --threads 1 {options}"));
+    let peak = |output: &Output| {
+        serde_json::from_slice::<Value>(&output.stdout).unwrap()["peak_bytes"].as_u64().unwrap()
+    };
+    let (whole, collapsed) = (check("--set clients=4"), check("--set clients=4 --collapse"));
+    let budget = peak(&whole) - (peak(&whole) - peak(&collapsed)) / 4;
+    let within = check(&format!("--set clients=4 --max-bytes {budget}"));
+    assert_eq!(report(&within), report(&whole));
+    assert!(peak(&within) <= budget, "{} bytes are more than {budget}", peak(&within));
+    let too_small = check(&format!("--set clients=4 --max-bytes {}", peak(&collapsed) * 2 / 3));
+    assert_eq!(report(&too_small)["verdict"], "incomplete");
+}
+
+#[test]
+fn open_calls_and_liveness_are_decided_with_the_states_on_disk() {
+    let folder = temporary();
+    for scenario in ["raft/lease", "master-slave/lasting"] {
+        let check = format!("check {scenario} --json --threads 1");
+        let in_memory = report(&run(folder.path(), &check));
+        assert_eq!(in_memory["verdict"], "holds");
+        let spilled = run(folder.path(), &format!("{check} --spill states --max-bytes 50M"));
+        assert_eq!(report(&spilled), in_memory);
+    }
 }
 
 #[test]
