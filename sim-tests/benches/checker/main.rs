@@ -2,7 +2,8 @@
 //! stateright is its own `ActorModel`; on that very `ActorModel`, run here, with the property known
 //! to read only the history, and without; on the same world of ours; beside SPIN, on a text of the
 //! yardstick packed by hand; and on a toy whose number of states is known by a formula. And what a
-//! state costs as there are more of them.
+//! state costs as there are more of them. The last table has the large worlds of the `catalogue`;
+//! `cargo bench --bench checker -- catalogue` prints only that one.
 //!
 //! Each measurement runs in a process of its own, so that its peak of memory is its own. All of a
 //! table are made in one run, in turn, so that the ratios hold whatever else the machine does.
@@ -11,11 +12,12 @@
 //! takes minutes for each.
 
 mod actors;
+mod catalogue;
 mod spin;
 mod toy;
 
 use std::collections::BTreeMap;
-use std::process::Command;
+use std::process::{Command, ExitCode};
 
 use models::scenarios;
 use seedbed::check::{CheckOptions, Search};
@@ -100,14 +102,26 @@ fn measured(
     runs[runs.len() / 2]
 }
 
-fn main() {
-    if let Ok(what) = std::env::var(ONE) {
+fn main() -> ExitCode {
+    if std::env::var_os(catalogue::AS_COMMAND).is_some() {
+        return seedbed::main(scenarios());
+    } else if let Ok(what) = std::env::var(ONE) {
         let words: Vec<&str> = what.split(';').collect();
         let number = |n: usize| words[n].parse().expect("a number");
         let (states, transitions, seconds, bytes) = measure(words[0], number(1), number(2));
         println!("{states} {transitions} {seconds} {bytes}");
-        return;
+        return ExitCode::SUCCESS;
     }
+    if !std::env::args().any(|argument| argument == "catalogue") {
+        yardstick();
+        growth();
+        toy::table();
+    }
+    catalogue::table();
+    ExitCode::SUCCESS
+}
+
+fn yardstick() {
     let sizes = std::env::var("CLIENTS").unwrap_or_else(|_| "2,3".to_owned());
     let wanted = |clients: usize| sizes.split(',').any(|size| size == clients.to_string());
     let chosen = std::env::var("WAYS").unwrap_or_else(|_| WAYS.join(";"));
@@ -146,8 +160,6 @@ fn main() {
             }
         }
     }
-    growth();
-    toy::table();
 }
 
 /// What a state costs the compact engine, on one thread, from ten thousand of them to ten million.
