@@ -18,6 +18,7 @@ mod words;
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
+use seedbed::scenario::Node;
 use seedbed::{Shown, holds, show};
 
 use crate::memory::shared_counter::{ALL_COUNT, counts_once};
@@ -292,6 +293,18 @@ fn is_settled(system: &System<'_, Sharded>) -> bool {
         })
 }
 
+fn have_no_common_shard(one: &Node<'_, Sharded>, other: &Node<'_, Sharded>) -> bool {
+    let mut shards = one.shards.iter().zip(&other.shards).enumerate();
+    shards.all(|(id, (ours, theirs))| {
+        holds!(
+            ours.owner != one.id || theirs.owner != other.id,
+            "{} and {} both own shard {id}",
+            one.id,
+            other.id
+        )
+    })
+}
+
 /// The scenarios. The first client repeatedly makes the next node join and the oldest leave. The
 /// other clients write.
 pub fn scenarios() -> Vec<Scenario<Sharded>> {
@@ -314,17 +327,7 @@ pub fn scenarios() -> Vec<Scenario<Sharded>> {
             };
             (ROUTER, op)
         })
-        .each_pair(ONE, |one, other| {
-            let mut shards = one.shards.iter().zip(&other.shards).enumerate();
-            shards.all(|(id, (ours, theirs))| {
-                holds!(
-                    ours.owner != one.id || theirs.owner != other.id,
-                    "{} and {} both own shard {id}",
-                    one.id,
-                    other.id
-                )
-            })
-        })
+        .each_pair(ONE, have_no_common_shard)
         .each_node(ONCE, |node| {
             node.shards.iter().flat_map(|it| it.writes.split_last()).all(|(last, rest)| {
                 holds!(!rest.contains(last), "{} has applied {last} after {rest:?}", node.id)
