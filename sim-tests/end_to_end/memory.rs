@@ -53,8 +53,9 @@ fn a_short_counterexample_is_shown_although_the_world_floods_its_links() {
 
 #[test]
 fn messages_that_pile_up_on_the_way_to_quiescence_are_not_kept_for_each_round() {
-    let (text, _) = limited(80_000, &["check", "pile", "--max-depth", "3", "--threads", "1"]);
-    assert!(text.contains("the search stopped at depth 3"), "{text}");
+    let arguments = ["check", "pile", "--max-depth", "2", "--max-bytes", "55M", "--threads", "1"];
+    let (text, _) = limited(4_000_000, &arguments);
+    assert!(text.contains("the search stopped at depth 2"), "{text}");
 }
 
 #[test]

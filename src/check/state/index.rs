@@ -2,8 +2,6 @@
 
 use std::hint::black_box;
 
-use crate::process::bytes_to_double;
-
 /// No index has more entries.
 pub const MOST: usize = 1 << 31;
 
@@ -87,8 +85,8 @@ impl Index {
         }
     }
 
-    /// The memory that the next growth needs, if that comes soon.
-    pub fn bytes_ahead(&self) -> u64 {
-        bytes_to_double::<u32>(self.count / 4 * 5, self.slots.len()) / 5
+    /// Whether it is almost full: it grows at a load of 80 %.
+    pub fn grows_soon(&self) -> bool {
+        self.count * 10 >= self.slots.len() * 7
     }
 }

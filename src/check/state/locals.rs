@@ -103,7 +103,7 @@ impl LocalStateTable {
             locals.push(local);
             // It then takes four slots for each local state, and the old ones are freed first.
             let added = 3 * size_of::<u32>() * locals.count();
-            growth.set(if index.bytes_ahead() > 0 { added } else { 0 });
+            growth.set(if index.grows_soon() { added } else { 0 });
         }
         LocalId::from_word(id)
     }

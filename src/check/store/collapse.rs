@@ -5,12 +5,16 @@
 use crate::check::state::ids::Id;
 use crate::check::state::index::{Index, MOST};
 use crate::check::state::vector::{Layout, hash_of_numbers};
+use crate::process::bytes_to_double;
 
 /// Widths grow by so many bits at a time, since all rows are then packed anew.
 const WIDER: u32 = 2;
 
 /// The position of one state in so many is kept. The others follow from the lengths of the states.
 const SAMPLED: usize = 32;
+
+/// When the index grows, it gets so many slots for four states.
+const SLOTS_FOR_FOUR: usize = 7;
 
 /// So many states of an exact table are collapsed at once.
 const BATCH: usize = 256;
@@ -108,6 +112,9 @@ impl Collapsed {
     /// Collapses a string of distinct packed states.
     pub fn of(layout: &Layout, packed_states: &[u8]) -> Collapsed {
         let mut collapsed = Collapsed::new(layout);
+        // The index gets its size at once, because the allocator may keep what is freed.
+        let count = layout.each(packed_states).count();
+        collapsed.index.reserve(count, SLOTS_FOR_FOUR, |_| unreachable!("it is empty"));
         let mut states = layout.each(packed_states).peekable();
         while states.peek().is_some() {
             collapsed.insert(states.by_ref().take(BATCH), |_| {});
@@ -130,7 +137,7 @@ impl Collapsed {
         }
         let batch = numbers.chunks(rows.widths.len());
         let (hashes, mut row) = (Vec::from_iter(batch.clone().map(hash_of_numbers)), Vec::new());
-        index.reserve(hashes.len(), 7, |n| {
+        index.reserve(hashes.len(), SLOTS_FOR_FOUR, |n| {
             rows.read(n, &mut row);
             hash_of_numbers(&row)
         });
@@ -185,9 +192,13 @@ impl Collapsed {
         self.rows.count > MOST
     }
 
-    /// The memory that the next growth of the slots needs, if that comes soon.
+    /// The memory that the next growth needs, if that comes soon. The allocator may keep the old
+    /// slots and rows, so all of the new ones count.
     pub fn bytes_ahead(&self) -> u64 {
-        self.index.bytes_ahead()
+        let rows = &self.rows.bytes;
+        let slots = if self.index.grows_soon() { self.rows.count * SLOTS_FOR_FOUR / 4 } else { 0 };
+        let copied = bytes_to_double::<u8>(rows.len(), rows.capacity()) / 2;
+        (slots * size_of::<u32>()) as u64 + copied
     }
 }
 
