@@ -271,24 +271,41 @@ fn liveness_holds_unless_a_fair_run_avoids_the_goal() {
     assert!(verdicts.len() == 3 && verdicts.values().all(|count| *count > 5), "{verdicts:?}");
 }
 
+/// A world with a property of the end.
+fn random_ending(rng: &mut ChaCha8Rng) -> Scenario<Automaton> {
+    let bad = 2 + below(rng, 5);
+    let scenario = random_world(rng, 12).may_block().clients(u32::from(below(rng, 2)));
+    scenario.in_the_end("it ends well", move |system| sum(system) != bad)
+}
+
+/// The depth of the first world that ends badly. Each one has a property checker of its own.
+fn first_bad_ending(graph: &Graph) -> Option<usize> {
+    graph.first(|world| {
+        let world = &graph.worlds[world];
+        PropertyChecker::new(&world.system.instance).at_rest(world).is_some()
+    })
+}
+
 #[test]
 fn shared_runs_to_quiescence_end_as_separate_ones_do() {
     let (mut rng, mut holds, mut later) = (ChaCha8Rng::seed_from_u64(3), 0, 0);
     for case in 0..300 * times() {
-        let bad = 2 + below(&mut rng, 5);
-        let scenario =
-            random_world(&mut rng, 12).may_block().clients(u32::from(below(&mut rng, 2)));
-        let scenario = scenario.in_the_end("it ends well", move |system| sum(system) != bad);
-        let Some((graph, found)) = both(&scenario) else { continue };
-        let first = graph.first(|world| {
-            let world = &graph.worlds[world];
-            PropertyChecker::new(&world.system.instance).at_rest(world).is_some()
-        });
+        let Some((graph, found)) = both(&random_ending(&mut rng)) else { continue };
+        let first = first_bad_ending(&graph);
         assert_eq!(steps(&found), first, "case {case}");
         holds += u32::from(first.is_none());
         later += u32::from(first > Some(1));
     }
     assert!(holds > 20 && later > 20, "{holds} hold, {later} are violated after the first steps");
+}
+
+/// Here two runs reach the same world while different choices have their turn, and end differently.
+#[test]
+fn runs_to_quiescence_are_shared_only_with_the_same_next_choices() {
+    let mut rng = ChaCha8Rng::seed_from_u64(3);
+    let scenario = (0..=1_801).map(|_| random_ending(&mut rng)).last().expect("there is one");
+    let (graph, found) = both(&scenario).expect("it is small");
+    assert_eq!([steps(&found), first_bad_ending(&graph)], [Some(4); 2]);
 }
 
 #[test]

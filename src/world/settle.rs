@@ -152,7 +152,7 @@ impl World {
             settling.path = Some(Vec::new());
             settling.overtime_max +=
                 u64::from(units) * u64::from(self.system.instance.params.scale);
-            let settled = settling.settle(rounds, |world, _| ends(world));
+            let settled = settling.settle(rounds, |at| ends(at.world));
             let Settling { world, path, cycle, depends_on_stopped_clocks, .. } = settling;
             let path = path.unwrap_or_default();
             Attempt { end: settled.map(|_| world), path, cycle, depends_on_stopped_clocks }
@@ -168,7 +168,16 @@ impl World {
     pub fn come_to_rest(
         &self,
         rounds: usize,
-        ends: impl FnMut(&World, usize) -> bool,
+        mut ends: impl FnMut(&World, usize) -> bool,
+    ) -> Result<(World, usize), Restless> {
+        self.run_to_quiescence(rounds, |at| ends(at.world, at.round))
+    }
+
+    /// Like [`World::come_to_rest`], but `ends` also sees the state of the scheduler.
+    pub(super) fn run_to_quiescence(
+        &self,
+        rounds: usize,
+        ends: impl FnMut(Point<'_>) -> bool,
     ) -> Result<(World, usize), Restless> {
         let mut settling = Settling::new(self.clone(), Uncached::default());
         let rounds = settling.settle(rounds, ends)?;
@@ -229,14 +238,16 @@ impl<I: Interpreter> Settling<I> {
     pub fn settle(
         &mut self,
         rounds: usize,
-        mut ends: impl FnMut(&World, usize) -> bool,
+        mut ends: impl FnMut(Point<'_>) -> bool,
     ) -> Result<usize, Restless> {
         self.recover();
         let mut snapshot: Option<Snapshot> = None;
         // The digests of the worlds after the rounds since a state last changed.
         let mut unchanged = BTreeSet::new();
         for round in 0..rounds {
-            if self.no_ops.is_empty() && ends(&self.world, round) {
+            let point =
+                Point { world: &self.world, schedule: &self.schedule, round, is_idle: false };
+            if self.no_ops.is_empty() && ends(point) {
                 return Ok(round);
             }
             // Brent's cycle detection: each round is compared with the last snapshot, and a

@@ -14,7 +14,7 @@ use crate::protocol::NodeId;
 use super::horizon::needs_later_horizon;
 use super::panics::caught;
 use super::second_judge::SecondJudge;
-use super::settle::Restless;
+use super::settle::{Point, Restless};
 use super::standstill::{STEPS_AT_ONCE, Time};
 use super::{
     CALLS_RETURN, Client, DigestMap, HistoryForm, Instance, Kind, Liveness, Machine, Property,
@@ -429,10 +429,11 @@ impl PropertyChecker {
         let may_remember = world.system.overtime == 0 || !world.system.may_depend_on_time();
         let clients = &world.system.clients;
         let (mut known, mut path) = (None, Vec::new());
-        let ends = |world: &World, round: usize| {
+        let ends = |Point { world, schedule, round, .. }: Point<'_>| {
             // Many worlds are the same once all nodes are up, and more of them after a round.
             let (is_long, is_kept) = (round >= KEPT, round <= 2 || round.is_multiple_of(KEPT));
-            if may_remember && (is_kept || is_long) {
+            // A world stands for the rest of its run only if no choice has another turn.
+            if may_remember && schedule.is_as_new() && (is_kept || is_long) {
                 let resting = self.resting.lock().expect("no thread panics with it");
                 let more = resting.get(world).copied();
                 known = more.filter(|more| round + more <= ROUNDS_TO_SETTLE);
@@ -442,7 +443,7 @@ impl PropertyChecker {
             }
             known.is_some() || world.system.clients != *clients
         };
-        let (end, rounds) = match world.come_to_rest(ROUNDS_TO_SETTLE, ends) {
+        let (end, rounds) = match world.run_to_quiescence(ROUNDS_TO_SETTLE, ends) {
             Ok(end) => end,
             Err(why) => return self.judge_end(clients, Err(why), first),
         };

@@ -5,7 +5,7 @@ use crate::world::{Action, Disk, State, Topic, World};
 
 use super::schedule::Schedule;
 
-/// Where a run is, between two iterations of a round.
+/// Where a run is, before a round or between two of its iterations.
 pub(crate) struct Point<'a> {
     pub world: &'a World,
     pub schedule: &'a Schedule,

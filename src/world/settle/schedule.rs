@@ -37,6 +37,11 @@ impl Schedule {
         self.next_choice.clear();
     }
 
+    /// Whether the next round is the one with which a run from the same world would begin.
+    pub fn is_as_new(&self) -> bool {
+        !self.urgent_only && self.next_choice.values().all(|choice| *choice == 0)
+    }
+
     pub(super) fn obligation_of(&self, timer: NodeTimer) -> Option<usize> {
         self.obligations.iter().position(|obligation| obligation.timer == timer)
     }

@@ -100,7 +100,7 @@ impl Quiescence {
         runs.begin(world);
         // Once a call has ended, nothing is judged. The run then stops after its current round.
         self.clients.clone_from(&world.system.clients);
-        let call_ended = |world: &World, _| world.system.clients != self.clients;
+        let call_ended = |at: Point<'_>| at.world.system.clients != self.clients;
         let settled = self.settling.settle(ROUNDS_MAX, call_ended);
         let Settling { world, interpreter: runs, .. } = &mut self.settling;
         let Ok(rounds) = settled else { return false };
