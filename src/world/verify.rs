@@ -432,7 +432,7 @@ impl PropertyChecker {
         let ends = |Point { world, schedule, round, .. }: Point<'_>| {
             // Many worlds are the same once all nodes are up, and more of them after a round.
             let (is_long, is_kept) = (round >= KEPT, round <= 2 || round.is_multiple_of(KEPT));
-            // A world stands for the rest of its run only if no choice has another turn.
+            // The key is the world alone, so the scheduler must be in its initial state.
             if may_remember && schedule.is_as_new() && (is_kept || is_long) {
                 let resting = self.resting.lock().expect("no thread panics with it");
                 let more = resting.get(world).copied();

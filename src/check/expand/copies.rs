@@ -4,7 +4,7 @@
 //!
 //! What a node sends again depends on its value and on the flags in its inbox, and so on its local
 //! state. So each local state *requires* some flags in other inboxes. These are added until no
-//! local state changes any more. All of that is cached by local state, and no inbox is rebuilt.
+//! local state changes any more. All of that is cached by local state.
 
 use std::collections::HashMap;
 use std::hash::BuildHasherDefault;

@@ -1,4 +1,4 @@
-//! Proves a liveness property without the graph of all states, and tells whether it is vacuous.
+//! Proves a liveness property without the graph of all states, and has the tests for its vacuity.
 //!
 //! A fair run violates a property if it reaches a state that *triggers* it, and from there on stays
 //! in states in which it is *open*: not fulfilled yet. Such a run ends up in a fair strongly
@@ -36,7 +36,7 @@ pub struct Property {
 /// What a property says of one state.
 #[derive(Clone, Copy)]
 pub struct Label {
-    /// Whether the state triggers it, also if it is no initial state.
+    /// Whether the state triggers it. `Eventually` is triggered by the initial states instead.
     pub triggers: bool,
     pub is_open: bool,
 }

@@ -31,13 +31,13 @@ pub(crate) struct Schedule {
 }
 
 impl Schedule {
-    /// Forgets what lasts from one round to the next.
+    /// Returns to the initial state. The other fields are set at the beginning of each round.
     pub(super) fn reset(&mut self) {
         self.urgent_only = false;
         self.next_choice.clear();
     }
 
-    /// Whether the next round is the one with which a run from the same world would begin.
+    /// Whether the scheduler is in its initial state, between two rounds.
     pub fn is_as_new(&self) -> bool {
         !self.urgent_only && self.next_choice.values().all(|choice| *choice == 0)
     }
