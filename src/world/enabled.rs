@@ -4,6 +4,8 @@ use crate::protocol::{CallId, NodeId};
 
 use super::action::{Action, ActionKind};
 use super::page_cache::with_survivors;
+use super::probe::Probe;
+use super::wanted::{Listing, NodeStep};
 
 use super::{Armed, Faults, InFlightMessage, Input, Links, Part, Partition, Status, World};
 
@@ -92,24 +94,34 @@ impl World {
     /// The first part of [`World::enabled`]: all actions but the no-op deliveries.
     pub(crate) fn enabled_with_effect(&self) -> Vec<Action> {
         let mut actions = Vec::new();
+        self.list_all(&mut actions);
+        actions
+    }
+
+    /// Lists what is enabled about all topics.
+    pub(super) fn list_all(&self, actions: &mut impl Listing) {
         let flights = self.waiting.flights.len();
         for n in 0..flights {
-            self.actions_about(Topic::Arrival(n), &mut actions);
+            self.list_about(Topic::Arrival(n), actions);
         }
         for topic in Topic::all(self.system.instance.nodes(), self.system.clients.len()) {
             // `Partition` is the first fault of `Topic::all`. Message faults come before it.
             if topic == Topic::Partition {
                 for n in 0..flights {
-                    self.actions_about(Topic::Link(n), &mut actions);
+                    self.list_about(Topic::Link(n), actions);
                 }
             }
-            self.actions_about(topic, &mut actions);
+            self.list_about(topic, actions);
         }
-        actions
     }
 
     /// The enabled actions about one topic, in a fixed order.
     pub fn actions_about(&self, topic: Topic, actions: &mut Vec<Action>) {
+        self.list_about(topic, actions);
+    }
+
+    /// Lists what is enabled about one topic.
+    pub(super) fn list_about(&self, topic: Topic, actions: &mut impl Listing) {
         match topic {
             Topic::Arrival(n) => self.add_deliveries(n, actions),
             Topic::Timers(node) => self.add_firings(node, false, actions),
@@ -142,18 +154,11 @@ impl World {
     /// Whether an action is enabled and is not a no-op delivery. An action of another
     /// configuration, with a node that this one does not have, is not enabled.
     pub fn allows(&self, action: &Action) -> bool {
-        if action.node().is_some_and(|node| node.0 >= self.system.instance.nodes()) {
-            return false;
-        }
-        let mut enabled = Vec::new();
-        for topic in self.topics_of(action.did) {
-            self.actions_about(topic, &mut enabled);
-        }
-        enabled.contains(action)
+        self.offers_of(action.did).iter().any(|offer| self.is_action_of(offer, action))
     }
 
     /// The topics of an action. There are several if equal messages are in flight.
-    fn topics_of(&self, did: ActionKind) -> impl Iterator<Item = Topic> {
+    pub(super) fn topics_of(&self, did: ActionKind) -> impl Iterator<Item = Topic> {
         use ActionKind::*;
         let is_subject = move |flight: &InFlightMessage| match did {
             Deliver(from, to, msg) | Lose(from, to, msg) | Duplicate(from, to, msg) => {
@@ -206,11 +211,9 @@ impl World {
 
     /// Whether an action is enabled that is not a fault.
     pub fn can_go_on(&self) -> bool {
-        let mut actions = Vec::new();
         let topics = Topic::all(self.system.instance.nodes(), self.system.clients.len());
         for topic in topics.take_while(|topic| !topic.is_fault()) {
-            self.actions_about(topic, &mut actions);
-            if !actions.is_empty() {
+            if !self.offers_about(topic).is_empty() {
                 return true;
             }
         }
@@ -227,7 +230,7 @@ impl World {
     }
 
     /// Adds the deliveries of the message at index `n`, except the no-op deliveries.
-    fn add_deliveries(&self, n: usize, actions: &mut Vec<Action>) {
+    fn add_deliveries(&self, n: usize, actions: &mut impl Listing) {
         if !self.may_arrive(n) {
             return;
         }
@@ -242,7 +245,7 @@ impl World {
     }
 
     /// Adds the firings of a node's timers that are due: of the rare timers, or of all others.
-    fn add_firings(&self, node: NodeId, are_rare: bool, actions: &mut Vec<Action>) {
+    fn add_firings(&self, node: NodeId, are_rare: bool, actions: &mut impl Listing) {
         let is_up = self.system.node(node).status == Status::Up;
         let fires = if are_rare { ActionKind::FireRare } else { ActionKind::Fire };
         for Armed { timer, wait, .. } in self.waiting.timers_of(node) {
@@ -253,7 +256,7 @@ impl World {
     }
 
     /// Adds the next call of client `n`, if the client can make it now.
-    fn add_calls(&self, n: usize, actions: &mut Vec<Action>) {
+    fn add_calls(&self, n: usize, actions: &mut impl Listing) {
         let Some((node, op)) = self.system.next_call(n) else { return };
         let client = &self.system.clients[n];
         let call = CallId { process: client.process, number: client.made };
@@ -261,7 +264,7 @@ impl World {
     }
 
     /// Adds the cancellation of client `n`'s open call, if its patience is over.
-    fn add_cancels(&self, n: usize, actions: &mut Vec<Action>) {
+    fn add_cancels(&self, n: usize, actions: &mut impl Listing) {
         let system = &self.system;
         if system.instance.params.faults.cancels == 0 {
             return;
@@ -299,7 +302,7 @@ impl World {
     }
 
     /// Adds the loss and the duplication of the message at index `n`, within the budgets.
-    fn add_link_faults(&self, n: usize, actions: &mut Vec<Action>) {
+    fn add_link_faults(&self, n: usize, actions: &mut impl Listing) {
         let (flights, system) = (&self.waiting.flights, &self.system);
         let budgets = &system.instance.params.faults;
         if budgets.losses | budgets.duplicates == 0 {
@@ -322,7 +325,7 @@ impl World {
     }
 
     /// Adds every partition that may begin now.
-    fn add_partitions(&self, actions: &mut Vec<Action>) {
+    fn add_partitions(&self, actions: &mut impl Listing) {
         let instance = &self.system.instance;
         if instance.params.faults.partitions == 0 || self.partition().is_some() {
             return;
@@ -335,7 +338,7 @@ impl World {
     }
 
     /// Adds a node's crashes, pause, late join, clock jumps and rare timers, within the budgets.
-    fn add_node_faults(&self, node: NodeId, actions: &mut Vec<Action>) {
+    fn add_node_faults(&self, node: NodeId, actions: &mut impl Listing) {
         let (system, left) = (&self.system, &self.system.left);
         let Faults { crashes, pauses, jumps, joins, rare_timers, .. } =
             system.instance.params.faults;
@@ -372,26 +375,40 @@ impl World {
         }
     }
 
-    /// Adds a step once for each list of choices and, if crashes may tear steps, for each prefix of
-    /// its effects.
-    fn add_steps(&self, node: NodeId, did: ActionKind, input: Input, actions: &mut Vec<Action>) {
-        let may_be_no_op = match did {
-            ActionKind::Deliver(from, to, _) => self.may_stay(from, to),
-            _ => false,
-        };
-        for probe in self.probes(node, input) {
-            if may_be_no_op && !probe.changes() {
-                continue;
+    /// Adds a step once for each list of choices, unless the list takes it as a whole.
+    pub(super) fn add_steps(
+        &self,
+        node: NodeId,
+        did: ActionKind,
+        input: Input,
+        actions: &mut impl Listing,
+    ) {
+        let step = NodeStep { did, node, input };
+        if !actions.takes_step(step) {
+            for probe in self.probes(node, input) {
+                self.add_outcomes(step, &probe, actions);
             }
-            actions.push(Action { did, choices: probe.taken.clone(), torn: None });
-            for torn in self.system.tears(node, &probe.effects) {
-                let performed = &probe.effects[..torn.kept.into()];
-                let survivors_max =
-                    if torn.loses_saves { self.system.survivors_max(node, performed) } else { 0 };
-                for survivors in 0..=survivors_max {
-                    let choices = with_survivors(probe.taken.clone(), survivors);
-                    actions.push(Action { did, choices, torn: Some(torn) });
-                }
+        }
+    }
+
+    /// Adds a step with the choices of a probe, unless it is a no-op delivery. If crashes may tear
+    /// steps, also adds it for each prefix of its effects.
+    pub(super) fn add_outcomes(&self, step: NodeStep, probe: &Probe, actions: &mut impl Listing) {
+        let NodeStep { did, node, .. } = step;
+        if let ActionKind::Deliver(from, to, _) = did
+            && !probe.changes()
+            && self.may_stay(from, to)
+        {
+            return;
+        }
+        actions.push(Action { did, choices: probe.taken.clone(), torn: None });
+        for torn in self.system.tears(node, &probe.effects) {
+            let performed = &probe.effects[..torn.kept.into()];
+            let survivors_max =
+                if torn.loses_saves { self.system.survivors_max(node, performed) } else { 0 };
+            for survivors in 0..=survivors_max {
+                let choices = with_survivors(probe.taken.clone(), survivors);
+                actions.push(Action { did, choices, torn: Some(torn) });
             }
         }
     }

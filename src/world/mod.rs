@@ -61,6 +61,7 @@ mod symmetry;
 mod system;
 mod text;
 mod time;
+mod wanted;
 pub(crate) mod wording;
 
 pub use action::{Action, ActionKind, CrashPoint};
@@ -71,7 +72,7 @@ pub use digest::{Digest, digest_of};
 pub(crate) use digest::{DigestMap, DigestSet};
 #[doc(hidden)]
 pub use effect_sink::{EffectSink, Env, Refused, Tearing};
-pub(crate) use effort::Effort;
+pub(crate) use effort::{Effort, Work};
 #[doc(hidden)]
 pub use enabled::{Topic, goes_after, is_newest};
 #[doc(hidden)]
@@ -91,9 +92,9 @@ pub use machine::{
 };
 #[doc(hidden)]
 pub use no_op::Fate;
-pub(crate) use page_cache::split_survivors;
 #[cfg(feature = "runtime")]
-pub(crate) use page_cache::{PageCache, with_survivors};
+pub(crate) use page_cache::PageCache;
+pub(crate) use page_cache::{split_survivors, with_survivors};
 pub(crate) use params::current_name;
 pub(crate) use params::for_each_number;
 pub use params::{BadParam, Clocks, Ignored, InFlight, Links, Params};
@@ -119,3 +120,4 @@ pub use system::Status;
 pub use system::{Client, Node, Running, System};
 #[doc(hidden)]
 pub use time::Interval;
+pub(crate) use wanted::Offer;

@@ -69,18 +69,15 @@ impl World {
     /// Whether an action is an enabled no-op delivery, which only removes its message.
     pub fn is_in_vain(&self, action: &Action) -> bool {
         let ActionKind::Deliver(from, to, msg) = action.did else { return false };
-        let Some(flight) = self.deliverable().find(|flight| flight.what() == (from, to, msg))
-        else {
-            return false;
-        };
-        if action.torn.is_some() || !self.may_stay(from, to) {
+        let is_deliverable = self.deliverable().any(|flight| flight.what() == (from, to, msg));
+        if !is_deliverable || action.torn.is_some() || !self.may_stay(from, to) {
             return false;
         }
         if self.system.node(to).status == Status::Down {
             return true;
         }
-        let chosen = self.probe_delivery(flight).find(|probe| probe.taken == action.choices);
-        chosen.is_some_and(|probe| !probe.changes())
+        let probe = self.probe_with(to, Input::Recv(from, msg), action.choices.clone());
+        probe.taken == action.choices && !probe.changes()
     }
 
     /// The no-op delivery of the message at index `n`, if one is enabled.

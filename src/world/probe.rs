@@ -35,6 +35,13 @@ impl World {
         })
     }
 
+    /// The result of a step with these choices. It ends with a panic at one that is out of range.
+    pub(super) fn probe_with(&self, me: NodeId, input: Input, choices: Vec<u32>) -> Probe {
+        let mut out = Context::new(Chooser::listed(choices));
+        let changes_state = self.probe(me, input, &mut out);
+        Probe { taken: out.taken(), effects: out.effects, changes_state }
+    }
+
     /// Takes a step, and returns whether it changes the node's state.
     fn probe(&self, me: NodeId, input: Input, out: &mut Context) -> bool {
         let World { system, waiting } = self;

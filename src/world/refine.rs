@@ -75,39 +75,33 @@ fn follow(
         if process::interrupted() {
             return Err(refuse("it was interrupted"));
         }
-        let Some(enabled) =
-            enabled(&world, action, ticks_kept).map_err(|reason| refuse(&reason))?
+        let Some(action) = kept(&world, action, ticks_kept).map_err(|reason| refuse(&reason))?
         else {
             continue;
         };
-        for action in enabled {
-            world.apply(&action).map_err(|refused| refuse(&refused.0))?;
-            path.push(action);
+        if !world.take(&action) {
+            return Err(refuse("the action is not enabled"));
         }
+        path.push(action);
     }
     Ok(Refinement { path, world })
 }
 
-/// The transitions of this world that match the action; `None` if the action is no transition.
-fn enabled(
+/// An action with the ticks that are kept; `None` if it is a tick of which nothing is left.
+fn kept(
     world: &World,
     action: &Action,
     ticks_kept: fn(&World) -> u32,
-) -> Result<Option<Vec<Action>>, String> {
+) -> Result<Option<Action>, String> {
     if let ActionKind::Tick(ticks) = action.did {
         if ticks > world.ticks_allowed() {
             let allowed = counted(world.ticks_allowed(), "tick");
             return Err(format!("an event is urgent after {allowed}"));
         }
         let ticks = ticks.min(ticks_kept(world));
-        return Ok((ticks > 0).then(|| vec![ActionKind::Tick(ticks).into()]));
+        return Ok((ticks > 0).then(|| ActionKind::Tick(ticks).into()));
     }
-    let listed = world.is_enabled(action);
-    if listed {
-        Ok(Some(vec![action.clone()]))
-    } else {
-        Err("the action is not enabled".to_owned())
-    }
+    Ok(Some(action.clone()))
 }
 
 /// The same log at one tick a unit. Times are rounded down, which keeps inclusive bounds.

@@ -1,0 +1,221 @@
+//! Takes one wanted action without listing all that are enabled.
+//!
+//! [`World::enabled`] runs the handler of every pending event with every list of choices. A replay
+//! knows its next action. So it lists only the *offers*, which needs no handler, and then runs one
+//! handler with the wanted choices. Both lists come from the same guards in `enabled`.
+
+use crate::protocol::NodeId;
+
+use super::page_cache::split_survivors;
+use super::{Action, ActionKind, Input, Status, Topic, World};
+
+/// An event that may happen now, and that runs a handler. Its actions differ in their choices and
+/// crash points.
+#[derive(Clone, Copy)]
+pub(crate) struct NodeStep {
+    pub did: ActionKind,
+    pub node: NodeId,
+    pub input: Input,
+}
+
+/// What may happen now, as far as that is known without running a handler.
+pub(crate) enum Offer {
+    /// An action that runs no handler.
+    Action(Action),
+    /// A step of a node.
+    Step(NodeStep),
+}
+
+impl Offer {
+    /// The event.
+    pub fn did(&self) -> ActionKind {
+        match self {
+            Offer::Action(action) => action.did,
+            Offer::Step(step) => step.did,
+        }
+    }
+}
+
+/// A list of what is enabled: of actions, or of offers.
+pub(super) trait Listing: Extend<Action> {
+    /// Adds an action.
+    fn push(&mut self, action: Action);
+
+    /// Adds a step of a node, if this list holds steps. Otherwise it needs the step's actions.
+    fn takes_step(&mut self, step: NodeStep) -> bool;
+}
+
+impl Listing for Vec<Action> {
+    #[inline]
+    fn push(&mut self, action: Action) {
+        Vec::push(self, action);
+    }
+
+    #[inline]
+    fn takes_step(&mut self, _: NodeStep) -> bool {
+        false
+    }
+}
+
+/// A list of offers.
+#[derive(Default)]
+pub(super) struct Offers(pub Vec<Offer>);
+
+impl Extend<Action> for Offers {
+    fn extend<I: IntoIterator<Item = Action>>(&mut self, actions: I) {
+        self.0.extend(actions.into_iter().map(Offer::Action));
+    }
+}
+
+impl Listing for Offers {
+    fn push(&mut self, action: Action) {
+        self.0.push(Offer::Action(action));
+    }
+
+    fn takes_step(&mut self, step: NodeStep) -> bool {
+        self.0.push(Offer::Step(step));
+        true
+    }
+}
+
+impl World {
+    /// An offer for each event of [`World::enabled`].
+    pub(crate) fn offers(&self) -> Vec<Offer> {
+        let mut offers = Offers::default();
+        self.list_all(&mut offers);
+        // The no-op deliveries that are no steps: the receiver is down.
+        for (n, flight) in self.waiting.flights.iter().enumerate() {
+            if self.system.node(flight.to).status == Status::Down {
+                offers.extend(self.no_op_delivery_at(n));
+            }
+        }
+        offers.0
+    }
+
+    /// The offers about one topic, without the no-op deliveries to nodes that are down.
+    pub(crate) fn offers_about(&self, topic: Topic) -> Vec<Offer> {
+        let mut offers = Offers::default();
+        self.list_about(topic, &mut offers);
+        offers.0
+    }
+
+    /// The same for one event. An event of another configuration, at a node that this one does not
+    /// have, has none.
+    pub(super) fn offers_of(&self, did: ActionKind) -> Vec<Offer> {
+        if Action::from(did).node().is_some_and(|node| node.0 >= self.system.instance.nodes()) {
+            return Vec::new();
+        }
+        let offers = self.topics_of(did).flat_map(|topic| self.offers_about(topic));
+        offers.filter(|offer| offer.did() == did).collect()
+    }
+
+    /// Whether an action is one of an offer's, and is not a no-op delivery.
+    pub(super) fn is_action_of(&self, offer: &Offer, action: &Action) -> bool {
+        let step = match offer {
+            Offer::Action(offered) => return offered == action,
+            Offer::Step(step) => *step,
+        };
+        // If a choice is out of range, missing or left over, the probe has taken another list.
+        let probe = self.probe_with(step.node, step.input, split_survivors(&action.choices).0);
+        let mut actions = Vec::new();
+        self.add_outcomes(step, &probe, &mut actions);
+        actions.contains(action)
+    }
+
+    /// The actions of an offer for one list of choices, except a no-op delivery. The list is the
+    /// longest possible prefix of `choices`, and then the first value of each further choice.
+    pub(crate) fn actions_near(&self, offer: &Offer, choices: &[u32]) -> Vec<Action> {
+        let step = match offer {
+            Offer::Action(offered) => return vec![offered.clone()],
+            Offer::Step(step) => *step,
+        };
+        let (choices, _) = split_survivors(choices);
+        let wanted = choices.len();
+        let mut probe = self.probe_with(step.node, step.input, choices);
+        // A choice that is out of range ends the step early.
+        if probe.taken.len() < wanted {
+            probe = self.probe_with(step.node, step.input, probe.taken);
+        }
+        let mut actions = Vec::new();
+        self.add_outcomes(step, &probe, &mut actions);
+        actions
+    }
+
+    /// The actions of [`World::enabled`] whose events are wanted, in the same order. No handler of
+    /// another event runs.
+    pub(crate) fn enabled_where(&self, is_wanted: impl Fn(ActionKind) -> bool) -> Vec<Action> {
+        let mut actions = self.enabled_with_effect_where(&is_wanted);
+        for (n, flight) in self.waiting.flights.iter().enumerate() {
+            if is_wanted(ActionKind::Deliver(flight.from, flight.to, flight.msg)) {
+                actions.extend(self.no_op_delivery_at(n));
+            }
+        }
+        actions
+    }
+
+    /// The same without the no-op deliveries.
+    pub(crate) fn enabled_with_effect_where(
+        &self,
+        is_wanted: impl Fn(ActionKind) -> bool,
+    ) -> Vec<Action> {
+        let (mut offers, mut actions) = (Offers::default(), Vec::new());
+        self.list_all(&mut offers);
+        for offer in offers.0.into_iter().filter(|offer| is_wanted(offer.did())) {
+            match offer {
+                Offer::Action(action) => actions.push(action),
+                Offer::Step(step) => self.add_steps(step.node, step.did, step.input, &mut actions),
+            }
+        }
+        actions
+    }
+
+    /// The no-op delivery that [`World::enabled`] has for an event, if it has one.
+    pub(crate) fn no_op_delivery_of(&self, did: ActionKind) -> Option<Action> {
+        let ActionKind::Deliver(from, to, msg) = did else { return None };
+        let flight = self.deliverable().find(|flight| flight.what() == (from, to, msg))?;
+        if self.may_stay(from, to) { self.no_op_delivery(flight) } else { None }
+    }
+
+    /// Performs an action if it [is enabled](World::is_enabled). If it is not, the result is false,
+    /// and the world must not be used any more.
+    pub(crate) fn take(&mut self, action: &Action) -> bool {
+        // A whole step is enabled if its handler makes exactly the wanted choices, and to perform
+        // it shows that. But a crash point depends on the effects, and eager calls make choices
+        // of their own.
+        let is_step = |offer: &Offer| matches!(offer, Offer::Step(_));
+        if action.torn.is_none()
+            && !self.system.instance.eager
+            && self.offers_of(action.did).iter().any(is_step)
+        {
+            return self.perform(action).is_ok_and(|made| made == action.choices.len());
+        }
+        self.is_enabled(action) && self.apply(action).is_ok()
+    }
+
+    /// The world after an action, if [`World::enabled`] has it, or if it is a possible tick.
+    pub(crate) fn after_enabled(&self, action: &Action) -> Option<World> {
+        let mut next = self.clone();
+        let is_enabled = action.did != ActionKind::Tick(0)
+            && next.take(action)
+            && !self.is_unlisted_no_op(action, &next);
+        is_enabled.then_some(next)
+    }
+
+    /// Whether an action that leads to `next` is a no-op delivery that [`World::enabled`] leaves
+    /// out. That lists one for each message, with the first list of choices that makes it one.
+    fn is_unlisted_no_op(&self, action: &Action, next: &World) -> bool {
+        let ActionKind::Deliver(from, to, _) = action.did else { return false };
+        if action.torn.is_some() || !self.may_stay(from, to) {
+            return false;
+        }
+        if self.system.node(to).status == Status::Down {
+            return !action.choices.is_empty();
+        }
+        let is_first = action.choices.iter().all(|choice| *choice == 0);
+        let changes_state = self.system.state(to) != next.system.state(to);
+        if is_first || changes_state || self.allows(action) {
+            return false;
+        }
+        self.no_op_delivery_of(action.did).as_ref() != Some(action)
+    }
+}
