@@ -1,8 +1,9 @@
 //! Shrinks a trace of a scenario.
 
 use crate::scenario::AnyScenario;
+use crate::trace::adapted::Adapted;
 use crate::trace::shrink::{self, ShrinkOptions, Shrunk, Size};
-use crate::trace::{self, TraceFile};
+use crate::trace::{self, BadTrace, Replayed, TraceFile};
 use crate::world::Params;
 use crate::world::verify::Violation;
 
@@ -31,7 +32,7 @@ impl Shrinking {
     /// Keeps a trace as it is. A run that violates a liveness property must be fair, and would not
     /// be without some of its steps. The checker's runs already have shortest stems, and its paths
     /// to calls that can't be answered are shortest.
-    fn unchanged(file: &TraceFile, replayed: &trace::Replayed) -> Shrinking {
+    fn unchanged(file: &TraceFile, replayed: &Replayed) -> Shrinking {
         let size = Size::of(&file.params, &replayed.actions());
         let smallest = file.clone();
         Shrinking { before: size, smallest, after: size, shortest: None, tried: 0, gave_up: false }
@@ -44,7 +45,7 @@ impl Shrinking {
 }
 
 impl AnyScenario {
-    /// Finds a smaller trace that violates the same property, and in small worlds a shortest one.
+    /// Finds a smaller trace that shows the same bug, and in small worlds a shortest one.
     ///
     /// # Errors
     /// If the trace is not one of this scenario's, or violates no property.
@@ -59,7 +60,7 @@ impl AnyScenario {
         let build = |params: &Params| {
             self.world_of(file, params).expect("the scenario has a world with other parameters")
         };
-        let replayed = run.replay(file.violation.as_ref())?;
+        let replayed = replay(&run, file.violation.as_ref())?;
         let broken = replayed.violation.as_ref().map(|violation| violation.property.as_str());
         let (last, _) = replayed.path.last().expect("a path has a start");
         let is_stuck = replayed.violation.as_ref().is_some_and(Violation::is_unanswered);
@@ -72,11 +73,8 @@ impl AnyScenario {
             return Ok(Shrinking::unchanged(file, &replayed));
         }
         let nodes_min = self.small.nodes.min(file.params.nodes);
-        let found = shrink::shrink_steps(instance, &build, &run.actions, nodes_min, options)?;
-        let Shrunk { smallest, before, after, tried, gave_up } = found;
-        let params = &smallest.params;
-        let property = &smallest.violation.property;
-        let shortest = shrink::shortest(&build(params).sharing(instance), property, options);
+        let found = shrink::shrink_and_search(instance, &build, &run.actions, nodes_min, options)?;
+        let Shrunk { smallest, before, after, tried, gave_up } = found.shrunk;
         let saved = |run: shrink::Broken, how: &str| {
             let (trace, cycle) = run.words(instance, &build(&run.params));
             TraceFile {
@@ -88,7 +86,7 @@ impl AnyScenario {
                 ..file.clone()
             }
         };
-        let shortest = shortest.map(|run| saved(run, "shortest, by the checker,"));
+        let shortest = found.shortest.map(|run| saved(run, "shortest, by the checker,"));
         let without_ending = smallest.actions.len();
         let smallest = saved(smallest, "shrunk");
         // The steps that reach quiescence count, too: they are in the file.
@@ -96,4 +94,17 @@ impl AnyScenario {
         let after = Size { steps, ..after };
         Ok(Shrinking { before, smallest, after, shortest, tried, gave_up })
     }
+}
+
+/// Replays a saved run. It is judged in full only if a quick replay does not find its violation.
+fn replay(run: &Adapted, recorded: Option<&Violation>) -> Result<Replayed, BadTrace> {
+    if let Some(recorded) = recorded
+        && run.cycle.is_none()
+    {
+        let replayed = trace::replay_quickly(&run.instance, &run.actions)?;
+        if replayed.violation.as_ref().is_some_and(|found| found.property == recorded.property) {
+            return Ok(replayed);
+        }
+    }
+    run.replay(recorded)
 }

@@ -12,8 +12,9 @@ use std::fmt;
 use std::sync::Arc;
 
 use crate::world::verify::{NO_DEADLOCK, Violation, WELL_FORMED};
-use crate::world::{Action, ActionKind, CALLS_RETURN, Instance, World};
+use crate::world::{Action, ActionKind, CALLS_RETURN, Instance, Work, World};
 
+use super::metered::metered;
 use super::resemblance::{Kept, shared_names_to_half};
 use super::saved::{self, Frame, Name, Outline};
 use super::substitute::{self, detour, similarity};
@@ -71,6 +72,8 @@ pub(crate) struct Adapted {
 impl Adapted {
     /// Reads the trace of a file.
     pub(crate) fn read(instance: Arc<Instance>, file: &TraceFile) -> Adapted {
+        // A trace that is read is then replayed, judged and listed, all with the same steps.
+        let instance = metered(&instance, &Work::of(u64::MAX));
         if let Ok((start, path)) = followed(&instance, &file.trace) {
             let steps = path.into_iter().filter_map(|(_, action)| action);
             let actions = std::iter::once(start).chain(steps).collect();
@@ -201,13 +204,17 @@ impl Attempt {
             let ticks = ticks.min(world.ticks_possible());
             return (ticks > 0).then(|| ActionKind::Tick(ticks).into());
         }
-        let (instance, old) = (&world.system.instance, Outline::parse(was));
-        let alike = world.enabled().into_iter().filter_map(|action| {
-            let (is, new) = (instance.words(&action), Outline::of(&action, instance));
-            let both = old.as_ref().zip(new.as_ref());
-            let fits = is == was || both.is_some_and(|(old, new)| self.is_successor(old, new));
-            let keeps_name = both.is_some_and(|(old, new)| old.name == new.name);
-            fits.then(|| ((is == was, keeps_name, similarity(&is, was)), action))
+        if let Some(same) = saved::taken(world, was) {
+            return Some(same.action);
+        }
+        let (instance, old) = (&world.system.instance, Outline::parse(was)?);
+        let has_frame = |did: ActionKind| {
+            Outline::of(&did.into(), instance).is_some_and(|new| new.frame == old.frame)
+        };
+        let alike = world.enabled_where(has_frame).into_iter().filter_map(|action| {
+            let new = Outline::of(&action, instance)?;
+            let rank = (old.name == new.name, similarity(&instance.words(&action), was));
+            self.is_successor(&old, &new).then_some((rank, action))
         });
         // The first of several that are equally similar.
         alike.rev().max_by_key(|(rank, _)| *rank).map(|(_, action)| action)

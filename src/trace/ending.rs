@@ -5,12 +5,16 @@
 use std::sync::Arc;
 
 use crate::world::verify::{ROUNDS_TO_SETTLE, Violation};
-use crate::world::{Action, Instance, Kind, State, World};
+use crate::world::{Action, Instance, Kind, State, Work, World};
 
+use super::metered::metered;
 use super::saved::Step;
 
 /// How many steps may be taken to find out which ones can be left out.
 const STEPS_MAX: usize = 50_000;
+
+/// How many handlers may be executed for that.
+const HANDLERS_MAX: u64 = 4_000;
 
 /// A saved trace with the steps that decide its violation.
 pub fn with_ending(
@@ -98,6 +102,8 @@ impl Ending {
 fn deciding(world: &World, mut path: Vec<Action>, rest: &World) -> Vec<Action> {
     let rest = states(rest);
     let mut steps_left = STEPS_MAX;
+    let work = Work::of(HANDLERS_MAX);
+    let world = &world.counted_by(&metered(&world.system.instance, &work));
     // First large parts are left out, then single steps.
     let mut part = path.len();
     while part > 0 {
@@ -107,7 +113,10 @@ fn deciding(world: &World, mut path: Vec<Action>, rest: &World) -> Vec<Action> {
             let without = [&path[..begin], &path[end..]].concat();
             let Some(left) = steps_left.checked_sub(without.len() + 1) else { return path };
             steps_left = left;
-            if decides(world, &without, &rest, &mut steps_left) {
+            let is_enough = decides(world, &without, &rest, &mut steps_left);
+            if work.is_exceeded() {
+                return path;
+            } else if is_enough {
                 path = without;
             }
             end = begin;
@@ -123,11 +132,8 @@ fn states(world: &World) -> Vec<Option<State>> {
 
 /// Whether all nodes have these states after some steps, and keep them until quiescence.
 fn decides(world: &World, path: &[Action], rest: &[Option<State>], steps_left: &mut usize) -> bool {
-    let take = |world: World, action: &Action| {
-        world.is_enabled(action).then(|| world.after(action).ok()).flatten()
-    };
-    let Some(end) = path.iter().try_fold(world.clone(), take) else { return false };
-    if states(&end) != rest {
+    let mut end = world.clone();
+    if !path.iter().all(|action| end.take(action)) || states(&end) != rest {
         return false;
     }
     let Some((_, onwards)) = end.settled(ROUNDS_TO_SETTLE) else { return false };

@@ -11,6 +11,7 @@ use crate::world::{Action, Instance};
 
 use super::TraceFile;
 use super::adapted::Adapted;
+use super::substitute::take_nearest;
 pub use super::substitute::{client, detour, nearest, start};
 
 /// The result of a lenient replay.
@@ -33,9 +34,9 @@ pub fn lenient_replay(instance: &Arc<Instance>, wishes: &[Action], clients: u32)
         if violation.is_some() {
             break;
         }
-        let Some(action) = nearest(&world, wish, clients) else { continue };
-        world = world.after(&action).expect("an enabled action can be done");
-        trace.push(action);
+        let Some(taken) = take_nearest(&world, wish, clients) else { continue };
+        world = taken.next;
+        trace.push(taken.action);
         violation = property_checker.so_far(&world);
     }
     let violation = violation.or_else(|| property_checker.at_rest(&world));

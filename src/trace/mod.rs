@@ -1,8 +1,8 @@
 //! Traces: saving, replaying, listing and shrinking counterexamples.
 //!
 //! A [`TraceFile`] stores one run as a list of actions in plain text. A replay compares each line
-//! with the text of the enabled actions. The format therefore needs no grammar of its own, people
-//! can read it, and a replay can't take an impossible step.
+//! with the text of the events that may happen, and runs only the handler of the one that matches.
+//! People can read the format, and a replay can't take an impossible step.
 
 #[doc(hidden)]
 pub mod adapted;
@@ -24,6 +24,7 @@ pub mod lenient_replay;
 pub mod listing;
 #[doc(hidden)]
 pub mod liveness;
+mod metered;
 #[doc(hidden)]
 pub mod point_of_no_return;
 mod rename;
@@ -53,7 +54,7 @@ use crate::world::{
     Action, ActionKind, CALLS_RETURN, Clocks, Instance, Kind, Liveness, Params, Property, World,
 };
 
-use saved::Step;
+use saved::{Step, Transition};
 
 /// The version of trace files that this crate writes and reads.
 pub const VERSION: u32 = 1;
@@ -261,6 +262,21 @@ pub(crate) fn replay_steps(
     Ok(Replayed { start, path, violation, cycle: None })
 }
 
+/// The same, but it prefers a violation that needs few runs to quiescence: one of a state by
+/// itself, or else that of the latest state whose quiescent state violates a property.
+pub(crate) fn replay_quickly(
+    instance: &Arc<Instance>,
+    trace: &[impl Step],
+) -> Result<Replayed, BadTrace> {
+    let (start, path) = followed(instance, trace)?;
+    let property_checker = PropertyChecker::new(instance);
+    let worlds = || path.iter().map(|(world, _)| world);
+    let violation = worlds()
+        .find_map(|world| property_checker.so_far(world))
+        .or_else(|| worlds().rev().find_map(|world| property_checker.at_rest(world)));
+    Ok(Replayed { start, path, violation, cycle: None })
+}
+
 /// The start of a trace, and the worlds on its path, each with the action that leads to the next.
 type Followed = (Action, Vec<(World, Option<Action>)>);
 
@@ -277,10 +293,8 @@ pub(crate) fn followed(
         first.start(instance).ok_or_else(|| BadTrace::Start(first.text(instance)))?;
     let mut path = Vec::with_capacity(trace.len());
     for (step, wanted) in trace.iter().enumerate().skip(1) {
-        let action = enabled_as(&world, wanted);
-        let action =
-            action.ok_or_else(|| BadTrace::Disabled { step, action: wanted.text(instance) })?;
-        let next = world.after(&action).expect("an enabled action can be done");
+        let disabled = || BadTrace::Disabled { step, action: wanted.text(instance) };
+        let Transition { action, next } = taken(&world, wanted).ok_or_else(disabled)?;
         path.push((world, Some(action)));
         world = next;
     }
@@ -327,14 +341,16 @@ pub(crate) fn replay_recorded(
     Ok(replayed)
 }
 
-/// The enabled action that a step is. A world lists only a single tick, but more may pass in one
-/// step.
+/// The enabled action that a step is.
 pub(crate) fn enabled_as(world: &World, wanted: &impl Step) -> Option<Action> {
+    taken(world, wanted).map(|transition| transition.action)
+}
+
+/// Takes a step, if it is enabled. A world lists only a single tick, but more may pass in one step.
+fn taken(world: &World, wanted: &impl Step) -> Option<Transition> {
     match wanted.ticks() {
-        Some(ticks) => {
-            (1..=world.ticks_possible()).contains(&ticks).then(|| ActionKind::Tick(ticks).into())
-        }
-        None => wanted.among(world, world.enabled()),
+        Some(ticks) => Transition::of(world, ActionKind::Tick(ticks).into()),
+        None => wanted.taken_in(world),
     }
 }
 

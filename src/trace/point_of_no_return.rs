@@ -9,12 +9,16 @@ use std::collections::HashSet;
 
 use crate::check::space::Space;
 use crate::world::verify::{PropertyChecker, Violation};
-use crate::world::{Action, Effort, Faults, World};
+use crate::world::{Action, Effort, Faults, Work, World};
 
 use super::diagram::{self, Diagram};
+use super::metered::metered;
 
 /// The maximum number of states that the search for one run may visit.
 pub const STATES_MAX: usize = 30_000;
+
+/// The search may execute a handler for so many of its states. Most steps recur in many states.
+const STATES_OF_HANDLER: usize = 3;
 
 /// The search gives up on a longer path. On one that has no end, each state may be larger than the
 /// last.
@@ -38,7 +42,8 @@ pub fn drawn(
 }
 
 /// The step after which the violation is inevitable, counted from 1. The last world of the path
-/// violates the property. `None` if the search needs more than `states_max` states.
+/// violates the property. `None` if the search needs more than `states_max` states, or more work
+/// than these allow.
 pub fn point_of_no_return(
     path: &[(World, Option<Action>)],
     property_checker: &PropertyChecker,
@@ -47,12 +52,17 @@ pub fn point_of_no_return(
     let first_broken =
         path.iter().position(|(world, _)| property_checker.examine(world).is_some())?;
     let mut effort = Effort::of(states_max);
-    let mut lost = first_broken;
-    while lost > 0 {
-        match is_avoidable(&path[lost - 1].0, property_checker, &mut effort) {
-            Some(true) => return Some(lost),
-            Some(false) => lost -= 1,
-            None => return None,
+    let work = Work::of((states_max / STATES_OF_HANDLER) as u64);
+    let instance = metered(&path[0].0.system.instance, &work);
+    // What this checker learns is false once the work is exceeded, so it is not the caller's.
+    let property_checker = PropertyChecker::new(&instance);
+    for lost in (1..=first_broken).rev() {
+        let before = path[lost - 1].0.counted_by(&instance);
+        let is_avoidable = is_avoidable(&before, &property_checker, &mut effort)?;
+        if work.is_exceeded() {
+            return None;
+        } else if is_avoidable {
+            return Some(lost);
         }
     }
     Some(0)

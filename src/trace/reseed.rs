@@ -18,6 +18,12 @@ use super::broken::{Broken, Size};
 /// How many seeds of a world run before the next world's turn.
 pub const SEEDS: u64 = 4;
 
+/// A world with up to so many calls has its turn in each round.
+const CALLS_OF_ROUND: u32 = 32;
+
+/// The latest horizon in the first round. It doubles with each round.
+const FIRST_HORIZON: u32 = 16;
+
 /// Gives up after this many failing runs in a row that don't shrink below the best one.
 const FUTILE_MAX: u32 = 20;
 
@@ -47,6 +53,12 @@ pub fn smaller_worlds(params: &Params, size: &Size, nodes_min: u32) -> Vec<Param
     if params.faults == calm { same } else { [with(&calm, u32::MAX), same].concat() }
 }
 
+/// Whether the seeds of a world run in this round, counted from 1. A large world has its turn less
+/// often, so that it gets no more of the budget than a small one.
+pub fn has_turn(world: &Params, round: u32) -> bool {
+    round.is_multiple_of((world.clients * world.calls).div_ceil(CALLS_OF_ROUND).max(1))
+}
+
 /// The powers of two below a number, and the number itself.
 fn doubling(most: u32) -> BTreeSet<u32> {
     let powers = std::iter::successors(Some(1u32), |n| n.checked_mul(2));
@@ -61,14 +73,20 @@ pub struct Fresh {
     pub events_left: u64,
     /// How many runs have failed since the last one that shrank below the best.
     pub futile: u32,
-    /// The parameters of the last seed, and their world if the scenario has it.
-    world: Option<(Params, Option<Arc<Instance>>)>,
+    /// How many rounds have begun.
+    rounds: u32,
 }
 
 impl Fresh {
     /// Starts with seed 0.
     pub fn new(events_left: u64) -> Fresh {
-        Fresh { seed: 0, events_left, futile: 0, world: None }
+        Fresh { seed: 0, events_left, futile: 0, rounds: 0 }
+    }
+
+    /// Begins a round, and returns its number.
+    pub fn next_round(&mut self) -> u32 {
+        self.rounds += 1;
+        self.rounds
     }
 
     /// Whether to try another seed.
@@ -77,37 +95,26 @@ impl Fresh {
     }
 
     /// Runs the next seed of a world, and returns the run if it violates the property. A
-    /// scenario may end its calls at the horizon, so some seeds use an earlier one.
+    /// scenario may end its calls at the horizon, so some seeds use an earlier one. `world` returns
+    /// the world with some parameters, if the scenario has it.
     pub fn run(
         &mut self,
-        build: &dyn Fn(&Params) -> Arc<Instance>,
+        world: impl Fn(&Params) -> Option<Arc<Instance>>,
         params: &Params,
         property: &str,
     ) -> Option<Broken> {
         let seed = self.seed;
         self.seed += 1;
         self.events_left = self.events_left.saturating_sub(1);
-        let earlier = (params.horizon >> (seed % 4)).max(params.horizon.min(1));
+        // Timers go on until the horizon, so the first rounds have short runs only with a near one.
+        let latest = FIRST_HORIZON.saturating_mul(2u32.saturating_pow(self.rounds - 1));
+        let earlier = (params.horizon.min(latest) >> (seed % 4)).max(params.horizon.min(1));
         let params = Params { horizon: earlier, ..params.clone() };
-        let instance = self.world(build, &params)?;
+        let instance = world(&params).filter(|built| built.params == params)?;
         let run = simulate::run(&instance, seed);
         self.events_left = self.events_left.saturating_sub(run.events);
         let violation = run.violation.clone().filter(|found| found.property == property)?;
         let actions = refine(&instance, &run.trace_in(&instance)).ok()?.path;
         Some(Broken { params, actions, violation })
-    }
-
-    /// The world with exactly these parameters. To build it costs more than a short run.
-    fn world(
-        &mut self,
-        build: &dyn Fn(&Params) -> Arc<Instance>,
-        params: &Params,
-    ) -> Option<Arc<Instance>> {
-        if self.world.as_ref().is_none_or(|(last, _)| last != params) {
-            let built = build(params);
-            let is_one = built.params == *params && built.fits().is_ok();
-            self.world = Some((params.clone(), is_one.then_some(built)));
-        }
-        self.world.as_ref().and_then(|(_, instance)| instance.clone())
     }
 }

@@ -4,18 +4,29 @@ use std::sync::Arc;
 
 use crate::protocol::{CallId, NodeId, ProcessId};
 use crate::world::wording::Wording;
-use crate::world::{Action, ActionKind, Instance, Sort, Words, World};
+use crate::world::{
+    Action, ActionKind, CrashPoint, Instance, Offer, Sort, Words, World, with_survivors,
+};
+
+/// An enabled action, and the world after it.
+pub(crate) struct Transition {
+    pub(crate) action: Action,
+    pub(crate) next: World,
+}
+
+impl Transition {
+    /// Takes an action, if it is enabled.
+    pub(crate) fn of(world: &World, action: Action) -> Option<Transition> {
+        world.after_enabled(&action).map(|next| Transition { action, next })
+    }
+}
 
 /// A step that a replay can follow: an action, or its words in a file.
 pub(crate) trait Step {
     /// The world that begins with this step, if it is a start.
     fn start(&self, instance: &Arc<Instance>) -> Option<(World, Action)>;
-    /// Whether it is this action.
-    fn is(&self, action: &Action, instance: &Instance) -> bool;
-    /// The one of a world's enabled actions that it is.
-    fn among(&self, world: &World, enabled: Vec<Action>) -> Option<Action> {
-        enabled.into_iter().find(|action| self.is(action, &world.system.instance))
-    }
+    /// Takes this step, which is no tick, if it is one of a world's enabled actions.
+    fn taken_in(&self, world: &World) -> Option<Transition>;
     /// How many ticks pass in it, if it is a tick.
     fn ticks(&self) -> Option<u32>;
     /// The step in words.
@@ -27,8 +38,8 @@ impl Step for Action {
         World::started(instance, &self.choices).filter(|(_, start)| start == self)
     }
 
-    fn is(&self, action: &Action, _: &Instance) -> bool {
-        self == action
+    fn taken_in(&self, world: &World) -> Option<Transition> {
+        Transition::of(world, self.clone())
     }
 
     fn ticks(&self) -> Option<u32> {
@@ -45,8 +56,8 @@ impl Step for String {
         start(instance, self)
     }
 
-    fn is(&self, action: &Action, instance: &Instance) -> bool {
-        *self == instance.words(action)
+    fn taken_in(&self, world: &World) -> Option<Transition> {
+        taken(world, self)
     }
 
     fn ticks(&self) -> Option<u32> {
@@ -66,18 +77,17 @@ impl Step for Written {
         self.0.start(instance)
     }
 
-    fn is(&self, action: &Action, instance: &Instance) -> bool {
-        self.0.is(action, instance)
-    }
-
     /// A protocol may show different values alike. Such a text names no action.
-    fn among(&self, world: &World, enabled: Vec<Action>) -> Option<Action> {
-        if let Some(stored) = enabled.iter().find(|it| self.is(it, &world.system.instance)) {
-            return Some(stored.clone());
+    fn taken_in(&self, world: &World) -> Option<Transition> {
+        if let Some(stored) = self.0.taken_in(world) {
+            return Some(stored);
         }
+        // Only its handler knows the names of an event's choices, which end its sentence.
         let wording = Wording::of(world);
+        let enabled = world.enabled_where(|did| self.0.starts_with(&wording.action(&did.into())));
         let mut shown = enabled.into_iter().filter(|it| wording.step(world, it).sentence == self.0);
-        shown.next().filter(|first| shown.all(|other| other == *first))
+        let first = shown.next()?;
+        if shown.all(|other| other == first) { Transition::of(world, first) } else { None }
     }
 
     fn ticks(&self) -> Option<u32> {
@@ -86,6 +96,42 @@ impl Step for Written {
 
     fn text(&self, _: &Instance) -> String {
         self.0.clone()
+    }
+}
+
+/// Takes the enabled action with these words.
+pub(super) fn taken(world: &World, words: &str) -> Option<Transition> {
+    let instance = &world.system.instance;
+    let spelled = |offer: Offer| {
+        let action = match offer {
+            Offer::Action(action) => action,
+            Offer::Step(step) => {
+                let details = words.strip_prefix(&step.did.words(instance.machine()))?;
+                with_details(step.did, details)
+            }
+        };
+        (instance.words(&action) == words).then_some(action)
+    };
+    let mut actions: Vec<_> = world.offers().into_iter().filter_map(spelled).collect();
+    // Different messages may have the same text. As in the world's list, no-op deliveries are last.
+    if actions.len() > 1 {
+        actions.sort_by_cached_key(|action| !world.allows(action));
+    }
+    actions.into_iter().find_map(|action| Transition::of(world, action))
+}
+
+/// An event with the choices and the crash point that the end of its sentence names. What is
+/// malformed is ignored, so the caller has to compare the action's words with the sentence.
+fn with_details(did: ActionKind, details: &str) -> Action {
+    let (chosen, crash) = details.split_once(", and crashes after ").unwrap_or((details, ""));
+    let kept = crash.split(' ').next().and_then(|kept| kept.parse().ok());
+    let loses_saves = crash.contains(" without its unsynced saves");
+    let survivors =
+        crash.split_once(" except the first ").and_then(|(_, count)| count.parse().ok());
+    Action {
+        did,
+        choices: with_survivors(choices(chosen), survivors.unwrap_or(0)),
+        torn: kept.map(|kept| CrashPoint { kept, loses_saves }),
     }
 }
 

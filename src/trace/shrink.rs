@@ -2,8 +2,8 @@
 //!
 //! A candidate is a smaller configuration, or the trace without some of its steps (delta debugging:
 //! Zeller and Hildebrandt, "Simplifying and Isolating Failure-Inducing Input", 2002). A lenient
-//! replay turns the candidate into a valid run. The candidate is accepted if its first violation is
-//! of the same property and it has a smaller [`Size`].
+//! replay turns the candidate into a valid run. The candidate is accepted if it has a smaller
+//! [`Size`], and its first violation is of the same property and shows the same bug.
 //!
 //! The result is locally minimal: no single step and no sequence of one client's calls can be
 //! removed, and no renaming of nodes and clients fits the run into a smaller configuration. The run
@@ -11,20 +11,31 @@
 //! needs nine earlier calls. The shrinker therefore also simulates fresh seeds of smaller
 //! configurations, the smallest first, and shrinks those that fail. For a small configuration, the
 //! model checker then finds a shortest run with the same settings.
+//!
+//! Handlers may be slow, so all stages also count how many of them they execute. A step that a
+//! world has taken before is looked up, and does not count.
 
 mod configuration;
+mod long_runs;
+mod same_bug;
 mod steps;
+mod worlds;
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use crate::check::{self, CheckOptions, Verdict};
 use crate::process;
 use crate::world::verify::{PropertyChecker, Violation};
-use crate::world::{Action, ActionKind, CALLS_RETURN, Instance, Params, World};
+use crate::world::{Action, ActionKind, CALLS_RETURN, Instance, Params, Work, World};
 
 pub use super::broken::{Broken, Size};
-use super::saved::Step;
+use super::metered::metered;
+use super::saved::{Step, Transition};
+use super::substitute::take_nearest;
 use super::{BadTrace, lenient_replay};
+use same_bug::Bug;
+use worlds::Worlds;
 
 /// The first passes divide a long run into at most this many parts.
 const COARSE: usize = 32;
@@ -32,14 +43,27 @@ const COARSE: usize = 32;
 /// Longer runs are not renamed, and keep the calls that their clients make.
 const SHORT: usize = 80;
 
+/// Longer runs first lose large pieces.
+const LONG: usize = 200;
+
+/// How many handlers the default options may execute: for candidates and fresh seeds, and for the
+/// model checker.
+const HANDLERS_OF_STEPS: u64 = 70_000;
+const HANDLERS_OF_STATES: u64 = 20_000;
+
+/// For a very long run, the first number is instead enough to replay it so many times.
+const REPLAYS: u64 = 35;
+
 /// The limits on the work that shrinking may do.
 #[derive(Clone, Copy, Debug)]
 pub struct ShrinkOptions {
     /// The maximum number of steps in all candidates together. The same limit applies to the events
-    /// of fresh seeds.
+    /// of fresh seeds. It also limits how many handlers both execute: by default to 70,000, or
+    /// to 35 for each step of a run that has more than 2,000.
     pub steps_max: u64,
     /// The maximum number of states that the model checker generates to find a shortest run, or 0
-    /// to skip that search.
+    /// to skip that search. It also limits how many handlers the search executes: by default to
+    /// 20,000, and those that the earlier stages have left.
     pub states_max: usize,
 }
 
@@ -47,6 +71,25 @@ impl Default for ShrinkOptions {
     fn default() -> Self {
         ShrinkOptions { steps_max: 1_000_000, states_max: 400_000 }
     }
+}
+
+impl ShrinkOptions {
+    fn handlers_of_steps(self, run: &[Action]) -> u64 {
+        let by_default = HANDLERS_OF_STEPS.max(REPLAYS * run.len() as u64);
+        handlers(self.steps_max, Self::default().steps_max, by_default)
+    }
+
+    fn handlers_of_states(self) -> u64 {
+        handlers(self.states_max as u64, Self::default().states_max as u64, HANDLERS_OF_STATES)
+    }
+}
+
+/// How many handlers a limit allows, if the default limit allows `by_default`. Above the default,
+/// the number grows in proportion. A small search can look up fewer of its steps, so below the
+/// default the number falls only once it is two for each step or state.
+fn handlers(limit: u64, default_limit: u64, by_default: u64) -> u64 {
+    let in_proportion = limit.saturating_mul(by_default) / default_limit;
+    in_proportion.max(by_default.min(limit.saturating_mul(2)))
 }
 
 /// The result of shrinking.
@@ -60,7 +103,7 @@ pub struct Shrunk {
     pub after: Size,
     /// The number of candidates that were replayed.
     pub tried: u64,
-    /// Whether the budget of steps ran out before the run was minimal.
+    /// Whether the budget ran out before the run was minimal.
     pub gave_up: bool,
 }
 
@@ -102,26 +145,71 @@ pub(crate) fn shrink_steps(
     nodes_min: u32,
     options: ShrinkOptions,
 ) -> Result<Shrunk, Unshrinkable> {
-    let replayed = super::replay_steps(instance, steps)?;
-    let actions = replayed.actions();
-    let mut violation = replayed.violation;
-    if violation.is_none() {
-        let end = &replayed.path.last().expect("a path has an end").0;
-        violation = end.hanging_calls();
+    let options = ShrinkOptions { states_max: 0, ..options };
+    shrink_and_search(instance, build, steps, nodes_min, options).map(|found| found.shrunk)
+}
+
+/// The results of all stages.
+pub(crate) struct Found {
+    pub(crate) shrunk: Shrunk,
+    /// A [`shortest`] run in the world of the shrunk one, if it shows the same bug.
+    pub(crate) shortest: Option<Broken>,
+}
+
+/// Shrinks a trace as [`shrink`] does, and then searches the resulting world for a shortest run.
+pub(crate) fn shrink_and_search(
+    instance: &Arc<Instance>,
+    build: &dyn Fn(&Params) -> Arc<Instance>,
+    steps: &[impl Step],
+    nodes_min: u32,
+    options: ShrinkOptions,
+) -> Result<Found, Unshrinkable> {
+    let original = violating(instance, steps)?;
+    let before = Size::of(&original.params, &original.actions);
+    let worlds = Worlds::new(instance, build);
+    // The run may resist, and a fresh seed may not. So half of the work is kept for the seeds, and
+    // for what the first stage has then left undone.
+    let handlers = options.handlers_of_steps(&original.actions);
+    worlds.work.grant(handlers - handlers / 2);
+    let bug = Bug::of(&worlds, &original.actions, &original.violation);
+    let search = Search { worlds: &worlds, bug: &bug, nodes_min };
+    let mut shrinker = Shrinker::of(search, &worlds.original, original, options.steps_max);
+    shrinker.truncate_at_violation();
+    shrinker.cut();
+    bug.needs_fault.set(shrinker.size().faults > 0);
+    if shrinker.is_long() {
+        shrinker.few_calls();
     }
-    let violation = violation.ok_or(Unshrinkable::NothingBroken)?;
-    let params = &instance.params;
-    let before = Size::of(params, &actions);
-    let broken = Broken { params: params.clone(), actions, violation };
-    // All worlds share their values, since a run moves from one world to the next.
-    let build = |params: &Params| build(params).sharing(instance);
-    let mut shrinker = Shrinker::of(&build, nodes_min, broken, options.steps_max);
-    shrinker.shrink();
-    let gave_up = shrinker.steps_left == 0;
-    shrinker.reseed(params.scale, options.steps_max);
+    // A run that is still long is cheaper to replace than to minimize.
+    if !shrinker.is_long() {
+        shrinker.minimize();
+    }
+    let reserve = if shrinker.is_minimal { 0 } else { handlers / 5 };
+    worlds.work.grant(handlers / 2 - reserve);
+    shrinker.reseed(instance.params.scale, options.steps_max);
+    worlds.work.grant(reserve);
+    if !shrinker.is_minimal {
+        shrinker.minimize();
+    }
+    worlds.work.grant(options.handlers_of_states());
+    let mut shortest = search_for(&shrinker.instance, &worlds.work, options.states_max);
+    shortest.take_if(|run| {
+        !bug.is_like(&run.violation) || !bug.is_shown_by(&shrinker.instance, &run.actions)
+    });
     shrinker.split_ticks();
-    let after = shrinker.size();
-    Ok(Shrunk { smallest: shrinker.best, before, after, tried: shrinker.tried, gave_up })
+    let (after, tried, gave_up) = (shrinker.size(), shrinker.tried, !shrinker.is_minimal);
+    let shrunk = Shrunk { smallest: shrinker.best, before, after, tried, gave_up };
+    Ok(Found { shrunk, shortest })
+}
+
+/// Replays a trace, and finds its violation.
+fn violating(instance: &Arc<Instance>, steps: &[impl Step]) -> Result<Broken, Unshrinkable> {
+    let replayed = super::replay_quickly(instance, steps)?;
+    let actions = replayed.actions();
+    let (end, _) = replayed.path.last().expect("a path has an end");
+    let violation = replayed.violation.or_else(|| end.hanging_calls());
+    let violation = violation.ok_or(Unshrinkable::NothingBroken)?;
+    Ok(Broken { params: instance.params.clone(), actions, violation })
 }
 
 /// Uses the model checker to find a shortest run of `instance` that violates `property`. Returns
@@ -131,13 +219,20 @@ pub fn shortest(
     property: &str,
     options: ShrinkOptions,
 ) -> Option<Broken> {
-    if options.states_max == 0 {
+    let work = Work::of(options.handlers_of_steps(&[]) + options.handlers_of_states());
+    let found = search_for(&metered(instance, &work), &work, options.states_max)?;
+    (found.violation.property == property).then_some(found)
+}
+
+/// A shortest finite run that violates any property, in a world whose handlers `work` pays for.
+fn search_for(instance: &Arc<Instance>, work: &Work, states_max: usize) -> Option<Broken> {
+    if states_max == 0 {
         return None;
     }
-    let states_max = Some(options.states_max);
+    let states_max = Some(states_max);
     let found = check::check(instance, CheckOptions { states_max, ..CheckOptions::default() });
     match found.verdict {
-        Verdict::Violated(violation) if violation.property == property && found.cycle.is_none() => {
+        Verdict::Violated(violation) if found.cycle.is_none() && !work.is_exceeded() => {
             let params = instance.params.clone();
             Some(Broken { params, actions: found.trace, violation })
         }
@@ -145,16 +240,25 @@ pub fn shortest(
     }
 }
 
-struct Shrinker<'a> {
-    build: &'a dyn Fn(&Params) -> Arc<Instance>,
+/// What is the same for the original run and for those of fresh seeds.
+#[derive(Clone, Copy)]
+struct Search<'a> {
+    worlds: &'a Worlds<'a>,
+    bug: &'a Bug<'a>,
     nodes_min: u32,
-    property: String,
+}
+
+struct Shrinker<'a> {
+    search: Search<'a>,
+    /// The world of the best run.
     instance: Arc<Instance>,
     property_checker: PropertyChecker,
-    /// The worlds of the best run, one after each action; empty until the first candidate is
+    /// The states of the best run, one after each action; empty until the first candidate is
     /// accepted.
-    worlds: Vec<World>,
+    states: Vec<World>,
     best: Broken,
+    /// Whether no pass makes the best run smaller.
+    is_minimal: bool,
     /// Whether a replay may deliver extra messages so that a waiting client can go on.
     detours: bool,
     tried: u64,
@@ -164,26 +268,20 @@ struct Shrinker<'a> {
 /// A candidate that was replayed up to the violation.
 struct Candidate {
     actions: Vec<Action>,
-    worlds: Vec<World>,
+    /// The states after its last actions. The earlier ones are those of the best run.
+    states: Vec<World>,
     violation: Violation,
 }
 
 impl<'a> Shrinker<'a> {
-    fn of(
-        build: &'a dyn Fn(&Params) -> Arc<Instance>,
-        nodes_min: u32,
-        best: Broken,
-        steps_left: u64,
-    ) -> Self {
-        let instance = build(&best.params);
+    fn of(search: Search<'a>, instance: &Arc<Instance>, best: Broken, steps_left: u64) -> Self {
         Shrinker {
-            build,
-            nodes_min,
-            property: best.violation.property.clone(),
-            property_checker: PropertyChecker::new(&instance),
-            instance,
-            worlds: Vec::new(),
+            search,
+            instance: Arc::clone(instance),
+            property_checker: PropertyChecker::new(instance),
+            states: Vec::new(),
             best,
+            is_minimal: false,
             detours: false,
             tried: 0,
             steps_left,
@@ -194,13 +292,44 @@ impl<'a> Shrinker<'a> {
         Size::of(&self.best.params, &self.best.actions)
     }
 
-    fn shrink(&mut self) {
-        self.truncate_at_violation();
+    fn is_long(&self) -> bool {
+        self.best.actions.len() > LONG
+    }
+
+    fn has_budget(&self) -> bool {
+        self.steps_left > 0 && !self.search.worlds.work.is_exceeded() && !process::interrupted()
+    }
+
+    /// Leaves out large pieces and faults, with the same nodes, clients and calls.
+    fn cut(&mut self) {
         self.scale_to_one();
-        // A replay costs as many steps as the candidate has, so a long run first loses large parts.
+        if self.is_long() {
+            self.keep_end();
+            self.leave_out_groups();
+        }
+        if self.is_long() {
+            self.leave_out(Action::is_fault, 2);
+            self.sweep();
+        }
+        if !self.is_long() {
+            self.leave_out_coarsely();
+            self.leave_out(Action::is_fault, usize::MAX);
+        }
+    }
+
+    fn leave_out_coarsely(&mut self) {
         self.leave_out(|action| !action.is_fault() && !is_call(action), COARSE);
         self.leave_out(|_| true, COARSE);
-        loop {
+    }
+
+    /// Repeats all passes until none makes the run smaller, or the budget is spent.
+    fn minimize(&mut self) {
+        // What a checker has learned after the work was exceeded is false.
+        self.property_checker = PropertyChecker::new(&self.instance);
+        if self.is_long() {
+            self.leave_out_coarsely();
+        }
+        while self.has_budget() && !self.is_minimal {
             let before = self.size();
             self.smaller_world();
             self.leave_out_overtime();
@@ -210,26 +339,25 @@ impl<'a> Shrinker<'a> {
             self.leave_out_calls();
             self.lower_values();
             self.fewer_participants();
-            if self.steps_left == 0 || self.size() == before {
-                return;
-            }
+            self.is_minimal = self.has_budget() && self.size() == before;
         }
     }
 
     fn accept(&mut self, candidate: Candidate) {
+        self.states.truncate(candidate.actions.len() - candidate.states.len());
+        self.states.extend(candidate.states);
         self.best.params = self.instance.params.clone();
         self.best.actions = candidate.actions;
         self.best.violation = candidate.violation;
-        self.worlds = candidate.worlds;
     }
 
-    /// Accepts a trace in the same world, if it is smaller.
+    /// Accepts a trace in the same world, if it is smaller and shows the bug.
     fn attempt(&mut self, wanted: &[Action]) -> bool {
         let shared = self.best.actions.iter().zip(wanted).take_while(|(a, b)| a == b).count();
-        let shared = shared.min(self.worlds.len());
+        let shared = shared.min(self.states.len());
         let instance = Arc::clone(&self.instance);
         match self.lenient_replay(&instance, wanted, shared) {
-            Some(candidate) if self.is_smaller(&instance.params, &candidate.actions) => {
+            Some(candidate) if self.is_better(&instance, &candidate, Size::lt) => {
                 self.accept(candidate);
                 true
             }
@@ -237,84 +365,116 @@ impl<'a> Shrinker<'a> {
         }
     }
 
-    /// Moves to another world, if the replay there violates the property and is small enough.
+    /// The same for the best run without some consecutive steps.
+    fn attempt_without(&mut self, piece: Range<usize>) -> bool {
+        let run = &self.best.actions;
+        self.attempt(&[&run[..piece.start], &run[piece.end..]].concat())
+    }
+
+    /// Moves to a world, if the replay there shows the bug and is small enough.
     fn try_world(
         &mut self,
         instance: &Arc<Instance>,
+        wanted: &[Action],
         small_enough: fn(&Size, &Size) -> bool,
-        replay: impl FnOnce(&mut Self) -> Option<Candidate>,
     ) -> bool {
         let property_checker =
             std::mem::replace(&mut self.property_checker, PropertyChecker::new(instance));
-        let candidate = replay(self).filter(|candidate| {
-            small_enough(&Size::of(&instance.params, &candidate.actions), &self.size())
-        });
-        let Some(candidate) = candidate else {
-            self.property_checker = property_checker;
-            return false;
-        };
-        self.instance = Arc::clone(instance);
-        self.accept(candidate);
-        true
+        match self.lenient_replay(instance, wanted, 0) {
+            Some(candidate) if self.is_better(instance, &candidate, small_enough) => {
+                self.instance = Arc::clone(instance);
+                self.accept(candidate);
+                true
+            }
+            _ => {
+                self.property_checker = property_checker;
+                false
+            }
+        }
     }
 
-    fn is_smaller(&self, params: &Params, actions: &[Action]) -> bool {
-        Size::of(params, actions) < self.size()
+    fn is_better(
+        &self,
+        instance: &Arc<Instance>,
+        candidate: &Candidate,
+        small_enough: fn(&Size, &Size) -> bool,
+    ) -> bool {
+        small_enough(&Size::of(&instance.params, &candidate.actions), &self.size())
+            && self.search.bug.is_shown_by(instance, &candidate.actions)
     }
 
-    /// Replays a trace leniently up to the violation. Its first `shared` actions are those of the
-    /// best run.
+    /// Replays a trace leniently up to a violation like the original one. Its first `shared`
+    /// actions are those of the best run, and are not replayed.
     fn lenient_replay(
         &mut self,
         instance: &Arc<Instance>,
         wanted: &[Action],
         shared: usize,
     ) -> Option<Candidate> {
-        self.tried += 1;
-        if process::interrupted() {
-            self.steps_left = 0;
+        if !self.has_budget() {
+            return None;
         }
-        let begun = match shared {
-            0 => vec![lenient_replay::start(instance, &wanted.first()?.choices)],
-            _ => self.worlds.iter().cloned().zip(wanted.iter().cloned()).take(shared).collect(),
-        };
-        let (mut worlds, mut actions): (Vec<_>, Vec<_>) = begun.into_iter().unzip();
-        for wish in &wanted[shared.max(1)..] {
+        self.tried += 1;
+        let (mut actions, mut states) = (wanted[..shared].to_vec(), Vec::new());
+        if shared == 0 {
+            let (world, start) = lenient_replay::start(instance, &wanted.first()?.choices);
+            states.push(world);
+            actions.push(start);
+        }
+        let mut violation = None;
+        'wishes: for wish in &wanted[actions.len()..] {
             self.steps_left = self.steps_left.checked_sub(1)?;
-            for action in self.steps_to(worlds.last().expect("there is a start"), wish) {
-                let world = worlds.last().expect("there is a start");
-                let next = world.after(&action).expect("an enabled action can be done");
-                let broken = self.property_checker.so_far(&next);
+            let world = states.last().unwrap_or_else(|| &self.states[shared - 1]);
+            let clients = self.instance.params.clients;
+            let steps_left = self.detours.then_some(&mut self.steps_left);
+            for Transition { action, next } in steps_to(world, wish, clients, steps_left) {
+                violation = self.property_checker.so_far(&next);
                 actions.push(action);
-                worlds.push(next);
-                if let Some(violation) = broken {
-                    let same = violation.property == self.property;
-                    return same.then_some(Candidate { actions, worlds, violation });
+                states.push(next);
+                if violation.is_some() {
+                    break 'wishes;
                 }
             }
         }
-        let end = worlds.last().expect("there is a start");
-        let violation = if self.property == CALLS_RETURN {
-            end.hanging_calls()
-        } else {
-            self.property_checker.at_rest(end)
+        let end = states.last().unwrap_or_else(|| &self.states[shared - 1]);
+        let violation = match violation {
+            Some(violation) => violation,
+            None if self.search.bug.property == CALLS_RETURN => end.hanging_calls()?,
+            None if self.search.bug.may_show_at_rest() => self.property_checker.at_rest(end)?,
+            None => return None,
         };
-        let violation = violation.filter(|violation| violation.property == self.property)?;
-        Some(Candidate { actions, worlds, violation })
+        let is_real = !self.search.worlds.work.is_exceeded();
+        (is_real && self.search.bug.is_like(&violation)).then_some(Candidate {
+            actions,
+            states,
+            violation,
+        })
     }
+}
 
-    /// The enabled step most similar to `wish`, after the deliveries that it needs.
-    fn steps_to(&mut self, world: &World, wish: &Action) -> Vec<Action> {
-        let clients = self.instance.params.clients;
+/// Takes the enabled step most similar to `wish`, an action of a world with `clients` clients. If
+/// there is a budget for detours, the deliveries that a call needs come first.
+fn steps_to(
+    world: &World,
+    wish: &Action,
+    clients: u32,
+    steps_left: Option<&mut u64>,
+) -> Vec<Transition> {
+    if let Some(taken) = take_nearest(world, wish, clients) {
+        return vec![taken];
+    }
+    let mut taken: Vec<Transition> = Vec::new();
+    if let Some(steps_left) = steps_left
+        && caller_waits(world, wish, clients)
+    {
         let step = |world: &World| lenient_replay::nearest(world, wish, clients);
-        match step(world) {
-            Some(action) => vec![action],
-            None if self.detours && caller_waits(world, wish, clients) => {
-                lenient_replay::detour(world, step, &mut self.steps_left)
-            }
-            None => Vec::new(),
+        for action in lenient_replay::detour(world, step, steps_left) {
+            let before = taken.last().map_or(world, |last| &last.next);
+            let next = before.after(&action).expect("an enabled action can be done");
+            taken.push(Transition { action, next });
         }
     }
+    taken
 }
 
 fn is_call(action: &Action) -> bool {

@@ -1,22 +1,25 @@
 //! Substitutes for a step that is not enabled: the most similar step, or a detour that enables it.
 
+use std::cmp::Reverse;
 use std::collections::{HashSet, VecDeque};
 use std::sync::Arc;
 
 use crate::protocol::CallId;
-use crate::world::{Action, ActionKind, Effort, Instance, Sort, World};
+use crate::world::{Action, ActionKind, Effort, Instance, Offer, Sort, World};
+
+use super::saved::Transition;
 
 /// The client that makes a call, in a world with `clients` clients.
 pub fn client(call: CallId, clients: u32) -> u32 {
     u32::from(call.process.0) % clients
 }
 
-/// Whether two actions differ only in contents: the same nodes and clients do the same with the
+/// Whether two events differ only in contents: the same nodes and clients do the same with the
 /// same kind of message or timer. The second is of a world with `clients` clients.
-fn are_related(instance: &Instance, one: &Action, (other, clients): (&Action, u32)) -> bool {
+fn are_related(instance: &Instance, one: ActionKind, other: ActionKind, clients: u32) -> bool {
     use ActionKind::*;
     let same_kind = |sort, one, other| instance.machine.same_kind(sort, one, other);
-    let same = match (one.did, other.did) {
+    match (one, other) {
         (Deliver(a, b, one), Deliver(c, d, other))
         | (Lose(a, b, one), Lose(c, d, other))
         | (Duplicate(a, b, one), Duplicate(c, d, other)) => {
@@ -29,8 +32,7 @@ fn are_related(instance: &Instance, one: &Action, (other, clients): (&Action, u3
             client(one, instance.params.clients) == client(other, clients)
         }
         (one, other) => one == other,
-    };
-    same && one.torn.is_some() == other.torn.is_some()
+    }
 }
 
 /// The number of characters that two texts share at their beginnings and ends.
@@ -49,17 +51,55 @@ fn most_similar(instance: &Instance, actions: Vec<Action>, words: &str) -> Optio
 /// Finds the enabled action that equals `wish`, an action of a world with `clients` clients, or
 /// else the most similar one.
 pub fn nearest(world: &World, wish: &Action, clients: u32) -> Option<Action> {
+    take_nearest(world, wish, clients).map(|transition| transition.action)
+}
+
+/// Takes the [`nearest`] action.
+pub(super) fn take_nearest(world: &World, wish: &Action, clients: u32) -> Option<Transition> {
     if let ActionKind::Tick(ticks) = wish.did {
-        let ticks = ticks.min(world.ticks_possible());
-        return (ticks > 0).then(|| ActionKind::Tick(ticks).into());
-    }
-    if world.allows(wish) {
-        return Some(wish.clone());
+        return Transition::of(world, ActionKind::Tick(ticks.min(world.ticks_possible())).into());
     }
     let instance = &world.system.instance;
-    let mut related = world.enabled();
-    related.retain(|action| are_related(instance, action, (wish, clients)));
-    most_similar(instance, related, &instance.words(wish))
+    let mut related = world.offers();
+    related.retain(|offer| are_related(instance, offer.did(), wish.did, clients));
+    if related.iter().any(|offer| offer.did() == wish.did)
+        && let Some(same) = Transition::of(world, wish.clone())
+    {
+        return Some(same);
+    }
+    Transition::of(world, substitute(world, wish, &related)?)
+}
+
+/// The action of these offers that is the most similar to `wish`. The events are compared first, so
+/// that few handlers run.
+fn substitute(world: &World, wish: &Action, related: &[Offer]) -> Option<Action> {
+    if related.is_empty() {
+        return None;
+    }
+    let instance = &world.system.instance;
+    let words = instance.words(wish);
+    let rank = |offer: &Offer| {
+        let action = match offer {
+            Offer::Action(action) => action.clone(),
+            Offer::Step(step) => Action { did: step.did, ..wish.clone() },
+        };
+        Reverse(similarity(&instance.words(&action), &words))
+    };
+    let mut ranked: Vec<_> = related.iter().map(|offer| (rank(offer), offer)).collect();
+    ranked.sort_by_key(|(rank, _)| *rank);
+    let with_effect = |offer: &Offer| {
+        let mut actions = world.actions_near(offer, &wish.choices);
+        actions.retain(|action| action.torn.is_some() == wish.torn.is_some());
+        most_similar(instance, actions, &words)
+    };
+    for tied in ranked.chunk_by(|(one, _), (other, _)| one == other) {
+        if let Some(action) = tied.iter().find_map(|(_, offer)| with_effect(offer)) {
+            return Some(action);
+        } else if wish.torn.is_none() {
+            return world.no_op_delivery_of(tied[0].1.did());
+        }
+    }
+    None
 }
 
 /// The maximum number of messages in a detour.
@@ -80,10 +120,9 @@ pub fn detour(
     let mut effort = Effort::of(DETOUR_STATES);
     let mut reached = VecDeque::from([(world.clone(), Vec::new())]);
     while let Some((world, path)) = reached.pop_front() {
-        let arrives = |action: &Action| {
-            matches!(action.did, ActionKind::Deliver(..)) && action.torn.is_none()
-        };
-        for action in world.enabled_with_effect().into_iter().filter(arrives) {
+        let arrivals =
+            world.enabled_with_effect_where(|did| matches!(did, ActionKind::Deliver(..)));
+        for action in arrivals.into_iter().filter(|action| action.torn.is_none()) {
             let Some(left) = steps_left.checked_sub(1) else { return Vec::new() };
             *steps_left = left;
             let next = world.after(&action).expect("an enabled action can be done");

@@ -6,9 +6,9 @@ use crate::protocol::NodeId;
 use crate::trace::rename::Cast;
 use crate::trace::{lenient_replay, reseed};
 use crate::world::refine::at_scale_one;
-use crate::world::{Action, ActionKind, Faults, Params};
+use crate::world::{Action, ActionKind, Budget, Faults, Params};
 
-use super::{Broken, SHORT, Shrinker, Size, caller, is_call};
+use super::{Broken, SHORT, Search, Shrinker, Size, caller, is_call};
 
 /// The maximum number of renamings for each smaller world.
 const RENAMINGS_MAX: usize = 200;
@@ -27,12 +27,17 @@ impl Shrinker<'_> {
     /// units of time.
     pub(super) fn smaller_world(&mut self) {
         let spent = Params { faults: spent(&self.best), ..self.best.params.clone() };
-        if spent != self.best.params {
+        if self.search.worlds.with(&spent).is_none() {
+            // The scenario needs some budget that the run does not use.
+            for budget in Budget::ALL {
+                self.lower(|n| n.faults.of(budget), *spent.faults.clone().of(budget));
+            }
+        } else if spent != self.best.params {
             self.try_params(&spent);
         }
         self.lower(|n| &mut n.clients, 1);
         self.lower(|n| &mut n.calls, 1);
-        self.lower(|n| &mut n.nodes, self.nodes_min);
+        self.lower(|n| &mut n.nodes, self.search.nodes_min);
         let times: [fn(&mut Params) -> &mut u32; 6] = [
             |n| &mut n.drift,
             |n| &mut n.skew,
@@ -47,10 +52,10 @@ impl Shrinker<'_> {
     }
 
     /// Lowers one parameter as far as the run allows: tries the least value, then a binary search.
-    fn lower(&mut self, param: fn(&mut Params) -> &mut u32, least: u32) {
+    fn lower(&mut self, param: impl Fn(&mut Params) -> &mut u32, least: u32) {
         let mut params = self.best.params.clone();
         let (mut low, mut high) = (least, *param(&mut params));
-        while low < high && self.steps_left > 0 {
+        while low < high && self.has_budget() {
             let middle = if low == least { low } else { low + (high - low) / 2 };
             *param(&mut params) = middle;
             if self.try_params(&params) {
@@ -64,7 +69,7 @@ impl Shrinker<'_> {
     /// Tries the same run in a world with other parameters. If these allow fewer calls, it also
     /// tries to keep only each client's last calls, to make all calls first, and to remove the
     /// ticks.
-    fn try_params(&mut self, params: &Params) -> bool {
+    pub(super) fn try_params(&mut self, params: &Params) -> bool {
         let run = self.best.actions.clone();
         if self.replay_in(params, &run) {
             return true;
@@ -75,17 +80,16 @@ impl Shrinker<'_> {
         fewer && variants().iter().any(|variant| self.replay_in(params, variant))
     }
 
-    /// Accepts a run in a world with other parameters, if it violates the property and is no
-    /// larger.
+    /// Accepts a run in a world with other parameters, if it shows the bug and is no larger.
     fn replay_in(&mut self, params: &Params, wanted: &[Action]) -> bool {
-        let instance = (self.build)(params);
-        self.try_world(&instance, Size::le, |it| it.lenient_replay(&instance, wanted, 0))
+        let instance = self.search.worlds.with(params);
+        instance.is_some_and(|instance| self.try_world(&instance, wanted, Size::le))
     }
 
     /// Accepts a trace in another world, if it is smaller.
     fn attempt_in(&mut self, params: &Params, wanted: &[Action]) -> bool {
-        let instance = (self.build)(params);
-        self.try_world(&instance, Size::lt, |it| it.lenient_replay(&instance, wanted, 0))
+        let instance = self.search.worlds.with(params);
+        instance.is_some_and(|instance| self.try_world(&instance, wanted, Size::lt))
     }
 
     /// Tries the same run with fewer clients and nodes, under other names.
@@ -98,7 +102,7 @@ impl Shrinker<'_> {
         let callers = u32::try_from(cast.callers.len()).unwrap_or(params.clients);
         let fewest = callers.max(1).min(params.clients);
         for clients in fewest..=params.clients {
-            for nodes in self.nodes_min..=params.nodes {
+            for nodes in self.search.nodes_min..=params.nodes {
                 let fewer = Params { clients, nodes, ..params.clone() };
                 if fewer != params && self.try_renamings(&fewer, &cast) {
                     return;
@@ -109,12 +113,12 @@ impl Shrinker<'_> {
 
     /// Tries renamings in a world with these parameters, until one makes the run smaller.
     fn try_renamings(&mut self, params: &Params, cast: &Cast) -> bool {
-        let instance = (self.build)(params);
-        if instance.params != *params || instance.fits().is_err() {
+        let Some(instance) = self.search.worlds.with(params) else { return false };
+        if instance.params != *params || !self.has_budget() {
             return false;
         }
         let (world, _) = lenient_replay::start(&instance, &self.best.actions[0].choices);
-        let calls = world.enabled().into_iter().filter_map(|action| match action.did {
+        let calls = world.offers().into_iter().filter_map(|offer| match offer.did() {
             ActionKind::Call(call, node, _) => Some((call.process.0.into(), node)),
             _ => None,
         });
@@ -123,43 +127,62 @@ impl Shrinker<'_> {
         cast.renamings(&homes, instance.nodes(), RENAMINGS_MAX).iter().any(|names| {
             let wanted: Vec<_> =
                 run.iter().filter_map(|step| names.rename(step, clients)).collect();
-            self.try_world(&instance, Size::lt, |it| it.lenient_replay(&instance, &wanted, 0))
+            self.try_world(&instance, &wanted, Size::lt)
         })
     }
 
     /// Tries fresh seeds of smaller worlds, with the original length of ticks.
     pub(super) fn reseed(&mut self, scale: u32, events_left: u64) {
         let mut fresh = reseed::Fresh::new(events_left);
-        while fresh.continues() && self.try_seeds(scale, &mut fresh) {}
+        while self.may_reseed(&fresh) && self.try_seeds(scale, &mut fresh) {}
     }
 
-    /// Runs a few seeds of each smaller world. A failing run replaces the best one if it shrinks to
-    /// a smaller size; the next round then uses still smaller worlds. Returns false if there is no
-    /// smaller world.
+    fn may_reseed(&self, fresh: &reseed::Fresh) -> bool {
+        fresh.continues() && !self.search.worlds.work.is_exceeded()
+    }
+
+    /// Runs a few seeds of each smaller world whose turn it is. A failing run replaces the best one
+    /// if it shrinks to a smaller size; the next round then uses still smaller worlds. Returns
+    /// false if there is no smaller world.
     fn try_seeds(&mut self, scale: u32, fresh: &mut reseed::Fresh) -> bool {
-        let before = fresh.seed;
-        for world in reseed::smaller_worlds(&self.best.params, &self.size(), self.nodes_min) {
-            let world = Params { scale, ..world };
+        let worlds = reseed::smaller_worlds(&self.best.params, &self.size(), self.search.nodes_min);
+        let round = fresh.next_round();
+        for world in worlds.iter().filter(|world| reseed::has_turn(world, round)) {
+            let world = Params { scale, ..world.clone() };
             for _ in 0..reseed::SEEDS {
-                if !fresh.continues() {
-                    return true;
-                }
-                self.tried += 1;
-                let Some(run) = fresh.run(self.build, &world, &self.property) else { continue };
-                let mut other = Shrinker::of(self.build, self.nodes_min, run, fresh.events_left);
-                other.shrink();
-                self.tried += other.tried;
-                fresh.events_left = other.steps_left;
-                fresh.futile += 1;
-                // A run whose replay does not reach the violation has no worlds.
-                if !other.worlds.is_empty() && other.size() < self.size() {
-                    *self = Shrinker { tried: self.tried, steps_left: self.steps_left, ..other };
-                    fresh.futile = 0;
+                if !self.may_reseed(fresh) || self.try_seed(&world, fresh) {
                     return true;
                 }
             }
         }
-        fresh.seed > before
+        !worlds.is_empty()
+    }
+
+    /// Runs the next seed of a world. Returns whether its run has replaced the best one.
+    fn try_seed(&mut self, world: &Params, fresh: &mut reseed::Fresh) -> bool {
+        self.tried += 1;
+        let Search { worlds, bug, .. } = self.search;
+        let Some(run) = fresh.run(|params| worlds.with(params), world, &bug.property) else {
+            return false;
+        };
+        let instance = worlds.with(&run.params).expect("the seed has run in this world");
+        let mut other = Shrinker::of(self.search, &instance, run, fresh.events_left);
+        other.truncate_at_violation();
+        // A run whose replay does not show the bug has no states.
+        let shows_bug = !other.states.is_empty();
+        if shows_bug {
+            other.cut();
+            other.minimize();
+            fresh.futile += 1;
+        }
+        self.tried += other.tried;
+        fresh.events_left = other.steps_left;
+        let is_smaller = shows_bug && other.size() < self.size();
+        if is_smaller {
+            *self = Shrinker { tried: self.tried, steps_left: self.steps_left, ..other };
+            fresh.futile = 0;
+        }
+        is_smaller
     }
 }
 

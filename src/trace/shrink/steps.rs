@@ -1,5 +1,6 @@
 //! The passes that remove or simplify steps, within one configuration.
 
+use crate::world::verify::PropertyChecker;
 use crate::world::{Action, ActionKind};
 
 use super::{SHORT, Shrinker, caller};
@@ -8,9 +9,7 @@ impl Shrinker<'_> {
     /// Drops what comes after the violation.
     pub(super) fn truncate_at_violation(&mut self) {
         let whole = self.best.actions.clone();
-        if let Some(candidate) = self.lenient_replay(&self.instance.clone(), &whole, 0) {
-            self.accept(candidate);
-        }
+        self.try_world(&self.instance.clone(), &whole, |_, _| true);
     }
 
     /// Leaves out steps of a kind: all of them, then halves, and so on, down to the given number of
@@ -23,7 +22,7 @@ impl Shrinker<'_> {
         let least = chunk.div_ceil(parts);
         while chunk > 0 && chunk >= least {
             let mut end = indices(&self.best.actions).len();
-            while end > 0 && self.steps_left > 0 {
+            while end > 0 && self.has_budget() {
                 let of_kind = indices(&self.best.actions);
                 end = end.min(of_kind.len());
                 let left_out = &of_kind[end.saturating_sub(chunk)..end];
@@ -66,7 +65,7 @@ impl Shrinker<'_> {
     /// Leaves out the ticks that change nothing but the clocks after the horizon.
     pub(super) fn leave_out_overtime(&mut self) {
         let mut wanted = self.best.actions.clone();
-        for (action, before) in wanted.iter_mut().skip(1).zip(&self.worlds) {
+        for (action, before) in wanted.iter_mut().skip(1).zip(&self.states) {
             if let ActionKind::Tick(ticks) = &mut action.did {
                 *ticks = before.ticks_left().min(*ticks);
             }
@@ -108,9 +107,12 @@ impl Shrinker<'_> {
             ActionKind::Tick(ticks) => vec![ActionKind::Tick(1).into(); ticks as usize],
             _ => vec![action.clone()],
         };
-        if self.best.params.scale == 1 {
-            let run: Vec<_> = self.best.actions.iter().flat_map(apart).collect();
-            self.steps_left += run.len() as u64;
+        let run: Vec<_> = self.best.actions.iter().flat_map(apart).collect();
+        if self.best.params.scale == 1 && run != self.best.actions {
+            // This last replay needs no budget.
+            self.steps_left = u64::MAX;
+            self.search.worlds.work.grant(u64::MAX);
+            self.property_checker = PropertyChecker::new(&self.instance);
             if let Some(candidate) = self.lenient_replay(&self.instance.clone(), &run, 0) {
                 self.accept(candidate);
             }

@@ -1,0 +1,241 @@
+//! A machine that executes each distinct step once, within a budget of [`Work`].
+//!
+//! Shrinking and explaining take the same steps again and again: a node's step is the same whatever
+//! was left out at other nodes. A handler is a pure function, so its result can be looked up.
+//!
+//! A search can't be stopped in the middle of a step. So once the budget is exceeded, a node
+//! ignores each input whose result is not known. That is another protocol, but a deterministic one,
+//! and every search of it ends. Its results mean nothing: **whoever uses one asks
+//! [`Work::is_exceeded`] first.**
+
+use std::any::Any;
+use std::cmp::Ordering;
+use std::panic::{self, AssertUnwindSafe};
+use std::sync::{Arc, Mutex, MutexGuard};
+
+use crate::judge::Verdict;
+use crate::protocol::{Attempt, Chance, Choice, Chooser, NodeId, Reading, Retries, notes};
+use crate::world::second_judge::SecondJudge;
+use crate::world::{
+    Caller, ClockUse, Context, DigestMap, Disk, Effect, Event, Input, Instance, Machine, Model,
+    Monitors, Msg, Op, Record, Renaming, Running, Sort, State, System, Timer, Work,
+};
+
+/// The same world with the same numbers, whose handlers are paid from `work`.
+pub(super) fn metered(instance: &Instance, work: &Arc<Work>) -> Arc<Instance> {
+    let inner = Arc::clone(&instance.machine);
+    let machine = Metered { inner, work: Arc::clone(work), known: Arc::default() };
+    Arc::new(Instance { machine: Arc::new(machine), ..instance.clone() })
+}
+
+#[derive(Clone)]
+struct Metered {
+    inner: Arc<dyn Model>,
+    work: Arc<Work>,
+    known: Arc<Mutex<DigestMap<Point, Next>>>,
+}
+
+/// A point in the execution of a handler: all that it can have read so far.
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct Point {
+    retries: Retries,
+    me: NodeId,
+    state: State,
+    input: Input,
+    disk: Disk,
+    stopwatches: Vec<Stopwatch>,
+    /// `None` if the handler is known not to have read the clock.
+    clock: Option<u32>,
+    choices: Vec<u32>,
+}
+
+/// An armed timer and its [`Reading`].
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct Stopwatch {
+    timer: Timer,
+    lo: u32,
+    hi: u32,
+    shown: Option<u32>,
+}
+
+/// What a handler does next at a point.
+#[derive(Clone)]
+enum Next {
+    /// It chooses one of so many values.
+    Chooses(u32),
+    /// It returns.
+    Returns { state: State, effects: Vec<Effect> },
+    /// It panics. Only an execution repeats that.
+    Panics,
+}
+
+impl Metered {
+    fn known(&self) -> MutexGuard<'_, DigestMap<Point, Next>> {
+        self.known.lock().expect("no handler runs under the lock")
+    }
+
+    fn beginning(&self, me: NodeId, state: State, input: Input, ctx: &Context) -> Point {
+        let stopwatch = |&(timer, Reading { lo, hi, shown })| Stopwatch { timer, lo, hi, shown };
+        Point {
+            retries: self.inner.retries(),
+            me,
+            state,
+            input,
+            disk: ctx.disk,
+            stopwatches: ctx.timers.iter().map(stopwatch).collect(),
+            clock: None,
+            choices: Vec::new(),
+        }
+    }
+
+    /// What comes next at a point, if that is known for any time or for this one.
+    fn next(&self, point: &mut Point, clock: u32) -> Option<Next> {
+        let known = self.known();
+        [None, Some(clock)].into_iter().find_map(|clock| {
+            point.clock = clock;
+            known.get(point).cloned()
+        })
+    }
+
+    /// Executes a handler from its beginning, and stores what it does at each point.
+    fn execute(&self, mut point: Point, ctx: &mut Context) -> State {
+        let (earlier_choices, earlier_effects) = (ctx.chooser.choices.len(), ctx.effects.len());
+        let step = || self.inner.step(point.me, point.state, point.input, ctx);
+        let result = panic::catch_unwind(AssertUnwindSafe(step));
+        // A machine notes that the clock was read only when the handler returns.
+        let may_have_read = result.is_err() || self.inner.clock_use() != ClockUse::Unread;
+        point.clock = may_have_read.then_some(ctx.clock);
+        point.choices.clear();
+        let mut known = self.known();
+        for Choice { taken, of } in &ctx.chooser.choices[earlier_choices..] {
+            known.insert(point.clone(), Next::Chooses(*of));
+            point.choices.push(*taken);
+        }
+        match result {
+            Ok(state) => {
+                let effects = ctx.effects[earlier_effects..].to_vec();
+                known.insert(point, Next::Returns { state, effects });
+                state
+            }
+            Err(payload) => {
+                // The reason may be a choice out of range, and then more may be known already.
+                known.entry(point).or_insert(Next::Panics);
+                drop(known);
+                panic::resume_unwind(payload)
+            }
+        }
+    }
+}
+
+/// Whether the next of a chooser's values is less than `of`.
+fn is_in_range(chooser: &Chooser, of: u32) -> bool {
+    match &chooser.chance {
+        Chance::Listed(list) => list.get(chooser.choices.len()).is_none_or(|value| *value < of),
+        Chance::Drawn(_) => true,
+    }
+}
+
+/// Implements methods by calling those of the inner model.
+macro_rules! delegate {
+    ($(fn $name:ident($($argument:ident: $type:ty),*) -> $result:ty;)*) => {
+        $(fn $name(&self, $($argument: $type),*) -> $result {
+            self.inner.$name($($argument),*)
+        })*
+    };
+}
+
+// The default of a provided method would hide the answer of the inner model.
+#[deny(clippy::missing_trait_methods)]
+impl Machine for Metered {
+    fn step(&self, me: NodeId, state: State, input: Input, ctx: &mut Context) -> State {
+        // Only an execution makes notes.
+        if notes::is_recording() {
+            return self.inner.step(me, state, input, ctx);
+        }
+        let mut point = self.beginning(me, state, input, ctx);
+        // The chooser before the first choice, for the case that the handler has to run after all.
+        let mut unused = None;
+        let is_panic = loop {
+            match self.next(&mut point, ctx.clock) {
+                Some(Next::Returns { state, effects }) => {
+                    ctx.effects.extend(effects);
+                    return state;
+                }
+                Some(Next::Chooses(of)) if is_in_range(&ctx.chooser, of) => {
+                    unused.get_or_insert_with(|| ctx.chooser.clone());
+                    point.choices.push(ctx.chooser.choose(of));
+                }
+                Some(Next::Chooses(_) | Next::Panics) => break true,
+                None => break false,
+            }
+        };
+        // Even without a budget, a known panic must recur, and a node that boots needs a state.
+        if !self.work.pay() && !is_panic && input != Input::Boot {
+            return state;
+        }
+        if let Some(unused) = unused {
+            ctx.chooser = unused;
+        }
+        self.execute(point, ctx)
+    }
+
+    delegate! {
+        fn has_read_clock() -> bool;
+        fn judges_by_clock() -> bool;
+        fn next_call(caller: &Caller) -> Option<(NodeId, Op)>;
+        fn watch(monitors: Monitors, events: &[Event], node: Option<Running>)
+            -> (Monitors, Option<(usize, String)>);
+        fn breaks_alone(node: Running) -> Option<usize>;
+        fn breaks_together(one: Running, other: Running) -> Option<usize>;
+        fn breaks(me: Running, system: &System) -> Option<(usize, Option<NodeId>)>;
+        fn holds(property: usize, system: &System) -> bool;
+        fn is_owed(property: usize, system: &System) -> bool;
+        fn is_rare(timer: Timer) -> bool;
+        fn judge(property: usize, history: &Record) -> Verdict;
+        fn judge_twice(property: usize, history: &Record, second: &SecondJudge) -> Verdict;
+        fn show(sort: Sort, number: u32) -> String;
+        fn digest(sort: Sort, number: u32) -> u64;
+        fn moved(sort: Sort, number: u32, to: &dyn Model) -> u32;
+    }
+}
+
+#[deny(clippy::missing_trait_methods)]
+impl Model for Metered {
+    /// The simulator runs on this machine, too: the seeds of a small world share most steps. So the
+    /// states of a running system are interned, and don't have the numbers of their nodes.
+    fn live(&self, _: u8, _: bool) -> Box<dyn Machine> {
+        Box::new(self.clone())
+    }
+
+    /// The values stay, because the known steps refer to them.
+    fn without_values(&self) -> Arc<dyn Model> {
+        Arc::new(self.clone())
+    }
+
+    fn with_retries(&self, retries: Retries) -> Option<Arc<dyn Model>> {
+        Some(Arc::new(Metered { inner: self.inner.with_retries(retries)?, ..self.clone() }))
+    }
+
+    delegate! {
+        fn shown(sort: Sort, number: u32) -> String;
+        fn properties_set_aside() -> Vec<&'static str>;
+        fn node_roles() -> Vec<Option<String>>;
+        fn compare(sort: Sort, one: u32, other: u32) -> Ordering;
+        fn same_kind(sort: Sort, one: u32, other: u32) -> bool;
+        fn renamed(sort: Sort, number: u32, by: &Renaming) -> u32;
+        fn sharing(other: &dyn Model) -> Arc<dyn Model>;
+        fn retries() -> Retries;
+        fn attempt(msg: Msg, ends: [Option<State>; 2]) -> Option<Attempt<Msg>>;
+        fn lacks() -> Option<&'static str>;
+        fn keeps_states() -> bool;
+        fn disagreement() -> Option<String>;
+        fn clock_use() -> ClockUse;
+        fn depends_on_horizon() -> bool;
+        fn is_deployable() -> bool;
+        fn write(sort: Sort, number: u32) -> Vec<u8>;
+        fn read(sort: Sort, bytes: &[u8]) -> Option<u32>;
+        fn msg_types(msg: Msg) -> u64;
+        fn disk_types(disk: Disk) -> String;
+        fn as_any() -> &dyn Any;
+    }
+}
