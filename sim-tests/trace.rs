@@ -5,4 +5,7 @@ mod causes;
 mod explanations;
 mod feasibility;
 mod regressions;
+mod same_bug;
 mod shrinking;
+mod wanted_steps;
+mod work;
