@@ -23,7 +23,7 @@ use super::worlds::Worlds;
 /// How many more calls each client makes, to see whether these end a call that hangs.
 const MORE_CALLS: u32 = 24;
 
-/// A run is continued for at most so many calls.
+/// A run of a candidate's world is continued for at most so many calls.
 const TURNS_MAX: usize = 64;
 
 /// After so many fair rounds without a reply, the next client has its turn.
@@ -122,8 +122,13 @@ impl<'a> Bug<'a> {
         }
         let property_checker = PropertyChecker::new(instance);
         let (start, _) = substitute::start(instance, &[]);
-        let end =
-            continued(start, Order::Sequential, |world| property_checker.so_far(world).is_some());
+        // There are many candidates, but the one run of the original may take its time.
+        let is_original = shape == Shape::of(&self.worlds.original.params);
+        let all_calls = (shape.clients * shape.calls) as usize;
+        let turns = TURNS_MAX + if is_original { all_calls } else { 0 };
+        let end = continued(start, Order::Sequential, turns, |world| {
+            property_checker.so_far(world).is_some()
+        });
         let violation = property_checker.examine(&end).or_else(|| end.hanging_calls());
         let fails = violation.is_some_and(|violation| violation.property == self.property);
         if !self.worlds.work.is_exceeded() {
@@ -150,7 +155,7 @@ impl<'a> Bug<'a> {
             let mut open = world.system.clients.iter().filter_map(|client| client.open);
             !open.any(|call| hanging.contains(&call))
         };
-        Some(!is_over(&continued(world, Order::RoundRobin, is_over)))
+        Some(!is_over(&continued(world, Order::RoundRobin, TURNS_MAX, is_over)))
     }
 }
 
@@ -177,12 +182,17 @@ fn kind(instance: &Instance, violation: &Violation) -> String {
     format!("{place}: {}", Vec::from_iter(words).join(" "))
 }
 
-/// Continues a run without faults until `is_over`, or until no client goes on. Before each call,
-/// messages arrive and timers fire.
-fn continued(mut world: World, order: Order, is_over: impl Fn(&World) -> bool) -> World {
+/// Continues a run without faults for so many turns, until `is_over`, or until no client goes on.
+/// Before each call, messages arrive and timers fire.
+fn continued(
+    mut world: World,
+    order: Order,
+    turns: usize,
+    is_over: impl Fn(&World) -> bool,
+) -> World {
     let is_ill_formed = |world: &World| matches!(world.system.broken, Some((WELL_FORMED, _)));
     let clients = world.system.clients.len();
-    for turn in 0..TURNS_MAX {
+    for turn in 0..turns {
         if is_ill_formed(&world) || is_over(&world) {
             break;
         }
