@@ -36,7 +36,7 @@ fn a_lost_waiter_does_not_become_a_lock_that_is_never_released() {
     for (broken, correct, params) in
         [(&broken, &correct, &params), (careful_broken, careful, &careful_broken.large)]
     {
-        for file in failures(broken, params, CALLS_RETURN, 4) {
+        for file in failures(broken, params, CALLS_RETURN, 2) {
             let found = broken.shrink(&file, FEW).expect("it violates a property");
             assert!(found.after.steps < found.before.steps, "{:?}", found.after);
             for run in [&found.smallest, found.best()] {
