@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
 use seedbed::protocol::Checkable;
-use seedbed::scenario::{InFlight, Links, Partition};
+use seedbed::scenario::{InFlight, Links};
 use seedbed::{Shown, holds, show};
 
 use crate::parts::words::map;
@@ -71,7 +71,7 @@ fn phases<'a, P: Commit>(system: &'a System<'_, P>) -> impl Iterator<Item = (Nod
 
 /// Whether a node that is not isolated is in doubt.
 fn doubts<P: Commit>(system: &System<'_, P>) -> bool {
-    let is_cut_off = |node| system.partition == Some(Partition::Isolate(node));
+    let is_cut_off = |node| worlds::isolated(system) == Some(node);
     phases(system).any(|(node, phase)| phase == Phase::Prepared && !is_cut_off(node))
 }
 

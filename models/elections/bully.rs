@@ -229,10 +229,8 @@ const CALM: &str = "without faults, only the highest node is elected";
 
 /// Whether every node is in the current term of the highest node on its side of the partition.
 fn follow_highest(system: &System<'_, Bully>) -> bool {
-    let nodes = system.nodes.len() as u8;
-    let reaches = |from, to| system.partition.is_none_or(|cut| !cut.blocks(nodes, from, to));
     system.nodes().all(|node| {
-        let side = system.nodes().filter(|other| reaches(other.id, node.id));
+        let side = system.nodes().filter(|other| !system.blocked(other.id, node.id));
         let highest = side.max_by_key(|other| other.id).map(|it| (it.id, it.terms));
         holds!(
             node.coordinator == highest,

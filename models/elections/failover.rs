@@ -348,10 +348,8 @@ fn all_faults(majority: &Scenario<Failover>) -> Scenario<Failover> {
 /// majority, or if there has been no fault.
 fn keeps_leader(system: &System<'_, Failover>) -> bool {
     let nodes = system.nodes.len() as u8;
-    let is_connected = |other: &NodeId| {
-        let blocks = |from, to| system.partition.is_some_and(|cut| cut.blocks(nodes, from, to));
-        !blocks(LEADER, *other) && !blocks(*other, LEADER)
-    };
+    let is_connected =
+        |other: &NodeId| !system.blocked(LEADER, *other) && !system.blocked(*other, LEADER);
     let reached = NodeId::all(nodes).filter(is_connected).count();
     let mut left = system.left.clone();
     left.partitions += u32::from(system.partition.is_some());

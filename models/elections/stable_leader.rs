@@ -190,10 +190,8 @@ const ONE_LEADER: &str = "one leader";
 /// permanent, so the current one is the only one.
 fn keeps_leader(system: &System<'_, StableLeader>) -> bool {
     let (first, nodes) = (NodeId(0), system.nodes.len() as u8);
-    let is_connected = |other: &NodeId| {
-        let cut = system.partition;
-        cut.is_none_or(|cut| !cut.blocks(nodes, first, *other) && !cut.blocks(nodes, *other, first))
-    };
+    let is_connected =
+        |other: &NodeId| !system.blocked(first, *other) && !system.blocked(*other, first);
     let reached = NodeId::all(nodes).filter(is_connected).count();
     let leader = system.state(first).and_then(|node| node.leader);
     holds!(

@@ -11,7 +11,6 @@ use std::collections::BTreeSet;
 use seedbed::holds;
 use seedbed::prelude::*;
 use seedbed::protocol::Checkable;
-use seedbed::scenario::Partition;
 
 use crate::parts::worlds;
 
@@ -25,7 +24,7 @@ pub const ACCURATE: &str = "accurate in the end";
 
 /// The node that has failed, which is the isolated node, if there is one.
 pub fn died<P: Protocol>(system: &System<'_, P>) -> Option<NodeId> {
-    if let Some(Partition::Isolate(node)) = system.partition { Some(node) } else { None }
+    worlds::isolated(system)
 }
 
 fn is_complete<P: Detector>(system: &System<'_, P>) -> bool {

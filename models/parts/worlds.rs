@@ -8,7 +8,7 @@
 
 use seedbed::holds;
 use seedbed::prelude::*;
-use seedbed::scenario::{Clocks, InFlight, PartitionKind};
+use seedbed::scenario::{Clocks, InFlight, Partition, PartitionKind};
 
 /// Gives a world perfect clocks and messages without delay.
 pub fn timed(world: Params) -> Params {
@@ -52,10 +52,10 @@ pub fn lasting<P: Protocol>(
     enough: fn(&[NodeId], usize) -> bool,
 ) -> Scenario<P> {
     let first_waiting = move |system: &System<'_, P>| {
-        let (cut, nodes) = (system.partition?, system.nodes.len() as u8);
+        system.partition?;
+        let nodes = system.nodes.len() as u8;
         system.clients.iter().filter_map(|client| client.open).find_map(|(call, node)| {
-            let meets =
-                |it: &NodeId| !cut.blocks(nodes, node, *it) && !cut.blocks(nodes, *it, node);
+            let meets = |it: &NodeId| !system.blocked(node, *it) && !system.blocked(*it, node);
             let reached = Vec::from_iter(NodeId::all(nodes).filter(meets));
             enough(&reached, nodes.into()).then_some((call, node, reached))
         })
@@ -71,4 +71,11 @@ pub fn lasting<P: Protocol>(
         .large(|world| world.lasting(false))
         .may_block()
         .leads_to(SERVED, move |system| first_waiting(system).is_some(), is_served)
+}
+
+/// The node that a partition isolates, unless the schedule spares some of its links.
+pub fn isolated<P: Protocol>(system: &System<'_, P>) -> Option<NodeId> {
+    let Some(Partition::Isolate(node)) = system.partition else { return None };
+    let mut others = NodeId::all(system.instance.nodes()).filter(|other| *other != node);
+    others.all(|other| system.blocked(node, other) && system.blocked(other, node)).then_some(node)
 }

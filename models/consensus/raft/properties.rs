@@ -207,10 +207,9 @@ pub fn ends_changes(scenario: Scenario<Server>) -> Scenario<Server> {
 /// is. A finite state space has finitely many terms, so the last such leader is stable.
 pub fn live(scenario: Scenario<Server>) -> Scenario<Server> {
     let is_led = |system: &System<'_, Server>| {
-        let nodes = system.nodes.len() as u8;
         system.nodes().filter(|it| it.leads() && it.has_committed_in_term()).any(|leader| {
             let follows = |id: &NodeId| {
-                let is_heard = system.partition.is_none_or(|it| !it.blocks(nodes, *id, leader.id));
+                let is_heard = !system.blocked(*id, leader.id);
                 let role = system.state(*id).map(|it| &it.role);
                 *id == leader.id || is_heard && role == Some(&Role::Follower(Some(leader.id)))
             };

@@ -100,8 +100,7 @@ pub fn failovers_complete<P: Runs<MasterSlave>>(system: &System<'_, P>) -> bool 
     };
     let nodes = system.instance.params.nodes as u8;
     let is_cut_off = |node: NodeId| {
-        let blocks = |from, to| system.partition.is_some_and(|it| it.blocks(nodes, from, to));
-        node != MONITOR && (blocks(MONITOR, node) || blocks(node, MONITOR))
+        node != MONITOR && (system.blocked(MONITOR, node) || system.blocked(node, MONITOR))
     };
     if NodeId::all(nodes).filter(|node| is_cut_off(*node)).count() > 1 {
         return true;

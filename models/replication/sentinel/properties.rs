@@ -42,7 +42,7 @@ pub fn replicas_agree(system: &System<'_, Replica>) -> bool {
 /// whole log to readers.
 pub fn writes_are_visible(system: &System<'_, Replica>) -> bool {
     let nodes = system.instance.params.nodes as u8;
-    let blocks = |from, to| system.partition.is_some_and(|it| it.blocks(nodes, from, to));
+    let blocks = |from, to| system.blocked(from, to);
     let reaches_majority = |node: NodeId| {
         let is_reached = |it: &NodeId| *it == node || !blocks(node, *it) && !blocks(*it, node);
         is_majority(NodeId::all(nodes).filter(is_reached).count(), nodes.into())
