@@ -11,8 +11,8 @@ use seedbed::prelude::*;
 use seedbed::scenario::{Clocks, InFlight, PartitionKind};
 
 use super::{
-    Bug, CLOSES, Config, DONE, EXPIRES, EtcdLease, LEADS, LeaseId, OUTLIVES, Op, RAFT, RENEWS,
-    REVOKES, leader,
+    Bug, CHECKPOINT, CLOSES, Config, DONE, EXPIRES, EtcdLease, LEADS, LeaseId, OUTLIVES, Op, RAFT,
+    RENEWS, REVOKES, leader,
 };
 
 const BELIEF: &str = "a session lasts only as long as its lease";
@@ -20,9 +20,6 @@ const KEPT: &str = "a renewed lease lasts for its time to live";
 const ENDS: &str = "a lease that nobody renews ends in time";
 const ANSWERED: &str = "every renewal is answered";
 const CLOSED: &str = "a closed lease does not wait for its expiry";
-
-/// How long a lease may last after its last renewal while the leader changes.
-const BOUND: u32 = 7;
 
 /// The scenarios: late responses, a stuck leader, frequent elections, and clock jumps.
 pub fn scenarios() -> Vec<Scenario<EtcdLease>> {
@@ -163,11 +160,13 @@ fn checkpoints() -> Scenario<EtcdLease> {
             config.renewals = 1;
             config.elections = 2;
             config.reign = (2, 3);
-            config.bound = BOUND;
         })
+        // A lease lasts for less than its TTL plus 2 units. Each election may lose the time
+        // since the last checkpoint.
+        .configure(|config, _| config.bound = config.ttl + 2 + config.elections * CHECKPOINT)
         .monitor(ENDS, (), |(), event| match event {
             Event::Marked(_, mark) if let Some(lease) = mark.of(OUTLIVES) => Err(format!(
-                "the lease {lease} still exists {BOUND} time units after its last renewal"
+                "the lease {lease} outlives its time to live by more than the elections explain"
             )),
             _ => Ok(()),
         })
