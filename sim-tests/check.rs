@@ -8,7 +8,7 @@ mod fallback;
 mod guided;
 mod liveness;
 mod persistent_sets;
-mod random_cases;
+pub(crate) mod random_cases;
 mod reductions;
 mod scale;
 mod search;

@@ -1,15 +1,17 @@
 //! Random protocols whose calls may get stuck: our engine and stateright find the same, and where
-//! they find nothing, no seed does. Nodes ignore messages, also by chance, and send them again.
+//! they find nothing, no seed of any scheduler does. Nodes ignore messages, also by chance, and
+//! send them again.
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 
 use seedbed::check::{CheckOptions, Search, Verdict};
 use seedbed::prelude::*;
-use seedbed::scenario::AnyScenario;
+use seedbed::scenario::{AnyScenario, Link};
+use seedbed::simulate::{Campaign, Scheduler};
 use seedbed::world::Clocks;
 
-use super::simulated;
+use crate::check::random_cases::times;
 
 const NODES: u8 = 2;
 const STATES: u8 = 3;
@@ -120,18 +122,47 @@ fn found(scenario: &AnyScenario, search: Search) -> Option<(bool, usize, usize)>
     match &found.verdict {
         // So it is called if the cache of the search and the rules disagree.
         Verdict::Incomplete { reason } if reason.contains("not pure") => panic!("{found}"),
-        Verdict::Violated(_) => Some((false, found.trace.len(), 0)),
+        Verdict::Violated(violation) => {
+            let replayed = scenario.replay(&found.file()?).expect("it is a run");
+            assert_eq!(
+                replayed.violation.map(|it| it.property).as_ref(),
+                Some(&violation.property)
+            );
+            Some((false, found.trace.len(), 0))
+        }
         Verdict::Holds => Some((true, found.states, found.transitions)),
         _ => None,
     }
 }
 
-#[test]
-fn every_engine_finds_the_same_calls_that_get_stuck() {
-    let mut rng = ChaCha8Rng::seed_from_u64(27);
+/// A random world with some of these: aimed faults, a workload that makes choices, a final phase.
+fn scheduled_world(rng: &mut ChaCha8Rng) -> Scenario<Cog> {
+    let mut world = random_world(rng);
+    let mut one_in = |n: u32| rng.next_u32().is_multiple_of(n);
+    let [first, second] = [0, 1].map(NodeId);
+    if one_in(3) {
+        world = world.crashes(1).schedule(|it| it.faulty_nodes([second]).crash_stop([second]));
+    }
+    if one_in(3) {
+        let link = Link::one_way(first, second);
+        world = world.partitions(1).schedule(|it| it.faulty_links([link]));
+    }
+    if one_in(3) {
+        world = world.workload(|client| (NodeId(client.choose(NODES.into()) as u8), ()));
+    }
+    if one_in(3) {
+        let delay = u32::from(one_in(2));
+        world = world.final_calls(|_| [()]).schedule(|it| it.final_delay(delay));
+    }
+    world
+}
+
+/// Compares the engines on random worlds. Returns how many hold, and how many are violated.
+fn compare(seed: u64, cases: u32, random: fn(&mut ChaCha8Rng) -> Scenario<Cog>) -> (u32, u32) {
+    let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let (mut holds, mut violated) = (0, 0);
-    for case in 0..300 {
-        let world = random_world(&mut rng);
+    for case in 0..cases * times() {
+        let world = random(&mut rng).large(|world| world);
         let scenario = world.clone().into();
         let searches = [Search::Compact, Search::StaterightBfs];
         let [Some(ours), Some(theirs)] = searches.map(|search| found(&scenario, search)) else {
@@ -143,11 +174,25 @@ fn every_engine_finds_the_same_calls_that_get_stuck() {
             continue;
         }
         holds += 1;
-        let seeds = simulated(&scenario, 0..20);
+        let campaign = Campaign::of_seeds(0..45).scheduler(Scheduler::Mix).refine().jobs(1);
+        let seeds = scenario.campaign(&campaign).expect("it can be simulated");
+        assert!(seeds.unrefined.is_empty(), "case {case}: {seeds}");
         // A call that some run answers may still be open in the end.
         let may_hang = || found(&world.calls_return().into(), Search::Compact);
         let is_told = seeds.violations.is_empty() || may_hang().is_none_or(|(holds, ..)| !holds);
         assert!(is_told, "case {case}: {seeds}");
     }
+    (holds, violated)
+}
+
+#[test]
+fn every_engine_finds_the_same_calls_that_get_stuck() {
+    let (holds, violated) = compare(27, 300, random_world);
     assert!(holds > 25 && violated > 100, "{holds} hold, {violated} are violated");
+}
+
+#[test]
+fn every_engine_finds_the_same_under_a_schedule() {
+    let (holds, violated) = compare(63, 200, scheduled_world);
+    assert!(holds > 10 && violated > 70, "{holds} hold, {violated} are violated");
 }

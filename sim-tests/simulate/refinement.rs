@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use seedbed::protocol::{Context, Input};
-use seedbed::simulate::{Run, run};
+use seedbed::simulate::{Run, Scheduler, run, run_with};
 use seedbed::world::refine::{NotRefined, at_scale_one, refine};
 use seedbed::world::{Action, ActionKind, Clocks, CrashPoint, Instance, Links, Params, World};
 
@@ -49,6 +49,30 @@ fn logs_refine_the_model_under_each_kind_of_fault() {
         allow(&mut params);
         let what = format!("{time}, {kind}");
         assert!(all_refine(&params, links, 100, &what, kind) > 0, "{what} never happened");
+    }
+}
+
+#[test]
+fn the_logs_of_every_scheduler_refine_the_model() {
+    let alone = pairs().into_iter().map(|(time, mut params, kind, allow, links)| {
+        allow(&mut params);
+        (format!("{time}, {kind}"), params, links, 20)
+    });
+    let together = kinds_of_time().into_iter().flat_map(|(time, params)| {
+        let params = with_all_faults(params);
+        [Links::Unordered, Links::Fifo].map(|links| (time.to_owned(), params.clone(), links, 200))
+    });
+    for (what, params, links, seeds) in alone.chain(together) {
+        for (scheduler, scale) in [(Scheduler::Walk, 1), (Scheduler::Pct, 1), (Scheduler::Walk, 3)]
+        {
+            let instance = busy_world(&Params { scale, ..params.clone() }, links, true).instance();
+            for seed in 0..seeds {
+                let trace = run_with(&instance, seed, scheduler).trace_in(&instance);
+                refine(&instance, &trace).unwrap_or_else(|refused| {
+                    panic!("{what}, {links:?}, {scheduler}, seed {seed}: {refused}")
+                });
+            }
+        }
     }
 }
 

@@ -146,12 +146,14 @@ impl Reductions {
         let renamings =
             renamings.map_err(|why| refused.push(format!("symmetry: {why}"))).unwrap_or_default();
         let few = instance.params.nodes + instance.params.clients <= ACTORS_MAX;
-        let sleeps = requested.order() && few && !by_fingerprint;
+        let sleeps = requested.order() && few && !by_fingerprint && !instance.has_final_phase();
         let needs = format!(
             "it needs exact states instead of fingerprints, and at most {ACTORS_MAX} nodes and \
              clients"
         );
-        if requested.order() && !sleeps {
+        if requested.order() && instance.has_final_phase() {
+            refused.push(format!("order: {FINAL_PHASE_READS_ALL}"));
+        } else if requested.order() && !sleeps {
             refused.push(format!("order: {needs}"));
         }
         let obstacle = keeps_dead(instance);
@@ -225,6 +227,8 @@ impl Reductions {
     }
 }
 
+const FINAL_PHASE_READS_ALL: &str = "the first final call depends on all nodes and messages";
+
 /// Why a world has no proof-only reduction: by persistent sets, or else by quorum steps.
 fn proof_only_obstacle(instance: &Instance, persists: bool) -> Option<&'static str> {
     let params = &instance.params;
@@ -237,6 +241,8 @@ fn proof_only_obstacle(instance: &Instance, persists: bool) -> Option<&'static s
     };
     if instance.timed() {
         Some("in a timed world, each tick is a step of all nodes")
+    } else if instance.has_final_phase() {
+        Some(FINAL_PHASE_READS_ALL)
     } else if !persists {
         instance.liveness().next().map(|_| "liveness properties need fairness for each delivery")
     } else if instance.properties.iter().any(sees_all) {
@@ -252,6 +258,8 @@ fn proof_only_obstacle(instance: &Instance, persists: bool) -> Option<&'static s
 fn keeps_dead(instance: &Instance) -> Option<&'static str> {
     if instance.timed() {
         Some("in a timed world, each message in flight constrains the time")
+    } else if instance.has_final_phase() {
+        Some(FINAL_PHASE_READS_ALL)
     } else if instance.params.links == Links::Fifo {
         Some("on FIFO links, each message must arrive before the next")
     } else if instance.params.prompt && judges_rest(instance) {

@@ -12,6 +12,7 @@ use crate::trace::TraceFile;
 use crate::world::{digest_of, settings};
 
 use super::args::Check;
+use super::campaign::TimeShares;
 use super::processes::Processes;
 use super::{
     Status, UNCHECKED, UsageError, chosen, export, focus, interrupted, may_save, print, program,
@@ -28,7 +29,14 @@ pub fn check(catalogue: &[AnyScenario], options: &Check) -> Status {
 
 fn all(catalogue: &[AnyScenario], options: &Check) -> Status {
     let scenarios = chosen(catalogue, std::slice::from_ref(&options.scenario))?;
-    let focused = focus::scenarios(&scenarios, options.property.as_deref())?;
+    let from = options.from.as_deref().map(TraceFile::read).transpose()?;
+    let mut focused = focus::scenarios(&scenarios, options.property.as_deref())?;
+    for scenario in &mut focused {
+        if let Some(file) = &from {
+            scenario.schedule = file.schedule()?;
+        }
+        *scenario = scenario.with_schedule(&options.set)?;
+    }
     let mut scenarios = Vec::from_iter(&focused);
     let (alone, is_first) = (scenarios.len() == 1, options.scale.process.unwrap_or(0) == 0);
     may_save("--save", options.save.as_deref().filter(|_| is_first), alone)?;
@@ -39,7 +47,6 @@ fn all(catalogue: &[AnyScenario], options: &Check) -> Status {
             "only the compact engine supports `--reduce`: leave out `--engine`".to_owned(),
         ));
     }
-    let from = options.from.as_deref().map(TraceFile::read).transpose()?;
     scenarios.retain(|scenario| alone || scenario.checkable());
     if let Some(file) = &from {
         scenarios.iter().try_for_each(|scenario| scenario.accepts_origin(catalogue, file))?;
@@ -52,23 +59,16 @@ fn all(catalogue: &[AnyScenario], options: &Check) -> Status {
         None => process::interrupted(),
     };
     let mut reports: Vec<CheckReport> = Vec::new();
+    let mut shares = options.budget.map(|budget| TimeShares::new(budget, scenarios.len()));
     for scenario in scenarios.iter().take_while(|_| !stops()) {
-        let report = one(scenario, from.as_ref(), options, scale)?;
+        let search = || one(scenario, from.as_ref(), options, scale);
+        let report = match &mut shares {
+            Some(shares) => shares.spend(|share| process::within_time(share, search))?,
+            None => search()?,
+        };
         reports.push(if is_first { finished(scenario, report, options)? } else { report });
     }
-    if let Some(failure) = failure() {
-        // The reason of a search that this failure has stopped also names the last complete level.
-        let told = match reports.last().map(|report| &report.verdict) {
-            Some(Verdict::Incomplete { reason }) if reason.contains(failure) => reason,
-            _ => failure,
-        };
-        match scale.and_then(Scale::lost_process) {
-            None => return Err(UsageError(told.clone())),
-            // The processes that process 0 has started share its terminal, and leave this to it.
-            Some(lost) if options.scale.started && lost != 0 => (),
-            Some(_) => warn!("seedbed: {told}"),
-        }
-    }
+    scale.map_or(Ok(()), |scale| tell_failure(scale, reports.last(), options))?;
     let is_whole = reports.len() == scenarios.len();
     let status = if is_whole { worst(reports.iter().map(|report| report.agreement)) } else { 3 };
     if !is_first {
@@ -86,12 +86,39 @@ fn all(catalogue: &[AnyScenario], options: &Check) -> Status {
     Ok(status)
 }
 
+/// Reports a failure of the disk or of another process, if there was one.
+fn tell_failure(
+    scale: &Scale,
+    last: Option<&CheckReport>,
+    options: &Check,
+) -> Result<(), UsageError> {
+    let Some(failure) = scale.failure() else { return Ok(()) };
+    // The reason of a search that this failure has stopped also names the last complete level.
+    let told = match last.map(|report| &report.verdict) {
+        Some(Verdict::Incomplete { reason }) if reason.contains(failure) => reason,
+        _ => failure,
+    };
+    match scale.lost_process() {
+        None => return Err(UsageError(told.clone())),
+        // The processes that process 0 has started share its terminal, and leave this to it.
+        Some(lost) if options.scale.started && lost != 0 => (),
+        Some(_) => warn!("seedbed: {told}"),
+    }
+    Ok(())
+}
+
 /// Writes the files of a counterexample, and prepares the report for printing.
 fn finished(
     scenario: &AnyScenario,
     mut report: CheckReport,
     options: &Check,
 ) -> Result<CheckReport, UsageError> {
+    // Walks begin at the start, and have any depth. A search with a checkpoint is meant to be
+    // resumed instead.
+    let has_checkpoint = options.scale.checkpoint.is_some() || options.scale.resume.is_some();
+    if options.from.is_none() && options.max_depth.is_none() && !has_checkpoint {
+        report = scenario.with_walks(report, options.threads);
+    }
     let file = report.file().map(|file| file.found_with(scenario.property));
     if let Some(file) = &file {
         report.in_time = scenario.in_time(file);
@@ -166,7 +193,8 @@ fn in_words(
     options: &Check,
 ) -> Result<String, UsageError> {
     let world = |it: &&AnyScenario| {
-        let (params, _) = it.settled(from.map_or(&it.small, |file| &file.params), &options.set)?;
+        let (params, _) =
+            it.checked_with(from.map_or(&it.small, |file| &file.params), &options.set)?;
         match options.scale.place_by.iter().find(|node| **node >= params.nodes as usize) {
             Some(node) => Err(UsageError(format!("`--place-by`: {} has no node n{node}", it.name))),
             None => Ok(params),
@@ -174,7 +202,10 @@ fn in_words(
     };
     let worlds = scenarios.iter().map(world).collect::<Result<Vec<_>, UsageError>>()?;
     let world = match (scenarios, &worlds[..]) {
-        ([scenario], [world]) => format!("{} ({world})", scenario.name),
+        ([scenario], [world]) => {
+            let schedule = String::from_iter(scenario.schedule.stated().map(|it| format!(" {it}")));
+            format!("{} ({world}{schedule})", scenario.name)
+        }
         _ => format!("{}{}", options.scenario, repeated(&options.set)),
     };
     let world = world + &focus::repeated(options.property.as_deref());
@@ -195,11 +226,13 @@ fn one(
     let scenario =
         &if options.reduce.is_some() { scenario.without_own_reduction() } else { scenario.clone() };
     let world = from.map_or(&scenario.small, |file| &file.params);
-    let (params, mut left_out) = scenario.settled(world, &options.set)?;
+    let (params, mut left_out) = scenario.checked_with(world, &options.set)?;
     let mut steps = None;
     let mut kept = None;
     if let Some(file) = from {
-        let file = TraceFile { params: params.clone(), hosted: None, ..file.clone() };
+        // The scenario has the trace's schedule by now, with the settings of the command.
+        let from = file.origin().to_owned();
+        let file = TraceFile { from, params: params.clone(), hosted: None, ..file.clone() };
         let run = scenario.read(&file)?;
         steps = Some(run.file(&file).trace);
         kept = Some(run.kept);
@@ -233,7 +266,7 @@ fn next_after_check(
             let simulated = |setting: &&String| !settings::is_for_searches(setting);
             let set: Vec<String> = options.set.iter().filter(simulated).cloned().collect();
             // The large world may have no use for them.
-            named(catalogue, name)?.simulated_with(&set).ok()?;
+            named(catalogue, name)?.with_schedule(&set).ok()?.simulated_with(&set).ok()?;
             let property = focus::repeated(options.property.as_deref());
             Some(format!("{program} simulate {name}{}{property}", repeated(&set)))
         }

@@ -62,7 +62,8 @@ fn models() -> Vec<&'static str> {
 fn settings() -> Vec<String> {
     let table = Params::default().table();
     let keys = table.as_object().into_iter().flat_map(|table| table.keys());
-    keys.map(|key| format!("{key}=")).collect()
+    let of_schedule = crate::world::schedule::settings::all().map(|setting| setting.name);
+    keys.map(String::as_str).chain(of_schedule).map(|key| format!("{key}=")).collect()
 }
 
 /// Clap wants names that last as long as the program, which ends after this script.

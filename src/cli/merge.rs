@@ -17,7 +17,7 @@ use crate::run::Agreement;
 use crate::scenario::{AnyScenario, named};
 use crate::simulate::shard::RULES_REVISION;
 
-use super::args::{BatchArgs, Merge, Run, Shard, Simulate};
+use super::args::{BatchArgs, Merge, Run, Sampling, Shard, Simulate};
 use super::names::chosen;
 use super::shards::{self, Job, Part, Results, Stored};
 use super::{Status, UsageError, interrupted, may_write, run, simulate};
@@ -38,6 +38,9 @@ pub fn merge(
             let (html, property) = (None, None);
             let options = Simulate {
                 job,
+                budget: None,
+                keep_going: false,
+                sampling: Sampling::default(),
                 jobs,
                 until_failure,
                 save,
@@ -55,7 +58,7 @@ pub fn merge(
         }
         (Job::Run { globs, seeds, cell_seeds, thorough }, parts) => {
             let many = BatchArgs { globs, out, jobs, json };
-            let options = Run { many, seeds, cell_seeds, thorough, shard: None };
+            let options = Run { many, seeds, cell_seeds, thorough, ..Run::default() };
             merge_scenarios(catalogue, tested, &options, parts)
         }
     }

@@ -9,6 +9,7 @@ mod print;
 
 mod args;
 mod bar;
+mod campaign;
 mod check;
 mod completions;
 mod cover;
@@ -309,8 +310,9 @@ fn of_trace(catalogue: &[AnyScenario], file: &TraceFile) -> Result<AnyScenario, 
     let scenario = named(catalogue, &file.scenario);
     let scenario =
         scenario.ok_or_else(|| UsageError(regressions::renamed(catalogue, &file.scenario)))?;
+    let scenario = scenario.as_checked_for(file).into_owned();
     scenario.fitted(&file.params)?;
-    Ok(scenario.as_checked_for(file).into_owned())
+    Ok(scenario)
 }
 
 /// The scenario of a trace file, for a command that does not list the trace's steps. Warns if the

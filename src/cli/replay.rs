@@ -5,8 +5,10 @@ use std::path::Path;
 use serde_json::json;
 
 use crate::judge::plural::counted;
+use crate::run::campaign::Worlds;
 use crate::run::{Agreement, Description};
 use crate::scenario::AnyScenario;
+use crate::simulate::Campaign;
 use crate::stateright::explore::{SHORT, listen};
 use crate::trace::listing::{Listing, Selection};
 use crate::trace::resemblance::Kept;
@@ -30,25 +32,38 @@ struct Run {
     next: String,
 }
 
+/// The settings of the large world, and the worlds that the seeds of a campaign run.
+fn worlds(
+    scenario: &AnyScenario,
+    settings: &[String],
+    campaign: &Campaign,
+) -> Result<(Params, Worlds), UsageError> {
+    let (sizes, left_out) = scenario.sizes_with(settings, campaign.scheduler)?;
+    left_out.iter().for_each(|note| warn!("{note}"));
+    let worlds = scenario.worlds(&sizes, campaign)?;
+    Ok((sizes.large, worlds))
+}
+
 fn run(catalogue: &[AnyScenario], options: &Replay) -> Result<Run, UsageError> {
     let property = options.property.as_deref();
     if let Some(seed) = options.seed {
         let scenario = focus::scenario(one(catalogue, &options.what)?, property)?;
-        let (params, left_out) = scenario.simulated_with(&options.set)?;
-        left_out.iter().for_each(|note| warn!("{note}"));
-        let description = scenario.describe(&params, seed);
+        let scenario = scenario.with_schedule(&options.set)?;
+        let campaign = options.sampling.applied_to(Campaign::of_seeds(0..0));
+        let (params, worlds) = worlds(&scenario, &options.set, &campaign)?;
+        let (instance, scheduler) = worlds.of_seed(seed);
+        let params = if campaign.is_plain() { params } else { instance.params.clone() };
+        let description = scenario.describe_in(instance, seed, scheduler);
         if options.html.is_some() {
-            export::html(
-                options.html.as_deref(),
-                &scenario,
-                Some(&scenario.record(&params, seed)?),
-            )?;
+            let file = scenario.record_in(instance, seed, scheduler)?;
+            export::html(options.html.as_deref(), &scenario, Some(&file))?;
         }
         let (program, set) = (program(), repeated(&options.set) + &focus::repeated(property));
         let next = format!(
-            "{program} simulate {}{set} --seeds {seed} --save failure.json; \
+            "{program} simulate {}{set}{} --seeds {seed} --save failure.json; \
              {program} shrink failure.json",
-            scenario.name
+            scenario.name,
+            options.sampling.repeated()
         );
         return Ok(Run { scenario, params, description, recorded: None, too_little: None, next });
     }
@@ -59,7 +74,7 @@ fn run(catalogue: &[AnyScenario], options: &Replay) -> Result<Run, UsageError> {
     };
     let scenario = focus::scenario(&scenario, property)?;
     scenario.accepts_origin(catalogue, &file)?;
-    scenario.fitted(&file.params)?;
+    scenario.as_checked_for(&file).fitted(&file.params)?;
     let adapted = scenario.read(&file)?;
     let kept = adapted.kept;
     let description = AnyScenario::describe_saved(adapted, &file)?;
@@ -222,17 +237,19 @@ pub fn explore(catalogue: &[AnyScenario], options: &Explore) -> Status {
         let file = TraceFile::read(Path::new(&options.what))?;
         (of_saved_trace(catalogue, &file)?, Some(file))
     } else {
-        let scenario = one(catalogue, &options.what)?;
+        let scenario = one(catalogue, &options.what)?.with_schedule(&options.set)?;
         let record = |seed| -> Result<_, UsageError> {
-            let (params, left_out) = scenario.simulated_with(&options.set)?;
-            left_out.iter().for_each(|note| warn!("{note}"));
-            Ok(scenario.record(&params, seed)?)
+            let campaign = options.sampling.applied_to(Campaign::of_seeds(0..0));
+            let (_, worlds) = worlds(&scenario, &options.set, &campaign)?;
+            let (instance, scheduler) = worlds.of_seed(seed);
+            Ok(scenario.record_in(instance, seed, scheduler)?)
         };
-        (scenario.clone(), options.seed.map(record).transpose()?)
+        let file = options.seed.map(record).transpose()?;
+        (scenario, file)
     };
     let (params, steps) = match file {
         None => {
-            let (params, left_out) = scenario.settled(&scenario.small, &options.set)?;
+            let (params, left_out) = scenario.checked_with(&scenario.small, &options.set)?;
             left_out.iter().for_each(|note| warn!("{note}"));
             (params, String::new())
         }

@@ -17,14 +17,16 @@ use crate::report::known_bugs::{KnownBugs, TestedBug, correct_version};
 use crate::report::matrix::{Cell, Row};
 use crate::report::on_madsim::OnMadsim;
 use crate::report::{self, page};
-use crate::run::{Agreement, CheckReport, Runner};
+use crate::run::{Agreement, CheckReport, Runner, SimulateReport};
 use crate::scenario::{AnyScenario, CALLS_RETURN};
 use crate::simulate::SimulateOptions;
 
 use super::args::{BatchArgs, Bugs, Run, Shard};
 use super::names::chosen;
 use super::shards::{self, Job, Results};
-use super::{Status, UsageError, interrupted, layout, may_write, models, parallel, worst, write};
+use super::{
+    Status, UsageError, campaign, interrupted, layout, may_write, models, parallel, worst, write,
+};
 
 /// The name of the report's files.
 const REPORT: &str = "guarantees";
@@ -74,7 +76,9 @@ pub fn run(catalogue: &[AnyScenario], tested: &[TestedBug], options: &Run) -> St
         return shards::write(catalogue, place, job, || shard_results(&scenarios, options, shard));
     }
     options.many.folder().as_deref().map_or(Ok(()), may_write)?;
-    reported((catalogue, &scenarios), tested, options, all(&scenarios, options)?)
+    let results = all(&scenarios, options)?;
+    let campaigns = campaign::of_run(&scenarios, options)?;
+    reported((catalogue, &scenarios), tested, options, results, &campaigns)
 }
 
 /// Does the work of one shard of these scenarios. `None` after Ctrl-C.
@@ -107,7 +111,7 @@ pub fn merged(
     if !options.many.json {
         results.iter().for_each(|(line, _)| verbatim!("{}", row(line)));
     }
-    reported((catalogue, scenarios), tested, options, results)
+    reported((catalogue, scenarios), tested, options, results, &[])
 }
 
 /// Measures the memories, and writes the reports.
@@ -116,6 +120,7 @@ fn reported(
     tested: &[TestedBug],
     options: &Run,
     results: Vec<(Guarantee, Row)>,
+    campaigns: &[SimulateReport],
 ) -> Status {
     let out = options.many.folder();
     let (lines, rows): (Vec<Guarantee>, _) = results.into_iter().unzip();
@@ -144,16 +149,26 @@ fn reported(
         }
     }
     if options.many.json {
-        verbatim!("{}", json!(found));
+        let mut report = json!(found);
+        if !campaigns.is_empty() {
+            report["campaigns"] = json!(campaigns);
+        }
+        verbatim!("{report}");
     } else {
         let more = out.map(|out| {
             format!("; details are in {}", out.join(REPORT).with_extension("json").display())
         });
         let more = more.unwrap_or_default();
         say!("{}{more}", tally(lines.iter()));
+        if !campaigns.is_empty() {
+            let good = campaigns.iter().filter(|it| it.agreement == Agreement::AsExpected).count();
+            let all = counted_as(campaigns.len(), "campaign is", "campaigns are");
+            say!("{good} of {all} as expected");
+        }
     }
     let wrong_claims = (!models.are_as_claimed()).then_some(Agreement::Otherwise);
-    Ok(worst(lines.iter().map(|line| line.agreement).chain(wrong_claims)))
+    let of_campaigns = campaigns.iter().map(|report| report.agreement);
+    Ok(worst(lines.iter().map(|line| line.agreement).chain(wrong_claims).chain(of_campaigns)))
 }
 
 /// Says how many scenarios are as expected.
@@ -237,7 +252,7 @@ pub fn bugs(catalogue: &[AnyScenario], tested: &[TestedBug], options: Bugs) -> S
     let known = shown.iter().copied().filter(|scenario| !scenario.known_bugs.is_empty());
     let both = known.flat_map(|bug| [Some(bug), correct_version(catalogue, bug)]);
     let names: BTreeSet<&str> = both.flatten().map(|scenario| &*scenario.name).collect();
-    let options = Run { many, seeds, cell_seeds: 0, thorough: false, shard: None };
+    let options = Run { many, seeds, cell_seeds: 0, ..Run::default() };
     let needed: Vec<_> =
         catalogue.iter().filter(|scenario| names.contains(&*scenario.name)).collect();
     let each = Run { many: BatchArgs { jobs: 1, ..options.many.clone() }, ..options.clone() };

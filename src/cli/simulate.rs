@@ -1,15 +1,19 @@
 //! `seedbed simulate`: runs seeds of the large worlds of some scenarios, all of them or a shard.
 
+use std::time::Duration;
+
 use crate::process;
-use crate::run::{FailedSeed, Runner, SimulateReport};
+use crate::run::campaign::Sizes;
+use crate::run::{Agreement, FailedSeed, Runner, SimulateReport};
 use crate::scenario::AnyScenario;
-use crate::simulate::SimulateOptions;
+use crate::simulate::seeds::ENDLESS;
 use crate::simulate::shard::{Tally, sum};
 use crate::simulate::spread::Spread;
+use crate::simulate::{Campaign, Scheduler, SimulateOptions, WorldSize};
 use crate::trace::TraceFile;
-use crate::world::Params;
 
-use super::args::{Shard, Simulate};
+use super::args::{Sampling, Shard, Simulate};
+use super::campaign::{Finding, TimeShares};
 use super::shards::{self, Job, Results};
 use super::{
     Status, UNCHECKED, UsageError, chosen, export, focus, interrupted, layout, may_save, print,
@@ -17,9 +21,27 @@ use super::{
 };
 
 pub fn simulate(catalogue: &[AnyScenario], options: &Simulate) -> Status {
-    let (job, how) = (&options.job, how(options));
+    let job = &options.job;
+    if job.seeds.end == ENDLESS && options.budget.is_none() {
+        return Err(UsageError("`--seeds` without an end needs `--for`".to_owned()));
+    }
+    let is_campaign = options.budget.is_some() || !campaign_of(options, None).is_plain();
+    if is_campaign && job.runner == Runner::Madsim {
+        let other = "`--runner madsim` has a scheduler of its own, and runs a fixed range of \
+                     seeds: leave out `--for`, `--scheduler` and `--size`";
+        return Err(UsageError(other.to_owned()));
+    }
     let Some(shard) = options.shard else {
-        let one = |it: &AnyScenario, params: &_| Ok(it.simulate(params, job.runner, &how)?);
+        let count = chosen(catalogue, std::slice::from_ref(&job.scenario))?.len();
+        let mut shares = options.budget.map(|budget| TimeShares::new(budget, count));
+        let one = |scenario: &AnyScenario, sizes: &Sizes| {
+            let run = |share| scenario.campaign_in(sizes, &campaign_of(options, share));
+            Ok(match &mut shares {
+                Some(shares) => shares.spend(|share| run(Some(share)))?,
+                None if is_campaign => run(None)?,
+                None => scenario.simulate(&sizes.large, job.runner, &how(options))?,
+            })
+        };
         return reported(catalogue, options, one, |report| report.violations.first());
     };
     let scenarios = chosen(catalogue, std::slice::from_ref(&job.scenario))?;
@@ -38,6 +60,7 @@ pub fn shard_results(
     let own = SimulateOptions { seeds: shard.seeds(&job.seeds), ..how(options) };
     let mut results = Results::default();
     for scenario in scenarios {
+        let scenario = scenario.with_schedule(&job.set)?;
         let (params, _) = scenario.simulated_with(&job.set)?;
         let (instance, how, host) = scenario.hosted_by(&params, job.runner, &own)?;
         let Some(tally) = Tally::of(&instance, &how, host) else { return Ok(None) };
@@ -50,8 +73,8 @@ pub fn shard_results(
 pub fn merged(catalogue: &[AnyScenario], options: &Simulate, shards: Vec<Vec<Tally>>) -> Status {
     let (runner, mut shards) =
         (options.job.runner, Vec::from_iter(shards.into_iter().map(Vec::into_iter)));
-    let one = |scenario: &AnyScenario, params: &_| {
-        let (instance, how, host) = scenario.hosted_by(params, runner, &how(options))?;
+    let one = |scenario: &AnyScenario, sizes: &Sizes| {
+        let (instance, how, host) = scenario.hosted_by(&sizes.large, runner, &how(options))?;
         let tallies: Vec<Tally> = shards.iter_mut().filter_map(Iterator::next).collect();
         let spread: Spread = tallies.iter().map(Tally::spread).sum();
         let found = sum(&instance, &how, host, tallies);
@@ -67,18 +90,24 @@ fn how(options: &Simulate) -> SimulateOptions {
     SimulateOptions {
         seeds: options.job.seeds.clone(),
         jobs: options.jobs,
-        until_failure: options.until_failure,
+        until_failure: options.until_failure || options.budget.is_some() && !options.keep_going,
         refine: if options.job.refine { u64::MAX } else { 0 },
         check_determinism: options.job.check_determinism,
         progress: !options.json,
     }
 }
 
+/// The campaign that the options describe, with a scenario's share of the time.
+fn campaign_of(options: &Simulate, share: Option<Duration>) -> Campaign {
+    let defaults = share.map_or_else(|| Campaign::of_seeds(0..0), Campaign::lasting);
+    Campaign { options: how(options), ..options.sampling.applied_to(defaults) }
+}
+
 /// Prints the report of each scenario. `kept` chooses the failure for `--save`.
 fn reported(
     catalogue: &[AnyScenario],
     options: &Simulate,
-    mut one: impl FnMut(&AnyScenario, &Params) -> Result<SimulateReport, UsageError>,
+    mut one: impl FnMut(&AnyScenario, &Sizes) -> Result<SimulateReport, UsageError>,
     kept: fn(&SimulateReport) -> Option<&FailedSeed>,
 ) -> Status {
     let mut reports = Vec::new();
@@ -86,27 +115,60 @@ fn reported(
     let scenarios = focus::scenarios(&scenarios, options.property.as_deref())?;
     may_save("--save", options.save.as_ref().and_then(Option::as_deref), scenarios.len() == 1)?;
     may_save("--html", options.html.as_deref(), scenarios.len() == 1)?;
+    let (set, scheduler) = (&options.job.set, campaign_of(options, options.budget).scheduler);
+    let mut listing = None;
     for scenario in scenarios.iter().take_while(|_| !process::interrupted()) {
-        let (params, left_out) = scenario.simulated_with(&options.job.set)?;
-        let mut report = one(scenario, &params)?;
+        let scenario = &scenario.with_schedule(set)?;
+        let (sizes, left_out) = scenario.sizes_with(set, scheduler)?;
+        let mut report = one(scenario, &sizes)?;
         report.notes.extend(left_out);
-        report.notes.extend(scenario.idle_nodes(&scenario.large, &params));
+        report.notes.extend(scenario.idle_nodes(&scenario.large, &sizes.large));
         if options.no_time {
             report.seconds = 0.0;
         }
-        write_failure(catalogue, scenario, (&report, kept(&report)), options)?;
+        // Among several scenarios, the expected failures are not worth shrinking.
+        let is_wanted = scenarios.len() == 1 || report.agreement == Agreement::Otherwise;
+        if options.budget.is_some() && is_wanted && options.save != Some(None) {
+            let finding = shrunk_failure(scenario, &report, options)?;
+            report.notes.extend(finding.iter().map(Finding::note));
+            listing = finding.map(|it| (it, scenario.clone()));
+        } else {
+            write_failure(catalogue, scenario, (&report, kept(&report)), options)?;
+        }
         reports.push(if options.json { report } else { scenario.shown_simulation(report) });
     }
     print(&reports, options.json, |report| report.agreement.status());
     if reports.len() < scenarios.len() {
         return interrupted(reports.len(), scenarios.len(), "scenario", UNCHECKED);
     }
-    if let ([report], false) = (&reports[..], options.json || process::interrupted())
-        && let Some(next) = next_after_simulate(report, options)
-    {
-        verbatim!("  next: {next}");
+    if let ([report], false) = (&reports[..], options.json || process::interrupted()) {
+        if let Some((finding, scenario)) = listing {
+            say!("{}", finding.listing(&scenario)?);
+            verbatim!(
+                "  next: {} replay {} --html failure.html",
+                program(),
+                finding.path.display()
+            );
+        } else if let Some(next) = next_after_simulate(report, options) {
+            verbatim!("  next: {next}");
+        }
     }
     Ok(worst(reports.iter().map(|report| report.agreement)))
+}
+
+/// Shrinks and saves the first failure of a campaign, if there is one.
+fn shrunk_failure(
+    scenario: &AnyScenario,
+    report: &SimulateReport,
+    options: &Simulate,
+) -> Result<Option<Finding>, UsageError> {
+    let path = options.save.as_ref().and_then(Option::as_deref);
+    let finding = match report.violations.first() {
+        Some(failure) => Finding::save(scenario, failure, path)?,
+        None => None,
+    };
+    export::html(options.html.as_deref(), scenario, finding.as_ref().map(|it| &it.trace))?;
+    Ok(finding)
 }
 
 /// Writes the files that `--save` and `--html` ask for.
@@ -135,16 +197,17 @@ fn write_failure(
 /// The command to suggest after a simulation: it replays a failure, or tries other seeds.
 fn next_after_simulate(report: &SimulateReport, options: &Simulate) -> Option<String> {
     let set = repeated(&options.job.set) + &focus::repeated(options.property.as_deref());
-    let (name, options, program) = (&report.scenario, &options.job, program());
+    let (name, program, end) = (&report.scenario, program(), report.next_seed());
     let mut failed = report.violations.iter().map(|failure| failure.seed);
     match failed.next() {
-        _ if options.runner == Runner::Madsim => None,
+        _ if options.job.runner == Runner::Madsim => None,
         None => {
-            let end = options.seeds.end;
-            Some(format!(
-                "{program} simulate {name}{set} --seeds {end}..{}",
-                end.saturating_add(1_000)
-            ))
+            let seeds = match options.budget {
+                Some(budget) => format!("{end}.. --for {}s", budget.as_secs_f64()),
+                None => format!("{end}..{}", end.saturating_add(1_000)),
+            };
+            let sampling = options.sampling.repeated();
+            Some(format!("{program} simulate {name}{set}{sampling} --seeds {seeds}"))
         }
         Some(seed) => {
             let others: Vec<_> = failed.by_ref().take(9).map(|seed| seed.to_string()).collect();
@@ -153,7 +216,13 @@ fn next_after_simulate(report: &SimulateReport, options: &Simulate) -> Option<St
                 (some, 0) => format!("  # or {}", some.join(", ")),
                 (some, more) => format!("  # or {} and {more} more", some.join(", ")),
             };
-            let command = format!("{program} replay {name}{set} --seed {seed}");
+            let Campaign { scheduler, size, .. } = campaign_of(options, options.budget);
+            let sampling = Sampling {
+                scheduler: (scheduler != Scheduler::Latency).then_some(scheduler),
+                size: (size != WorldSize::Large).then_some(size),
+            };
+            let command =
+                format!("{program} replay {name}{set}{} --seed {seed}", sampling.repeated());
             let length = "  next: ".len() + layout::length(&command) + others.len();
             let fits = layout::terminal_width().is_none_or(|width| length <= width);
             Some(if fits { command + &others } else { command })

@@ -6,7 +6,7 @@ pub(crate) mod growth;
 use std::io::{IsTerminal, Write, stderr};
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, LazyLock, Mutex};
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use crate::judge::memory_usage::{self, Usage};
@@ -52,9 +52,34 @@ pub fn interrupted() -> bool {
     INTERRUPTED.load(Ordering::Relaxed)
 }
 
-/// Whether a search may continue: it was not interrupted, and with the bytes that it needs next,
-/// the process uses at most `bytes_max`. By default, it may use two thirds of what was free when
-/// this was first asked.
+/// How the reasons of [`within_budget`] begin.
+const OUT_OF_MEMORY: &str = "it needs more than";
+const OUT_OF_TIME: &str = "its budget of time is spent";
+
+/// Whether a search has stopped for this reason because memory or time ran out.
+pub(crate) fn is_out_of_resources(reason: &str) -> bool {
+    reason.contains(OUT_OF_MEMORY) || reason.contains(OUT_OF_TIME)
+}
+
+/// When the searches of this process must stop.
+fn deadline() -> MutexGuard<'static, Option<Instant>> {
+    static DEADLINE: Mutex<Option<Instant>> = Mutex::new(None);
+    DEADLINE.lock().expect("no thread panics with it")
+}
+
+/// Runs a search with a budget of time. The budget applies to all searches of the process, as that
+/// of memory does.
+#[cfg(feature = "cli")]
+pub(crate) fn within_time<T>(budget: Duration, search: impl FnOnce() -> T) -> T {
+    *deadline() = Some(Instant::now() + budget);
+    let result = search();
+    *deadline() = None;
+    result
+}
+
+/// Whether a search may continue: it was not interrupted, it has time left, and with the bytes that
+/// it needs next, the process uses at most `bytes_max`. By default, it may use two thirds of what
+/// was free when this was first asked.
 ///
 /// # Errors
 /// The reason why it must stop.
@@ -63,18 +88,21 @@ pub fn within_budget(bytes_max: Option<u64>, bytes_next: u64) -> Result<(), Stri
     if interrupted() {
         return Err("it was interrupted".to_owned());
     }
+    if deadline().is_some_and(|deadline| Instant::now() >= deadline) {
+        return Err(OUT_OF_TIME.to_owned());
+    }
     let (used, free) = (used_memory(), &*FREE);
     let bytes_next = bytes_next + growth::announced();
     let [resident, addresses] = [used.resident, used.addresses].map(|used| used + bytes_next);
     match bytes_max {
-        Some(most) if resident > most => Err(format!("it needs more than {most} bytes")),
+        Some(most) if resident > most => Err(format!("{OUT_OF_MEMORY} {most} bytes")),
         None if resident > free.resident / 3 * 2 => {
             let most = free.resident >> 20;
-            Err(format!("it needs more than two thirds of the {most} MB that were free"))
+            Err(format!("{OUT_OF_MEMORY} two thirds of the {most} MB that were free"))
         }
         _ if addresses > free.addresses / 3 * 2 => {
             let most = free.addresses >> 20;
-            Err(format!("it needs more than two thirds of the {most} MB that `ulimit -v` allows"))
+            Err(format!("{OUT_OF_MEMORY} two thirds of the {most} MB that `ulimit -v` allows"))
         }
         _ => Ok(()),
     }
@@ -138,6 +166,8 @@ const PAUSE: u64 = 100;
 pub struct Progress {
     what: &'static str,
     total: Option<u64>,
+    /// The time after which the work ends, if that is known.
+    budget: Option<Duration>,
     shown: bool,
     begun: Instant,
     /// The time of the next update, in milliseconds since the start.
@@ -148,7 +178,15 @@ impl Progress {
     /// Starts counting `what`, up to `total` if that is known.
     pub fn start(what: &'static str, total: Option<u64>, shown: bool) -> Self {
         let shown = shown && stderr().is_terminal();
-        Progress { what, total, shown, begun: Instant::now(), next: AtomicU64::new(PAUSE) }
+        let (begun, next) = (Instant::now(), AtomicU64::new(PAUSE));
+        Progress { what, total, budget: None, shown, begun, next }
+    }
+
+    /// Starts counting `what`, for a budget of time.
+    pub(crate) fn timed(what: &'static str, budget: Duration, shown: bool) -> Self {
+        let mut progress = Progress::start(what, None, shown);
+        progress.budget = Some(budget);
+        progress
     }
 
     /// One that shows nothing.
@@ -176,13 +214,17 @@ impl Progress {
         let rate = count as f64 / elapsed.as_secs_f64();
         let seconds = elapsed.as_secs();
         let (done, speed) = (short(count as f64), short(rate));
-        let line = match self.total {
-            Some(total) => {
+        let line = match (self.total, self.budget) {
+            (_, Some(budget)) => {
+                let left = budget.saturating_sub(elapsed).as_secs_f64();
+                format!("{done} {}, {speed} a second, {left:.0} s left", self.what)
+            }
+            (Some(total), None) => {
                 let left = total.saturating_sub(count) as f64 / rate;
                 let total = short(total as f64);
                 format!("{done} of {total} {}, {speed} a second, {left:.0} s left", self.what)
             }
-            None => format!("{done} {}, {speed} a second", self.what),
+            (None, None) => format!("{done} {}, {speed} a second", self.what),
         };
         // Starts at the left margin, and clears the rest of the previous line.
         let _ = write!(stderr(), "\r{seconds} s: {line}\x1b[K");

@@ -34,11 +34,12 @@ impl OnMadsim {
         seeds: u64,
         jobs: usize,
     ) -> Result<Option<OnMadsim>, Unsupported> {
+        use Unsupported::{NotDeployable, OnlySimulated, Params};
         let Some(expected) = scenario.expect(&scenario.large).violated() else { return Ok(None) };
         let how = SimulateOptions { jobs, until_failure: true, ..SimulateOptions::of(0..seeds) };
         let found = match scenario.simulate(&scenario.large, Runner::Madsim, &how) {
             Err(Unsupported::NoMadsim) => return Ok(None),
-            Err(why @ (Unsupported::NotDeployable(_) | Unsupported::OnlySimulated(_))) => {
+            Err(why @ (NotDeployable(_) | OnlySimulated(_) | Params(_))) => {
                 let why_not = Some(why.to_string());
                 return Ok(Some(OnMadsim { seeds: 0, first_failing_seed: None, why_not }));
             }

@@ -12,11 +12,12 @@ use crate::scenario::AnyScenario;
 use crate::trace;
 use crate::trace::ending::words_with_ending;
 use crate::trace::saved::with_start;
+use crate::world::schedule::settings::is_timing;
 use crate::world::{Expect, Instance, Params};
 
 use super::Unsupported;
 use super::agreement::Agreement;
-use super::check_report::{CheckReport, check_agrees};
+use super::check_report::{CheckReport, check_agrees, schedule_note};
 use super::vacuity::{
     beyond_horizon, clocks_in_vain, clocks_in_vain_in_runs, idle_partitions, uncovered,
 };
@@ -128,7 +129,7 @@ impl AnyScenario {
             (Verdict::Holds, Some(reason)) => Verdict::Vacuous { reason },
             (verdict, _) => verdict,
         };
-        let notes = match verdict {
+        let mut notes = match verdict {
             Verdict::Violated(_) => Vec::from_iter(clocks_in_vain_in_runs(instance)),
             Verdict::Holds => [beyond_horizon(instance), idle_partitions(instance)]
                 .into_iter()
@@ -136,6 +137,7 @@ impl AnyScenario {
                 .collect(),
             Verdict::Incomplete { .. } | Verdict::Vacuous { .. } => Vec::new(),
         };
+        notes.extend(schedule_note(instance.schedule().stated().filter(|it| !is_timing(it))));
         let (trace, cycle) = words_with_ending(instance, &found.trace, verdict.violation());
         CheckReport {
             scenario: self.name.to_owned(),

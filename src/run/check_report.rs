@@ -13,6 +13,15 @@ use crate::world::{Expect, Params};
 
 use super::agreement::Agreement;
 
+/// Begins the note with the settings of a schedule. A report has no field for them.
+const SCHEDULE: &str = "schedule: ";
+
+/// The note on these settings of a schedule, if there are any.
+pub(super) fn schedule_note(settings: impl Iterator<Item = String>) -> Option<String> {
+    let settings = Vec::from_iter(settings);
+    (!settings.is_empty()).then(|| format!("{SCHEDULE}{}", settings.join(" ")))
+}
+
 /// The result of model-checking one scenario. `Display` gives the text that `seedbed check` prints.
 #[doc(alias = "model checking result")]
 #[derive(Clone, Debug, Serialize)]
@@ -80,6 +89,8 @@ impl CheckReport {
     pub fn file(&self) -> Option<TraceFile> {
         let violation = Some(self.verdict.violation()?.clone());
         let file = TraceFile::new(&self.scenario, "check", &self.params, self.trace.clone());
+        let schedule = self.notes.iter().filter_map(|note| note.strip_prefix(SCHEDULE));
+        let file = file.with_schedule(schedule.flat_map(|settings| settings.split(' ')));
         Some(TraceFile { violation, cycle: self.cycle, ..file })
     }
 

@@ -1,11 +1,13 @@
-//! Runs a scenario: [`AnyScenario`]'s methods `check`, `simulate`, `replay` and `shrink`, and the
-//! types that they take and return. The command line and the test harness both call these methods.
+//! Runs a scenario: [`AnyScenario`]'s methods `check`, `simulate`, `campaign`, `replay` and
+//! `shrink`, and the types that they take and return. The command line and the test harness both
+//! call these methods.
 //!
 //! [`CheckReport`] and [`SimulateReport`] hold the results of one scenario, and [`Agreement`] says
 //! whether a result is the expected one.
 
 mod adaptation;
 mod agreement;
+pub(crate) mod campaign;
 mod check;
 mod check_report;
 #[cfg(feature = "cli")]
@@ -17,6 +19,7 @@ mod shrink;
 mod simulate;
 mod simulate_report;
 mod vacuity;
+mod walks;
 #[cfg(feature = "cli")]
 mod wording;
 

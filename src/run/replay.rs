@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use crate::scenario::AnyScenario;
-use crate::simulate;
+use crate::simulate::{self, Scheduler};
 use crate::trace::adapted::{Adapted, Change};
 use crate::trace::ending::is_judged_at_rest;
 use crate::trace::feasible::{self, Feasibility};
@@ -12,7 +12,7 @@ use crate::trace::lenient_replay::{LenientReplay, lenient_replay};
 use crate::trace::listing::Listing;
 use crate::trace::{self, BadTrace, Replayed, TraceFile, point_of_no_return, viewer};
 use crate::world::verify::{PropertyChecker, Violation};
-use crate::world::{Action, ActionKind, Clocks, Instance, Params, refine};
+use crate::world::{Action, ActionKind, Clocks, Instance, Params, Schedule, refine};
 
 use super::{Unsupported, fine_grained};
 
@@ -28,12 +28,19 @@ pub struct Description {
 }
 
 impl AnyScenario {
-    /// The scenario against which a trace is replayed. A trace that was found with `--property` is
-    /// checked against that property alone, unless this scenario already selects one.
+    /// The scenario against which a trace is replayed: it has the trace's schedule. A trace that
+    /// was found with `--property` is checked against that property alone, unless this scenario
+    /// already selects one.
     pub(crate) fn as_checked_for(&self, file: &TraceFile) -> Cow<'_, AnyScenario> {
         let name = file.only_property().filter(|_| self.property.is_none());
         let focused = name.and_then(|name| self.with_only_property(&name).ok());
-        focused.map_or(Cow::Borrowed(self), Cow::Owned)
+        let mut scenario = focused.map_or(Cow::Borrowed(self), Cow::Owned);
+        if let Ok(schedule) = file.schedule()
+            && schedule != Schedule::default()
+        {
+            scenario.to_mut().schedule.apply(&schedule);
+        }
+        scenario
     }
 
     /// The world of which a trace is a path, with these parameters in place of the file's.
@@ -123,12 +130,23 @@ impl AnyScenario {
 
     /// Describes the run of one seed.
     pub fn describe(&self, params: &Params, seed: u64) -> Description {
-        let replayed = self.record(params, seed).and_then(|file| Ok((self.replay(&file)?, file)));
+        self.describe_in(&self.instance(&fine_grained(params)), seed, Scheduler::Latency)
+    }
+
+    /// Describes one seed of a world under a scheduler.
+    pub(crate) fn describe_in(
+        &self,
+        instance: &Arc<Instance>,
+        seed: u64,
+        scheduler: Scheduler,
+    ) -> Description {
+        let recorded = self.record_in(instance, seed, scheduler);
+        let replayed = recorded.and_then(|file| Ok((self.replay(&file)?, file)));
         if let Ok((run, file)) = replayed {
             return Description { violation: run.violation.or(file.violation), ..run };
         }
         // The states of this protocol can't be compared, so no world has its run.
-        let run = simulate::run(&self.instance(&fine_grained(params)), seed);
+        let run = simulate::run_with(instance, seed, scheduler);
         let actions = run.trace();
         let listing = Listing::of_actions(&run.world, &actions);
         Description { listing, trace: run.world.trace(&actions), violation: run.violation }

@@ -2,8 +2,13 @@
 
 use std::sync::Arc;
 
+use crate::judge::spelling::hint;
 use crate::scenario::AnyScenario;
+use crate::world::schedule::settings as schedule;
 use crate::world::{BadParam, Instance, Params, current_name, settings};
+
+#[cfg(feature = "cli")]
+use {super::campaign::Sizes, crate::simulate::Scheduler};
 
 impl AnyScenario {
     /// The parameters that the scenario really uses when it is given `params`. A scenario may fix
@@ -14,6 +19,21 @@ impl AnyScenario {
     pub fn fitted(&self, params: &Params) -> Result<Params, BadParam> {
         let instance = self.instance(params);
         instance.fits().map(|()| instance.params.clone())
+    }
+
+    /// The scenario with those of the settings that belong to its
+    /// [schedule](crate::scenario::Schedule), such as `duration=500`.
+    /// [`with_settings`](Self::with_settings) of the result applies the others, and checks all of
+    /// them together.
+    ///
+    /// # Errors
+    /// If the value of such a setting is malformed or out of range.
+    pub fn with_schedule(&self, settings: &[String]) -> Result<AnyScenario, BadParam> {
+        let mut scenario = self.clone();
+        for setting in settings.iter().filter(|setting| schedule::named_by(setting).is_some()) {
+            scenario.schedule.set(setting)?;
+        }
+        Ok(scenario)
     }
 
     /// Applies settings such as `clients=3` to the parameters. Refuses a setting that the scenario
@@ -43,13 +63,35 @@ impl AnyScenario {
         world: impl Fn(&Params) -> Arc<Instance>,
     ) -> Result<(Params, Vec<String>), BadParam> {
         let mut params = declared.clone();
-        settings.iter().try_for_each(|setting| params.set_alone(setting))?;
+        for setting in settings.iter().filter(|setting| schedule::named_by(setting).is_none()) {
+            params.set_alone(setting).map_err(with_all_names)?;
+        }
+        if self.with_schedule(settings)?.schedule != self.schedule {
+            let unapplied = "the settings of a schedule need `AnyScenario::with_schedule` first";
+            return Err(BadParam::Together(unapplied.to_owned()));
+        }
         let given = names(settings);
         let (before, now) = (world(declared), world(&params));
         settings::check_given(&now, &given).map_err(BadParam::Together)?;
+        now.check_targets().map_err(BadParam::Together)?;
+        schedule::check_given(&now, &given).map_err(BadParam::Together)?;
         let left_out = settings::leave_out(&mut params, (&before, &now), &given);
         self.undecided(&params, &given)?;
         Ok((params, left_out))
+    }
+
+    /// Applies settings for the model checker. Refuses settings that only the simulator uses.
+    pub(crate) fn checked_with(
+        &self,
+        declared: &Params,
+        settings: &[String],
+    ) -> Result<(Params, Vec<String>), BadParam> {
+        match names(settings).into_iter().find(|name| schedule::is_timing(name)) {
+            Some(name) => {
+                Err(BadParam::Together(format!("{name} has an effect only in a simulation")))
+            }
+            None => self.settled(declared, settings),
+        }
     }
 
     /// Applies settings to the large world, for a simulation. Refuses settings that only the model
@@ -57,6 +99,34 @@ impl AnyScenario {
     #[cfg(feature = "cli")]
     pub(crate) fn simulated_with(
         &self,
+        settings: &[String],
+    ) -> Result<(Params, Vec<String>), BadParam> {
+        self.simulated_from(&self.large, settings)
+    }
+
+    /// Applies settings to both worlds, for a campaign.
+    #[cfg(feature = "cli")]
+    pub(crate) fn sizes_with(
+        &self,
+        settings: &[String],
+        scheduler: Scheduler,
+    ) -> Result<(Sizes, Vec<String>), BadParam> {
+        let (large, left_out) = self.simulated_with(settings)?;
+        let binds_all = |name: &str| name == "call_interval" && self.instance(&large).timed();
+        let is_for_latency = |name: &&str| schedule::is_timing(name) && !binds_all(name);
+        let timing = names(settings).into_iter().find(is_for_latency);
+        if let (Some(name), Scheduler::Walk | Scheduler::Pct) = (timing, scheduler) {
+            let reason = format!("{name} has no effect with the scheduler `{scheduler}`");
+            return Err(BadParam::Together(reason));
+        }
+        let small = self.simulated_from(&self.small.clone().prompt(false), settings);
+        Ok((Sizes { small: small.ok().map(|(params, _)| params), large }, left_out))
+    }
+
+    #[cfg(feature = "cli")]
+    fn simulated_from(
+        &self,
+        declared: &Params,
         settings: &[String],
     ) -> Result<(Params, Vec<String>), BadParam> {
         // In a seed, clocks run without a horizon. So `skew` and `jumps` need none.
@@ -67,7 +137,7 @@ impl AnyScenario {
             }
             Arc::new(instance)
         };
-        let (params, left_out) = self.settled_in(&self.large, settings, with_running_clocks)?;
+        let (params, left_out) = self.settled_in(declared, settings, with_running_clocks)?;
         settings::check_simulated(&params, &names(settings)).map_err(BadParam::Together)?;
         Ok((params, left_out))
     }
@@ -93,6 +163,16 @@ impl AnyScenario {
         }
         Ok(())
     }
+}
+
+/// Lets the error for an unknown setting also suggest those of the schedule.
+fn with_all_names(error: BadParam) -> BadParam {
+    let BadParam::Unknown(key, _) = error else { return error };
+    let of_params = settings::all().map(|setting| setting.name);
+    let mut names = Vec::from_iter(of_params.chain(schedule::all().map(|setting| setting.name)));
+    names.sort_unstable();
+    let known = hint(&key, "parameters", names);
+    BadParam::Unknown(key, known)
 }
 
 /// The names of settings such as `clients=3`.

@@ -1,17 +1,18 @@
 //! Simulates seeds of a scenario.
 
-use std::ops::Range;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
 use crate::scenario::AnyScenario;
 use crate::simulate::spread::Spread;
-use crate::simulate::{self, Failure, Run, SimulateOptions, Simulated};
+use crate::simulate::{self, Effort, Run, Scheduler, SimulateOptions, Simulated};
 use crate::trace::TraceFile;
-use crate::world::{Instance, Params};
+use crate::world::schedule::{Schedule, USUAL_CALL_INTERVAL};
+use crate::world::{BadParam, Instance, Params, System};
 
 use super::agreement::Agreement;
+use super::check_report::schedule_note;
 use super::simulate_report::{FailedSeed, Log, SimulateReport, simulate_agrees};
 use super::vacuity::{
     after_the_last_event, clocks_in_vain_in_runs, idle_partitions, little_happened, look_at_clocks,
@@ -44,20 +45,6 @@ impl Runner {
     }
 }
 
-impl SimulateOptions {
-    /// Runs all of these seeds on one thread, quietly and without further tests.
-    pub(crate) fn of(seeds: Range<u64>) -> Self {
-        SimulateOptions {
-            seeds,
-            jobs: 1,
-            until_failure: false,
-            refine: 0,
-            check_determinism: false,
-            progress: false,
-        }
-    }
-}
-
 impl AnyScenario {
     /// Simulates seeds of the world with these parameters.
     ///
@@ -69,7 +56,8 @@ impl AnyScenario {
         runner: Runner,
         options: &SimulateOptions,
     ) -> Result<SimulateReport, Unsupported> {
-        let (mut report, spread) = self.simulate_with_spread(params, runner, options)?;
+        let (mut report, spread) =
+            self.simulate_with_spread(params, runner, options, Effort::default())?;
         report.notes.extend(spread.note());
         Ok(report)
     }
@@ -80,9 +68,11 @@ impl AnyScenario {
         params: &Params,
         runner: Runner,
         options: &SimulateOptions,
+        effort: Effort,
     ) -> Result<(SimulateReport, Spread), Unsupported> {
         let (instance, options, host) = self.hosted_by(params, runner, options)?;
-        let (found, spread) = simulate::simulate_with_spread(&instance, &options, host);
+        let (found, spread) =
+            simulate::simulate_seeds(&instance, &options, effort, |seed| host(&instance, seed));
         Ok((self.report_of(&instance, runner, found), spread))
     }
 
@@ -111,6 +101,9 @@ impl AnyScenario {
         if runner == Runner::Madsim && !instance.machine.is_deployable() {
             return Err(Unsupported::NotDeployable(self.name.clone()));
         }
+        if runner == Runner::Madsim {
+            check_madsim(&instance)?;
+        }
         if refines.refine > 0 {
             self.searchable(Arc::clone(&instance))?;
         }
@@ -132,13 +125,37 @@ impl AnyScenario {
     /// # Errors
     /// If the scenario can only be simulated.
     pub fn record(&self, params: &Params, seed: u64) -> Result<TraceFile, Unsupported> {
-        let instance = self.searchable(self.instance(&fine_grained(params)))?;
-        let run = simulate::run(&instance, seed);
-        let trace = Log::new(Arc::clone(&run.world), run.trace()).trace();
-        let file =
-            TraceFile::new(&self.name, &format!("simulate, seed {seed}"), &instance.params, trace);
-        Ok(TraceFile { violation: run.violation, ..file })
+        self.record_in(&self.instance(&fine_grained(params)), seed, Scheduler::Latency)
     }
+
+    /// Records one seed of a world under a scheduler.
+    pub(crate) fn record_in(
+        &self,
+        instance: &Arc<Instance>,
+        seed: u64,
+        scheduler: Scheduler,
+    ) -> Result<TraceFile, Unsupported> {
+        let run = simulate::run_with(&self.searchable(Arc::clone(instance))?, seed, scheduler);
+        let mut log = Log::new(Arc::clone(&run.world), run.trace());
+        log.scheduler = scheduler;
+        Ok(TraceFile { violation: run.violation, ..log.file(&self.name, seed) })
+    }
+}
+
+/// Refuses what only seedbed's own simulator can do.
+fn check_madsim(instance: &Arc<Instance>) -> Result<(), BadParam> {
+    let system = System::new(Arc::clone(instance), instance.machine());
+    let chooses = (0..system.clients.len()).any(|client| system.workload_chooses(client));
+    // These settings state what the runner does anyway.
+    let usual = Schedule::default().call_interval(USUAL_CALL_INTERVAL).final_phase(false);
+    let mut stated = instance.schedule().stated().filter(|it| usual.stated().all(|own| own != *it));
+    let what = match stated.next() {
+        Some(setting) => setting,
+        None if instance.has_final_phase() => "a final phase".to_owned(),
+        None if chooses => "a workload that makes choices".to_owned(),
+        None => return Ok(()),
+    };
+    Err(BadParam::Together(format!("the runner `madsim` does not support {what}")))
 }
 
 fn reported(
@@ -147,13 +164,7 @@ fn reported(
     runner: Runner,
     found: Simulated,
 ) -> SimulateReport {
-    let failed = |failure: Failure| FailedSeed {
-        seed: failure.seed,
-        params: failure.world.params.clone(),
-        log: Log::new(failure.world, failure.trace),
-        violation: failure.violation,
-    };
-    let (vacuous, not_shown, notes) = match found.failures[..] {
+    let (vacuous, not_shown, mut notes) = match found.failures[..] {
         [] => {
             let vacuous = vacuous(instance, &found);
             let mut notes = little_happened(instance, &found);
@@ -164,6 +175,9 @@ fn reported(
         }
         _ => (None, None, Vec::from_iter(clocks_in_vain_in_runs(instance))),
     };
+    notes.extend(schedule_note(instance.schedule().stated()));
+    let mut liveness = Vec::from_iter(instance.liveness().map(|(_, name, _)| name));
+    liveness.dedup();
     let mut report = SimulateReport {
         scenario: name.to_owned(),
         runner: runner.name(),
@@ -171,9 +185,9 @@ fn reported(
         runs: found.seeds.end - found.seeds.start,
         events: found.events,
         messages: found.messages,
-        violations: found.failures.into_iter().map(failed).collect(),
+        violations: found.failures.into_iter().map(FailedSeed::of).collect(),
         undecided: found.undecided,
-        liveness: instance.liveness().map(|(_, name, _)| name).collect(),
+        liveness,
         refined: found.refined,
         unrefined: found.unrefined,
         digest: format!("{:016x}", found.digest),

@@ -7,6 +7,8 @@ use serde::{Serialize, Serializer};
 
 use crate::check::Verdict;
 use crate::judge::plural::counted;
+use crate::simulate::run::SEEDS_IN_FULL;
+use crate::simulate::{Failure, Scheduler};
 use crate::trace::TraceFile;
 use crate::world::verify::Violation;
 use crate::world::{Action, Expect, Instance, Params, refine};
@@ -29,11 +31,20 @@ pub struct FailedSeed {
 }
 
 impl FailedSeed {
+    /// The seed of a failure under the scheduler `latency`.
+    pub(super) fn of(failure: Failure) -> FailedSeed {
+        FailedSeed {
+            seed: failure.seed,
+            params: failure.world.params.clone(),
+            log: Log::new(failure.world, failure.trace),
+            violation: failure.violation,
+        }
+    }
+
     /// The trace file of this run of a scenario.
     pub fn file(&self, scenario: &str) -> TraceFile {
-        let from = format!("simulate, seed {}", self.seed);
-        let file = TraceFile::new(scenario, &from, &self.params, self.log.trace());
-        TraceFile { violation: Some(self.violation.clone()), ..file }
+        let (violation, params) = (Some(self.violation.clone()), self.params.clone());
+        TraceFile { violation, params, ..self.log.file(scenario, self.seed) }
     }
 }
 
@@ -43,19 +54,30 @@ impl FailedSeed {
 pub struct Log {
     world: Arc<Instance>,
     actions: Vec<Action>,
+    pub(super) scheduler: Scheduler,
 }
 
 impl Log {
     /// The log of a run in this world.
     pub(crate) fn new(world: Arc<Instance>, actions: Vec<Action>) -> Log {
-        Log { world, actions }
+        Log { world, actions, scheduler: Scheduler::Latency }
+    }
+
+    /// The trace file of this log, without its violation.
+    pub(super) fn file(&self, scenario: &str, seed: u64) -> TraceFile {
+        let from = match self.scheduler {
+            Scheduler::Latency => format!("simulate, seed {seed}"),
+            scheduler => format!("simulate, seed {seed}, scheduler {scheduler}"),
+        };
+        TraceFile::new(scenario, &from, &self.world.params, self.trace())
+            .with_schedule(self.world.schedule().stated())
     }
 
     /// The steps as text, converted to a path of the model checker if the run refines one, or else
     /// as they were simulated. The trace continues after the last reply, so it includes the steps
     /// that decide the final state. A long run takes up to a second.
     pub fn trace(&self) -> Vec<String> {
-        let Log { world, actions } = self;
+        let Log { world, actions, .. } = self;
         let refined = world.machine.keeps_states().then(|| refine::refine(world, actions).ok());
         world.trace(refined.flatten().as_ref().map_or(actions, |refined| &refined.path))
     }
@@ -100,7 +122,8 @@ pub struct SimulateReport {
     pub digest: String,
     /// The number of runs in which a fault happened.
     pub faulty: u64,
-    /// The number of runs in which the faults changed how some call ended.
+    /// The number of runs in which the faults changed how some call ended. From seed 100 on, it is
+    /// estimated from every tenth seed; zero is exact.
     pub changed_by_faults: u64,
     /// How often each kind of fault happened.
     pub faults: BTreeMap<&'static str, u64>,
@@ -135,6 +158,17 @@ impl SimulateReport {
         let property = &self.violations.first()?.violation.property;
         let equal = self.violations.iter().filter(|it| it.violation.property == *property);
         equal.min_by_key(|it| it.log.actions.len())
+    }
+
+    /// The seed after the last one that was run.
+    pub fn next_seed(&self) -> u64 {
+        self.seeds.rsplit("..").next().and_then(|end| end.parse().ok()).unwrap_or(0)
+    }
+
+    /// The word before `changed_by_faults`, if that is an estimate.
+    pub(crate) fn about(&self) -> &'static str {
+        let is_estimate = self.next_seed() > SEEDS_IN_FULL && self.changed_by_faults > 0;
+        if is_estimate { "about " } else { "" }
     }
 
     /// The verdict about these seeds. A violation is that of the first seed that failed.
@@ -200,7 +234,9 @@ impl std::fmt::Display for SimulateReport {
         let faults = if faults.is_empty() { "none" } else { &faults };
         // On madsim a run without the faults would be an unrelated run.
         let mattered = match self.runner {
-            "fast" => format!(" and changed an outcome in {}", self.changed_by_faults),
+            "fast" => {
+                format!(" and changed an outcome in {}{}", self.about(), self.changed_by_faults)
+            }
             _ => String::new(),
         };
         let faulty = counted(self.faulty, "run");

@@ -6,6 +6,7 @@ use std::hash::Hasher;
 use std::sync::Arc;
 
 use crate::protocol::NodeId;
+use crate::simulate::run::Setup;
 use crate::simulate::spread::Spread;
 use crate::simulate::{GAVE_UP, Run, outcomes};
 use crate::world::panics::caught;
@@ -35,7 +36,7 @@ pub fn hosted(instance: &Arc<Instance>, seed: u64) -> Run {
         marks: BTreeSet::new(),
         outcomes: 0,
         seed: None,
-        window: None,
+        setup: Setup::default(),
         spread: Spread::default(),
         world: Arc::clone(&world),
         log: log.iter().cloned().collect(),

@@ -2,34 +2,43 @@
 //! the engines.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::judge::{Model, Verdict};
-use crate::protocol::{NodeId, Protocol};
+use crate::protocol::{Chooser, NodeId, Protocol};
 use crate::world::panics::{Author, by, caught};
-use crate::world::{Caller, Op};
+use crate::world::{Caller, FINAL_PHASE, FinalCall, Op};
 
+use super::client::home;
 use super::interned::Interned;
 use super::values::{Values, Watches};
 use super::{
     Client, Expect, HistoryForm, Instance, Liveness, Node, Params, Property, Record, Renaming,
-    Scenario, Symmetry, System,
+    Scenario, Schedule, Symmetry, System,
 };
 
-/// What is checked in place of all of a scenario's properties.
+/// What a command changes about a scenario, besides its parameters.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Focus {
-    /// A consistency model of the scenario's profile.
+pub(super) struct Overrides<'a> {
+    /// A consistency model of the scenario's profile, which is checked instead of its properties.
     pub(super) model: Option<&'static Model>,
-    /// The name of one property.
+    /// The name of the only property that is checked.
     pub(super) property: Option<&'static str>,
+    /// Settings that replace those of the scenario's schedule.
+    pub(super) schedule: Option<&'a Schedule>,
 }
 
-/// The home node of the n-th client, in a system of `nodes` nodes whose first `servers` are
-/// servers.
-pub(super) fn home(n: u32, servers: u32, nodes: u32) -> NodeId {
-    let homes = nodes.saturating_sub(servers).max(1);
-    NodeId(u8::try_from(servers + n % homes).expect("a world has few nodes"))
+/// A chooser while a workload has it. Its owner gets it back even if the workload panics, because
+/// the choices up to there are part of the run.
+struct LentChooser<'a> {
+    chooser: Mutex<Chooser>,
+    owner: &'a mut Chooser,
+}
+
+impl Drop for LentChooser<'_> {
+    fn drop(&mut self) {
+        std::mem::swap(self.owner, self.chooser.get_mut().unwrap_or_else(PoisonError::into_inner));
+    }
 }
 
 impl<P: Protocol> Scenario<P> {
@@ -59,25 +68,33 @@ impl<P: Protocol> Scenario<P> {
     /// If the code that builds the scenario panics, every run of the instance violates the built-in
     /// property *well-formed steps*.
     pub fn instance_with(&self, params: &Params) -> Arc<Instance> {
-        self.instance_under(params, Focus::default())
+        self.instance_under(params, Overrides::default())
     }
 
-    /// Instantiates the scenario, with only the property that `focus` selects, if it selects one.
-    pub(super) fn instance_under(&self, params: &Params, focus: Focus) -> Arc<Instance> {
+    /// Instantiates the scenario with the changes of a command.
+    pub(super) fn instance_under(
+        &self,
+        params: &Params,
+        overrides: Overrides<'_>,
+    ) -> Arc<Instance> {
         let mut plain = Scenario { params: params.clone(), ..self.clone() };
         plain.counts_rare |= self.params.faults.rare_timers > 0 || self.may_fire_in_large();
         let adapt = std::mem::take(&mut plain.adapt);
         let adapted = || adapt.iter().fold(plain.clone(), |scenario, change| change(scenario));
         let focused = || {
-            let mut scenario = focus.model.into_iter().fold(adapted(), Scenario::judged_by);
-            if let Some(property) = focus.property {
+            let mut scenario = overrides.model.into_iter().fold(adapted(), Scenario::judged_by);
+            if let Some(property) = overrides.property {
                 scenario.focus_on(property);
+            }
+            if let Some(schedule) = overrides.schedule {
+                scenario.schedule.apply(schedule);
             }
             scenario
         };
         let built = caught(|| by(Author::Scenario, || focused().built()));
         built.unwrap_or_else(|reason| {
             plain.kinds = None;
+            plain.final_calls = None;
             Arc::new(Instance { ill_formed: Some(reason), ..Instance::clone(&plain.built()) })
         })
     }
@@ -102,7 +119,8 @@ impl<P: Protocol> Scenario<P> {
 
     /// The instance of a scenario that nothing changes any more.
     fn built(self) -> Arc<Instance> {
-        let scenario = self;
+        let mut scenario = self;
+        scenario.list_final_calls();
         let renamings = scenario.symmetry().map(|symmetry| symmetry.renamings);
         Arc::new(Instance {
             params: scenario.params.clone(),
@@ -123,6 +141,25 @@ impl<P: Protocol> Scenario<P> {
             prefix: Vec::new(),
             machine: Arc::new(Interned::new(Arc::new(scenario))),
         })
+    }
+
+    /// Lists the calls of the final phase, and requires that some run gets there.
+    fn list_final_calls(&mut self) {
+        let Some(calls) = &self.final_calls else { return };
+        for node in NodeId::all(self.node_count()) {
+            self.final_ops.extend(calls(node).into_iter().map(|op| (node, op)));
+        }
+        if !self.final_ops.is_empty() && self.schedule.final_phase != Some(false) {
+            self.covers.push(FINAL_PHASE.name);
+        }
+    }
+
+    /// The call of the final phase with this index.
+    pub(super) fn final_call(&self, values: &Values<P>, index: usize) -> Option<FinalCall> {
+        let (node, op) = self.final_ops.get(index)?;
+        let is_at_home = |client: &u32| home(*client, self.servers, self.params.nodes) == *node;
+        let client = (0..self.params.clients).find(is_at_home).unwrap_or(0) as usize;
+        Some(FinalCall { client, node: *node, op: Op(values.ops.number(op.clone())) })
     }
 
     /// What its properties read of the history, if nothing else is asked for.
@@ -170,8 +207,13 @@ impl<P: Protocol> Scenario<P> {
         watched.nth(n).expect("each monitor has its property").0
     }
 
-    /// What a client calls next.
-    pub(super) fn next_call(&self, values: &Values<P>, caller: &Caller) -> Option<(NodeId, Op)> {
+    /// What a client calls next, with the workload's choices from `chooser`.
+    pub(super) fn next_call(
+        &self,
+        values: &Values<P>,
+        caller: &Caller,
+        chooser: &mut Chooser,
+    ) -> Option<(NodeId, Op)> {
         let Caller { client: id, process, number, .. } = *caller;
         if u32::from(number) >= self.params.calls {
             return None;
@@ -181,7 +223,9 @@ impl<P: Protocol> Scenario<P> {
         });
         let last = last.as_ref().map(|(op, outcome)| (*op, outcome));
         let Scenario { config, params, servers, .. } = self;
-        let client = Client { id, number, last, process, config, params, servers: *servers };
+        let lent = LentChooser { chooser: Mutex::new(std::mem::take(chooser)), owner: chooser };
+        let (servers, chooser) = (*servers, &lent.chooser);
+        let client = Client { id, number, last, process, config, params, servers, chooser };
         let (node, op) = by(Author::Workload(id), || (self.workload)(&client))?;
         Some((node, Op(values.ops.number(op))))
     }

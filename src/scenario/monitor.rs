@@ -52,6 +52,10 @@ pub trait Monitor<P: Protocol>: Clone + Eq + Hash + Debug + Send + Sync + 'stati
     fn renamed(&self, _: &Renaming) -> Self {
         self.clone()
     }
+
+    /// Tells the monitor that it has seen all events of a step.
+    #[doc(hidden)]
+    fn end_step(&mut self) {}
 }
 
 /// A monitor that is a state and a function: what a scenario's `monitor` makes.
@@ -63,6 +67,10 @@ pub(super) struct Fold<S, F> {
 impl<S, F> Fold<S, F> {
     pub(super) fn new(state: S, next: F) -> Self {
         Fold { state, next: Arc::new(next) }
+    }
+
+    pub(super) fn state(&self) -> &S {
+        &self.state
     }
 }
 
@@ -124,6 +132,8 @@ pub trait Watch<P: Protocol>: Debug + Send + Sync {
         event: &Event<'_, P>,
         node: Option<&Node<'_, P>>,
     ) -> Result<(), String>;
+    /// See [`Monitor::end_step`].
+    fn finish_step(&mut self) {}
     /// Clones the monitor.
     fn copy(&self) -> Box<dyn Watch<P>>;
     /// See [`Monitor::renamed`].
@@ -144,6 +154,10 @@ impl<P: Protocol, M: Monitor<P>> Watch<P> for M {
         node: Option<&Node<'_, P>>,
     ) -> Result<(), String> {
         self.observe(cfg, event, node)
+    }
+
+    fn finish_step(&mut self) {
+        self.end_step();
     }
 
     fn copy(&self) -> Box<dyn Watch<P>> {

@@ -8,7 +8,7 @@ use crate::world::second_judge::SecondJudge;
 use crate::world::{self, Disk, HistoryForm, Running};
 
 use super::interned::Interned;
-use super::values::Values;
+use super::values::{Values, Watches};
 
 /// The global state as a property sees it: nodes, disks, client processes, fault budgets and the
 /// history. It does not include pending messages or timers.
@@ -94,6 +94,11 @@ impl<'a, P: Protocol> System<'a, P> {
     pub fn clock(&self, node: NodeId) -> u32 {
         self.has_read_clock.store(true, Relaxed);
         self.plain.clock(node)
+    }
+
+    /// The monitors, in a world of the model checker.
+    pub(super) fn watches(&self) -> &'a Watches<P> {
+        self.values.monitors.get(self.plain.monitors.0)
     }
 
     /// Whether [`System::clock`] was called.

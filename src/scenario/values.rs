@@ -24,6 +24,8 @@ type Numbers = DigestMap<u64, u32>;
 struct Index {
     numbers: RwLock<Numbers>,
     words: Option<RwLock<HashMap<u32, Arc<str>>>>,
+    /// Whether new values are examined for a disagreement.
+    is_audited: bool,
     disagreement: OnceLock<String>,
 }
 
@@ -44,7 +46,7 @@ trait Candidate {
 impl Index {
     fn new(has_order: bool) -> Index {
         let words = has_order.then(RwLock::default);
-        Index { numbers: RwLock::default(), words, disagreement: OnceLock::new() }
+        Index { numbers: RwLock::default(), words, is_audited: true, disagreement: OnceLock::new() }
     }
 
     /// The number of a value with this digest.
@@ -57,7 +59,9 @@ impl Index {
         let mut numbers = self.numbers.write().unwrap_or_else(PoisonError::into_inner);
         // Another thread may have been faster.
         find(&numbers, digest, value).unwrap_or_else(|key| {
-            self.doubt(digest, value);
+            if self.is_audited {
+                self.doubt(digest, value);
+            }
             let number = value.add();
             numbers.insert(key, number);
             number
@@ -145,6 +149,11 @@ impl<T: Any> Table<T> {
         self.kept[number as usize].digest
     }
 
+    /// Whether new values are examined for a disagreement of `Eq`, `Hash` and `Debug`.
+    pub(super) fn is_audited(&self) -> bool {
+        self.index.is_audited
+    }
+
     /// Whether two values are the same variant. Those of a type without variants all are.
     pub(super) fn same_variant(&self, one: u32, other: u32) -> bool {
         discriminant(self.get(one)) == discriminant(self.get(other))
@@ -190,6 +199,11 @@ impl<T: Any + Eq + Hash + Debug + Send + Sync> Table<T> {
     pub(super) fn number(&self, value: T) -> u32 {
         let digest = digest_of(&value);
         self.index.number(digest, &mut New { table: self, digest, value: Some(value) })
+    }
+
+    /// A number that no other value has, not even an equal one. The value has no digest.
+    fn fresh_number(&self, value: T) -> u32 {
+        New { table: self, digest: 0, value: Some(value) }.add()
     }
 }
 
@@ -322,6 +336,16 @@ impl<P: Protocol> Values<P> {
         Values { states: Some(Box::new(Table::<P>::new(false))), ..Values::without_states() }
     }
 
+    /// Sets whether the values of a running system are examined for a disagreement.
+    pub(super) fn set_audited(&mut self, is_audited: bool) {
+        let Values { msgs, timers, disks, ops, rets, .. } = self;
+        for index in
+            [&mut msgs.index, &mut timers.index, &mut disks.index, &mut ops.index, &mut rets.index]
+        {
+            index.is_audited = is_audited;
+        }
+    }
+
     /// Whether states can be copied and compared.
     pub(super) fn keeps_states(&self) -> bool {
         self.states.is_some()
@@ -364,11 +388,15 @@ impl<P: Protocol> Values<P> {
     pub(super) fn effect(
         &self,
         effect: Effect<P>,
+        finds_equal_disks: bool,
         msg: &mut impl FnMut(P::Msg) -> u32,
     ) -> world::Effect {
         let ret = |ret: P::Ret| Ret(self.rets.number(ret));
         match effect {
-            Effect::Save(disk) => world::Effect::Save(Disk(self.disks.number(disk))),
+            Effect::Save(disk) if finds_equal_disks => {
+                world::Effect::Save(Disk(self.disks.number(disk)))
+            }
+            Effect::Save(disk) => world::Effect::Save(Disk(self.disks.fresh_number(disk))),
             Effect::Sync => world::Effect::Sync,
             Effect::Send(to, sent) => world::Effect::Send(to, Msg(msg(sent))),
             Effect::Arm(timer, delay) => {
@@ -387,11 +415,12 @@ impl<P: Protocol> Values<P> {
         &self,
         from: &mut StepBuffer<P>,
         to: &mut world::Context,
+        finds_equal_disks: bool,
         mut msg: impl FnMut(P::Msg) -> u32,
     ) {
         if const { std::mem::needs_drop::<P::Msg>() } {
             for effect in from.effects.drain(..) {
-                to.effects.push(self.effect(effect, &mut msg));
+                to.effects.push(self.effect(effect, finds_equal_disks, &mut msg));
             }
         } else {
             for effect in &from.effects {
@@ -401,7 +430,7 @@ impl<P: Protocol> Values<P> {
                     Effect::Send(node, sent) => {
                         to.effects.push(world::Effect::Send(*node, Msg(msg(sent.clone()))));
                     }
-                    _ => to.effects.push(self.effect(effect.clone(), &mut msg)),
+                    _ => to.effects.push(self.effect(effect.clone(), finds_equal_disks, &mut msg)),
                 }
             }
             from.effects.clear();
@@ -445,6 +474,7 @@ impl<P: Protocol> Values<P> {
                 }
             }
         }
+        monitors.iter_mut().for_each(|monitor| monitor.finish_step());
         broken
     }
 

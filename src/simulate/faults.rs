@@ -4,9 +4,11 @@
 //! faults happen, and how many, so that some runs have no faults and some have only one kind. Then
 //! it chooses when they happen, counted in events. Half of the runs put them among the first
 //! events, where they meet the most calls. The other half spread them over a [`Window`] that covers
-//! the whole run, also what follows the last reply.
+//! the whole run, also what follows the last reply. If the scenario's schedule states a duration or
+//! an interval between faults, the plan counts ticks instead of events.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::Rng;
@@ -56,6 +58,21 @@ impl Window {
         let doublings = if chance(rng, 250) { 1 + below(rng, 8) } else { 0 };
         Some(Window { events: (length << doublings).min(events_max.max(2 * length)) })
     }
+
+    /// The window of a scheduler that chooses among the enabled steps. How long its run would be is
+    /// not known, so its length is near any power of two up to `events_max`. Short windows are more
+    /// likely, or else the longest ones would take nearly all the time.
+    pub fn of_any_length(rng: &mut ChaCha8Rng, events_max: u64) -> Window {
+        const POWER_MIN: u64 = 4;
+        let powers = u64::from(events_max.ilog2()).saturating_sub(POWER_MIN) + 1;
+        let power = POWER_MIN + below(rng, powers).min(below(rng, powers));
+        Window { events: (1 << power) + below(rng, 1 << power) }
+    }
+
+    /// The number of steps that such a scheduler chooses. The last faults need time to show.
+    pub fn steps_chosen(self) -> u64 {
+        self.events + self.events / 2 + 30
+    }
 }
 
 /// The budgets of the faults that happen when there is an opportunity: a message, a call, a timer.
@@ -86,6 +103,12 @@ impl Releases {
         place.map_or(&[], |place| &self.0[place])
     }
 
+    fn release_all(&mut self, budget: Budget) {
+        if let Some(place) = OPPORTUNISTIC.iter().position(|other| *other == budget) {
+            self.0[place].clear();
+        }
+    }
+
     /// Whether one more fault may happen at this event, after `spent` of its kind.
     pub fn allow(&self, budget: Budget, spent: u32, event: u64) -> bool {
         self.of(budget).get(spent as usize).is_none_or(|first| *first <= event)
@@ -97,6 +120,8 @@ impl Releases {
 pub struct Plan {
     /// Where the faults are; `None` if they are among the first events.
     pub window: Option<Window>,
+    /// The tick at which the plan ends, if its steps are ticks and not events.
+    pub ends_at: Option<u64>,
     /// When the budgets of the faults without a planned step become available.
     pub releases: Releases,
     /// For each crash in the middle of a step, the first step that it may hit; the earliest last.
@@ -151,6 +176,7 @@ impl Plan {
         let mut rate = |budget: u32| if budget > 0 { [0, 20, 100, 400][pick(rng, 4)] } else { 0 };
         Plan {
             window,
+            ends_at: None,
             releases,
             tears,
             by_step: by_step.into_iter().rev().collect(),
@@ -161,11 +187,51 @@ impl Plan {
         }
     }
 
+    /// Chooses a plan in ticks, if the schedule states a duration or an interval between faults.
+    pub fn in_time(rng: &mut ChaCha8Rng, instance: &Instance) -> Option<Plan> {
+        let (params, schedule) = (&instance.params, instance.schedule());
+        let duration = schedule.duration.filter(|units| *units > 0);
+        let duration = duration.map(|units| u64::from(instance.ticks(units)));
+        let paced = schedule.fault_interval.as_ref().map(|it| paced_faults(rng, instance, it));
+        let last_fault = paced.iter().flatten().map(|(tick, _)| *tick).max();
+        let end = duration.or(last_fault)?;
+        let mut plan = Plan::draw(rng, params, Some(Window { events: end }));
+        if let Some(paced) = paced {
+            plan.replace_faults(paced.into_iter().filter(|(tick, _)| *tick <= end));
+        }
+        Some(Plan { window: None, ends_at: Some(end), ..plan })
+    }
+
+    /// Replaces the crashes, pauses, partitions and jumps. `None` is a crash within a step.
+    fn replace_faults(&mut self, faults: impl Iterator<Item = (u64, Option<Planned>)>) {
+        use Planned::*;
+        let mut by_step = BTreeMap::from_iter(self.by_step.drain(..));
+        by_step
+            .values_mut()
+            .for_each(|due| due.retain(|it| matches!(it, Join | RareTimer | Cancel)));
+        self.tears.clear();
+        for (step, fault) in faults {
+            match fault {
+                Some(fault) => by_step.entry(step).or_default().push(fault),
+                None => self.tears.push(step),
+            }
+        }
+        self.tears.reverse();
+        self.by_step = by_step.into_iter().rev().collect();
+    }
+
+    /// The same plan, in which the scheduler alone decides when rare timers fire.
+    pub fn with_rare_timers_released(mut self) -> Plan {
+        self.releases.release_all(Budget::RareTimers);
+        self
+    }
+
     /// The same plan without faults. Late joins stay, and all choices are the same.
     pub fn without_faults(mut self) -> Plan {
         let planned = self.by_step.iter_mut().map(|(_, planned)| planned);
         planned.for_each(|planned| planned.retain(|p| *p == Planned::Join));
-        Plan { window: self.window, by_step: self.by_step, ..Plan::default() }
+        let Plan { window, ends_at, by_step, .. } = self;
+        Plan { window, ends_at, by_step, ..Plan::default() }
     }
 
     /// Whether a fault may still happen, with these budgets left.
@@ -182,35 +248,74 @@ impl Plan {
     }
 }
 
-/// The node that fails after a step of the node `last`. That one is the most interesting.
+/// The whole budgets of crashes, pauses, partitions and jumps in a random order, each with its
+/// tick. `None` is a crash within a step.
+fn paced_faults(
+    rng: &mut ChaCha8Rng,
+    instance: &Instance,
+    interval: &RangeInclusive<u32>,
+) -> Vec<(u64, Option<Planned>)> {
+    let budget = &instance.params.faults;
+    let tears = some_of(rng, budget.torn.min(budget.crashes));
+    let counts = [
+        (None, tears),
+        (Some(Planned::Crash), budget.crashes - tears),
+        (Some(Planned::Pause), budget.pauses),
+        (Some(Planned::Partition), budget.partitions),
+        (Some(Planned::Jump), budget.jumps),
+    ];
+    let mut left = Vec::from_iter(counts.into_iter().flat_map(|(it, n)| (0..n).map(move |_| it)));
+    let (mut tick, mut faults) = (0, Vec::new());
+    while !left.is_empty() {
+        tick += ticks_within(rng, instance, interval);
+        faults.push((tick, left.swap_remove(pick(rng, left.len()))));
+    }
+    faults
+}
+
+/// The node that fails after a step of the node `last`. That one is the most interesting. If no
+/// node may fail, the result is `last`.
 pub fn victim(rng: &mut ChaCha8Rng, instance: &Instance, last: NodeId) -> NodeId {
     if chance(rng, 500) && instance.may_fail(last) {
         return last;
     }
-    let steady = u64::from(instance.steady);
-    let any = steady + below(rng, u64::from(instance.nodes()) - steady);
-    NodeId(u8::try_from(any).expect("few nodes"))
+    let faulty = || NodeId::all(instance.nodes()).filter(|node| instance.may_fail(*node));
+    faulty().nth(pick(rng, faulty().count())).unwrap_or(last)
 }
 
 /// How many ticks a pause lasts.
 pub fn pause_ticks(rng: &mut ChaCha8Rng, instance: &Instance) -> u64 {
-    let longest = if instance.timed() { instance.params.pause } else { 0 };
-    if longest > 0 {
-        below(rng, u64::from(instance.ticks(longest)) + 1)
-    } else {
-        some_units(rng, instance, 60)
+    let is_bounded = instance.timed() && instance.params.pause > 0;
+    let longest = u64::from(instance.ticks(instance.params.pause));
+    match &instance.schedule().pause_length {
+        Some(length) if is_bounded => ticks_within(rng, instance, length).min(longest),
+        Some(length) => ticks_within(rng, instance, length),
+        None if is_bounded => below(rng, longest + 1),
+        None => some_units(rng, instance, 60),
     }
 }
 
 /// How many ticks a partition lasts. The shortest one is as likely as any other.
 pub fn partition_ticks(rng: &mut ChaCha8Rng, instance: &Instance) -> u64 {
+    if let Some(length) = &instance.schedule().partition_length {
+        return ticks_within(rng, instance, length).max(instance.shortest_partition().into());
+    }
     let least = instance.params.shortest_partition.max(1) - 1;
     u64::from(instance.ticks(least)) + some_units(rng, instance, 60)
 }
 
 /// How many ticks a crashed node is down.
 pub fn down_ticks(rng: &mut ChaCha8Rng, instance: &Instance) -> u64 {
-    some_units(rng, instance, 40)
+    match &instance.schedule().downtime {
+        Some(length) => ticks_within(rng, instance, length),
+        None => some_units(rng, instance, 40),
+    }
+}
+
+/// The ticks of a time within a range of units.
+fn ticks_within(rng: &mut ChaCha8Rng, instance: &Instance, units: &RangeInclusive<u32>) -> u64 {
+    let [least, most] = [units.start(), units.end()].map(|it| u64::from(instance.ticks(*it)));
+    least + below(rng, most - least + 1)
 }
 
 /// After how many ticks a client gives up.

@@ -3,43 +3,49 @@
 //! The simulator is a discrete-event loop, and a seed determines its whole run. A run has two
 //! phases. In the first, faults are injected within the scenario's budgets, while clients make
 //! calls and in many runs also afterwards. In the second, all faults heal, and the open calls must
-//! return.
+//! return. A scenario may add a final phase.
+//!
+//! A [`Scheduler`] orders the events of the first phase. A [`Campaign`] runs seeds under all of
+//! them, for a budget of time.
 //!
 //! Most tests use the simulator through `Scenario::simulate`. `docs/simulation.md` is the manual.
 
+pub(crate) mod campaign;
 pub(crate) mod faults;
 pub(crate) mod latency;
 mod log;
 mod queue;
 mod radix_heap;
 pub(crate) mod run;
+mod scheduler;
+pub(crate) mod seeds;
 #[cfg(feature = "cli")]
 pub(crate) mod shard;
 pub(crate) mod spread;
 pub(crate) mod timers;
+mod totals;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::num::IntErrorKind;
-use std::ops::Range;
+use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
+pub use campaign::{Campaign, WorldSize};
 #[doc(hidden)]
 pub use log::Log;
 #[doc(hidden)]
 pub use run::{GAVE_UP, events_afterwards, outcomes};
-pub use run::{Run, run};
+pub use run::{Run, run, run_with};
+pub use scheduler::Scheduler;
+pub use seeds::{parse_duration, parse_seeds};
 
 use spread::Spread;
+use totals::{Sampler, Totals};
 
-use crate::judge::plural::counted;
-use crate::process::{self, Progress};
-use crate::world::refine::refine;
 use crate::world::verify::Violation;
 #[doc(hidden)]
 pub use crate::world::verify::unsettled;
-use crate::world::{Action, Digest, Instance};
+use crate::world::{Action, Instance};
 
 /// The options of a simulation.
 #[derive(Clone, Debug)]
@@ -99,7 +105,7 @@ pub struct Simulated {
     /// The number of runs in which at least one fault happened.
     pub faulty: u64,
     /// The number of runs in which some call ended differently than in the fault-free run of the
-    /// same seed.
+    /// same seed. From seed 100 on, it is estimated from every tenth seed; zero is exact.
     #[doc(alias = "exercised faults")]
     pub changed_by_faults: u64,
     /// The number of faults of each kind.
@@ -113,12 +119,18 @@ pub struct Simulated {
     pub nondeterministic: Vec<(u64, String)>,
 }
 
-/// The result of one seed.
-struct Part {
-    run: Run,
-    changed_by_faults: bool,
-    refined: Option<Result<(), String>>,
-    differs: Option<String>,
+impl SimulateOptions {
+    /// Runs all of these seeds on one thread, quietly and without further tests.
+    pub(crate) fn of(seeds: Range<u64>) -> Self {
+        SimulateOptions {
+            seeds,
+            jobs: 1,
+            until_failure: false,
+            refine: 0,
+            check_determinism: false,
+            progress: false,
+        }
+    }
 }
 
 /// Simulates a range of seeds of an instance.
@@ -130,192 +142,48 @@ pub fn simulate(
     options: &SimulateOptions,
     host: impl Fn(&Arc<Instance>, u64) -> Run + Sync,
 ) -> Simulated {
-    simulate_with_spread(instance, options, host).0
+    simulate_seeds(instance, options, Effort::default(), |seed| host(instance, seed)).0
 }
 
-/// The same, and where in their runs the faults happened.
-pub(crate) fn simulate_with_spread(
+/// How much work a simulation does, besides what its options say.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Effort {
+    /// The time after which no further seed begins.
+    pub budget: Option<Duration>,
+    /// Whether `changed_by_faults` is counted, and not estimated from a sample.
+    pub compares_all: bool,
+}
+
+/// With a budget of time, a simulation ends after so many seeds that fail or are undecided. It
+/// keeps each of them in memory.
+pub(crate) const FINDINGS_MAX: usize = 1_000;
+
+/// Simulates seeds with `run_seed`. Also returns where in their runs the faults happened.
+pub(crate) fn simulate_seeds(
     instance: &Arc<Instance>,
     options: &SimulateOptions,
-    host: impl Fn(&Arc<Instance>, u64) -> Run + Sync,
+    effort: Effort,
+    run_seed: impl Fn(u64) -> Run + Sync,
 ) -> (Simulated, Spread) {
     let begin = Instant::now();
-    let (parts, cut_short) = in_order_of_seeds(options, |it| part(instance, options, &host, it));
-    let spreads: Vec<Spread> = parts.iter().map(|part| part.run.spread).collect();
-    let mut whole = gather(options.seeds.clone(), parts, options.until_failure);
-    whole.cut_short = cut_short;
-    whole.seconds = begin.elapsed().as_secs_f64();
-    let spread = whole.seeds.clone().zip(spreads).map(|(_, spread)| spread).sum();
-    (whole, spread)
-}
-
-fn part(
-    instance: &Arc<Instance>,
-    options: &SimulateOptions,
-    host: &impl Fn(&Arc<Instance>, u64) -> Run,
-    seed: u64,
-) -> Part {
-    let mut run = host(instance, seed);
-    let refined = (seed - options.seeds.start < options.refine).then(|| {
-        let refined = refine(&run.world, &run.trace());
-        refined.map(drop).map_err(|refused| refused.to_string())
+    let sampler = Sampler::new(instance, options).comparing_all(effort.compares_all);
+    let mut totals = Totals::new(options.seeds.start);
+    let one = |seed| sampler.part(seed, || run_seed(seed));
+    let cut_short = seeds::in_order(options, effort.budget, one, |part| {
+        totals.add(part);
+        let found = &totals.simulated;
+        let has_enough = options.until_failure && !found.failures.is_empty()
+            || effort.budget.is_some() && found.findings() >= FINDINGS_MAX;
+        if has_enough { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     });
-    let again = options.check_determinism || run::is_audited(seed);
-    let again = again.then(|| host(instance, seed));
-    let differs = again.and_then(|again| first_difference(&run, &again));
-    if let Some(reason) = run.world.machine.disagreement() {
-        run.undecided.get_or_insert(reason);
-    }
-    let changed_by_faults = run.changed_by_faults();
-    run.forget(instance);
-    Part { run, changed_by_faults, refined, differs }
+    let spread = totals.spread;
+    (Simulated { cut_short, seconds: begin.elapsed().as_secs_f64(), ..totals.finish() }, spread)
 }
 
-/// Parses a range of seeds: `A..B` (exclusive), `A..=B` (inclusive) or a single seed.
-///
-/// # Errors
-/// If the text is malformed, or the range is empty or has more than 1,000,000,000 seeds.
-pub fn parse_seeds(text: &str) -> Result<Range<u64>, String> {
-    let number = |text: &str| match text.parse::<u64>() {
-        Ok(seed) if seed < u64::MAX => Ok(seed),
-        Err(wrong) if *wrong.kind() != IntErrorKind::PosOverflow => {
-            Err(format!("`{text}` is not a seed: write 7, 0..100 or 0..=99"))
-        }
-        _ => Err(format!("{text} is too large: the last seed is {}", u64::MAX - 1)),
-    };
-    let (first, end) = match text.split_once("..") {
-        None => (number(text)?, number(text)? + 1),
-        Some((first, last)) => match last.strip_prefix('=') {
-            Some(last) => (number(first)?, number(last)? + 1),
-            None => (number(first)?, number(last)?),
-        },
-    };
-    if first >= end {
-        return Err(format!("the range {first}..{end} is empty"));
-    }
-    if end - first > 1_000_000_000 {
-        return Err("a range has at most 1,000,000,000 seeds".to_owned());
-    }
-    Ok(first..end)
-}
-
-/// Runs `one` for every seed on several threads. Returns the results in the order of the seeds.
-fn in_order_of_seeds(
-    options: &SimulateOptions,
-    one: impl Fn(u64) -> Part + Sync,
-) -> (Vec<Part>, Option<String>) {
-    let total = options.seeds.end.saturating_sub(options.seeds.start);
-    let progress = Progress::start("seeds", Some(total), options.progress);
-    let (next, finished, failed) = (AtomicU64::new(0), AtomicU64::new(0), AtomicBool::new(false));
-    let work = || {
-        let mut done = Vec::new();
-        loop {
-            let stop = options.until_failure && failed.load(Ordering::Relaxed);
-            let n = next.fetch_add(1, Ordering::Relaxed);
-            if n >= total || stop {
-                return done;
-            }
-            let part = one(options.seeds.start + n);
-            if process::interrupted() {
-                return done;
-            }
-            failed.fetch_or(part.run.violation.is_some(), Ordering::Relaxed);
-            done.push((n, part));
-            progress.at(finished.fetch_add(1, Ordering::Relaxed) + 1);
-        }
-    };
-    let mut parts: Vec<(u64, Part)> = std::thread::scope(|scope| {
-        let workers: Vec<_> = (0..options.jobs.max(1)).map(|_| scope.spawn(work)).collect();
-        let results = workers.into_iter().map(|worker| worker.join());
-        results
-            .flat_map(|parts| parts.unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
-            .collect()
-    });
-    parts.sort_by_key(|(n, _)| *n);
-    // Threads take the seeds in order. So all seeds below the first failure were run, whichever
-    // thread found it.
-    let cut_short = process::interrupted().then(|| "it was interrupted".to_owned());
-    (parts.into_iter().map(|(_, part)| part).collect(), cut_short)
-}
-
-fn gather(seeds: Range<u64>, parts: Vec<Part>, until_failure: bool) -> Simulated {
-    let mut whole = Simulated {
-        seeds: seeds.start..seeds.start,
-        events: 0,
-        messages: 0,
-        failures: Vec::new(),
-        undecided: Vec::new(),
-        refined: 0,
-        unrefined: Vec::new(),
-        digest: 0,
-        seconds: 0.0,
-        faulty: 0,
-        changed_by_faults: 0,
-        faults: BTreeMap::new(),
-        marks: BTreeSet::new(),
-        cut_short: None,
-        nondeterministic: Vec::new(),
-    };
-    let mut digest = Digest::default();
-    for (seed, part) in seeds.zip(parts) {
-        let run = part.run;
-        whole.seeds.end = seed + 1;
-        whole.events += run.events;
-        whole.messages += run.messages;
-        whole.faulty += u64::from(!run.faults.is_empty());
-        whole.changed_by_faults += u64::from(part.changed_by_faults);
-        whole.marks.extend(&run.marks);
-        for (kind, count) in &run.faults {
-            *whole.faults.entry(kind).or_default() += count;
-        }
-        std::hash::Hasher::write_u64(&mut digest, run.digest);
-        match part.refined {
-            Some(Ok(())) => whole.refined += 1,
-            Some(Err(reason)) => whole.unrefined.push((seed, reason)),
-            None => {}
-        }
-        whole.nondeterministic.extend(part.differs.map(|event| (seed, event)));
-        if run.violation.is_none() {
-            whole.undecided.extend(run.undecided.clone().map(|reason| (seed, reason)));
-        }
-        let trace = run.trace();
-        if let Some(violation) = run.violation {
-            let world = run.world;
-            whole.failures.push(Failure { seed, violation, trace, world });
-            if until_failure {
-                break;
-            }
-        }
-    }
-    whole.digest = std::hash::Hasher::finish(&digest);
-    whole
-}
-
-/// The first event at which two runs of one seed differ.
-fn first_difference(one: &Run, other: &Run) -> Option<String> {
-    let (ours, theirs) = (one.trace(), other.trace_in(&one.world));
-    let differs = ours.iter().zip(&theirs).enumerate().find(|(_, (a, b))| a != b);
-    let longer = ours.len() != theirs.len();
-    let words = |action: &Action| one.world.words(action);
-    match differs {
-        Some((n, (a, b))) => Some(format!("event {n}: `{}`, then `{}`", words(a), words(b))),
-        None if longer => Some(format!("{}, then {}", counted(ours.len(), "event"), theirs.len())),
-        None if one.digest != other.digest => {
-            Some("equal events led to different states".to_owned())
-        }
-        None => None,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn invalid_ranges_of_seeds_are_refused() {
-        assert_eq!(["3..5", "3..=4", "3"].map(parse_seeds), [Ok(3..5), Ok(3..5), Ok(3..4)]);
-        for invalid in ["", "..", "5..5", "5..3", "a..b", "-1..3", "0..99999999999", "1..2..3"] {
-            assert!(parse_seeds(invalid).is_err(), "{invalid} was accepted");
-        }
+impl Simulated {
+    /// The number of seeds of which something is kept.
+    pub(crate) fn findings(&self) -> usize {
+        let Simulated { failures, undecided, unrefined, nondeterministic, .. } = self;
+        failures.len() + undecided.len() + unrefined.len() + nondeterministic.len()
     }
 }

@@ -1,6 +1,7 @@
 //! The simulator's pending events: a queue ordered by due tick and creation.
 
-use std::collections::BTreeMap;
+mod enabled;
+
 use std::sync::Arc;
 
 use rand_chacha::ChaCha8Rng;
@@ -15,6 +16,7 @@ use super::faults::{chance, pick};
 use super::latency::LatencyModel;
 use super::radix_heap::{Entry, RadixHeap};
 use super::timers::TimerModel;
+use enabled::Enabled;
 
 /// A pending event.
 #[derive(Clone, Copy, Debug)]
@@ -33,6 +35,8 @@ pub enum Due {
     Restart(NodeId),
     /// A node resumes.
     Resume(NodeId),
+    /// Nothing but that time has reached a tick for which the run waits.
+    Wake,
 }
 
 /// A message in flight.
@@ -63,6 +67,8 @@ pub struct Queue {
     /// The present tick.
     pub now: u64,
     radix_heap: RadixHeap,
+    /// The events that are due, while a scheduler chooses among them.
+    enabled: Option<Box<Enabled>>,
     created: u64,
     messages: Vec<Option<Message>>,
     free_messages: Vec<u32>,
@@ -70,7 +76,8 @@ pub struct Queue {
     free_timers: Vec<u32>,
     armed: Vec<Vec<u32>>,
     parked: Vec<Entry>,
-    last_on_link: BTreeMap<(NodeId, NodeId), u64>,
+    /// For each FIFO link, by sender and receiver, the tick at which its last message is due.
+    last_on_link: Vec<u64>,
     link_times: LinkTimes,
     /// Random numbers for messages, among others.
     pub links: ChaCha8Rng,
@@ -92,18 +99,23 @@ impl Queue {
     pub fn new(instance: &Arc<Instance>, [mut links, clocks, order]: [ChaCha8Rng; 3]) -> Self {
         let latency = LatencyModel::draw(instance, &mut links);
         let timer_model = TimerModel::draw(&mut links);
+        let nodes = usize::from(instance.nodes());
         Queue {
             instance: Arc::clone(instance),
             now: 0,
             radix_heap: RadixHeap::new(),
+            enabled: None,
             created: 0,
             messages: Vec::new(),
             free_messages: Vec::new(),
             timers: Vec::new(),
             free_timers: Vec::new(),
-            armed: vec![Vec::new(); instance.nodes().into()],
+            armed: vec![Vec::new(); nodes],
             parked: Vec::new(),
-            last_on_link: BTreeMap::new(),
+            last_on_link: vec![
+                0;
+                if instance.params.links == Links::Fifo { nodes * nodes } else { 0 }
+            ],
             link_times: LinkTimes::default(),
             links,
             clocks,
@@ -120,6 +132,11 @@ impl Queue {
     /// Adds an event that is due in this many ticks.
     #[inline]
     pub fn add(&mut self, ticks: u64, due: Due) {
+        self.push(if self.is_timeless() { 0 } else { ticks }, due);
+    }
+
+    #[inline]
+    fn push(&mut self, ticks: u64, due: Due) {
         self.radix_heap.add(self.now + ticks, self.created, due);
         self.created += 1;
     }
@@ -127,6 +144,9 @@ impl Queue {
     /// Takes the next event, and advances to its tick. Returns how many ticks passed.
     #[inline]
     pub fn next(&mut self) -> Option<(u64, Entry)> {
+        if self.is_choosing() {
+            return self.chosen();
+        }
         let entry = self.radix_heap.next()?;
         let passed = entry.due - self.now;
         self.now = entry.due;
@@ -154,7 +174,7 @@ impl Queue {
     fn hasten(&mut self) {
         let mut late: Vec<Message> = self.messages.iter_mut().filter_map(Option::take).collect();
         late.sort_by_key(|message| message.queued);
-        self.last_on_link.clear();
+        self.last_on_link.fill(0);
         for Message { from, to, msg, .. } in late {
             self.sent(from, to, msg);
         }
@@ -249,14 +269,14 @@ impl Queue {
     fn set_out(&mut self, (from, to): (NodeId, NodeId), msg: Msg, sets_out: u64) {
         let mut due = sets_out + self.flight_ticks(from, to);
         if self.instance.params.links == Links::Fifo {
-            let last = self.last_on_link.entry((from, to)).or_default();
+            let last = &mut self.last_on_link[from.index() * self.armed.len() + to.index()];
             *last = (*last).max(due);
             due = *last;
         }
         let queued = (due, self.created);
         let slot = self.store(Message { from, to, msg, sets_out, queued });
         self.fresh.push(slot);
-        self.add(due - self.now, Due::Message(slot));
+        self.push(due - self.now, Due::Message(slot));
     }
 
     /// Whether the partition may end now.
@@ -329,6 +349,9 @@ impl Queue {
     fn flight_ticks(&mut self, from: NodeId, to: NodeId) -> u64 {
         if from == to && self.instance.timed() {
             return 0;
+        } else if self.is_choosing() && self.instance.delay_bounds().is_none() {
+            // The message may arrive from now on, and the scheduler decides when it does.
+            return 0;
         }
         self.latency.delay(from, to, &mut self.links)
     }
@@ -348,7 +371,9 @@ impl Queue {
             Some((lo, hi)) => (units(lo), units(hi)),
             None => (0, armed.delay.hi),
         };
-        Reading { lo, hi, shown: Some(units(armed.due - armed.since)) }
+        // Without time, any reading is possible, and chance decides.
+        let shown = (!self.is_timeless()).then(|| units(armed.due - armed.since));
+        Reading { lo, hi, shown }
     }
 }
 
@@ -400,7 +425,10 @@ impl EffectSink for Queue {
 
     fn armed(&mut self, node: NodeId, timer: Timer, delay: Delay) {
         self.disarmed(node, timer);
-        let ticks = self.timer_model.ticks(&self.instance, delay, &mut self.clocks);
+        let ticks = match self.is_timeless() {
+            true => 0,
+            false => self.timer_model.ticks(&self.instance, delay, &mut self.clocks),
+        };
         let (since, due) = (self.now, self.now + ticks);
         let entry = Some(Running { node, timer, delay, since, due });
         let slot = match self.free_timers.pop() {
@@ -414,7 +442,7 @@ impl EffectSink for Queue {
             }
         };
         self.armed[node.index()].push(slot);
-        self.add(ticks, Due::Timer(slot));
+        self.push(ticks, Due::Timer(slot));
     }
 
     fn disarmed(&mut self, node: NodeId, timer: Timer) {

@@ -61,6 +61,23 @@ impl RadixHeap {
         present.sort_by_key(|entry| entry.created);
     }
 
+    /// Whether there is no event.
+    pub fn is_empty(&self) -> bool {
+        self.taken == self.rows[0].len() && self.occupied & !1 == 0
+    }
+
+    /// Takes the next event, if it is due at the tick of the last one.
+    pub fn next_due_now(&mut self) -> Option<Entry> {
+        let entry = self.rows[0].get(self.taken).copied();
+        if entry.is_some() {
+            self.taken += 1;
+        } else {
+            self.rows[0].clear();
+            self.taken = 0;
+        }
+        entry
+    }
+
     /// Takes the next event.
     #[inline]
     pub fn next(&mut self) -> Option<Entry> {

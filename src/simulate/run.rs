@@ -1,6 +1,7 @@
 //! A run of one seed.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use rand_chacha::ChaCha8Rng;
@@ -17,6 +18,8 @@ use crate::world::{
 
 mod clients;
 mod ending;
+mod fault_phase;
+mod final_phase;
 mod injection;
 mod step;
 
@@ -29,6 +32,7 @@ use super::faults::{Plan, Window};
 use super::log::Log;
 use super::queue::{Due, Queue};
 use super::radix_heap::Entry;
+use super::scheduler::{Extent, Policy, Scheduler};
 use super::spread::Spread;
 
 /// The result of simulating one seed.
@@ -56,10 +60,18 @@ pub struct Run {
     pub seed: Option<u64>,
     /// The instance whose model the log refines. It holds only the values of this run.
     pub world: Arc<Instance>,
-    /// Where its faults were planned.
-    pub(crate) window: Option<Window>,
-    /// Where they happened.
+    /// How its events were ordered, and where its faults were planned.
+    pub(crate) setup: Setup,
+    /// Where its faults happened.
     pub(crate) spread: Spread,
+}
+
+/// What determines a run, besides its world and its seed.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Setup {
+    /// It is never [`Scheduler::Mix`].
+    scheduler: Scheduler,
+    window: Option<Window>,
 }
 
 impl Run {
@@ -97,7 +109,7 @@ impl Run {
     /// happened, this method runs the seed again without faults.
     pub fn changed_by_faults(&self) -> bool {
         let without =
-            |seed| Simulator::new(&self.world, seed, self.window).outcomes_without_faults();
+            |seed| Simulator::calm(&self.world, seed, self.setup).outcomes_without_faults();
         let seed = self.seed.filter(|_| !self.faults.is_empty());
         seed.is_some_and(|seed| without(seed) != self.outcomes)
     }
@@ -133,14 +145,44 @@ pub(super) fn is_audited(seed: u64) -> bool {
     seed.is_multiple_of(AUDITED)
 }
 
-/// Simulates one seed with the built-in simulator.
-pub fn run(instance: &Arc<Instance>, seed: u64) -> Run {
-    Simulator::new(instance, seed, window(instance, seed)).run()
+/// All seeds below this one are in the sample.
+pub(crate) const SEEDS_IN_FULL: u64 = 100;
+
+/// Of the later seeds, one in so many is.
+const SAMPLED: u64 = 10;
+
+/// For how many seeds this one stands in the sample; 0 if it is not in the sample. Only the seeds
+/// of the sample pay for what judges no run: statistics, and the audit of `Eq`, `Hash` and `Debug`.
+pub(super) fn sample_weight(seed: u64) -> u64 {
+    match seed {
+        0..SEEDS_IN_FULL => 1,
+        _ if seed.is_multiple_of(SAMPLED) => SAMPLED,
+        _ => 0,
+    }
 }
 
-/// The window over which a seed spreads its faults, if it has one.
+/// Simulates one seed with the built-in simulator and its default scheduler.
+pub fn run(instance: &Arc<Instance>, seed: u64) -> Run {
+    run_with(instance, seed, Scheduler::Latency)
+}
+
+/// Simulates one seed with the built-in simulator and the given scheduler.
+pub fn run_with(instance: &Arc<Instance>, seed: u64, scheduler: Scheduler) -> Run {
+    let scheduler = scheduler.of_seed(seed);
+    let window = match scheduler {
+        Scheduler::Latency => window(instance, seed),
+        _ => Some(Window::of_any_length(&mut stream(seed, 7), events_until_done(instance))),
+    };
+    Simulator::new(instance, seed, Setup { scheduler, window }, sample_weight(seed) > 0).run()
+}
+
+/// The window over which a seed of the scheduler `latency` spreads its faults, if it has one.
 pub(crate) fn window(instance: &Arc<Instance>, seed: u64) -> Option<Window> {
-    let pilot = || Simulator::new(instance, seed, None).events_without_faults();
+    let schedule = instance.schedule();
+    if schedule.duration.is_some_and(|units| units > 0) || schedule.fault_interval.is_some() {
+        return None;
+    }
+    let pilot = || Simulator::calm(instance, seed, Setup::default()).events_without_faults();
     Window::draw(&mut stream(seed, 7), &instance.params, events_until_done(instance), pilot)
 }
 
@@ -149,6 +191,29 @@ pub fn stream(seed: u64, purpose: u64) -> ChaCha8Rng {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     rng.set_stream(purpose);
     rng
+}
+
+impl Setup {
+    fn plan(self, instance: &Instance, rng: &mut ChaCha8Rng) -> Plan {
+        if self.scheduler != Scheduler::Latency {
+            return Plan::draw(rng, &instance.params, self.window).with_rare_timers_released();
+        }
+        Plan::in_time(rng, instance)
+            .unwrap_or_else(|| Plan::draw(rng, &instance.params, self.window))
+    }
+
+    fn queue(self, instance: &Arc<Instance>, seed: u64) -> Queue {
+        let mut queue = Queue::new(instance, [2, 3, 6].map(|purpose| stream(seed, purpose)));
+        if let Some(window) = self.window.filter(|_| self.scheduler != Scheduler::Latency) {
+            let Params { nodes, clients, .. } = instance.params;
+            let extent =
+                Extent { nodes: nodes as usize, clients: clients as usize, steps: window.events };
+            let mut rng = stream(seed, 8);
+            let policy = Policy::draw(self.scheduler, extent, &mut rng);
+            queue.choose_by(policy.expect("this scheduler chooses"), rng);
+        }
+        queue
+    }
 }
 
 struct Simulator {
@@ -180,6 +245,12 @@ struct Simulator {
     /// The number of events before each fault, and up to the last one that ended a call.
     fault_events: Vec<u64>,
     last_reply: Option<u64>,
+    /// The ticks that a client waits before its next call.
+    think_ticks: RangeInclusive<u64>,
+    /// Whether some links may be exempt from faults.
+    targets_links: bool,
+    /// Whether the digest has each state of a node, or only the last ones.
+    hashes_each_state: bool,
     judges_state: bool,
     /// The action that is being performed, until it is in the log.
     doing: Option<ActionKind>,
@@ -189,19 +260,21 @@ struct Simulator {
 }
 
 impl Simulator {
-    fn new(instance: &Arc<Instance>, seed: u64, window: Option<Window>) -> Self {
+    fn new(instance: &Arc<Instance>, seed: u64, setup: Setup, audits_values: bool) -> Self {
+        let is_by_latency = setup.scheduler == Scheduler::Latency;
         let mut faults = stream(seed, 1);
-        let plan = Plan::draw(&mut faults, &instance.params, window);
+        let plan = setup.plan(instance, &mut faults);
         let reads_state =
             |kind: Kind| !matches!(kind, Kind::History | Kind::Quiescent | Kind::Liveness(_));
         // The values of a run are freed with it.
-        let instance = &instance.without_values();
+        let instance =
+            &if audits_values { instance.without_values() } else { instance.without_audit() };
         let machine = instance.machine.live(instance.nodes(), instance.tells_equals_apart());
         Simulator {
             instance: Arc::clone(instance),
             system: System::new(Arc::clone(instance), &*machine),
             machine,
-            queue: Queue::new(instance, [2, 3, 6].map(|purpose| stream(seed, purpose))),
+            queue: setup.queue(instance, seed),
             out: Context::new(Chooser::new(Chance::Drawn(Box::new(stream(seed, 4))))),
             plan,
             faults,
@@ -219,6 +292,12 @@ impl Simulator {
             called_at: vec![0; instance.params.clients as usize],
             fault_events: Vec::new(),
             last_reply: None,
+            think_ticks: match is_by_latency || instance.schedule().call_interval.is_some() {
+                true => clients::stated_think_ticks(instance),
+                false => clients::usual_think_ticks(instance),
+            },
+            targets_links: instance.schedule().targets_links(),
+            hashes_each_state: is_by_latency || is_audited(seed),
             judges_state: instance.properties.iter().any(|property| reads_state(property.kind)),
             doing: None,
             audits: if is_audited(seed) { STATES_AUDITED } else { 0 },
@@ -234,32 +313,35 @@ impl Simulator {
                 outcomes: 0,
                 seed: Some(seed),
                 world: Arc::clone(instance),
-                window,
+                setup,
                 spread: Spread::default(),
             },
         }
     }
 
+    /// A simulator without faults, which judges nothing.
+    fn calm(instance: &Arc<Instance>, seed: u64, setup: Setup) -> Self {
+        let mut calm = Simulator::new(instance, seed, setup, false);
+        calm.plan = std::mem::take(&mut calm.plan).without_faults();
+        (calm.keeps_log, calm.judges_state) = (false, false);
+        calm.system.forget_monitors();
+        calm
+    }
+
     /// The outcomes that the same seed has without faults.
     fn outcomes_without_faults(mut self) -> u64 {
         self.system.left.rare_timers = 0;
-        self.go_without_faults().outcomes()
+        // If the user's code panics, the run ends there.
+        let _ = caught(|| self.go());
+        self.outcomes()
     }
 
     /// The number of events that the same seed has without faults. Rare timers fire all the same,
     /// because in some protocols nothing happens without them.
-    fn events_without_faults(self) -> u64 {
-        Simulator { is_pilot: true, ..self }.go_without_faults().run.events
-    }
-
-    /// Runs the seed without faults, and judges nothing.
-    fn go_without_faults(self) -> Self {
-        let plan = self.plan.without_faults();
-        let mut calm = Simulator { plan, keeps_log: false, judges_state: false, ..self };
-        calm.system.forget_monitors();
-        // If the user's code panics, the run ends there.
-        let _ = caught(|| calm.go());
-        calm
+    fn events_without_faults(mut self) -> u64 {
+        self.is_pilot = true;
+        let _ = caught(|| self.go());
+        self.run.events
     }
 
     fn run(mut self) -> Run {
@@ -286,13 +368,14 @@ impl Simulator {
     fn go(&mut self) {
         self.start();
         let most = events_until_done(&self.instance);
-        self.until_done(most);
-        self.fill_window();
+        self.inject_faults();
+        self.queue.stop_choosing();
         self.outlast_partition();
         self.heal();
         let healed = self.queue.now;
         self.until_done(self.handled + most + events_for(self.queue.in_flight()));
         self.wait_for_calls(most, healed);
+        self.final_phase();
         self.run_on(self.handled + events_afterwards(&self.instance));
     }
 
@@ -304,24 +387,7 @@ impl Simulator {
             self.think(client);
         }
         self.network();
-        if self.plan.by_step.last().is_some_and(|(step, _)| *step <= self.run.events) {
-            let any = self.any_node();
-            self.planned_faults(any);
-        }
-    }
-
-    /// Goes on until the partition may end.
-    fn outlast_partition(&mut self) {
-        while self.ends_partition()
-            && !self.queue.may_heal()
-            && self.run.violation.is_none()
-            && !self.stands_still()
-            && self.next()
-        {}
-    }
-
-    fn ends_partition(&self) -> bool {
-        self.system.partition.is_some() && !self.instance.params.lasting
+        self.faults_without_step();
     }
 
     /// Goes on after the last reply, until nothing is pending or so many events have happened:
@@ -401,12 +467,7 @@ impl Simulator {
                 self.queue.take_timer(slot);
                 self.rare_step(node, ActionKind::Fire(node, timer));
             }
-            Due::Call(client) => {
-                if self.is_paused(self.system.next_node(client.into())) {
-                    return self.queue.park(entry);
-                }
-                self.call(client.into());
-            }
+            Due::Call(client) => self.call(client.into(), entry),
             Due::Cancel(client, number) => {
                 let open = self.system.clients[usize::from(client)].open;
                 if self.is_paused(open.map(|(_, node)| node)) {
@@ -431,6 +492,7 @@ impl Simulator {
                     self.queue.unpark();
                 }
             }
+            Due::Wake => self.faults_without_step(),
         }
     }
 

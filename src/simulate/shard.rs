@@ -5,15 +5,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::Hasher;
-use std::ops::Range;
+use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::world::{Digest, Instance};
+use crate::world::Instance;
 
 use super::spread::Spread;
-use super::{Run, SimulateOptions, Simulated, gather, in_order_of_seeds, part};
+use super::totals::{Part, Sampler, Totals, failure};
+use super::{Run, SimulateOptions, Simulated, seeds};
 
 /// The revision of the rules by which a seed runs and a world is searched. Increase it when a seed
 /// of an unchanged scenario gets another run, or a search another result. Shards of other revisions
@@ -33,7 +34,11 @@ pub struct Tally {
     refined: u64,
     unrefined: Vec<(u64, String)>,
     faulty: u64,
+    /// The sum over the sample of seeds.
     changed_by_faults: u64,
+    /// Whether faults have changed an outcome in some run, within the sample or not.
+    #[serde(default)]
+    has_changed: bool,
     faults: BTreeMap<String, u64>,
     marks: BTreeSet<String>,
     nondeterministic: Vec<(u64, String)>,
@@ -54,11 +59,15 @@ impl Tally {
         host: impl Fn(&Arc<Instance>, u64) -> Run + Sync,
     ) -> Option<Tally> {
         let begin = std::time::Instant::now();
-        let (parts, cut_short) =
-            in_order_of_seeds(options, |it| part(instance, options, &host, it));
-        let digests = parts.iter().map(|part| part.run.digest).collect();
-        let spread = parts.iter().map(|part| part.run.spread).sum();
-        let found = gather(options.seeds.clone(), parts, false);
+        let sampler = Sampler::new(instance, options);
+        let (mut totals, mut digests) = (Totals::new(options.seeds.start), Vec::new());
+        let one = |seed| sampler.part(seed, || host(instance, seed));
+        let cut_short = seeds::in_order(options, None, one, |part| {
+            digests.push(part.run.digest);
+            totals.add(part);
+            ControlFlow::Continue(())
+        });
+        let Totals { simulated: found, spread, has_changed, .. } = totals;
         cut_short.is_none().then(|| Tally {
             seeds: found.seeds,
             digests,
@@ -70,6 +79,7 @@ impl Tally {
             unrefined: found.unrefined,
             faulty: found.faulty,
             changed_by_faults: found.changed_by_faults,
+            has_changed,
             faults: found
                 .faults
                 .into_iter()
@@ -111,37 +121,43 @@ pub fn sum(
     host: impl Fn(&Arc<Instance>, u64) -> Run + Sync,
     tallies: Vec<Tally>,
 ) -> Result<Simulated, String> {
-    let (mut whole, mut digest) = (gather(options.seeds.clone(), vec![], false), Digest::default());
+    let mut totals = Totals::new(options.seeds.start);
+    let sampler = Sampler::new(instance, options);
+    let run_again = |seed| sampler.part(seed, || host(instance, seed));
     let lacks = |seed| Err(format!("seed {seed} is in no shard, or in more than one"));
     for tally in tallies {
-        let Range { start, end } = tally.seeds;
-        if start != whole.seeds.end || end.checked_sub(start) != Some(tally.digests.len() as u64) {
-            return lacks(whole.seeds.end);
+        let (Range { start, end }, next) = (tally.seeds.clone(), totals.simulated.seeds.end);
+        if start != next || end.checked_sub(start) != Some(tally.digests.len() as u64) {
+            return lacks(next);
         }
         let again = BTreeSet::from_iter(tally.seeds.clone().take(1).chain(tally.failed.clone()));
         let again = Vec::from_iter(again);
         let places = SimulateOptions { seeds: 0..again.len() as u64, ..options.clone() };
-        let one = |place: u64| part(instance, options, &host, again[place as usize]);
-        let (parts, cut_short) = in_order_of_seeds(&places, one);
-        for (seed, part) in again.iter().copied().zip(parts) {
-            if tally.digest(seed) != Some(part.run.digest) {
+        let mut parts = Vec::new();
+        let one = |place: u64| run_again(again[place as usize]);
+        totals.simulated.cut_short = seeds::in_order(&places, None, one, |part| {
+            parts.push(part);
+            ControlFlow::Continue(())
+        });
+        for Part { seed, run, .. } in parts {
+            if tally.digest(seed) != Some(run.digest) {
                 return Err(format!(
                     "seed {seed} gives a different run than in its shard: was the shard written by \
                      another version of the program?"
                 ));
             }
-            whole.failures.extend(gather(seed..seed + 1, vec![part], false).failures);
+            totals.simulated.failures.extend(failure(seed, run));
         }
         let knows_less = |_: &u64| {
             (instance.machine.clock_use() as u8) < tally.clock_use
                 || tally.depends_on_horizon && !instance.machine.depends_on_horizon()
         };
-        (start..end).take_while(knows_less).for_each(|it| _ = part(instance, options, &host, it));
-        tally.digests.iter().for_each(|it| digest.write_u64(*it));
-        whole.cut_short = cut_short;
-        add(&mut whole, tally);
+        (start..end).take_while(knows_less).for_each(|seed| _ = run_again(seed));
+        tally.digests.iter().for_each(|it| totals.digest.write_u64(*it));
+        totals.has_changed |= tally.has_changed;
+        add(&mut totals.simulated, tally);
     }
-    whole.digest = digest.finish();
+    let whole = totals.finish();
     if whole.seeds == options.seeds { Ok(whole) } else { lacks(whole.seeds.end) }
 }
 

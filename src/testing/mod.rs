@@ -9,6 +9,8 @@
 //! |---|---|
 //! | `SEEDBED_SEEDS=A..B` | simulates this range of seeds instead of the test's own |
 //! | `SEEDBED_SEED=7` | simulates a single seed |
+//! | `SEEDBED_FOR=60s` | simulates each scenario for this long, under all schedulers |
+//! | `SEEDBED_SCHEDULER=walk` | simulates under this scheduler |
 //! | `SEEDBED_REPLAY=FILE` | replays a saved trace instead of running its scenario |
 //! | `SEEDBED_JUNIT=FILE` | writes one JUnit XML file for all tests of a run |
 //! | `GITHUB_ACTIONS` | reports failures as GitHub annotations, too |
@@ -17,6 +19,7 @@ mod annotation;
 mod directed;
 mod junit;
 mod report;
+mod requested;
 mod run_of;
 pub mod script;
 
@@ -36,6 +39,7 @@ use crate::process::replace_file;
 use crate::report::regressions;
 use crate::run::Description;
 use crate::scenario::{AnyScenario, catalogue};
+use crate::simulate::Campaign;
 use crate::trace::svg;
 
 /// The options for testing a list of scenarios. [`test()`] uses the defaults.
@@ -59,7 +63,7 @@ pub struct Suite {
 impl Default for Suite {
     fn default() -> Self {
         Suite {
-            seeds: report::requested_seeds().unwrap_or(0..200),
+            seeds: requested::seeds().unwrap_or(0..200),
             states_max: 2_000_000,
             failures: report::failures(),
             corpus: report::kept_failures(),
@@ -192,7 +196,8 @@ impl Suite {
     }
 
     fn simulate(&self, catalogue: &[AnyScenario], scenario: &AnyScenario) -> Found {
-        let mut report = report::simulate(scenario, self.seeds.clone());
+        let campaign = requested::campaign(Campaign::of_seeds(self.seeds.clone()));
+        let mut report = report::simulate(scenario, &campaign);
         // If a violation is expected, but no seed has found it, the checker will show it.
         let is_open = matches!(report.verdict, Verdict::Holds | Verdict::Incomplete(_));
         if report.is_expected() || is_open && report.should_fail() {

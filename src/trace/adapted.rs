@@ -12,7 +12,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use crate::world::verify::{NO_DEADLOCK, Violation, WELL_FORMED};
-use crate::world::{Action, ActionKind, CALLS_RETURN, Instance, Work, World};
+use crate::world::{Action, ActionKind, CALLS_RETURN, Draws, Instance, Work, World};
 
 use super::metered::metered;
 use super::resemblance::{Kept, shared_names_to_half};
@@ -211,7 +211,8 @@ impl Attempt {
         let has_frame = |did: ActionKind| {
             Outline::of(&did.into(), instance).is_some_and(|new| new.frame == old.frame)
         };
-        let alike = world.enabled_where(has_frame).into_iter().filter_map(|action| {
+        let enabled = world.enabled_where(Draws::Near(&saved::choices(was)), has_frame);
+        let alike = enabled.into_iter().filter_map(|action| {
             let new = Outline::of(&action, instance)?;
             let rank = (old.name == new.name, similarity(&instance.words(&action), was));
             self.is_successor(&old, &new).then_some((rank, action))

@@ -367,7 +367,8 @@ impl<'a> Builder<'a> {
             if let Some(open) = partitions.iter_mut().find(|partition| partition.1 == usize::MAX) {
                 open.1 = row;
             }
-            let text = after.system.partition.map(|partition| self.wording.partition(partition));
+            let text =
+                after.system.partition.map(|partition| self.wording.partition_in(after, partition));
             partitions
                 .extend(text.map(|it| (row, usize::MAX, self.wording.names.substituted(&it))));
         }

@@ -47,8 +47,8 @@ pub(crate) fn words_with_ending(
 
 /// Whether a property is judged in the quiescent state.
 pub(crate) fn is_judged_at_rest(instance: &Instance, violation: &Violation) -> bool {
-    let mut properties = instance.properties.iter();
-    properties.any(|it| it.kind == Kind::Quiescent && it.name == violation.property)
+    let violated = instance.index_of_violated(violation);
+    violated.is_some_and(|index| instance.properties[index].kind == Kind::Quiescent)
 }
 
 /// The steps that follow the last state of a run.

@@ -37,7 +37,7 @@ pub struct Explanation {
 pub fn explanation(path: &Run, violation: &Violation) -> Explanation {
     let Some((last, _)) = path.last() else { return Explanation::default() };
     let properties = &last.system.instance.properties;
-    let Some(property) = properties.iter().position(|it| it.name == violation.property) else {
+    let Some(property) = last.system.instance.index_of_violated(violation) else {
         return Explanation::default();
     };
     let mut found = Explanation::default();

@@ -17,8 +17,9 @@ use crate::judge::Verdict;
 use crate::protocol::{Attempt, Chance, Choice, Chooser, NodeId, Reading, Retries, notes};
 use crate::world::second_judge::SecondJudge;
 use crate::world::{
-    Caller, ClockUse, Context, DigestMap, Disk, Effect, Event, Input, Instance, Machine, Model,
-    Monitors, Msg, Op, Record, Renaming, Running, Sort, State, System, Timer, Work,
+    Caller, ClockUse, Context, DigestMap, Disk, Effect, Event, FinalCall, Input, Instance, Machine,
+    Model, Monitors, Msg, Op, Record, Renaming, Running, Schedule, Sort, State, System, Timer,
+    Work,
 };
 
 /// The same world with the same numbers, whose handlers are paid from `work`.
@@ -183,6 +184,7 @@ impl Machine for Metered {
         fn has_read_clock() -> bool;
         fn judges_by_clock() -> bool;
         fn next_call(caller: &Caller) -> Option<(NodeId, Op)>;
+        fn choose_call(caller: &Caller, chooser: &mut Chooser) -> Option<(NodeId, Op)>;
         fn watch(monitors: Monitors, events: &[Event], node: Option<Running>)
             -> (Monitors, Option<(usize, String)>);
         fn breaks_alone(node: Running) -> Option<usize>;
@@ -212,6 +214,10 @@ impl Model for Metered {
         Arc::new(self.clone())
     }
 
+    fn without_audit(&self) -> Arc<dyn Model> {
+        self.without_values()
+    }
+
     fn with_retries(&self, retries: Retries) -> Option<Arc<dyn Model>> {
         Some(Arc::new(Metered { inner: self.inner.with_retries(retries)?, ..self.clone() }))
     }
@@ -220,6 +226,10 @@ impl Model for Metered {
         fn shown(sort: Sort, number: u32) -> String;
         fn properties_set_aside() -> Vec<&'static str>;
         fn node_roles() -> Vec<Option<String>>;
+        fn schedule() -> &Schedule;
+        fn final_calls() -> usize;
+        fn final_call(index: usize) -> Option<FinalCall>;
+        fn last_word(property: usize, system: &System) -> Option<String>;
         fn compare(sort: Sort, one: u32, other: u32) -> Ordering;
         fn same_kind(sort: Sort, one: u32, other: u32) -> bool;
         fn renamed(sort: Sort, number: u32, by: &Renaming) -> u32;

@@ -25,6 +25,7 @@ pub mod listing;
 #[doc(hidden)]
 pub mod liveness;
 mod metered;
+mod origin;
 #[doc(hidden)]
 pub mod point_of_no_return;
 mod rename;
@@ -59,9 +60,6 @@ use saved::{Step, Transition};
 /// The version of trace files that this crate writes and reads.
 pub const VERSION: u32 = 1;
 
-/// Precedes the name of a property, as a JSON string, in the origin of a trace.
-const ONLY_PROPERTY: &str = " --property ";
-
 /// A saved run, usually a counterexample, as it is stored in a JSON file.
 #[doc(alias = "counterexample")]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -71,8 +69,8 @@ pub struct TraceFile {
     pub version: u32,
     /// The name of the scenario.
     pub scenario: String,
-    /// The origin of the run: `check`, or `simulate` with the seed. If only one property was
-    /// checked, `--property "NAME"` follows.
+    /// The origin of the run: `check`, or `simulate` with the seed. Each setting of the run's
+    /// schedule follows as `--set KEY=VALUE`, and `--property "NAME"` if only one was checked.
     pub from: String,
     /// The violation, if there is one.
     pub violation: Option<Violation>,
@@ -189,7 +187,8 @@ impl TraceFile {
         let mut trace: TraceFile =
             serde_json::from_str(&text).map_err(|error| malformed(&error))?;
         let own = trace.hosted.as_ref().map_or(Ok(()), Params::validate);
-        let params = trace.params.validate().and(own);
+        let schedule = trace.schedule().map(drop).map_err(|wrong| wrong.to_string());
+        let params = trace.params.validate().and(own).and(schedule);
         params.map_err(|reason| BadTrace::Params { file: file.clone(), reason })?;
         // Older releases took a horizon where there are no clocks, and there it means nothing.
         if trace.params.clocks == Clocks::Asynchronous {
@@ -201,22 +200,6 @@ impl TraceFile {
     /// Returns whether the trace comes from a simulation and shrinking has not been tried on it.
     pub fn is_long(&self) -> bool {
         self.from.starts_with("simulate") && !self.from.contains(';')
-    }
-
-    /// Notes that only one property was checked, if so. The run may then pass through states that
-    /// violate other properties.
-    #[cfg(feature = "cli")]
-    pub(crate) fn found_with(mut self, property: Option<&str>) -> TraceFile {
-        if let Some(name) = property {
-            self.from += &format!("{ONLY_PROPERTY}{}", serde_json::Value::from(name));
-        }
-        self
-    }
-
-    /// The only property that was checked, if one was selected.
-    pub(crate) fn only_property(&self) -> Option<String> {
-        let (_, rest) = self.from.split_once(ONLY_PROPERTY)?;
-        serde_json::Deserializer::from_str(rest).into_iter().next()?.ok()
     }
 
     /// Writes the trace to a file, atomically.

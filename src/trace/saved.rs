@@ -5,7 +5,7 @@ use std::sync::Arc;
 use crate::protocol::{CallId, NodeId, ProcessId};
 use crate::world::wording::Wording;
 use crate::world::{
-    Action, ActionKind, CrashPoint, Instance, Offer, Sort, Words, World, with_survivors,
+    Action, ActionKind, CrashPoint, Draws, Instance, Offer, Sort, Words, World, with_survivors,
 };
 
 /// An enabled action, and the world after it.
@@ -84,7 +84,8 @@ impl Step for Written {
         }
         // Only its handler knows the names of an event's choices, which end its sentence.
         let wording = Wording::of(world);
-        let enabled = world.enabled_where(|did| self.0.starts_with(&wording.action(&did.into())));
+        let is_named = |did: ActionKind| self.0.starts_with(&wording.action(&did.into()));
+        let enabled = world.enabled_where(Draws::All, is_named);
         let mut shown = enabled.into_iter().filter(|it| wording.step(world, it).sentence == self.0);
         let first = shown.next()?;
         if shown.all(|other| other == first) { Transition::of(world, first) } else { None }
@@ -112,7 +113,8 @@ pub(super) fn taken(world: &World, words: &str) -> Option<Transition> {
         };
         (instance.words(&action) == words).then_some(action)
     };
-    let mut actions: Vec<_> = world.offers().into_iter().filter_map(spelled).collect();
+    let offers = world.offers(Draws::Near(&choices(words)));
+    let mut actions: Vec<_> = offers.into_iter().filter_map(spelled).collect();
     // Different messages may have the same text. As in the world's list, no-op deliveries are last.
     if actions.len() > 1 {
         actions.sort_by_cached_key(|action| !world.allows(action));
@@ -169,7 +171,8 @@ pub(crate) fn is_start(step: &str) -> bool {
 /// The choices at the end of a step.
 pub(super) fn choices(words: &str) -> Vec<u32> {
     let chosen = words.rsplit_once(", choosing ").map_or("", |(_, chosen)| chosen);
-    chosen.split(' ').map_while(|choice| choice.parse().ok()).collect()
+    // A crash point follows after a comma.
+    chosen.split([' ', ',']).map_while(|choice| choice.parse().ok()).collect()
 }
 
 /// The ticks of a step in which time passes.

@@ -5,7 +5,7 @@ use std::collections::{HashSet, VecDeque};
 use std::sync::Arc;
 
 use crate::protocol::CallId;
-use crate::world::{Action, ActionKind, Effort, Instance, Offer, Sort, World};
+use crate::world::{Action, ActionKind, Draws, Effort, Instance, Offer, Sort, World};
 
 use super::saved::Transition;
 
@@ -60,7 +60,7 @@ pub(super) fn take_nearest(world: &World, wish: &Action, clients: u32) -> Option
         return Transition::of(world, ActionKind::Tick(ticks.min(world.ticks_possible())).into());
     }
     let instance = &world.system.instance;
-    let mut related = world.offers();
+    let mut related = world.offers(Draws::Near(&wish.choices));
     related.retain(|offer| are_related(instance, offer.did(), wish.did, clients));
     if related.iter().any(|offer| offer.did() == wish.did)
         && let Some(same) = Transition::of(world, wish.clone())
@@ -120,8 +120,8 @@ pub fn detour(
     let mut effort = Effort::of(DETOUR_STATES);
     let mut reached = VecDeque::from([(world.clone(), Vec::new())]);
     while let Some((world, path)) = reached.pop_front() {
-        let arrivals =
-            world.enabled_with_effect_where(|did| matches!(did, ActionKind::Deliver(..)));
+        let is_arrival = |did| matches!(did, ActionKind::Deliver(..));
+        let arrivals = world.enabled_with_effect_where(Draws::Near(&[]), is_arrival);
         for action in arrivals.into_iter().filter(|action| action.torn.is_none()) {
             let Some(left) = steps_left.checked_sub(1) else { return Vec::new() };
             *steps_left = left;

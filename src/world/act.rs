@@ -52,11 +52,9 @@ impl System {
                 torn = self.step(node, Input::Fired(timer), tearing, env);
             }
             Call(call, node, op) => {
-                let client = self.client_of(call);
-                if self.next_call(client) != Some((node, op)) {
-                    return Err(Refused(format!("no client makes {call} now")));
+                if self.prepare_call(call, node, op, env)? {
+                    torn = self.call(self.client_of(call), node, op, tearing, env);
                 }
-                torn = self.call(client, node, op, tearing, env);
             }
             Cancel(call) => {
                 let client = self.client_of(call);
@@ -93,8 +91,7 @@ impl System {
         self.partition = Some(partition);
         env.pending.partitioned();
         if self.instance.params.in_flight == InFlight::Dropped {
-            let nodes = self.instance.nodes();
-            env.pending.cut_off(&|from, to| partition.blocks(nodes, from, to));
+            env.pending.cut_off(&|from, to| self.instance.cuts(partition, from, to));
         }
     }
 

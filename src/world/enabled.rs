@@ -5,7 +5,7 @@ use crate::protocol::{CallId, NodeId};
 use super::action::{Action, ActionKind};
 use super::page_cache::with_survivors;
 use super::probe::Probe;
-use super::wanted::{Listing, NodeStep};
+use super::wanted::{Draws, Listing, NodeStep};
 
 use super::{Armed, Faults, InFlightMessage, Input, Links, Part, Partition, Status, World};
 
@@ -140,7 +140,7 @@ impl World {
                 }
             }
             Topic::Restart(node) => {
-                if self.system.node(node).status == Status::Down {
+                if self.system.node(node).status == Status::Down && !self.system.is_gone(node) {
                     self.add_steps(node, ActionKind::Restart(node), Input::Boot, actions);
                 }
             }
@@ -154,7 +154,7 @@ impl World {
     /// Whether an action is enabled and is not a no-op delivery. An action of another
     /// configuration, with a node that this one does not have, is not enabled.
     pub fn allows(&self, action: &Action) -> bool {
-        self.offers_of(action.did).iter().any(|offer| self.is_action_of(offer, action))
+        self.offers_of(action).iter().any(|offer| self.is_action_of(offer, action))
     }
 
     /// The topics of an action. There are several if equal messages are in flight.
@@ -211,11 +211,16 @@ impl World {
 
     /// Whether an action is enabled that is not a fault.
     pub fn can_go_on(&self) -> bool {
-        let topics = Topic::all(self.system.instance.nodes(), self.system.clients.len());
-        for topic in topics.take_while(|topic| !topic.is_fault()) {
-            if !self.offers_about(topic).is_empty() {
-                return true;
-            }
+        let topics = || {
+            let all = Topic::all(self.system.instance.nodes(), self.system.clients.len());
+            all.take_while(|topic| !topic.is_fault())
+        };
+        // These come last: a workload may have very many choices that all call a node that is down.
+        let is_drawn =
+            |topic: &Topic| matches!(topic, Topic::Call(n) if self.system.workload_chooses(*n));
+        let mut ordered = topics().filter(|it| !is_drawn(it)).chain(topics().filter(is_drawn));
+        if ordered.any(|topic| !self.offers_about(topic, Draws::First).is_empty()) {
+            return true;
         }
         // A search may put repeatable messages into a FIFO queue. Such a state is never a deadlock:
         // the state without them is the one to check.
@@ -253,14 +258,6 @@ impl World {
                 self.add_steps(node, fires(node, *timer), Input::Fired(*timer), actions);
             }
         }
-    }
-
-    /// Adds the next call of client `n`, if the client can make it now.
-    fn add_calls(&self, n: usize, actions: &mut impl Listing) {
-        let Some((node, op)) = self.system.next_call(n) else { return };
-        let client = &self.system.clients[n];
-        let call = CallId { process: client.process, number: client.made };
-        self.add_steps(node, ActionKind::Call(call, node, op), Input::Call(call, op), actions);
     }
 
     /// Adds the cancellation of client `n`'s open call, if its patience is over.
@@ -315,6 +312,9 @@ impl World {
         if from == to || wait.stands() || !is_newest(&flights[n], later) {
             return;
         }
+        if !system.instance.schedule().link_may_fail(from, to) {
+            return;
+        }
         system.seen.note(Part::Left);
         if system.left.losses > 0 {
             actions.push(ActionKind::Lose(from, to, msg).into());
@@ -332,7 +332,8 @@ impl World {
         }
         self.system.seen.note(Part::Left);
         if self.system.left.partitions > 0 {
-            let partitions = Partition::all(&instance.params.partition_kinds, instance.nodes());
+            let mut partitions = Partition::all(&instance.params.partition_kinds, instance.nodes());
+            instance.retain_targeted(&mut partitions);
             actions.extend(partitions.into_iter().map(|cut| ActionKind::Partition(cut).into()));
         }
     }
@@ -375,39 +376,41 @@ impl World {
         }
     }
 
+    /// Adds the step of a node for an event.
+    fn add_steps(&self, node: NodeId, did: ActionKind, input: Input, actions: &mut impl Listing) {
+        self.add_step(NodeStep::new(did, node, input), actions);
+    }
+
     /// Adds a step once for each list of choices, unless the list takes it as a whole.
-    pub(super) fn add_steps(
-        &self,
-        node: NodeId,
-        did: ActionKind,
-        input: Input,
-        actions: &mut impl Listing,
-    ) {
-        let step = NodeStep { did, node, input };
-        if !actions.takes_step(step) {
-            for probe in self.probes(node, input) {
-                self.add_outcomes(step, &probe, actions);
+    pub(super) fn add_step(&self, step: NodeStep, actions: &mut impl Listing) {
+        if !actions.takes_step(&step) {
+            for probe in self.probes(step.node, step.input) {
+                self.add_outcomes(&step, &probe, actions);
             }
         }
     }
 
     /// Adds a step with the choices of a probe, unless it is a no-op delivery. If crashes may tear
     /// steps, also adds it for each prefix of its effects.
-    pub(super) fn add_outcomes(&self, step: NodeStep, probe: &Probe, actions: &mut impl Listing) {
-        let NodeStep { did, node, .. } = step;
+    pub(super) fn add_outcomes(&self, step: &NodeStep, probe: &Probe, actions: &mut impl Listing) {
+        let NodeStep { did, node, .. } = *step;
         if let ActionKind::Deliver(from, to, _) = did
             && !probe.changes()
             && self.may_stay(from, to)
         {
             return;
         }
-        actions.push(Action { did, choices: probe.taken.clone(), torn: None });
+        let taken = || [&step.drawn[..], &probe.taken].concat();
+        actions.push(Action { did, choices: taken(), torn: None });
+        if !step.may_tear {
+            return;
+        }
         for torn in self.system.tears(node, &probe.effects) {
             let performed = &probe.effects[..torn.kept.into()];
             let survivors_max =
                 if torn.loses_saves { self.system.survivors_max(node, performed) } else { 0 };
             for survivors in 0..=survivors_max {
-                let choices = with_survivors(probe.taken.clone(), survivors);
+                let choices = with_survivors(taken(), survivors);
                 actions.push(Action { did, choices, torn: Some(torn) });
             }
         }

@@ -52,7 +52,11 @@ impl World {
             world.system.panicked(reason);
         }
         let arities = out.chooser.choices.iter().map(|choice| choice.of).collect();
-        (world, Action { did: ActionKind::Start, choices: out.taken(), torn: None }, arities)
+        let start = Action { did: ActionKind::Start, choices: out.taken(), torn: None };
+        if instance.has_final_phase() {
+            world.approach_final_phase(&start);
+        }
+        (world, start, arities)
     }
 
     /// The start with these choices, found without trying the others; `None` if there is none.
@@ -148,6 +152,7 @@ impl World {
         let World { system, waiting } = self;
         let instance = Arc::clone(&system.instance);
         let out = &mut Context::new(Chooser::listed(action.choices.clone()));
+        let is_before_final_phase = instance.has_final_phase() && system.final_calls_made() == 0;
         waiting.marks.clear();
         waiting.replaced.clear();
         waiting.answers.clear();
@@ -160,6 +165,9 @@ impl World {
             Ok(Ok(_crash_point)) => {}
             Ok(Err(refused)) => return Err(refused),
             Err(reason) => system.panicked(reason),
+        }
+        if is_before_final_phase {
+            self.approach_final_phase(action);
         }
         Ok(out.chooser.choices.len())
     }

@@ -196,6 +196,7 @@ impl Instance {
             return Err(BadParam::Together(format!("the scenario needs {what}")));
         }
         settings::check_declared(self).map_err(BadParam::Together)?;
+        self.check_schedule().map_err(BadParam::Together)?;
         self.params.validate_prompt().map_err(BadParam::Together)?;
         if self.params.prompt && self.servers == 0 {
             let none = "prompt has no effect: the scenario has no servers".to_owned();
@@ -211,14 +212,32 @@ impl Instance {
                 let topology = self.params.get("topology").unwrap_or_default();
                 none += &format!(" that cuts a link of the topology {topology}");
             }
+            if self.schedule().targets_links() {
+                none += ", on the links that may fail";
+            }
             return Err(BadParam::Together(none));
+        }
+        Ok(())
+    }
+
+    /// Checks that the schedule fits this world.
+    fn check_schedule(&self) -> Result<(), String> {
+        self.schedule().validate(self.params.scale)?;
+        self.check_targets()?;
+        if self.has_final_phase() && self.params.clients == 0 {
+            return Err("the final phase needs `clients` that make its calls".to_owned());
+        } else if self.has_final_phase() && !settings::Need::Workload.is_met(self) {
+            return Err("the final phase needs a workload that makes calls".to_owned());
         }
         Ok(())
     }
 
     /// The partitions of this world that block at least one of its links.
     pub(crate) fn partitions(&self) -> Vec<Partition> {
-        Partition::effective(&self.params.partition_kinds, self.nodes(), self.params.topology)
+        let Params { partition_kinds, topology, .. } = &self.params;
+        let mut partitions = Partition::effective(partition_kinds, self.nodes(), *topology);
+        self.retain_targeted(&mut partitions);
+        partitions
     }
 
     /// Whether there is a link between two nodes.
@@ -232,12 +251,15 @@ impl Instance {
     /// Whether this node may crash, pause, and have a clock that jumps.
     #[doc(hidden)]
     pub fn may_fail(&self, node: NodeId) -> bool {
-        u32::from(node.0) >= self.steady
+        u32::from(node.0) >= self.steady && self.schedule().node_may_fail(node)
     }
 
     /// Returns the names of the properties, in the order in which they are checked.
     pub fn property_names(&self) -> Vec<&'static str> {
-        self.properties.iter().map(|property| property.name).collect()
+        // Some properties consist of a monitor and conditions on it, which share one name.
+        let mut names = Vec::from_iter(self.properties.iter().map(|property| property.name));
+        names.dedup();
+        names
     }
 
     /// The liveness properties, each with its index among the properties and its name.
@@ -254,7 +276,9 @@ impl Instance {
     #[doc(hidden)]
     pub fn uses_up(&self) -> bool {
         let ends = |kind: Kind| matches!(kind, Kind::Quiescent | Kind::Liveness(_));
-        let judges_ends = !self.may_block || self.properties.iter().any(|it| ends(it.kind));
+        let judges_ends = !self.may_block
+            || self.properties.iter().any(|it| ends(it.kind))
+            || self.has_final_phase();
         judges_ends && self.params.ignored == Ignored::UsedUp
     }
 
@@ -379,6 +403,11 @@ impl Instance {
         Arc::new(Instance { machine: self.machine.without_values(), ..self.clone() })
     }
 
+    /// Like [`Instance::without_values`], but the machine does not audit its values.
+    pub(crate) fn without_audit(&self) -> Arc<Instance> {
+        Arc::new(Instance { machine: self.machine.without_audit(), ..self.clone() })
+    }
+
     /// This scenario with the numbers of another scenario of the same protocol. Then the actions of
     /// one are actions of the other.
     #[must_use]
@@ -403,6 +432,9 @@ impl Instance {
                 "the liveness property \"{name}\" needs fairness for each node and client"
             ));
         }
+        if self.has_final_phase() {
+            return Err("the final calls have an order of nodes".to_owned());
+        }
         let params = &self.params;
         let ordered =
             |kind: &PartitionKind| matches!(kind, PartitionKind::Bridge | PartitionKind::Ring);
@@ -418,12 +450,26 @@ impl Instance {
         if !self.renamings.iter().all(keeps_links) {
             return Err("the topology is not symmetric".to_owned());
         }
+        let schedule = self.schedule();
+        let keeps_targets = |by: &Renaming| {
+            let role = |node| (schedule.node_may_fail(node), schedule.is_crash_stop(node));
+            let may_fail = |from, to| schedule.link_may_fail(from, to);
+            NodeId::all(self.nodes()).all(|node| role(node) == role(by.node(node)))
+                && self.all_links().all(|(a, b)| may_fail(a, b) == may_fail(by.node(a), by.node(b)))
+        };
+        if !self.renamings.iter().all(keeps_targets) {
+            return Err("the targets of faults are not symmetric".to_owned());
+        }
         Ok(&self.renamings)
     }
 }
 
 impl fmt::Debug for Instance {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.params)
+        write!(f, "{}", self.params)?;
+        if self.has_final_phase() {
+            write!(f, " and {}", counted(self.machine.final_calls(), "final call"))?;
+        }
+        self.schedule().stated().try_for_each(|setting| write!(f, " {setting}"))
     }
 }

@@ -18,7 +18,7 @@ use crate::protocol::{
 };
 
 use super::second_judge::SecondJudge;
-use super::{Record, Renaming, Running, System};
+use super::{FinalCall, Record, Renaming, Running, Schedule, System};
 
 /// What a number refers to. Each sort has its own numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -225,6 +225,13 @@ pub trait Machine {
     /// A client's next call, and the node that it calls; `None` when the client is done.
     fn next_call(&self, caller: &Caller) -> Option<(NodeId, Op)>;
 
+    /// The same call with the workload's choices from `chooser`. In [`Machine::next_call`], each
+    /// choice is 0.
+    #[doc(hidden)]
+    fn choose_call(&self, caller: &Caller, _chooser: &mut Chooser) -> Option<(NodeId, Op)> {
+        self.next_call(caller)
+    }
+
     /// Passes events to the monitors, and the node at which they happened, if it runs. Returns the
     /// monitors' new states, and the first property that a monitor saw violated, with the reason.
     fn watch(
@@ -301,6 +308,26 @@ pub trait Model: Machine + Send + Sync {
         Vec::new()
     }
 
+    /// The scenario's schedule.
+    fn schedule(&self) -> &Schedule {
+        Schedule::UNSTATED
+    }
+
+    /// The number of calls in the scenario's final phase.
+    fn final_calls(&self) -> usize {
+        0
+    }
+
+    /// The call of the final phase with this index.
+    fn final_call(&self, _index: usize) -> Option<FinalCall> {
+        None
+    }
+
+    /// Why a quiescent system violates a property, if that is a monitor's verdict.
+    fn last_word(&self, _property: usize, _system: &System) -> Option<String> {
+        None
+    }
+
     /// Compares two values of a sort that has an order.
     fn compare(&self, sort: Sort, one: u32, other: u32) -> Ordering;
 
@@ -317,6 +344,12 @@ pub trait Model: Machine + Send + Sync {
 
     /// The same machine without any values yet.
     fn without_values(&self) -> Arc<dyn Model>;
+
+    /// Like [`Model::without_values`], but faster, because it does not look for a
+    /// [`disagreement`](Model::disagreement) among its values.
+    fn without_audit(&self) -> Arc<dyn Model> {
+        self.without_values()
+    }
 
     /// The same machine with the numbers of another machine of the same protocol.
     fn sharing(&self, other: &dyn Model) -> Arc<dyn Model>;

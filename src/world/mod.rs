@@ -36,7 +36,9 @@ mod digest;
 mod effect_sink;
 mod effort;
 mod enabled;
+mod enabled_calls;
 mod faults;
+mod final_phase;
 mod global_state;
 pub(crate) mod horizon;
 mod instance;
@@ -53,6 +55,7 @@ mod pending;
 mod probe;
 mod prospect;
 mod record;
+pub(crate) mod schedule;
 pub(crate) mod second_judge;
 mod seen;
 pub(crate) mod settle;
@@ -78,6 +81,10 @@ pub use enabled::{Topic, goes_after, is_newest};
 #[doc(hidden)]
 pub use faults::Budget;
 pub use faults::Faults;
+pub use final_phase::FINAL_PHASE;
+#[doc(hidden)]
+pub use final_phase::FinalCall;
+pub(crate) use final_phase::NEVER_SETTLES;
 #[doc(hidden)]
 pub use global_state::World;
 pub use instance::{CALLS_RETURN, Expect, Instance};
@@ -108,6 +115,7 @@ pub use prospect::Prospect;
 pub use record::HistoryForm;
 #[doc(hidden)]
 pub use record::{Entry, Record};
+pub use schedule::{Link, Schedule};
 #[doc(hidden)]
 pub use seen::{Part, Seen};
 #[doc(hidden)]
@@ -120,4 +128,4 @@ pub use system::Status;
 pub use system::{Client, Node, Running, System};
 #[doc(hidden)]
 pub use time::Interval;
-pub(crate) use wanted::Offer;
+pub(crate) use wanted::{Draws, Offer};

@@ -353,11 +353,11 @@ impl Client {
     fn mapped(&self, by: &Mapping<'_>) -> Client {
         Client {
             process: by.process(self.process),
-            made: self.made,
             open: self.open.map(|(call, node)| (by.call(call), by.node(node))),
             last: self.last.map(|(op, end)| (by.value(op), end.map(|ret| by.value(ret)))),
             asked: self.asked.map(|op| by.value(op)),
             next: self.next.map(|(node, op)| (by.node(node), by.value(op))),
+            ..*self
         }
     }
 }
@@ -374,9 +374,13 @@ impl Calls {
 
     fn feed(&self, machine: &dyn Model, hasher: &mut Digest) {
         let digest = |ret: Ret| machine.digest_of(ret);
-        for Client { process, made, open, last, .. } in &self.clients {
+        for Client { process, made, open, last, finals_made, .. } in &self.clients {
             let last = last.map(|(op, end)| (machine.digest_of(op), end.map(digest)));
             (process, made, open, last).hash(hasher);
+            // Checkpoints have the digests of worlds without a final phase.
+            if *finals_made > 0 {
+                finals_made.hash(hasher);
+            }
         }
         self.patience.hash(hasher);
         for entry in self.history.entries() {

@@ -55,7 +55,8 @@ pub struct PendingState {
     pub flights: Vec<InFlightMessage>,
     /// Armed timers, by node and name.
     pub timers: Vec<Armed>,
-    /// When each client may cancel its open call.
+    /// When each client may cancel its open call. For an idle client 0, it is when the final phase
+    /// may begin.
     pub patience: Vec<Option<Interval>>,
     /// Paused nodes, and the remaining time of each pause.
     pub pauses: Vec<(NodeId, Interval)>,

@@ -7,6 +7,7 @@ use std::sync::LazyLock;
 use crate::protocol::ProcessId;
 
 use super::panics::caught;
+use super::schedule::settings::{GROUPS, ScheduleSetting};
 use super::{Caller, Clocks, Instance, Links, Params, for_each_number};
 
 /// What a setting is about. The lists are in this order.
@@ -377,20 +378,37 @@ pub fn leave_out(
     fallen.collect()
 }
 
+/// A setting as the help and the manual describe it.
+struct Row {
+    name: &'static str,
+    sentence: &'static str,
+    needs: String,
+}
+
+/// All settings, those of the schedule too, in groups with their titles.
+fn groups() -> Vec<(&'static str, Vec<Row>)> {
+    let row = |it: &Setting| Row { name: it.name, sentence: it.sentence(), needs: it.needs() };
+    let of_params = Topic::ALL.map(|topic| (topic.title(), about(topic).map(row).collect()));
+    let row = |it: &ScheduleSetting| Row {
+        name: it.name,
+        sentence: it.sentence,
+        needs: it.requires.text.to_owned(),
+    };
+    let of_schedule = GROUPS.map(|(title, settings)| (title, settings.iter().map(row).collect()));
+    of_params.into_iter().chain(of_schedule).collect()
+}
+
 /// The settings as text, for a terminal with this many columns.
 pub fn text(columns: usize) -> String {
     let widest = all().map(|setting| setting.name.len()).max().unwrap_or(0);
     let mut text = String::new();
-    for topic in Topic::ALL {
-        text += &format!("\n{}:\n", topic.title());
-        for setting in about(topic) {
-            let needs = match &setting.needs()[..] {
-                "" => String::new(),
-                needs => format!(" Requires {needs}."),
-            };
-            let lines = wrapped(&format!("{}{needs}", setting.sentence()), columns - widest - 4);
+    for (title, rows) in groups() {
+        text += &format!("\n{title}:\n");
+        for Row { name, sentence, needs } in rows {
+            let needs = if needs.is_empty() { needs } else { format!(" Requires {needs}.") };
+            let lines = wrapped(&format!("{sentence}{needs}"), columns - widest - 4);
             for (n, line) in lines.iter().enumerate() {
-                let name = if n == 0 { setting.name } else { "" };
+                let name = if n == 0 { name } else { "" };
                 text += &format!("  {name:widest$}  {line}\n");
             }
         }
@@ -415,15 +433,10 @@ fn wrapped(text: &str, width: usize) -> Vec<String> {
 
 /// The settings as tables in Markdown.
 pub fn markdown() -> String {
-    let table = |topic: Topic| {
-        let row = |setting: &Setting| {
-            format!("| `{}` | {} | {} |\n", setting.name, setting.sentence(), setting.needs())
-        };
-        let rows: String = about(topic).map(row).collect();
-        format!(
-            "## {}\n\n| setting | description | requires |\n|---|---|---|\n{rows}",
-            topic.title()
-        )
+    let table = |(title, rows): (&str, Vec<Row>)| {
+        let row = |it: &Row| format!("| `{}` | {} | {} |\n", it.name, it.sentence, it.needs);
+        let rows: String = rows.iter().map(row).collect();
+        format!("## {title}\n\n| setting | description | requires |\n|---|---|---|\n{rows}")
     };
-    Topic::ALL.map(table).join("\n")
+    Vec::from_iter(groups().into_iter().map(table)).join("\n")
 }

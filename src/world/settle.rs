@@ -331,7 +331,7 @@ impl<I: Interpreter> Settling<I> {
     }
 
     /// Begins a run, and ends all faults: empties the budgets, heals the partition if it may end
-    /// now, and restarts or resumes every node that has joined.
+    /// now, and restarts or resumes every node that can.
     fn recover(&mut self) {
         self.schedule.reset();
         self.no_ops = NoOps::default();
@@ -342,6 +342,7 @@ impl<I: Interpreter> Settling<I> {
         self.heal();
         for node in NodeId::all(self.world.system.instance.nodes()) {
             match self.world.system.node(node).status {
+                Status::Down if self.world.system.is_gone(node) => {}
                 Status::Down => self.act(ActionKind::Restart(node).into()),
                 Status::Paused => self.act(ActionKind::Resume(node).into()),
                 Status::Up | Status::Absent => {}

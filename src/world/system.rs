@@ -108,6 +108,10 @@ pub struct Client {
     pub(super) asked: Option<Op>,
     /// The next call, if no call is open. It follows from the other fields, and is computed once.
     pub(super) next: Option<(NodeId, Op)>,
+    /// Whether the workload makes choices for the next call. Then `next` is only the first option.
+    pub(super) chooses: bool,
+    /// How many of its calls belong to the final phase.
+    pub(super) finals_made: u16,
 }
 
 /// Nodes, disks, processes, budgets, history and monitors.
@@ -159,6 +163,8 @@ impl System {
             last: None,
             asked: None,
             next: None,
+            chooses: false,
+            finals_made: 0,
         };
         let mut system = System::blank(instance);
         let Params { nodes, clients, .. } = system.instance.params;
@@ -259,7 +265,13 @@ impl System {
         if self.instance.params.faults.partitions > 0 {
             self.seen.note(Part::Partition);
         }
-        self.partition.is_some_and(|partition| partition.blocks(self.instance.nodes(), from, to))
+        self.partition.is_some_and(|partition| self.instance.cuts(partition, from, to))
+    }
+
+    /// Whether a node has crashed and never restarts.
+    #[inline]
+    pub(crate) fn is_gone(&self, node: NodeId) -> bool {
+        self.node(node).status == Status::Down && self.instance.schedule().is_crash_stop(node)
     }
 
     /// The reading of a node's clock, in units.

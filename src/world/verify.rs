@@ -17,8 +17,8 @@ use super::second_judge::SecondJudge;
 use super::settle::{Point, Restless};
 use super::standstill::{STEPS_AT_ONCE, Time};
 use super::{
-    CALLS_RETURN, Client, DigestMap, HistoryForm, Instance, Kind, Liveness, Machine, Property,
-    Record, Running, System, World,
+    CALLS_RETURN, Client, DigestMap, HistoryForm, Instance, Kind, Liveness, Machine, NEVER_SETTLES,
+    Property, Record, Running, System, World,
 };
 
 /// If a world still changes after this many fair rounds, it is undecided whether it ever stops.
@@ -39,6 +39,12 @@ pub const NO_DEADLOCK: &str = CALLS_RETURN;
 /// The reasons why a state violates [`CALLS_RETURN`].
 const DEADLOCK: &str = "a call is open, and only faults are enabled";
 const UNANSWERED: &str = "after the last step, no run without faults answers";
+
+/// How the reason begins if a monitor finds a violation at quiescence.
+const AT_THE_END: &str = "at the end of the run";
+
+/// The reason why a world that changes for ever violates a property of the quiescent state.
+const NEVER_QUIESCENT: &str = "the world never comes to rest";
 
 /// How the reason begins if a history is not linearizable. The contradicting calls follow.
 pub(crate) const NO_ORDER: &str = "no order explains";
@@ -89,6 +95,16 @@ impl Violation {
 }
 
 impl Instance {
+    /// The index of a violated property. A monitor that is also asked at the end is two properties
+    /// with one name, and the reason tells which of them is violated.
+    pub(crate) fn index_of_violated(&self, violation: &Violation) -> Option<usize> {
+        let is_at_end =
+            violation.reason.starts_with(AT_THE_END) || violation.reason == NEVER_QUIESCENT;
+        let named = self.properties.iter().enumerate().filter(|it| it.1.name == violation.property);
+        let fitting = named.clone().find(|(_, it)| (it.kind == Kind::Quiescent) == is_at_end);
+        fitting.or(named.clone().next()).map(|(index, _)| index)
+    }
+
     /// The name that a property has today, for one from a saved trace or an assertion.
     pub(crate) fn current_property<'a>(&self, name: &'a str) -> &'a str {
         let is_own = self.properties.iter().any(|property| property.name == name);
@@ -361,6 +377,9 @@ impl PropertyChecker {
 
     /// Runs the world to quiescence, unless a client goes on, and judges that state.
     pub fn at_rest(&self, world: &World) -> Option<Violation> {
+        if self.instance.has_final_phase() && self.doubt().is_none() && world.never_settles() {
+            self.note_doubt(NEVER_SETTLES.to_owned());
+        }
         match self.rest(world) {
             AtRest::Holds | AtRest::GoesOn => None,
             AtRest::Breaks(violation) => Some(violation),
@@ -398,7 +417,8 @@ impl PropertyChecker {
     /// Whether a world is not run to quiescence, because its run has yet to go on.
     pub(crate) fn goes_on(&self, world: &World) -> bool {
         let is_called = world.system.is_called() && self.instance.calls_must_return();
-        world.system.may_call() || is_called || self.skips(world)
+        let awaits_final_calls = world.system.has_final_calls_left() && !world.system.is_called();
+        world.system.may_call() || is_called || awaits_final_calls || self.skips(world)
     }
 
     /// Lets the clocks stop later and later, until the violation is gone or does not depend on it.
@@ -480,9 +500,7 @@ impl PropertyChecker {
         match end {
             Ok(end) => self.judge_reached_end(clients, end),
             Err(Restless::Undecided) => AtRest::Unsettled(first),
-            Err(Restless::ForEver) => {
-                AtRest::Breaks(Violation::new(first, "the world never comes to rest"))
-            }
+            Err(Restless::ForEver) => AtRest::Breaks(Violation::new(first, NEVER_QUIESCENT)),
         }
     }
 
@@ -503,10 +521,13 @@ impl PropertyChecker {
         let machine = &self.instance.machine;
         let mut wanted = of_kind(&self.instance, Kind::Quiescent);
         let violated = caught(|| wanted.find(|(n, _)| !machine.holds(*n, &end.system)));
-        let reason = "it does not hold in the quiescent state";
+        let reason = |property| match caught(|| machine.last_word(property, &end.system)) {
+            Ok(Some(reason)) => format!("{AT_THE_END}, {reason}"),
+            _ => "it does not hold in the quiescent state".to_owned(),
+        };
         match violated {
             Err(reason) => Some(Violation::panicked(reason)),
-            Ok(violated) => violated.map(|(_, name)| Violation::new(name, reason)),
+            Ok(violated) => violated.map(|(n, name)| Violation::new(name, reason(n))),
         }
     }
 }

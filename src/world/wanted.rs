@@ -11,11 +11,37 @@ use super::{Action, ActionKind, Input, Status, Topic, World};
 
 /// An event that may happen now, and that runs a handler. Its actions differ in their choices and
 /// crash points.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub(crate) struct NodeStep {
     pub did: ActionKind,
     pub node: NodeId,
     pub input: Input,
+    /// The workload's choices for a call. They come before those of the handler.
+    pub drawn: Vec<u32>,
+    /// Whether a crash may happen in the middle of it, within the budgets.
+    pub may_tear: bool,
+}
+
+impl NodeStep {
+    pub fn new(did: ActionKind, node: NodeId, input: Input) -> NodeStep {
+        NodeStep { did, node, input, drawn: Vec::new(), may_tear: true }
+    }
+
+    /// The handler's part of an action's choices.
+    fn handlers_part(&self, choices: &[u32]) -> Vec<u32> {
+        split_survivors(choices).0.into_iter().skip(self.drawn.len()).collect()
+    }
+}
+
+/// Which calls are listed for a workload that makes choices. There may be very many.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Draws<'a> {
+    /// One for each list of choices.
+    All,
+    /// The first one that is enabled.
+    First,
+    /// The one for the longest possible prefix of these choices.
+    Near(&'a [u32]),
 }
 
 /// What may happen now, as far as that is known without running a handler.
@@ -42,7 +68,10 @@ pub(super) trait Listing: Extend<Action> {
     fn push(&mut self, action: Action);
 
     /// Adds a step of a node, if this list holds steps. Otherwise it needs the step's actions.
-    fn takes_step(&mut self, step: NodeStep) -> bool;
+    fn takes_step(&mut self, step: &NodeStep) -> bool;
+
+    /// The calls that it wants of a workload that makes choices.
+    fn draws(&self) -> Draws<'_>;
 }
 
 impl Listing for Vec<Action> {
@@ -52,36 +81,52 @@ impl Listing for Vec<Action> {
     }
 
     #[inline]
-    fn takes_step(&mut self, _: NodeStep) -> bool {
+    fn takes_step(&mut self, _: &NodeStep) -> bool {
         false
+    }
+
+    fn draws(&self) -> Draws<'_> {
+        Draws::All
     }
 }
 
 /// A list of offers.
-#[derive(Default)]
-pub(super) struct Offers(pub Vec<Offer>);
+struct Offers<'a> {
+    list: Vec<Offer>,
+    draws: Draws<'a>,
+}
 
-impl Extend<Action> for Offers {
-    fn extend<I: IntoIterator<Item = Action>>(&mut self, actions: I) {
-        self.0.extend(actions.into_iter().map(Offer::Action));
+impl Offers<'_> {
+    fn new(draws: Draws<'_>) -> Offers<'_> {
+        Offers { list: Vec::new(), draws }
     }
 }
 
-impl Listing for Offers {
+impl Extend<Action> for Offers<'_> {
+    fn extend<I: IntoIterator<Item = Action>>(&mut self, actions: I) {
+        self.list.extend(actions.into_iter().map(Offer::Action));
+    }
+}
+
+impl Listing for Offers<'_> {
     fn push(&mut self, action: Action) {
-        self.0.push(Offer::Action(action));
+        self.list.push(Offer::Action(action));
     }
 
-    fn takes_step(&mut self, step: NodeStep) -> bool {
-        self.0.push(Offer::Step(step));
+    fn takes_step(&mut self, step: &NodeStep) -> bool {
+        self.list.push(Offer::Step(step.clone()));
         true
+    }
+
+    fn draws(&self) -> Draws<'_> {
+        self.draws
     }
 }
 
 impl World {
     /// An offer for each event of [`World::enabled`].
-    pub(crate) fn offers(&self) -> Vec<Offer> {
-        let mut offers = Offers::default();
+    pub(crate) fn offers(&self, draws: Draws<'_>) -> Vec<Offer> {
+        let mut offers = Offers::new(draws);
         self.list_all(&mut offers);
         // The no-op deliveries that are no steps: the receiver is down.
         for (n, flight) in self.waiting.flights.iter().enumerate() {
@@ -89,23 +134,24 @@ impl World {
                 offers.extend(self.no_op_delivery_at(n));
             }
         }
-        offers.0
+        offers.list
     }
 
     /// The offers about one topic, without the no-op deliveries to nodes that are down.
-    pub(crate) fn offers_about(&self, topic: Topic) -> Vec<Offer> {
-        let mut offers = Offers::default();
+    pub(crate) fn offers_about(&self, topic: Topic, draws: Draws<'_>) -> Vec<Offer> {
+        let mut offers = Offers::new(draws);
         self.list_about(topic, &mut offers);
-        offers.0
+        offers.list
     }
 
-    /// The same for one event. An event of another configuration, at a node that this one does not
-    /// have, has none.
-    pub(super) fn offers_of(&self, did: ActionKind) -> Vec<Offer> {
-        if Action::from(did).node().is_some_and(|node| node.0 >= self.system.instance.nodes()) {
+    /// The same for the event of one action. An event of another configuration, at a node that this
+    /// one does not have, has none.
+    pub(super) fn offers_of(&self, action: &Action) -> Vec<Offer> {
+        let (did, draws) = (action.did, Draws::Near(&action.choices));
+        if action.node().is_some_and(|node| node.0 >= self.system.instance.nodes()) {
             return Vec::new();
         }
-        let offers = self.topics_of(did).flat_map(|topic| self.offers_about(topic));
+        let offers = self.topics_of(did).flat_map(|topic| self.offers_about(topic, draws));
         offers.filter(|offer| offer.did() == did).collect()
     }
 
@@ -113,10 +159,10 @@ impl World {
     pub(super) fn is_action_of(&self, offer: &Offer, action: &Action) -> bool {
         let step = match offer {
             Offer::Action(offered) => return offered == action,
-            Offer::Step(step) => *step,
+            Offer::Step(step) => step,
         };
         // If a choice is out of range, missing or left over, the probe has taken another list.
-        let probe = self.probe_with(step.node, step.input, split_survivors(&action.choices).0);
+        let probe = self.probe_with(step.node, step.input, step.handlers_part(&action.choices));
         let mut actions = Vec::new();
         self.add_outcomes(step, &probe, &mut actions);
         actions.contains(action)
@@ -127,9 +173,9 @@ impl World {
     pub(crate) fn actions_near(&self, offer: &Offer, choices: &[u32]) -> Vec<Action> {
         let step = match offer {
             Offer::Action(offered) => return vec![offered.clone()],
-            Offer::Step(step) => *step,
+            Offer::Step(step) => step,
         };
-        let (choices, _) = split_survivors(choices);
+        let choices = step.handlers_part(choices);
         let wanted = choices.len();
         let mut probe = self.probe_with(step.node, step.input, choices);
         // A choice that is out of range ends the step early.
@@ -143,8 +189,12 @@ impl World {
 
     /// The actions of [`World::enabled`] whose events are wanted, in the same order. No handler of
     /// another event runs.
-    pub(crate) fn enabled_where(&self, is_wanted: impl Fn(ActionKind) -> bool) -> Vec<Action> {
-        let mut actions = self.enabled_with_effect_where(&is_wanted);
+    pub(crate) fn enabled_where(
+        &self,
+        draws: Draws<'_>,
+        is_wanted: impl Fn(ActionKind) -> bool,
+    ) -> Vec<Action> {
+        let mut actions = self.enabled_with_effect_where(draws, &is_wanted);
         for (n, flight) in self.waiting.flights.iter().enumerate() {
             if is_wanted(ActionKind::Deliver(flight.from, flight.to, flight.msg)) {
                 actions.extend(self.no_op_delivery_at(n));
@@ -156,14 +206,15 @@ impl World {
     /// The same without the no-op deliveries.
     pub(crate) fn enabled_with_effect_where(
         &self,
+        draws: Draws<'_>,
         is_wanted: impl Fn(ActionKind) -> bool,
     ) -> Vec<Action> {
-        let (mut offers, mut actions) = (Offers::default(), Vec::new());
+        let (mut offers, mut actions) = (Offers::new(draws), Vec::new());
         self.list_all(&mut offers);
-        for offer in offers.0.into_iter().filter(|offer| is_wanted(offer.did())) {
+        for offer in offers.list.into_iter().filter(|offer| is_wanted(offer.did())) {
             match offer {
                 Offer::Action(action) => actions.push(action),
-                Offer::Step(step) => self.add_steps(step.node, step.did, step.input, &mut actions),
+                Offer::Step(step) => self.add_step(step, &mut actions),
             }
         }
         actions
@@ -182,10 +233,13 @@ impl World {
         // A whole step is enabled if its handler makes exactly the wanted choices, and to perform
         // it shows that. But a crash point depends on the effects, and eager calls make choices
         // of their own.
-        let is_step = |offer: &Offer| matches!(offer, Offer::Step(_));
+        let is_step = |offer: &Offer| match offer {
+            Offer::Step(step) => action.choices.starts_with(&step.drawn),
+            Offer::Action(_) => false,
+        };
         if action.torn.is_none()
             && !self.system.instance.eager
-            && self.offers_of(action.did).iter().any(is_step)
+            && self.offers_of(action).iter().any(is_step)
         {
             return self.perform(action).is_ok_and(|made| made == action.choices.len());
         }

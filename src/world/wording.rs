@@ -11,7 +11,8 @@ use super::node_names::NodeNames;
 use super::panics::{Author, by, caught};
 use super::value::{Value, parse};
 use super::{
-    Action, ActionKind, InFlightMessage, Model, Numbered, Partition, Ret, Sort, Timer, Words, World,
+    Action, ActionKind, InFlightMessage, Link, Model, Numbered, Partition, Ret, Sort, Timer, Words,
+    World,
 };
 
 /// Formats the steps and values of one scenario.
@@ -76,8 +77,17 @@ impl<'a> Wording<'a> {
         if is_phrase { text } else { format!("timer {text}") }
     }
 
+    /// A partition in a world. If some links are exempt from it, its name would mislead, so the
+    /// text lists the links that it cuts.
+    pub(crate) fn partition_in(&self, world: &World, partition: Partition) -> String {
+        let Some(links) = world.system.instance.links_cut_in_part(partition) else {
+            return self.partition(partition);
+        };
+        format!("cut {}", Vec::from_iter(links.iter().map(Link::to_string)).join(", "))
+    }
+
     /// A partition, with its effect if its name does not say that.
-    pub(crate) fn partition(&self, partition: Partition) -> String {
+    fn partition(&self, partition: Partition) -> String {
         let text = partition.to_string();
         match partition {
             Partition::Mute(_) => text + ", which can receive but not send",
@@ -102,7 +112,14 @@ impl<'a> Wording<'a> {
         let notes = notes::record(|| after = before.after(action).ok());
         let marks = after.iter().flat_map(|world| &world.waiting.marks);
         let marks = marks.map(|(_, mark)| self.names.substituted(&mark_text(*mark, &notes)));
-        ShownStep { sentence: self.sentence(action, &notes), marks: marks.collect() }
+        let sentence = match action.did {
+            ActionKind::Partition(partition) => {
+                let partition = self.partition_in(before, partition);
+                self.names.substituted(&format!("partition: {partition}"))
+            }
+            _ => self.sentence(action, &notes),
+        };
+        ShownStep { sentence, marks: marks.collect() }
     }
 
     fn sentence(&self, action: &Action, notes: &Notes) -> String {

@@ -12,8 +12,8 @@ use crate::protocol::{
     Attempt, CallId, Choice, Chooser, Name, NodeId, Outcome, ProcessId, Reading, Retries,
 };
 use crate::world::{
-    Caller, Context, Digest, Effect, Event, Input, Monitors, Msg, Numbered, Op, Running, State,
-    Timer,
+    Caller, Context, Digest, Effect, Event, FinalCall, Input, Monitors, Msg, Numbered, Op, Running,
+    State, Timer,
 };
 
 /// The digest of a value. As bytes it is shorter than as a number of variable length.
@@ -44,6 +44,8 @@ pub(super) enum Query {
     Watch { monitors: Key, events: Vec<SavedEvent>, node: Option<SavedNode> },
     IsRare { timer: Key },
     Attempt { msg: Key, ends: [Option<Key>; 2] },
+    ChosenCall { caller: SavedCaller, choices: Vec<u32> },
+    FinalCall { index: usize },
 }
 
 /// All that a step of a handler can read.
@@ -286,9 +288,22 @@ pub(super) fn step_answer(
     answer((keys.key(next), effects.len(), choices.len(), digest.finish()))
 }
 
-/// The answer of the workload.
-pub(super) fn call_answer(keys: &mut impl Keys, call: Option<(NodeId, Op)>) -> Key {
-    answer(call.map(|(node, op)| (node, keys.key(op))))
+/// The answer of the workload, which has made these choices.
+pub(super) fn call_answer(
+    keys: &mut impl Keys,
+    call: Option<(NodeId, Op)>,
+    choices: &[Choice],
+) -> Key {
+    let call = call.map(|(node, op)| (node, keys.key(op)));
+    if choices.is_empty() {
+        return answer(call);
+    }
+    answer((call, Vec::from_iter(choices.iter().map(|choice| choice.of))))
+}
+
+/// A call of the final phase, and the number of these calls.
+pub(super) fn final_call_answer(keys: &mut impl Keys, call: Option<FinalCall>, all: usize) -> Key {
+    answer((call.map(|call| (call.client, call.node, keys.key(call.op))), all))
 }
 
 /// The answer of the monitors: their next states, and the violation that one of them saw.

@@ -12,16 +12,17 @@ use std::panic::{self, AssertUnwindSafe};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use crate::judge::Verdict;
-use crate::protocol::{Attempt, NodeId, Retries};
+use crate::protocol::{Attempt, Chooser, NodeId, Retries};
 use crate::world::second_judge::SecondJudge;
 use crate::world::{
-    Caller, ClockUse, Context, Digest, Disk, Event, Input, Machine, Model, Monitors, Msg, Numbered,
-    Op, Record, Renaming, Running, Sort, State, System, Timer, Words, digest_of,
+    Caller, ClockUse, Context, Digest, Disk, Event, FinalCall, Input, Machine, Model, Monitors,
+    Msg, Numbered, Op, Record, Renaming, Running, Schedule, Sort, State, System, Timer, Words,
+    digest_of,
 };
 
 use super::query::{
     Answered, Key, Keys, PANICKED, Query, SavedCaller, SavedEvent, SavedNode, SavedStep,
-    attempt_answer, call_answer, rare_answer, step_answer, watch_answer,
+    attempt_answer, call_answer, final_call_answer, rare_answer, step_answer, watch_answer,
 };
 
 /// A model that behaves like another one, and keeps a log.
@@ -124,9 +125,19 @@ impl Machine for Recorder {
     }
 
     fn next_call(&self, caller: &Caller) -> Option<(NodeId, Op)> {
-        let query = Query::NextCall(SavedCaller::new(&mut self.keys(), caller));
-        let result = attempt(|| self.inner.next_call(caller));
-        self.record(query, result, |call| call_answer(&mut self.keys(), *call))
+        self.choose_call(caller, &mut Chooser::default())
+    }
+
+    fn choose_call(&self, caller: &Caller, chooser: &mut Chooser) -> Option<(NodeId, Op)> {
+        let result = attempt(|| self.inner.choose_call(caller, chooser));
+        let caller = SavedCaller::new(&mut self.keys(), caller);
+        // The workload's choices are the first ones of their action.
+        let choices = Vec::from_iter(chooser.choices.iter().map(|choice| choice.taken));
+        let query = match choices[..] {
+            [] => Query::NextCall(caller),
+            _ => Query::ChosenCall { caller, choices },
+        };
+        self.record(query, result, |call| call_answer(&mut self.keys(), *call, &chooser.choices))
     }
 
     fn watch(
@@ -181,6 +192,16 @@ impl Model for Recorder {
         self.inner.node_roles()
     }
 
+    fn schedule(&self) -> &Schedule {
+        self.inner.schedule()
+    }
+
+    fn final_call(&self, index: usize) -> Option<FinalCall> {
+        let result = Ok(self.inner.final_call(index));
+        let answer = |call: &_| final_call_answer(&mut self.keys(), *call, self.final_calls());
+        self.record(Query::FinalCall { index }, result, answer)
+    }
+
     fn with_retries(&self, retries: Retries) -> Option<Arc<dyn Model>> {
         let inner = self.inner.with_retries(retries)?;
         Some(Arc::new(Recorder { inner, log: Arc::clone(&self.log) }))
@@ -202,6 +223,9 @@ impl Model for Recorder {
         fn renamed(sort: Sort, number: u32, by: &Renaming) -> u32;
         fn live(nodes: u8, finds_equals: bool) -> Box<dyn Machine>;
         fn without_values() -> Arc<dyn Model>;
+        fn without_audit() -> Arc<dyn Model>;
+        fn final_calls() -> usize;
+        fn last_word(property: usize, system: &System) -> Option<String>;
         fn sharing(other: &dyn Model) -> Arc<dyn Model>;
         fn retries() -> Retries;
         fn lacks() -> Option<&'static str>;

@@ -7,13 +7,13 @@ use std::collections::{HashMap, HashSet};
 use std::hash::BuildHasherDefault;
 use std::sync::Arc;
 
-use crate::protocol::Retries;
+use crate::protocol::{Chooser, Retries};
 use crate::world::panics::caught;
-use crate::world::{Digest, Disk, Event, Monitors, Numbered, Sort, digest_of};
+use crate::world::{Digest, Disk, Event, Model, Monitors, Numbered, Sort, digest_of};
 
 use super::query::{
-    Answered, Key, Keys, PANICKED, Query, StepArguments, Values, attempt_answer, call_answer,
-    rare_answer, step_answer, watch_answer,
+    Answered, Key, Keys, PANICKED, Query, SavedCaller, StepArguments, Values, attempt_answer,
+    call_answer, final_call_answer, rare_answer, step_answer, watch_answer,
 };
 use super::recorder::{Digests, Recorder};
 
@@ -78,9 +78,10 @@ impl Verifier {
                 let next = model.step(step.node, state, input, &mut context);
                 step_answer(self, next, &context.effects, &context.chooser.choices)
             }
-            Query::NextCall(caller) => {
-                let call = model.next_call(&caller.restore(self)?);
-                call_answer(self, call)
+            Query::NextCall(caller) => self.ask_workload(&*model, caller, &[])?,
+            Query::ChosenCall { caller, choices } => self.ask_workload(&*model, caller, choices)?,
+            Query::FinalCall { index } => {
+                final_call_answer(self, model.final_call(*index), model.final_calls())
             }
             Query::Watch { monitors, events, node } => {
                 let events = events.iter().map(|event| event.restore(self));
@@ -98,6 +99,17 @@ impl Verifier {
             }
             Query::IsRare { timer } => rare_answer(model.is_rare(self.value(*timer)?)),
         })
+    }
+
+    fn ask_workload(
+        &mut self,
+        model: &dyn Model,
+        caller: &SavedCaller,
+        choices: &[u32],
+    ) -> Option<Key> {
+        let mut chooser = Chooser::listed(choices.to_vec());
+        let call = model.choose_call(&caller.restore(self)?, &mut chooser);
+        Some(call_answer(self, call, &chooser.choices))
     }
 }
 
@@ -120,7 +132,10 @@ impl Values for Verifier {
 fn difference(query: &Query) -> String {
     match query {
         Query::Step(step) => format!("the outcome of a step of {} has changed", step.node),
-        Query::NextCall(caller) => format!("a call of client {} has changed", caller.client),
+        Query::NextCall(caller) | Query::ChosenCall { caller, .. } => {
+            format!("a call of client {} has changed", caller.client)
+        }
+        Query::FinalCall { .. } => "a call of the final phase has changed".to_owned(),
         Query::Watch { .. } => "the outcome of a monitor has changed".to_owned(),
         Query::Attempt { .. } => "a client now waits for a different request".to_owned(),
         Query::IsRare { .. } => "the set of rare timers has changed".to_owned(),

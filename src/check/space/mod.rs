@@ -345,6 +345,7 @@ impl Space {
     pub(super) fn needs_interpreter(&self) -> bool {
         self.repeatable.is_some_and(|repeatable| repeatable.together)
             || self.retires
+            || self.instance.has_final_phase()
             || matches!(self.queues, Queues::Segments | Queues::Backpressure)
     }
 

@@ -245,7 +245,7 @@ impl<'a> Tables<'a> {
         let Content::Partition(Some(cut), _) = &**self.content(parts, Part::Partition) else {
             return false;
         };
-        instance.params.in_flight == how && cut.blocks(instance.nodes(), from, to)
+        instance.params.in_flight == how && instance.cuts(*cut, from, to)
     }
 
     /// Whether the message at this place of an inbox has to wait for another one: see

@@ -2,8 +2,9 @@
 
 use std::ops::Range;
 use std::path::PathBuf;
+use std::time::Duration;
 
-use crate::simulate::parse_seeds;
+use crate::simulate::{parse_duration, parse_seeds};
 
 use super::seeds::Shard;
 use super::values::{cores, threads};
@@ -86,6 +87,11 @@ pub struct Run {
     /// One seed, or a range such as 0..100, which excludes its end
     #[arg(long, value_parser = parse_seeds, default_value = "0..1000")]
     pub seeds: Range<u64>,
+    /// Also simulates the scenarios for this long in all, as in `10m`, under all schedulers and
+    /// from the first of `--seeds` on
+    #[arg(long = "for", value_name = "DURATION", value_parser = parse_duration)]
+    #[arg(conflicts_with = "shard")]
+    pub budget: Option<Duration>,
     /// The maximum number of seeds for each cell of the fault matrix
     #[arg(long, default_value = "200")]
     pub cell_seeds: u64,
@@ -102,7 +108,7 @@ pub struct Run {
 impl Default for Run {
     fn default() -> Self {
         let many = BatchArgs { globs: Vec::new(), out: None, jobs: cores(), json: false };
-        Run { many, seeds: 0..1000, cell_seeds: 200, thorough: false, shard: None }
+        Run { many, seeds: 0..1000, budget: None, cell_seeds: 200, thorough: false, shard: None }
     }
 }
 

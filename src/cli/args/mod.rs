@@ -19,7 +19,7 @@ use super::layout;
 pub use batches::{BatchArgs, Bugs, Cover, List, Overview, Run};
 pub use histories::Judge;
 pub use search::{Check, ScaleArgs};
-pub use seeds::{Merge, Seeds, Shard, Simulate};
+pub use seeds::{Merge, Sampling, Seeds, Shard, Simulate};
 pub use traces::{Explore, Export, Form, Replay, Shrink};
 pub use values::node;
 

@@ -1,9 +1,11 @@
 //! The options of `check`.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use crate::check::Search;
 use crate::check::reduce::Reduce;
+use crate::simulate::parse_duration;
 
 use super::values::{bytes, node, page, threads};
 
@@ -27,6 +29,9 @@ pub struct Check {
     /// Stops when the process has used this many bytes of memory, or a size such as 250M
     #[arg(long, value_parser = bytes)]
     pub max_bytes: Option<u64>,
+    /// Stops after this long, as in `60s`. Several scenarios share the time
+    #[arg(long = "for", value_name = "DURATION", value_parser = parse_duration)]
+    pub budget: Option<Duration>,
     /// Stores a 64-bit fingerprint of each state (hash compaction; compact engine only). The report
     /// gives the probability that a state was missed, and the verdict is never `holds`
     #[arg(long)]

@@ -2,11 +2,15 @@
 
 use std::ops::Range;
 use std::path::PathBuf;
+use std::time::Duration;
 
+use clap::ValueEnum;
+use clap::builder::ArgPredicate;
 use serde::{Deserialize, Serialize};
 
 use crate::run::Runner;
-use crate::simulate::parse_seeds;
+use crate::simulate::seeds::parse_open_seeds;
+use crate::simulate::{Campaign, Scheduler, WorldSize, parse_duration};
 
 use super::scheduler;
 use super::values::{cores, page, threads};
@@ -15,6 +19,15 @@ use super::values::{cores, page, threads};
 pub struct Simulate {
     #[command(flatten)]
     pub job: Seeds,
+    /// Runs seeds for this long, as in `60s` or `8h`, or until one fails; then shrinks and saves
+    /// that run. Several scenarios share the time
+    #[arg(id = "budget", long = "for", value_name = "DURATION", value_parser = parse_duration)]
+    pub budget: Option<Duration>,
+    /// With `--for`, goes on after a seed has failed
+    #[arg(long, requires = "budget", conflicts_with = "until_failure")]
+    pub keep_going: bool,
+    #[command(flatten)]
+    pub sampling: Sampling,
     /// The number of threads; it does not change the results
     #[arg(long, visible_alias = "threads", value_name = "N")]
     #[arg(default_value_t = cores(), value_parser = threads)]
@@ -36,6 +49,7 @@ pub struct Simulate {
     /// `JOB_COMPLETION_INDEX` or `SLURM_ARRAY_TASK_ID`
     #[arg(long, value_name = "I/N", value_parser = Shard::parse)]
     #[arg(conflicts_with_all = ["until_failure", "save", "html", "property"])]
+    #[arg(conflicts_with_all = ["budget", "scheduler", "size"])]
     pub shard: Option<Shard>,
     /// The folder for the shard's file; by default the current one
     #[arg(long, requires = "shard")]
@@ -48,13 +62,43 @@ pub struct Simulate {
     pub json: bool,
 }
 
+// The arguments that determine the run of a seed, besides the settings.
+#[derive(Clone, Copy, Debug, Default, clap::Args)]
+pub struct Sampling {
+    /// What orders the events of a run [default: latency; with `simulate --for`, mix]
+    #[arg(long, value_enum)]
+    pub scheduler: Option<Scheduler>,
+    /// The configurations that the seeds run [default: large; with `simulate --for`, varied]
+    #[arg(long, value_enum)]
+    pub size: Option<WorldSize>,
+}
+
+impl Sampling {
+    /// A campaign with these arguments in place of its defaults.
+    pub fn applied_to(self, campaign: Campaign) -> Campaign {
+        let scheduler = self.scheduler.unwrap_or(campaign.scheduler);
+        let size = self.size.unwrap_or(campaign.size);
+        campaign.scheduler(scheduler).size(size)
+    }
+
+    /// The arguments, for a suggested command.
+    pub fn repeated(self) -> String {
+        let scheduler = self.scheduler.map(|scheduler| format!(" --scheduler {scheduler}"));
+        let size = self.size.and_then(|size| size.to_possible_value());
+        let size = size.map(|size| format!(" --size {}", size.get_name()));
+        String::from_iter(scheduler.into_iter().chain(size))
+    }
+}
+
 // The arguments of `simulate` on which its results depend.
 #[derive(Clone, Debug, PartialEq, clap::Args, Serialize, Deserialize)]
 pub struct Seeds {
     /// `protocol/variant`, a protocol for all its variants, or a pattern such as `abd/*`
     pub scenario: String,
-    /// One seed, or a range such as 0..100, which excludes its end
-    #[arg(long, value_parser = parse_seeds, default_value = "0..100")]
+    /// One seed, or a range such as 0..100, which excludes its end. With `--for`, the end may be
+    /// missing, and the default is `0..`
+    #[arg(long, value_parser = parse_open_seeds, default_value = "0..100")]
+    #[arg(default_value_if("budget", ArgPredicate::IsPresent, "0.."))]
     pub seeds: Range<u64>,
     /// The engine that runs the seeds
     #[arg(long, value_enum, default_value_t)]

@@ -6,9 +6,11 @@ use std::path::PathBuf;
 use crate::trace::shrink::ShrinkOptions;
 use crate::trace::svg::Scale;
 
+use super::seeds::Sampling;
 use super::values::{cores, page, threads};
 
 #[derive(Debug, clap::Args)]
+#[command(mut_group("Sampling", |group| group.requires("seed")))]
 pub struct Explore {
     /// A trace file, which is opened at its last step, or a scenario as `protocol/variant`
     #[arg(value_name = "TRACE|SCENARIO")]
@@ -19,12 +21,15 @@ pub struct Explore {
     /// Simulates this seed of the large configuration, and opens its last step
     #[arg(long)]
     pub seed: Option<u64>,
+    #[command(flatten)]
+    pub sampling: Sampling,
     /// Changes a setting, as in `--set clients=3`
     #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,
 }
 
 #[derive(Clone, Debug, clap::Args)]
+#[command(mut_group("Sampling", |group| group.requires("seed")))]
 pub struct Replay {
     /// A trace file, or a scenario with `--seed`
     #[arg(value_name = "TRACE|SCENARIO")]
@@ -32,6 +37,8 @@ pub struct Replay {
     /// Replays this seed of the scenario's large configuration
     #[arg(long, conflicts_with = "against")]
     pub seed: Option<u64>,
+    #[command(flatten)]
+    pub sampling: Sampling,
     /// Replays the trace against another variant of the protocol
     #[arg(long, value_name = "SCENARIO")]
     pub against: Option<String>,

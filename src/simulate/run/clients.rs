@@ -1,11 +1,15 @@
 //! The clients of a run: when they make and cancel calls, and the digest of the outcomes.
 
 use std::hash::{Hash, Hasher};
+use std::ops::RangeInclusive;
 
-use crate::protocol::CallId;
+use crate::protocol::{Chooser, NodeId};
 use crate::simulate::faults::{below, chance, patience_ticks};
 use crate::simulate::queue::Due;
-use crate::world::{ActionKind, Budget, Client, Digest, Machine, Status, System, Words};
+use crate::simulate::radix_heap::Entry;
+use crate::world::panics::caught;
+use crate::world::schedule::USUAL_CALL_INTERVAL;
+use crate::world::{ActionKind, Budget, Client, Digest, Instance, Machine, Status, System, Words};
 
 use super::Simulator;
 
@@ -14,20 +18,35 @@ impl Simulator {
         (0..self.system.clients.len()).all(|client| !self.system.unfinished(client))
     }
 
-    pub(super) fn call(&mut self, client: usize) {
-        if self.system.clients[client].open.is_some() {
-            return;
-        }
-        let Some((node, op)) = self.system.next_call(client) else {
-            // The node is down. The client tries again later, unless it is done.
-            if self.system.unfinished(client) {
-                self.queue.add(self.instance.params.scale.into(), Due::Call(program_id(client)));
-            }
-            return;
+    /// Makes a client's next call, or lets it wait for its node.
+    pub(super) fn call(&mut self, client: usize, entry: Entry) {
+        let Some(next_node) = self.system.next_node(client) else { return };
+        let (did, node) = match self.system.workload_chooses(client) {
+            true => self.chosen_call(client),
+            false => (self.system.first_option(client), Some(next_node)),
         };
-        let caller = &self.system.clients[client];
-        let call = CallId { process: caller.process, number: caller.made };
-        self.rare_step(node, ActionKind::Call(call, node, op));
+        match node.filter(|node| !self.system.takes_calls(*node)) {
+            None => self.rare_step(node.unwrap_or(next_node), did),
+            // Without time, to try again would take the place of a step.
+            Some(node) if self.is_paused(Some(node)) || self.queue.is_choosing() => {
+                self.queue.park(entry);
+            }
+            Some(_) => self.queue.add(self.instance.params.scale.into(), entry.what),
+        }
+    }
+
+    /// The call that the workload will choose when it is performed, with its node unless the
+    /// workload is not well-formed. The random numbers are used up if the node takes no call.
+    fn chosen_call(&mut self, client: usize) -> (ActionKind, Option<NodeId>) {
+        let mut chooser = Chooser::new(self.out.chooser.chance.clone());
+        let chosen = caught(|| self.system.chosen_call(client, &*self.machine, &mut chooser));
+        let Ok(Ok(Some((node, op)))) = chosen else {
+            return (self.system.first_option(client), None);
+        };
+        if !self.system.takes_calls(node) {
+            self.out.chooser.chance = chooser.chance;
+        }
+        (ActionKind::Call(self.system.next_call_id(client), node, op), Some(node))
     }
 
     pub(super) fn cancel(&mut self, client: usize, number: u16) {
@@ -71,7 +90,8 @@ impl Simulator {
 
     pub(super) fn think(&mut self, client: usize) {
         if !self.instance.eager {
-            let ticks = below(&mut self.processes, 4 * u64::from(self.instance.params.scale));
+            let (least, most) = self.think_ticks.clone().into_inner();
+            let ticks = least + below(&mut self.processes, most - least + 1);
             self.queue.add(ticks, Due::Call(program_id(client)));
         }
     }
@@ -79,6 +99,24 @@ impl Simulator {
     /// A digest of the outcomes of each client's calls.
     pub(super) fn outcomes(&self) -> u64 {
         self.run.outcomes.wrapping_add(outcomes(&*self.machine, &self.system))
+    }
+}
+
+/// The ticks that a client waits before a call, if the schedule says nothing about it.
+pub(super) fn usual_think_ticks(instance: &Instance) -> RangeInclusive<u64> {
+    0..=u64::from(instance.ticks(*USUAL_CALL_INTERVAL.end())) - 1
+}
+
+/// The ticks that a client waits before a call of the fault phase.
+pub(super) fn stated_think_ticks(instance: &Instance) -> RangeInclusive<u64> {
+    let (schedule, ticks) = (instance.schedule(), |units| u64::from(instance.ticks(units)));
+    match (&schedule.call_interval, schedule.duration) {
+        (Some(units), _) => {
+            let (least, end) = (ticks(*units.start()), ticks(*units.end()));
+            least..=least.max(end.saturating_sub(1))
+        }
+        (None, Some(units @ 1..)) => 0..=2 * ticks(units) / u64::from(instance.params.calls + 1),
+        (None, _) => usual_think_ticks(instance),
     }
 }
 

@@ -4,7 +4,7 @@ use std::hash::Hasher;
 
 use crate::simulate::spread::Spread;
 use crate::world::verify::{AtRest, Violation, no_time_passed, stands_still};
-use crate::world::{CALLS_RETURN, Instance, Prospect, System, Time};
+use crate::world::{CALLS_RETURN, Instance, Prospect, System, Time, Words};
 
 use super::{Run, Simulator};
 
@@ -94,6 +94,11 @@ impl Simulator {
         }
         self.run.excuse_limit();
         self.run.spread = Spread::of(&self.fault_events, self.last_reply, self.run.events);
+        if !self.hashes_each_state && self.run.violation.is_none() {
+            for node in self.system.running() {
+                self.digest.write_u64(self.machine.digest_of(node.state));
+            }
+        }
         self.run.digest = self.digest.finish();
         self.run.outcomes = self.outcomes();
         self.run
@@ -145,6 +150,8 @@ impl Simulator {
             }
             // If no call may block, that is judged, too.
             Some(AtRest::GoesOn) if !self.instance.may_block => {}
+            // The final phase has not begun, and the run says why.
+            Some(AtRest::GoesOn) if self.run.undecided.is_some() => {}
             Some(AtRest::GoesOn) => {
                 let waiting = waiting(&self.system);
                 let reason = format!("the run ended before its clients were done: {waiting}");

@@ -7,46 +7,35 @@ use crate::simulate::faults::{
 use crate::simulate::queue::Due;
 use crate::world::{ActionKind, Budget, Status};
 
-use super::{Simulator, events_afterwards};
+use super::Simulator;
+use super::clients::usual_think_ticks;
 
 impl Simulator {
-    /// Goes on with faults to the end of the run's window, if it has one, and after the last reply.
-    pub(super) fn fill_window(&mut self) {
-        let Some(window) = self.plan.window else { return };
-        // A run without a log is asked only for the outcomes of its calls.
-        if !self.keeps_log && self.clients_done() {
-            return;
-        }
-        let end = window.events.max(self.run.events + events_afterwards(&self.instance));
-        // A client that waits for an absent node adds no events.
-        let handled_max = self.handled + 4 * (end - self.run.events);
-        while self.run.violation.is_none()
-            && self.run.events < end
-            && self.handled < handled_max
-            && self.plan.has_faults_left(&self.system.left)
-            && (self.next() || self.fault_while_idle())
-        {}
-    }
-
     /// Injects the next planned fault, or a rare timer, because nothing is pending that could bring
     /// the run to its event. Returns whether there was one.
-    fn fault_while_idle(&mut self) -> bool {
+    pub(super) fn fault_while_idle(&mut self) -> bool {
         let Some((_, due)) = self.plan.by_step.pop() else { return self.overdue_rare_timer() };
         let node = self.any_node();
         due.into_iter().for_each(|fault| self.fault(fault, node));
         true
     }
 
-    pub(super) fn any_node(&mut self) -> NodeId {
+    fn any_node(&mut self) -> NodeId {
         let any = below(&mut self.faults, self.instance.nodes().into());
         NodeId(u8::try_from(any).expect("few nodes"))
+    }
+
+    /// How far the run has come in its plan: in ticks or in events, as the plan counts.
+    #[inline]
+    pub(super) fn position(&self) -> u64 {
+        if self.plan.ends_at.is_some() { self.queue.now } else { self.run.events }
     }
 
     /// Whether a unit of a budget is left, and the plan has released it.
     pub(super) fn may_spend(&mut self, budget: Budget) -> bool {
         let left = *self.system.left.of(budget);
         let spent = *self.instance.params.faults.clone().of(budget) - left;
-        left > 0 && self.plan.releases.allow(budget, spent, self.run.events)
+        left > 0 && self.plan.releases.allow(budget, spent, self.position())
     }
 
     /// Counts a fault that is about to be logged.
@@ -118,6 +107,9 @@ impl Simulator {
                 continue;
             };
             let (from, to) = (message.from, message.to);
+            if self.targets_links && !self.instance.schedule().link_may_fail(from, to) {
+                continue;
+            }
             if self.may_spend(Budget::Duplicates)
                 && chance(&mut self.faults, self.plan.duplicates_in_1000)
             {
@@ -135,7 +127,7 @@ impl Simulator {
 
     /// Whether a crash is planned in the middle of this step.
     pub(super) fn tear_is_due(&mut self) -> bool {
-        let due = self.plan.tears.last().is_some_and(|step| *step <= self.run.events);
+        let due = self.plan.tears.last().is_some_and(|step| *step <= self.position());
         due && !self.healed
     }
 
@@ -144,9 +136,24 @@ impl Simulator {
         may && chance(&mut self.faults, self.plan.lost_saves_in_1000)
     }
 
+    #[inline]
+    fn is_fault_due(&self) -> bool {
+        self.plan.by_step.last().is_some_and(|(step, _)| *step <= self.position())
+    }
+
+    /// Performs the faults that are due although no node has taken a step.
+    pub(super) fn faults_without_step(&mut self) {
+        if !self.healed && self.is_fault_due() {
+            let any = self.any_node();
+            self.planned_faults(any);
+        }
+    }
+
     /// Performs the faults that are planned after this step.
+    #[inline]
     pub(super) fn planned_faults(&mut self, node: NodeId) {
-        while let Some((_, due)) = self.plan.by_step.pop_if(|(step, _)| *step <= self.run.events) {
+        while self.is_fault_due() {
+            let (_, due) = self.plan.by_step.pop().expect("a fault is due");
             due.into_iter().for_each(|fault| self.fault(fault, node));
         }
     }
@@ -156,6 +163,7 @@ impl Simulator {
         let status = self.system.node(node).status;
         let running = matches!(status, Status::Up | Status::Paused);
         match fault {
+            Planned::Crash | Planned::Pause | Planned::Jump if !self.instance.may_fail(node) => {}
             Planned::Crash if running && self.system.left.crashes > 0 => {
                 let loses = self.system.has_unsynced_saves(node) && self.loses_saves();
                 self.crashed(node);
@@ -214,8 +222,10 @@ impl Simulator {
     /// Plans the restart of a crashed node. Messages that waited for the end of its pause are lost.
     pub(super) fn crashed(&mut self, node: NodeId) {
         self.queue.unpark();
-        let ticks = down_ticks(&mut self.faults, &self.instance);
-        self.queue.add(ticks, Due::Restart(node));
+        if !self.instance.schedule().is_crash_stop(node) {
+            let ticks = down_ticks(&mut self.faults, &self.instance);
+            self.queue.add(ticks, Due::Restart(node));
+        }
     }
 
     /// Ends all faults, and lets the remaining nodes join. From now on, liveness properties after
@@ -225,12 +235,14 @@ impl Simulator {
             return;
         }
         self.healed = true;
+        self.think_ticks = usual_think_ticks(&self.instance);
         if self.ends_partition() && self.queue.may_heal() {
             self.happen(ActionKind::Heal);
         }
         for node in NodeId::all(self.instance.nodes()) {
             match self.system.node(node).status {
                 Status::Paused => self.happen(ActionKind::Resume(node)),
+                Status::Down if self.system.is_gone(node) => {}
                 Status::Down => self.boot(node, ActionKind::Restart(node)),
                 Status::Absent if self.system.left.joins > 0 => {
                     self.boot(node, ActionKind::Join(node));

@@ -78,7 +78,9 @@ impl Simulator {
             self.queue.now.hash(&mut digest);
             did.feed((choices, torn), &*self.machine, &mut digest);
             if let Some(state) = node.and_then(|node| self.system.nodes[node.index()].state) {
-                self.machine.digest_of(state).hash(&mut digest);
+                if self.hashes_each_state {
+                    self.machine.digest_of(state).hash(&mut digest);
+                }
                 if self.audits > 0 {
                     self.audit(state);
                 }

@@ -6,7 +6,7 @@ use crate::protocol::NodeId;
 use crate::trace::rename::Cast;
 use crate::trace::{lenient_replay, reseed};
 use crate::world::refine::at_scale_one;
-use crate::world::{Action, ActionKind, Budget, Faults, Params};
+use crate::world::{Action, ActionKind, Budget, Draws, Faults, Params};
 
 use super::{Broken, SHORT, Search, Shrinker, Size, caller, is_call};
 
@@ -118,7 +118,7 @@ impl Shrinker<'_> {
             return false;
         }
         let (world, _) = lenient_replay::start(&instance, &self.best.actions[0].choices);
-        let calls = world.offers().into_iter().filter_map(|offer| match offer.did() {
+        let calls = world.offers(Draws::First).into_iter().filter_map(|offer| match offer.did() {
             ActionKind::Call(call, node, _) => Some((call.process.0.into(), node)),
             _ => None,
         });

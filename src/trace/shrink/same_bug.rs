@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 use crate::trace::substitute::{self, take_nearest};
 use crate::world::verify::{PropertyChecker, Violation, WELL_FORMED};
-use crate::world::{Action, CALLS_RETURN, Instance, Kind, Params, Topic, World};
+use crate::world::{Action, CALLS_RETURN, Draws, Instance, Kind, Params, Topic, World};
 
 use super::worlds::Worlds;
 
@@ -220,8 +220,8 @@ fn continued(
     world
 }
 
-/// A client's next call, with the first value of each choice.
+/// A client's next call, with the first choices that are possible.
 fn next_call(world: &World, client: usize) -> Option<Action> {
-    let offers = world.offers_about(Topic::Call(client));
+    let offers = world.offers_about(Topic::Call(client), Draws::First);
     world.actions_near(offers.first()?, &[]).into_iter().next()
 }

@@ -193,7 +193,7 @@ impl Run<'_> {
         let nodes = self.diagram.nodes as u8;
         let links =
             NodeId::all(nodes).flat_map(|from| NodeId::all(nodes).map(move |to| (from, to)));
-        let blocked = links.filter(|(from, to)| partition.blocks(nodes, *from, *to));
+        let blocked = links.filter(|(from, to)| self.world(*begins).system.blocked(*from, *to));
         let blocked = Vec::from_iter(blocked.map(|(from, to)| [from.0, to.0]));
         json!({ "text": text, "begins": begins, "heals": heals, "blocked": blocked })
     }

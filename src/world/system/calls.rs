@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use crate::protocol::{CallId, NodeId, Outcome};
+use crate::protocol::{CallId, Chooser, Name, NodeId, Outcome};
 use crate::world::{
-    Caller, CrashPoint, EffectSink, Env, Event, HistoryForm, Input, Machine, Op, Part, Record, Ret,
-    Tearing, Words,
+    ActionKind, Caller, CrashPoint, EffectSink, Env, Event, FINAL_PHASE, Faults, FinalCall,
+    HistoryForm, Input, Machine, Op, Part, Record, Refused, Ret, Tearing, Words,
 };
 
 use super::{Client, Status, System};
@@ -24,11 +24,115 @@ impl Client {
 }
 
 impl System {
-    /// The call that a client can make now: it is idle, and the node takes inputs.
+    /// The call that a client can make now: it is idle, and the node takes calls. If the workload
+    /// makes choices, this is the call for which each choice is 0.
     pub fn next_call(&self, client: usize) -> Option<(NodeId, Op)> {
         self.seen.note(Part::Calls);
         let (node, op) = self.clients[client].next?;
-        (self.node(node).status == Status::Up).then_some((node, op))
+        self.takes_calls(node).then_some((node, op))
+    }
+
+    /// Whether a call at a node can begin: the node is up, or it is gone and the call fails.
+    pub(crate) fn takes_calls(&self, node: NodeId) -> bool {
+        self.node(node).status == Status::Up || self.is_gone(node)
+    }
+
+    /// The identifier that a client's next call gets.
+    pub(crate) fn next_call_id(&self, client: usize) -> CallId {
+        let Client { process, made, .. } = self.clients[client];
+        CallId { process, number: made }
+    }
+
+    /// A client's next call, if each choice of the workload is 0. It also stands for the call in an
+    /// action whose choices give no well-formed call.
+    pub(crate) fn first_option(&self, client: usize) -> ActionKind {
+        let (node, op) = self.clients[client].next.expect("the client has a call to make");
+        ActionKind::Call(self.next_call_id(client), node, op)
+    }
+
+    /// Whether the workload makes choices for a client's next call.
+    pub(crate) fn workload_chooses(&self, client: usize) -> bool {
+        self.seen.note(Part::Calls);
+        self.clients[client].chooses
+    }
+
+    /// A client's next call with the workload's choices from `chooser`.
+    ///
+    /// # Errors
+    /// Why the workload's answer is not well-formed.
+    pub(crate) fn chosen_call(
+        &self,
+        client: usize,
+        machine: &dyn Machine,
+        chooser: &mut Chooser,
+    ) -> Result<Option<(NodeId, Op)>, String> {
+        let Client { process, made: number, last, .. } = self.clients[client];
+        let id = u16::try_from(client).expect("parameters are validated");
+        let call = CallId { process, number };
+        let next = machine.choose_call(&Caller { client: id, process, number, last }, chooser);
+        match next {
+            Some((node, op)) if !self.has_node(node) => {
+                let op = machine.words(op);
+                Err(format!("{call} calls {op} at {node}, and there is no such node"))
+            }
+            _ if chooser.choices.is_empty() => Ok(next),
+            None => Err(format!("the workload makes a choice for {call}, but returns no call")),
+            _ if self.instance.eager => {
+                Err(format!("the workload makes a choice for {call}, but the clients are eager"))
+            }
+            _ => Ok(next),
+        }
+    }
+
+    /// Does what precedes a call: the workload's choices, or the end of all faults before a final
+    /// call. Returns whether the call takes place, which it does not if the choices show that the
+    /// workload is not well-formed.
+    ///
+    /// # Errors
+    /// If the client can't make this call now.
+    pub(in crate::world) fn prepare_call(
+        &mut self,
+        call: CallId,
+        node: NodeId,
+        op: Op,
+        env: &mut Env<'_, impl EffectSink>,
+    ) -> Result<bool, Refused> {
+        let client = self.client_of(call);
+        let next = if self.workload_chooses(client) {
+            match self.chosen_call(client, env.machine, &mut env.out.chooser) {
+                Ok(chosen) => chosen.filter(|(node, _)| self.takes_calls(*node)),
+                Err(reason) => {
+                    self.ill_formed(reason);
+                    return Ok(false);
+                }
+            }
+        } else {
+            self.next_call(client)
+        };
+        if next == Some((node, op)) {
+            Ok(true)
+        } else if self.next_final_call() == Some(FinalCall { client, node, op }) {
+            self.prepare_final_call(client, node, env);
+            Ok(true)
+        } else {
+            Err(Refused(format!("no client makes {call} now")))
+        }
+    }
+
+    fn prepare_final_call(
+        &mut self,
+        client: usize,
+        node: NodeId,
+        env: &mut Env<'_, impl EffectSink>,
+    ) {
+        if self.final_calls_made() == 0 {
+            self.seen.note(Part::Left);
+            self.left = Faults::default();
+            let mark = FINAL_PHASE.mark(());
+            self.note_event(Event::Marked(node, mark));
+            env.pending.marked(node, mark);
+        }
+        self.clients[client].finals_made += 1;
     }
 
     /// Whether a client has an open call, or would make one if its node were up.
@@ -51,17 +155,17 @@ impl System {
 
     /// Asks the workload for a client's next call, and stores it in [`Client::next`].
     pub(super) fn plan_next_call(&mut self, client: usize, machine: &dyn Machine) {
-        let Client { process, made: number, last, .. } = self.clients[client];
-        let id = u16::try_from(client).expect("parameters are validated");
-        let caller = Caller { client: id, process, number, last };
-        match machine.next_call(&caller) {
-            Some((node, op)) if !self.has_node(node) => {
-                self.clients[client].next = None;
-                let call = CallId { process, number };
-                let op = machine.words(op);
-                self.ill_formed(format!("{call} calls {op} at {node}, and there is no such node"));
+        // The workload has ended before the final phase.
+        if self.clients[client].finals_made > 0 {
+            return;
+        }
+        let mut first_option = Chooser::default();
+        match self.chosen_call(client, machine, &mut first_option) {
+            Ok(next) => {
+                self.clients[client].next = next;
+                self.clients[client].chooses = !first_option.choices.is_empty();
             }
-            next => self.clients[client].next = next,
+            Err(reason) => self.ill_formed(reason),
         }
     }
 
@@ -82,9 +186,15 @@ impl System {
         caller.open = Some((call, node));
         caller.asked = Some(op);
         caller.next = None;
+        caller.chooses = false;
         self.update_history(|history| history.called(call, node, op));
         self.note_event(Event::Called(call, node, op));
         env.pending.called(client);
+        if self.is_gone(node) {
+            self.end_call(call, Outcome::Failed, env);
+            self.update_monitors(node, env.machine);
+            return None;
+        }
         self.step(node, Input::Call(call, op), tearing, env)
     }
 

@@ -1,0 +1,153 @@
+//! Runs a campaign of a scenario, and reports what its seeds have covered.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+
+use crate::judge::plural::counted;
+use crate::scenario::AnyScenario;
+use crate::simulate::campaign::{Size, medium};
+use crate::simulate::{self, Campaign, Effort, FINDINGS_MAX, Scheduler, WorldSize};
+use crate::world::{Instance, Params};
+
+use super::simulate::Runner;
+use super::simulate_report::SimulateReport;
+use super::{Unsupported, fine_grained};
+
+/// The settings of a scenario's small and large world, as a simulation runs them.
+#[derive(Clone, Debug)]
+pub(crate) struct Sizes {
+    /// `None` if the small world does not accept the settings of the command.
+    pub small: Option<Params>,
+    pub large: Params,
+}
+
+/// The world of one size, for each kind of scheduler.
+#[derive(Clone)]
+struct SizedWorld {
+    size: Size,
+    /// With fine ticks, so that few events are due at the same time.
+    for_latency: Arc<Instance>,
+    /// With the scenario's own ticks, so that a scheduler has many events to choose from.
+    for_choices: Arc<Instance>,
+}
+
+/// The worlds of a campaign, and the scheduler of each seed.
+pub(crate) struct Worlds {
+    /// By [`Size`]. If the scenario has no world of some size, the next larger one stands for it.
+    by_size: [SizedWorld; 3],
+    scheduler: Scheduler,
+    size: WorldSize,
+}
+
+impl Worlds {
+    fn sized(&self, seed: u64) -> &SizedWorld {
+        &self.by_size[Size::of_seed(self.size, seed) as usize]
+    }
+
+    /// The world that a seed runs, and its scheduler.
+    pub fn of_seed(&self, seed: u64) -> (&Arc<Instance>, Scheduler) {
+        match self.scheduler.of_seed(seed) {
+            Scheduler::Latency => (&self.sized(seed).for_latency, Scheduler::Latency),
+            scheduler => (&self.sized(seed).for_choices, scheduler),
+        }
+    }
+
+    /// Says how many of these seeds each scheduler and each world has had.
+    fn coverage(&self, seeds: &Range<u64>) -> Vec<String> {
+        let period = (Scheduler::MIXED.len() * Size::TURNS.len()) as u64;
+        let (mut schedulers, mut sizes) = (BTreeMap::new(), BTreeMap::new());
+        for seed in seeds.clone().take(period as usize) {
+            let runs = (seeds.end - seed).div_ceil(period);
+            *schedulers.entry(self.scheduler.of_seed(seed)).or_insert(0) += runs;
+            *sizes.entry(self.sized(seed).size).or_insert(0) += runs;
+        }
+        let schedulers =
+            schedulers.iter().map(|(it, runs)| format!("{it} in {}", counted(runs, "run")));
+        let mut notes = vec![format!("schedulers: {}", Vec::from_iter(schedulers).join(", "))];
+        if self.size == WorldSize::Varied {
+            notes.extend(sizes.iter().map(|(size, runs)| {
+                let params = &self.by_size[*size as usize].for_choices.params;
+                format!("the {size} world in {}: {params}", counted(runs, "run"))
+            }));
+        }
+        notes
+    }
+}
+
+impl AnyScenario {
+    /// Runs a campaign. The report's `seeds` are those that were run, and its notes say what they
+    /// have covered.
+    ///
+    /// # Errors
+    /// If the settings of the large world are not valid.
+    #[doc(alias("simulate_for", "time budget"))]
+    pub fn campaign(&self, campaign: &Campaign) -> Result<SimulateReport, Unsupported> {
+        let sizes = Sizes { small: Some(self.small.clone()), large: self.large.clone() };
+        self.campaign_in(&sizes, campaign)
+    }
+
+    /// Runs a campaign with other settings than the scenario's.
+    pub(crate) fn campaign_in(
+        &self,
+        sizes: &Sizes,
+        campaign: &Campaign,
+    ) -> Result<SimulateReport, Unsupported> {
+        let worlds = self.worlds(sizes, campaign)?;
+        let large = &worlds.by_size[Size::Large as usize].for_latency;
+        if campaign.options.refine > 0 {
+            self.searchable(Arc::clone(large))?;
+        }
+        let effort = Effort { budget: campaign.budget, ..Effort::default() };
+        let (found, _) = simulate::simulate_seeds(large, &campaign.options, effort, |seed| {
+            let (instance, scheduler) = worlds.of_seed(seed);
+            simulate::run_with(instance, seed, scheduler)
+        });
+        let mut notes = worlds.coverage(&found.seeds);
+        if !found.marks.is_empty() {
+            let marks = Vec::from_iter(found.marks.iter().copied());
+            notes.push(format!("marks reached: {}", marks.join(", ")));
+        }
+        if campaign.budget.is_some() && found.findings() >= FINDINGS_MAX {
+            notes
+                .push(format!("it ended early: {FINDINGS_MAX} seeds have failed or are undecided"));
+        }
+        if let Some(failure) = found.failures.first().filter(|_| !campaign.is_plain()) {
+            let (seed, size) = (failure.seed, worlds.sized(failure.seed).size);
+            let scheduler = campaign.scheduler.of_seed(seed);
+            notes.insert(
+                0,
+                format!("seed {seed} ran the {size} world with the scheduler {scheduler}"),
+            );
+        }
+        let mut report = self.report_of(large, Runner::Fast, found);
+        for failure in &mut report.violations {
+            failure.log.scheduler = campaign.scheduler.of_seed(failure.seed);
+        }
+        report.notes.extend(notes);
+        Ok(report)
+    }
+
+    /// The worlds of a campaign.
+    pub(crate) fn worlds(&self, sizes: &Sizes, campaign: &Campaign) -> Result<Worlds, Unsupported> {
+        let sized = |size, params: &Params| {
+            let for_latency = self.instance(&fine_grained(params));
+            for_latency.fits()?;
+            let for_choices = self.instance(params);
+            Ok::<_, Unsupported>(SizedWorld { size, for_latency, for_choices })
+        };
+        let large = sized(Size::Large, &sizes.large)?;
+        // A scenario may expect another result of another size.
+        let smaller = |size, params: Params| {
+            sized(size, &params).ok().filter(|it| it.for_latency.expect == large.for_latency.expect)
+        };
+        let small = sizes.small.as_ref().filter(|_| campaign.size == WorldSize::Varied);
+        let medium = small.map(|small| medium(small, &sizes.large)).filter(|it| *it != sizes.large);
+        let medium =
+            medium.and_then(|it| smaller(Size::Medium, it)).unwrap_or_else(|| large.clone());
+        // Only the model checker supports prompt servers.
+        let small = small.and_then(|small| smaller(Size::Small, small.clone().prompt(false)));
+        let by_size = [small.unwrap_or_else(|| medium.clone()), medium, large];
+        Ok(Worlds { by_size, scheduler: campaign.scheduler, size: campaign.size })
+    }
+}
