@@ -272,6 +272,7 @@ fn lone_client() -> Scenario<LockRow> {
         .with(|config| config.lease = LEASE)
         .small(|world| world.nodes(2).calls(4).delay(1..=1).horizon(2))
         .large(|world| world.skew(2 * LEASE))
+        .schedule(|schedule| schedule.call_interval(0..=4))
         .unaffected(["skew"], "no node compares its clock with that of another node")
 }
 

@@ -341,6 +341,7 @@ fn uncontended() -> Scenario<LeasedRelease> {
             world.nodes(2).clients(1).calls(20).losses(1)
         })
         .configure(|config, _| config.lease = 3 * config.timeout)
+        .schedule(|schedule| schedule.call_interval(0..=4))
         .adapt(|scenario| if scenario.params.calls <= 6 { scenario.eager() } else { scenario })
         .monitor(SUCCEEDS, (), |(), event| match event {
             Event::Ended(call, Outcome::Failed) => Err(format!("{call} fails")),
