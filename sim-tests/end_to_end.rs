@@ -4,7 +4,9 @@ mod afterwards;
 mod brute_force;
 mod chance;
 mod choices;
+mod end_monitors;
 mod fifo_retries;
+mod final_phase;
 mod hanging;
 mod heartbeats;
 pub(crate) mod horizon;
@@ -22,6 +24,7 @@ mod resends;
 mod standstill;
 mod vacuous;
 mod well_formed;
+mod workload_choices;
 
 use seedbed::check::{CheckOptions, Search};
 use seedbed::prelude::*;

@@ -9,6 +9,7 @@ mod messages;
 mod partitions;
 mod resting;
 mod settings;
+mod targets;
 mod time;
 mod topologies;
 

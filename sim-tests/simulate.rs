@@ -1,6 +1,8 @@
 //! Tests of the simulator: a run depends only on its seed, and its log refines the model.
 
+mod campaigns;
 mod coverage;
 mod determinism;
 mod quiescence;
 mod refinement;
+mod timing;
