@@ -1,6 +1,9 @@
-//! The examples of `docs/simulation.md`.
+//! The examples of `docs/simulation.md` and `docs/schedules.md`.
+
+use std::time::Duration;
 
 use seedbed::prelude::*;
+use seedbed::simulate::{Campaign, Scheduler};
 
 /// Whether this node has the token. Node 0 passes it to node 1, and forgets that in a crash.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -48,4 +51,18 @@ fn a_seed_of_the_large_configuration_finds_the_bug() {
 fn the_default_large_configuration_has_ten_times_the_calls_and_faults() {
     let large = token().calls(2).large_params();
     assert_eq!((large.nodes, large.calls, large.faults.crashes), (3, 20, 10));
+}
+
+#[test]
+fn a_campaign_finds_the_bug() {
+    token().simulate_for(Duration::from_secs(60)).assert_violated("one token");
+    let walks = Campaign::of_seeds(0..1000).scheduler(Scheduler::Walk);
+    token().campaign(walks).assert_violated("one token");
+}
+
+#[test]
+fn a_spared_node_keeps_its_state() {
+    let scenario = token().schedule(|schedule| schedule.spared_nodes([NodeId(0)]));
+    scenario.check().assert_holds();
+    token().check().assert_violated("one token");
 }
