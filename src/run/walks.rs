@@ -9,7 +9,7 @@ use crate::check::Verdict;
 use crate::judge::plural::counted;
 use crate::process;
 use crate::scenario::AnyScenario;
-use crate::simulate::{self, Effort, Scheduler, SimulateOptions};
+use crate::simulate::{self, Effort, SimulateOptions};
 use crate::trace::shrink::ShrinkOptions;
 use crate::world::Ignored;
 
@@ -39,7 +39,7 @@ impl AnyScenario {
         let options =
             SimulateOptions { jobs, until_failure: true, ..SimulateOptions::of(0..WALKS_MAX) };
         let effort = Effort { budget: Some(BUDGET), ..Effort::default() };
-        let walk = |seed| simulate::run_with(&instance, seed, Scheduler::Walk);
+        let walk = |seed| simulate::bounded_walk(&instance, seed);
         let (mut found, _) = simulate::simulate_seeds(&instance, &options, effort, walk);
         let (walks, steps) =
             (counted(found.seeds.end, "random walk"), counted(found.events, "step"));

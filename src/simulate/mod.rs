@@ -33,6 +33,7 @@ use std::time::{Duration, Instant};
 pub use campaign::{Campaign, WorldSize};
 #[doc(hidden)]
 pub use log::Log;
+pub(crate) use run::bounded_walk;
 #[doc(hidden)]
 pub use run::{GAVE_UP, events_afterwards, outcomes};
 pub use run::{Run, run, run_with};

@@ -129,6 +129,12 @@ impl Queue {
         }
     }
 
+    /// The number of events that were ever added.
+    #[inline]
+    pub fn created(&self) -> u64 {
+        self.created
+    }
+
     /// Adds an event that is due in this many ticks.
     #[inline]
     pub fn add(&mut self, ticks: u64, due: Due) {

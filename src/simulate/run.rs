@@ -72,6 +72,8 @@ pub(crate) struct Setup {
     /// It is never [`Scheduler::Mix`].
     scheduler: Scheduler,
     window: Option<Window>,
+    /// Whether it is a [`bounded_walk`].
+    is_bounded: bool,
 }
 
 impl Run {
@@ -168,12 +170,17 @@ pub fn run(instance: &Arc<Instance>, seed: u64) -> Run {
 
 /// Simulates one seed with the built-in simulator and the given scheduler.
 pub fn run_with(instance: &Arc<Instance>, seed: u64, scheduler: Scheduler) -> Run {
-    let scheduler = scheduler.of_seed(seed);
-    let window = match scheduler {
-        Scheduler::Latency => window(instance, seed),
-        _ => Some(Window::of_any_length(&mut stream(seed, 7), events_until_done(instance))),
-    };
-    Simulator::new(instance, seed, Setup { scheduler, window }, sample_weight(seed) > 0).run()
+    let setup = Setup::draw(instance, seed, scheduler.of_seed(seed));
+    Simulator::new(instance, seed, setup, sample_weight(seed) > 0).run()
+}
+
+/// A bounded walk is abandoned after it has created so many messages, timers and other events.
+const BOUNDED_EVENTS_MAX: u64 = 10_000;
+
+/// A random walk that needs little memory, even if the protocol floods its links.
+pub(crate) fn bounded_walk(instance: &Arc<Instance>, seed: u64) -> Run {
+    let setup = Setup { is_bounded: true, ..Setup::draw(instance, seed, Scheduler::Walk) };
+    Simulator::new(instance, seed, setup, false).run()
 }
 
 /// The window over which a seed of the scheduler `latency` spreads its faults, if it has one.
@@ -194,6 +201,14 @@ pub fn stream(seed: u64, purpose: u64) -> ChaCha8Rng {
 }
 
 impl Setup {
+    fn draw(instance: &Arc<Instance>, seed: u64, scheduler: Scheduler) -> Setup {
+        let window = match scheduler {
+            Scheduler::Latency => window(instance, seed),
+            _ => Some(Window::of_any_length(&mut stream(seed, 7), events_until_done(instance))),
+        };
+        Setup { scheduler, window, is_bounded: false }
+    }
+
     fn plan(self, instance: &Instance, rng: &mut ChaCha8Rng) -> Plan {
         if self.scheduler != Scheduler::Latency {
             return Plan::draw(rng, &instance.params, self.window).with_rare_timers_released();
@@ -349,6 +364,10 @@ impl Simulator {
         if let Err(reason) = caught(|| self.go()) {
             self.panicked(reason);
         }
+        if self.is_abandoned() && self.run.violation.is_none() {
+            self.run.undecided = Some(format!("it has more than {BOUNDED_EVENTS_MAX} events"));
+            return self.run;
+        }
         self.conclude()
     }
 
@@ -374,6 +393,9 @@ impl Simulator {
         self.heal();
         let healed = self.queue.now;
         self.until_done(self.handled + most + events_for(self.queue.in_flight()));
+        if self.is_abandoned() {
+            return;
+        }
         self.wait_for_calls(most, healed);
         self.final_phase();
         self.run_on(self.handled + events_afterwards(&self.instance));
@@ -397,11 +419,17 @@ impl Simulator {
         while goes_on && self.run.violation.is_none() && self.handled < most && self.next() {}
     }
 
-    /// Takes the next event. Returns false if there is none, or the process is to end: then nobody
-    /// gets to see the run.
+    /// Whether a bounded walk has created too many events.
+    #[inline]
+    fn is_abandoned(&self) -> bool {
+        self.run.setup.is_bounded && self.queue.created() > BOUNDED_EVENTS_MAX
+    }
+
+    /// Takes the next event. Returns false if there is none, if the run is abandoned, or if the
+    /// process is to end: then nobody gets to see the run.
     #[inline]
     fn next(&mut self) -> bool {
-        if process::interrupted() {
+        if process::interrupted() || self.is_abandoned() {
             return false;
         }
         let Some((passed, entry)) = self.queue.next() else {

@@ -142,7 +142,13 @@ pub(super) fn in_order<T: Send>(
         }
     };
     std::thread::scope(|scope| {
-        let workers = Vec::from_iter((0..options.jobs.max(1)).map(|_| scope.spawn(work)));
+        // With a budget of time, this thread is one of the workers: walks follow a search that has
+        // run out of memory, and a new thread could not use what this one has freed.
+        let spawned = options.jobs.max(1) - usize::from(budget.is_some());
+        let workers = Vec::from_iter((0..spawned).map(|_| scope.spawn(work)));
+        if budget.is_some() {
+            work();
+        }
         for worker in workers {
             worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
         }

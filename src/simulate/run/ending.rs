@@ -52,6 +52,9 @@ impl Simulator {
             let begun = self.handled;
             since = self.queue.now;
             self.until_done(begun + span);
+            if self.is_abandoned() {
+                return;
+            }
             (waited, span) = (waited + span, span * 2);
             if self.system.clients != clients {
                 (waited, span, clients) = (0, events, self.system.clients.clone());

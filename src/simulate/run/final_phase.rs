@@ -19,6 +19,7 @@ impl Simulator {
         }
         let most = events_until_done(&self.instance);
         while self.run.violation.is_none()
+            && !self.is_abandoned()
             && let Some(call) = self.system.next_final_call()
         {
             let (id, since) = (self.system.next_call_id(call.client), self.queue.now);
