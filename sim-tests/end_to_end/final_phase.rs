@@ -23,6 +23,8 @@ enum Gossip {
     Periodic,
     /// A replica also counts its rounds, so it never becomes quiescent.
     Counted,
+    /// After the first round, the next one is always due at once, so time stands still.
+    Zeno,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -63,8 +65,12 @@ impl Protocol for Replica {
             }
             Fired(()) => {
                 self.round = (self.round + u8::from(*ctx.config == Gossip::Counted)) % 3;
-                ctx.broadcast(ctx.others(), self.set.clone());
-                ctx.arm((), 2);
+                if *ctx.config == Gossip::Zeno {
+                    ctx.arm((), 0);
+                } else {
+                    ctx.broadcast(ctx.others(), self.set.clone());
+                    ctx.arm((), 2);
+                }
             }
             _ => {}
         }
@@ -179,4 +185,11 @@ fn a_final_phase_needs_a_workload() {
     assert!(refusal(replicas(Gossip::Once).clients(0)).contains("needs `clients`"));
     let off = replicas(Gossip::Once).losses(1).schedule(|it| it.final_phase(false));
     assert_eq!(checked(&off.into()).verdict, Verdict::Holds);
+}
+
+/// To see that time stands still, the test for quiescence lists the enabled actions.
+#[test]
+fn the_wait_for_a_final_phase_ends_if_time_stands_still() {
+    let report = checked(&timed(Gossip::Zeno).into());
+    assert!(report.verdict.violation().is_some(), "{report}");
 }

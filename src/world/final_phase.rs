@@ -103,7 +103,12 @@ impl World {
     pub(crate) fn is_quiescent(&self) -> bool {
         let now = self.states_and_disks();
         let has_changed = |world: &World| world.states_and_disks() != now;
-        let end = self.come_to_rest(ROUNDS_TO_SETTLE, |world, _| has_changed(world));
+        // A round may list the enabled actions, and a final call among them would ask this again.
+        // So the rounds run in a copy that has made all its final calls.
+        let mut copy = self.clone();
+        let final_calls = self.system.instance.machine.final_calls();
+        copy.system.clients[0].finals_made = final_calls.try_into().expect("they are few");
+        let end = copy.come_to_rest(ROUNDS_TO_SETTLE, |world, _| has_changed(world));
         end.is_ok_and(|(end, _)| !has_changed(&end))
     }
 
