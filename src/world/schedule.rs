@@ -15,8 +15,9 @@ pub(crate) const USUAL_CALL_INTERVAL: RangeInclusive<u32> = 0..=4;
 /// When calls and faults happen, which nodes and links may fail, and when the final phase begins.
 ///
 /// Each method states one setting, which `--set` knows by the same name. Times are in time units.
-/// The timing of calls and faults applies to the simulator's scheduler `latency`. The targets of
-/// faults and the final phase are part of the model, so they apply to every engine.
+/// The timing of calls and faults applies to the simulator's scheduler `latency`, and in a world
+/// with clocks `call_interval` also binds the others. The targets of faults and the final phase are
+/// part of the model, so they apply to the model checker and to every scheduler.
 ///
 /// ```
 /// use seedbed::protocol::NodeId;
