@@ -24,49 +24,28 @@
 //! | [`report`] | SVG drawings, HTML timelines and summaries |
 //! | [`workload`] | random operations for testing a database |
 
-pub mod calls;
-#[doc(hidden)]
-pub mod delta;
-#[doc(hidden)]
-pub mod files;
-pub mod history;
-mod interleave;
-mod invariant;
-pub mod judgement;
-#[doc(hidden)]
-pub mod limit;
-pub mod linearizable;
-#[doc(hidden)]
-pub mod memory;
-#[doc(hidden)]
-pub mod memory_usage;
-pub mod model;
-pub mod object;
-#[doc(hidden)]
-pub mod plural;
-#[doc(hidden)]
-pub mod reason;
 pub mod recorded;
-pub mod report;
-#[doc(hidden)]
-pub mod search;
-mod sorting;
-#[doc(hidden)]
-pub mod spelling;
-pub mod staleness;
-#[doc(hidden)]
-pub mod subject;
-mod subset_sums;
-mod supervision;
-pub mod transactions;
-pub mod verdict;
-pub mod witness;
 pub mod workload;
 
+#[doc(inline)]
+pub use seedbed_checkers::{
+    calls, judgement, linearizable, model, report, staleness, transactions, verdict, witness,
+};
+#[doc(hidden)]
+pub use seedbed_checkers::{memory, reason, search, subject};
+#[doc(inline)]
+pub use seedbed_histories::{history, object};
+#[doc(hidden)]
+pub use seedbed_support::{delta, files, limit, memory_usage, plural, spelling};
+
+#[doc(inline)]
 pub use calls::Calls;
+#[doc(inline)]
 pub use linearizable::linearizable;
 #[doc(inline)]
 pub use memory::Assumptions;
+#[doc(inline)]
 pub use model::{Model, Need, model_named, models};
 pub use recorded::{BUDGET, judge_file, judge_with};
+#[doc(inline)]
 pub use verdict::{Core, Verdict, Witness};

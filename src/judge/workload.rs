@@ -18,11 +18,10 @@ use std::fmt::{self, Display};
 use std::num::NonZeroU16;
 use std::str::FromStr;
 
+use seedbed_support::spelling::hint;
 use serde::ser::SerializeStruct;
 use serde::{Serialize, Serializer};
 use serde_json::json;
-
-use crate::spelling::hint;
 
 /// The object that a workload tests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

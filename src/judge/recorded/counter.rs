@@ -1,13 +1,14 @@
 //! Checks the history of a counter. The history itself shows whether adds return a sum, and whether
 //! that is the sum before or after the add.
 
+use seedbed_checkers::invariant::counter::{INVARIANT, judge};
+use seedbed_checkers::invariant::definition::Check;
+
 use super::request::JudgeError;
 use super::task::{OwnChecks, Task};
 use crate::history::History;
 use crate::history::checked_accounts::keep_only_sums;
 use crate::history::import::{Answered, Recorded};
-use crate::invariant::counter::{INVARIANT, judge};
-use crate::invariant::definition::Check;
 use crate::judgement::Judgement;
 use crate::linearizable::{self, Effort};
 use crate::object::summing_counter::{Op, SummingCounter};

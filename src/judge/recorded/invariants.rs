@@ -1,14 +1,15 @@
 //! Reads and checks the histories of sets, banks, generators of ids and logs: the objects that,
 //! like counters, have checks of their own.
 
+use seedbed_checkers::invariant::definition::Check;
+use seedbed_checkers::invariant::{bank, counter, ids, log, set};
+
 use super::request::JudgeError;
 use super::task::{OwnChecks, Task};
 use crate::history::checked_accounts::keep_only_sums;
 use crate::history::ids::IdGenerator;
 use crate::history::import::{Format, Import, Recorded, read};
 use crate::history::{Call, History, Value};
-use crate::invariant::definition::Check;
-use crate::invariant::{bank, counter, ids, log, set};
 use crate::judgement::Judgement;
 use crate::object::checked_bank::CheckedBank;
 use crate::object::log::Log;

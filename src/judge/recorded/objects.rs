@@ -3,6 +3,8 @@
 //! Some names stand for two objects: a simple one with a fast algorithm, and a more general one for
 //! the histories that the simple one can't import.
 
+use seedbed_support::spelling::hint;
+
 use super::request::JudgeError;
 use super::task::Task;
 use crate::history::Value;
@@ -13,7 +15,6 @@ use crate::object::{
     CasRegister, Channel, Kv, Lock, Mutex, Permits, PriorityQueue, Queue, Register, RevisionKv,
     RwLock, Semaphore, Stack, UnorderedQueue,
 };
-use crate::spelling::hint;
 use crate::transactions::Keys;
 
 type Judged = Result<Judgement, JudgeError>;

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use seedbed_support::spelling::hint;
 use thiserror::Error;
 
 use super::initial::Initial;
@@ -14,7 +15,6 @@ use crate::history::import::{Format, ImportError, Reading};
 use crate::history::records::Fields;
 use crate::memory::Assumptions;
 use crate::report::outputs::{OutputError, Outputs};
-use crate::spelling::hint;
 use crate::transactions;
 
 /// The default step budget.

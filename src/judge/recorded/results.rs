@@ -5,19 +5,20 @@
 
 use std::time::Instant;
 
+use seedbed_checkers::invariant::definition::Check;
+use seedbed_support::limit;
+use seedbed_support::sorting::SortByInteger;
+use seedbed_support::supervision::{self, NO_MEMORY};
+
 use super::selection::{Method, Selected};
 use crate::calls::Calls;
-use crate::invariant::definition::Check;
 use crate::judgement::{
     CoreCall, Judgement, MOST_LINES, MeasureResult, ModelResult, NO_TIME, Order,
 };
-use crate::limit;
 use crate::model::Model;
 use crate::report::profile::Profile;
-use crate::sorting::SortByInteger;
 use crate::staleness::{Amount, Measure};
 use crate::subject::Subject;
-use crate::supervision::{self, NO_MEMORY};
 use crate::verdict::{Core, Verdict};
 
 pub(super) fn out_of_time(measure: &Measure) -> Amount {

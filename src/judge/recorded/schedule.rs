@@ -8,15 +8,16 @@
 use std::collections::BTreeMap;
 use std::time::Instant;
 
+use seedbed_support::limit;
+use seedbed_support::supervision;
+
 use super::results::{Part, result};
 use super::selection::{Method, Selected};
 use crate::calls::Calls;
 use crate::judgement::Judgement;
-use crate::limit;
 use crate::memory::Source;
 use crate::model::{Model, Need, model_named};
 use crate::object::{AbstractOp, Kind};
-use crate::supervision;
 use crate::verdict::{Core, Verdict};
 
 const LINEARIZABLE: &str = "linearizable";

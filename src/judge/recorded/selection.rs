@@ -1,11 +1,12 @@
 //! The models and measures that a request names, for the object that it is about.
 
+use seedbed_checkers::invariant::INVARIANTS;
+use seedbed_checkers::invariant::definition::{Check, Invariant};
+use seedbed_support::spelling::hint;
+
 use super::request::JudgeError;
-use crate::invariant::INVARIANTS;
-use crate::invariant::definition::{Check, Invariant};
 use crate::judgement::Meaning;
 use crate::model::{Model, Need, models};
-use crate::spelling::hint;
 use crate::staleness::{MEASURES, Measure};
 
 /// A model, as it applies to one object.

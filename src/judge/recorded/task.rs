@@ -8,6 +8,9 @@ use std::sync::Mutex;
 use std::thread;
 use std::time::Instant;
 
+use seedbed_checkers::invariant::definition::{Check, Invariant};
+use seedbed_support::limit;
+
 use super::hints::hints;
 use super::initial::{Initial, initial_values, missing_value};
 use super::request::{BUDGET, JudgeError, Request, UNLIMITED};
@@ -23,9 +26,7 @@ use crate::history::import::{
 };
 use crate::history::text::faulty;
 use crate::history::{History, Value};
-use crate::invariant::definition::{Check, Invariant};
 use crate::judgement::{Judgement, MeasureResult};
-use crate::limit;
 use crate::object::{AbstractOp, Object};
 use crate::staleness::Measure;
 use crate::subject::numbered::TimedOp;

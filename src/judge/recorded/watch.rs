@@ -11,16 +11,17 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use seedbed_support::limit;
+use seedbed_support::supervision::{self, NO_MEMORY, Supervision};
+
 use super::request::{JudgeError, Request, UNLIMITED};
 use super::results::profile;
 use super::task::Task;
 use crate::history::files::{Files, ImportError, standard_input};
 use crate::judgement::Judgement;
-use crate::limit;
 use crate::report::outputs::Outputs;
 use crate::search::Spent;
 use crate::staleness::Amount;
-use crate::supervision::{self, NO_MEMORY, Supervision};
 use crate::verdict::{Core, Unknown, Verdict};
 
 type Judged = Result<Judgement, JudgeError>;

@@ -1,10 +1,7 @@
 //! The judges' sort by an integer key gives the order of the standard library's stable sort.
 
-#[path = "../sorting.rs"]
-mod implementation;
-
-use implementation::SortByInteger;
 use proptest::prelude::*;
+use seedbed_support::sorting::SortByInteger;
 
 proptest! {
     #[test]

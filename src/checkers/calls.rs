@@ -1,0 +1,176 @@
+//! A history prepared for checking: the calls on an object, with all the metadata that a
+//! consistency model may need.
+
+use std::sync::OnceLock;
+use std::time::Instant;
+
+use seedbed_histories::history::import::Import;
+use seedbed_histories::history::{Clock, History, Mark};
+use seedbed_histories::object::Object;
+use seedbed_support::supervision;
+
+use crate::linearizable::{self, Effort};
+use crate::memory::{Assumptions, Memory};
+use crate::subject::{Subject, Typed, Words};
+use crate::verdict::Verdict;
+use crate::{interleave, witness};
+
+/// A history of calls on one object, with its labels, ready to be checked against any model.
+#[doc(alias = "history")]
+pub struct Calls<'a> {
+    subject: Box<dyn Subject + 'a>,
+    marks: &'a [Mark],
+    clock: Option<&'a Clock>,
+    assumptions: Assumptions,
+    threads: usize,
+    bytes: Option<usize>,
+    until: Option<Instant>,
+    memory: OnceLock<Result<Memory, String>>,
+    /// Whether the calls are linearizable, once that is decided.
+    linearizable: OnceLock<bool>,
+}
+
+impl<'a> Calls<'a> {
+    /// Combines an object with its history.
+    pub fn new<O: Object>(
+        object: &'a O,
+        history: &'a History<O::Op, O::Ret>,
+        assumptions: Assumptions,
+    ) -> Self {
+        Calls::of(Typed::new(object, history.calls()), history, assumptions)
+    }
+
+    /// Combines an object with a recorded history. Explanations show the calls in the notation of
+    /// history files, not as Rust values.
+    pub fn recorded<O: Import>(
+        object: &'a O,
+        history: &'a History<O::Op, O::Ret>,
+        assumptions: Assumptions,
+    ) -> Self {
+        Calls::worded(object, history, assumptions, O::in_words)
+    }
+
+    /// The same with calls that are shown in these words.
+    pub(crate) fn worded<O: Object>(
+        object: &'a O,
+        history: &'a History<O::Op, O::Ret>,
+        assumptions: Assumptions,
+        words: Words<O>,
+    ) -> Self {
+        Calls::of(Typed::worded(object, history.calls(), words), history, assumptions)
+    }
+
+    fn of<O: Object>(
+        subject: Typed<'a, O>,
+        history: &'a History<O::Op, O::Ret>,
+        assumptions: Assumptions,
+    ) -> Self {
+        Calls {
+            subject: Box::new(subject),
+            marks: history.marks(),
+            clock: history.clock(),
+            assumptions,
+            threads: 1,
+            bytes: None,
+            until: None,
+            memory: OnceLock::new(),
+            linearizable: OnceLock::new(),
+        }
+    }
+
+    /// Sets the number of search threads. The verdict does not depend on that number.
+    pub fn threads(self, threads: usize) -> Self {
+        Calls { threads, ..self }
+    }
+
+    /// Sets the approximate memory limit of the linearizability search, in bytes.
+    pub fn bytes(self, bytes: usize) -> Self {
+        Calls { bytes: Some(bytes), ..self }
+    }
+
+    /// Sets the deadline of the linearizability search. With a deadline, the verdict depends on the
+    /// speed of the machine.
+    pub fn until(self, until: Option<Instant>) -> Self {
+        Calls { until, ..self }
+    }
+
+    /// The calls, with their types erased.
+    pub fn subject(&self) -> &dyn Subject {
+        &*self.subject
+    }
+
+    /// The number of processes that made calls.
+    pub fn processes(&self) -> usize {
+        let processes = (0..self.subject.size()).map(|call| self.subject.span(call).process);
+        let mut names: Vec<u32> = processes.collect();
+        names.sort_unstable();
+        names.dedup();
+        names.len()
+    }
+
+    /// The system events (faults, quiescence) during the history.
+    pub fn marks(&self) -> &[Mark] {
+        self.marks
+    }
+
+    /// The clock that timestamped the events, if there was one.
+    pub fn clock(&self) -> Option<&Clock> {
+        self.clock
+    }
+
+    /// Whether the calls of different sessions have a real-time order.
+    pub fn is_timed(&self) -> bool {
+        !self.assumptions.untimed
+    }
+
+    /// The calls as memory accesses, or the reason why they can't be treated as reads and writes.
+    pub fn memory(&self) -> Result<&Memory, &String> {
+        let seen = || Memory::of(self.subject(), self.marks, &self.assumptions);
+        self.memory.get_or_init(seen).as_ref()
+    }
+
+    /// Checks linearizability. An independent checker confirms the witness.
+    #[doc(alias = "linearizability")]
+    pub fn linearized(&self, budget: u64) -> Verdict {
+        let effort = Effort { threads: self.threads, until: self.until, ..Effort::steps(budget) };
+        let effort = Effort { bytes: self.bytes.unwrap_or(effort.bytes), ..effort };
+        let all: Vec<usize> = (0..self.subject.size()).collect();
+        let verdict = confirmed(linearizable::judge(self.subject(), effort), |order| {
+            witness::explains(self.subject(), &all, order)
+        });
+        if !matches!(verdict, Verdict::Unknown(_)) {
+            self.linearizable.get_or_init(|| matches!(verdict, Verdict::Holds(_)));
+        }
+        verdict
+    }
+
+    /// Whether the calls are known to be linearizable, for a model that this implies.
+    #[doc(hidden)]
+    pub fn is_linearizable(&self, budget: u64) -> bool {
+        if self.is_timed() && self.linearizable.get().is_none() {
+            supervision::without_announcements(|| self.linearized(budget));
+        }
+        self.is_timed() && self.linearizable.get() == Some(&true)
+    }
+
+    /// Checks sequential consistency. An independent checker confirms the witness.
+    #[doc(alias = "sequential consistency")]
+    pub fn sequenced(&self, budget: u64) -> Verdict {
+        confirmed(interleave::judge(self.subject(), budget), |order| {
+            witness::respects_sessions(self.subject(), order)
+        })
+    }
+}
+
+/// Returns the verdict after its witness is confirmed.
+///
+/// # Panics
+/// If the witness is refuted: that is a bug in seedbed, not in the history.
+fn confirmed(verdict: Verdict, confirms: impl Fn(&[usize]) -> Result<(), String>) -> Verdict {
+    if let Verdict::Holds(found) = &verdict
+        && let Err(reason) = confirms(&found.order)
+    {
+        panic!("a witness is refuted by the second checker, which is a bug in seedbed: {reason}");
+    }
+    verdict
+}

@@ -1,0 +1,77 @@
+//! Checks histories of transactions against isolation levels, from what the clients observed.
+//!
+//! A transaction reads keys, and appends to their lists or overwrites their registers. Each value
+//! is written once, so a read identifies the write that it observed, and a list also reveals the
+//! order of its writes (Kingsbury and Alvaro, "Elle", VLDB 2020). The dependencies between
+//! transactions follow from that information, and each isolation level forbids certain cycles of
+//! dependencies (Adya, 1999). [`MODELS`] lists the levels, and a [`Judge`] checks them.
+//!
+//! ```
+//! use seedbed_judge::search::Limits;
+//! use seedbed_judge::transactions::{Finding, History, Judge, Keys, model_named};
+//!
+//! let text = "{:process 0, :type :ok, :value [[:append 1 7] [:append 2 3]]}
+//!             {:process 1, :type :ok, :value [[:r 1 [7]] [:r 2 []]]}";
+//! let history = History::parse(text, Keys::Lists)?;
+//! let mut judge = Judge::new(&history, Limits::steps(1_000_000))?;
+//! let Finding::Violated(anomaly) = judge.judge(model_named("serializable").unwrap()) else {
+//!     panic!("half of a transaction was seen");
+//! };
+//! assert_eq!(anomaly.name, "G-single");
+//! assert_eq!(anomaly.cycle[1].why, "T2 < T1, because T2 did not see T1's append of 3 to key 2");
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+
+// | module | contents |
+// |---|---|
+// | `history`, `import`, `sessions` | interned transactions, and their file formats |
+// | `initial`, `ambiguity`, `multi_register` | initial values, and values that repeat |
+// | `writes`, `reading`, `versions`, `flaws` | the reads-from relation, and impossible reads |
+// | `models`, `options`, `key_order` | what each level forbids, and what is waived or assumed |
+// | `graph`, `readers`, `groups` | the dependency graph, and its shortest cycle |
+// | `visibility` | the levels that only constrain visibility, in polynomial time |
+// | `solver`, `schedule`, `trail`, `pruning`, `misses` | the search for a version order |
+// | `waiver_search`, `unwaived` | that search, if some cycles are waived |
+// | `checker`, `judge` | the verdict of one level, and the implications between levels |
+// | `shape`, `anomaly`, `census` | names, explanations and counts |
+// | `report`, `notes`, `picture` | the output |
+
+mod ambiguity;
+pub(crate) mod anomaly;
+mod census;
+mod checker;
+mod flaws;
+mod graph;
+mod groups;
+mod history;
+mod import;
+mod initial;
+mod judge;
+mod key_order;
+mod misses;
+mod models;
+mod multi_register;
+mod notes;
+mod options;
+mod picture;
+mod pruning;
+mod readers;
+mod reading;
+#[doc(hidden)]
+pub mod report;
+mod schedule;
+mod sessions;
+mod shape;
+mod solver;
+mod trail;
+mod unwaived;
+mod versions;
+mod visibility;
+mod waiver_search;
+mod writes;
+
+pub use anomaly::{Anomaly, Dependency, Finding, Member};
+pub use history::{History, Keys};
+pub use judge::Judge;
+pub use models::{MODELS, Model, model_named, models};
+pub use options::{Options, anomaly_names};

@@ -1,0 +1,414 @@
+//! The input files of a history: in any format, compressed with gzip, with a byte-order mark or in
+//! UTF-16, and either one file for all clients or one per client.
+//!
+//! A single file of events is read as a stream. The events of several files are merged by
+//! timestamp.
+
+mod jepsen_run;
+mod reading;
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::io::{self, BufRead, BufReader, Cursor, Read, stdin};
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, MutexGuard, OnceLock};
+
+use flate2::bufread::MultiGzDecoder;
+use same_file::Handle;
+use thiserror::Error;
+
+use super::event::Event;
+use super::jepsen_log::Skipped;
+use super::processes::{Names, Processes};
+use super::records::{self, Fields};
+use super::text::{Fault, faulty, is_comment, skip_to_line_end, unreadable};
+use super::watch::Watch;
+use super::{jepsen_edn, jepsen_log, json_lines};
+
+/// An error that prevents a file from being read as a history.
+#[derive(Debug, Error)]
+#[error("{}: {reason}", place(file, *line))]
+pub struct ImportError {
+    /// The file that has the error.
+    pub file: PathBuf,
+    /// The line number, from 1; 0 if the error concerns the whole file.
+    pub line: usize,
+    /// A description of the error.
+    pub reason: String,
+}
+
+/// A file, with a line if it is known.
+fn place(file: &Path, line: usize) -> String {
+    match line {
+        0 => file.display().to_string(),
+        line => format!("{}:{line}", file.display()),
+    }
+}
+
+/// A file format of recorded histories.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Format {
+    /// Jepsen's log lines: `INFO jepsen.util - 0 :invoke :read nil`.
+    JepsenLog,
+    /// EDN maps: `{:process 0, :type :invoke, :f :read, :value nil}`.
+    JepsenEdn,
+    /// JSON objects, one per line: `{"process":0,"type":"invoke","f":"read"}`.
+    JsonLines,
+}
+
+impl Format {
+    /// All formats with their names.
+    pub const ALL: [(&'static str, Format); 3] = [
+        ("jepsen-log", Format::JepsenLog),
+        ("jepsen-edn", Format::JepsenEdn),
+        ("json-lines", Format::JsonLines),
+    ];
+
+    /// Detects the format from the first non-blank bytes. For example, `{"` begins a JSON object,
+    /// which may be inside an array. Comments are skipped.
+    pub fn detect(input: impl Read) -> io::Result<Format> {
+        let (mut brace, mut vector) = (false, false);
+        let mut input = BufReader::new(input);
+        while let Some(byte) = input.by_ref().bytes().next().transpose()? {
+            let next = input.fill_buf()?.first().copied().unwrap_or(b'\n');
+            match byte {
+                _ if is_comment(&[byte, next]) => skip_to_line_end(&mut input)?,
+                b'"' if brace => return Ok(Format::JsonLines),
+                byte if brace && !byte.is_ascii_whitespace() => return Ok(Format::JepsenEdn),
+                b'{' => brace = true,
+                b'[' if !vector => vector = true,
+                b'[' | b'(' | b'#' => return Ok(Format::JepsenEdn),
+                byte if byte.is_ascii_whitespace() || byte == b',' => (),
+                // Such as `[INFO]`.
+                byte if byte.is_ascii_alphanumeric() => return Ok(Format::JepsenLog),
+                _ => break,
+            }
+        }
+        Ok(if brace || vector { Format::JepsenEdn } else { Format::JepsenLog })
+    }
+}
+
+/// The contents of the standard input. The first call blocks until the input ends.
+pub fn standard_input() -> io::Result<&'static [u8]> {
+    static TEXT: OnceLock<Vec<u8>> = OnceLock::new();
+    if let Some(text) = TEXT.get() {
+        return Ok(text);
+    }
+    let mut text = Vec::new();
+    stdin().lock().read_to_end(&mut text)?;
+    Ok(TEXT.get_or_init(|| text))
+}
+
+/// What takes the events of a history.
+pub(crate) type Sink<'a> = &'a mut dyn FnMut(Event) -> Result<(), Fault>;
+
+/// Hands every event of a text to `sink`, and returns the lines that are skipped.
+pub(super) fn events(
+    text: &mut dyn BufRead,
+    (format, watch): (Format, &mut Watch),
+    sink: Sink<'_>,
+) -> Result<Skipped, Fault> {
+    match format {
+        Format::JepsenLog => jepsen_log::events_and_skipped(text, watch, sink),
+        Format::JepsenEdn => jepsen_edn::watched(text, watch, sink).map(|()| Skipped::default()),
+        Format::JsonLines => json_lines::watched(text, watch, sink).map(|()| Skipped::default()),
+    }
+}
+
+/// One file, which can be read again and again.
+#[derive(Clone, Debug)]
+#[doc(hidden)]
+pub struct Source {
+    path: PathBuf,
+    /// The contents of a pipe.
+    kept: Option<Cow<'static, [u8]>>,
+}
+
+/// The greatest size of a text in UTF-16, which is converted as a whole.
+const LARGEST: u64 = 1 << 31;
+
+impl Source {
+    /// A file; `-` is the standard input.
+    fn open(path: &Path) -> io::Result<Source> {
+        let kept = match path == Path::new("-") {
+            true => Some(standard_input()?.into()),
+            false if fs::metadata(path)?.is_file() => None,
+            false => Some(fs::read(path)?.into()),
+        };
+        Ok(Source { path: path.to_owned(), kept })
+    }
+
+    /// Its text in UTF-8, from the beginning.
+    pub fn text(&self) -> Result<Box<dyn BufRead + '_>, ImportError> {
+        self.decoded().map_err(|error| self.error(unreadable(0, &error)))
+    }
+
+    fn decoded(&self) -> io::Result<Box<dyn BufRead + '_>> {
+        let mut text: Box<dyn BufRead> = match &self.kept {
+            Some(bytes) => Box::new(&**bytes),
+            None => Box::new(BufReader::with_capacity(1 << 18, File::open(&self.path)?)),
+        };
+        if text.fill_buf()?.starts_with(&[0x1f, 0x8b]) {
+            text = Box::new(BufReader::with_capacity(1 << 18, MultiGzDecoder::new(text)));
+        }
+        let unit = match text.fill_buf()? {
+            [0xef, 0xbb, 0xbf, ..] => {
+                text.consume(3);
+                return Ok(text);
+            }
+            [0xff, 0xfe, ..] | [1..0x80, 0, ..] => u16::from_le_bytes,
+            [0xfe, 0xff, ..] | [0, 1..0x80, ..] => u16::from_be_bytes,
+            [b'P', b'K', 3, 4, ..] | [0x28, 0xb5, 0x2f, 0xfd, ..] | [0xfd, b'7', b'z', ..] => {
+                return Err(io::Error::other(
+                    "it is compressed, but not with gzip: unpack it first",
+                ));
+            }
+            _ => return Ok(text),
+        };
+        let mut bytes = Vec::new();
+        if text.take(LARGEST).read_to_end(&mut bytes)? as u64 == LARGEST {
+            return Err(io::Error::other(
+                "it is in UTF-16 and has 2 GB or more: convert it to UTF-8",
+            ));
+        }
+        let units = bytes.as_chunks().0.iter().map(|two| unit(*two));
+        let text: Result<String, _> = char::decode_utf16(units).collect();
+        let text =
+            text.map_err(|_| io::Error::other("it begins like UTF-16, but is not valid UTF-16"))?;
+        let mark = if text.starts_with('\u{feff}') { 3 } else { 0 };
+        let mut text = Cursor::new(text);
+        text.set_position(mark);
+        Ok(Box::new(text))
+    }
+
+    pub fn error(&self, Fault { line, reason }: Fault) -> ImportError {
+        ImportError { file: self.path.clone(), line, reason }
+    }
+
+    /// Whether it has nothing but blanks.
+    pub fn is_blank(&self) -> bool {
+        let is_blank = |byte: io::Result<u8>| byte.is_ok_and(|byte| byte.is_ascii_whitespace());
+        self.text().is_ok_and(|text| text.bytes().all(is_blank))
+    }
+
+    fn format(&self) -> Result<Format, ImportError> {
+        Format::detect(self.text()?).map_err(|error| self.error(unreadable(0, &error)))
+    }
+
+    /// What its first events show of its times.
+    fn first_times(&self, format: Option<Format>) -> Watch {
+        let (mut watch, mut first) = (Watch::default(), 0..FIRST_EVENTS);
+        watch.processes = Processes::survey();
+        let sink: Sink<'_> = &mut |_| first.next().map(drop).ok_or_else(|| faulty(0, "enough"));
+        // A log has no times, and one without events would be read to its end.
+        if format.or_else(|| self.format().ok()) != Some(Format::JepsenLog) {
+            self.preview(format, &mut watch, sink);
+        }
+        watch
+    }
+
+    /// Passes events to `sink` up to the first error, which comes again when the file is read.
+    fn preview(&self, format: Option<Format>, watch: &mut Watch, sink: Sink<'_>) {
+        if let (Ok(format), Ok(mut text)) = (format.map_or_else(|| self.format(), Ok), self.text())
+        {
+            let _ = events(&mut text, (format, watch), sink);
+        }
+    }
+}
+
+/// If times have fractions: in how many parts they count, as finely as their size allows.
+fn parts_of_times(sources: &[Source], format: Option<Format>) -> Option<u64> {
+    let seen = Vec::from_iter(sources.iter().map(|it| it.first_times(format)));
+    let greatest = seen.iter().map(|it| it.greatest).max()?;
+    let fits = |parts: &u64| greatest < u64::MAX / 4 / parts;
+    let parts = [1_000_000_000, 1_000_000, 1_000].into_iter().find(fits).unwrap_or(1);
+    seen.iter().any(|it| it.has_fraction).then_some(parts)
+}
+
+/// So many events of a file say whether its times have fractions.
+const FIRST_EVENTS: usize = 1_000;
+
+/// The files of one history.
+#[derive(Debug)]
+#[doc(hidden)]
+pub struct Files {
+    /// At least one.
+    pub sources: Vec<Source>,
+    format: Option<Format>,
+    /// The format of the first file that is not empty.
+    first: Format,
+    /// The names of the fields, if each call is one record.
+    fields: Option<Fields>,
+    /// See [`parts_of_times`].
+    parts: Option<u64>,
+    /// The hidden files and folders in the folders, which are not read.
+    hidden: Vec<PathBuf>,
+    /// The histories that stand for the folders of Jepsen's runs.
+    of_runs: Vec<PathBuf>,
+    /// The clients with names that have been found.
+    names: Mutex<Names>,
+    /// Of several files that were read: each process with each file that has events of it.
+    homes: OnceLock<BTreeSet<(u32, usize)>>,
+}
+
+impl Files {
+    /// Opens files, and all files in folders. Options that are not given are detected.
+    pub fn open(
+        paths: &[PathBuf],
+        format: Option<Format>,
+        fields: Option<Fields>,
+    ) -> Result<Files, ImportError> {
+        let mut sources = Vec::new();
+        let mut hidden = Vec::new();
+        let mut of_runs = Vec::new();
+        for path in paths {
+            let of_run = jepsen_run::history_in(path);
+            let path = of_run.as_ref().unwrap_or(path);
+            of_runs.extend(of_run.clone());
+            let before = sources.len();
+            add(path, 0, &mut sources, &mut hidden)?;
+            if sources.len() == before {
+                let reason = "the folder has no files".to_owned();
+                return Err(ImportError { file: path.clone(), line: 0, reason });
+            }
+        }
+        Ok(Files { hidden, of_runs, ..Files::of_sources(sources, format, fields)? })
+    }
+
+    /// The history of some of the files.
+    pub fn part(&self, sources: Vec<Source>) -> Result<Files, ImportError> {
+        Files::of_sources(sources, self.format, None)
+    }
+
+    fn of_sources(
+        sources: Vec<Source>,
+        format: Option<Format>,
+        fields: Option<Fields>,
+    ) -> Result<Files, ImportError> {
+        let has_text = |source: &&Source| !source.is_blank();
+        let Some(source) = sources.iter().find(has_text).or(sources.first()) else {
+            return Err(ImportError { file: PathBuf::new(), line: 0, reason: "no file".into() });
+        };
+        let first = format.map_or_else(|| source.format(), Ok)?;
+        let has_records = first == Format::JsonLines && records::begin(source.text()?);
+        let fields = fields.or(has_records.then(Fields::default));
+        let parts = if fields.is_none() { parts_of_times(&sources, format) } else { None };
+        Ok(Files {
+            sources,
+            format,
+            first,
+            fields,
+            parts,
+            hidden: Vec::new(),
+            of_runs: Vec::new(),
+            names: Mutex::default(),
+            homes: OnceLock::new(),
+        })
+    }
+
+    /// A history that is given as a string instead of a file.
+    pub fn of_text(text: &str) -> Files {
+        let kept = Some(text.as_bytes().to_vec().into());
+        let first = Format::detect(text.as_bytes()).unwrap_or(Format::JepsenLog);
+        let sources = vec![Source { path: "the text".into(), kept }];
+        let (parts, homes) = (parts_of_times(&sources, Some(first)), OnceLock::new());
+        Files {
+            sources,
+            format: Some(first),
+            first,
+            fields: None,
+            parts,
+            hidden: Vec::new(),
+            of_runs: Vec::new(),
+            names: Mutex::default(),
+            homes,
+        }
+    }
+
+    pub fn format(&self) -> Format {
+        self.first
+    }
+
+    /// Whether a path refers to one of the input files.
+    pub fn has(&self, path: &Path) -> bool {
+        let read = |source: &Source| match source.path == Path::new("-") {
+            true => Handle::stdin().ok(),
+            false => identity(&source.path),
+        };
+        let output = identity(path);
+        output.is_some() && self.sources.iter().any(|source| read(source) == output)
+    }
+
+    /// Notes that say where to find these processes: under which names, and in which files.
+    pub fn homes_of(&self, processes: &BTreeSet<u32>) -> Vec<String> {
+        self.names().note(processes).into_iter().chain(self.files_of(processes)).collect()
+    }
+
+    fn names(&self) -> MutexGuard<'_, Names> {
+        self.names.lock().expect("nobody panics with the lock")
+    }
+
+    /// A note that says which of several files contain the events of these processes.
+    fn files_of(&self, processes: &BTreeSet<u32>) -> Option<String> {
+        let homes = self.homes.get()?.iter().filter(|it| processes.contains(&it.0));
+        let home = |(process, file): &(u32, usize)| {
+            format!("process {process} in {}", self.sources[*file].path.display())
+        };
+        let homes = Vec::from_iter(homes.map(home));
+        (!homes.is_empty())
+            .then(|| format!("The line numbers are those of {}.", homes.join(", of ")))
+    }
+
+    /// Converts a fault into an error that concerns the whole history.
+    pub fn error(&self, fault: Fault) -> ImportError {
+        let line = if self.sources.len() == 1 { fault.line } else { 0 };
+        self.sources[0].error(Fault { line, ..fault })
+    }
+}
+
+/// What is the same for all names of a regular file.
+fn identity(path: &Path) -> Option<Handle> {
+    // Opening a pipe would wait for its writer.
+    if !path.is_file() {
+        return None;
+    }
+    Handle::from_path(path).ok()
+}
+
+/// Adds a file, or those of a folder in the order of their names, and lists the hidden ones.
+fn add(
+    path: &Path,
+    depth: usize,
+    sources: &mut Vec<Source>,
+    hidden: &mut Vec<PathBuf>,
+) -> Result<(), ImportError> {
+    let failed = |error| {
+        let Fault { line, reason } = unreadable(0, &error);
+        ImportError { file: path.to_owned(), line, reason }
+    };
+    if !path.is_dir() {
+        sources.push(Source::open(path).map_err(failed)?);
+        return Ok(());
+    }
+    if jepsen_run::history_in(path).is_some() {
+        let reason = "each run of Jepsen is a history of its own: name this folder, and not one \
+                      that contains it";
+        return Err(ImportError { file: path.to_owned(), line: 0, reason: reason.to_owned() });
+    }
+    if depth > 3 {
+        return Err(failed(io::Error::other("the folders are nested more than three levels deep")));
+    }
+    let entries = fs::read_dir(path).and_then(Iterator::collect::<io::Result<Vec<_>>>);
+    let mut names: Vec<_> = entries.map_err(failed)?.iter().map(fs::DirEntry::file_name).collect();
+    names.sort_by_key(|name| (name.len(), name.clone()));
+    for name in names {
+        let inner = path.join(&name);
+        if !name.as_encoded_bytes().starts_with(b".") {
+            add(&inner, depth + 1, sources, hidden)?;
+        } else if fs::metadata(&inner).is_ok_and(|file| file.len() > 0) {
+            hidden.push(inner);
+        }
+    }
+    Ok(())
+}

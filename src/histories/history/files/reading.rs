@@ -1,0 +1,215 @@
+//! Reads the events of all files of a history as one sequence. No file is ignored without a
+//! warning.
+
+use std::collections::BTreeSet;
+
+use seedbed_support::plural::counted_as;
+
+use super::{Files, ImportError, Sink, Source, events};
+use crate::history::event::{Event, Kind, Process};
+use crate::history::jepsen_log::Skipped;
+use crate::history::processes::{Processes, UNNUMBERED};
+use crate::history::records::{self, Fields, Records};
+use crate::history::text::{Fault, faulty};
+use crate::history::times;
+use crate::history::watch::Watch;
+
+/// Events, each with the number of its file.
+type Collected = Vec<(usize, Event)>;
+
+impl Files {
+    /// Passes every event to `sink`, in order. Returns notes and warnings for the user.
+    pub fn events(&self, sink: Sink<'_>) -> Result<Vec<String>, ImportError> {
+        let mut notes = Vec::new();
+        if self.sources.len() == 1 && self.fields.is_none() {
+            self.read_events(&mut |_, event| sink(event), &mut notes)?;
+        } else {
+            self.hand_over(self.collected(&mut notes)?, sink)?;
+        }
+        Ok(notes)
+    }
+
+    /// Passes every event to `sink`, in timestamp order. Returns notes and warnings for the user.
+    pub fn events_by_time(&self, sink: Sink<'_>) -> Result<Vec<String>, ImportError> {
+        let mut notes = Vec::new();
+        let mut collected = self.collected(&mut notes)?;
+        times::sort(&mut collected);
+        self.hand_over(collected, sink)?;
+        Ok(notes)
+    }
+
+    /// If reading failed at a call of a process with a name: gives a number to each process that
+    /// makes calls, and returns true, so that the history can be read again.
+    pub fn numbers_clients_after(
+        &self,
+        error: &ImportError,
+        is_call: &dyn Fn(&Event) -> bool,
+    ) -> bool {
+        if !error.reason.starts_with(UNNUMBERED) {
+            return false;
+        }
+        let mut watch = Watch::new(self.parts);
+        watch.processes = Processes::survey();
+        let mut callers = BTreeSet::new();
+        let sink: Sink<'_> = &mut |event| {
+            if let Process::Client(process) = event.process
+                && event.kind != Kind::Info
+                && !callers.contains(&process)
+                && is_call(&event)
+            {
+                callers.insert(process);
+            }
+            Ok(())
+        };
+        for source in &self.sources {
+            source.preview(self.format, &mut watch, sink);
+        }
+        *self.names() = watch.processes.into_names(&callers);
+        true
+    }
+
+    /// Notes on the files of the folders that are not read.
+    pub fn notes_on_unread(&self) -> impl Iterator<Item = String> {
+        let of_runs = self.of_runs.iter().map(|history| {
+            format!("The folder is a run of Jepsen, so only {} is read.", history.display())
+        });
+        of_runs.chain(self.note_on_hidden())
+    }
+
+    /// The warning that hidden files are ignored, if there are any.
+    fn note_on_hidden(&self) -> Option<String> {
+        let first = self.hidden.first()?.display();
+        let files = counted_as(self.hidden.len(), "hidden file is", "hidden files are");
+        Some(format!(
+            "Warning: {files} not read, such as {first}. If a hidden file is part of the \
+             history, name it on the command line."
+        ))
+    }
+
+    fn collected(&self, notes: &mut Vec<String>) -> Result<Collected, ImportError> {
+        if let Some(fields) = &self.fields {
+            return self.read_records(fields, notes);
+        }
+        let mut collected = Vec::new();
+        let mut keep = |file, event| {
+            collected.push((file, event));
+            Ok(())
+        };
+        self.read_events(&mut keep, notes)?;
+        if self.sources.len() > 1 {
+            notes.push(self.merge(&mut collected)?);
+        }
+        Ok(collected)
+    }
+
+    fn hand_over(&self, collected: Collected, sink: Sink<'_>) -> Result<(), ImportError> {
+        if self.sources.len() > 1 {
+            let home = |(file, event): &(usize, Event)| match event.process {
+                Process::Client(process) => Some((process, *file)),
+                Process::Other => None,
+            };
+            self.homes.get_or_init(|| collected.iter().filter_map(home).collect());
+        }
+        for (file, event) in collected {
+            sink(event).map_err(|fault| self.sources[file].error(fault))?;
+        }
+        Ok(())
+    }
+
+    fn read_records(
+        &self,
+        fields: &Fields,
+        notes: &mut Vec<String>,
+    ) -> Result<Collected, ImportError> {
+        let mut calls = Records::default();
+        for (file, source) in self.sources.iter().enumerate() {
+            fields.read(source.text()?, file, &mut calls).map_err(|fault| source.error(fault))?;
+        }
+        notes.extend(fields.doubts(&calls).map_err(|why| self.error(faulty(0, why)))?);
+        Ok(records::events(calls, &mut self.names(), notes))
+    }
+
+    /// Hands the events of one file after the other to `sink`, each with the number of its file.
+    fn read_events(
+        &self,
+        sink: &mut dyn FnMut(usize, Event) -> Result<(), Fault>,
+        notes: &mut Vec<String>,
+    ) -> Result<(), ImportError> {
+        if let Some(parts) = self.parts {
+            notes.push(format!(
+                "Timestamps are fractional, so times are reported in 1/{parts} of their unit."
+            ));
+        }
+        let has_several = self.sources.len() > 1;
+        let mut watch = Watch::new(self.parts);
+        watch.processes = Processes::named(self.names().clone());
+        let mut skipped_lines = 0;
+        for (file, source) in self.sources.iter().enumerate() {
+            let format = self.format.map_or_else(|| source.format(), Ok)?;
+            watch.begin_file();
+            watch.other_fields.file = has_several.then(|| source.path.display().to_string());
+            let mut has_events = false;
+            let skipped = events(&mut source.text()?, (format, &mut watch), &mut |event| {
+                has_events = true;
+                sink(file, event)
+            });
+            let skipped = skipped.map_err(|fault| source.error(fault))?;
+            if has_events {
+                skipped_lines += skipped.lines;
+            } else {
+                notes.extend(without_events(source, &skipped)?);
+            }
+        }
+        notes.extend(watch.other_fields.notes());
+        notes.extend(watch.processes.note());
+        if skipped_lines > 0 {
+            let lines = counted_as(
+                skipped_lines,
+                "line was skipped because it is not an event",
+                "lines were skipped because they are not events",
+            );
+            notes.push(format!("{lines}."));
+        }
+        Ok(())
+    }
+
+    /// Orders the events of several files. At the same time, calls of different files overlap.
+    fn merge(&self, events: &mut [(usize, Event)]) -> Result<String, ImportError> {
+        let files = self.sources.len();
+        if events.iter().all(|(_, event)| event.labels.time.is_none()) {
+            return Ok(format!(
+                "Warning: the {files} files have no timestamps, so their events are \
+                 concatenated. If the files were written concurrently, use `--untimed`."
+            ));
+        }
+        let mut places = Vec::with_capacity(events.len());
+        let mut last = (usize::MAX, 0, false);
+        for (file, event) in &*events {
+            let reason = "the files are merged by timestamp, but this event has no `time`";
+            let time = event.labels.time;
+            let time = time.ok_or_else(|| self.sources[*file].error(faulty(event.line, reason)))?;
+            // Each file keeps its own order.
+            let place = (*file, time, event.is_completion());
+            last = if last.0 == *file { last.max(place) } else { place };
+            places.push((last.1, last.2));
+        }
+        let mut places = places.into_iter();
+        events.sort_by_cached_key(|_| places.next());
+        Ok(format!("{files} files are merged by timestamp. Line numbers are per file."))
+    }
+}
+
+/// The warning for a file that has lines, but no events.
+///
+/// # Errors
+/// If it seems to have calls.
+fn without_events(source: &Source, skipped: &Skipped) -> Result<Option<String>, ImportError> {
+    if let Some(line) = skipped.foreign_call {
+        let reason = "this looks like a call, but the file is read as a log and has no events. \
+                      Check its first line, `--format` and `--object`";
+        return Err(source.error(faulty(line, reason)));
+    }
+    let file = source.path.display();
+    let warning = || format!("Warning: {file} is ignored, because none of its lines is an event.");
+    Ok((skipped.lines > 0).then(warning))
+}

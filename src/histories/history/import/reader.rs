@@ -1,0 +1,250 @@
+//! Turns the events of a recorded history into calls on an object.
+
+use std::collections::BTreeMap;
+
+use super::{
+    Import, Keys, MOST_CALLS, NilReads, Reading, Recorded, initial_of_key, key_and_value,
+    name_holders, names_holders,
+};
+use crate::history::edn::{Form, emit_str};
+use crate::history::event::{Event, Kind, Process};
+use crate::history::field_names;
+use crate::history::files::Format;
+use crate::history::processes::UNNUMBERED;
+use crate::history::text::{Fault, faulty};
+use crate::history::times::Times;
+use crate::history::{Call, HistoryError, Recorder, SystemEvent};
+
+/// Turns events into calls.
+pub(super) struct Reader<'a, O: Import> {
+    calls: Recorder<O::Op, O::Ret>,
+    keys: Option<Keys>,
+    pub times: Times,
+    reading: &'a Reading,
+    nil: NilReads,
+    absent: Option<&'a Form>,
+    /// The line of the last event.
+    last: usize,
+    /// For each function whose result was ignored, the first line with one.
+    ignored: BTreeMap<String, usize>,
+}
+
+impl<'a, O: Import> Reader<'a, O> {
+    pub fn new(format: Format, keys: bool, reading: &'a Reading, absent: Option<&'a Form>) -> Self {
+        let nil = reading.nil_reads.unwrap_or(match format {
+            Format::JepsenLog | Format::JsonLines => NilReads::Value,
+            Format::JepsenEdn => NilReads::Unknown,
+        });
+        let (calls, keys) = (Recorder::default(), keys.then(Keys::default));
+        Reader {
+            calls,
+            keys,
+            times: Times::default(),
+            reading,
+            nil,
+            absent,
+            last: 0,
+            ignored: BTreeMap::new(),
+        }
+    }
+
+    pub fn take(&mut self, mut event: Event) -> Result<(), Fault> {
+        let Reader { calls, keys, reading, nil, .. } = self;
+        self.last = event.line;
+        let fault = |reason| faulty(self.last, reason);
+        self.times.take(&mut event);
+        if !O::HAS_KEYS && event.key.is_some() && keys.is_none() {
+            if !calls.is_empty() {
+                return Err(fault("other calls have no key, but this call has one".to_owned()));
+            }
+            *keys = Some(Keys { apart: true, ..Keys::default() });
+        }
+        if let Some(keys) = keys {
+            keys.take(&mut event).map_err(fault)?;
+        }
+        if event.kind == Kind::Ok && O::is_indefinite(&event) {
+            event.kind = Kind::Info;
+            event.value = Form::Nil;
+        }
+        if let Some(absent) = self.absent {
+            as_nil(absent, &mut event).map_err(fault)?;
+        }
+        let reads_nil = reading.nil_reads.is_some() && NilReads::concerns(&event);
+        let unknown = reads_nil && *nil == NilReads::Unknown;
+        if let Some(initial) = reading.initial.as_ref().filter(|_| reads_nil && !unknown)
+            && event.kind == Kind::Ok
+        {
+            event.value = initial_of_key(initial, event.key.as_ref());
+        }
+        if let Process::Client(process) = event.process
+            && let Some(open) = calls.open.get(&process)
+        {
+            let op = &mut calls.calls[*open].op;
+            if event.kind == Kind::Info {
+                let has_pairs = keys.as_ref().is_some_and(|keys| !keys.apart);
+                take_late_value::<O>(op, &event, has_pairs);
+            } else if event.kind == Kind::Ok
+                && says_more(&event.value)
+                && O::ignores_result(op, &event)
+            {
+                self.ignored.entry(event.function.clone()).or_insert(event.line);
+            }
+        }
+        record::<O>(calls, &event, *nil, unknown)
+            .map_err(|reason| fault(explained(reason, &event)))?;
+        if let (Some(keys), Process::Client(process), Kind::Invoke) =
+            (keys, event.process, event.kind)
+        {
+            let invoked = calls.open(process).map_err(|error| fault(error.to_string()))?.invoked;
+            keys.calls.push((invoked, keys.open[&process]));
+        }
+        Ok(())
+    }
+
+    /// Notes and warnings for the user.
+    pub fn notes(&self) -> impl Iterator<Item = String> {
+        let ignored = self.ignored.iter().map(|(function, line)| {
+            format!(
+                "Warning: the `value` that a `{function}` returns is ignored, first on line \
+                 {line}. If it means that the call did not take effect, give the event the type \
+                 `fail` or `info`."
+            )
+        });
+        self.times.note().into_iter().chain(ignored)
+    }
+
+    pub fn finish(self) -> Result<Recorded<O::Op, O::Ret>, Fault> {
+        // A history in which every call failed is a history. A text without calls is not.
+        if self.calls.is_empty() {
+            return Err(faulty(self.last, "there are no calls, so there is nothing to judge"));
+        }
+        self.times.check()?;
+        let mut history = self.calls.finish().map_err(|it| faulty(self.last, it.to_string()))?;
+        if names_holders::<O>(&mut history) {
+            name_holders::<O>(&mut history, |call| call.process);
+        }
+        Ok(Recorded { history, keys: self.keys })
+    }
+}
+
+/// Whether a returned value says more than that the call was done.
+fn says_more(value: &Form) -> bool {
+    !field_names::is_empty(value) && !field_names::is_acknowledgement(value)
+}
+
+/// Gives a write that was invoked without a value the one that its `info` has, unless that says
+/// what went wrong.
+fn take_late_value<O: Import>(op: &mut O::Op, event: &Event, has_pairs: bool) {
+    if !["write", "put", "append", "add"].contains(&event.function.as_str()) {
+        return;
+    }
+    let invoked = O::encoded(op, None);
+    let value = if has_pairs {
+        key_and_value(event).map(|(_, value)| value)
+    } else {
+        Some(event.value.clone())
+    };
+    let is_error =
+        |value: &Form| matches!(value, Form::Keyword(_)) || field_names::says_failure(value);
+    if let Some(value) = value.filter(|value| *value != Form::Nil && !is_error(value))
+        && (invoked.value == Form::Nil
+            || event.function == "append" && field_names::is_empty(&invoked.value))
+        && let Ok(written) = O::op(&Event { key: invoked.key, value, ..event.clone() })
+    {
+        *op = written;
+    }
+}
+
+/// Puts nil in the place of the value that stands for none.
+fn as_nil(absent: &Form, event: &mut Event) -> Result<(), String> {
+    let values = match (event.function.as_str(), &mut event.value) {
+        ("append", _) if matches!(absent, Form::String(text) if !text.is_empty()) => {
+            return Err("with appends, `--initial` must be a map from keys to strings".to_owned());
+        }
+        ("append", _) => &mut [],
+        ("cas", Form::Vector(pair) | Form::List(pair)) => &mut pair[..],
+        (_, value) => std::slice::from_mut(value),
+    };
+    values.iter_mut().filter(|value| *value == absent).for_each(|value| *value = Form::Nil);
+    Ok(())
+}
+
+/// The reason why an event is refused, unless it belongs to another kind of history.
+fn explained(reason: String, event: &Event) -> String {
+    match event.function.as_str() {
+        "txn" => {
+            "this is a transaction: use `--object list-append` or `--object rw-register`".to_owned()
+        }
+        _ => reason,
+    }
+}
+
+/// Records an event. If `unknown`, the response does not count.
+fn record<O: Import>(
+    calls: &mut Recorder<O::Op, O::Ret>,
+    event: &Event,
+    nil: NilReads,
+    unknown: bool,
+) -> Result<(), String> {
+    let text = |error: HistoryError| error.to_string();
+    if let Some(time) = event.labels.time {
+        calls.clock(time).map_err(text)?;
+    }
+    let line = Some(event.line);
+    let Process::Client(process) = event.process else {
+        refuse_call(event, is_call::<O>)?;
+        let what = match event.function.as_str() {
+            "quiescence" => SystemEvent::Quiescence,
+            _ => SystemEvent::Fault(said(event)),
+        };
+        calls.happens(what, event.labels.node, line);
+        return Ok(());
+    };
+    let call = match event.kind {
+        Kind::Invoke if calls.len() == MOST_CALLS => {
+            return Err(format!("the history has more than {MOST_CALLS} calls"));
+        }
+        Kind::Invoke => calls.invoke(process, O::op(event)?, line).map_err(text)?,
+        Kind::Ok => {
+            let open: &Call<O::Op, O::Ret> = calls.open(process).map_err(text)?;
+            let ret = O::ret(&open.op, event, nil)?.filter(|_| !unknown);
+            let call = calls.returns(process, ret, line).map_err(text)?;
+            call.ret.iter().for_each(|ret| O::complete(&mut call.op, ret));
+            call
+        }
+        Kind::Fail => return calls.fails(process, line).map_err(text),
+        Kind::Info => return calls.gives_up(process).map_err(text),
+    };
+    call.session = event.labels.session.unwrap_or(call.session);
+    call.node = event.labels.node.or(call.node);
+    if let Some(sync) = &event.labels.sync {
+        call.sync = Some(Box::new(sync.clone()));
+    }
+    Ok(())
+}
+
+/// Whether an event looks like a call on the object, and not like a fault.
+pub(super) fn is_call<O: Import>(event: &Event) -> bool {
+    let is_op_of_key =
+        |(key, value)| O::op(&Event { key: Some(key), value, ..event.clone() }).is_ok();
+    matches!(event.function.as_str(), "read" | "txn")
+        || O::op(event).is_ok()
+        || key_and_value(event).is_some_and(is_op_of_key)
+}
+
+/// Refuses a call of a process without a number, which would else be taken for a fault.
+#[doc(hidden)]
+pub fn refuse_call(event: &Event, is_call: fn(&Event) -> bool) -> Result<(), String> {
+    if event.kind != Kind::Info && is_call(event) {
+        return Err(format!("{UNNUMBERED}, such as {}, must be a number", event.function));
+    }
+    Ok(())
+}
+
+/// Describes an event of a process that makes no calls.
+fn said(event: &Event) -> String {
+    match &event.value {
+        Form::Nil => event.function.clone(),
+        value => format!("{} {}", event.function, emit_str(value)),
+    }
+}

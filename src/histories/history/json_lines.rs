@@ -1,0 +1,283 @@
+//! JSON Lines, seedbed's own history format: one object per event, with the fields of Jepsen's
+//! events.
+//!
+//! An object may span several lines, and the objects may be enclosed in an array.
+//! `docs/histories.md` describes the fields.
+
+use std::borrow::Cow;
+use std::fmt;
+use std::io::{self, BufRead, Write};
+
+use clojure_reader::edn::Edn;
+use seedbed_support::spelling::closest;
+use serde::de::{self, IgnoredAny, MapAccess, SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::Value as Json;
+
+use super::Sync;
+use super::edn::{Form, emit_str};
+use super::event::{Event, ExportedEvent, Kind, Labels};
+use super::json_objects::{not_parsed, objects};
+use super::other_fields::OtherField;
+use super::text::{Fault, faulty};
+use super::watch::Watch;
+use super::{field_names, jepsen_edn, long_integers};
+
+/// One line of the file.
+#[derive(Debug, Default, Serialize)]
+struct Line<V> {
+    process: Option<V>,
+    r#type: Option<Type>,
+    f: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key: Option<V>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    value: Option<V>,
+    time: Option<V>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    session: Option<u32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    node: Option<V>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    sync: Option<Sync>,
+    #[serde(skip)]
+    index: Option<V>,
+    #[serde(skip)]
+    is_final: Option<Form>,
+    #[serde(skip)]
+    other_fields: Vec<OtherField>,
+}
+
+#[derive(Clone, Copy, Debug, Deserialize, Serialize)]
+#[serde(rename_all = "lowercase")]
+enum Type {
+    Invoke,
+    Ok,
+    Fail,
+    Info,
+}
+
+/// Parses JSON text and passes every event to `sink`, in order.
+pub fn events(
+    input: impl BufRead,
+    mut sink: impl FnMut(Event) -> Result<(), Fault>,
+) -> Result<(), Fault> {
+    watched(input, &mut Watch::default(), &mut sink)
+}
+
+/// The same with another way to read times.
+pub(super) fn watched(
+    input: impl BufRead,
+    watch: &mut Watch,
+    sink: &mut dyn FnMut(Event) -> Result<(), Fault>,
+) -> Result<(), Fault> {
+    objects(input, &mut |line, text| emit(line, text, watch, sink))
+}
+
+/// Passes the event with this text to `sink`.
+fn emit(
+    line: usize,
+    text: &str,
+    watch: &mut Watch,
+    sink: &mut dyn FnMut(Event) -> Result<(), Fault>,
+) -> Result<(), Fault> {
+    let text = long_integers::protected(text);
+    let fields = serde_json::Deserializer::from_str(&text).deserialize_map(Line::default());
+    let fields = fields.map_err(|error| not_parsed(line, "event", &error))?;
+    let Line { process, r#type, f, key, value, time, session, node, sync, index, .. } = fields;
+    let missing = |name| faulty(line, format!("this is not a valid event: missing field `{name}`"));
+    let fault = |reason| faulty(line, reason);
+    let process = process.map(|AsEdn(process)| watch.processes.of_field(&process));
+    let process = process.transpose().map_err(fault)?;
+    let lacking = |name| missing(if process.is_some() { name } else { "process" });
+    let kind = match r#type.ok_or_else(|| lacking("type"))? {
+        Type::Invoke => Kind::Invoke,
+        Type::Ok => Kind::Ok,
+        Type::Fail => Kind::Fail,
+        Type::Info => Kind::Info,
+    };
+    let value = value.map_or(Form::Nil, |value| value.0);
+    let function = watch.function(f, kind, &value).ok_or_else(|| lacking("f"))?;
+    let process = match process {
+        None if function == "txn" => watch.processes.of_anonymous(kind).map_err(fault)?,
+        process => process.ok_or_else(|| missing("process"))?,
+    };
+    let time = time.map(|time| watch.read(&time.0)).transpose().map_err(|why| faulty(line, why))?;
+    let index = index.and_then(|index| jepsen_edn::number(line, "index", &index.0).ok());
+    let node = node.and_then(|node| jepsen_edn::node(&node.0));
+    let labels = Labels { time: watch.time(index, time), session, node, sync };
+    let mut event =
+        Event { line, process, kind, function, key: key.map(|key| key.0), value, labels };
+    watch.other_fields.take(&mut event, fields.other_fields);
+    if let Some(quiescence) = watch.quiescence_before(&event, fields.is_final) {
+        sink(quiescence)?;
+    }
+    sink(event)
+}
+
+/// A text that is copied only if it has escapes.
+#[derive(Deserialize)]
+struct Name<'a>(#[serde(borrow)] Cow<'a, str>);
+
+/// Other fields are ignored, unless one looks like a result, an error, or a typing error for a
+/// field that is not there.
+impl<'a> Visitor<'a> for Line<AsEdn> {
+    type Value = Self;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an object")
+    }
+
+    fn visit_map<M: MapAccess<'a>>(mut self, mut map: M) -> Result<Self, M::Error> {
+        let mut others = Vec::new();
+        while let Some(Name(name)) = map.next_key()? {
+            match &*name {
+                "process" => self.process = map.next_value()?,
+                "type" => self.r#type = map.next_value()?,
+                "f" => self.f = map.next_value()?,
+                "key" => self.key = map.next_value()?,
+                "value" => self.value = Some(map.next_value()?),
+                "time" => self.time = map.next_value()?,
+                "session" => self.session = map.next_value()?,
+                "node" => self.node = map.next_value()?,
+                "sync" => self.sync = map.next_value()?,
+                "index" => self.index = map.next_value()?,
+                "final?" | "final" => self.is_final = Some(map.next_value::<AsEdn>()?.0),
+                _ if field_names::may_matter(&name) => {
+                    let AsEdn(value) = map.next_value()?;
+                    self.other_fields.push(OtherField { name: name.to_string(), value });
+                    others.push((name, IgnoredAny));
+                }
+                _ => others.push((name, map.next_value::<IgnoredAny>()?)),
+            }
+        }
+        let absent = [("value", &self.value), ("time", &self.time), ("key", &self.key)];
+        for (name, _) in others {
+            let absent =
+                absent.iter().filter(|(known, it)| it.is_none() && known.len() == name.len());
+            if let Some(meant) = closest(&name, absent.map(|(known, _)| *known)) {
+                return Err(de::Error::custom(format!(
+                    "unknown field `{name}`; did you mean `{meant}`?"
+                )));
+            }
+        }
+        Ok(self)
+    }
+}
+
+/// A value of JSON as one of EDN. The names in an object are numbers or keywords.
+#[derive(Debug)]
+#[doc(hidden)]
+pub struct AsEdn(pub Form);
+
+impl Default for AsEdn {
+    fn default() -> Self {
+        AsEdn(Form::Nil)
+    }
+}
+
+impl<'a> Deserialize<'a> for AsEdn {
+    fn deserialize<D: Deserializer<'a>>(json: D) -> Result<Self, D::Error> {
+        json.deserialize_any(AsEdn::default()).map(AsEdn)
+    }
+}
+
+impl<'a> Visitor<'a> for AsEdn {
+    type Value = Form;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a value")
+    }
+
+    fn visit_unit<E>(self) -> Result<Form, E> {
+        Ok(Form::Nil)
+    }
+
+    fn visit_bool<E>(self, truth: bool) -> Result<Form, E> {
+        Ok(Form::Boolean(truth))
+    }
+
+    fn visit_i64<E>(self, number: i64) -> Result<Form, E> {
+        Ok(Form::Integer(number))
+    }
+
+    fn visit_u64<E>(self, number: u64) -> Result<Form, E> {
+        let big = |_| Form::Other(Edn::symbol(number.to_string()));
+        Ok(i64::try_from(number).map_or_else(big, Form::Integer))
+    }
+
+    /// Many writers of JSON can't tell 1 from 1.0.
+    fn visit_f64<E>(self, number: f64) -> Result<Form, E> {
+        let is_whole = number.fract() == 0.0 && number.abs() < i64::MAX as f64;
+        Ok(if is_whole {
+            Form::Integer(number as i64)
+        } else {
+            Form::Other(Edn::Double(number.into()))
+        })
+    }
+
+    fn visit_str<E>(self, text: &str) -> Result<Form, E> {
+        Ok(match long_integers::digits_in(text) {
+            Some(digits) => Form::Other(Edn::symbol(digits.to_owned())),
+            None => Form::String(text.to_owned()),
+        })
+    }
+
+    fn visit_seq<S: SeqAccess<'a>>(self, mut list: S) -> Result<Form, S::Error> {
+        let mut values = Vec::new();
+        while let Some(AsEdn(value)) = list.next_element()? {
+            values.push(value);
+        }
+        Ok(Form::Vector(values))
+    }
+
+    fn visit_map<M: MapAccess<'a>>(self, mut map: M) -> Result<Form, M::Error> {
+        let mut entries = std::collections::BTreeMap::new();
+        while let Some((name, AsEdn(value))) = map.next_entry::<String, _>()? {
+            entries.insert(name.parse().map_or_else(|_| Edn::key(name), Edn::Int), value.into());
+        }
+        Ok(Form::Other(Edn::Map(entries)))
+    }
+}
+
+/// Writes an event.
+pub(super) fn write(event: &ExportedEvent<'_>, out: &mut impl Write) -> io::Result<()> {
+    let line = Line {
+        process: Some(event.process.map_or("nemesis".into(), Json::from)),
+        r#type: Some(match event.kind {
+            Kind::Invoke => Type::Invoke,
+            Kind::Ok => Type::Ok,
+            Kind::Fail => Type::Fail,
+            Kind::Info => Type::Info,
+        }),
+        f: Some(event.encoded.function.to_owned()),
+        key: event.encoded.key.as_ref().map(as_json).filter(|key| !key.is_null()),
+        value: Some(as_json(&event.encoded.value)).filter(|value| !value.is_null()),
+        time: Some(event.time.into()),
+        session: event.session,
+        node: event.node.map(Json::from),
+        sync: event.sync.cloned(),
+        index: None,
+        is_final: None,
+        other_fields: Vec::new(),
+    };
+    serde_json::to_writer(&mut *out, &line)?;
+    writeln!(out)
+}
+
+/// Converts a value to JSON. What JSON can't express is written as EDN in a string.
+fn as_json(value: &Form) -> Json {
+    match value {
+        Form::Nil => Json::Null,
+        Form::Boolean(truth) => Json::Bool(*truth),
+        Form::String(text) => Json::String(text.clone()),
+        Form::Integer(number) => Json::from(*number),
+        Form::Vector(values) | Form::List(values) => values.iter().map(as_json).collect(),
+        Form::Other(Edn::Double(number)) if number.is_finite() => Json::from(number.0),
+        Form::Other(Edn::Map(_)) => {
+            let entries = value.entries().into_iter().flatten();
+            entries.map(|(name, value)| (name.name(), as_json(&value))).collect()
+        }
+        other => Json::String(emit_str(other)),
+    }
+}

@@ -1,0 +1,127 @@
+//! Integers that don't fit in 64 bits. They keep all their digits in every format.
+//!
+//! The JSON parser would round such an integer to a double, so that 2^100 and 2^100 + 1 became
+//! equal. The integer is therefore replaced with a tagged string before the parser sees it.
+
+use std::borrow::Cow;
+use std::cmp::Ordering;
+
+use clojure_reader::edn::Edn;
+
+use super::edn::Form;
+
+/// The beginning of a string that stands for an integer, as it is parsed and as it is written.
+const MARK: &str = "\0integer ";
+const ESCAPED_MARK: &str = "\\u0000integer ";
+
+/// A double holds every integer with fewer digits than these.
+const DIGITS_OF_A_DOUBLE: usize = 16;
+
+/// The same JSON, in which the parser rounds no integer.
+#[doc(hidden)]
+pub fn protected(json: &str) -> Cow<'_, str> {
+    let bytes = json.as_bytes();
+    if !may_have_long_number(bytes) {
+        return json.into();
+    }
+    let mut changed = String::new();
+    let mut copied = 0;
+    let mut at = 0;
+    while let Some(byte) = bytes.get(at) {
+        let length = match byte {
+            b'"' => length_of_string(&bytes[at..]),
+            b'-' | b'0'..=b'9' => {
+                let is_part = |byte: &&u8| byte.is_ascii_digit() || b"+-.eE".contains(byte);
+                let length = bytes[at..].iter().take_while(is_part).count();
+                if let Some(exact) = replacement(&json[at..at + length]) {
+                    changed += &json[copied..at];
+                    changed += &exact;
+                    copied = at + length;
+                }
+                length
+            }
+            _ => 1,
+        };
+        at += length;
+    }
+    if copied == 0 { json.into() } else { (changed + &json[copied..]).into() }
+}
+
+/// A quick test that most texts fail. A long number has an exponent, or fills a whole chunk.
+fn may_have_long_number(json: &[u8]) -> bool {
+    let (chunks, _) = json.as_chunks::<{ DIGITS_OF_A_DOUBLE / 2 }>();
+    let is_numeric = |byte: &u8| matches!(byte, b'-'..=b'9');
+    let pairs = json.iter().zip(json.get(1..).unwrap_or_default());
+    // Without branches, the compiler compares many bytes at once.
+    let has_exponent = pairs.fold(false, |found, (byte, next)| {
+        found | (is_numeric(byte) & next.eq_ignore_ascii_case(&b'e'))
+    });
+    has_exponent || chunks.iter().any(|chunk| chunk.iter().all(is_numeric))
+}
+
+/// The length of the string with which these bytes begin, with its quotes.
+fn length_of_string(bytes: &[u8]) -> usize {
+    let mut length = 1;
+    while let Some(byte) = bytes.get(length) {
+        length += if *byte == b'\\' { 2 } else { 1 };
+        if *byte == b'"' {
+            break;
+        }
+    }
+    length
+}
+
+/// What stands for a number that the parser would round. Many writers put `.0` after an integer.
+fn replacement(number: &str) -> Option<String> {
+    let marked = |digits: &str| format!("\"{ESCAPED_MARK}{digits}\"");
+    // The parser refuses a number beyond all doubles, even in a field that means nothing.
+    if number.contains(['e', 'E']) && number.parse().is_ok_and(f64::is_infinite) {
+        return Some(marked(number));
+    }
+    if number.len() < DIGITS_OF_A_DOUBLE {
+        return None;
+    }
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, "0"));
+    if !is_integer(whole) || fraction.is_empty() || fraction.bytes().any(|digit| digit != b'0') {
+        return None;
+    }
+    if whole.parse::<i64>().is_ok() || whole.parse::<u64>().is_ok() {
+        return (whole != number).then(|| whole.to_owned());
+    }
+    Some(marked(whole))
+}
+
+/// The digits of the integer for which a parsed string stands, if it stands for one.
+pub(super) fn digits_in(parsed: &str) -> Option<&str> {
+    parsed.strip_prefix(MARK)
+}
+
+/// Whether a text is an integer of any size, without a leading zero.
+fn is_integer(text: &str) -> bool {
+    let digits = text.strip_prefix('-').unwrap_or(text);
+    digits.starts_with(|first| matches!(first, '1'..='9'))
+        && digits.bytes().all(|digit| digit.is_ascii_digit())
+}
+
+/// Whether a value is an integer that has no place in 64 bits.
+#[doc(hidden)]
+pub fn is_long(value: &Form) -> bool {
+    matches!(value, Form::Other(Edn::Symbol(digits)) if is_integer(digits))
+}
+
+/// Compares two numbers of any size, as they are written in EDN. Of equal ones an integer is less.
+pub(super) fn compare(one: &str, other: &str) -> Ordering {
+    let rounded = |number: &str| number.parse::<f64>().unwrap_or(f64::NAN);
+    let by_digits = || {
+        let ascending = (one.len(), one).cmp(&(other.len(), other));
+        if one.starts_with('-') { ascending.reverse() } else { ascending }
+    };
+    let by_kind = || is_integer(other).cmp(&is_integer(one));
+    rounded(one).total_cmp(&rounded(other)).then_with(by_kind).then_with(by_digits)
+}
+
+/// Whether a value that is written in EDN is a number.
+pub(super) fn is_number(text: &str) -> bool {
+    let digits = text.strip_prefix('-').unwrap_or(text);
+    digits.starts_with(|first: char| first.is_ascii_digit()) && text.parse::<f64>().is_ok()
+}

@@ -1,0 +1,10 @@
+//! Histories of calls, the sequential objects that they are calls on, and the readers and writers
+//! of their file formats.
+//!
+//! This package is internal to seedbed, and has no stable interface. Use `seedbed-judge`, which
+//! re-exports it.
+
+pub mod history;
+pub mod object;
+#[doc(hidden)]
+pub mod subset_sums;

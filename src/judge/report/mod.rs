@@ -1,8 +1,0 @@
-//! Human-readable reports of a checked history: SVG drawings, HTML timelines and summaries.
-
-pub(crate) mod cycle;
-pub mod drawing;
-pub mod markup;
-pub mod outputs;
-pub mod page;
-pub mod profile;
