@@ -137,7 +137,7 @@ fn lines_and_functions_are_short() {
 /// values by number.
 const TYPED: [&str; 7] = [
     "src/library",
-    "src/protocol",
+    "src/engine/protocol",
     "src/scenario",
     "src/client",
     "src/prelude.rs",
@@ -232,7 +232,7 @@ fn modules_import_each_other_in_no_cycle() {
     };
     // The folders of a group must not import each other in a cycle either.
     let groups: [&[&str]; 4] =
-        [&["src/check"], &["src/cli"], &["src/report", "src/run"], &["src/trace"]];
+        [&["src/engine/check"], &["src/cli"], &["src/report", "src/run"], &["src/trace"]];
     let cycles = groups.into_iter().flat_map(|folders| {
         let files = folders.iter().copied().flat_map(sources);
         cyclic_imports(&files.map(module).collect::<Vec<_>>())

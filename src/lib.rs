@@ -87,28 +87,27 @@
 
 #![warn(clippy::print_stdout, clippy::print_stderr, reason = "they panic: see `cli::print`")]
 
-pub mod check;
 #[cfg(feature = "cli")]
 pub mod cli;
 pub mod client;
 pub mod library;
 pub mod prelude;
-#[doc(hidden)]
-pub mod process;
-pub mod protocol;
 pub mod report;
 pub mod run;
 #[cfg(feature = "runtime")]
 pub mod runtime;
 pub mod scenario;
-pub mod simulate;
 #[cfg(feature = "stateright")]
 pub mod stateright;
 pub mod testing;
 pub mod trace;
-pub mod world;
 
-pub use protocol::{Shown, connections, files};
+#[doc(hidden)]
+pub use seedbed_engine::process;
+#[doc(inline)]
+pub use seedbed_engine::protocol::{Shown, connections, files};
+#[doc(inline)]
+pub use seedbed_engine::{check, holds, holds_eq, protocol, show, simulate, types, world};
 pub use seedbed_judge as judge;
 
 #[cfg(feature = "cli")]

@@ -100,7 +100,9 @@ fn how(options: &Simulate) -> SimulateOptions {
 /// The campaign that the options describe, with a scenario's share of the time.
 fn campaign_of(options: &Simulate, share: Option<Duration>) -> Campaign {
     let defaults = share.map_or_else(|| Campaign::of_seeds(0..0), Campaign::lasting);
-    Campaign { options: how(options), ..options.sampling.applied_to(defaults) }
+    let mut campaign = options.sampling.applied_to(defaults);
+    campaign.options = how(options);
+    campaign
 }
 
 /// Prints the report of each scenario. `kept` chooses the failure for `--save`.

@@ -114,11 +114,15 @@ pub fn scenario<R: Recipe>(
 where
     R::Service: Checkable,
 {
-    let mut scenario = Scenario::with_config(Config::new(recipe, service));
-    scenario.attempt = Some(Node::attempt);
+    on_nodes_of_their_own(Config::new(recipe, service))
+}
+
+/// The part of [`scenario`] that is compiled once for all recipes of a service.
+fn on_nodes_of_their_own<S: Checkable>(config: Config<S>) -> Scenario<Node<S>> {
+    let scenario = Scenario::with_config(config).attempts(Node::<S>::attempt);
     scenario.servers(1).adapt(|scenario| {
         let Params { nodes, clients, faults, .. } = scenario.params.clone();
-        let mut servers = scenario.servers;
+        let mut servers = scenario.server_count();
         let scenario = scenario.with(|config: &mut Config<_>| {
             servers = servers.max(config.servers.into());
             config.servers = u8::try_from(servers).expect("a world has few nodes");

@@ -109,7 +109,7 @@ impl<S: Protocol> Task<S> {
                 Retries::Reused if is_cancelled => self.sequence = self.sequence.max(RETIRED) + 1,
                 Retries::Reused => self.sequence = REUSED[usize::from(self.sequence == REUSED[0])],
                 Retries::Watched => self.advance(!is_over && !is_cancelled),
-                Retries::Exact => self.advance(false),
+                _ => self.advance(false),
             }
         }
         let bugs: HasBugs<'_> = (ctx.bugs, &|bug| recipe.has_bug(bug));

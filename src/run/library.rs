@@ -85,9 +85,10 @@ pub(super) fn check(
     let check = Check { scenario, instance, classes, search, is_scaled, options };
     let mut report = match identity {
         None if options.states_max.is_some() || process::has_deadline() => check.within_budget()?,
-        None | Some(Identity::Inputs) => check.by_inputs()?,
         Some(Identity::CompleteView) => check.by_complete_view()?,
         Some(Identity::RefinedView) => check.by_refined_view(options.states_max)?,
+        // The identity by inputs is sound for every library.
+        _ => check.by_inputs()?,
     };
     report.seconds = began.elapsed().as_secs_f64();
     Ok(match nondeterminism(&report.verdict) {

@@ -4,18 +4,18 @@
 //! Each is a monitor and further properties that read its state. All have the same name, so that a
 //! variant or `--property` keeps them together.
 
+use std::any::Any;
 use std::collections::BTreeSet;
 use std::fmt::{self, Debug};
 use std::hash::Hash;
 use std::sync::Arc;
 
+use seedbed_engine::model::downcast;
+
 use crate::protocol::Protocol;
 
-use super::monitor::Fold;
+use super::monitor::{Fold, Watches};
 use super::{Event, Monitor, Node, Property, Scenario, System};
-
-/// The verdict of a monitor on a quiescent system.
-pub(super) type EndCheck<P> = Arc<dyn Fn(&System<'_, P>) -> Result<(), String> + Send + Sync>;
 
 /// A monitor that a property can find by its name.
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -46,8 +46,8 @@ impl<P: Protocol, M: Monitor<P>> Monitor<P> for Named<M> {
 }
 
 /// The current state of the monitor with this name.
-fn find<'a, P: Protocol, M: Monitor<P>>(system: &System<'a, P>, name: &str) -> &'a M {
-    let mut named = system.watches().iter().filter_map(|it| it.as_any().downcast_ref::<Named<M>>());
+fn find<'a, P: Protocol, M: Monitor<P>>(monitors: &'a Watches<P>, name: &str) -> &'a M {
+    let mut named = monitors.iter().filter_map(|it| it.as_any().downcast_ref::<Named<M>>());
     &named.find(|it| it.name == name).expect("a property is kept with its monitor").monitor
 }
 
@@ -120,10 +120,11 @@ impl<P: Protocol> Scenario<P> {
         monitor: M,
         at_end: impl Fn(&M) -> Result<(), String> + Send + Sync + 'static,
     ) -> Self {
-        let end_check: EndCheck<P> = Arc::new(move |system| at_end(find(system, name)));
-        self.end_checks.push((name, Arc::clone(&end_check)));
+        let end_check =
+            Arc::new(move |monitors: &dyn Any| at_end(find::<P, M>(downcast(monitors), name)));
+        self.declare().hooks.end_checks.push((name, end_check.clone()));
         self.watched(name, Named { name, monitor })
-            .in_the_end(name, move |system| end_check(system).is_ok())
+            .in_the_end(name, move |system| end_check(system.watches()).is_ok())
     }
 
     /// Adds a leads-to property between marks: in every weakly fair run, each mark `from` is
@@ -137,10 +138,10 @@ impl<P: Protocol> Scenario<P> {
         let round_ends = |is_odd: bool| {
             // Without a round, the parity is even. So one round triggers both properties.
             let has_parity = move |system: &System<'_, P>| {
-                find::<P, Pending>(system, name).is_odd_round == is_odd
+                find::<P, Pending>(system.watches(), name).is_odd_round == is_odd
             };
             Property::leads_to(name, has_parity, move |system| {
-                !has_parity(system) || find::<P, Pending>(system, name).round.is_empty()
+                !has_parity(system) || find::<P, Pending>(system.watches(), name).round.is_empty()
             })
         };
         self.property(round_ends(true))

@@ -3,6 +3,8 @@
 use std::fmt::Debug;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use seedbed_engine::model::home;
+
 use crate::protocol::{Chooser, NodeId, Outcome, ProcessId, Protocol};
 use crate::world::Params;
 
@@ -77,13 +79,6 @@ impl<P: Protocol> Client<'_, P> {
     fn chooser(&self) -> MutexGuard<'_, Chooser> {
         self.chooser.lock().unwrap_or_else(PoisonError::into_inner)
     }
-}
-
-/// The home node of the n-th client, in a system of `nodes` nodes whose first `servers` are
-/// servers.
-pub(super) fn home(n: u32, servers: u32, nodes: u32) -> NodeId {
-    let homes = nodes.saturating_sub(servers).max(1);
-    NodeId(u8::try_from(servers + n % homes).expect("a world has few nodes"))
 }
 
 /// The return type of a workload: a node and the operation to invoke there, or an `Option` of that

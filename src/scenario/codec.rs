@@ -1,53 +1,33 @@
 //! Serialization of messages and disks, for the runtime's sockets and files.
 
+use std::any::Any;
+
+use seedbed_engine::model::{Codec, Codecs, Erased, downcast};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::protocol::Protocol;
+use crate::protocol::Value;
 
 use super::schema;
 
-/// How the values of a protocol that is deployed are written and read.
-pub(super) struct Codec<P: Protocol> {
-    pub(super) write_msg: fn(&P::Msg) -> Vec<u8>,
-    pub(super) read_msg: fn(&[u8]) -> Option<P::Msg>,
-    pub(super) write_disk: fn(&P::Disk) -> Vec<u8>,
-    pub(super) read_disk: fn(&[u8]) -> Option<P::Disk>,
-    /// The types of a message's parts, as a digest.
-    pub(super) msg_types: fn(&P::Msg) -> u64,
-    /// The types of a disk's parts, in words.
-    pub(super) disk_types: fn(&P::Disk) -> String,
-}
-
-impl<P: Protocol> Codec<P> {
-    pub(super) fn new() -> Self
-    where
-        P::Msg: Serialize + DeserializeOwned,
-        P::Disk: Serialize + DeserializeOwned,
-    {
-        Codec {
-            write_msg: write,
-            read_msg: read,
-            write_disk: write,
-            read_disk: read,
-            msg_types: schema::digest,
-            disk_types: schema::types,
-        }
+/// The codecs of a protocol with these messages and this disk.
+pub(super) fn codecs<Msg, Disk>() -> Codecs
+where
+    Msg: Value + Serialize + DeserializeOwned,
+    Disk: Value + Serialize + DeserializeOwned,
+{
+    let msg_types = |msg: &dyn Any| schema::digest(downcast::<Msg>(msg));
+    let disk_types = |disk: &dyn Any| schema::types(downcast::<Disk>(disk));
+    Codecs {
+        msg: Codec { write: write::<Msg>, read: read::<Msg>, types: msg_types },
+        disk: Codec { write: write::<Disk>, read: read::<Disk>, types: disk_types },
     }
 }
 
-impl<P: Protocol> Clone for Codec<P> {
-    fn clone(&self) -> Self {
-        *self
-    }
+fn write<T: Any + Serialize>(value: &dyn Any) -> Vec<u8> {
+    postcard::to_stdvec(downcast::<T>(value)).expect("messages and disks are plain values")
 }
 
-impl<P: Protocol> Copy for Codec<P> {}
-
-fn write<T: Serialize>(value: &T) -> Vec<u8> {
-    postcard::to_stdvec(value).expect("messages and disks are plain values")
-}
-
-fn read<T: DeserializeOwned>(bytes: &[u8]) -> Option<T> {
-    postcard::from_bytes(bytes).ok()
+fn read<T: Value + DeserializeOwned>(bytes: &[u8]) -> Option<Box<dyn Erased>> {
+    Some(Box::new(postcard::from_bytes::<T>(bytes).ok()?))
 }

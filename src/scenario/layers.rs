@@ -4,67 +4,20 @@
 use std::any::Any;
 use std::sync::Arc;
 
+use seedbed_engine::model::{Values, downcast};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::protocol::connections::{BREAKS, Notice, SocketEvent};
 use crate::protocol::files::{self, FileDisk, Files, RecordCodec};
-use crate::protocol::identity::StateClasses;
 use crate::protocol::layers::ConnectionSettings;
 use crate::protocol::named_fault::NAMED_FAULTS_MAX;
-use crate::protocol::{Context, Layers, NamedFault, NodeId, Protocol, Value};
+use crate::protocol::{Layers, NamedFault, NodeId, Protocol, Value};
 use crate::world::schedule::settings::named_by;
-use crate::world::{Ignored, InFlight, Links, Params, Schedule};
+use crate::world::{Ignored, InFlight, Links, Msg, Params, Schedule};
 
+use super::draft::Declared;
 use super::{Scenario, schema};
-
-/// Whether a timer is a named fault.
-type IsFault<P> = Arc<dyn Fn(&<P as Protocol>::Timer) -> bool + Send + Sync>;
-
-/// The lane of a message.
-type LaneOf<P> = Arc<dyn Fn(&<P as Protocol>::Msg) -> u32 + Send + Sync>;
-
-/// What a scenario declares about its layers, without the protocol's types.
-#[derive(Clone, Default)]
-pub(super) struct Declared {
-    /// The faults that are neither those of files nor that of connections.
-    pub faults: Vec<NamedFault>,
-    /// The budgets that are stated for the large world.
-    large_budgets: Vec<(&'static str, u32)>,
-    reports_power_loss: bool,
-    record_codec: Option<RecordCodec>,
-    pub state_classes: Option<Arc<dyn StateClasses>>,
-}
-
-/// The functions through which the layers use the protocol's values.
-pub(super) struct Hooks<P: Protocol> {
-    pub fault_timers: Vec<(NamedFault, IsFault<P>)>,
-    pub lane: Option<LaneOf<P>>,
-    pub files: Option<FileHooks<P>>,
-    pub socket_event: Option<fn(Notice) -> P::Msg>,
-}
-
-pub(super) struct FileHooks<P: Protocol> {
-    pub is_durable: fn(&P::Disk) -> bool,
-    pub recover: fn(&mut Context<'_, P>),
-}
-
-impl<P: Protocol> Default for Hooks<P> {
-    fn default() -> Self {
-        Hooks { fault_timers: Vec::new(), lane: None, files: None, socket_event: None }
-    }
-}
-
-impl<P: Protocol> Clone for Hooks<P> {
-    fn clone(&self) -> Self {
-        Hooks {
-            fault_timers: self.fault_timers.clone(),
-            lane: self.lane.clone(),
-            files: self.files.as_ref().map(|hooks| FileHooks { ..*hooks }),
-            socket_event: self.socket_event,
-        }
-    }
-}
 
 /// Named faults, power losses, files, lanes and connections.
 impl<P: Protocol> Scenario<P> {
@@ -78,8 +31,8 @@ impl<P: Protocol> Scenario<P> {
     /// # Panics
     /// If another setting has the fault's name.
     pub fn fault_budget(mut self, fault: NamedFault, budget: u32) -> Self {
-        self.declared.add(fault);
-        self.schedule.state_budget(fault.name, budget);
+        self.declare().add_fault(fault);
+        self.declare().schedule.state_budget(fault.name, budget);
         self
     }
 
@@ -88,8 +41,8 @@ impl<P: Protocol> Scenario<P> {
     /// # Panics
     /// If another setting has the fault's name.
     pub fn large_fault_budget(mut self, fault: NamedFault, budget: u32) -> Self {
-        self.declared.add(fault);
-        self.declared.large_budgets.push((fault.name, budget));
+        self.declare().add_fault(fault);
+        self.declare().large_budgets.push((fault.name, budget));
         self
     }
 
@@ -103,15 +56,16 @@ impl<P: Protocol> Scenario<P> {
         fault: NamedFault,
         is_fault: impl Fn(&P::Timer) -> bool + Send + Sync + 'static,
     ) -> Self {
-        self.declared.add(fault);
-        self.hooks.fault_timers.push((fault, Arc::new(is_fault)));
+        self.declare().add_fault(fault);
+        let is_fault = move |timer: &dyn Any| is_fault(downcast(timer));
+        self.declare().hooks.fault_timers.push((fault, Arc::new(is_fault)));
         self
     }
 
     /// Lets a boot ask [`Context::lost_power`]. Any crash may then be a power loss, within the
     /// budget `lost_saves`, even if the node has nothing unsynced.
     pub fn report_power_loss(mut self) -> Self {
-        self.declared.reports_power_loss = true;
+        self.declare().reports_power_loss = true;
         self
     }
 
@@ -122,8 +76,8 @@ impl<P: Protocol> Scenario<P> {
     where
         P::Disk: FileDisk,
     {
-        let hooks = FileHooks { is_durable: P::Disk::is_durable, recover: files::recover };
-        self.hooks.files = Some(hooks);
+        self.declare().hooks.is_durable = Some(|disk| downcast::<P::Disk>(disk).is_durable());
+        self.recover = Some(files::recover);
         self
     }
 
@@ -134,7 +88,7 @@ impl<P: Protocol> Scenario<P> {
         R: Value + Serialize + DeserializeOwned,
         P: Protocol<Disk = Files<R>, Msg: Serialize + DeserializeOwned>,
     {
-        self.declared.record_codec =
+        self.declare().record_codec =
             Some(RecordCodec { encode: encode_record::<R>, decode: decode_record::<R> });
         self.files().deployable()
     }
@@ -143,7 +97,7 @@ impl<P: Protocol> Scenario<P> {
     /// those of different connections or streams.
     #[doc(alias = "streams")]
     pub fn lanes(mut self, lane: impl Fn(&P::Msg) -> u32 + Send + Sync + 'static) -> Self {
-        self.hooks.lane = Some(Arc::new(lane));
+        self.declare().hooks.lane = Some(Arc::new(move |msg| lane(downcast(msg))));
         self.fifo()
     }
 
@@ -154,48 +108,17 @@ impl<P: Protocol> Scenario<P> {
     where
         P: Protocol<Msg = SocketEvent<M>>,
     {
-        self.hooks.socket_event = Some(Notice::event);
+        self.declare().hooks.socket_event = Some(socket_event::<P, M>);
         self.fifo()
     }
+}
 
+impl Declared {
     pub(super) fn has_connections(&self) -> bool {
         self.hooks.socket_event.is_some() || self.schedule.connections == Some(true)
     }
 
-    /// The layers of a scenario that nothing changes any more.
-    pub(super) fn final_layers(&self) -> Layers {
-        let steady = if self.steady_servers { self.servers } else { 0 };
-        let uses = Uses {
-            files: self.hooks.files.is_some(),
-            lanes: self.hooks.lane.is_some(),
-            sockets: self.hooks.socket_event.is_some(),
-            library: P::state_classes().is_some(),
-        };
-        self.declared.layers(&self.schedule, uses, steady..self.params.nodes)
-    }
-
-    /// What the scenario's layers need, and its world does not have.
-    pub(super) fn layers_lack(&self) -> Option<&'static str> {
-        self.declared.lack(&self.layers, self.hooks.lane.is_some(), &self.params)
-    }
-
-    /// The budgets of the named faults in the large world.
-    pub(super) fn large_budgets(&self) -> Schedule {
-        self.declared.large_budgets(&self.schedule, if self.enlarge.is_empty() { 10 } else { 1 })
-    }
-}
-
-/// Which layers a scenario has hooks for.
-#[derive(Clone, Copy)]
-struct Uses {
-    files: bool,
-    lanes: bool,
-    sockets: bool,
-    library: bool,
-}
-
-impl Declared {
-    fn add(&mut self, fault: NamedFault) {
+    fn add_fault(&mut self, fault: NamedFault) {
         if files::FAULTS.contains(&fault) || fault == BREAKS || self.faults.contains(&fault) {
             return;
         }
@@ -207,16 +130,17 @@ impl Declared {
         self.faults.push(fault);
     }
 
-    /// `unsteady` are the nodes that are no steady servers.
-    fn layers(&self, schedule: &Schedule, uses: Uses, unsteady: std::ops::Range<u32>) -> Layers {
+    /// The layers of a scenario that nothing changes any more.
+    pub(super) fn layers(&self, params: &Params) -> Layers {
+        let (schedule, has_files) = (&self.schedule, self.hooks.is_durable.is_some());
+        let unsteady = self.steady()..params.nodes;
         let positive = |value: Option<u32>| value.filter(|value| *value > 0);
-        let connections =
-            (uses.sockets || schedule.connections == Some(true)).then(|| ConnectionSettings {
-                is_explicit: uses.sockets,
-                window: positive(schedule.window),
-                keep_alive: positive(schedule.keep_alive),
-            });
-        let of_files = files::FAULTS.into_iter().filter(|_| uses.files);
+        let connections = self.has_connections().then(|| ConnectionSettings {
+            is_explicit: self.hooks.socket_event.is_some(),
+            window: positive(schedule.window),
+            keep_alive: positive(schedule.keep_alive),
+        });
+        let of_files = files::FAULTS.into_iter().filter(|_| has_files);
         let faults = of_files.chain(connections.map(|_| BREAKS)).chain(self.faults.clone());
         let with_budget = |fault: NamedFault| {
             (fault, schedule.budget(fault.name).unwrap_or(0).try_into().unwrap_or(u8::MAX))
@@ -227,20 +151,21 @@ impl Declared {
             faults: faults.map(with_budget).collect(),
             faulty_nodes: faulty.map(|node| 1 << node.0).sum(),
             reports_power_loss: self.reports_power_loss,
-            files: uses.files.then(|| schedule.write_order.unwrap_or_default()),
+            files: has_files.then(|| schedule.write_order.unwrap_or_default()),
             record_codec: self.record_codec,
-            has_lanes: uses.lanes || connections.is_some(),
+            has_lanes: self.hooks.lane.is_some() || connections.is_some(),
             connections,
-            is_library: uses.library,
+            is_library: (self.new_state_classes)().is_some(),
             state_classes: self.state_classes.clone(),
         }
     }
 
-    fn lack(&self, layers: &Layers, has_own_lanes: bool, params: &Params) -> Option<&'static str> {
+    /// What the scenario's layers need, and its world does not have.
+    pub(super) fn lack(&self, layers: &Layers, params: &Params) -> Option<&'static str> {
         let has_connections = layers.connections.is_some();
         if layers.faults.len() > NAMED_FAULTS_MAX {
             Some("at most 8 named faults, of which files have 4, and connections 1")
-        } else if has_own_lanes && has_connections {
+        } else if self.hooks.lane.is_some() && has_connections {
             Some("either lanes of its own or connections")
         } else if has_connections && *params != over_connections(params.clone()) {
             Some(
@@ -252,14 +177,26 @@ impl Declared {
         }
     }
 
-    fn large_budgets(&self, small: &Schedule, factor: u32) -> Schedule {
+    /// The budgets of the named faults in the large world.
+    pub(super) fn large_budgets(&self) -> Schedule {
+        let factor = if self.enlarge.is_empty() { 10 } else { 1 };
         let mut large = Schedule::default();
-        for (name, budget) in small.budgets() {
+        for (name, budget) in self.schedule.budgets() {
             large.state_budget(name, budget.saturating_mul(factor).min(u8::MAX.into()));
         }
         self.large_budgets.iter().for_each(|(name, budget)| large.state_budget(name, *budget));
         large
     }
+}
+
+/// The message in which a protocol with sockets receives a notice.
+fn socket_event<P: Protocol<Msg = SocketEvent<M>>, M>(values: &Values, notice: Notice) -> Msg {
+    intern_msg::<P>(values, notice.event())
+}
+
+/// In this function, the compiler knows that a message is a value, even if its type is given.
+fn intern_msg<P: Protocol>(values: &Values, msg: P::Msg) -> Msg {
+    Msg(values.msgs.number(msg))
 }
 
 /// The same settings with the only model of links that connections have.

@@ -119,6 +119,9 @@ where
     }
 }
 
+/// The monitors of a scenario, in the order of its properties that have one.
+pub(super) type Watches<P> = Vec<Box<dyn Watch<P>>>;
+
 /// An object-safe [`Monitor`], so that one list can hold monitors of different types.
 #[doc(hidden)]
 pub trait Watch<P: Protocol>: Debug + Send + Sync {

@@ -7,6 +7,7 @@ use crate::judge::object::Object;
 use crate::judge::{Model, Need, history, model_named};
 use crate::protocol::Protocol;
 
+use super::draft::{Declared, Draft};
 use super::{Expect, Property, Scenario};
 
 /// The consistency and cost claims of a scenario: see [`Scenario::gives`] and [`Scenario::costs`].
@@ -36,9 +37,6 @@ pub struct Bound {
     pub source: &'static str,
 }
 
-/// Makes the property that every history satisfies a model.
-pub(super) type NewJudge<P> = Arc<dyn Fn(&'static Model) -> Property<P> + Send + Sync>;
-
 /// A function that converts a protocol's operation and return value to those of a sequential
 /// object, or returns `None` to leave the call out of the history.
 pub type AsObject<P, O> = fn(
@@ -50,6 +48,13 @@ pub type AsObject<P, O> = fn(
 pub type Label<P> = fn(&<P as Protocol>::Op) -> Option<history::Sync>;
 
 impl Profile {
+    fn giving(models: &[&'static str], is_labelled: bool) -> Arc<Profile> {
+        for name in models {
+            assert!(model_named(name).is_some(), "there is no consistency model {name}");
+        }
+        Arc::new(Profile { gives: models.to_vec(), is_labelled, ..Profile::default() })
+    }
+
     /// Returns data that `model` needs and this scenario's histories do not record, if there is
     /// any.
     pub fn lacks(&self, model: &Model) -> Option<Need> {
@@ -96,14 +101,13 @@ impl<P: Protocol> Scenario<P> {
         call: AsObject<P, O>,
         label: Option<Label<P>>,
     ) -> Self {
-        for name in models {
-            assert!(model_named(name).is_some(), "there is no consistency model {name}");
-        }
-        let profile =
-            Profile { gives: models.to_vec(), is_labelled: label.is_some(), ..Profile::default() };
+        let profile = Profile::giving(models, label.is_some());
         let label = label.unwrap_or(|_| None);
-        let judge = move |model| Property::judged_by(model, object.clone(), call, label);
-        self.profile = Some((Arc::new(profile), Arc::new(judge)));
+        let judge_by = move |draft: &mut dyn Draft, model| {
+            let property = Property::judged_by(model, object.clone(), call, label);
+            Self::of_draft(draft).properties = vec![property];
+        };
+        self.declare().profile = Some((profile, Arc::new(judge_by)));
         self
     }
 
@@ -118,17 +122,19 @@ impl<P: Protocol> Scenario<P> {
         (messages, delays): (usize, usize),
         source: &'static str,
     ) -> Self {
-        let (profile, _) = self.profile.as_mut().expect("call `gives` before `costs`");
+        let (profile, _) = self.declare().profile.as_mut().expect("call `gives` before `costs`");
         Arc::make_mut(profile).bounds.push(Bound { op, messages, delays, source });
         self
     }
+}
 
-    /// Makes a consistency model the scenario's only property.
-    pub(super) fn judged_by(mut self, model: &'static Model) -> Self {
-        let (profile, judge) = self.profile.take().expect("only a profile has models");
-        let holds = profile.claims(model);
-        self.expect = if holds { Expect::Holds } else { Expect::Violates(model.name) };
-        (self.properties, self.history) = (vec![judge(model)], None);
-        self
-    }
+/// Makes a consistency model of its profile the only property of a scenario.
+pub(super) fn judge_by(scenario: &mut dyn Draft, model: &'static Model) {
+    let fields = scenario.fields();
+    let declared = Declared::edit(fields.declared);
+    let (profile, set_property) = declared.profile.take().expect("only a profile has models");
+    declared.history = None;
+    *fields.expect =
+        if profile.claims(model) { Expect::Holds } else { Expect::Violates(model.name) };
+    set_property(scenario, model);
 }

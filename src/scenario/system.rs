@@ -1,14 +1,16 @@
 //! Typed views of the global state, of a node and of the history: what a property reads.
 
+use std::marker::PhantomData;
 use std::ops::Deref;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+
+use seedbed_engine::model::{Interned, States, Values, downcast};
 
 use crate::protocol::{CallId, NodeId, Outcome, Protocol};
 use crate::world::second_judge::SecondJudge;
 use crate::world::{self, Disk, HistoryForm, Running};
 
-use super::interned::Interned;
-use super::values::{Values, Watches};
+use super::monitor::Watches;
 
 /// The global state as a property sees it: nodes, disks, client processes, fault budgets and the
 /// history. It does not include pending messages or timers.
@@ -19,7 +21,7 @@ use super::values::{Values, Watches};
 pub struct System<'a, P: Protocol> {
     plain: &'a world::System,
     states: Vec<Option<&'a P>>,
-    values: &'a Values<P>,
+    values: &'a Values,
     has_read_clock: AtomicBool,
     /// The protocol's configuration.
     pub config: &'a P::Config,
@@ -36,16 +38,17 @@ pub struct Node<'a, P: Protocol> {
     pub config: &'a P::Config,
     state: &'a P,
     disk: Disk,
-    values: &'a Values<P>,
+    values: &'a Values,
 }
 
 /// The history of a run: the calls of each process, in program order. Failed calls are omitted.
 #[doc(alias = "history")]
 pub struct Record<'a, P: Protocol> {
     plain: &'a world::Record,
-    values: &'a Values<P>,
+    values: &'a Values,
     /// The checker that must confirm verdicts on this history.
     pub(super) second_judge: Option<&'a SecondJudge>,
+    protocol: PhantomData<fn(P) -> P>,
 }
 
 /// One call in a [`Record`].
@@ -76,17 +79,21 @@ impl<'a, P: Protocol> System<'a, P> {
     /// If the state belongs to another protocol.
     #[doc(hidden)]
     pub fn of(plain: &'a world::System) -> Self {
-        Interned::<P>::behind(&*plain.instance.machine).system(plain)
+        let machine = Interned::behind(&*plain.instance.machine);
+        let states = |_, state| Some(machine.state_in(plain, state));
+        System::new(plain, (machine.values(), downcast(machine.config())), &states)
     }
 
     pub(super) fn new(
         plain: &'a world::System,
-        (values, config): (&'a Values<P>, &'a P::Config),
-        state: impl Fn(NodeId, world::State) -> Option<&'a P>,
+        (values, config): (&'a Values, &'a P::Config),
+        state: States<'a, '_>,
     ) -> Self {
-        let states = (0..).map(NodeId).zip(&plain.nodes);
-        let states = states.map(|(n, node)| node.state.and_then(|it| state(n, it))).collect();
-        let (history, has_read_clock) = (Record::new(&plain.history, values), false.into());
+        let mut states = Vec::with_capacity(plain.nodes.len());
+        for (id, node) in (0..).map(NodeId).zip(&plain.nodes) {
+            states.push(node.state.and_then(|it| state(id, it)).map(downcast));
+        }
+        let (history, has_read_clock) = (Record::new(&plain.history, values, None), false.into());
         System { plain, states, values, has_read_clock, config, history }
     }
 
@@ -156,7 +163,7 @@ impl<'a, P: Protocol> Node<'a, P> {
     pub(super) fn new(
         node: Running,
         state: &'a P,
-        (values, config): (&'a Values<P>, &'a P::Config),
+        (values, config): (&'a Values, &'a P::Config),
     ) -> Self {
         Node { id: node.id, config, state, disk: node.disk, values }
     }
@@ -184,19 +191,18 @@ impl<P: Protocol> Deref for Node<'_, P> {
 impl<'a, P: Protocol> Record<'a, P> {
     /// The typed view of an engine's history, for a caller that knows the protocol.
     ///
-    /// # Panics
-    /// If the history belongs to another protocol.
+    /// Reading its entries panics if the history belongs to another protocol.
     #[doc(hidden)]
     pub fn of(plain: &'a world::Record, instance: &'a world::Instance) -> Self {
-        Interned::<P>::behind(&*instance.machine).record(plain)
+        Record::new(plain, Interned::behind(&*instance.machine).values(), None)
     }
 
-    pub(super) fn new(plain: &'a world::Record, values: &'a Values<P>) -> Self {
-        Record { plain, values, second_judge: None }
-    }
-
-    pub(super) fn also_judged_by(self, second: &'a SecondJudge) -> Self {
-        Record { second_judge: Some(second), ..self }
+    pub(super) fn new(
+        plain: &'a world::Record,
+        values: &'a Values,
+        second_judge: Option<&'a SecondJudge>,
+    ) -> Self {
+        Record { plain, values, second_judge, protocol: PhantomData }
     }
 
     /// The form in which the history is recorded.

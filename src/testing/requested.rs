@@ -35,10 +35,10 @@ pub(super) fn seeds() -> Option<Range<u64>> {
 /// If a variable is malformed.
 pub(super) fn campaign(mut own: Campaign) -> Campaign {
     if let Some(budget) = variable("SEEDBED_FOR", parse_duration) {
-        own = match own.budget {
-            Some(_) => Campaign { budget: Some(budget), ..own },
-            None => with_budget(own, budget),
-        };
+        match own.budget {
+            Some(_) => own.budget = Some(budget),
+            None => own = with_budget(own, budget),
+        }
     }
     own.options.seeds = seeds().unwrap_or(own.options.seeds);
     own.scheduler = variable("SEEDBED_SCHEDULER", str::parse).unwrap_or(own.scheduler);
@@ -48,13 +48,14 @@ pub(super) fn campaign(mut own: Campaign) -> Campaign {
 /// Turns a range of seeds into a campaign from its first seed on. The test's options stay, and so
 /// does a scheduler other than the default.
 fn with_budget(own: Campaign, budget: Duration) -> Campaign {
-    let lasting = Campaign::lasting(budget);
+    let mut lasting = Campaign::lasting(budget);
     let scheduler = match own.scheduler {
         Scheduler::Latency => lasting.scheduler,
         chosen => chosen,
     };
     let seeds = own.options.seeds.start..ENDLESS;
-    Campaign { scheduler, options: own.options, ..lasting }.seeds(seeds)
+    lasting.options = own.options;
+    lasting.scheduler(scheduler).seeds(seeds)
 }
 
 /// The variables that make a test run one seed of a campaign again.

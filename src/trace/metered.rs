@@ -13,6 +13,8 @@ use std::cmp::Ordering;
 use std::panic::{self, AssertUnwindSafe};
 use std::sync::{Arc, Mutex, MutexGuard};
 
+use seedbed_engine::delegate;
+
 use crate::judge::Verdict;
 use crate::protocol::connections::Notice;
 use crate::protocol::named_fault::FaultPoint;
@@ -23,7 +25,7 @@ use crate::world::second_judge::SecondJudge;
 use crate::world::{
     Caller, ClockUse, Context, DigestMap, Disk, Effect, Event, FaultTimer, FinalCall, Input,
     Instance, Lane, Machine, Model, Monitors, Msg, Op, Record, Renaming, Running, Schedule, Sort,
-    State, System, Timer, Work, delegate,
+    State, System, Timer, Work,
 };
 
 /// The same world with the same numbers, whose handlers are paid from `work`.

@@ -1,0 +1,103 @@
+//! The limits of a search: when it stops early, and the reason that it gives.
+//!
+//! A limit may stop a search in the middle of a level. What was found there by then depends on the
+//! threads. So none of it counts, and the reason says from which depth on.
+
+use std::sync::atomic::Ordering;
+
+use seedbed_support::plural::{counted, counted_as};
+
+use crate::process;
+
+use super::worker::Worker;
+use super::{Bfs, Found};
+
+impl Bfs {
+    /// Whether it has stopped within the last level.
+    #[inline]
+    pub fn has_stopped(&self) -> bool {
+        self.stopped.load(Ordering::Relaxed)
+    }
+
+    /// Stops if so many transitions are too many, and says so.
+    pub fn stops_at(&self, transitions: usize) -> bool {
+        let Some(limit) = self.transition_limit(transitions) else { return false };
+        self.stop_at(limit);
+        true
+    }
+
+    fn transition_limit(&self, transitions: usize) -> Option<String> {
+        let most = self.options.states_max?;
+        (transitions >= most).then(|| format!("the search stopped at {}", counted(most, "state")))
+    }
+
+    /// Stops at a limit.
+    pub fn stop_at(&self, limit: String) {
+        self.reached_limit.get_or_init(|| limit);
+        self.stopped.store(true, Ordering::Relaxed);
+    }
+
+    /// The limit that is reached now, if any.
+    pub(super) fn exceeded_limit(&self) -> Option<String> {
+        if let Some(limit) = self.transition_limit(self.transitions.load(Ordering::Relaxed)) {
+            return Some(limit);
+        }
+        let bytes_max = self.options.bytes_max;
+        let is_short = |bytes| process::within_budget(bytes_max, bytes).is_err();
+        self.store.shrink_if(|bytes| !process::interrupted() && is_short(bytes));
+        if let Some(failure) = self.store.failure() {
+            return Some(failure);
+        }
+        if self.store.is_full() {
+            return Some("the search stopped because its state tables are full".to_owned());
+        }
+        process::within_budget(bytes_max, self.store.bytes_ahead()).err()
+    }
+
+    /// The reason to stop after the last level, or in the middle of it, if there is one. Then
+    /// nothing that was found there counts.
+    pub fn cut_short(&mut self, worker: &impl Worker, found: &mut Found) -> Option<String> {
+        let depth = self.depth();
+        let mut reason = self.nondeterminism(worker);
+        if reason.is_none()
+            && let Some(limit) = self.reached_limit.get().cloned().or_else(|| self.exceeded_limit())
+        {
+            let growth = self.growth(worker);
+            reason = Some(format!("{limit}; states beyond depth {depth} are not counted{growth}"));
+        }
+        self.is_cut = reason.is_some();
+        if self.is_cut {
+            *found = Found::default();
+            return reason;
+        }
+        self.is_too_deep().then(|| format!("the search stopped at depth {depth}"))
+    }
+
+    /// What may grow for ever: the messages on a link, or else the state of a node.
+    fn growth(&self, worker: &impl Worker) -> String {
+        let [.., begins, ends] = &self.ends[..] else { unreachable!("there is a level") };
+        let shards = begins.iter().zip(ends).enumerate();
+        let links = shards.filter_map(|(shard, (begin, end))| {
+            worker.busiest_link(&self.store.shard(shard).packed_states(*begin, *end))
+        });
+        let (node, growth) = worker.most_varied();
+        match links.max() {
+            Some((count, link)) if count > growth.count => {
+                let messages = counted_as(count, "message is", "messages are");
+                format!("; up to {messages} in flight {link}")
+            }
+            _ if growth.count < 2 => String::new(),
+            _ => format!("; {node} has the most states, {growth}"),
+        }
+    }
+
+    /// Says that another process has not expanded its part of the last level.
+    pub fn cut(&mut self) {
+        self.is_cut = true;
+    }
+
+    /// Whether the last level was expanded completely.
+    pub fn is_whole(&self) -> bool {
+        !self.is_cut
+    }
+}

@@ -1,0 +1,63 @@
+//! A guided start: the search begins in the last state of a given run. So it reaches what lies too
+//! deep for a search from the start. Its verdict is about the runs that begin in this way.
+
+use std::sync::Arc;
+
+use crate::world::verify::{PropertyChecker, repeated};
+use crate::world::{Action, Instance, Kind, Liveness, World};
+
+use super::{Checked, Verdict};
+
+/// Checks what follows a run. `run` has its actions, the start first, and `worlds` the world after
+/// each. The counterexample begins with them.
+#[doc(hidden)]
+pub fn check_after(
+    instance: &Arc<Instance>,
+    run: &[Action],
+    worlds: &[World],
+    check: impl FnOnce(&Arc<Instance>) -> Checked,
+) -> Checked {
+    let property_checker = PropertyChecker::new(instance);
+    let broken = worlds.iter().position(|world| property_checker.examine(world).is_some());
+    let last = broken.unwrap_or(run.len() - 1);
+    let mut guided = Instance { prefix: run[..=last].to_vec(), ..Instance::clone(instance) };
+    let mut unjudged = None;
+    for (n, name, liveness) in instance.liveness().filter(|_| broken.is_none()) {
+        let holds = |world: &World| instance.machine.holds(n, &world.system);
+        let is_owed = |world: &World| instance.machine.is_owed(n, &world.system);
+        match liveness {
+            // It has happened. Only a monitor can violate a property of events, and this has none.
+            Liveness::Eventually if worlds.iter().any(holds) => {
+                guided.properties[n].kind = Kind::Events
+            }
+            Liveness::LeadsTo
+                if !is_owed(&worlds[last])
+                    && worlds.iter().rev().take_while(|it| !holds(it)).any(is_owed) =>
+            {
+                unjudged = Some(name)
+            }
+            _ => (),
+        }
+    }
+    let mut found = check(&Arc::new(guided));
+    found.marks.extend(worlds[..=last].iter().flat_map(|it| &it.waiting.marks).map(|it| it.1.name));
+    found.depth += last;
+    found.cycle = found.cycle.map(|cycle| cycle + last);
+    match (&mut found.verdict, unjudged) {
+        (Verdict::Violated(violation), _) => {
+            found.trace.splice(..1, run[..=last].iter().cloned());
+            if let Some(begin) = found.cycle {
+                violation.reason = repeated(begin, found.trace.len() - 1 - begin);
+            }
+        }
+        (Verdict::Holds | Verdict::Vacuous { .. }, Some(name)) => {
+            let reason = format!(
+                "the given steps trigger \"{name}\", and the search does not check whether its \
+                 goal is reached"
+            );
+            found.verdict = Verdict::Incomplete { reason };
+        }
+        _ => (),
+    }
+    found
+}

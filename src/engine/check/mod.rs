@@ -1,0 +1,306 @@
+//! Explicit-state model checking: explores every interleaving of a small configuration.
+//!
+//! [`check()`] takes [`CheckOptions`] and returns a [`Checked`] with a [`Verdict`]. Most tests call
+//! it through `Scenario::check`. `docs/model-checking.md` is the manual.
+//!
+//! # The search
+//!
+//! The search is breadth-first, one level at a time. Each level is the same set of states in
+//! whatever order the states are found, so the counts, the verdict and the counterexample do not
+//! depend on the number of threads. The counterexample is the first of the shortest ones, in the
+//! order in which the world lists its actions.
+//!
+//! # State compression and caching
+//!
+//! Most transitions of a distributed system happen at one node. A node has few states, few messages
+//! and few histories, but these combine into many global states. The checker therefore interns each
+//! distinct component of a state, and each local state (a node with its inbox). A global state is a
+//! short vector of ids, and is stored exactly, not as a hash.
+//!
+//! The interpreter executes a step only once for each state of its node. The result is cached
+//! together with the components that the step read, and successors are assembled from the cached
+//! results. On a sample of the states, an audit compares these successors with those of the
+//! interpreter.
+//!
+//! The interner follows SPIN's COLLAPSE compression (Holzmann, 1997), and the cache follows
+//! LTSmin's transition cache. The closest published work is Guerraoui and Yabandeh, "Model Checking
+//! a Networked System Without the Network" (2011).
+//!
+//! # Reductions and large searches
+//!
+//! By default, the search drops *dead* messages, to which no receiver will ever react. Symmetry
+//! reduction and partial-order reduction with sleep sets are optional. Persistent sets and quorum
+//! steps are optional too, but they can only prove that no property is violated. See [`reduce`].
+//!
+//! The [`scale`] module lets a search use the disk, checkpoints and several processes. The
+//! `stateright` module runs the same worlds in stateright's checker, as a cross-check.
+
+// Each module uses only those below it in this list, and the options and results in this file:
+//
+//   passes, guided   choose the searches of a check
+//   search           the level loop and the verdict of one search
+//   scale, liveness  several processes and checkpoints; open calls, fair cycles and lassos
+//   worker           expands one state
+//   por              sleep sets, persistent sets and quorum steps
+//   expand           cached transitions, and the successors that are assembled from them
+//   bfs              parallel breadth-first search, also of stateright's actors
+//   canonical        dead messages and symmetry
+//   store            the visited set
+//   state            interned values, local states and packed states
+//   fallback         the reductions that a search gives up
+//   space, reduce    what a search leaves out, and which reductions it applies
+//   scc              strongly connected components
+
+#[doc(hidden)]
+pub mod bfs;
+mod canonical;
+mod deprecated;
+mod expand;
+mod fallback;
+#[doc(hidden)]
+pub mod guided;
+mod liveness;
+#[doc(hidden)]
+pub mod passes;
+mod por;
+pub mod reduce;
+pub mod scale;
+#[doc(hidden)]
+pub mod scc;
+mod search;
+#[doc(hidden)]
+pub mod space;
+#[doc(hidden)]
+pub mod state;
+mod store;
+mod worker;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::world::verify::Violation;
+use crate::world::{Action, Instance};
+
+#[doc(hidden)]
+pub use fallback::NOT_PURE;
+#[doc(hidden)]
+pub use search::search;
+
+use reduce::{InjectedBug, Reduce, Reduction};
+
+/// The model checker and the search order to use.
+#[doc(alias = "engine")]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "cli", derive(clap::ValueEnum))]
+#[serde(rename_all = "kebab-case")]
+pub enum Search {
+    /// seedbed's own model checker, breadth-first. Counterexamples are shortest on any number of
+    /// threads.
+    #[default]
+    Compact,
+    /// stateright's breadth-first search. Counterexamples are shortest on one thread.
+    StaterightBfs,
+    /// stateright's depth-first search.
+    StaterightDfs,
+}
+
+/// The options of a model-checking run: engine, threads, limits and reductions.
+#[derive(Clone, Copy, Debug)]
+pub struct CheckOptions {
+    /// The model checker and the search order.
+    pub search: Search,
+    /// The number of threads.
+    pub threads: usize,
+    /// The number of generated states after which the search stops. A state counts each time that a
+    /// transition reaches it.
+    pub states_max: Option<usize>,
+    /// The depth bound: the length of the longest path to explore, in states.
+    pub depth_max: Option<usize>,
+    /// The memory budget of the process, in bytes. The default is two thirds of the memory that is
+    /// free on the machine or in its container.
+    pub bytes_max: Option<u64>,
+    /// Whether [`Search::Compact`] stores 64-bit fingerprints instead of states. A collision may
+    /// hide states, so the verdict is never [`Verdict::Holds`].
+    #[doc(alias = "hash compaction")]
+    pub fingerprints: bool,
+    /// The state-space reductions of [`Search::Compact`].
+    pub reduce: Reduce,
+    /// A bug to inject into the reductions, for tests.
+    #[doc(hidden)]
+    pub injected_bug: InjectedBug,
+    /// Whether to show progress on standard error.
+    pub progress: bool,
+}
+
+impl Default for CheckOptions {
+    fn default() -> Self {
+        CheckOptions {
+            search: Search::default(),
+            threads: 1,
+            states_max: None,
+            depth_max: None,
+            bytes_max: None,
+            fingerprints: false,
+            reduce: Reduce::default(),
+            injected_bug: InjectedBug::None,
+            progress: false,
+        }
+    }
+}
+
+impl CheckOptions {
+    /// Returns the options of a search without any reduction, whose counts are comparable with
+    /// those of other model checkers.
+    pub fn full() -> Self {
+        CheckOptions { reduce: Reduce::None, ..CheckOptions::default() }
+    }
+
+    /// Returns a description of the first option that [`check_with`] does not support, if any. Such
+    /// an option needs all states in the memory of one process.
+    pub fn refuses_scale(&self) -> Option<&'static str> {
+        let refused = [
+            (self.search != Search::Compact, "a stateright engine"),
+            (self.fingerprints, "a search by fingerprints"),
+            (self.reduce.symmetry(), "the reduction `symmetry`"),
+            (self.reduce.order(), "the reduction `order`"),
+            (self.reduce == Reduce::Persistent, "the reduction `persistent`"),
+            (self.reduce == Reduce::Quorum, "the reduction `quorum`"),
+        ];
+        refused.into_iter().find_map(|(is_there, name)| is_there.then_some(name))
+    }
+}
+
+/// The verdict of a model-checking run. In JSON, it has the keys `verdict`, `property` and
+/// `reason`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "verdict", rename_all = "lowercase")]
+pub enum Verdict {
+    /// Every reachable state was checked, and no property is violated.
+    Holds,
+    /// A property is violated.
+    Violated(Violation),
+    /// The search found no violation, but it stopped early or could not decide a property.
+    Incomplete {
+        /// Why the search is incomplete.
+        reason: String,
+    },
+    /// No property is violated, but only because a property was never put to the test.
+    #[doc(alias = "vacuity")]
+    Vacuous {
+        /// Why the result is vacuous.
+        reason: String,
+    },
+}
+
+impl Verdict {
+    /// Returns the name of the verdict, as in JSON: `holds`, `violated`, `incomplete` or `vacuous`.
+    pub fn word(&self) -> &'static str {
+        match self {
+            Verdict::Holds => "holds",
+            Verdict::Violated(_) => "violated",
+            Verdict::Incomplete { .. } => "incomplete",
+            Verdict::Vacuous { .. } => "vacuous",
+        }
+    }
+
+    /// Returns the violation, if there is one.
+    pub fn violation(&self) -> Option<&Violation> {
+        if let Verdict::Violated(violation) = self { Some(violation) } else { None }
+    }
+}
+
+/// The size of the second search that checks liveness, with a bounded number of copies of each
+/// retransmitted message.
+#[doc(alias = "bounded retransmissions")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub struct CountedCopies {
+    /// The bound on the copies of each retransmitted message in flight: see
+    /// [`Params::resends`](field@crate::world::Params::resends).
+    pub resends: u32,
+    /// The number of distinct states.
+    pub states: usize,
+    /// The number of transitions, plus the number of initial states.
+    pub transitions: usize,
+}
+
+/// Model-checks an instance: explores every reachable state, unless a limit stops the search.
+///
+/// # Panics
+/// If the options select one of stateright's searches. `seedbed::stateright::check` runs those.
+#[doc(alias("model check", "verify"))]
+pub fn check(instance: &Arc<Instance>, options: CheckOptions) -> Checked {
+    passes::decided(instance, options, search)
+}
+
+/// Model-checks an instance with the disk, checkpoint or other processes that `scale` provides.
+///
+/// Each process of a distributed search calls this function, and all get the same result.
+///
+/// # Panics
+/// If an option is [not supported](CheckOptions::refuses_scale).
+pub fn check_with(
+    instance: &Arc<Instance>,
+    options: CheckOptions,
+    scale: &scale::Scale,
+) -> Checked {
+    assert_eq!(options.refuses_scale(), None, "this option needs an in-memory search");
+    scale::resume::with_checkpoint(scale, instance, |instance| {
+        passes::decided(instance, options, |space, options| {
+            search::search_with(space, options, scale)
+        })
+    })
+}
+
+/// The result of a model-checking run: the verdict, the counts and the counterexample.
+#[derive(Debug)]
+pub struct Checked {
+    /// The verdict.
+    pub verdict: Verdict,
+    /// Whether every reachable state was explored. This can be true even if a liveness property is
+    /// violated, or if the engine can't check liveness properties.
+    #[doc(alias = "complete search")]
+    pub exhausted: bool,
+    /// The number of distinct states.
+    pub states: usize,
+    /// The number of transitions, plus the number of initial states.
+    pub transitions: usize,
+    /// The effect of the reductions, if any was requested or omitted something.
+    pub reduction: Option<Reduction>,
+    /// The depth of the search: the number of states on the longest of the shortest paths. The
+    /// initial state has depth 1.
+    #[doc(alias = "diameter")]
+    pub depth: usize,
+    /// Whether some message is *repeatable*: its sender can retransmit it without changing state.
+    /// The search delivers any number of copies of such a message, except while it checks liveness.
+    #[doc(alias("repeatable", "retransmission"))]
+    pub has_standing: bool,
+    /// The size of the second search that checked liveness, if some message is repeatable.
+    pub liveness: Option<CountedCopies>,
+    /// Whether the liveness search dropped a retransmission because an equal message was in flight:
+    /// see [`Params::resends`](field@crate::world::Params::resends).
+    pub drops_resends: bool,
+    /// The number of distinct histories that were checked.
+    pub histories: usize,
+    /// The wall-clock time of the check, in seconds.
+    pub seconds: f64,
+    /// The marks (coverage points) that some transition emitted.
+    #[doc(alias = "coverage")]
+    pub marks: BTreeSet<&'static str>,
+    /// The counterexample: the path to the violation. It is empty if there is no violation.
+    #[doc(alias = "counterexample")]
+    pub trace: Vec<Action>,
+    /// The length of the stem, if the counterexample is a lasso: the number of steps before its
+    /// cycle.
+    #[doc(alias = "lasso")]
+    pub cycle: Option<usize>,
+}
+
+impl Checked {
+    /// The same counts without a verdict and a trace.
+    fn undecided(self, reason: String) -> Checked {
+        let verdict = Verdict::Incomplete { reason };
+        Checked { verdict, exhausted: false, trace: Vec::new(), cycle: None, ..self }
+    }
+}

@@ -1,0 +1,381 @@
+//! State-space reductions: which ones to apply, and their effect on a search.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use seedbed_support::plural::counted;
+use serde::{Deserialize, Serialize};
+
+use super::Checked;
+use crate::world::{
+    CALLS_RETURN, Instance, Kind, Links, Liveness, Partition, Property, Renaming, World,
+};
+
+/// The most nodes and clients for sleep sets. Each of them, and each part of the world, has one
+/// bit.
+pub(super) const ACTORS_MAX: u32 = 56;
+
+/// The state-space reductions to apply. A search skips a reduction that would be unsound for the
+/// scenario, and [`Reduction::refused`] says why.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "cli", derive(clap::ValueEnum))]
+#[serde(rename_all = "kebab-case")]
+#[doc(alias = "state-space reduction")]
+pub enum Reduce {
+    /// No reduction: explore all states and all transitions.
+    None,
+    /// Symmetry reduction: explore one representative of states that differ only by a permutation
+    /// of ids.
+    Symmetry,
+    /// Partial-order reduction with sleep sets: skip redundant orders of independent steps.
+    #[doc(alias("partial-order reduction", "sleep sets"))]
+    Order,
+    /// Symmetry and partial-order reduction.
+    Both,
+    /// Drop dead messages, to which no receiver will ever react, and explore equivalent partitions
+    /// once.
+    #[default]
+    Dead,
+    /// Symmetry, partial-order reduction and the removal of dead messages.
+    All,
+    /// `dead` with persistent sets: explore only the steps of one node if no other node can affect
+    /// it.
+    #[doc(alias = "stubborn sets")]
+    Persistent,
+    /// `dead` with quorum steps: a node that waits for a quorum receives enough replies in one
+    /// transition.
+    Quorum,
+}
+
+impl Reduce {
+    /// Returns whether dead messages are dropped.
+    pub fn dead(self) -> bool {
+        matches!(self, Reduce::Dead | Reduce::All | Reduce::Persistent | Reduce::Quorum)
+    }
+
+    /// The name of its proof-only reduction, if it has one. Such a reduction can only prove that
+    /// nothing is violated.
+    fn proof_only(self) -> Option<&'static str> {
+        match self {
+            Reduce::Persistent => Some("persistent sets"),
+            Reduce::Quorum => Some("quorum steps"),
+            _ => None,
+        }
+    }
+
+    /// Returns whether symmetry reduction is included.
+    pub fn symmetry(self) -> bool {
+        matches!(self, Reduce::Symmetry | Reduce::Both | Reduce::All)
+    }
+
+    /// Returns whether partial-order reduction with sleep sets is included.
+    pub fn order(self) -> bool {
+        matches!(self, Reduce::Order | Reduce::Both | Reduce::All)
+    }
+}
+
+/// A bug in a reduction. Tests inject it to show that they would notice it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum InjectedBug {
+    /// No bug.
+    #[default]
+    None,
+    /// The representative of an orbit is not the least image, but the first image with the least
+    /// parts, whatever is in flight.
+    RoughImage,
+    /// All steps of different nodes and clients are treated as independent.
+    AllStepsCommute,
+    /// Of two independent steps, each puts the other to sleep.
+    BothOrders,
+    /// A node stays in the sleep set although a message was sent to it.
+    KeepsReceiversAsleep,
+    /// Each message is dropped that its receiver ignores, whatever it does later.
+    IgnoredIsDead,
+    /// The proof that a message is dead leaves out crashes and pauses.
+    NoFaultRevives,
+    /// Dead messages are dropped although a property could see that they are lost.
+    NobodyReadsBudgets,
+    /// A counterexample that depends on all messages in flight is taken without the dead ones.
+    TrustsTheEnd,
+    /// A proof-only reduction is taken although a fault can still happen.
+    NoFaultComes,
+    /// A node goes first although its steps read the calls or the monitors.
+    ReadsNothingShared,
+    /// It goes first although a later state of another node sends it a message.
+    SeesOneStepAhead,
+    /// It goes first although a message could be consumed by a no-op delivery before it acts.
+    NoneUsedUp,
+    /// It goes first although its state could violate a property with that of another node.
+    NoPairSees,
+    /// It goes first although its steps may be in a cycle.
+    NoProviso,
+    /// The states after silent arrivals are not judged.
+    NobodySeesSilence,
+    /// Silent arrivals wait although they could lead to a deadlock.
+    NoSilenceBlocks,
+}
+
+/// The reductions that a search makes: those that were requested and are sound in its world.
+pub(super) struct Reductions {
+    requested: Reduce,
+    /// The renamings for symmetry reduction; empty without it.
+    pub renamings: Vec<Renaming>,
+    /// Whether partial-order reduction is on.
+    pub sleeps: bool,
+    /// [`Reduce::Persistent`] or [`Reduce::Quorum`], if one of them is on.
+    pub proof_only: Option<Reduce>,
+    pub drops_dead: bool,
+    /// Whether a property may see that a dead message was lost or duplicated, by what is left of
+    /// the budgets. Then it stays in flight as long as that can happen.
+    pub shows_budgets: bool,
+    /// Whether some partitions are equal, and explored once.
+    pub merges_partitions: bool,
+    pub injected_bug: InjectedBug,
+    refused: Vec<String>,
+}
+
+impl Reductions {
+    pub fn new(
+        instance: &Arc<Instance>,
+        requested: Reduce,
+        by_fingerprint: bool,
+        injected_bug: InjectedBug,
+    ) -> Self {
+        let mut refused = Vec::new();
+        let renamings = if requested.symmetry() { renamings(instance) } else { Ok(Vec::new()) };
+        let renamings =
+            renamings.map_err(|why| refused.push(format!("symmetry: {why}"))).unwrap_or_default();
+        let few = instance.params.nodes + instance.params.clients <= ACTORS_MAX;
+        let sleeps = requested.order()
+            && few
+            && !by_fingerprint
+            && !instance.has_final_phase()
+            && !instance.layers().has_lanes;
+        let needs = format!(
+            "it needs exact states instead of fingerprints, and at most {ACTORS_MAX} nodes and \
+             clients"
+        );
+        if requested.order() && instance.has_final_phase() {
+            refused.push(format!("order: {FINAL_PHASE_READS_ALL}"));
+        } else if requested.order() && instance.layers().has_lanes {
+            refused.push(format!("order: {HAS_LANES}"));
+        } else if requested.order() && !sleeps {
+            refused.push(format!("order: {needs}"));
+        }
+        let obstacle = keeps_dead(instance);
+        if let Some(why) = obstacle.filter(|_| requested == Reduce::All) {
+            refused.push(format!("{DEAD_MESSAGES}: {why}"));
+        }
+        let mut properties = instance.properties.iter().filter(|it| it.name != CALLS_RETURN);
+        // No budget is left in a quiescent state.
+        let shows_budgets =
+            properties.any(|it| matches!(it.kind, Kind::System | Kind::Liveness(_)));
+        let mut reductions = Reductions {
+            drops_dead: requested.dead() && obstacle.is_none(),
+            shows_budgets: shows_budgets && injected_bug != InjectedBug::NobodyReadsBudgets,
+            // Which of equal partitions is the first depends on the ids of the nodes.
+            merges_partitions: requested.dead()
+                && renamings.is_empty()
+                && has_equal_partitions(instance),
+            requested,
+            renamings,
+            sleeps,
+            proof_only: requested.proof_only().map(|_| requested),
+            injected_bug,
+            refused,
+        };
+        if !few || by_fingerprint {
+            reductions.give_up_proof_only(&needs);
+        } else if let Some(why) = proof_only_obstacle(instance, reductions.persists()) {
+            reductions.give_up_proof_only(why);
+        }
+        reductions
+    }
+
+    pub fn persists(&self) -> bool {
+        self.proof_only == Some(Reduce::Persistent)
+    }
+
+    /// Whether the topics of a state that have no steps matter, too.
+    #[inline]
+    pub fn lists_all(&self) -> bool {
+        self.sleeps || self.proof_only.is_some()
+    }
+
+    /// Goes without the proof-only reduction.
+    pub fn give_up_proof_only(&mut self, why: &str) {
+        let name = self.proof_only.take().and_then(Reduce::proof_only);
+        self.refused.extend(name.map(|name| format!("{name}: {why}")));
+    }
+
+    /// Goes without symmetry reduction.
+    pub fn give_up_symmetry(&mut self, why: &str) {
+        self.renamings.clear();
+        self.refused.push(format!("symmetry: {why}"));
+    }
+
+    /// The result, if a reduction was requested, or the default one has left something out. The
+    /// explored states represent this many states and transitions.
+    pub fn result(
+        &self,
+        states: usize,
+        transitions: usize,
+        has_dropped: bool,
+    ) -> Option<Reduction> {
+        let is_requested = !matches!(self.requested, Reduce::None | Reduce::Dead);
+        (is_requested || has_dropped || self.merges_partitions).then(|| Reduction {
+            reduce: self.requested,
+            names: self.renamings.len() + 1,
+            states,
+            transitions,
+            refused: self.refused.clone(),
+        })
+    }
+}
+
+const FINAL_PHASE_READS_ALL: &str = "the first final call depends on all nodes and messages";
+const HAS_LANES: &str = "a link has several lanes or connections";
+
+/// Why a world has no proof-only reduction: by persistent sets, or else by quorum steps.
+fn proof_only_obstacle(instance: &Instance, persists: bool) -> Option<&'static str> {
+    let params = &instance.params;
+    let sees_all = |it: &Property| match it.kind {
+        Kind::System => true,
+        Kind::Liveness(liveness) => {
+            it.name != CALLS_RETURN && !matches!(liveness, Liveness::InfinitelyOften(_))
+        }
+        _ => false,
+    };
+    if instance.timed() {
+        Some("in a timed world, each tick is a step of all nodes")
+    } else if instance.has_final_phase() {
+        Some(FINAL_PHASE_READS_ALL)
+    } else if instance.layers().has_lanes {
+        Some(HAS_LANES)
+    } else if !persists {
+        instance.liveness().next().map(|_| "liveness properties need fairness for each delivery")
+    } else if instance.properties.iter().any(sees_all) {
+        Some("a property reads the states of all nodes")
+    } else if judges_rest(instance) && (params.prompt || params.lasting || !instance.uses_up()) {
+        Some("the steps that reach quiescence are not part of the search")
+    } else {
+        None
+    }
+}
+
+/// Why dead messages stay in flight in a world, if they do.
+fn keeps_dead(instance: &Instance) -> Option<&'static str> {
+    if instance.timed() {
+        Some("in a timed world, each message in flight constrains the time")
+    } else if instance.has_final_phase() {
+        Some(FINAL_PHASE_READS_ALL)
+    } else if instance.params.links == Links::Fifo {
+        Some("on FIFO links, each message must arrive before the next")
+    } else if instance.params.prompt && judges_rest(instance) {
+        Some("servers are not prompt in the steps that reach quiescence")
+    } else if instance.expect.violated().is_some_and(|it| needs_every_message(instance, it)) {
+        Some("the expected counterexample needs every message")
+    } else {
+        None
+    }
+}
+
+/// Whether only a search that keeps dead messages finds the right counterexample to a property. The
+/// path to quiescence leads beyond the levels that are proven, and a cycle must repeat all that is
+/// in flight.
+pub(super) fn needs_every_message(instance: &Instance, property: &str) -> bool {
+    judges_rest(instance) || instance.liveness().any(|(_, name, _)| name == property)
+}
+
+pub(super) fn judges_rest(instance: &Instance) -> bool {
+    instance.properties.iter().any(|it| it.kind == Kind::Quiescent)
+}
+
+fn has_equal_partitions(instance: &Instance) -> bool {
+    let (params, nodes) = (&instance.params, instance.nodes());
+    params.faults.partitions > 0 && {
+        let all = Partition::all(&params.partition_kinds, nodes);
+        // No two splits are equal, and there may be very many.
+        let mut others = all.iter().filter(|it| !matches!(it, Partition::Split(_)));
+        others.any(|one| all.iter().any(|other| one != other && one.equals(*other, nodes)))
+    }
+}
+
+/// The renamings of an instance, if its set of initial states is the same under each of them.
+///
+/// # Errors
+/// Why symmetry reduction is not possible.
+#[expect(clippy::mutable_key_type, reason = "the read set is no part of a world")]
+fn renamings(instance: &Arc<Instance>) -> Result<Vec<Renaming>, String> {
+    let renamings = instance.interchangeable()?;
+    let starts: HashSet<World> = World::starts(instance).map(|(world, _)| world).collect();
+    for by in renamings {
+        if !starts.iter().all(|world| starts.contains(&world.renamed(by))) {
+            return Err(format!("the set of initial states changes under the permutation {by}"));
+        }
+    }
+    Ok(renamings.to_vec())
+}
+
+/// The effect of the reductions on a search.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Reduction {
+    /// The requested reductions.
+    pub reduce: Reduce,
+    /// The order of the symmetry group: the number of permutations, including the identity. It is 1
+    /// without symmetry reduction.
+    pub names: usize,
+    /// The number of distinct states that the explored states represent. If dead messages are
+    /// dropped, states are counted without them.
+    pub states: usize,
+    /// The number of transitions between the represented states, plus the number of initial states.
+    pub transitions: usize,
+    /// For each requested reduction that was not applied, the reason.
+    pub refused: Vec<String>,
+}
+
+/// How a refusal begins if dead messages stay, and if no reduction is made at all.
+const DEAD_MESSAGES: &str = "dead messages";
+const ANY_METHOD: &str = "any method";
+
+impl Reduction {
+    /// The result of a search that supports no reduction, if one was requested.
+    pub(super) fn unsupported(requested: Reduce, found: &Checked, why: &str) -> Option<Reduction> {
+        (!matches!(requested, Reduce::None | Reduce::Dead)).then(|| Reduction {
+            reduce: requested,
+            names: 1,
+            states: found.states,
+            transitions: found.transitions,
+            refused: vec![format!("{ANY_METHOD}: {why}")],
+        })
+    }
+
+    fn refuses(&self, method: &str) -> bool {
+        self.refused.iter().any(|reason| reason.starts_with(method))
+    }
+}
+
+impl std::fmt::Display for Reduction {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let Reduction { names, states, transitions, refused, .. } = self;
+        for reason in refused {
+            writeln!(f, "  not reduced by {reason}")?;
+        }
+        if self.reduce.dead() && !self.refuses(ANY_METHOD) {
+            let dead = if self.refuses(DEAD_MESSAGES) { "" } else { "dead messages and " };
+            write!(f, "  {dead}equivalent partitions are omitted; `--reduce none` keeps them")?;
+            if refused.is_empty()
+                && let Some(name) = self.reduce.proof_only()
+            {
+                write!(f, "\n  {name} omitted states that no property depends on")?;
+            }
+            if self.reduce != Reduce::All {
+                return Ok(());
+            }
+            writeln!(f)?;
+        }
+        let states = counted(states, "state");
+        write!(f, "  represents {states} and {}", counted(transitions, "transition"))?;
+        if *names > 1 { write!(f, ", with {names} symmetries") } else { Ok(()) }
+    }
+}

@@ -1,0 +1,403 @@
+//! One search: the loop over its levels, which finds the violations in each of them.
+//!
+//! After the last level come the `zeno` states and the properties of `whole_runs`. The `conclusion`
+//! has the verdict and the counterexample.
+
+mod conclusion;
+mod whole_runs;
+mod zeno;
+
+use std::collections::{BTreeSet, HashSet};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Instant;
+
+use seedbed_support::plural::counted_as;
+use serde::{Deserialize, Serialize};
+
+use crate::process;
+use crate::world::World;
+
+use super::bfs::{Bfs, Counts, Found, omission};
+use super::canonical::dead::{Dead, Proof};
+use super::expand::copies::ResendFlags;
+use super::expand::cycles;
+use super::fallback::GivenUp;
+use super::por::persistent::{Futures, Persistent};
+use super::reduce::judges_rest;
+use super::scale::link::Scale;
+use super::scale::peers::{self, Peers};
+use super::space::{ENDLESS_QUEUE, LONG_QUEUE, Queues, Space};
+use super::state::ids::id_at;
+use super::state::shared::Shared;
+use super::worker::Worker;
+use super::{CheckOptions, Checked, Verdict, passes};
+use conclusion::Conclusion;
+
+/// A search that watches FIFO links stops at a queue with so many equal messages.
+const COPIES_WATCHED: usize = 8;
+
+/// A running search.
+struct Search<'a> {
+    shared: &'a Shared,
+    bfs: Bfs,
+    workers: Vec<Worker<'a>>,
+    /// The other processes. All take the same way through the search, and decide together.
+    peers: Peers<'a>,
+    /// The counts of all of them, in the levels that count, and the number of these.
+    counts: Counts,
+    levels: usize,
+    proof: Proof,
+    /// What persistent sets rely on, and whether that has changed since the search last began.
+    futures: Arc<Futures>,
+    has_new_futures: bool,
+    /// The marks and judged histories of the levels that count.
+    marks: BTreeSet<&'static str>,
+    histories: usize,
+    /// What was seen of resends in the levels that count.
+    resends: ResendFlags,
+    /// The states and transitions that the explored ones represent, in the levels that count.
+    represented: Counts,
+    /// The initial states.
+    starts: Vec<World>,
+    /// For each node, how many of its local states have been tested for a long queue.
+    locals_watched: Vec<usize>,
+    /// Whether every state was explored.
+    exhausted: bool,
+}
+
+/// Searches every state of one space, unless a limit stops it. The trace is a path of that space.
+/// A verdict about the world may need several searches: [`check`](super::check) runs them.
+///
+/// # Panics
+/// If the options name one of stateright's searches.
+pub fn search(space: &Space, options: CheckOptions) -> Checked {
+    search_with(space, options, &Scale::default())
+}
+
+/// Runs [`search`] with more than the memory of one process.
+pub(super) fn search_with(space: &Space, options: CheckOptions, scale: &Scale) -> Checked {
+    assert_eq!(options.search, super::Search::Compact, "this search belongs to stateright");
+    let begin = Instant::now();
+    let mut given_up = GivenUp::default();
+    let found = loop {
+        let mut shared = Shared::new(space, options);
+        given_up.apply(&mut shared.reductions);
+        let (found, has_dropped) = search_once(&shared, options, scale);
+        let Some(found) = found else { break None };
+        let reductions = &shared.reductions;
+        if process::interrupted() || !given_up.grows(space, reductions, &found.verdict, has_dropped)
+        {
+            break Some(Checked { verdict: given_up.verdict(found.verdict), ..found });
+        }
+    };
+    // Fingerprints can't be traced back, so an exact search finds the violation again.
+    let found =
+        found.unwrap_or_else(|| search(space, CheckOptions { fingerprints: false, ..options }));
+    Checked { seconds: begin.elapsed().as_secs_f64(), ..found }
+}
+
+/// The result of one search, or `None` for a violation by fingerprint; and whether it has dropped
+/// dead messages.
+fn search_once(shared: &Shared, options: CheckOptions, scale: &Scale) -> (Option<Checked>, bool) {
+    let starts: Vec<_> = shared.space.starts().map(|(world, _)| world).collect();
+    let marks = starts.iter().flat_map(|world| world.waiting.marks.iter());
+    let mut search = Search {
+        shared,
+        bfs: Bfs::new(CheckOptions { progress: false, ..options }, []),
+        workers: (0..options.threads.max(1)).map(|_| Worker::new(shared)).collect(),
+        peers: Peers::new(scale, shared),
+        counts: Counts::default(),
+        levels: 0,
+        proof: Proof::default(),
+        futures: Arc::default(),
+        has_new_futures: false,
+        marks: marks.map(|(_, mark)| mark.name).collect(),
+        histories: 0,
+        resends: ResendFlags {
+            has_repeatable: starts.iter().any(Space::has_standing),
+            ..ResendFlags::default()
+        },
+        represented: Counts::default(),
+        starts,
+        locals_watched: vec![0; shared.layout.nodes],
+        exhausted: false,
+    };
+    let (verdict, goals) = search.run(options);
+    let has_dropped = search.proof.has_dropped;
+    if options.fingerprints && !goals.is_empty() {
+        return (None, has_dropped);
+    }
+    let depth = search.bfs.depth();
+    let Conclusion { verdict, trace, cycle } = search.conclusion(verdict, goals, options);
+    let counts = search.counts;
+    let found = Checked {
+        verdict,
+        exhausted: search.exhausted,
+        states: counts.states,
+        transitions: counts.transitions,
+        reduction: shared.reductions.result(
+            search.represented.states,
+            search.represented.transitions,
+            has_dropped,
+        ),
+        depth,
+        histories: search.histories,
+        has_standing: search.resends.has_repeatable,
+        liveness: None,
+        drops_resends: search.resends.drops_resends,
+        seconds: 0.0,
+        marks: search.marks,
+        trace,
+        cycle,
+    };
+    (Some(found), has_dropped)
+}
+
+/// What one process has found up to the end of a level. It sends the fields in this order.
+#[derive(Clone, Serialize, Deserialize)]
+struct LevelSummary {
+    counts: Counts,
+    /// The states and transitions that the explored ones represent.
+    represented: Counts,
+    resends: ResendFlags,
+    /// How many histories were judged.
+    histories: usize,
+}
+
+impl Search<'_> {
+    /// What some process could not decide about a state.
+    fn undecided_state(&self) -> Option<String> {
+        self.peers.scale.all(self.shared.property_checker.doubt()).into_iter().flatten().min()
+    }
+
+    /// The reason to stop after the last level, or within it, in any process.
+    fn cut_short(&mut self, found: &mut Found) -> Option<String> {
+        let own = self.bfs.cut_short(&self.workers[0], found);
+        let all = self.peers.scale.all((self.bfs.is_whole(), own, self.bfs.store.failure()));
+        for why in all.iter().filter_map(|(.., failure)| failure.clone()) {
+            self.peers.scale.fail(why);
+        }
+        let (is_whole, reason, _) =
+            all.into_iter().min_by_key(|it| it.0).expect("this process is one");
+        if !is_whole || self.peers.scale.failure().is_some() {
+            self.bfs.cut();
+            *found = Found::default();
+        }
+        reason.or_else(|| self.peers.scale.failure().cloned())
+    }
+
+    /// Runs until there are no new states, a property is violated, or a limit stops the search.
+    /// Returns the violating states of the last level.
+    fn run(&mut self, options: CheckOptions) -> (Verdict, HashSet<Vec<u8>>) {
+        let (mut candidates, by_fingerprint) = (self.begin(options), options.fingerprints);
+        loop {
+            let mut found = self.peers.expand(&self.bfs, &mut self.workers);
+            let stopped = self.cut_short(&mut found);
+            if self.bfs.is_whole() && !self.proves_dead() {
+                candidates = self.begin(options);
+                continue;
+            }
+            candidates.extend(found.here.into_iter().map(|(_, packed)| packed));
+            let broken = self.broken(candidates);
+            let broken = self.peers.union(broken);
+            if self.bfs.is_whole() || !broken.is_empty() {
+                self.commit_counts();
+            }
+            if !broken.is_empty() {
+                return (Verdict::Holds, broken);
+            }
+            if let Some(reason) = stopped.or_else(|| self.undecided_state()) {
+                return (Verdict::Incomplete { reason }, HashSet::new());
+            }
+            let is_done = !self.peers.scale.all(self.bfs.is_done()).contains(&false);
+            let queue = if is_done { None } else { self.endless_queue() };
+            if let Some(reason) = queue.or_else(|| self.proof_only_obstacle(is_done)) {
+                return (Verdict::Incomplete { reason: reason.to_owned() }, HashSet::new());
+            } else if self.renews_futures(is_done) && is_done {
+                candidates = self.begin(options);
+                continue;
+            } else if is_done {
+                self.exhausted = !by_fingerprint && !self.resends.gives_up;
+                return (self.verdict_on_states(by_fingerprint), HashSet::new());
+            }
+            self.bfs.next_level();
+            candidates = found.ahead;
+        }
+    }
+
+    /// Begins with the initial states, or begins again. Returns them in their packed form.
+    fn begin(&mut self, options: CheckOptions) -> Vec<Vec<u8>> {
+        self.has_new_futures = false;
+        for worker in &mut self.workers {
+            worker.represented = Counts::default();
+            if let Some(dead) = &mut worker.next.canonicalizer.dead {
+                *dead = Dead::new(self.shared, self.proof.refuted.clone());
+            }
+        }
+        let canonicalizer = &mut self.workers[0].next.canonicalizer;
+        let starts: Vec<_> = self.starts.iter().map(|it| canonicalizer.of(it)).collect();
+        self.proof.has_dropped =
+            canonicalizer.dead.as_ref().is_some_and(|it| !it.claims.is_empty());
+        let starts = self.peers.own(starts);
+        let storage_mode = self.peers.scale.storage_mode(self.shared);
+        self.bfs.begin(options, storage_mode, starts.iter().cloned());
+        self.commit_counts();
+        starts
+    }
+
+    /// Why a space that watches FIFO links stops, if some process has met a reason.
+    fn endless_queue(&mut self) -> Option<&'static str> {
+        let (shared, scale) = (self.shared, self.peers.scale);
+        if shared.space.queues != Queues::Watched {
+            return None;
+        } else if scale.all(shared.has_endless_queue.load(Ordering::Relaxed)).contains(&true) {
+            return Some(ENDLESS_QUEUE);
+        }
+        let mut is_long = false;
+        for (node, watched) in self.locals_watched.iter_mut().enumerate() {
+            let locals = &shared.locals(node).locals;
+            let mut new = std::mem::replace(watched, locals.count())..locals.count();
+            is_long |= new.any(|local| locals.get(id_at(local)).has_copies(COPIES_WATCHED));
+        }
+        scale.all(is_long).contains(&true).then_some(LONG_QUEUE)
+    }
+
+    /// Why the proof-only reduction proves nothing in this world, if the search has shown that.
+    fn proof_only_obstacle(&self, is_done: bool) -> Option<&'static str> {
+        let (shared, instance) = (self.shared, &self.shared.instance);
+        shared.reductions.proof_only?;
+        let needs_ends = if shared.reductions.persists() {
+            judges_rest(instance)
+        } else {
+            instance.wants_answers()
+        };
+        if shared.sends_again() {
+            Some("a node retransmits a message")
+        } else {
+            (is_done && needs_ends && self.may_cycle(false))
+                .then_some("final states are checked, and some runs may never terminate")
+        }
+    }
+
+    /// Tells the persistent sets of the local steps that are new, at the end or if they are many.
+    /// Returns whether this search has relied on less than is known.
+    fn renews_futures(&mut self, is_done: bool) -> bool {
+        let observed = Vec::from_iter(self.workers.iter().map(|worker| &worker.steps.observed));
+        if self.shared.reductions.persists()
+            && let Some(futures) = self.futures.renewed(self.shared, &observed, is_done)
+        {
+            (self.futures, self.has_new_futures) = (Arc::new(futures), true);
+            for worker in &mut self.workers {
+                worker.persistent = Some(Persistent::new(&self.futures));
+            }
+        }
+        self.has_new_futures
+    }
+
+    /// Whether all messages that were dropped so far are dead, by all local steps so far.
+    fn proves_dead(&mut self) -> bool {
+        for worker in &mut self.workers {
+            for step in worker.steps.observed.moves.drain(..) {
+                self.proof.add_step(self.shared, step);
+            }
+            for claim in
+                worker.next.canonicalizer.dead.iter_mut().flat_map(|it| it.claims.drain(..))
+            {
+                self.proof.add_claim(self.shared, claim);
+            }
+        }
+        let transitions = self.peers.scale.all(self.bfs.counts().transitions).into_iter().sum();
+        self.proof.holds(&mut self.workers[0].next.canonicalizer.tables, transitions)
+    }
+
+    /// Counts everything that was found so far.
+    fn commit_counts(&mut self) {
+        self.marks.extend(
+            self.workers.iter().flat_map(|worker| worker.steps.observed.marks.iter().copied()),
+        );
+        let own = LevelSummary {
+            counts: self.bfs.counts(),
+            represented: peers::represented(&self.workers),
+            resends: peers::resends(&self.workers),
+            histories: self.shared.property_checker.histories(),
+        };
+        let summaries = self.peers.scale.all(own);
+        if self.peers.scale.failure().is_some() {
+            return;
+        }
+        self.counts = Counts::default();
+        let mut represented = Counts { states: 0, transitions: self.starts.len() };
+        // An initial state may have had a repeatable message that no worker has seen.
+        self.resends =
+            ResendFlags { has_repeatable: self.resends.has_repeatable, ..ResendFlags::default() };
+        for summary in &summaries {
+            self.counts.states += summary.counts.states;
+            self.counts.transitions += summary.counts.transitions;
+            represented.states += summary.represented.states;
+            represented.transitions += summary.represented.transitions;
+            self.resends = self.resends | summary.resends;
+        }
+        // How far a level that is not whole has come depends on the threads.
+        if self.bfs.is_whole() {
+            self.represented = represented;
+        }
+        self.histories = summaries.iter().map(|summary| summary.histories).max().unwrap_or(0);
+        self.levels = self.bfs.depth();
+        self.shared.interner_mut().commit_counts();
+    }
+
+    /// The verdict after the last level, if no state violates a property.
+    fn verdict_on_states(&self, by_fingerprint: bool) -> Verdict {
+        let undecided = self.peers.scale.all(self.shared.property_checker.undecided());
+        let reason = match undecided.into_iter().max().unwrap_or(0) {
+            0 if self.resends.gives_up => passes::too_many_repeatable(),
+            0 if by_fingerprint => format!(
+                "no explored state violates a property, but states may be missing, with a \
+                 probability of at most {:.1e}{}",
+                omission(self.bfs.counts().states),
+                self.unjudged()
+            ),
+            0 => return Verdict::Holds,
+            n => format!(
+                "the history checkers could not decide {}",
+                counted_as(n, "history", "histories")
+            ),
+        };
+        Verdict::Incomplete { reason }
+    }
+
+    /// What a search by fingerprint does not judge, because it needs whole runs.
+    fn unjudged(&self) -> String {
+        let liveness = self.shared.instance.liveness().map(|(_, name, _)| format!("\"{name}\""));
+        let answers = self.may_get_stuck().then(|| "that every call can be answered".to_owned());
+        let unjudged: Vec<String> = liveness.chain(answers).collect();
+        if unjudged.is_empty() {
+            return String::new();
+        }
+        format!("; a search by fingerprints can't check {}", unjudged.join(" and "))
+    }
+
+    /// The candidates that really violate a property.
+    fn broken(&self, mut candidates: Vec<Vec<u8>>) -> HashSet<Vec<u8>> {
+        candidates.sort_unstable();
+        candidates.dedup();
+        let broken =
+            candidates.into_iter().filter(|packed| self.shared.is_broken(packed)).collect();
+        // If the declared symmetry does not hold, there may be no path to such a state.
+        if self.shared.is_refuted() { HashSet::new() } else { broken }
+    }
+
+    /// Whether a call may stay open for ever although no state is a deadlock. That takes a cycle.
+    fn may_get_stuck(&self) -> bool {
+        self.shared.instance.wants_answers() && self.may_cycle(true)
+    }
+
+    /// Whether the local steps allow a cycle, with or without ticks.
+    fn may_cycle(&self, time_passes: bool) -> bool {
+        let steps = self.workers.iter().flat_map(|worker| worker.steps.observed.steps.iter());
+        let interner = self.shared.interner();
+        !self.shared.knows_local_steps()
+            || cycles::steps_in(steps, &interner, time_passes).next().is_some()
+    }
+}

@@ -1,0 +1,313 @@
+//! The machine of a scenario with connections. It wraps the protocol's machine, and works on ids,
+//! so it is compiled once, and any scenario can get it from a setting.
+//!
+//! A node's state gains a socket table, messages become packets, and timers gain those of the
+//! sockets. Disks, operations, results and monitors keep their ids. `step` has what a node does
+//! with a packet, and `values` has the new values. The interpreter adds the rest: each direction of
+//! a connection is a lane (`world::lanes`), and a crash resets the node's connections.
+
+mod step;
+mod values;
+
+use std::any::Any;
+use std::cmp::Ordering;
+use std::ops::Deref;
+use std::sync::Arc;
+
+use seedbed_checkers::verdict::Verdict;
+
+use crate::delegate;
+use crate::protocol::connections::{BREAKS, ConnectionId, Health, Notice};
+use crate::protocol::layers::ConnectionSettings;
+use crate::protocol::{Attempt, Chooser, Circumstances, Layers, NodeId, Retries};
+use crate::world::second_judge::SecondJudge;
+use crate::world::{
+    Caller, ClockUse, Clocks, Context, Disk, Event, FaultTimer, FinalCall, Input, Lane, Machine,
+    Model, Monitors, Msg, Op, Params, Record, Renaming, Running, Schedule, Sort, State, System,
+    Timer, first_violation,
+};
+
+use values::{Alarm, Mapping, Packet, Values};
+
+/// Adds connections to a protocol's machine, if its scenario has them.
+pub(super) fn if_needed(inner: Arc<dyn Model>, params: &Params) -> Arc<dyn Model> {
+    let Some(settings) = inner.layers().connections else { return inner };
+    let network = Network {
+        settings,
+        is_timed: params.clocks != Clocks::Asynchronous,
+        round_trip: params.delay.map(|(least, most)| (2 * least, 2 * most)),
+        breaks: inner.layers().fault_index(BREAKS.name).expect("connections can break"),
+        schedule: inner.schedule().clone(),
+    };
+    Arc::new(Connected { inner, network: Arc::new(network), values: Arc::new(Values::new()) })
+}
+
+/// A protocol's machine, or its running system, with connections.
+struct Connected<M> {
+    inner: M,
+    network: Arc<Network>,
+    values: Arc<Values>,
+}
+
+/// What the steps need to know of the scenario.
+struct Network {
+    settings: ConnectionSettings,
+    is_timed: bool,
+    /// The least and the most units that a message and its answer take, if that is bounded.
+    round_trip: Option<(u32, u32)>,
+    /// The index of [`BREAKS`].
+    breaks: u8,
+    schedule: Schedule,
+}
+
+impl<M> Connected<M> {
+    /// The same network and values around another machine with the same ids.
+    fn around<N>(&self, inner: N) -> Connected<N> {
+        Connected { inner, network: Arc::clone(&self.network), values: Arc::clone(&self.values) }
+    }
+
+    /// The same network around a machine that has no values yet.
+    fn afresh(&self, inner: Arc<dyn Model>) -> Arc<dyn Model> {
+        Arc::new(Connected { values: Arc::new(Values::new()), ..self.around(inner) })
+    }
+
+    /// A running node as the protocol's machine knows it.
+    fn unwrapped(&self, node: Running) -> Running {
+        Running { state: self.values.host(node.state).state, ..node }
+    }
+
+    fn reset(&self, connection: ConnectionId) -> Msg {
+        self.values.msg(Packet::Reset(connection))
+    }
+}
+
+fn values_of(model: &dyn Model) -> &Arc<Values> {
+    let values = model.connection_values().and_then(|values| values.downcast_ref());
+    values.expect("the other machine has connections, too")
+}
+
+// The default of a provided method would hide the answer of the inner machine.
+#[deny(clippy::missing_trait_methods)]
+impl<M: Deref<Target: Machine>> Machine for Connected<M> {
+    fn step(&self, me: NodeId, state: State, input: Input, ctx: &mut Context) -> State {
+        self.step_in(me, state, input, ctx, &mut Circumstances::default())
+    }
+
+    fn step_in(
+        &self,
+        me: NodeId,
+        state: State,
+        input: Input,
+        ctx: &mut Context,
+        circumstances: &mut Circumstances,
+    ) -> State {
+        step::take(self, me, state, input, ctx, circumstances)
+    }
+
+    fn fault_timer(&self, timer: Timer) -> Option<FaultTimer> {
+        match self.values.alarm(timer) {
+            Alarm::Own(timer) => self.inner.fault_timer(timer),
+            Alarm::Break { connection, peer } => {
+                // A connection that carries messages one way needs to break only at its sender: the
+                // receiver can tell no difference.
+                let fires = self.network.settings.is_explicit || peer == connection.server;
+                let reset = Some((peer, self.reset(connection)));
+                Some(FaultTimer { fault: fires.then_some(self.network.breaks), reset })
+            }
+            Alarm::Timeout(_) | Alarm::Read(_) => None,
+        }
+    }
+
+    fn is_rare(&self, timer: Timer) -> bool {
+        match self.values.alarm(timer) {
+            Alarm::Own(timer) => self.inner.is_rare(timer),
+            Alarm::Break { .. } => true,
+            Alarm::Timeout(_) | Alarm::Read(_) => false,
+        }
+    }
+
+    fn lane(&self, msg: Msg) -> Lane {
+        self.values.packet(msg).lane()
+    }
+
+    fn has_socket(&self, state: Option<State>, msg: Msg) -> bool {
+        let Some(connection) = self.values.packet(msg).connection() else { return true };
+        let socket = state.and_then(|state| self.values.host(state).table.sockets.get(&connection));
+        socket.is_some_and(|socket| socket.health == Health::Open)
+    }
+
+    fn refusal(&self, msg: Msg) -> Option<Msg> {
+        match self.values.packet(msg) {
+            Packet::Syn(connection, _) => Some(self.values.msg(Packet::Refusal(connection))),
+            packet => packet.connection().map(|connection| self.reset(connection)),
+        }
+    }
+
+    fn protocol_state(&self, state: State) -> State {
+        self.values.host(state).state
+    }
+
+    fn watch(
+        &self,
+        monitors: Monitors,
+        events: &[Event],
+        node: Option<Running>,
+    ) -> (Monitors, Option<(usize, String)>) {
+        let own = |event: &Event| match *event {
+            Event::Sent(from, to, msg) => {
+                self.values.packet(msg).payload().map(|msg| Event::Sent(from, to, msg))
+            }
+            event => Some(event),
+        };
+        match Vec::from_iter(events.iter().filter_map(own)) {
+            events if events.is_empty() => (monitors, None),
+            events => self.inner.watch(monitors, &events, node.map(|node| self.unwrapped(node))),
+        }
+    }
+
+    fn breaks_alone(&self, node: Running) -> Option<usize> {
+        self.inner.breaks_alone(self.unwrapped(node))
+    }
+
+    fn breaks_together(&self, one: Running, other: Running) -> Option<usize> {
+        self.inner.breaks_together(self.unwrapped(one), self.unwrapped(other))
+    }
+
+    fn breaks(&self, me: Running, system: &System) -> Option<(usize, Option<NodeId>)> {
+        first_violation(self, me, system)
+    }
+
+    fn show(&self, sort: Sort, number: u32) -> String {
+        let inner = &|sort, number| self.inner.show(sort, number);
+        self.values.stored_text(sort, number, self.network.settings.is_explicit, inner)
+    }
+
+    fn digest(&self, sort: Sort, number: u32) -> u64 {
+        self.values.digest(sort, number, &|sort, number| self.inner.digest(sort, number))
+    }
+
+    fn moved(&self, sort: Sort, number: u32, to: &dyn Model) -> u32 {
+        let id = &|sort, number| self.inner.moved(sort, number, to);
+        self.values.map(sort, number, Mapping { id, node: &|node| node }, values_of(to))
+    }
+
+    delegate! {
+        fn layers() -> &Layers;
+        fn has_unsynced_files(disk: Disk) -> bool;
+        fn socket_event(notice: Notice) -> Option<Msg>;
+        fn has_read_clock() -> bool;
+        fn judges_by_clock() -> bool;
+        fn next_call(caller: &Caller) -> Option<(NodeId, Op)>;
+        fn choose_call(caller: &Caller, chooser: &mut Chooser) -> Option<(NodeId, Op)>;
+        fn holds(property: usize, system: &System) -> bool;
+        fn is_owed(property: usize, system: &System) -> bool;
+        fn judge(property: usize, history: &Record) -> Verdict;
+        fn judge_twice(property: usize, history: &Record, second: &SecondJudge) -> Verdict;
+    }
+}
+
+#[deny(clippy::missing_trait_methods)]
+impl Model for Connected<Arc<dyn Model>> {
+    fn shown(&self, sort: Sort, number: u32) -> String {
+        let inner = &|sort, number| self.inner.shown(sort, number);
+        self.values.shown_text(sort, number, self.network.settings.is_explicit, inner)
+    }
+
+    fn compare(&self, sort: Sort, one: u32, other: u32) -> Ordering {
+        let [(one, ours), (other, theirs)] = [one, other].map(|it| self.values.split(sort, it));
+        one.cmp(&other).then_with(|| match ours.zip(theirs) {
+            Some((ours, theirs)) if ours != theirs => self.inner.compare(sort, ours, theirs),
+            _ => ours.is_some().cmp(&theirs.is_some()),
+        })
+    }
+
+    fn same_kind(&self, sort: Sort, one: u32, other: u32) -> bool {
+        match [one, other].map(|it| self.values.split(sort, it)) {
+            [(_, Some(ours)), (_, Some(theirs))] => self.inner.same_kind(sort, ours, theirs),
+            [(one, None), (other, None)] => one.variant == other.variant,
+            _ => false,
+        }
+    }
+
+    fn renamed(&self, sort: Sort, number: u32, by: &Renaming) -> u32 {
+        let id = &|sort, number| self.inner.renamed(sort, number, by);
+        self.values.map(sort, number, Mapping { id, node: &|node| by.node(node) }, &self.values)
+    }
+
+    /// A packet has the id of its message, so equal messages need equal ids.
+    fn live(&self, nodes: u8, _: bool) -> Box<dyn Machine> {
+        Box::new(self.around(self.inner.live(nodes, true)))
+    }
+
+    fn without_values(&self) -> Arc<dyn Model> {
+        self.afresh(self.inner.without_values())
+    }
+
+    fn without_audit(&self) -> Arc<dyn Model> {
+        self.afresh(self.inner.without_audit())
+    }
+
+    fn sharing(&self, other: &dyn Model) -> Arc<dyn Model> {
+        let values = Arc::clone(values_of(other));
+        Arc::new(Connected { values, ..self.around(self.inner.sharing(other)) })
+    }
+
+    fn with_retries(&self, retries: Retries) -> Option<Arc<dyn Model>> {
+        Some(Arc::new(self.around(self.inner.with_retries(retries)?)))
+    }
+
+    fn attempt(&self, msg: Msg, ends: [Option<State>; 2]) -> Option<Attempt<Msg>> {
+        let packet = self.values.packet(msg);
+        let ends = ends.map(|end| end.map(|state| self.protocol_state(state)));
+        let attempt = self.inner.attempt(packet.payload()?, ends)?;
+        let retired = self.values.msg(packet.map(|_| attempt.retired, |it| it));
+        Some(Attempt { retired, ..attempt })
+    }
+
+    fn write(&self, sort: Sort, number: u32) -> Vec<u8> {
+        if sort != Sort::Msg {
+            return self.inner.write(sort, number);
+        }
+        let packet = self.values.packet(Msg(number));
+        let packet = packet.map(|msg| self.inner.write(sort, msg.0), |it| it);
+        postcard::to_stdvec(&packet).expect("packets are plain values")
+    }
+
+    fn read(&self, sort: Sort, bytes: &[u8]) -> Option<u32> {
+        if sort != Sort::Msg {
+            return self.inner.read(sort, bytes);
+        }
+        let packet: Packet<&[u8]> = postcard::from_bytes(bytes).ok()?;
+        let payload = match packet.payload() {
+            Some(bytes) => Some(Msg(self.inner.read(sort, bytes)?)),
+            None => None,
+        };
+        Some(self.values.msg(packet.map(|_| payload.expect("it has a payload"), |it| it)).0)
+    }
+
+    fn msg_types(&self, msg: Msg) -> u64 {
+        self.values.packet(msg).payload().map_or(0, |msg| self.inner.msg_types(msg))
+    }
+
+    fn connection_values(&self) -> Option<&dyn Any> {
+        Some(&self.values)
+    }
+
+    delegate! {
+        fn properties_set_aside() -> Vec<&'static str>;
+        fn node_roles() -> Vec<Option<String>>;
+        fn schedule() -> &Schedule;
+        fn final_calls() -> usize;
+        fn final_call(index: usize) -> Option<FinalCall>;
+        fn failure_at_end(property: usize, system: &System) -> Option<String>;
+        fn retries() -> Retries;
+        fn lacks() -> Option<&'static str>;
+        fn keeps_states() -> bool;
+        fn disagreement() -> Option<String>;
+        fn clock_use() -> ClockUse;
+        fn depends_on_horizon() -> bool;
+        fn is_deployable() -> bool;
+        fn disk_types(disk: Disk) -> String;
+        fn as_any() -> &dyn Any;
+    }
+}

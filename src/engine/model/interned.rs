@@ -1,0 +1,487 @@
+//! The model checker's view of a protocol: all values are interned, so equal values have equal ids
+//! and a step can start from any state.
+
+use std::any::Any;
+use std::cmp::Ordering;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use seedbed_checkers::verdict::Verdict;
+
+use crate::protocol::connections::Notice;
+use crate::protocol::{Attempt, Chooser, Circumstances, Layers, NodeId, Retries, notes};
+use crate::world::horizon::many_later_times;
+use crate::world::panics::{Author, by, caught};
+use crate::world::second_judge::SecondJudge;
+use crate::world::{
+    Caller, ClockUse, Context, Disk, Event, FaultTimer, FinalCall, Input, Kind, Lane, Machine,
+    Model, Monitors, Msg, Op, Record, Renaming, Running, Schedule, Sort, State, System, Timer,
+    take_remarks,
+};
+
+use super::clock::{Clock, LATER, outline};
+use super::connected;
+use super::definition::{Codecs, Definition, home, node_count};
+use super::handlers::{Condition, Evaluation, Handlers, NodeState, Step};
+use super::live::Live;
+use super::values::{Sent, Values};
+
+/// A protocol in a scenario, and its values by number.
+#[derive(Clone)]
+pub struct Interned {
+    pub(super) handlers: Arc<dyn Handlers>,
+    pub(super) definition: Arc<Definition>,
+    pub(super) values: Arc<Values>,
+    /// One for all machines of a world.
+    pub(super) clock: Arc<Clock>,
+    retries: Retries,
+}
+
+/// A step that was taken, with what is needed to take it again.
+struct Taken<'a> {
+    step: Step<'a>,
+    state: State,
+    ctx: &'a Context,
+    /// The circumstances before the step, if there are layers.
+    circumstances: Option<Circumstances>,
+    /// The number of choices that were made before the step.
+    earlier_choices: usize,
+}
+
+/// A chooser while a workload has it. Its owner gets it back even if the workload panics, because
+/// the choices up to there are part of the run.
+struct LentChooser<'a> {
+    chooser: Mutex<Chooser>,
+    owner: &'a mut Chooser,
+}
+
+impl Drop for LentChooser<'_> {
+    fn drop(&mut self) {
+        std::mem::swap(self.owner, self.chooser.get_mut().unwrap_or_else(PoisonError::into_inner));
+    }
+}
+
+/// Tables that have only the initial values.
+fn new_values(handlers: &dyn Handlers, definition: &Definition, is_audited: bool) -> Arc<Values> {
+    let keeps_states = definition.hooks.erased_state.is_some();
+    let mut values =
+        Values::new(keeps_states, &*handlers.empty_disk(), &*handlers.fresh_monitors());
+    values.set_audited(is_audited);
+    Arc::new(values)
+}
+
+impl Interned {
+    /// The model of a scenario, with connections if the scenario has them.
+    pub fn model(handlers: Arc<dyn Handlers>, definition: Arc<Definition>) -> Arc<dyn Model> {
+        let machine = Interned {
+            values: new_values(&*handlers, &definition, true),
+            clock: Arc::new(Clock::new(&definition.params)),
+            handlers,
+            definition: Arc::clone(&definition),
+            retries: Retries::Exact,
+        };
+        connected::if_needed(Arc::new(machine), &definition.params)
+    }
+
+    /// The machine that is behind a model.
+    ///
+    /// # Panics
+    /// If the model is not that of a scenario.
+    pub fn behind(model: &dyn Model) -> &Self {
+        model.as_any().downcast_ref().expect("the model is that of a scenario")
+    }
+
+    /// The protocol's values.
+    pub fn values(&self) -> &Values {
+        &self.values
+    }
+
+    /// The protocol's configuration.
+    pub fn config(&self) -> &dyn Any {
+        self.handlers.config()
+    }
+
+    /// The protocol's state at a node, given the id that `system` has for it.
+    pub fn state_in(&self, system: &System, state: State) -> &dyn Any {
+        let own = match self.definition.layers.connections {
+            Some(_) => system.instance.machine.protocol_state(state),
+            None => state,
+        };
+        self.values.states().erased(own.0)
+    }
+
+    fn without_values_audited(&self, is_audited: bool) -> Arc<dyn Model> {
+        let values = new_values(&*self.handlers, &self.definition, is_audited);
+        Arc::new(Interned { values, retries: Retries::Exact, ..self.clone() })
+    }
+
+    fn node(&self, node: Running) -> NodeState<'_> {
+        NodeState { node, state: self.values.states().erased(node.state.0) }
+    }
+
+    /// Takes a step, and interns its results.
+    fn run(
+        &self,
+        (me, state, input): (NodeId, State, Input),
+        ctx: &mut Context,
+        circumstances: Option<&mut Circumstances>,
+    ) -> State {
+        let step = Step { me, input, values: &self.values, retries: self.retries };
+        let before = circumstances.as_deref().cloned();
+        let earlier_choices = ctx.chooser.choices.len();
+        let (after, reads_clock) =
+            by(Author::Node(me), || self.handlers.step(step, state, ctx, circumstances));
+        // Connections add effects, so their machine finds the places of the remarks.
+        if self.definition.layers.connections.is_none() {
+            take_remarks(&mut ctx.effects);
+        }
+        // A repetition would make the step's remarks again.
+        if reads_clock && !notes::is_recording() {
+            self.try_later_times(&Taken {
+                step,
+                state,
+                ctx,
+                circumstances: before,
+                earlier_choices,
+            });
+        }
+        after
+    }
+
+    /// What a step does if its clock shows this time, as text; `None` if it panics, which may be
+    /// for the distance alone.
+    fn repeated_at(&self, taken: &Taken<'_>, time: u32) -> Option<String> {
+        let choices = taken.ctx.taken().split_off(taken.earlier_choices);
+        let mut ctx = Context::new(Chooser::listed(choices));
+        (ctx.disk, ctx.timers, ctx.clock) = (taken.ctx.disk, taken.ctx.timers.clone(), time);
+        let mut circumstances = taken.circumstances.clone();
+        let repeat = || {
+            self.handlers.describe_step(taken.step, taken.state, &mut ctx, circumstances.as_mut())
+        };
+        caught(|| by(Author::Node(taken.step.me), repeat)).ok()
+    }
+
+    /// If the clock may have stopped, tests whether a step that read it behaves differently at
+    /// later times.
+    fn try_later_times(&self, taken: &Taken<'_>) {
+        let now = taken.ctx.clock;
+        let stands_still = self.clock.read();
+        let may_have_stopped = self.clock.may_have_stopped(now);
+        if !stands_still && !may_have_stopped {
+            return;
+        }
+        let at = |time: u32| self.repeated_at(taken, time);
+        let Some(did) = at(now) else { return };
+        if stands_still && at(LATER).is_some_and(|does| outline(&does) != outline(&did)) {
+            self.clock.decided();
+        }
+        let differs = |by: u32| at(now.saturating_add(by)).is_some_and(|does| does != did);
+        if may_have_stopped && many_later_times().any(differs) {
+            self.clock.differed_after_horizon();
+        }
+    }
+
+    fn evaluate(&self, condition: Condition, system: &System) -> Evaluation {
+        let states = |_, state| Some(self.state_in(system, state));
+        self.handlers.evaluate(condition, &self.values, system, &states)
+    }
+
+    /// Evaluates a condition. If that reads a clock at the horizon, this finds out whether it has
+    /// another result at later times.
+    fn ask(&self, condition: Condition, system: &System) -> bool {
+        let Evaluation { is_true, has_read_clock } = self.evaluate(condition, system);
+        if has_read_clock {
+            self.clock.read();
+            let differs = |units| {
+                let later = system.later_by(units);
+                caught(|| self.evaluate(condition, &later)).is_ok_and(|it| it.is_true != is_true)
+            };
+            let is_open = system.ticks_to_horizon() == 0 && !self.clock.depends_on_horizon();
+            if is_open && system.instance.timed() && many_later_times().any(differs) {
+                self.clock.differed_after_horizon();
+            }
+        }
+        is_true
+    }
+
+    /// Passes events to the monitors, and returns the first property that one saw violated.
+    pub(super) fn tell(
+        &self,
+        sent: Option<&dyn Sent>,
+        monitors: &mut dyn Any,
+        events: &[Event],
+        node: Option<NodeState<'_>>,
+    ) -> Option<(usize, String)> {
+        let watch = || self.handlers.watch(&self.values, sent, monitors, events, node);
+        let (monitor, reason) = by(Author::Monitor, watch)?;
+        let properties = self.definition.properties.iter().enumerate();
+        let mut watched = properties.filter(|(_, property)| property.kind == Kind::Events);
+        Some((watched.nth(monitor).expect("each monitor has its property").0, reason))
+    }
+
+    fn codecs(&self) -> &Codecs {
+        let codecs = self.definition.hooks.codecs.as_ref();
+        codecs.expect("who runs a protocol asked whether it is deployable")
+    }
+}
+
+impl Machine for Interned {
+    fn step(&self, me: NodeId, state: State, input: Input, ctx: &mut Context) -> State {
+        self.run((me, state, input), ctx, None)
+    }
+
+    fn step_in(
+        &self,
+        me: NodeId,
+        state: State,
+        input: Input,
+        ctx: &mut Context,
+        circumstances: &mut Circumstances,
+    ) -> State {
+        self.run((me, state, input), ctx, Some(circumstances))
+    }
+
+    fn layers(&self) -> &Layers {
+        &self.definition.layers
+    }
+
+    fn fault_timer(&self, timer: Timer) -> Option<FaultTimer> {
+        let mut kinds = self.definition.hooks.fault_timers.iter();
+        let (fault, _) = kinds.find(|(_, is_fault)| {
+            by(Author::Scenario, || is_fault(self.values.timers.erased(timer.0)))
+        })?;
+        Some(FaultTimer { fault: self.definition.layers.fault_index(fault.name), reset: None })
+    }
+
+    fn has_unsynced_files(&self, disk: Disk) -> bool {
+        let is_durable = self.definition.hooks.is_durable;
+        is_durable.is_some_and(|is_durable| !is_durable(self.values.disks.erased(disk.0)))
+    }
+
+    fn lane(&self, msg: Msg) -> Lane {
+        let Some(lane) = &self.definition.hooks.lane else { return Lane::default() };
+        let number = by(Author::Scenario, || lane(self.values.msgs.erased(msg.0)));
+        Lane { number: number.into(), ..Lane::default() }
+    }
+
+    fn socket_event(&self, notice: Notice) -> Option<Msg> {
+        Some(self.definition.hooks.socket_event?(&self.values, notice))
+    }
+
+    fn next_call(&self, caller: &Caller) -> Option<(NodeId, Op)> {
+        self.choose_call(caller, &mut Chooser::default())
+    }
+
+    fn choose_call(&self, caller: &Caller, chooser: &mut Chooser) -> Option<(NodeId, Op)> {
+        if u32::from(caller.number) >= self.definition.params.calls {
+            return None;
+        }
+        let lent = LentChooser { chooser: Mutex::new(std::mem::take(chooser)), owner: chooser };
+        let next_call = || self.handlers.next_call(&self.values, caller, &lent.chooser);
+        by(Author::Workload(caller.client), next_call)
+    }
+
+    fn watch(
+        &self,
+        monitors: Monitors,
+        events: &[Event],
+        node: Option<Running>,
+    ) -> (Monitors, Option<(usize, String)>) {
+        let mut next = self.values.monitors.erased(monitors.0).boxed_copy();
+        let broken = self.tell(None, &mut *next, events, node.map(|node| self.node(node)));
+        (Monitors(self.values.monitors.number_boxed(next)), broken)
+    }
+
+    fn breaks_alone(&self, node: Running) -> Option<usize> {
+        self.handlers.breaks_alone(&self.values, self.node(node))
+    }
+
+    fn breaks_together(&self, one: Running, other: Running) -> Option<usize> {
+        self.handlers.breaks_together(&self.values, [self.node(one), self.node(other)])
+    }
+
+    fn holds(&self, property: usize, system: &System) -> bool {
+        self.ask(Condition::Holds(property), system)
+    }
+
+    fn is_owed(&self, property: usize, system: &System) -> bool {
+        self.ask(Condition::IsOwed(property), system)
+    }
+
+    fn is_rare(&self, timer: Timer) -> bool {
+        let is_rare = self.definition.hooks.is_rare.as_ref();
+        let is_declared = is_rare.is_some_and(|is_rare| {
+            by(Author::Scenario, || is_rare(self.values.timers.erased(timer.0)))
+        });
+        is_declared || self.fault_timer(timer).is_some()
+    }
+
+    fn judge(&self, property: usize, history: &Record) -> Verdict {
+        self.handlers.judge(property, &self.values, history, None)
+    }
+
+    fn judge_twice(&self, property: usize, history: &Record, second: &SecondJudge) -> Verdict {
+        self.handlers.judge(property, &self.values, history, Some(second))
+    }
+
+    fn show(&self, sort: Sort, n: u32) -> String {
+        format!("{:?}", self.values.table(sort).erased(n))
+    }
+
+    fn digest(&self, sort: Sort, n: u32) -> u64 {
+        self.values.table(sort).digest(n)
+    }
+
+    fn moved(&self, sort: Sort, n: u32, to: &dyn Model) -> u32 {
+        let value = match sort {
+            Sort::Msg => self.values.message(self.values.sent.get().map(|sent| &**sent), n),
+            _ => self.values.table(sort).erased(n),
+        };
+        Interned::behind(to).values.table(sort).adopt(value)
+    }
+}
+
+impl Model for Interned {
+    fn shown(&self, sort: Sort, n: u32) -> String {
+        match self.handlers.shown(sort, self.values.table(sort).erased(n)) {
+            Some(shown) => shown.to_string(),
+            None => self.show(sort, n),
+        }
+    }
+
+    fn properties_set_aside(&self) -> Vec<&'static str> {
+        self.definition.set_aside.clone()
+    }
+
+    fn node_roles(&self) -> Vec<Option<String>> {
+        let names = &self.definition.node_names;
+        let role = |node: NodeId| match names.get(node.index()).or(names.last()) {
+            Some(name) => Some(name.clone()),
+            None => self.handlers.node_role(node).map(str::to_owned),
+        };
+        NodeId::all(node_count(&self.definition.params)).map(role).collect()
+    }
+
+    fn schedule(&self) -> &Schedule {
+        &self.definition.schedule
+    }
+
+    fn final_calls(&self) -> usize {
+        self.definition.final_calls.len()
+    }
+
+    fn final_call(&self, index: usize) -> Option<FinalCall> {
+        let Definition { final_calls, servers, params, .. } = &*self.definition;
+        let (node, op) = final_calls.get(index)?;
+        let is_at_home = |client: &u32| home(*client, *servers, params.nodes) == *node;
+        let client = (0..params.clients).find(is_at_home).unwrap_or(0) as usize;
+        Some(FinalCall { client, node: *node, op: Op(self.values.ops.adopt(&**op)) })
+    }
+
+    fn failure_at_end(&self, property: usize, system: &System) -> Option<String> {
+        let name = self.definition.properties[property].name;
+        let mut end_checks = self.definition.hooks.end_checks.iter();
+        let (_, end_check) = end_checks.find(|(other, _)| *other == name)?;
+        let monitors = self.values.monitors.erased(system.monitors.0);
+        by(Author::Property(name), || end_check(monitors)).err()
+    }
+
+    fn compare(&self, sort: Sort, one: u32, other: u32) -> Ordering {
+        self.values.table(sort).compare(one, other)
+    }
+
+    fn same_kind(&self, sort: Sort, one: u32, other: u32) -> bool {
+        self.values.table(sort).same_variant(one, other)
+    }
+
+    fn renamed(&self, sort: Sort, n: u32, by: &Renaming) -> u32 {
+        let rename = self.definition.rename.as_ref();
+        let rename = rename.expect("who declares renamings says how to rename");
+        rename(&*self.handlers, &self.values, sort, n, by)
+    }
+
+    fn live(&self, nodes: u8, finds_equals: bool) -> Box<dyn Machine> {
+        Box::new(Live::new(self.clone(), nodes, finds_equals))
+    }
+
+    fn without_values(&self) -> Arc<dyn Model> {
+        self.without_values_audited(true)
+    }
+
+    fn without_audit(&self) -> Arc<dyn Model> {
+        self.without_values_audited(false)
+    }
+
+    fn sharing(&self, other: &dyn Model) -> Arc<dyn Model> {
+        let values = Arc::clone(&Interned::behind(other).values);
+        Arc::new(Interned { values, ..self.clone() })
+    }
+
+    fn with_retries(&self, retries: Retries) -> Option<Arc<dyn Model>> {
+        self.definition.hooks.attempt?;
+        Some(Arc::new(Interned { retries, ..self.clone() }))
+    }
+
+    fn retries(&self) -> Retries {
+        self.retries
+    }
+
+    fn attempt(&self, msg: Msg, ends: [Option<State>; 2]) -> Option<Attempt<Msg>> {
+        self.definition.hooks.attempt?(&self.values, msg, ends)
+    }
+
+    fn lacks(&self) -> Option<&'static str> {
+        let Definition { hooks, params, layers_lack, .. } = &*self.definition;
+        let unmet = hooks.requirements.iter().find(|it| !(it.is_met)(self.config(), params));
+        unmet.map(|requirement| requirement.what).or(*layers_lack)
+    }
+
+    fn keeps_states(&self) -> bool {
+        self.values.keeps_states()
+    }
+
+    fn disagreement(&self) -> Option<String> {
+        self.values.disagreement()
+    }
+
+    fn clock_use(&self) -> ClockUse {
+        self.clock.known()
+    }
+
+    fn depends_on_horizon(&self) -> bool {
+        self.clock.depends_on_horizon()
+    }
+
+    fn is_deployable(&self) -> bool {
+        self.definition.hooks.codecs.is_some()
+    }
+
+    fn write(&self, sort: Sort, n: u32) -> Vec<u8> {
+        let write = match sort {
+            Sort::Msg => self.codecs().msg.write,
+            Sort::Disk => self.codecs().disk.write,
+            _ => unreachable!("only messages and disks leave a process"),
+        };
+        write(self.values.table(sort).erased(n))
+    }
+
+    fn read(&self, sort: Sort, bytes: &[u8]) -> Option<u32> {
+        let read = match sort {
+            Sort::Msg => self.codecs().msg.read,
+            Sort::Disk => self.codecs().disk.read,
+            _ => unreachable!("only messages and disks leave a process"),
+        };
+        read(bytes).map(|value| self.values.table(sort).number_boxed(value))
+    }
+
+    fn msg_types(&self, msg: Msg) -> u64 {
+        (self.codecs().msg.types)(self.values.msgs.erased(msg.0))
+    }
+
+    fn disk_types(&self, disk: Disk) -> String {
+        (self.codecs().disk.types)(self.values.disks.erased(disk.0))
+    }
+
+    fn as_any(&self) -> &dyn Any {
+        self
+    }
+}

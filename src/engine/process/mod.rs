@@ -1,0 +1,268 @@
+//! Process services for long commands: progress on standard error, Ctrl-C that ends a search as
+//! *incomplete*, a memory limit, and output files.
+
+pub(crate) mod growth;
+
+use std::io::{IsTerminal, Write, stderr};
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard};
+use std::time::{Duration, Instant};
+
+use seedbed_support::memory_usage::{self, Usage};
+
+static INTERRUPTED: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
+
+/// How long a command may take to end in order after Ctrl-C.
+#[cfg(feature = "cli")]
+const GRACE: Duration = Duration::from_millis(1_500);
+
+/// How often a thread looks for Ctrl-C. A signal handler may only set a flag.
+#[cfg(feature = "cli")]
+const POLLING_INTERVAL: Duration = Duration::from_millis(20);
+
+/// The exit status of a command without a result.
+#[cfg(feature = "cli")]
+const NO_RESULT: i32 = 3;
+
+/// Makes the first Ctrl-C end every long loop in order, and the second one kill the process. A loop
+/// in the user's code knows nothing of this, so what has not ended after a while is cut off.
+#[cfg(feature = "cli")]
+pub fn watch_for_interrupts() {
+    use signal_hook::{consts::SIGINT, flag};
+    // Handlers run in this order, so the first Ctrl-C finds the flag unset, and sets it. If no
+    // handler can be registered, Ctrl-C kills at once.
+    let _ = flag::register_conditional_shutdown(SIGINT, 130, INTERRUPTED.clone());
+    let _ = flag::register(SIGINT, INTERRUPTED.clone());
+    std::thread::spawn(|| {
+        while !interrupted() {
+            std::thread::sleep(POLLING_INTERVAL);
+        }
+        seedbed_support::limit::give_up();
+        std::thread::sleep(GRACE);
+        let _ = writeln!(stderr(), "seedbed: interrupted, and ended without a result");
+        std::process::exit(NO_RESULT);
+    });
+}
+
+/// Whether Ctrl-C was pressed. Every loop that may take longer than a second asks this, and ends;
+/// its result is then incomplete.
+#[inline]
+pub fn interrupted() -> bool {
+    INTERRUPTED.load(Ordering::Relaxed)
+}
+
+/// How the reasons of [`within_budget`] begin.
+const OUT_OF_MEMORY: &str = "it needs more than";
+const OUT_OF_TIME: &str = "its budget of time is spent";
+
+/// Whether a search has stopped for this reason because memory or time ran out.
+#[doc(hidden)]
+pub fn is_out_of_resources(reason: &str) -> bool {
+    reason.contains(OUT_OF_MEMORY) || reason.contains(OUT_OF_TIME)
+}
+
+/// When the searches of this process must stop.
+fn deadline() -> MutexGuard<'static, Option<Instant>> {
+    static DEADLINE: Mutex<Option<Instant>> = Mutex::new(None);
+    DEADLINE.lock().expect("no thread panics with it")
+}
+
+/// Whether searches have a budget of time.
+#[doc(hidden)]
+pub fn has_deadline() -> bool {
+    deadline().is_some()
+}
+
+/// Runs a search with a budget of time. The budget applies to all searches of the process, as that
+/// of memory does.
+#[doc(hidden)]
+pub fn within_time<T>(budget: Duration, search: impl FnOnce() -> T) -> T {
+    *deadline() = Some(Instant::now() + budget);
+    let result = search();
+    *deadline() = None;
+    result
+}
+
+/// Whether a search may continue: it was not interrupted, it has time left, and with the bytes that
+/// it needs next, the process uses at most `bytes_max`. By default, it may use two thirds of what
+/// was free when this was first asked.
+///
+/// # Errors
+/// The reason why it must stop.
+pub fn within_budget(bytes_max: Option<u64>, bytes_next: u64) -> Result<(), String> {
+    static FREE: LazyLock<Usage> = LazyLock::new(usable_memory);
+    if interrupted() {
+        return Err("it was interrupted".to_owned());
+    }
+    if deadline().is_some_and(|deadline| Instant::now() >= deadline) {
+        return Err(OUT_OF_TIME.to_owned());
+    }
+    let (used, free) = (used_memory(), &*FREE);
+    let bytes_next = bytes_next + growth::announced();
+    let [resident, addresses] = [used.resident, used.addresses].map(|used| used + bytes_next);
+    match bytes_max {
+        Some(most) if resident > most => Err(format!("{OUT_OF_MEMORY} {most} bytes")),
+        None if resident > free.resident / 3 * 2 => {
+            let most = free.resident >> 20;
+            Err(format!("{OUT_OF_MEMORY} two thirds of the {most} MB that were free"))
+        }
+        _ if addresses > free.addresses / 3 * 2 => {
+            let most = free.addresses >> 20;
+            Err(format!("{OUT_OF_MEMORY} two thirds of the {most} MB that `ulimit -v` allows"))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// The memory in bytes that a table of `T` needs when it doubles its size, if it is almost full.
+pub fn bytes_to_double<T>(used: usize, size: usize) -> u64 {
+    if used / 7 * 8 < size { 0 } else { (2 * size * size_of::<T>()) as u64 }
+}
+
+/// The memory that the process uses. This is measured again after 10 ms.
+fn used_memory() -> Usage {
+    static LAST: Mutex<Option<(Instant, Usage)>> = Mutex::new(None);
+    let mut last = LAST.lock().expect("no thread panics with it");
+    match *last {
+        Some((at, used)) if at.elapsed() < Duration::from_millis(10) => used,
+        _ => last.insert((Instant::now(), memory_usage::of_this_process())).1,
+    }
+}
+
+/// The memory that the process may use in all: the machine, its container and `ulimit -v` set
+/// limits.
+fn usable_memory() -> Usage {
+    let mut usable = used_memory();
+    usable.resident += memory_usage::available_bytes().unwrap_or(u64::MAX / 2);
+    usable.addresses = address_space_limit().unwrap_or(u64::MAX);
+    usable
+}
+
+/// The limit of `ulimit -v`, in bytes.
+#[cfg(target_os = "linux")]
+fn address_space_limit() -> Option<u64> {
+    rustix::process::getrlimit(rustix::process::Resource::As).current
+}
+
+/// Only Linux is known to enforce `ulimit -v`.
+#[cfg(not(target_os = "linux"))]
+fn address_space_limit() -> Option<u64> {
+    None
+}
+
+/// The process's peak memory use in bytes; 0 if the system does not report it.
+pub fn peak_bytes() -> u64 {
+    memory_usage::peak_bytes()
+}
+
+/// A number for people: `371 k`, `1.2 M`.
+fn short(number: f64) -> String {
+    match number {
+        0.0..1e4 => format!("{number:.0}"),
+        1e4..1e6 => format!("{:.0} k", number / 1e3),
+        _ => format!("{:.1} M", number / 1e6),
+    }
+}
+
+/// Milliseconds between two updates.
+const PAUSE: u64 = 100;
+
+/// A progress line that updates itself, if standard error is a terminal.
+#[derive(Debug)]
+pub struct Progress {
+    what: &'static str,
+    total: Option<u64>,
+    /// The time after which the work ends, if that is known.
+    budget: Option<Duration>,
+    shown: bool,
+    begun: Instant,
+    /// The time of the next update, in milliseconds since the start.
+    next: AtomicU64,
+}
+
+impl Progress {
+    /// Starts counting `what`, up to `total` if that is known.
+    pub fn start(what: &'static str, total: Option<u64>, shown: bool) -> Self {
+        let shown = shown && stderr().is_terminal();
+        let (begun, next) = (Instant::now(), AtomicU64::new(PAUSE));
+        Progress { what, total, budget: None, shown, begun, next }
+    }
+
+    /// Starts counting `what`, for a budget of time.
+    pub(crate) fn timed(what: &'static str, budget: Duration, shown: bool) -> Self {
+        let mut progress = Progress::start(what, None, shown);
+        progress.budget = Some(budget);
+        progress
+    }
+
+    /// One that shows nothing.
+    pub fn hidden() -> Self {
+        Progress::start("", None, false)
+    }
+
+    /// Updates the line.
+    pub fn at(&self, count: u64) {
+        self.update(|| count);
+    }
+
+    /// Updates the line, if it is time to. Only then is the count asked for.
+    pub fn update(&self, count: impl FnOnce() -> u64) {
+        if !self.shown {
+            return;
+        }
+        let elapsed = self.begun.elapsed();
+        let millis = elapsed.as_millis() as u64;
+        if millis < self.next.load(Ordering::Relaxed) {
+            return;
+        }
+        let count = count();
+        self.next.store(millis + PAUSE, Ordering::Relaxed);
+        let rate = count as f64 / elapsed.as_secs_f64();
+        let seconds = elapsed.as_secs();
+        let (done, speed) = (short(count as f64), short(rate));
+        let line = match (self.total, self.budget) {
+            (_, Some(budget)) => {
+                let left = budget.saturating_sub(elapsed).as_secs_f64();
+                format!("{done} {}, {speed} a second, {left:.0} s left", self.what)
+            }
+            (Some(total), None) => {
+                let left = total.saturating_sub(count) as f64 / rate;
+                let total = short(total as f64);
+                format!("{done} of {total} {}, {speed} a second, {left:.0} s left", self.what)
+            }
+            (None, None) => format!("{done} {}, {speed} a second", self.what),
+        };
+        // Starts at the left margin, and clears the rest of the previous line.
+        let _ = write!(stderr(), "\r{seconds} s: {line}\x1b[K");
+    }
+
+    /// Clears the line, before another one is printed.
+    pub fn clear(&self) {
+        if self.shown {
+            let _ = write!(stderr(), "\r\x1b[K");
+        }
+    }
+}
+
+impl Drop for Progress {
+    fn drop(&mut self) {
+        self.clear();
+    }
+}
+
+/// Writes a file that a user named, and the folder for it. A regular file is replaced atomically;
+/// links, pipes and devices stay what they are: see [`seedbed_support::files`].
+///
+/// # Errors
+/// If the folder or the file can't be written.
+pub fn replace_file(path: &Path, text: &str) -> std::io::Result<()> {
+    if let Some(folder) = path.parent().filter(|folder| !folder.as_os_str().is_empty()) {
+        let unmade = |error: std::io::Error| {
+            let reason = format!("the folder {} can't be made: {error}", folder.display());
+            std::io::Error::new(error.kind(), reason)
+        };
+        std::fs::create_dir_all(folder).map_err(unmade)?;
+    }
+    seedbed_support::files::write(path, &|file| file.write_all(text.as_bytes()))
+}

@@ -1,0 +1,124 @@
+//! What happens to simulated files while their node is down: a power loss, or a new disk.
+//!
+//! Both are decided at the beginning of the next boot, where the files are first read.
+
+use crate::protocol::{Context, Protocol, Value};
+
+use super::image::{Change, Files};
+use super::{Corrupt, Hardware, REPLACED_DISKS, Simulated, WriteOrder};
+
+/// A `Disk` that consists of files: [`Files`], or a pair for the two kinds of server of an
+/// `Either`, in which a kind without a disk has `()`.
+pub trait FileDisk: Value + Default {
+    /// Whether a power loss can change nothing.
+    #[doc(hidden)]
+    fn is_durable(&self) -> bool;
+
+    /// Decides what has reached the disk, and empties the page cache.
+    #[doc(hidden)]
+    fn lose_power(&mut self, hardware: &mut dyn Hardware);
+}
+
+/// What becomes of an unsynced change at a power loss.
+#[derive(Clone, Copy, PartialEq)]
+enum Fate {
+    Kept,
+    Lost,
+    Torn,
+}
+
+impl<R: Value> FileDisk for Files<R> {
+    fn is_durable(&self) -> bool {
+        self.is_synced()
+    }
+
+    fn lose_power(&mut self, hardware: &mut dyn Hardware) {
+        if self.is_synced() {
+            return;
+        }
+        let order = hardware.write_order();
+        let mut disk = self.disk.clone();
+        let mut fates = Vec::new();
+        for (inode, change) in &self.unsynced {
+            let is_cut = order == WriteOrder::Prefix && fates.iter().any(|it| *it != Fate::Kept);
+            // In any order, the changes of the directory come first.
+            let is_unnamed =
+                order == WriteOrder::Any && change.is_data() && disk.name_of(*inode).is_none();
+            let options: &[Fate] = match change {
+                Change::Write { record: Ok(_), .. } => &[Fate::Kept, Fate::Lost, Fate::Torn],
+                _ => &[Fate::Kept, Fate::Lost],
+            };
+            let fate = match is_cut || is_unnamed {
+                true => Fate::Lost,
+                false => options[hardware.choose(options.len() as u32) as usize],
+            };
+            match (fate, change) {
+                (Fate::Kept, _) => disk.apply(*inode, change),
+                (Fate::Torn, &Change::Write { index, .. }) => {
+                    disk.apply(*inode, &Change::Write { index, record: Err(Corrupt) });
+                }
+                _ => {}
+            }
+            fates.push(fate);
+        }
+        hardware.explain(&|| format!(" lost power: {}", self.losses(&fates)));
+        *self = Files { cache: disk.clone(), disk, unsynced: Vec::new() };
+        self.normalize(order);
+    }
+}
+
+impl<R: Value> Files<R> {
+    /// Says what a power loss has done, given the fate of each unsynced change.
+    fn losses(&self, fates: &[Fate]) -> String {
+        let mut clauses = Vec::new();
+        let mut all_kept = self.disk.clone();
+        for ((inode, change), fate) in self.unsynced.iter().zip(fates) {
+            all_kept.apply(*inode, change);
+            let change = self.describe(*inode, change);
+            match fate {
+                Fate::Kept => {}
+                Fate::Lost => clauses.push(format!("{change} did not reach the disk")),
+                Fate::Torn => clauses.push(format!("{change} is torn")),
+            }
+        }
+        for (name, inode) in &self.cache.names {
+            if all_kept.records(*inode) != self.cache.records(*inode) {
+                clauses.push(format!("{name} lacks what a failed fsync did not write"));
+            }
+        }
+        if clauses.is_empty() { "all had reached the disk".to_owned() } else { clauses.join(", ") }
+    }
+}
+
+impl FileDisk for () {
+    fn is_durable(&self) -> bool {
+        true
+    }
+
+    fn lose_power(&mut self, _: &mut dyn Hardware) {}
+}
+
+impl<L: FileDisk, R: FileDisk> FileDisk for (L, R) {
+    fn is_durable(&self) -> bool {
+        self.0.is_durable() && self.1.is_durable()
+    }
+
+    fn lose_power(&mut self, hardware: &mut dyn Hardware) {
+        self.0.lose_power(hardware);
+        self.1.lose_power(hardware);
+    }
+}
+
+/// Runs before each boot of a node with files. It has at most one effect.
+#[doc(hidden)]
+pub fn recover<P: Protocol<Disk: FileDisk>>(ctx: &mut Context<'_, P>) {
+    let lost_power = ctx.circumstances().is_some_and(|boot| boot.lost_power);
+    if *ctx.disk() != P::Disk::default() && ctx.fails(REPLACED_DISKS) {
+        Simulated(ctx).explain(&|| " has a new, empty disk".to_owned());
+        ctx.save(P::Disk::default());
+    } else if lost_power && !ctx.disk().is_durable() {
+        let mut disk = ctx.disk().clone();
+        disk.lose_power(&mut Simulated(ctx));
+        ctx.save(disk);
+    }
+}

@@ -1,0 +1,142 @@
+//! What a scenario adds to the core model: named faults, power losses, files, lanes and
+//! connections.
+
+use std::sync::Arc;
+
+use super::NodeId;
+use super::connections::SocketTable;
+use super::files::{RealFiles, RecordCodec, WriteOrder};
+use super::identity::StateClasses;
+use super::named_fault::{FaultPoint, NamedFault};
+
+/// The layers of a scenario, and their settings.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+pub struct Layers {
+    /// The named faults, each with its budget.
+    #[doc(hidden)]
+    pub faults: Vec<(NamedFault, u8)>,
+    /// The nodes at which they may happen, one bit each.
+    #[doc(hidden)]
+    pub faulty_nodes: u64,
+    /// Whether any crash may be a power loss, of which the next boot learns.
+    #[doc(hidden)]
+    pub reports_power_loss: bool,
+    /// What a power loss keeps, if the disks have files.
+    #[doc(hidden)]
+    pub files: Option<WriteOrder>,
+    #[doc(hidden)]
+    pub record_codec: Option<RecordCodec>,
+    /// Whether FIFO order holds only within each lane of a link.
+    #[doc(hidden)]
+    pub has_lanes: bool,
+    #[doc(hidden)]
+    pub connections: Option<ConnectionSettings>,
+    /// Whether the nodes are those of a library.
+    #[doc(hidden)]
+    pub is_library: bool,
+    /// The classes of their states, in a search that merges them.
+    #[doc(hidden)]
+    pub state_classes: Option<Arc<dyn StateClasses>>,
+}
+
+/// How the nodes of a scenario use connections.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+pub struct ConnectionSettings {
+    /// Whether the protocol opens and closes them. Otherwise it only sends messages.
+    pub is_explicit: bool,
+    /// How many messages of one direction may be unread.
+    pub window: Option<u32>,
+    /// Within how many units an end that writes nothing detects a break.
+    pub keep_alive: Option<u32>,
+}
+
+impl Layers {
+    /// No layers.
+    pub(crate) const NONE: &Layers = &Layers {
+        faults: Vec::new(),
+        faulty_nodes: 0,
+        reports_power_loss: false,
+        files: None,
+        record_codec: None,
+        has_lanes: false,
+        connections: None,
+        is_library: false,
+        state_classes: None,
+    };
+
+    /// Whether steps have [`Circumstances`].
+    #[doc(hidden)]
+    pub fn affect_steps(&self) -> bool {
+        !self.faults.is_empty() || self.reports_power_loss
+    }
+
+    /// The index of the fault with this name.
+    #[doc(hidden)]
+    pub fn fault_index(&self, name: &str) -> Option<u8> {
+        (0..).zip(&self.faults).find(|(_, (fault, _))| fault.name == name).map(|(index, _)| index)
+    }
+
+    pub(crate) fn fault(&self, index: u8) -> NamedFault {
+        self.faults[usize::from(index)].0
+    }
+
+    pub(crate) fn budget(&self, index: u8) -> u8 {
+        self.faults[usize::from(index)].1
+    }
+
+    /// The faults that have a budget.
+    #[doc(hidden)]
+    pub fn possible_faults(&self) -> impl Iterator<Item = NamedFault> {
+        self.faults.iter().filter(|(_, budget)| *budget > 0).map(|(fault, _)| *fault)
+    }
+
+    pub(crate) fn node_may_fail(&self, node: NodeId) -> bool {
+        self.faulty_nodes >> node.0 & 1 == 1
+    }
+}
+
+/// What a step and its engine tell each other in a scenario with layers.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Circumstances {
+    /// In a boot: whether the node has lost power.
+    #[doc(hidden)]
+    pub lost_power: bool,
+    /// In a boot with connections: how often the node has crashed.
+    #[doc(hidden)]
+    pub incarnation: u16,
+    /// The faults that happen if the step gets to them.
+    #[doc(hidden)]
+    pub injected: Vec<FaultPoint>,
+    /// The opportunities for faults that the step has had, in order.
+    #[doc(hidden)]
+    pub points: Vec<FaultPoint>,
+    /// The node's connections, if the protocol opens and closes them.
+    pub(crate) sockets: Option<SocketTable>,
+    /// Whether the node runs on real sockets, where a reset that arrives is noticed.
+    pub(crate) is_deployed: bool,
+    /// Whether the step has ended its process, so that it must change no real file any more.
+    pub(crate) has_exited: bool,
+    /// The node's files, if it runs on a real file system.
+    pub(crate) real_files: Option<Arc<dyn RealFiles>>,
+}
+
+impl Circumstances {
+    /// Notes an opportunity for a fault, and returns whether the fault happens.
+    pub(crate) fn fails(&mut self, fault: u8) -> bool {
+        let earlier = self.points.iter().filter(|point| point.fault == fault).count();
+        let ordinal = u16::try_from(earlier).expect("a step has few opportunities for faults");
+        let point = FaultPoint { fault, ordinal };
+        self.points.push(point);
+        self.injected.contains(&point)
+    }
+
+    /// The faults that have happened in the step, in order.
+    #[doc(hidden)]
+    pub fn happened(&self) -> impl Iterator<Item = FaultPoint> {
+        self.points.iter().copied().filter(|point| self.injected.contains(point))
+    }
+}

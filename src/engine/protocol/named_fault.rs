@@ -1,0 +1,56 @@
+//! Named faults: faults with budgets of their own, such as a failed `fsync`.
+
+/// The most named faults of one scenario.
+#[doc(hidden)]
+pub const NAMED_FAULTS_MAX: usize = 8;
+
+/// The largest budget of a named fault.
+pub(crate) const BUDGET_MAX: u32 = u8::MAX as u32;
+
+/// A kind of fault that has a name and a budget of its own.
+///
+/// `Scenario::fault_budget` sets the budget, and so does
+/// `--set NAME=2`. The fault happens in a step that asks
+/// [`Context::fails`](super::Context::fails), or as a
+/// fault timer (`Scenario::fault_timers`). Each occurrence emits a mark with the
+/// fault's name.
+#[doc(alias("failpoint", "buggify", "custom fault"))]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct NamedFault {
+    /// The name of its budget, such as `fsync_failures`.
+    pub name: &'static str,
+    /// One occurrence as a noun phrase, such as `a failed fsync`.
+    pub description: &'static str,
+}
+
+impl NamedFault {
+    /// Defines a fault.
+    ///
+    /// # Panics
+    /// Unless the name consists of lower-case letters, digits and underscores.
+    pub const fn new(name: &'static str, description: &'static str) -> NamedFault {
+        assert!(is_valid_name(name), "a fault's name has lower-case letters, digits and `_`");
+        NamedFault { name, description }
+    }
+}
+
+/// Whether a text can be the name of a fault, on the command line and in a trace.
+#[doc(hidden)]
+pub const fn is_valid_name(name: &str) -> bool {
+    let mut rest = name.as_bytes();
+    while let [b'a'..=b'z' | b'0'..=b'9' | b'_', later @ ..] = rest {
+        rest = later;
+    }
+    rest.is_empty() && !name.is_empty()
+}
+
+/// An opportunity for a named fault within a step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
+#[doc(hidden)]
+pub struct FaultPoint {
+    /// The fault's index among those of the scenario.
+    pub fault: u8,
+    /// How many opportunities for the same fault the step had before this one.
+    pub ordinal: u16,
+}

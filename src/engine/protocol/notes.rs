@@ -1,0 +1,207 @@
+//! What a step or a property says about itself while a counterexample is explained: what it chose,
+//! the subjects of its marks, and the values that it compared.
+//!
+//! A search records nothing, so a note costs it one test of a flag. To explain a run, the step or
+//! the property is evaluated once more, inside `record`.
+
+use std::cell::{Cell, RefCell};
+use std::fmt;
+
+use super::Mark;
+
+/// The notes of one evaluation.
+#[derive(Debug, Default)]
+#[doc(hidden)]
+pub struct Notes {
+    /// The messages of the conditions that were false.
+    #[doc(hidden)]
+    pub failures: Vec<String>,
+    /// The text of each named choice, with its index among the choices of its step.
+    pub(crate) choices: Vec<(usize, String)>,
+    /// The text of the subject of each typed mark.
+    pub(crate) subjects: Vec<(Mark, String)>,
+    /// The monitors that reported a violation, each with its index among them and its reason.
+    #[doc(hidden)]
+    pub monitors: Vec<(usize, String)>,
+    /// The remarks of steps, each with the number of its step's effects before it.
+    pub(crate) remarks: Vec<(usize, Remark)>,
+}
+
+/// What a step says about the effects that follow.
+#[derive(Debug)]
+pub(crate) enum Remark {
+    /// A sentence about a fault or its consequences.
+    Sentence(String),
+    /// A file operation, as a noun phrase.
+    Operation(String),
+}
+
+/// The place of a remark whose effects are never performed.
+const UNPLACED: usize = usize::MAX;
+
+/// The name of the mark that holds the place of a remark among the effects. A protocol that embeds
+/// another one forwards it in order, and the machine takes it out again.
+const REMARK: &str = "\0remark";
+
+thread_local! {
+    static IS_RECORDING: Cell<bool> = const { Cell::new(false) };
+    static NOTES: RefCell<Notes> = RefCell::default();
+}
+
+/// Begins or ends a recording when it is dropped, also after a panic.
+struct Restore(bool);
+
+impl Drop for Restore {
+    fn drop(&mut self) {
+        IS_RECORDING.set(self.0);
+    }
+}
+
+/// Runs code that makes no notes, such as earlier steps that are repeated.
+pub(super) fn unrecorded<R>(run: impl FnOnce() -> R) -> R {
+    let _restore = Restore(IS_RECORDING.replace(false));
+    run()
+}
+
+/// Runs a protocol's or a property's code, and returns the notes that it makes.
+#[doc(hidden)]
+pub fn record(run: impl FnOnce()) -> Notes {
+    let _restore = Restore(false);
+    NOTES.take();
+    IS_RECORDING.set(true);
+    run();
+    NOTES.take()
+}
+
+/// Whether a counterexample is being explained on this thread.
+#[inline]
+pub fn is_recording() -> bool {
+    IS_RECORDING.get()
+}
+
+/// Notes the message of a condition that is false.
+#[cold]
+pub fn failure(message: fmt::Arguments<'_>) {
+    let message = message.to_string();
+    NOTES.with_borrow_mut(|notes| {
+        if !notes.failures.contains(&message) {
+            notes.failures.push(message);
+        }
+    });
+}
+
+/// Notes the text of the choice with this index.
+#[cold]
+pub(super) fn choice(index: usize, text: fmt::Arguments<'_>) {
+    let text = text.to_string();
+    NOTES.with_borrow_mut(|notes| notes.choices.push((index, text)));
+}
+
+/// Notes that the choice with this index has no text.
+#[inline]
+pub(crate) fn unlisted_choice(index: usize) {
+    if is_recording() {
+        choice(index, format_args!(""));
+    }
+}
+
+/// Notes a remark, and returns the mark that holds its place.
+#[cold]
+pub(crate) fn remark(remark: Remark) -> Mark {
+    NOTES.with_borrow_mut(|notes| {
+        notes.remarks.push((UNPLACED, remark));
+        Mark { name: REMARK, value: notes.remarks.len() as u64 - 1 }
+    })
+}
+
+/// If a mark holds the place of a remark, notes that so many effects precede it, and returns true.
+pub(crate) fn place_remark(mark: Mark, effects: usize) -> bool {
+    if is_remark(mark) {
+        NOTES.with_borrow_mut(|notes| notes.remarks[mark.value as usize].0 = effects);
+    }
+    is_remark(mark)
+}
+
+/// Whether a mark holds the place of a remark.
+pub(super) fn is_remark(mark: Mark) -> bool {
+    mark.name == REMARK
+}
+
+/// Notes the text of a mark's subject.
+#[cold]
+pub(super) fn subject(mark: Mark, show: fn(u64) -> String) {
+    let text = show(mark.value);
+    NOTES.with_borrow_mut(|notes| notes.subjects.push((mark, text)));
+}
+
+/// Notes that a monitor reports a violation. A world keeps only the first such report.
+#[cold]
+#[doc(hidden)]
+pub fn monitor(index: usize, reason: &str) {
+    if is_recording() {
+        NOTES.with_borrow_mut(|notes| notes.monitors.push((index, reason.to_owned())));
+    }
+}
+
+/// Evaluates a condition in a property, and returns it. If the condition is false, the
+/// counterexample shows the message, as `assert!` would.
+///
+/// The message and its arguments are evaluated only for a counterexample, never during a search.
+///
+/// ```
+/// # use seedbed::prelude::*;
+/// use seedbed::holds;
+///
+/// # #[derive(Clone, Debug, PartialEq, Eq, Hash)]
+/// # struct Server { term: u32 }
+/// # impl Protocol for Server {
+/// #     types!();
+/// #     fn boot(_: &mut Context<Self>) -> Self { Server { term: 7 } }
+/// #     fn step(&mut self, _: Input<Self>, _: &mut Context<Self>) {}
+/// # }
+/// let scenario = Scenario::<Server>::new().each_node("few terms", |node| {
+///     holds!(node.term < 3, "{} is in term {}", node.id, node.term)
+/// });
+/// assert!(scenario.check().to_string().contains("n0 is in term 7"));
+/// ```
+#[doc(alias = "assert")]
+#[macro_export]
+macro_rules! holds {
+    ($condition:expr $(,)?) => {
+        $crate::holds!($condition, "`{}` is false", ::core::stringify!($condition))
+    };
+    ($condition:expr, $($message:tt)+) => {{
+        let holds: bool = $condition;
+        if !holds && $crate::protocol::notes::is_recording() {
+            $crate::protocol::notes::failure(::core::format_args!($($message)+));
+        }
+        holds
+    }};
+}
+
+/// Compares two values in a property, and returns whether they are equal. If they differ, the
+/// counterexample shows both, as `assert_eq!` would, after an optional message.
+#[doc(alias = "assert_eq")]
+#[macro_export]
+macro_rules! holds_eq {
+    ($left:expr, $right:expr $(,)?) => {
+        $crate::holds_eq!(
+            $left,
+            $right,
+            "`{} == {}` is false",
+            ::core::stringify!($left),
+            ::core::stringify!($right)
+        )
+    };
+    ($left:expr, $right:expr, $($message:tt)+) => {
+        match (&$left, &$right) {
+            (left, right) => $crate::holds!(
+                *left == *right,
+                "{}\n   left: {:?}\n  right: {:?}",
+                ::core::format_args!($($message)+),
+                left,
+                right
+            ),
+        }
+    };
+}

@@ -1,0 +1,203 @@
+//! Deterministic simulation: runs many seeds of a large configuration, with fault injection.
+//!
+//! The simulator is a discrete-event loop, and a seed determines its whole run. A run has two
+//! phases. In the first, faults are injected within the scenario's budgets, while clients make
+//! calls and in many runs also afterwards. In the second, all faults heal, and the open calls must
+//! return. A scenario may add a final phase.
+//!
+//! A [`Scheduler`] orders the events of the first phase. A [`Campaign`] runs seeds under all of
+//! them, for a budget of time.
+//!
+//! Most tests use the simulator through `Scenario::simulate`. `docs/simulation.md` is the manual.
+
+#[doc(hidden)]
+pub mod campaign;
+#[doc(hidden)]
+pub mod faults;
+#[doc(hidden)]
+pub mod latency;
+mod log;
+mod queue;
+mod radix_heap;
+#[doc(hidden)]
+pub mod run;
+mod scheduler;
+#[doc(hidden)]
+pub mod seeds;
+#[doc(hidden)]
+pub mod shard;
+#[doc(hidden)]
+pub mod spread;
+#[doc(hidden)]
+pub mod timers;
+mod totals;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::{ControlFlow, Range};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+pub use campaign::{Campaign, WorldSize};
+#[doc(hidden)]
+pub use log::Log;
+#[doc(hidden)]
+pub use run::bounded_walk;
+#[doc(hidden)]
+pub use run::{GAVE_UP, events_afterwards, outcomes};
+pub use run::{Run, run, run_with};
+pub use scheduler::Scheduler;
+pub use seeds::{parse_duration, parse_seeds};
+
+use spread::Spread;
+use totals::{Sampler, Totals};
+
+use crate::world::verify::Violation;
+#[doc(hidden)]
+pub use crate::world::verify::unsettled;
+use crate::world::{Action, Instance};
+
+/// The options of a simulation.
+#[derive(Clone, Debug)]
+pub struct SimulateOptions {
+    /// The seeds to run.
+    pub seeds: Range<u64>,
+    /// The number of threads. The results do not depend on it.
+    #[doc(alias = "threads")]
+    pub jobs: usize,
+    /// Whether to stop at the first seed that fails.
+    #[doc(alias = "fail fast")]
+    pub until_failure: bool,
+    /// The number of seeds, from the first, whose logs are checked to refine the model: each action
+    /// of such a log must be enabled in the model checker.
+    pub refine: u64,
+    /// Whether to run every seed twice and compare the two runs. Otherwise one seed in a hundred is
+    /// run twice.
+    pub check_determinism: bool,
+    /// Whether to show progress on standard error.
+    pub progress: bool,
+}
+
+/// A seed whose run violates a property.
+#[derive(Debug)]
+pub struct Failure {
+    /// The seed.
+    pub seed: u64,
+    /// The violation.
+    pub violation: Violation,
+    /// The actions of the run.
+    pub trace: Vec<Action>,
+    /// The instance that interprets the ids in `trace`.
+    pub world: Arc<Instance>,
+}
+
+/// The results of a simulation over a range of seeds.
+#[derive(Debug)]
+pub struct Simulated {
+    /// The seeds that were run.
+    pub seeds: Range<u64>,
+    /// The number of events in all runs, not counting ticks.
+    pub events: u64,
+    /// The number of messages that were delivered in all runs.
+    pub messages: u64,
+    /// The seeds that failed, in order.
+    pub failures: Vec<Failure>,
+    /// The seeds that have no violation but leave a property undecided, each with the reason.
+    pub undecided: Vec<(u64, String)>,
+    /// The number of logs that were checked and refine the model.
+    pub refined: u64,
+    /// The seeds whose logs do not refine the model, each with the reason.
+    pub unrefined: Vec<(u64, String)>,
+    /// A digest of the digests of all runs, in the order of their seeds.
+    pub digest: u64,
+    /// The wall-clock time of the simulation, in seconds.
+    pub seconds: f64,
+    /// The number of runs in which at least one fault happened.
+    pub faulty: u64,
+    /// The number of runs in which some call ended differently than in the fault-free run of the
+    /// same seed. From seed 100 on, it is estimated from every tenth seed; zero is exact.
+    #[doc(alias = "exercised faults")]
+    pub changed_by_faults: u64,
+    /// The number of faults of each kind.
+    pub faults: BTreeMap<&'static str, u64>,
+    /// The marks (coverage points) that some run emitted.
+    #[doc(alias = "coverage")]
+    pub marks: BTreeSet<&'static str>,
+    /// Why the simulation stopped before its last seed, if it did.
+    pub cut_short: Option<String>,
+    /// The seeds whose second run differed from the first, each with the first difference.
+    pub nondeterministic: Vec<(u64, String)>,
+}
+
+impl SimulateOptions {
+    /// Runs all of these seeds on one thread, quietly and without further tests.
+    #[doc(hidden)]
+    pub fn of(seeds: Range<u64>) -> Self {
+        SimulateOptions {
+            seeds,
+            jobs: 1,
+            until_failure: false,
+            refine: 0,
+            check_determinism: false,
+            progress: false,
+        }
+    }
+}
+
+/// Simulates a range of seeds of an instance.
+///
+/// `host` runs one seed. Pass [`run()`] for the built-in simulator.
+#[doc(alias = "deterministic simulation")]
+pub fn simulate(
+    instance: &Arc<Instance>,
+    options: &SimulateOptions,
+    host: impl Fn(&Arc<Instance>, u64) -> Run + Sync,
+) -> Simulated {
+    simulate_seeds(instance, options, Effort::default(), |seed| host(instance, seed)).0
+}
+
+/// How much work a simulation does, besides what its options say.
+#[derive(Clone, Copy, Default)]
+#[doc(hidden)]
+pub struct Effort {
+    /// The time after which no further seed begins.
+    pub budget: Option<Duration>,
+    /// Whether `changed_by_faults` is counted, and not estimated from a sample.
+    pub compares_all: bool,
+}
+
+/// With a budget of time, a simulation ends after so many seeds that fail or are undecided. It
+/// keeps each of them in memory.
+#[doc(hidden)]
+pub const FINDINGS_MAX: usize = 1_000;
+
+/// Simulates seeds with `run_seed`. Also returns where in their runs the faults happened.
+#[doc(hidden)]
+pub fn simulate_seeds(
+    instance: &Arc<Instance>,
+    options: &SimulateOptions,
+    effort: Effort,
+    run_seed: impl Fn(u64) -> Run + Sync,
+) -> (Simulated, Spread) {
+    let begin = Instant::now();
+    let sampler = Sampler::new(instance, options).comparing_all(effort.compares_all);
+    let mut totals = Totals::new(options.seeds.start);
+    let one = |seed| sampler.part(seed, || run_seed(seed));
+    let cut_short = seeds::in_order(options, effort.budget, one, |part| {
+        totals.add(part);
+        let found = &totals.simulated;
+        let has_enough = options.until_failure && !found.failures.is_empty()
+            || effort.budget.is_some() && found.findings() >= FINDINGS_MAX;
+        if has_enough { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    });
+    let spread = totals.spread;
+    (Simulated { cut_short, seconds: begin.elapsed().as_secs_f64(), ..totals.finish() }, spread)
+}
+
+impl Simulated {
+    /// The number of seeds of which something is kept.
+    #[doc(hidden)]
+    pub fn findings(&self) -> usize {
+        let Simulated { failures, undecided, unrefined, nondeterministic, .. } = self;
+        failures.len() + undecided.len() + unrefined.len() + nondeterministic.len()
+    }
+}

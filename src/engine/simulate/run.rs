@@ -1,0 +1,581 @@
+//! A run of one seed.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+use rand_chacha::ChaCha8Rng;
+use rand_chacha::rand_core::SeedableRng;
+
+use crate::process;
+use crate::protocol::{Chance, Chooser, NodeId};
+use crate::world::panics::caught;
+use crate::world::verify::{PropertyChecker, Violation};
+use crate::world::{
+    Action, ActionKind, Context, Digest, InFlight, Instance, Kind, Machine, Params, Prospect,
+    Status, System,
+};
+
+mod clients;
+mod ending;
+mod fault_phase;
+mod final_phase;
+mod injection;
+mod named_faults;
+mod step;
+
+pub use clients::outcomes;
+pub use ending::GAVE_UP;
+pub use ending::has_waited_enough;
+
+use super::faults::{Plan, Window};
+use super::log::Log;
+use super::queue::{Due, Queue};
+use super::radix_heap::Entry;
+use super::scheduler::{Extent, Policy, Scheduler};
+use super::spread::Spread;
+
+/// The result of simulating one seed.
+#[derive(Debug)]
+pub struct Run {
+    /// The log: every event, and the ticks between them, with the numbers of the run's machine.
+    #[doc(hidden)]
+    pub log: Log,
+    /// A digest of the tick, action and state of every event.
+    pub digest: u64,
+    /// The number of events, not counting ticks.
+    pub events: u64,
+    /// The number of messages that were delivered.
+    pub messages: u64,
+    /// The first violation, if there is one.
+    pub violation: Option<Violation>,
+    /// Why the run is undecided, if it is. This matters only if there is no violation.
+    pub undecided: Option<String>,
+    /// The number of faults of each kind.
+    pub faults: BTreeMap<&'static str, u64>,
+    /// The marks (coverage points) that the run emitted.
+    pub marks: BTreeSet<&'static str>,
+    /// A digest of the outcomes of each client's calls.
+    pub outcomes: u64,
+    /// The seed, if a fault-free run of that seed is comparable with this run.
+    pub seed: Option<u64>,
+    /// The instance whose model the log refines. It holds only the values of this run.
+    pub world: Arc<Instance>,
+    /// How its events were ordered, and where its faults were planned.
+    #[doc(hidden)]
+    pub setup: Setup,
+    /// Where its faults happened.
+    #[doc(hidden)]
+    pub spread: Spread,
+}
+
+/// What determines a run, besides its world and its seed.
+#[derive(Clone, Copy, Debug, Default)]
+#[doc(hidden)]
+pub struct Setup {
+    /// It is never [`Scheduler::Mix`].
+    scheduler: Scheduler,
+    window: Option<Window>,
+    /// Whether it is a [`bounded_walk`].
+    is_bounded: bool,
+}
+
+impl Run {
+    /// Returns the actions of the run. Their ids belong to [`world`](Self::world).
+    pub fn trace(&self) -> Vec<Action> {
+        self.trace_in(&self.world)
+    }
+
+    /// Returns the actions of the run, with the ids of another instance of the same protocol.
+    pub fn trace_in(&self, instance: &Instance) -> Vec<Action> {
+        let (from, to) = (&*self.world.machine, &*instance.machine);
+        self.log.actions().map(|action| action.moved(from, to)).collect()
+    }
+
+    /// Makes the run undecided if a limit of seedbed has ended it.
+    #[doc(hidden)]
+    pub fn excuse_limit(&mut self) {
+        if let Some(limit) = self.violation.as_ref().and_then(Violation::limit) {
+            self.undecided = Some(limit.to_owned());
+            self.violation = None;
+        }
+    }
+
+    /// Keeps the log only if there is a violation, and frees all other values. Otherwise many long
+    /// runs would fill the memory.
+    pub(super) fn forget(&mut self, instance: &Arc<Instance>) {
+        if self.violation.is_none() {
+            (self.log, self.world) = (Log::default(), Arc::clone(instance));
+        } else {
+            let world = self.world.without_values();
+            (self.log, self.world) = (self.trace_in(&world).into_iter().collect(), world);
+        }
+    }
+
+    /// Returns whether some call ended differently than it would have without faults. If a fault
+    /// happened, this method runs the seed again without faults.
+    pub fn changed_by_faults(&self) -> bool {
+        let without =
+            |seed| Simulator::calm(&self.world, seed, self.setup).outcomes_without_faults();
+        let seed = self.seed.filter(|_| !self.faults.is_empty());
+        seed.is_some_and(|seed| without(seed) != self.outcomes)
+    }
+}
+
+/// One run in so many is audited: it is run twice and compared.
+const AUDITED: u64 = 100;
+
+/// Of so many events of an audited run, the states are compared with each other.
+const STATES_AUDITED: u32 = 200;
+
+/// How many events may follow the last reply, or the start if there are no clients. The run ends
+/// earlier if nothing is pending.
+pub fn events_afterwards(instance: &Instance) -> u64 {
+    200 + 40 * u64::from(instance.params.nodes)
+}
+
+/// How many events there may be until all clients are done: so many before the faults end, and
+/// again so many afterwards.
+pub fn events_until_done(instance: &Instance) -> u64 {
+    let Params { clients, calls, nodes, .. } = instance.params;
+    events_afterwards(instance) + u64::from(clients * calls * nodes) * 40
+}
+
+/// How many more there may be if so many messages are in flight when the faults end. Each may lead
+/// to an answer, and the answer to a step.
+pub fn events_for(in_flight: u64) -> u64 {
+    3 * in_flight
+}
+
+/// Whether the run of a seed is audited, whatever other seeds are run.
+pub(super) fn is_audited(seed: u64) -> bool {
+    seed.is_multiple_of(AUDITED)
+}
+
+/// All seeds below this one are in the sample.
+#[doc(hidden)]
+pub const SEEDS_IN_FULL: u64 = 100;
+
+/// Of the later seeds, one in so many is.
+const SAMPLED: u64 = 10;
+
+/// For how many seeds this one stands in the sample; 0 if it is not in the sample. Only the seeds
+/// of the sample pay for what judges no run: statistics, and the audit of `Eq`, `Hash` and `Debug`.
+pub(super) fn sample_weight(seed: u64) -> u64 {
+    match seed {
+        0..SEEDS_IN_FULL => 1,
+        _ if seed.is_multiple_of(SAMPLED) => SAMPLED,
+        _ => 0,
+    }
+}
+
+/// Simulates one seed with the built-in simulator and its default scheduler.
+pub fn run(instance: &Arc<Instance>, seed: u64) -> Run {
+    run_with(instance, seed, Scheduler::Latency)
+}
+
+/// Simulates one seed with the built-in simulator and the given scheduler.
+pub fn run_with(instance: &Arc<Instance>, seed: u64, scheduler: Scheduler) -> Run {
+    let setup = Setup::draw(instance, seed, scheduler.of_seed(seed));
+    Simulator::new(instance, seed, setup, sample_weight(seed) > 0).run()
+}
+
+/// A bounded walk is abandoned after it has created so many messages, timers and other events.
+const BOUNDED_EVENTS_MAX: u64 = 10_000;
+
+/// A random walk that needs little memory, even if the protocol floods its links.
+#[doc(hidden)]
+pub fn bounded_walk(instance: &Arc<Instance>, seed: u64) -> Run {
+    let setup = Setup { is_bounded: true, ..Setup::draw(instance, seed, Scheduler::Walk) };
+    Simulator::new(instance, seed, setup, false).run()
+}
+
+/// The window over which a seed of the scheduler `latency` spreads its faults, if it has one.
+#[doc(hidden)]
+pub fn window(instance: &Arc<Instance>, seed: u64) -> Option<Window> {
+    let schedule = instance.schedule();
+    if schedule.duration.is_some_and(|units| units > 0) || schedule.fault_interval.is_some() {
+        return None;
+    }
+    let pilot = || Simulator::calm(instance, seed, Setup::default()).events_without_faults();
+    Window::draw(&mut stream(seed, 7), instance, events_until_done(instance), pilot)
+}
+
+/// The random number streams: one for each purpose.
+pub fn stream(seed: u64, purpose: u64) -> ChaCha8Rng {
+    let mut rng = ChaCha8Rng::seed_from_u64(seed);
+    rng.set_stream(purpose);
+    rng
+}
+
+impl Setup {
+    fn draw(instance: &Arc<Instance>, seed: u64, scheduler: Scheduler) -> Setup {
+        let window = match scheduler {
+            Scheduler::Latency => window(instance, seed),
+            _ => Some(Window::of_any_length(&mut stream(seed, 7), events_until_done(instance))),
+        };
+        Setup { scheduler, window, is_bounded: false }
+    }
+
+    fn plan(self, instance: &Instance, rng: &mut ChaCha8Rng) -> Plan {
+        let plan = match self.scheduler {
+            Scheduler::Latency => Plan::in_time(rng, instance)
+                .unwrap_or_else(|| Plan::draw(rng, &instance.params, self.window)),
+            _ => Plan::draw(rng, &instance.params, self.window).with_rare_timers_released(),
+        };
+        plan.with_named_faults(rng, instance)
+    }
+
+    fn queue(self, instance: &Arc<Instance>, seed: u64) -> Queue {
+        let mut queue = Queue::new(instance, [2, 3, 6].map(|purpose| stream(seed, purpose)));
+        if let Some(window) = self.window.filter(|_| self.scheduler != Scheduler::Latency) {
+            let Params { nodes, clients, .. } = instance.params;
+            let extent =
+                Extent { nodes: nodes as usize, clients: clients as usize, steps: window.events };
+            let mut rng = stream(seed, 8);
+            let policy = Policy::draw(self.scheduler, extent, &mut rng);
+            queue.choose_by(policy.expect("this scheduler chooses"), rng);
+        }
+        queue
+    }
+}
+
+struct Simulator {
+    instance: Arc<Instance>,
+    machine: Box<dyn Machine>,
+    system: System,
+    queue: Queue,
+    out: Context,
+    plan: Plan,
+    faults: ChaCha8Rng,
+    processes: ChaCha8Rng,
+    property_checker: PropertyChecker,
+    digest: Digest,
+    handled: u64,
+    /// How many events happened since time last passed.
+    at_once: u64,
+    healed: bool,
+    /// Whether nothing is pending any more.
+    is_over: bool,
+    /// What became of the calls that are open at the end.
+    prospect: Prospect,
+    keeps_log: bool,
+    /// Whether this run only measures how long the seed's run is without faults.
+    is_pilot: bool,
+    /// The slots of the rare timers that did not fire when they were due.
+    overdue: Vec<u32>,
+    /// The slots of the fault timers that may fire, and the named faults that are due.
+    fault_timers: Vec<u32>,
+    due_faults: Vec<u8>,
+    /// The tick of each client's last call.
+    called_at: Vec<u64>,
+    /// The number of events before each fault, and up to the last one that ended a call.
+    fault_events: Vec<u64>,
+    last_reply: Option<u64>,
+    /// The ticks that a client waits before its next call.
+    think_ticks: RangeInclusive<u64>,
+    /// Whether some links may be exempt from faults.
+    targets_links: bool,
+    /// Whether the digest has each state of a node, or only the last ones.
+    hashes_each_state: bool,
+    judges_state: bool,
+    /// The action that is being performed, until it is in the log.
+    doing: Option<ActionKind>,
+    /// Of how many events the states are still to be audited.
+    audits: u32,
+    run: Run,
+}
+
+impl Simulator {
+    fn new(instance: &Arc<Instance>, seed: u64, setup: Setup, audits_values: bool) -> Self {
+        let is_by_latency = setup.scheduler == Scheduler::Latency;
+        let mut faults = stream(seed, 1);
+        let plan = setup.plan(instance, &mut faults);
+        let reads_state =
+            |kind: Kind| !matches!(kind, Kind::History | Kind::Quiescent | Kind::Liveness(_));
+        // The values of a run are freed with it.
+        let instance =
+            &if audits_values { instance.without_values() } else { instance.without_audit() };
+        let machine = instance.machine.live(instance.nodes(), instance.tells_equals_apart());
+        Simulator {
+            instance: Arc::clone(instance),
+            system: System::new(Arc::clone(instance), &*machine),
+            machine,
+            queue: setup.queue(instance, seed),
+            out: Context::new(Chooser::new(Chance::Drawn(Box::new(stream(seed, 4))))),
+            plan,
+            faults,
+            processes: stream(seed, 5),
+            property_checker: PropertyChecker::new(instance),
+            digest: Digest::default(),
+            handled: 0,
+            at_once: 0,
+            healed: false,
+            is_over: false,
+            prospect: Prospect::GoesOn,
+            keeps_log: true,
+            is_pilot: false,
+            overdue: Vec::new(),
+            fault_timers: Vec::new(),
+            due_faults: Vec::new(),
+            called_at: vec![0; instance.params.clients as usize],
+            fault_events: Vec::new(),
+            last_reply: None,
+            think_ticks: match is_by_latency || instance.schedule().call_interval.is_some() {
+                true => clients::stated_think_ticks(instance),
+                false => clients::usual_think_ticks(instance),
+            },
+            targets_links: instance.schedule().targets_links(),
+            hashes_each_state: is_by_latency || is_audited(seed),
+            judges_state: instance.properties.iter().any(|property| reads_state(property.kind)),
+            doing: None,
+            audits: if is_audited(seed) { STATES_AUDITED } else { 0 },
+            run: Run {
+                log: Log::default(),
+                digest: 0,
+                events: 0,
+                messages: 0,
+                violation: None,
+                undecided: None,
+                faults: BTreeMap::new(),
+                marks: BTreeSet::new(),
+                outcomes: 0,
+                seed: Some(seed),
+                world: Arc::clone(instance),
+                setup,
+                spread: Spread::default(),
+            },
+        }
+    }
+
+    /// A simulator without faults, which judges nothing.
+    fn calm(instance: &Arc<Instance>, seed: u64, setup: Setup) -> Self {
+        let mut calm = Simulator::new(instance, seed, setup, false);
+        calm.plan = std::mem::take(&mut calm.plan).without_faults();
+        (calm.keeps_log, calm.judges_state) = (false, false);
+        calm.system.forget_monitors();
+        calm
+    }
+
+    /// The outcomes that the same seed has without faults.
+    fn outcomes_without_faults(mut self) -> u64 {
+        self.system.left.rare_timers = 0;
+        // If the user's code panics, the run ends there.
+        let _ = caught(|| self.go());
+        self.outcomes()
+    }
+
+    /// The number of events that the same seed has without faults. Rare timers fire all the same,
+    /// because in some protocols nothing happens without them.
+    fn events_without_faults(mut self) -> u64 {
+        self.is_pilot = true;
+        let _ = caught(|| self.go());
+        self.run.events
+    }
+
+    fn run(mut self) -> Run {
+        // To catch a panic once for a run is cheaper than to do so in each step.
+        if let Err(reason) = caught(|| self.go()) {
+            self.panicked(reason);
+        }
+        if self.is_abandoned() && self.run.violation.is_none() {
+            self.run.undecided = Some(format!("it has more than {BOUNDED_EVENTS_MAX} events"));
+            return self.run;
+        }
+        self.conclude()
+    }
+
+    /// The user's code panicked, and the run ends there: in the middle of an action, or when the
+    /// state after it was judged.
+    fn panicked(&mut self, reason: String) {
+        if let Some(did) = self.doing.take() {
+            let choices = self.out.chooser.choices.iter().map(|choice| choice.taken);
+            let torn = self.system.torn();
+            let choices = self.run.log.add(did, choices, torn);
+            did.feed((choices, torn), &*self.machine, &mut self.digest);
+            self.run.events += 1;
+        }
+        self.run.violation = Some(Violation::panicked(reason));
+    }
+
+    fn go(&mut self) {
+        self.start();
+        let most = events_until_done(&self.instance);
+        self.inject_faults();
+        self.queue.stop_choosing();
+        self.outlast_partition();
+        self.heal();
+        let healed = self.queue.now;
+        self.until_done(self.handled + most + events_for(self.queue.in_flight()));
+        if self.is_abandoned() {
+            return;
+        }
+        self.wait_for_calls(most, healed);
+        self.final_phase();
+        self.run_on(self.handled + events_afterwards(&self.instance));
+    }
+
+    /// Starts the world. Its first messages may be lost like any other, and faults may come before
+    /// anything else happens.
+    fn start(&mut self) {
+        self.happen(ActionKind::Start);
+        for node in NodeId::all(self.instance.nodes()) {
+            if self.system.node(node).status == Status::Down {
+                self.crashed(node);
+            }
+        }
+        for client in 0..self.system.clients.len() {
+            self.think(client);
+        }
+        self.network();
+        self.faults_without_step();
+    }
+
+    /// Goes on after the last reply, until nothing is pending or so many events have happened:
+    /// replicas may still exchange messages, and a world without clients has only begun.
+    fn run_on(&mut self, most: u64) {
+        let goes_on = (self.keeps_log || self.is_pilot) && self.clients_done();
+        while goes_on && self.run.violation.is_none() && self.handled < most && self.next() {}
+    }
+
+    /// Whether a bounded walk has created too many events.
+    #[inline]
+    fn is_abandoned(&self) -> bool {
+        self.run.setup.is_bounded && self.queue.created() > BOUNDED_EVENTS_MAX
+    }
+
+    /// Takes the next event. Returns false if there is none, if the run is abandoned, or if the
+    /// process is to end: then nobody gets to see the run.
+    #[inline]
+    fn next(&mut self) -> bool {
+        if process::interrupted() || self.is_abandoned() {
+            return false;
+        }
+        let Some((passed, entry)) = self.queue.next() else {
+            self.is_over = true;
+            return false;
+        };
+        self.is_over = false;
+        self.at_once = if passed > 0 { 0 } else { self.at_once + 1 };
+        self.handled += 1;
+        self.pass(passed);
+        if self.run.violation.is_none() {
+            self.handle(entry);
+        }
+        true
+    }
+
+    /// Handles events until all clients are done and every planned fault has happened. A violation
+    /// or the limit on the number of events also ends this.
+    fn until_done(&mut self, most: u64) {
+        while self.run.violation.is_none() && self.handled < most {
+            let planned = !self.healed && !self.plan.by_step.is_empty();
+            // A run without a log is asked only for the outcomes of its calls.
+            let settling = self.healed && self.keeps_log && self.settles();
+            if !planned && !settling && self.clients_done() || !self.next() {
+                return;
+            }
+        }
+    }
+
+    fn settles(&self) -> bool {
+        self.instance.properties.iter().any(|property| property.kind == Kind::Quiescent)
+    }
+
+    fn pass(&mut self, ticks: u64) {
+        if ticks > 0 && self.instance.timed() {
+            self.system.set_time(self.queue.now);
+            if !self.keeps_log {
+                return;
+            }
+            let ticks = u32::try_from(ticks).expect("validated times fit");
+            self.run.log.pass(ticks);
+            if self.judges_state && self.machine.judges_by_clock() {
+                self.run.violation = self.property_checker.system(&*self.machine, &self.system);
+            }
+        }
+    }
+
+    /// Handles one event.
+    fn handle(&mut self, entry: Entry) {
+        match entry.what {
+            Due::Message(slot) => self.message(slot, entry),
+            Due::Timer(slot) => {
+                let Some((node, timer)) = self.queue.timer(slot) else {
+                    self.queue.take_timer(slot);
+                    return;
+                };
+                if self.system.node(node).status != Status::Up {
+                    return self.queue.park(entry);
+                }
+                if self.system.has_layers && self.machine.fault_timer(timer).is_some() {
+                    return self.fault_timer_is_ready(slot);
+                }
+                if self.instance.has_rare && self.machine.is_rare(timer) {
+                    return self.rare_timer(slot);
+                }
+                self.queue.take_timer(slot);
+                self.rare_step(node, ActionKind::Fire(node, timer));
+            }
+            Due::Call(client) => self.call(client.into(), entry),
+            Due::Cancel(client, number) => {
+                let open = self.system.clients[usize::from(client)].open;
+                if self.is_paused(open.map(|(_, node)| node)) {
+                    return self.queue.park(entry);
+                }
+                self.cancel(client.into(), number);
+            }
+            Due::Heal => {
+                if self.system.partition.is_some() {
+                    self.happen(ActionKind::Heal);
+                    self.queue.unpark();
+                }
+            }
+            Due::Restart(node) => {
+                if self.system.node(node).status == Status::Down {
+                    self.boot(node, ActionKind::Restart(node));
+                }
+            }
+            Due::Resume(node) => {
+                if self.system.node(node).status == Status::Paused {
+                    self.happen(ActionKind::Resume(node));
+                    self.queue.unpark();
+                }
+            }
+            Due::Wake => self.faults_without_step(),
+        }
+    }
+
+    fn is_paused(&self, node: Option<NodeId>) -> bool {
+        node.is_some_and(|node| self.system.node(node).status == Status::Paused)
+    }
+
+    #[inline]
+    fn message(&mut self, slot: u32, entry: Entry) {
+        let Some(message) = self.queue.message(slot) else {
+            self.queue.take_message(slot);
+            return;
+        };
+        let (from, to) = (message.from, message.to);
+        let held =
+            self.instance.params.in_flight == InFlight::Held && self.system.blocked(from, to);
+        let status = self.system.nodes[to.index()].status;
+        if held || matches!(status, Status::Absent | Status::Paused) {
+            return self.queue.park(entry);
+        }
+        let message = self.queue.take_message(slot).expect("it was just seen");
+        if self.system.has_layers && !self.arrives(&message) {
+            return;
+        }
+        if status == Status::Down {
+            return self.happen(ActionKind::Deliver(from, to, message.msg));
+        }
+        self.run.messages += 1;
+        self.step(to, ActionKind::Deliver(from, to, message.msg));
+    }
+
+    fn boot(&mut self, node: NodeId, did: ActionKind) {
+        self.rare_step(node, did);
+        self.queue.unpark();
+    }
+}

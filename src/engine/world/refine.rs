@@ -1,0 +1,124 @@
+//! Refinement: replays a log of the simulator or the runtime as a path of the checker.
+//!
+//! Every step must be an enabled action. Ticks that change nothing but the clocks after the horizon
+//! are left out, unless a node notices them.
+
+use std::fmt;
+use std::sync::Arc;
+
+use seedbed_support::plural::counted;
+
+use crate::process;
+
+use super::{Action, ActionKind, ClockUse, Instance, World};
+
+/// A log that does not refine the model: the first step that is not enabled, and why.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("step {step} does not refine the model: {action}: {reason}")]
+pub struct NotRefined {
+    /// The step's index in the log.
+    pub step: usize,
+    /// The action as text.
+    pub action: String,
+    /// Why it is not enabled.
+    pub reason: String,
+}
+
+/// A path of the checker, and the world at its end.
+pub struct Refinement {
+    /// The actions that are transitions, with the start first.
+    pub path: Vec<Action>,
+    /// The world at the end.
+    pub world: World,
+}
+
+impl fmt::Debug for Refinement {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "{:#?}", self.world.system.instance.trace(&self.path))?;
+        write!(f, "{:?}", self.world)
+    }
+}
+
+/// Replays a log in the world of `instance`.
+///
+/// # Errors
+/// At the first step that is not enabled.
+pub fn refine(instance: &Arc<Instance>, log: &[Action]) -> Result<Refinement, NotRefined> {
+    let short = follow(instance, log, World::ticks_left);
+    if !instance.timed() || instance.machine.clock_use() == ClockUse::Unread {
+        return short;
+    }
+    let whole = follow(instance, log, World::ticks_possible)?;
+    Ok(short.ok().filter(|short| short.world == whole.world).unwrap_or(whole))
+}
+
+/// Replays a log, with at most `ticks_kept` ticks of each action in which time passes.
+fn follow(
+    instance: &Arc<Instance>,
+    log: &[Action],
+    ticks_kept: fn(&World) -> u32,
+) -> Result<Refinement, NotRefined> {
+    let refuse = |step: usize, action: &Action, reason: &str| NotRefined {
+        step,
+        action: instance.words(action),
+        reason: reason.to_owned(),
+    };
+    let Some((start, rest)) = log.split_first() else {
+        let start = ActionKind::Start.into();
+        return Err(refuse(0, &start, "the log is empty"));
+    };
+    let world = World::started(instance, &start.choices).filter(|(_, begun)| begun == start);
+    let (mut world, _) =
+        world.ok_or_else(|| refuse(0, start, "the scenario has no such initial state"))?;
+    let mut path = vec![start.clone()];
+    for (step, action) in rest.iter().enumerate() {
+        let refuse = |reason: &str| refuse(step + 1, action, reason);
+        if process::interrupted() {
+            return Err(refuse("it was interrupted"));
+        }
+        let Some(action) = kept(&world, action, ticks_kept).map_err(|reason| refuse(&reason))?
+        else {
+            continue;
+        };
+        if !world.take(&action) {
+            return Err(refuse("the action is not enabled"));
+        }
+        path.push(action);
+    }
+    Ok(Refinement { path, world })
+}
+
+/// An action with the ticks that are kept; `None` if it is a tick of which nothing is left.
+fn kept(
+    world: &World,
+    action: &Action,
+    ticks_kept: fn(&World) -> u32,
+) -> Result<Option<Action>, String> {
+    if let ActionKind::Tick(ticks) = action.did {
+        if ticks > world.ticks_allowed() {
+            let allowed = counted(world.ticks_allowed(), "tick");
+            return Err(format!("an event is urgent after {allowed}"));
+        }
+        let ticks = ticks.min(ticks_kept(world));
+        return Ok((ticks > 0).then(|| ActionKind::Tick(ticks).into()));
+    }
+    Ok(Some(action.clone()))
+}
+
+/// The same log at one tick a unit. Times are rounded down, which keeps inclusive bounds.
+pub fn at_scale_one(log: &[Action], scale: u32) -> Vec<Action> {
+    let (mut elapsed, mut floored) = (0u64, Vec::with_capacity(log.len()));
+    for action in log {
+        let ActionKind::Tick(ticks) = action.did else {
+            floored.push(action.clone());
+            continue;
+        };
+        let before = elapsed / u64::from(scale);
+        elapsed += u64::from(ticks);
+        let units = elapsed / u64::from(scale) - before;
+        if let Some(units) = u32::try_from(units).ok().filter(|units| *units > 0) {
+            floored.push(ActionKind::Tick(units).into());
+        }
+    }
+    floored
+}

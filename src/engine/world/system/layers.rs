@@ -1,0 +1,124 @@
+//! Steps and crashes in a scenario with layers: named faults, power losses and resets.
+
+use crate::protocol::files::POWER_LOSS;
+use crate::protocol::{Chance, Circumstances, EXIT, Mark, Name, NodeId, notes};
+use crate::world::choices::{Choices, record_fault};
+use crate::world::{Effect, EffectSink, Env, Event, Input, Part, State, resets_at_crash};
+
+use super::System;
+
+/// The index of the effect that ends the node's process, if a step has one.
+#[doc(hidden)]
+pub fn exit_index(effects: &[Effect]) -> Option<usize> {
+    effects.iter().position(|effect| matches!(effect, Effect::Mark(mark) if mark.name == EXIT))
+}
+
+/// Takes the marks of remarks out of a step's effects, and notes their places.
+pub(crate) fn take_remarks(effects: &mut Vec<Effect>) {
+    if !notes::is_recording() {
+        return;
+    }
+    // Remarks after an exit get no place.
+    effects.truncate(exit_index(effects).map_or(effects.len(), |exit| exit + 1));
+    let mut kept = 0;
+    effects.retain(|effect| {
+        let is_remark = matches!(effect, Effect::Mark(mark) if notes::place_remark(*mark, kept));
+        kept += usize::from(!is_remark);
+        !is_remark
+    });
+}
+
+impl System {
+    /// What a node's next step learns from this state.
+    pub(in crate::world) fn circumstances(&self, me: NodeId, input: Input) -> Circumstances {
+        if input != Input::Boot {
+            return Circumstances::default();
+        }
+        let node = self.node(me);
+        Circumstances {
+            lost_power: node.lost_power,
+            incarnation: node.incarnation,
+            ..Circumstances::default()
+        }
+    }
+
+    /// Runs a handler with the named faults of its action, and pays for them.
+    #[inline(never)]
+    pub(super) fn step_in_layers(
+        &mut self,
+        me: NodeId,
+        state: State,
+        input: Input,
+        env: &mut Env<'_, impl EffectSink>,
+    ) -> State {
+        let mut circumstances = self.circumstances(me, input);
+        let chooser = &env.out.chooser;
+        circumstances.injected = match &chooser.chance {
+            Chance::Listed(list) => {
+                Choices::of(list.get(chooser.choices.len()..).unwrap_or_default()).faults
+            }
+            Chance::Drawn(_) => std::mem::take(&mut self.injected),
+        };
+        // The log of a step that panics needs its faults, too.
+        let step = || env.machine.step_in(me, state, input, env.out, &mut circumstances);
+        let after = std::panic::catch_unwind(std::panic::AssertUnwindSafe(step));
+        for point in circumstances.happened() {
+            record_fault(&mut env.out.chooser, point);
+            self.pay_named(point.fault).expect("the action's faults are within the budgets");
+            self.note_named_fault(me, point.fault, env);
+        }
+        after.unwrap_or_else(|payload| std::panic::resume_unwind(payload))
+    }
+
+    /// Emits the mark of a named fault.
+    pub(in crate::world) fn note_named_fault(
+        &mut self,
+        me: NodeId,
+        fault: u8,
+        env: &mut Env<'_, impl EffectSink>,
+    ) {
+        let name = self.instance.layers().fault(fault).name;
+        self.emit(me, Mark { name, value: 0 }, env);
+    }
+
+    /// Does what the layers add to a crash, before the node's timers are cancelled. `interrupted`
+    /// is the input that the node was handling.
+    #[inline(never)]
+    pub(super) fn crash_in_layers(
+        &mut self,
+        me: NodeId,
+        loses_power: bool,
+        interrupted: Option<Input>,
+        env: &mut Env<'_, impl EffectSink>,
+    ) {
+        let layers = self.instance.layers();
+        let (has_files, has_connections) = (layers.files.is_some(), layers.connections.is_some());
+        if loses_power && (has_files || layers.reports_power_loss) {
+            self.node_mut(me).lost_power = true;
+            self.emit(me, POWER_LOSS.mark(()), env);
+        }
+        self.seen.note(Part::Left);
+        // Without a crash these budgets are of no use, and would only tell equal states apart.
+        if has_files && self.left.crashes == 0 {
+            (self.left.torn, self.left.lost_saves) = (0, 0);
+        }
+        if !has_connections {
+            return;
+        }
+        let node = self.node_mut(me);
+        node.incarnation = node.incarnation.wrapping_add(1);
+        // Each open socket has a timer, which was armed in order with the other effects.
+        env.pending.show_timers(me, env.out);
+        let timers = env.out.timers.drain(..).map(|(timer, _)| timer);
+        for (peer, reset) in resets_at_crash(env.machine, timers, interrupted) {
+            env.pending.sent(me, peer, reset);
+        }
+    }
+
+    /// Emits a mark, for monitors and as a coverage point.
+    #[inline]
+    pub(super) fn emit(&mut self, me: NodeId, mark: Mark, env: &mut Env<'_, impl EffectSink>) {
+        self.note_event(Event::Marked(me, mark));
+        env.pending.marked(me, mark);
+    }
+}

@@ -1,0 +1,223 @@
+//! A scenario without its protocol's type.
+//!
+//! Code that is generic over a protocol is compiled again for each protocol. So a [`Scenario`] has
+//! fields of its own only for what is public or needs the protocol's types. All else is
+//! [`Declared`], and the code that builds and instantiates scenarios works on a [`Draft`].
+
+use std::any::Any;
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use seedbed_engine::model::{Definition, Erased, Handlers, Hooks, Rename, node_count};
+
+use crate::judge::Model;
+use crate::protocol::files::RecordCodec;
+use crate::protocol::identity::StateClasses;
+use crate::protocol::{Bugs, NamedFault, NodeId, Protocol};
+use crate::world::{self, Expect, HistoryForm, Params, Renaming, Schedule};
+
+use super::handlers::Typed;
+use super::{KnownBug, Profile, Scenario};
+
+/// Converts the parameters of the small world to those of the large one.
+type Enlarge = Arc<dyn Fn(Params) -> Params + Send + Sync>;
+
+/// Changes a scenario after its parameters are known.
+type Adapt = Arc<dyn Fn(Box<dyn Draft>) -> Box<dyn Draft> + Send + Sync>;
+
+/// Returns the operations that the final phase calls at a node.
+type FinalCalls = Arc<dyn Fn(NodeId) -> Vec<Box<dyn Erased>> + Send + Sync>;
+
+/// Makes a consistency model the only property of a scenario.
+type JudgeBy = Arc<dyn Fn(&mut dyn Draft, &'static Model) + Send + Sync>;
+
+/// Nodes with the same number are interchangeable. A node with `None` is not interchangeable.
+type Kinds = Arc<dyn Fn(NodeId) -> Option<u8> + Send + Sync>;
+
+/// Generates a group of renamings, if there is one, and says how they change values.
+type NewSymmetry = fn(Vec<Renaming>) -> Option<(Vec<Renaming>, Rename)>;
+
+/// Makes new classes of merged states, if the protocol is a library.
+pub(crate) type NewStateClasses = fn() -> Option<Arc<dyn StateClasses>>;
+
+/// What the builder methods of a scenario have declared, besides its public fields.
+#[derive(Clone)]
+pub(super) struct Declared {
+    pub bugs: Bugs,
+    pub profile: Option<(Arc<Profile>, JudgeBy)>,
+    pub enlarge: Vec<Enlarge>,
+    pub adapt: Vec<Adapt>,
+    pub final_calls: Option<FinalCalls>,
+    pub schedule: Schedule,
+    pub servers: u32,
+    pub steady_servers: bool,
+    pub nodes_min: u32,
+    pub eager: bool,
+    pub in_full: bool,
+    pub guide: Vec<String>,
+    pub node_names: Vec<String>,
+    pub may_block: bool,
+    pub stopwatches: bool,
+    pub history: Option<HistoryForm>,
+    /// Whether the scenario has set the budget `rare_timers`.
+    pub counts_rare: bool,
+    pub symmetry: Option<(Kinds, NewSymmetry)>,
+    /// The named faults that are neither those of files nor that of connections.
+    pub faults: Vec<NamedFault>,
+    /// The budgets of named faults that are stated for the large world.
+    pub large_budgets: Vec<(&'static str, u32)>,
+    pub reports_power_loss: bool,
+    pub record_codec: Option<RecordCodec>,
+    pub new_state_classes: NewStateClasses,
+    /// The classes in which the states of a library are merged.
+    pub state_classes: Option<Arc<dyn StateClasses>>,
+    pub hooks: Hooks,
+}
+
+impl Declared {
+    pub(super) fn new(new_state_classes: NewStateClasses) -> Arc<Declared> {
+        Arc::new(Declared {
+            bugs: Bugs::default(),
+            profile: None,
+            enlarge: Vec::new(),
+            adapt: Vec::new(),
+            final_calls: None,
+            schedule: Schedule::default(),
+            servers: 0,
+            steady_servers: false,
+            nodes_min: 1,
+            eager: false,
+            in_full: false,
+            guide: Vec::new(),
+            node_names: Vec::new(),
+            may_block: false,
+            stopwatches: false,
+            history: None,
+            counts_rare: false,
+            symmetry: None,
+            faults: Vec::new(),
+            large_budgets: Vec::new(),
+            reports_power_loss: false,
+            record_codec: None,
+            new_state_classes,
+            state_classes: None,
+            hooks: Hooks::default(),
+        })
+    }
+
+    /// The declarations of one scenario, which no longer shares them with its copies.
+    #[inline(never)]
+    pub(super) fn edit(shared: &mut Arc<Declared>) -> &mut Declared {
+        Arc::make_mut(shared)
+    }
+
+    /// The number of nodes that suffer no faults.
+    pub(super) fn steady(&self) -> u32 {
+        if self.steady_servers { self.servers } else { 0 }
+    }
+}
+
+/// The fields of a scenario that don't depend on its protocol.
+pub(super) struct Fields<'a> {
+    pub name: &'a mut Cow<'static, str>,
+    pub about: &'static str,
+    pub params: &'a mut Params,
+    pub covers: &'a mut Vec<&'static str>,
+    pub expect: &'a mut Expect,
+    pub known_bugs: &'a mut Vec<KnownBug>,
+    pub missing_bugs: &'a mut Vec<KnownBug>,
+    pub unaffected: &'a [(&'static str, &'static str)],
+    pub declared: &'a mut Arc<Declared>,
+}
+
+/// The properties of a scenario, without their conditions.
+#[derive(Default)]
+pub(super) struct Outline {
+    pub checked: Vec<world::Property>,
+    /// The most that one of them reads of the history.
+    pub history: HistoryForm,
+    /// The names of those that are set aside.
+    pub set_aside: Vec<&'static str>,
+}
+
+impl Outline {
+    fn add_checked(&mut self, property: world::Property, history: HistoryForm) {
+        self.checked.push(property);
+        self.history = self.history.max(history);
+    }
+}
+
+/// A [`Scenario`] whose protocol type is erased, and which can still be changed.
+pub(super) trait Draft: Any + Send + Sync {
+    fn copy(&self) -> Box<dyn Draft>;
+
+    fn fields(&mut self) -> Fields<'_>;
+
+    fn outline(&self) -> Outline;
+
+    /// Sets all properties aside, except those with this name.
+    fn keep_only(&mut self, name: &str);
+
+    /// Checks the properties that were set aside again, after the others.
+    fn restore_properties(&mut self);
+
+    fn into_handlers(self: Box<Self>, definition: Arc<Definition>) -> Arc<dyn Handlers>;
+}
+
+impl<P: Protocol> Scenario<P> {
+    /// Restores the type of a draft that was made from a scenario of this protocol.
+    pub(super) fn of_draft(draft: &mut dyn Draft) -> &mut Self {
+        (draft as &mut dyn Any).downcast_mut().expect("it is a draft of this scenario")
+    }
+}
+
+impl<P: Protocol> Draft for Scenario<P> {
+    fn copy(&self) -> Box<dyn Draft> {
+        Box::new(self.clone())
+    }
+
+    fn fields(&mut self) -> Fields<'_> {
+        Fields {
+            name: &mut self.name,
+            about: self.about,
+            params: &mut self.params,
+            covers: &mut self.covers,
+            expect: &mut self.expect,
+            known_bugs: &mut self.known_bugs,
+            missing_bugs: &mut self.missing_bugs,
+            unaffected: &self.unaffected,
+            declared: &mut self.declared,
+        }
+    }
+
+    fn outline(&self) -> Outline {
+        let mut outline = Outline::default();
+        for property in &self.properties {
+            outline.add_checked(property.outline(), property.history_form());
+        }
+        for property in &self.set_aside {
+            outline.set_aside.push(property.name());
+        }
+        outline
+    }
+
+    fn keep_only(&mut self, name: &str) {
+        let mut index = 0;
+        while let Some(property) = self.properties.get(index) {
+            if property.name() == name {
+                index += 1;
+            } else {
+                self.set_aside.push(self.properties.remove(index));
+            }
+        }
+    }
+
+    fn restore_properties(&mut self) {
+        self.properties.append(&mut self.set_aside);
+    }
+
+    fn into_handlers(self: Box<Self>, definition: Arc<Definition>) -> Arc<dyn Handlers> {
+        let nodes = node_count(&definition.params);
+        Arc::new(Typed { scenario: self, definition, nodes })
+    }
+}
