@@ -7,6 +7,7 @@ use std::time::Instant;
 use seedbed_histories::history::import::Import;
 use seedbed_histories::history::{Clock, History, Mark};
 use seedbed_histories::object::Object;
+use seedbed_support::sorting::CompactSort;
 use seedbed_support::supervision;
 
 use crate::linearizable::{self, Effort};
@@ -103,7 +104,7 @@ impl<'a> Calls<'a> {
     pub fn processes(&self) -> usize {
         let processes = (0..self.subject.size()).map(|call| self.subject.span(call).process);
         let mut names: Vec<u32> = processes.collect();
-        names.sort_unstable();
+        names.compact_sort();
         names.dedup();
         names.len()
     }

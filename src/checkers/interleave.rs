@@ -9,6 +9,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedbed_support::sorting::CompactSort;
 use seedbed_support::supervision;
 
 use crate::memory::Interleaving;
@@ -308,7 +309,9 @@ impl<'a, 'b> Search<'a, 'b> {
         let programs = self.programs.len();
         let sessions = (0..programs).filter_map(|at| Some((self.next(at)?, at)));
         let mut open: Vec<(u32, usize)> = sessions.collect();
-        open.sort_by_key(|(call, _)| std::cmp::Reverse(self.history.calls[*call as usize].invoked));
+        open.compact_sort_by_key(|(call, _)| {
+            std::cmp::Reverse(self.history.calls[*call as usize].invoked)
+        });
         let waits = |at: &usize| {
             let is_over =
                 self.pending[*at].after.is_none_or(|program| self.next(program).is_none());

@@ -41,8 +41,7 @@ pub struct Witness {
 pub struct Core {
     /// The name of the algorithm that decided.
     pub algorithm: Cow<'static, str>,
-    /// The explanation, sentence by sentence. The function [`linearizable`](fn@crate::linearizable)
-    /// leaves it empty.
+    /// The explanation, sentence by sentence. The function `linearizable` leaves it empty.
     pub explanation: Vec<String>,
     /// The contradiction as a cycle of ordering constraints with their premises, if it has that
     /// form.

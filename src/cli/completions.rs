@@ -4,6 +4,7 @@
 use clap::builder::PossibleValuesParser;
 use clap::{Arg, Command, ValueHint};
 use clap_complete::Shell;
+use seedbed_support::sorting::CompactSort;
 
 use crate::judge::history::import::Format;
 use crate::judge::{self, staleness::MEASURES};
@@ -55,7 +56,7 @@ fn models() -> Vec<&'static str> {
     names.extend(judge::recorded::object_models().map(|meaning| meaning.model));
     names.extend(MEASURES.iter().map(|measure| measure.name));
     names.extend(judge::transactions::models().map(|level| level.name));
-    names.sort_unstable();
+    names.compact_sort();
     names.dedup();
     names
 }

@@ -1,5 +1,7 @@
 //! `--property`: checks one property of a scenario.
 
+use seedbed_support::sorting::CompactSort;
+
 use crate::scenario::AnyScenario;
 
 use super::UsageError;
@@ -18,7 +20,7 @@ pub fn scenarios(
         }
     }
     if focused.is_empty() {
-        known.sort();
+        known.compact_sort();
         known.dedup();
         let known = known.join(", ");
         return Err(UsageError(format!("there is no property \"{name}\"; choose one of {known}")));

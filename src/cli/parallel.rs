@@ -1,9 +1,9 @@
 //! Work on several threads, whose results come in order.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::mpsc;
+use std::sync::{Mutex, mpsc};
 
 use crate::process::{self, Progress};
 
@@ -21,11 +21,33 @@ pub fn in_order<T: Send>(
     work: impl Fn(usize) -> T + Sync,
     mut take: impl FnMut(T) -> bool,
 ) {
+    // The results wait here, so that the threads and their channel are compiled only once.
+    let results = Mutex::new(HashMap::new());
+    let results = || results.lock().expect("no thread panics with it");
+    let fill = |n: usize| {
+        let result = work(n);
+        results().insert(n, result);
+    };
+    let mut empty = |n: usize| {
+        let result = results().remove(&n);
+        take(result.expect("the work is done"))
+    };
+    numbers_in_order(threads, count, progress, &fill, &mut empty);
+}
+
+/// [`in_order`] for work without results. `take` gets the number of the work that is done.
+fn numbers_in_order(
+    threads: usize,
+    count: usize,
+    progress: &Progress,
+    work: &(dyn Fn(usize) + Sync),
+    take: &mut dyn FnMut(usize) -> bool,
+) {
     let next = AtomicUsize::new(0);
     let (done, results) = mpsc::channel();
     let panicked = std::thread::scope(|scope| {
         for _ in 0..threads.clamp(1, count.max(1)) {
-            let (done, next, work) = (done.clone(), &next, &work);
+            let (done, next) = (done.clone(), &next);
             scope.spawn(move || {
                 loop {
                     let n = next.fetch_add(1, Ordering::Relaxed);
@@ -45,8 +67,8 @@ pub fn in_order<T: Send>(
             early.insert(n, result);
             progress.at((wanted + early.len()) as u64);
             while let Some(result) = early.remove(&wanted) {
+                let goes_on = result.map(|()| take(wanted));
                 wanted += 1;
-                let goes_on = result.map(&mut take);
                 if !matches!(goes_on, Ok(true)) {
                     next.store(count, Ordering::Relaxed);
                     return goes_on.err();

@@ -6,6 +6,7 @@ use std::hash::Hasher;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use seedbed_support::sorting::CompactSort;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -132,7 +133,7 @@ pub fn all(catalogue: &[AnyScenario], paths: &[PathBuf]) -> Result<(Job, Vec<Par
     let program = &program(catalogue);
     let files = paths.iter().map(|path| Ok((read(path, program)?, path)));
     let mut files = files.collect::<Result<Vec<_>, UsageError>>()?;
-    files.sort_by_key(|(file, _)| file.shard.index);
+    files.compact_sort_by_key(|(file, _)| file.shard.index);
     for ((one, first), (other, second)) in files.iter().zip(&files[1..]) {
         let why = if one.job != other.job {
             "come from different commands, seeds or settings".to_owned()

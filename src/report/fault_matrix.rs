@@ -4,6 +4,7 @@
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
+use seedbed_support::sorting::CompactSort;
 use serde::{Deserialize, Serialize};
 
 use crate::check::{self, CheckOptions, Verdict};
@@ -207,7 +208,7 @@ pub(super) fn cuts(params: &Params) -> Vec<Vec<bool>> {
     };
     let mut cuts: Vec<_> =
         Partition::all(&params.partition_kinds, nodes).iter().map(blocked).collect();
-    cuts.sort_unstable();
+    cuts.compact_sort();
     cuts
 }
 

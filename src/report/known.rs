@@ -1,6 +1,8 @@
 //! Fills a scenario's row of the fault matrix, one kind of fault after another. Earlier results are
 //! reused: a known counterexample is replayed in the next world before that world is searched.
 
+use seedbed_support::sorting::CompactSort;
+
 use crate::check::Verdict;
 use crate::scenario::AnyScenario;
 
@@ -159,7 +161,7 @@ impl Known {
 
     /// The cells, in the order of the columns.
     pub fn into_cells(mut self) -> Vec<(Fault, Cell)> {
-        self.cells.sort_by_key(|(fault, _)| *fault);
+        self.cells.compact_sort_by_key(|(fault, _)| *fault);
         self.cells
     }
 }

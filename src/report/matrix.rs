@@ -4,6 +4,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use seedbed_support::sorting::CompactSort;
 use serde::{Deserialize, Serialize, Serializer};
 
 use crate::judge::plural::counted;
@@ -241,7 +242,7 @@ fn main_properties<'a>(all: impl Iterator<Item = &'a str>) -> String {
     let mut counts = BTreeMap::new();
     all.for_each(|property| *counts.entry(property).or_insert(0) += 1);
     let mut names: Vec<&str> = counts.keys().copied().collect();
-    names.sort_by_key(|name| Reverse(counts[name]));
+    names.compact_sort_by_key(|name| Reverse(counts[name]));
     let more = names.len().saturating_sub(SHOWN);
     let shown = names[..names.len() - more].join(", ");
     if more > 0 { format!("{shown}, and {more} more") } else { shown }

@@ -1,6 +1,7 @@
 //! Measures what the checker's reductions save in each world, and compares their results with a
 //! full search.
 
+use seedbed_support::sorting::CompactSort;
 use serde::{Deserialize, Serialize};
 
 use crate::check::reduce::Reduce;
@@ -182,7 +183,7 @@ impl Reductions {
         text += "\n## Where symmetry is refused\n\n";
         let mut reasons: Vec<_> =
             self.reductions.iter().flat_map(|world| &world.symmetry.refused).collect();
-        reasons.sort();
+        reasons.compact_sort();
         reasons.dedup();
         for reason in reasons {
             let refused = self.reductions.iter().filter(|w| w.symmetry.refused.contains(reason));

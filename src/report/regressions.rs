@@ -6,6 +6,8 @@
 
 use std::path::{Path, PathBuf};
 
+use seedbed_support::sorting::CompactSort;
+
 use crate::judge::spelling::closest;
 use crate::run::{Agreement, Runner, Shrinking, Unsupported};
 use crate::scenario::{AnyScenario, named};
@@ -181,7 +183,7 @@ pub fn files(folder: &Path) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
     let mut files: Vec<_> = entries.map(|entry| entry.path()).collect();
     files.retain(|path| path.extension().is_some_and(|ending| ending == "json"));
-    files.sort();
+    files.compact_sort();
     files
 }
 

@@ -110,13 +110,6 @@ impl AnyScenario {
     pub fn is_kin(&self, other: &AnyScenario) -> bool {
         self.protocol() == other.protocol() && self.has_type_of(other)
     }
-
-    /// Whether another scenario's protocol has the same type. All client programs (recipes) of one
-    /// service share a type.
-    pub fn has_type_of(&self, other: &AnyScenario) -> bool {
-        let of_type = |case: &AnyScenario| case.instance(&case.small).machine.as_any().type_id();
-        of_type(self) == of_type(other)
-    }
 }
 
 /// Uses fine ticks, unless other ones were requested: this allows more orders of events.

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use seedbed_support::sorting::CompactSort;
+
 use crate::judge::spelling::hint;
 use crate::protocol::NamedFault;
 use crate::scenario::AnyScenario;
@@ -182,7 +184,7 @@ fn with_all_names(error: BadParam, faults: &[NamedFault]) -> BadParam {
     let of_params = settings::all().map(|setting| setting.name);
     let mut names = Vec::from_iter(of_params.chain(schedule::all().map(|setting| setting.name)));
     names.extend(faults.iter().map(|fault| fault.name));
-    names.sort_unstable();
+    names.compact_sort();
     let known = hint(&key, "parameters", names);
     BadParam::Unknown(key, known)
 }

@@ -9,6 +9,8 @@ use std::hash::Hasher;
 use std::io::{self, ErrorKind, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
+use seedbed_support::sorting::CompactSort;
+
 use crate::protocol::files::{Corrupt, FileError, Operation, RealFiles, RecordCodec};
 use crate::world::Digest;
 
@@ -58,14 +60,14 @@ impl Directory {
                 names.extend(entry.file_name().into_string());
             }
         }
-        names.sort_unstable();
+        names.compact_sort();
         Ok(names)
     }
 
     fn records(&self, name: &str) -> io::Result<Vec<Result<Vec<u8>, Corrupt>>> {
         let bytes = fs::read(self.0.join(name))?;
         let blocks = (0..).zip(bytes.chunks(BLOCK));
-        Ok(blocks.map(|(index, block)| decode_block(index, block).ok_or(Corrupt)).collect())
+        Ok(blocks.map(|(index, block)| decode_block(index, block).ok_or(Corrupt::RECORD)).collect())
     }
 
     fn existing(&self, name: &str) -> io::Result<File> {

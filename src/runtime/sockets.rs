@@ -87,7 +87,7 @@ pub fn serve(
         log: Arc::new(Log::new(instance, Vec::new(), Some(sink))),
         port: Arc::clone(&port),
         tell: Arc::clone(&tell),
-        deployment: Circumstances { is_deployed: true, ..Circumstances::default() },
+        deployment: Circumstances::deployed(),
     };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {

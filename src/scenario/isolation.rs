@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use seedbed_support::sorting::CompactSort;
+
 use crate::judge::search::Limits;
 use crate::judge::spelling::hint;
 use crate::judge::transactions::{self, Anomaly, Finding, History, Keys, MODELS, Model};
@@ -168,7 +170,7 @@ fn events(form: HistoryForm, calls: &[Transaction]) -> Vec<Event> {
         events.push(event(call.invoked, false));
         events.extend(call.returned.map(|epoch| event(epoch, true)));
     }
-    events.sort_unstable();
+    events.compact_sort();
     events
 }
 

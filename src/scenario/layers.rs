@@ -62,8 +62,9 @@ impl<P: Protocol> Scenario<P> {
         self
     }
 
-    /// Lets a boot ask [`Context::lost_power`]. Any crash may then be a power loss, within the
-    /// budget `lost_saves`, even if the node has nothing unsynced.
+    /// Lets a boot ask [`Context::lost_power`](crate::protocol::Context::lost_power). Any crash
+    /// may then be a power loss, within the budget `lost_saves`, even if the node has nothing
+    /// unsynced.
     pub fn report_power_loss(mut self) -> Self {
         self.declare().reports_power_loss = true;
         self

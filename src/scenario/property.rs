@@ -4,6 +4,8 @@ use std::fmt::{self, Debug};
 use std::hash::Hash;
 use std::sync::Arc;
 
+use seedbed_support::sorting::CompactSort;
+
 use crate::judge::history::{self, Call, History};
 use crate::judge::object::Object;
 use crate::judge::{Assumptions, BUDGET, Calls, Model, Need, Verdict, linearizable, model_named};
@@ -337,12 +339,12 @@ fn to_history<P: Protocol, Op, Ret>(
     by_invocation(calls.collect())
 }
 
-/// Sorts calls by invocation, and returns their history and their original positions. A sort
-/// compiles to much code, so this function is not generic over the protocol.
+/// Sorts calls by invocation, and returns their history and their original positions. This part is
+/// not generic over the protocol.
 fn by_invocation<Op, Ret>(
     mut calls: Vec<(Call<Op, Ret>, usize)>,
 ) -> (History<Op, Ret>, Vec<usize>) {
-    calls.sort_by_key(|(call, _)| call.invoked);
+    calls.compact_sort_by_key(|(call, _)| call.invoked);
     let (calls, places) = calls.into_iter().unzip();
     (History::new(calls).expect("a world's processes make one call at a time"), places)
 }

@@ -11,6 +11,7 @@ use std::sync::{LazyLock, Mutex, PoisonError};
 use std::time::SystemTime;
 
 use same_file::Handle;
+use seedbed_support::sorting::CompactSort;
 
 use crate::judge::report::markup;
 use crate::process::replace_file;
@@ -97,7 +98,7 @@ fn write(path: &Path, own: &[Entry]) -> io::Result<()> {
     let others = split(&before).filter(|suite| suite.contains(&run) && !is_ours(suite));
     let mut all: Vec<&str> = others.chain(own.iter().map(String::as_str)).collect();
     // By name, because processes end in any order.
-    all.sort_unstable();
+    all.compact_sort();
     replace_file(path, &document(&all))
 }
 

@@ -4,6 +4,8 @@
 
 use std::collections::{HashMap, VecDeque};
 
+use seedbed_support::sorting::CompactSort;
+
 use crate::protocol::{CallId, NodeId, Outcome};
 use crate::world::verify::Violation;
 use crate::world::wording::Wording;
@@ -240,7 +242,7 @@ impl Diagram {
         let row = |step| self.rows.iter().position(|row| row.step >= step).unwrap_or(0);
         let Explanation { nodes, calls, monitor, would_undo, .. } = explained;
         self.deciding = nodes.into_iter().map(|(node, step)| (node.index(), row(step))).collect();
-        self.deciding.sort_by_key(|(_, row)| *row);
+        self.deciding.compact_sort_by_key(|(_, row)| *row);
         let named = |text: &str| wording.names.substituted(text);
         self.monitored = monitor.iter().map(|(step, change)| (row(*step), named(change))).collect();
         let calls = calls.into_iter().map(|call| call.to_string());

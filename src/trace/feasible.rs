@@ -16,6 +16,7 @@ mod solver;
 use std::fmt;
 use std::sync::Arc;
 
+use seedbed_support::sorting::CompactSort;
 use serde::{Deserialize, Serialize};
 
 use crate::world::verify::{PropertyChecker, Violation};
@@ -130,7 +131,7 @@ fn describe(
         let before = (0..=arrival.last).rev().find(|step| at[*step] <= time);
         events.push((before.unwrap_or(0), 1, time, &arrival.action));
     }
-    events.sort_by_key(|(step, arrival, time, _)| (*step, *arrival, *time));
+    events.compact_sort_by_key(|(step, arrival, time, _)| (*step, *arrival, *time));
     let (mut world, start) = World::started(tight, &trace[0].choices)
         .ok_or("the timed world has no such initial state")?;
     let (property_checker, mut now) = (PropertyChecker::new(tight), 0);

@@ -9,6 +9,8 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::ops::Range;
 
+use seedbed_support::sorting::CompactSort;
+
 use crate::judge::report::markup::shortened;
 use crate::protocol::NodeId;
 use crate::world::node_names::NodeNames;
@@ -346,7 +348,7 @@ impl Listing {
             return;
         }
         let distances = self.diagram.distances();
-        rows.sort_by_key(|row| {
+        rows.compact_sort_by_key(|row| {
             let is_fault = self.diagram.rows[*row].kind == diagram::Kind::Fault;
             let is_idle = self.changes[*row].results.is_empty() && !is_fault;
             (
@@ -363,7 +365,7 @@ impl Listing {
             lines += 2 + self.changes[*row].results.len();
             is_first || lines <= LINES_MAX
         });
-        rows.sort_unstable();
+        rows.compact_sort();
     }
 
     fn is_short(&self) -> bool {

@@ -8,6 +8,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedbed_support::sorting::CompactSort;
+
 use crate::protocol::{CallId, NodeId, ProcessId};
 use crate::world::{Action, ActionKind};
 
@@ -114,7 +116,7 @@ fn arrangements<T: Copy + Ord>(from: &[T], to: &[T], most: usize) -> Vec<Vec<(T,
         for map in found {
             let free = to.iter().filter(|new| map.iter().all(|(_, taken)| taken != *new));
             let mut free: Vec<T> = free.copied().collect();
-            free.sort_by_key(|new| (new != name, *new));
+            free.compact_sort_by_key(|new| (new != name, *new));
             // One must be left out if more remain than there are free names.
             let may_omit = from.len() - n > free.len();
             longer.extend(free.into_iter().map(|new| [&map[..], &[(*name, new)]].concat()));

@@ -8,6 +8,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use seedbed_support::sorting::CompactSort;
+
 use crate::process;
 use crate::simulate;
 use crate::world::refine::refine;
@@ -36,7 +38,7 @@ pub fn smaller_worlds(params: &Params, size: &Size, nodes_min: u32) -> Vec<Param
             shapes.extend((nodes_min..=params.nodes).map(|n| (calls * clients, clients, n, calls)));
         }
     }
-    shapes.sort_unstable();
+    shapes.compact_sort();
     let with = |faults: &Faults, calls_max: u32| -> Vec<Params> {
         let few = shapes.iter().filter(|(all, ..)| *all <= calls_max);
         let worlds = few.map(|&(_, clients, nodes, calls)| {

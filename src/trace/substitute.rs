@@ -4,6 +4,8 @@ use std::cmp::Reverse;
 use std::collections::{HashSet, VecDeque};
 use std::sync::Arc;
 
+use seedbed_support::sorting::CompactSort;
+
 use crate::protocol::CallId;
 use crate::world::{Action, ActionKind, Draws, Effort, Instance, Offer, Sort, World};
 
@@ -86,7 +88,7 @@ fn substitute(world: &World, wish: &Action, related: &[Offer]) -> Option<Action>
         Reverse(similarity(&instance.words(&action), &words))
     };
     let mut ranked: Vec<_> = related.iter().map(|offer| (rank(offer), offer)).collect();
-    ranked.sort_by_key(|(rank, _)| *rank);
+    ranked.compact_sort_by_key(|(rank, _)| *rank);
     let with_effect = |offer: &Offer| {
         let mut actions = world.actions_near(offer, &wish.choices);
         actions.retain(|action| action.torn.is_some() == wish.torn.is_some());

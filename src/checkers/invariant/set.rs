@@ -12,6 +12,7 @@ use seedbed_histories::object::set;
 use seedbed_histories::object::whole_set::{Op, Ret};
 use seedbed_support::interner::Interner;
 use seedbed_support::plural::counted;
+use seedbed_support::sorting::CompactSort;
 
 use super::definition::{Check, Invariant};
 use super::final_reads::FinalReads;
@@ -234,7 +235,7 @@ impl Visibility<'_> {
     fn remarks(mut self, unit: &str) -> Vec<String> {
         let mut remarks = Vec::new();
         if !self.stale.is_empty() {
-            self.stale.sort_by_key(|(_, latency)| Reverse(*latency));
+            self.stale.compact_sort_by_key(|(_, latency)| Reverse(*latency));
             let worst = self.stale.iter().map(|(value, time)| format!("{value:?} for {time}"));
             remarks.push(listed("Stale elements", self.stale.len(), worst));
             let [median, p95, p99, maximum] = [50, 95, 99, 100].map(|percent| {

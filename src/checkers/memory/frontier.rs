@@ -11,6 +11,7 @@
 
 use std::collections::HashSet;
 
+use seedbed_support::sorting::CompactSort;
 use seedbed_support::{limit, supervision};
 
 use super::{Act, Memory, Source};
@@ -161,7 +162,7 @@ impl Walk<'_> {
         let invoked = |program: &usize| {
             self.next(*program).map(|access| self.memory.accesses[access].invoked)
         };
-        programs.sort_by_key(|program| std::cmp::Reverse(invoked(program)));
+        programs.compact_sort_by_key(|program| std::cmp::Reverse(invoked(program)));
         programs
     }
 

@@ -1,5 +1,7 @@
 //! The known part of one view's order, as a transitively closed relation.
 
+use seedbed_support::sorting::CompactSort;
+
 use super::Memory;
 use super::views::Edge;
 
@@ -106,7 +108,7 @@ impl Graph {
     pub fn order(&self, reads: &[usize]) -> Vec<usize> {
         let sorted = |accesses: &[usize]| {
             let mut accesses = accesses.to_vec();
-            accesses.sort_by_key(|access| std::cmp::Reverse(self.followers(*access)));
+            accesses.compact_sort_by_key(|access| std::cmp::Reverse(self.followers(*access)));
             accesses
         };
         let (mut rest, reads) = (sorted(&self.members), sorted(reads));

@@ -19,9 +19,10 @@ use crate::calls::Calls;
 use crate::subject::{Span, Subject};
 use crate::verdict::Core;
 
+use seedbed_support::markup::{self, Assets};
+
 use super::cycle::{self, Row};
 use super::drawing;
-use seedbed_support::markup::{self, Assets};
 
 /// The greatest number of calls on a page.
 const MOST_CALLS: usize = 100_000;

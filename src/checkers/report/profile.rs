@@ -3,6 +3,7 @@
 
 use std::fmt;
 
+use seedbed_support::sorting::CompactSort;
 use serde::Serialize;
 
 use crate::model::{Model, Need, model_named};
@@ -69,7 +70,7 @@ impl Profile {
             .filter(|name| !holding.iter().any(|other| implies(other, name)))
             .map(|name| (*name).to_owned())
             .collect();
-        failing.sort_by_key(|name| {
+        failing.compact_sort_by_key(|name| {
             let implied = found.iter().filter(|(other, _)| implies(name, other)).count();
             (implied + usize::from(is_timed(name)), is_timed(name))
         });

@@ -24,7 +24,8 @@
 //! * Of several calls that never return and have the same operation, the one invoked first is taken
 //!   first. In an order that takes a later one instead, the two can be swapped.
 //! * If the object knows a state that every order passes, a state that can lie neither before nor
-//!   after that state is not entered (see [`Object::goal`](seedbed_histories::object::Object::goal)).
+//!   after that state is not entered (see
+//!   [`Object::goal`](seedbed_histories::object::Object::goal)).
 //! * If two configurations differ only in calls with an unknown outcome, the one with fewer such
 //!   calls taken subsumes the other (see `seen.rs`).
 //! * If every pending call touches a single part of the object, only calls on the part of the call

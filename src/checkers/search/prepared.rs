@@ -6,6 +6,7 @@ use std::fmt::{self, Debug};
 use std::hash::BuildHasherDefault;
 
 use seedbed_support::interner::Mix;
+use seedbed_support::sorting::CompactSort;
 use seedbed_support::supervision;
 
 use crate::subject::{NONE, States, Subject};
@@ -180,7 +181,7 @@ impl<'a> Machine<'a> {
     /// Describes the smallest of some states, at most `most` of them.
     pub fn show(&self, states: &[u32], most: usize) -> Vec<String> {
         let mut states = states.to_vec();
-        states.sort_by(|one, other| self.states.compare(*one, *other));
+        states.compact_sort_by(|one, other| self.states.compare(*one, *other));
         states.iter().take(most).map(|state| self.states.show(*state)).collect()
     }
 

@@ -12,6 +12,7 @@ use std::time::Instant;
 use seedbed_histories::object::Visit;
 use seedbed_support::delta::leave_out;
 use seedbed_support::limit;
+use seedbed_support::sorting::CompactSort;
 
 use super::{Constraint, FIRST, Limits, Machine, PreparedCall};
 use crate::subject::{Contract, NONE, Subject};
@@ -235,7 +236,7 @@ impl<'a, S: Refute<'a>> Shrinking<'a, S> {
             let until = if self.leave_nothing(&calls) { self.until(&calls) } else { u64::MAX };
             erased.push((until, calls));
         }
-        erased.sort_by(|one, other| one.1.cmp(&other.1));
+        erased.compact_sort_by(|one, other| one.1.cmp(&other.1));
         let erasure = |(until, mut gone): (u64, Vec<usize>)| {
             let from = if S::REAL_TIME { self.calls[gone[0]].invoked } else { 0 };
             let meets = |call: &&usize| {

@@ -7,6 +7,7 @@
 //! anomaly.
 
 use seedbed_histories::history::Outcome;
+use seedbed_support::sorting::CompactSort;
 
 use super::anomaly::{Anomaly, Finding};
 use super::history::{History, Step};
@@ -146,7 +147,9 @@ impl Ambiguity {
         let writes = self.writes.all(read.key, read.value).iter().map(|write| Some(write.step));
         let mut sources = Vec::from_iter(writes.chain(read.may_be_initial.then_some(None)));
         sources.retain(|source| *source != read.guess);
-        sources.sort_by_key(|source| std::cmp::Reverse(source.unwrap_or(0).abs_diff(read.step)));
+        sources.compact_sort_by_key(|source| {
+            std::cmp::Reverse(source.unwrap_or(0).abs_diff(read.step))
+        });
         sources.insert(sources.len() - 1, read.guess);
         sources
     }

@@ -74,21 +74,23 @@ impl Clock {
     }
 }
 
-/// The text of a step's result without its numbers: many protocols record the time but don't branch
-/// on it.
-pub(super) fn outline(text: &str) -> String {
-    let parts = text.split(|c: char| c.is_ascii_digit()).filter(|part| !part.is_empty());
-    parts.collect::<Vec<_>>().join("0")
+/// Whether the texts of two results of a step differ only in their numbers: many protocols record
+/// the time but don't branch on it.
+pub(super) fn have_same_outline(one: &str, other: &str) -> bool {
+    fn outline(text: &str) -> impl Iterator<Item = &[u8]> {
+        text.as_bytes().split(u8::is_ascii_digit).filter(|part| !part.is_empty())
+    }
+    outline(one).eq(outline(other))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::outline;
+    use super::have_same_outline;
 
     #[test]
     fn numbers_make_no_difference() {
-        assert_eq!(outline("(Some(7), at 10)"), outline("(Some(123), at 9)"));
-        assert_ne!(outline("Some(1)"), outline("None"));
-        assert_ne!(outline("true"), outline("false"));
+        assert!(have_same_outline("(Some(7), at 10)", "(Some(123), at 9)"));
+        assert!(!have_same_outline("Some(1)", "None"));
+        assert!(!have_same_outline("true", "false"));
     }
 }

@@ -2,27 +2,23 @@
 //! and a step can start from any state.
 
 use std::any::Any;
-use std::cmp::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use seedbed_checkers::verdict::Verdict;
 
 use crate::protocol::connections::Notice;
-use crate::protocol::{Attempt, Chooser, Circumstances, Layers, NodeId, Retries, notes};
+use crate::protocol::{Chooser, Circumstances, Layers, NodeId, Retries, notes};
 use crate::world::horizon::many_later_times;
 use crate::world::panics::{Author, by, caught};
 use crate::world::second_judge::SecondJudge;
 use crate::world::{
-    Caller, ClockUse, Context, Disk, Event, FaultTimer, FinalCall, Input, Kind, Lane, Machine,
-    Model, Monitors, Msg, Op, Record, Renaming, Running, Schedule, Sort, State, System, Timer,
-    take_remarks,
+    Caller, Context, Disk, Event, FaultTimer, Input, Kind, Lane, Machine, Model, Monitors, Msg, Op,
+    Record, Running, Sort, State, System, Timer, take_remarks,
 };
 
-use super::clock::{Clock, LATER, outline};
-use super::connected;
-use super::definition::{Codecs, Definition, home, node_count};
+use super::clock::{Clock, LATER, have_same_outline};
+use super::definition::Definition;
 use super::handlers::{Condition, Evaluation, Handlers, NodeState, Step};
-use super::live::Live;
 use super::values::{Sent, Values};
 
 /// A protocol in a scenario, and its values by number.
@@ -33,7 +29,7 @@ pub struct Interned {
     pub(super) values: Arc<Values>,
     /// One for all machines of a world.
     pub(super) clock: Arc<Clock>,
-    retries: Retries,
+    pub(super) retries: Retries,
 }
 
 /// A step that was taken, with what is needed to take it again.
@@ -60,28 +56,7 @@ impl Drop for LentChooser<'_> {
     }
 }
 
-/// Tables that have only the initial values.
-fn new_values(handlers: &dyn Handlers, definition: &Definition, is_audited: bool) -> Arc<Values> {
-    let keeps_states = definition.hooks.erased_state.is_some();
-    let mut values =
-        Values::new(keeps_states, &*handlers.empty_disk(), &*handlers.fresh_monitors());
-    values.set_audited(is_audited);
-    Arc::new(values)
-}
-
 impl Interned {
-    /// The model of a scenario, with connections if the scenario has them.
-    pub fn model(handlers: Arc<dyn Handlers>, definition: Arc<Definition>) -> Arc<dyn Model> {
-        let machine = Interned {
-            values: new_values(&*handlers, &definition, true),
-            clock: Arc::new(Clock::new(&definition.params)),
-            handlers,
-            definition: Arc::clone(&definition),
-            retries: Retries::Exact,
-        };
-        connected::if_needed(Arc::new(machine), &definition.params)
-    }
-
     /// The machine that is behind a model.
     ///
     /// # Panics
@@ -107,11 +82,6 @@ impl Interned {
             None => state,
         };
         self.values.states().erased(own.0)
-    }
-
-    fn without_values_audited(&self, is_audited: bool) -> Arc<dyn Model> {
-        let values = new_values(&*self.handlers, &self.definition, is_audited);
-        Arc::new(Interned { values, retries: Retries::Exact, ..self.clone() })
     }
 
     fn node(&self, node: Running) -> NodeState<'_> {
@@ -171,7 +141,7 @@ impl Interned {
         }
         let at = |time: u32| self.repeated_at(taken, time);
         let Some(did) = at(now) else { return };
-        if stands_still && at(LATER).is_some_and(|does| outline(&does) != outline(&did)) {
+        if stands_still && at(LATER).is_some_and(|does| !have_same_outline(&does, &did)) {
             self.clock.decided();
         }
         let differs = |by: u32| at(now.saturating_add(by)).is_some_and(|does| does != did);
@@ -216,11 +186,6 @@ impl Interned {
         let properties = self.definition.properties.iter().enumerate();
         let mut watched = properties.filter(|(_, property)| property.kind == Kind::Events);
         Some((watched.nth(monitor).expect("each monitor has its property").0, reason))
-    }
-
-    fn codecs(&self) -> &Codecs {
-        let codecs = self.definition.hooks.codecs.as_ref();
-        codecs.expect("who runs a protocol asked whether it is deployable")
     }
 }
 
@@ -337,151 +302,5 @@ impl Machine for Interned {
             _ => self.values.table(sort).erased(n),
         };
         Interned::behind(to).values.table(sort).adopt(value)
-    }
-}
-
-impl Model for Interned {
-    fn shown(&self, sort: Sort, n: u32) -> String {
-        match self.handlers.shown(sort, self.values.table(sort).erased(n)) {
-            Some(shown) => shown.to_string(),
-            None => self.show(sort, n),
-        }
-    }
-
-    fn properties_set_aside(&self) -> Vec<&'static str> {
-        self.definition.set_aside.clone()
-    }
-
-    fn node_roles(&self) -> Vec<Option<String>> {
-        let names = &self.definition.node_names;
-        let role = |node: NodeId| match names.get(node.index()).or(names.last()) {
-            Some(name) => Some(name.clone()),
-            None => self.handlers.node_role(node).map(str::to_owned),
-        };
-        NodeId::all(node_count(&self.definition.params)).map(role).collect()
-    }
-
-    fn schedule(&self) -> &Schedule {
-        &self.definition.schedule
-    }
-
-    fn final_calls(&self) -> usize {
-        self.definition.final_calls.len()
-    }
-
-    fn final_call(&self, index: usize) -> Option<FinalCall> {
-        let Definition { final_calls, servers, params, .. } = &*self.definition;
-        let (node, op) = final_calls.get(index)?;
-        let is_at_home = |client: &u32| home(*client, *servers, params.nodes) == *node;
-        let client = (0..params.clients).find(is_at_home).unwrap_or(0) as usize;
-        Some(FinalCall { client, node: *node, op: Op(self.values.ops.adopt(&**op)) })
-    }
-
-    fn failure_at_end(&self, property: usize, system: &System) -> Option<String> {
-        let name = self.definition.properties[property].name;
-        let mut end_checks = self.definition.hooks.end_checks.iter();
-        let (_, end_check) = end_checks.find(|(other, _)| *other == name)?;
-        let monitors = self.values.monitors.erased(system.monitors.0);
-        by(Author::Property(name), || end_check(monitors)).err()
-    }
-
-    fn compare(&self, sort: Sort, one: u32, other: u32) -> Ordering {
-        self.values.table(sort).compare(one, other)
-    }
-
-    fn same_kind(&self, sort: Sort, one: u32, other: u32) -> bool {
-        self.values.table(sort).same_variant(one, other)
-    }
-
-    fn renamed(&self, sort: Sort, n: u32, by: &Renaming) -> u32 {
-        let rename = self.definition.rename.as_ref();
-        let rename = rename.expect("who declares renamings says how to rename");
-        rename(&*self.handlers, &self.values, sort, n, by)
-    }
-
-    fn live(&self, nodes: u8, finds_equals: bool) -> Box<dyn Machine> {
-        Box::new(Live::new(self.clone(), nodes, finds_equals))
-    }
-
-    fn without_values(&self) -> Arc<dyn Model> {
-        self.without_values_audited(true)
-    }
-
-    fn without_audit(&self) -> Arc<dyn Model> {
-        self.without_values_audited(false)
-    }
-
-    fn sharing(&self, other: &dyn Model) -> Arc<dyn Model> {
-        let values = Arc::clone(&Interned::behind(other).values);
-        Arc::new(Interned { values, ..self.clone() })
-    }
-
-    fn with_retries(&self, retries: Retries) -> Option<Arc<dyn Model>> {
-        self.definition.hooks.attempt?;
-        Some(Arc::new(Interned { retries, ..self.clone() }))
-    }
-
-    fn retries(&self) -> Retries {
-        self.retries
-    }
-
-    fn attempt(&self, msg: Msg, ends: [Option<State>; 2]) -> Option<Attempt<Msg>> {
-        self.definition.hooks.attempt?(&self.values, msg, ends)
-    }
-
-    fn lacks(&self) -> Option<&'static str> {
-        let Definition { hooks, params, layers_lack, .. } = &*self.definition;
-        let unmet = hooks.requirements.iter().find(|it| !(it.is_met)(self.config(), params));
-        unmet.map(|requirement| requirement.what).or(*layers_lack)
-    }
-
-    fn keeps_states(&self) -> bool {
-        self.values.keeps_states()
-    }
-
-    fn disagreement(&self) -> Option<String> {
-        self.values.disagreement()
-    }
-
-    fn clock_use(&self) -> ClockUse {
-        self.clock.known()
-    }
-
-    fn depends_on_horizon(&self) -> bool {
-        self.clock.depends_on_horizon()
-    }
-
-    fn is_deployable(&self) -> bool {
-        self.definition.hooks.codecs.is_some()
-    }
-
-    fn write(&self, sort: Sort, n: u32) -> Vec<u8> {
-        let write = match sort {
-            Sort::Msg => self.codecs().msg.write,
-            Sort::Disk => self.codecs().disk.write,
-            _ => unreachable!("only messages and disks leave a process"),
-        };
-        write(self.values.table(sort).erased(n))
-    }
-
-    fn read(&self, sort: Sort, bytes: &[u8]) -> Option<u32> {
-        let read = match sort {
-            Sort::Msg => self.codecs().msg.read,
-            Sort::Disk => self.codecs().disk.read,
-            _ => unreachable!("only messages and disks leave a process"),
-        };
-        read(bytes).map(|value| self.values.table(sort).number_boxed(value))
-    }
-
-    fn msg_types(&self, msg: Msg) -> u64 {
-        (self.codecs().msg.types)(self.values.msgs.erased(msg.0))
-    }
-
-    fn disk_types(&self, disk: Disk) -> String {
-        (self.codecs().disk.types)(self.values.disks.erased(disk.0))
-    }
-
-    fn as_any(&self) -> &dyn Any {
-        self
     }
 }

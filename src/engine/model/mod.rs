@@ -12,11 +12,13 @@
 //! | `interned` | the model checker's machine |
 //! | `live` | the simulator's machine |
 //! | `connected` | a machine that adds connections to either |
+//! | `interface` | the model that the engines get, which makes these machines |
 
 mod clock;
 mod connected;
 mod definition;
 mod handlers;
+mod interface;
 mod interned;
 mod live;
 mod table;

@@ -2,10 +2,9 @@
 
 use std::any::Any;
 use std::cmp::Ordering;
-use std::collections::HashMap;
 use std::fmt::Debug;
 use std::mem::discriminant;
-use std::sync::{Arc, OnceLock, PoisonError, RwLock};
+use std::sync::{OnceLock, PoisonError, RwLock};
 
 use crate::protocol::Value;
 use crate::world::{DigestMap, digest_of};
@@ -74,8 +73,8 @@ struct Entry {
 pub struct Table {
     entries: boxcar::Vec<Entry>,
     numbers: RwLock<Numbers>,
-    /// The `Debug` output of the values that were compared, if the values have an order.
-    words: Option<RwLock<HashMap<u32, Arc<str>>>>,
+    /// If the values have an order, a place for the `Debug` output of each.
+    words: Option<boxcar::Vec<OnceLock<String>>>,
     /// Whether new values are examined for a disagreement of `Eq`, `Hash` and `Debug`.
     pub(super) is_audited: bool,
     disagreement: OnceLock<String>,
@@ -87,7 +86,7 @@ impl Table {
         Table {
             entries: boxcar::Vec::new(),
             numbers: RwLock::default(),
-            words: has_order.then(RwLock::default),
+            words: has_order.then(boxcar::Vec::new),
             is_audited: true,
             disagreement: OnceLock::new(),
         }
@@ -128,7 +127,11 @@ impl Table {
     }
 
     /// A number that no other value has, not even an equal one. The value gets no digest.
+    ///
+    /// # Panics
+    /// If the table has an order.
     pub fn fresh_number(&self, value: Box<dyn Erased>) -> u32 {
+        assert!(self.words.is_none(), "values with an order are interned");
         self.push(Entry { digest: 0, value })
     }
 
@@ -145,6 +148,10 @@ impl Table {
         self.probe(&numbers, digest, &*value).unwrap_or_else(|key| {
             if self.is_audited {
                 self.audit(digest, &*value);
+            }
+            // Both vectors grow only under the lock, so they have the same indices.
+            if let Some(words) = &self.words {
+                words.push(OnceLock::new());
             }
             let number = self.push(Entry { digest, value });
             numbers.insert(key, number);
@@ -178,7 +185,7 @@ impl Table {
             // The thread that adds this value may not have written it yet.
             let Some(other) = self.entries.get(number as usize) else { continue };
             let is_equal = value.equals(&*other.value);
-            let looks_same = || shown.as_ref().is_some_and(|it| **it == *self.words(number));
+            let looks_same = || shown.as_ref().is_some_and(|it| it == self.words(number));
             if is_equal && other.digest != digest {
                 let what = format!("`Eq` and `Hash` disagree: two hashes for {value:?}");
                 let _ = self.disagreement.set(what);
@@ -195,14 +202,9 @@ impl Table {
     }
 
     /// The `Debug` output of the value with this number, which is made once.
-    fn words(&self, number: u32) -> Arc<str> {
+    fn words(&self, number: u32) -> &str {
         let words = self.words.as_ref().expect("values of this sort have no order");
-        if let Some(known) = words.read().unwrap_or_else(PoisonError::into_inner).get(&number) {
-            return Arc::clone(known);
-        }
-        let made: Arc<str> = format!("{:?}", self.erased(number)).into();
-        let mut words = words.write().unwrap_or_else(PoisonError::into_inner);
-        Arc::clone(words.entry(number).or_insert(made))
+        words[number as usize].get_or_init(|| format!("{:?}", self.erased(number)))
     }
 
     /// Whether two values are the same variant. Those of a type without variants all are.
@@ -217,7 +219,7 @@ impl Table {
     /// # Panics
     /// If the table has no order.
     pub(super) fn compare(&self, one: u32, other: u32) -> Ordering {
-        by_words(&self.words(one), &self.words(other))
+        by_words(self.words(one), self.words(other))
     }
 }
 

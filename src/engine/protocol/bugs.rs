@@ -42,8 +42,11 @@ impl Bugs {
     /// Enables a bug.
     #[doc(hidden)]
     pub fn add(&mut self, bug: impl Bug) {
-        let (name, was_read) = (format!("{bug:?}"), AtomicBool::new(false));
-        self.0.push(Arc::new(Injected { value: Box::new(bug), name, was_read }));
+        self.add_erased(format!("{bug:?}"), Box::new(bug));
+    }
+
+    fn add_erased(&mut self, name: String, value: Box<dyn Any + Send + Sync>) {
+        self.0.push(Arc::new(Injected { value, name, was_read: AtomicBool::new(false) }));
     }
 
     /// Whether a bug is enabled.

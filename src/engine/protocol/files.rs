@@ -19,10 +19,10 @@ use super::notes::Remark;
 use super::{Context, Marker, NamedFault, Protocol, Value};
 
 pub use image::Files;
-pub(crate) use operations::Operation;
-pub(crate) use real::RealFiles;
 #[doc(hidden)]
-pub use real::RecordCodec;
+pub use operations::Operation;
+#[doc(hidden)]
+pub use real::{RealFiles, RecordCodec};
 pub use recovery::FileDisk;
 #[doc(hidden)]
 pub use recovery::recover;
@@ -63,6 +63,12 @@ pub enum WriteOrder {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Corrupt;
+
+impl Corrupt {
+    /// The only value, which other packages can't write as a literal.
+    #[doc(hidden)]
+    pub const RECORD: Corrupt = Corrupt;
+}
 
 /// The error of a file operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, thiserror::Error)]

@@ -121,10 +121,17 @@ pub struct Circumstances {
     /// Whether the step has ended its process, so that it must change no real file any more.
     pub(crate) has_exited: bool,
     /// The node's files, if it runs on a real file system.
-    pub(crate) real_files: Option<Arc<dyn RealFiles>>,
+    #[doc(hidden)]
+    pub real_files: Option<Arc<dyn RealFiles>>,
 }
 
 impl Circumstances {
+    /// The circumstances of a node that runs on real sockets.
+    #[doc(hidden)]
+    pub fn deployed() -> Self {
+        Circumstances { is_deployed: true, ..Circumstances::default() }
+    }
+
     /// Notes an opportunity for a fault, and returns whether the fault happens.
     pub(crate) fn fails(&mut self, fault: u8) -> bool {
         let earlier = self.points.iter().filter(|point| point.fault == fault).count();

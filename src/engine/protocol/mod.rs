@@ -371,8 +371,11 @@ impl<P: Protocol> Debug for Effect<P> {
 
 /// Writes a tuple variant on one line. It is not generic, so it is compiled once.
 fn write_variant(f: &mut fmt::Formatter<'_>, name: &str, fields: &[&dyn Debug]) -> fmt::Result {
-    let fields: Vec<_> = fields.iter().map(|field| format!("{field:?}")).collect();
-    write!(f, "{name}({})", fields.join(", "))
+    write!(f, "{name}(")?;
+    for (index, field) in fields.iter().enumerate() {
+        write!(f, "{}{field:?}", if index == 0 { "" } else { ", " })?;
+    }
+    f.write_str(")")
 }
 
 impl Display for NodeId {

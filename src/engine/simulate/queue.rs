@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rand_chacha::ChaCha8Rng;
+use seedbed_support::sorting::CompactSort;
 
 use crate::protocol::{CallId, Delay, Mark, NodeId, Reading};
 use crate::world::{
@@ -183,7 +184,7 @@ impl Queue {
     /// Gives the messages in flight new delays.
     fn hasten(&mut self) {
         let mut late: Vec<Message> = self.messages.iter_mut().filter_map(Option::take).collect();
-        late.sort_by_key(|message| message.queued);
+        late.compact_sort_by_key(|message| message.queued);
         self.last_on_link.fill(0);
         self.last_in_lane.iter_mut().for_each(BTreeMap::clear);
         for Message { from, to, msg, .. } in late {
@@ -357,7 +358,7 @@ impl Queue {
         let mut messages: Vec<_> = self.messages.iter().flatten().collect();
         // A reset may be due before the messages that were sent before it.
         let is_reset = |message: &Message| machine.lane(message.msg).kind == PacketKind::Reset;
-        messages.sort_by_key(|message| (is_reset(message), message.queued));
+        messages.compact_sort_by_key(|message| (is_reset(message), message.queued));
         let flights = messages.into_iter().map(|message| {
             let Message { from, to, msg, .. } = *message;
             InFlightMessage { from, to, msg, wait: wait(message) }

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use seedbed_support::sorting::CompactSort;
+
 use crate::protocol::{Chooser, NodeId};
 
 use super::action::{Action, ActionKind};
@@ -194,7 +196,7 @@ impl World {
         mut timers: Vec<Armed>,
         links: LinkTimes,
     ) -> World {
-        timers.sort_by_key(|armed| armed.node);
+        timers.compact_sort_by_key(|armed| armed.node);
         let patience = vec![None; system.clients.len()];
         let waiting = PendingState::with(&system.instance, flights, timers, patience, Vec::new());
         let waiting = PendingState { links, ..waiting };

@@ -54,16 +54,10 @@ thread_local! {
 /// Runs somebody's code, and notes whose it is.
 #[inline]
 pub fn by<T>(author: Author, run: impl FnOnce() -> T) -> T {
-    set_author(author);
-    let result = run();
-    set_author(Author::Testbed);
-    result
-}
-
-/// Not inlined, because [`by`] is compiled for each step and property of each protocol.
-#[inline(never)]
-fn set_author(author: Author) {
     RUNS.set(author);
+    let result = run();
+    RUNS.set(Author::Testbed);
+    result
 }
 
 /// Runs something that calls the user's code.

@@ -248,6 +248,8 @@ macro_rules! number_setters {
             $(
                 $(#[$doc])*
                 #[must_use]
+                // A scenario calls many of these in a row, and each would copy all settings.
+                #[inline(never)]
                 pub fn $name(mut self, $name: u32) -> Self {
                     self.$($path).+ = $name;
                     self

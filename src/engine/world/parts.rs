@@ -4,6 +4,8 @@
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
+use seedbed_support::sorting::CompactSort;
+
 use crate::protocol::NodeId;
 
 use super::symmetry::Mapping;
@@ -216,12 +218,13 @@ impl Content {
             }
             Content::Node(Place { node, overwritten, timers, pause, departures }) => {
                 let mut timers: Vec<Armed> = timers.iter().map(|armed| by.armed(armed)).collect();
-                timers
-                    .sort_by(|a, b| instance.order_of_timers((a.node, a.timer), (b.node, b.timer)));
+                timers.compact_sort_by(|a, b| {
+                    instance.order_of_timers((a.node, a.timer), (b.node, b.timer))
+                });
                 let pause = pause.map(|(node, wait)| (by.node(node), wait));
                 let mut departures: Vec<Departure> =
                     departures.iter().map(|it| by.departure(it)).collect();
-                departures.sort_unstable();
+                departures.compact_sort();
                 let overwritten = overwritten.iter().map(|disk| by.value(*disk)).collect();
                 Content::Node(Place {
                     node: node.mapped(by),

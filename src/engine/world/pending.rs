@@ -7,6 +7,7 @@ use std::cmp::Ordering;
 use std::sync::Arc;
 
 use seedbed_support::plural::counted;
+use seedbed_support::sorting::CompactSort;
 
 use crate::protocol::{CallId, Delay, Mark, NodeId, Reading};
 
@@ -253,7 +254,7 @@ impl EffectSink for PendingState {
         let longest = self.instance.ticks(self.instance.params.pause);
         let hi = if self.instance.timed() && longest > 0 { longest } else { Interval::FOREVER };
         self.pauses.push((node, Interval { lo: 0, hi }));
-        self.pauses.sort_unstable();
+        self.pauses.compact_sort();
     }
 
     fn resumed(&mut self, node: NodeId) {

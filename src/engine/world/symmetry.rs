@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
+use seedbed_support::sorting::CompactSort;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -289,7 +290,7 @@ impl World {
         }
         let flights = self.waiting.flights.iter().map(|flight| mapping.flight(flight));
         let mut flights: Vec<_> = flights.collect();
-        flights.sort_by(|one, other| instance.order_of_flights(one, other));
+        flights.compact_sort_by(|one, other| instance.order_of_flights(one, other));
         let mut world = World::assemble(instance, contents.iter(), flights);
         world.system.overtime = self.system.overtime;
         world.waiting.is_partial = self.waiting.is_partial;

@@ -2,6 +2,7 @@
 //! users.
 
 use clojure_reader::edn::Edn;
+use seedbed_support::sorting::CompactSort;
 
 use super::Call;
 use super::edn::{Form, emit_str};
@@ -105,7 +106,7 @@ fn balances(value: &Form) -> Result<bank::Balances<Value>, String> {
             balances.push((account, balance));
         }
     }
-    balances.sort_unstable();
+    balances.compact_sort();
     Ok(balances)
 }
 

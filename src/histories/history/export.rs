@@ -65,14 +65,18 @@ fn events<'a, O: Import>(
         }
         event::<O>(kind, time, call, encoded)
     };
-    let mut unknown = BTreeMap::new();
-    for call in history.calls().iter().filter(|call| call.returned.is_none()) {
-        unknown.entry(call.process).or_insert_with(Vec::new).push(call);
+    // Each process's pending calls, by index: a map of calls would be compiled for each object.
+    let mut unknown: BTreeMap<u32, Vec<usize>> = BTreeMap::new();
+    for (index, call) in history.calls().iter().enumerate() {
+        if call.returned.is_none() {
+            unknown.entry(call.process).or_default().push(index);
+        }
     }
     // A process that goes on has given up its call.
     for later in history.calls().iter().chain(history.failed()) {
         let Some(calls) = unknown.get_mut(&later.process) else { continue };
-        for call in calls.extract_if(.., |call| call.invoked < later.invoked) {
+        for index in calls.extract_if(.., |index| history.calls()[*index].invoked < later.invoked) {
+            let call = &history.calls()[index];
             events.push(event(Kind::Info, call.invoked, call, O::encoded(&call.op, None)));
         }
     }

@@ -16,6 +16,7 @@ use std::sync::{Mutex, MutexGuard, OnceLock};
 
 use flate2::bufread::MultiGzDecoder;
 use same_file::Handle;
+use seedbed_support::sorting::CompactSort;
 use thiserror::Error;
 
 use super::event::Event;
@@ -401,7 +402,7 @@ fn add(
     }
     let entries = fs::read_dir(path).and_then(Iterator::collect::<io::Result<Vec<_>>>);
     let mut names: Vec<_> = entries.map_err(failed)?.iter().map(fs::DirEntry::file_name).collect();
-    names.sort_by_key(|name| (name.len(), name.clone()));
+    names.compact_sort_by_key(|name| (name.len(), name.clone()));
     for name in names {
         let inner = path.join(&name);
         if !name.as_encoded_bytes().starts_with(b".") {

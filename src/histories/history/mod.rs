@@ -177,15 +177,16 @@ impl<Op, Ret> History<Op, Ret> {
     /// Builds a history from calls in any order.
     pub fn new(mut calls: Vec<Call<Op, Ret>>) -> Result<Self, HistoryError> {
         sort(&mut calls);
-        let mut last: BTreeMap<u32, &Call<Op, Ret>> = BTreeMap::new();
-        for call in &calls {
+        // The index of each process's last call. A map of calls would be compiled for each object.
+        let mut last: BTreeMap<u32, usize> = BTreeMap::new();
+        for (index, call) in calls.iter().enumerate() {
             if call.returned.is_some_and(|returned| returned < call.invoked) {
                 return Err(HistoryError::ReturnsTooEarly(call.process));
             }
             if call.returned.is_none() && call.ret.is_some() {
                 return Err(HistoryError::AnswerWithoutReturn(call.process));
             }
-            if let Some(before) = last.insert(call.process, call)
+            if let Some(before) = last.insert(call.process, index).map(|before| &calls[before])
                 && !before.precedes(call)
             {
                 return Err(HistoryError::TwoOpenCalls(call.process, before.place()));

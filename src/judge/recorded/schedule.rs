@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 use seedbed_support::limit;
+use seedbed_support::sorting::CompactSort;
 use seedbed_support::supervision;
 
 use super::results::{Part, result};
@@ -136,7 +137,7 @@ impl<'a, 'b> Schedule<'a, 'b> {
     pub fn round(&mut self, budget: u64) {
         let Plan { models, parts, until, .. } = self.plan;
         let mut order = Vec::from_iter(0..models.len());
-        order.sort_by_key(|index| models[*index].meaning.implies.len());
+        order.compact_sort_by_key(|index| models[*index].meaning.implies.len());
         for index in order {
             let Method::General(model) = models[index].method else { continue };
             let is_weaker = model.name != LINEARIZABLE;

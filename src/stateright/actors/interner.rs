@@ -91,9 +91,9 @@ impl<A: Acting, H: Past> Interner<A, H> {
     /// An empty interner.
     pub fn new(actors: usize, kind: Kind) -> Self {
         Interner {
-            locals: std::iter::repeat_with(Table::new).take(actors).collect(),
-            envelopes: Table::new(),
-            histories: Table::new(),
+            locals: std::iter::repeat_with(Table::default).take(actors).collect(),
+            envelopes: Table::default(),
+            histories: Table::default(),
             disagreement: None,
             kind,
         }

@@ -4,6 +4,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use seedbed_support::sorting::CompactSort;
+
 use crate::protocol::{CallId, Chooser, Delay, Mark, NodeId, Reading};
 use crate::world::{
     Action, ActionKind, Clocks, Context, EffectSink, Env, InFlight, Instance, Msg, PacketKind,
@@ -312,7 +314,7 @@ impl EffectSink for TimingConstraints {
     fn duplicated(&mut self, from: NodeId, to: NodeId, msg: Msg) -> Result<(), Refused> {
         let wait = self.take((from, to, msg), false)?;
         self.messages.extend([wait.clone(), wait]);
-        self.messages.sort_by_key(|wait| wait.born);
+        self.messages.compact_sort_by_key(|wait| wait.born);
         Ok(())
     }
 

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use seedbed_support::sorting::CompactSort;
+
 use crate::protocol::NodeId;
 use crate::trace::rename::Cast;
 use crate::trace::{lenient_replay, reseed};
@@ -205,7 +207,8 @@ fn with_last_calls(run: &[Action], params: &Params) -> Vec<Action> {
 /// Moves all calls to the beginning.
 fn with_calls_first(run: &[Action]) -> Vec<Action> {
     let mut moved = run.to_vec();
-    moved.sort_by_key(|action| (!matches!(action.did, ActionKind::Start), !is_call(action)));
+    moved
+        .compact_sort_by_key(|action| (!matches!(action.did, ActionKind::Start), !is_call(action)));
     moved
 }
 

@@ -4,6 +4,8 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use seedbed_support::sorting::CompactSort;
+
 use crate::check::state::vector::SleepSet;
 use crate::check::store::{Discovery, Level};
 
@@ -106,7 +108,7 @@ impl Bfs {
                 });
             }
         }
-        blocks.sort_by_key(|block| block.discovery);
+        blocks.compact_sort_by_key(|block| block.discovery);
         blocks
     }
 

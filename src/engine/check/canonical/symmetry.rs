@@ -27,6 +27,8 @@
 use std::cmp::Ordering;
 use std::sync::Arc;
 
+use seedbed_support::sorting::CompactSort;
+
 use crate::check::fallback::NOT_SYMMETRIC;
 use crate::check::reduce::InjectedBug;
 use crate::check::space::prompt;
@@ -242,7 +244,8 @@ impl Shared {
     fn put_in_order(&self, flights: &mut [Image<MsgId>]) {
         let interner = self.interner();
         let value = |image: &Image<MsgId>| &**interner.flights.value(image.id);
-        flights.sort_by(|one, other| self.instance.order_of_flights(value(one), value(other)));
+        flights
+            .compact_sort_by(|one, other| self.instance.order_of_flights(value(one), value(other)));
     }
 
     /// The image of a part and its value under every renaming.

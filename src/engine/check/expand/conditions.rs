@@ -41,7 +41,7 @@ pub struct ConditionCache<T> {
 impl<T: Copy> ConditionCache<T> {
     /// An empty cache for states with so many parts.
     pub fn new(parts: usize) -> Self {
-        let projections = || Projections { of_value: Memo::default(), all: Table::new() };
+        let projections = || Projections { of_value: Memo::default(), all: Table::default() };
         ConditionCache {
             projections: std::iter::repeat_with(projections).take(parts).collect(),
             results: vec![None; SLOTS_MIN],

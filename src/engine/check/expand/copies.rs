@@ -106,7 +106,7 @@ impl Copies {
             has_read_node: false,
             inboxes: vec![Memo::default(); nodes],
             without_flags: vec![Memo::default(); nodes],
-            flag_lists: Table::new(),
+            flag_lists: Table::default(),
             required: DigestMap::default(),
             with_flags: DigestMap::default(),
             flags: ResendFlags::default(),

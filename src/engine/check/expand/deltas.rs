@@ -60,7 +60,7 @@ impl Deltas {
     pub fn new(nodes: u8) -> Deltas {
         let first = vec![Vec::new(); nodes.into()];
         Deltas {
-            all: Table::new(),
+            all: Table::default(),
             first,
             later: vec![Announcing::default(); nodes.into()],
             inbox: Vec::new(),

@@ -13,6 +13,7 @@ use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use seedbed_support::plural::counted_as;
+use seedbed_support::sorting::CompactSort;
 use serde::{Deserialize, Serialize};
 
 use crate::process;
@@ -380,7 +381,7 @@ impl Search<'_> {
 
     /// The candidates that really violate a property.
     fn broken(&self, mut candidates: Vec<Vec<u8>>) -> HashSet<Vec<u8>> {
-        candidates.sort_unstable();
+        candidates.compact_sort();
         candidates.dedup();
         let broken =
             candidates.into_iter().filter(|packed| self.shared.is_broken(packed)).collect();

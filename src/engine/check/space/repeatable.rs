@@ -28,6 +28,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
+use seedbed_support::sorting::CompactSort;
+
 use crate::protocol::NodeId;
 use crate::world::{
     Action, ActionKind, Effect, InFlightMessage, Input, Instance, Interval, Kind, Part, Refused,
@@ -150,7 +152,7 @@ impl Repeatable {
                 let mut next = world.clone();
                 next.waiting.flights.extend(batch(world, number));
                 let order = |one: &_, other: &_| instance.order_of_flights(one, other);
-                next.waiting.flights.sort_by(order);
+                next.waiting.flights.compact_sort_by(order);
                 return Ok(next);
             }
             None => prompt::after(world, action)?,
@@ -181,7 +183,7 @@ impl Repeatable {
         }
         let mut all: Vec<Batch> =
             self.all_repeatable(world, before).into_iter().map(|it| it.batch).collect();
-        all.sort_by(|one, other| order_of_batches(&instance, one, other));
+        all.compact_sort_by(|one, other| order_of_batches(&instance, one, other));
         let flights = &mut world.waiting.flights;
         flights.retain(|flight| !flight.wait.stands());
         let is_repeatable =
@@ -192,7 +194,7 @@ impl Repeatable {
             let wait = if alone { Interval::STANDING } else { Interval::batch(number) };
             flights.extend(batch.iter().map(|flight| InFlightMessage { wait, ..*flight }));
         }
-        flights.sort_by(|one, other| instance.order_of_flights(one, other));
+        flights.compact_sort_by(|one, other| instance.order_of_flights(one, other));
     }
 
     /// What is repeatable from now on if these batches were repeatable before. Each batch comes
@@ -203,7 +205,7 @@ impl Repeatable {
         let from_before = |batch| Origin { batch, sent: SentBy::Before };
         let mut all: Vec<Origin> = before.into_iter().map(from_before).collect();
         let add = |all: &mut Vec<Origin>, mut sent: Batch, by: &dyn Fn() -> SentBy| {
-            sent.sort_by(|one, other| instance.order_of_flights(one, other));
+            sent.compact_sort_by(|one, other| instance.order_of_flights(one, other));
             let apart = |sent: Batch| sent.into_iter().map(|it| vec![it]).collect();
             let batches: Vec<Batch> = if together { vec![sent] } else { apart(sent) };
             for batch in batches {

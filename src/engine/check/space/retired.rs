@@ -8,6 +8,8 @@
 //! search tests that at each arrival of a retry: with the retired identifier, the step must have
 //! the same result. A service that stores an identifier, or passes it on, fails that test.
 
+use seedbed_support::sorting::CompactSort;
+
 use crate::protocol::{Attempt, NodeId};
 use crate::world::limit::KEEPS_IDENTIFIERS;
 use crate::world::{Action, ActionKind, InFlightMessage, Interval, Msg, World};
@@ -37,7 +39,7 @@ fn retire_if(world: &mut World, is_due: impl Fn(&Attempt<Msg>) -> bool) {
             flight.msg = attempt.retired;
         }
     }
-    flights.sort_by(|one, other| world.system.instance.order_of_flights(one, other));
+    flights.compact_sort_by(|one, other| world.system.instance.order_of_flights(one, other));
     flights.dedup_by(|one, other| one == other && one.wait.stands());
     world.waiting.flights = flights;
 }

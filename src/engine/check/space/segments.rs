@@ -21,6 +21,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedbed_support::sorting::CompactSort;
+
 use crate::protocol::NodeId;
 use crate::world::{
     Action, ActionKind, InFlightMessage, Instance, Interval, Msg, PacketKind, Part, Refused, Topic,
@@ -151,7 +153,7 @@ fn push_segment(queue: &mut Vec<Item>, mut messages: BTreeSet<Msg>) {
 /// Messages in the order of their values, which does not depend on threads.
 fn in_order(messages: &BTreeSet<Msg>, instance: &Instance) -> Vec<Msg> {
     let mut sorted = Vec::from_iter(messages.iter().copied());
-    sorted.sort_by(|one, other| instance.compare(*one, *other));
+    sorted.compact_sort_by(|one, other| instance.compare(*one, *other));
     sorted
 }
 

@@ -7,6 +7,8 @@ use std::hash::Hash;
 use std::ops::Range;
 use std::sync::Arc;
 
+use seedbed_support::sorting::CompactSort;
+
 use crate::process::growth::Announcing;
 use crate::protocol::NodeId;
 use crate::world::{
@@ -26,12 +28,13 @@ pub struct Table<T, I = u32> {
     previous: Range<usize>,
 }
 
-impl<T: Eq + Hash, I: Id> Table<T, I> {
-    /// An empty table.
-    pub fn new() -> Self {
+impl<T, I> Default for Table<T, I> {
+    fn default() -> Self {
         Table { ids: Announcing::default(), values: Vec::new(), latest: 0..0, previous: 0..0 }
     }
+}
 
+impl<T: Eq + Hash, I: Id> Table<T, I> {
     /// The id of a value. A new value gets a new id.
     pub fn intern(&mut self, value: T) -> I {
         if let Some(id) = self.ids.get(&value) {
@@ -101,9 +104,9 @@ impl Interner {
         Interner {
             instance: Arc::clone(instance),
             order,
-            parts: Part::all(instance.nodes()).map(|_| Table::new()).collect(),
-            flights: Table::new(),
-            steps: Table::new(),
+            parts: Part::all(instance.nodes()).map(|_| Table::default()).collect(),
+            flights: Table::default(),
+            steps: Table::default(),
             refuted: None,
         }
     }
@@ -169,7 +172,7 @@ impl Interner {
         let values = tables.map(|(table, id)| &**table.value(*id));
         let flights = flights.iter().map(|id| **self.flights.value(*id));
         let mut flights: Vec<InFlightMessage> = flights.collect();
-        flights.sort_by(|one, other| self.instance.order_of_flights(one, other));
+        flights.compact_sort_by(|one, other| self.instance.order_of_flights(one, other));
         World::assemble(&self.instance, values, flights)
     }
 }

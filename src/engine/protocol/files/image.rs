@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::fmt::{self, Debug, Formatter};
 use std::sync::Arc;
 
+use seedbed_support::sorting::CompactSort;
 use serde::{Deserialize, Serialize};
 
 use crate::protocol::{Shown, Value};
@@ -165,7 +166,7 @@ impl<R: Value> Files<R> {
         contents.retain(|inode, _| names.values().any(|named| named == inode));
         self.unsynced.retain_mut(|(inode, _)| number(*inode).map(|new| *inode = new).is_some());
         if order == WriteOrder::Any {
-            self.unsynced.sort_by_key(|(inode, change)| change.is_data().then_some(*inode));
+            self.unsynced.compact_sort_by_key(|(inode, change)| change.is_data().then_some(*inode));
         }
     }
 }

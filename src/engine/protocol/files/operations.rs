@@ -9,7 +9,8 @@ use super::{CORRUPTIONS, Corrupt, FSYNC_FAILURES, FULL_DISKS, FileError, Hardwar
 
 /// An operation that changes files, with records of the type `R`.
 #[derive(Debug)]
-pub(crate) enum Operation<'a, R> {
+#[doc(hidden)]
+pub enum Operation<'a, R> {
     Create {
         name: &'a str,
     },

@@ -7,7 +7,8 @@ use std::panic::{RefUnwindSafe, UnwindSafe};
 use super::{Corrupt, FileError, Operation};
 
 /// A directory of a real file system, whose records are bytes.
-pub(crate) trait RealFiles: Debug + Send + Sync + RefUnwindSafe + UnwindSafe {
+#[doc(hidden)]
+pub trait RealFiles: Debug + Send + Sync + RefUnwindSafe + UnwindSafe {
     /// The names of the files, in ascending order.
     fn list(&self) -> Vec<String>;
     fn read(&self, name: &str) -> Result<Vec<Result<Vec<u8>, Corrupt>>, FileError>;

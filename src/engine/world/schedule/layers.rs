@@ -1,5 +1,7 @@
 //! The settings of files, connections and libraries, and the budgets of named faults.
 
+use seedbed_support::sorting::CompactSort;
+
 use crate::protocol::NodeId;
 use crate::protocol::files::WriteOrder;
 use crate::protocol::identity::Identity;
@@ -17,7 +19,8 @@ impl Schedule {
 
     /// Sends the messages of any protocol over [connections](crate::protocol::connections).
     ///
-    /// Connections [break](crate::protocol::connections::BREAKS), and end with the processes at their ends.
+    /// Connections [break](crate::protocol::connections::BREAKS), and end with the processes at
+    /// their ends.
     /// The scenario must have no `losses` and no `duplicates`, and its partitions must hold
     /// messages. `--set connections=true` changes these settings, too.
     #[doc(alias = "tcp")]
@@ -27,7 +30,8 @@ impl Schedule {
     }
 
     /// Sets how many messages in one direction of a connection may be unread, or 0 for any number.
-    /// A further write fails with [`WouldBlock`](crate::protocol::connections::WriteError::WouldBlock).
+    /// A further write fails with
+    /// [`WouldBlock`](crate::protocol::connections::WriteError::WouldBlock).
     #[doc(alias("flow control", "backpressure"))]
     #[must_use]
     pub fn window(self, messages: u32) -> Self {
@@ -67,7 +71,7 @@ impl Schedule {
     pub fn state_budget(&mut self, name: &str, budget: u32) {
         self.budgets.retain(|(other, _)| other != name);
         self.budgets.push((name.to_owned(), budget));
-        self.budgets.sort_unstable();
+        self.budgets.compact_sort();
     }
 
     /// Sets the budget of a named fault from the text `name=value`. Whether there is such a fault

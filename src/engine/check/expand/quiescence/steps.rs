@@ -46,7 +46,7 @@ impl CachedSteps {
     pub fn new(world: &World) -> CachedSteps {
         let parts = Part::all(world.system.instance.nodes()).count();
         CachedSteps {
-            values: (0..parts).map(|_| Table::new()).collect(),
+            values: (0..parts).map(|_| Table::default()).collect(),
             parts: vec![ValueId::NONE; parts],
             deliveries: ReadSetCache::default(),
             firings: ReadSetCache::default(),
