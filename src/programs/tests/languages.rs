@@ -49,7 +49,10 @@ fn the_example_in_go() {
 
 fn the_example_in_python() {
     let options = "-w g-counter --node-count 2 --time-limit 1 --rate 20 --latency 20";
-    let command = format!("python3 '{EXAMPLES}/counter.py'");
+    // `python3` may be a version manager's script, which takes far longer to start than Python.
+    let found = Command::new("python3").args(["-c", "import sys; print(sys.executable)"]).output();
+    let python = String::from_utf8(found.expect("this test needs python3").stdout).expect("a path");
+    let command = format!("'{}' '{EXAMPLES}/counter.py'", python.trim_end());
     test_example(&Folder::new(), options, &command, "--blind-write");
 }
 
