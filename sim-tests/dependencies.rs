@@ -15,15 +15,20 @@ const USERS: [(&str, &[&str]); 4] = [
 /// What only the last of them may get.
 const HEAVY: [&str; 6] = ["clap", "loom", "madsim", "signal-hook", "stateright", "tokio"];
 
-fn packages(user: &[&str]) -> BTreeSet<String> {
+/// The output of `cargo tree`, whose lines begin with this kind of prefix.
+fn tree(arguments: &[&str], prefix: &str) -> String {
     let output = Command::new(env!("CARGO"))
-        .args(["tree", "--locked", "--edges", "normal", "--prefix", "none", "--format", "{p}"])
-        .args(user)
+        .args(["tree", "--locked", "--prefix", prefix, "--format", "{p}"])
+        .args(arguments)
         .current_dir(crate::root())
         .output()
         .expect("cargo runs");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let text = String::from_utf8(output.stdout).expect("names are text");
+    String::from_utf8(output.stdout).expect("names are text")
+}
+
+fn packages(user: &[&str]) -> BTreeSet<String> {
+    let text = tree(&[user, &["--edges", "normal"]].concat(), "none");
     text.lines().filter_map(|line| line.split(' ').next()).map(str::to_owned).collect()
 }
 
@@ -37,6 +42,14 @@ fn who_needs_little_gets_little() {
     assert!(
         judges.is_subset(&checks) && checks.is_subset(&models) && models.is_subset(&command_line)
     );
+}
+
+#[test]
+fn the_quickstart_builds_only_its_protocols() {
+    let built = packages(&["-p", "quickstart"]);
+    let mut added = Vec::from_iter(built.difference(&packages(&["-p", "seedbed"])).cloned());
+    added.retain(|name| name != "quickstart");
+    assert_eq!(added, ["models-locks", "models-memory", "models-parts", "models-replication"]);
 }
 
 /// The whole lists: `UPDATE=1 cargo test dependencies` rewrites them.
@@ -53,4 +66,27 @@ fn the_lists_are_known() {
     }
     let known = std::fs::read_to_string(&path).expect("the lists are kept");
     assert_eq!(known, found, "`UPDATE=1` rewrites them");
+}
+
+/// The reason stands above the profiles in `Cargo.toml`.
+#[test]
+fn the_protocols_depend_on_nothing_unoptimised() {
+    let manifest = std::fs::read_to_string(crate::root().join("Cargo.toml")).expect("it is there");
+    let settings = manifest.lines().filter(|line| line.contains("opt-level = 0"));
+    let unoptimised =
+        BTreeSet::from_iter(settings.filter_map(|line| line.split(['.', ' ']).next()));
+    assert!(unoptimised.contains("sim-tests"), "{unoptimised:?}");
+    // The tests' own dependencies add features, and with them packages, to those of `seedbed`.
+    let tree =
+        tree(&["--workspace", "--edges", "normal,dev,no-proc-macro", "--no-dedupe"], "depth");
+    let mut below = None;
+    for line in tree.lines().filter(|line| !line.is_empty()) {
+        let (depth, package) = line.split_at(line.find(char::is_alphabetic).expect("a name"));
+        let depth: usize = depth.parse().expect("a depth");
+        let name = package.split(' ').next().unwrap_or_default();
+        below = below.filter(|top| depth > *top);
+        assert!(below.is_none() || !unoptimised.contains(name), "{name} is not optimised");
+        // Only the roots list their development dependencies.
+        below = below.or((name == "seedbed" && depth > 0).then_some(depth));
+    }
 }

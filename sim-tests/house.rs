@@ -227,12 +227,19 @@ fn modules_import_each_other_in_no_cycle() {
     assert_eq!((example("use crate::a::b::B;"), example("use super::X; // super::b")), (3, 0));
     let src = crate::root().join("src");
     let module = |(path, text): (PathBuf, String)| {
-        let path = path.strip_prefix(&src).expect("it is in src").with_extension("");
+        let path = path.strip_prefix(&src).expect("it is in src");
+        // `crate` is the root of the package.
+        let path = path.strip_prefix("engine").unwrap_or(path).with_extension("");
         (path.iter().filter(|part| *part != "mod").collect(), text)
     };
     // The folders of a group must not import each other in a cycle either.
-    let groups: [&[&str]; 4] =
-        [&["src/engine/check"], &["src/cli"], &["src/report", "src/run"], &["src/trace"]];
+    let groups: [&[&str]; 5] = [
+        &["src/engine/check"],
+        &["src/engine/model"],
+        &["src/cli"],
+        &["src/report", "src/run"],
+        &["src/trace"],
+    ];
     let cycles = groups.into_iter().flat_map(|folders| {
         let files = folders.iter().copied().flat_map(sources);
         cyclic_imports(&files.map(module).collect::<Vec<_>>())
@@ -257,11 +264,16 @@ fn no_code_is_unfinished() {
 const PROGRAMS: [&str; 6] = ["chromium", "etcd", "memcached", "postgresql", "strace", "zookeeper"];
 
 #[test]
-fn a_test_is_ignored_only_if_it_needs_a_program() {
+fn a_test_is_ignored_only_if_it_needs_a_program_or_runs_at_night() {
     let allowed = PROGRAMS.map(|program| format!("#[ignore = \"needs {program}\"]"));
     for (path, text) in all_sources() {
-        for line in text.lines().map(str::trim).filter(|line| line.starts_with("#[ignore")) {
-            assert!(allowed.iter().any(|it| it == line), "{} has {line}", path.display());
+        let lines = Vec::from_iter(text.lines().map(str::trim));
+        for pair in lines.windows(2).filter(|pair| pair[0].starts_with("#[ignore")) {
+            // The nightly workflow selects its tests by this word in their names.
+            let is_nightly =
+                pair[0] == "#[ignore = \"nightly\"]" && pair[1].starts_with("fn nightly_");
+            let is_allowed = is_nightly || allowed.iter().any(|it| it == pair[0]);
+            assert!(is_allowed, "{} has {}", path.display(), pair[0]);
         }
     }
 }

@@ -11,6 +11,7 @@ use std::sync::{Arc, LazyLock};
 use seedbed::client::Connection;
 use seedbed::prelude::*;
 use seedbed::protocol::{Chooser, Effect, StepBuffer};
+use seedbed::scenario::any;
 use seedbed::world::{self, Machine, Model, Running, Sort};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -164,6 +165,28 @@ fn a_model_need_not_describe_its_types() {
     let model = Wrapper(Arc::clone(&Scenario::<Idle>::new().instance().machine));
     assert_eq!(model.msg_types(world::Msg(0)), 0);
     assert_eq!(model.disk_types(world::Disk::EMPTY), "");
+}
+
+/// All scenarios share their untyped parts, whose types must not be taken for the protocol's.
+#[test]
+fn scenarios_have_the_same_type_only_if_their_protocols_do() {
+    #[derive(Clone, Debug, PartialEq, Eq, Hash)]
+    struct Other;
+
+    impl Protocol for Other {
+        types!(Disk = u8);
+
+        fn boot(_: &mut Context<Self>) -> Self {
+            Other
+        }
+
+        fn step(&mut self, _: Input<Self>, _: &mut Context<Self>) {}
+    }
+
+    let idle = any(vec![Scenario::<Idle>::new(), Scenario::<Idle>::new().crashes(1)]);
+    let other = any(vec![Scenario::<Other>::new()]);
+    assert!(idle[0].has_type_of(&idle[1]));
+    assert!(!idle[0].has_type_of(&other[0]));
 }
 
 /// The paths that the items of `seedbed::run` had in `seedbed::report`.

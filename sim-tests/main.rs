@@ -18,7 +18,6 @@ mod files;
 mod go_programs;
 mod house;
 mod interface;
-mod libraries;
 mod links;
 mod manual;
 mod properties;

@@ -20,9 +20,6 @@ seedbed = { path = "SEEDBED", features = ["cli"] }
 serde = { version = "1", features = ["derive"] }
 
 [workspace]
-
-[profile.dev]
-debug = false
 "#;
 
 /// The token protocol, with a simulation and an exhaustive check.
@@ -53,10 +50,16 @@ edition = "2024"
 seedbed = { path = "SEEDBED", features = ["cli"] }
 
 [workspace]
-
-[profile.dev]
-debug = false
 "#;
+
+/// The profile that `seedbed new` writes, and that the manual gives for existing crates.
+fn profile() -> &'static str {
+    let template = include_str!("../src/cli/new/Cargo.toml.txt");
+    &template[template.find("[profile.dev]").expect("it has a profile")..]
+}
+
+/// These tests make only small searches, so they don't wait for the engine to be optimised.
+const UNOPTIMISED: [&str; 2] = ["--config", "profile.dev.package.seedbed-engine.opt-level=0"];
 
 /// The target folder of users' crates. It is kept between runs.
 fn target() -> PathBuf {
@@ -83,7 +86,7 @@ fn new_crate(name: &str, manifest: &str, files: &[(&str, &str)]) -> PathBuf {
     let manifest = manifest.replace("SEEDBED", &root.display().to_string());
     // Crates with the same name would overwrite each other's binaries, because tests run in
     // parallel.
-    let manifest = manifest.replace("NAME", name);
+    let manifest = manifest.replace("NAME", name) + "\n" + profile();
     write_all(&folder, &[("Cargo.toml", &manifest)]);
     write_all(&folder, files);
     std::fs::copy(root.join("Cargo.lock"), folder.join("Cargo.lock")).expect("a lock file");
@@ -102,6 +105,7 @@ fn cargo(folder: &Path, args: &[&str]) -> Output {
 fn cargo_command(folder: &Path, args: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO"));
     command
+        .args(UNOPTIMISED)
         .args(args)
         .current_dir(folder)
         // An empty value overrides the flag that this repository's configuration sets.
@@ -140,6 +144,12 @@ fn the_engines_do_not_depend_on_the_flag() {
     assert_eq!(without, token::report(), "{}", String::from_utf8_lossy(&output.stderr));
     assert!(without.contains("holds"), "{without}");
     assert!(without.contains("0 of 20 runs failed"), "{without}");
+}
+
+#[test]
+fn the_manual_gives_the_profile_of_a_new_crate() {
+    let page = include_str!("../docs/installation.md");
+    assert_eq!(fenced(page, "toml"), [profile()]);
 }
 
 /// The contents of all fenced blocks of a language.
@@ -213,12 +223,8 @@ fn the_readme_describes_the_first_test_correctly() {
     let replay = replay.expect("the output has a command for the replay").trim();
     let (variable, _) = replay.split_once(" cargo").expect("the command runs cargo");
     let trace = variable.strip_prefix("SEEDBED_REPLAY=").expect("it sets the trace");
-    let replayed = Command::new(env!("CARGO"))
-        .args(["test", "--quiet", "--test", "token", "one_node_has_the_token"])
-        .current_dir(&folder)
-        .envs([("RUSTFLAGS", ""), ("SEEDBED_REPLAY", trace)])
-        .env("CARGO_TARGET_DIR", target())
-        .output();
+    let test = ["test", "--quiet", "--test", "token", "one_node_has_the_token"];
+    let replayed = cargo_command(&folder, &test).env("SEEDBED_REPLAY", trace).output();
     let steps = replayed.expect("cargo runs").stdout;
     let steps = String::from_utf8_lossy(&steps).into_owned();
     assert!(steps.contains("n1: false -> true"), "a step shows no changes: {steps}");

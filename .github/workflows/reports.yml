@@ -1,4 +1,5 @@
-# Writes all reports, and publishes them as the artifact `reports`. No push waits for this.
+# Writes all reports, and publishes them as the artifact `reports`. It also runs the slowest tests.
+# No push waits for this.
 name: reports
 on:
   schedule: [{ cron: "17 3 * * *" }]
@@ -18,3 +19,8 @@ jobs:
         run: |
           diff <(sed 's/◎/●/g' reports/guarantees.md) <(sed 's/◎/●/g' target/reports/guarantees.md)
           diff reports/reduction.md target/reports/reduction.md
+  nightly-tests:
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v4
+      - run: cargo test --locked --tests -- --ignored nightly

@@ -20,12 +20,12 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::recovery;
+use models_parts::{settings, switches};
 use seedbed::judge::object::{CasRegister, Object, cas_register};
 use seedbed::prelude::*;
 use seedbed::scenario::{InFlight, Interchange, PartitionKind, Renaming};
 use seedbed::{Shown, holds, show};
-
-use crate::parts::recovery;
 
 use super::synod::Ballot;
 use super::voting::{self, DURABLE, SUCCEEDS};

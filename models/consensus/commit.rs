@@ -8,13 +8,12 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::words::map;
+use models_parts::worlds;
 use seedbed::prelude::*;
 use seedbed::protocol::Checkable;
 use seedbed::scenario::{InFlight, Links};
 use seedbed::{Shown, holds, show};
-
-use crate::parts::words::map;
-use crate::parts::worlds;
 
 pub const COORDINATOR: NodeId = NodeId(0);
 

@@ -20,11 +20,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::{is_majority, recovery};
 use seedbed::prelude::*;
 use seedbed::scenario::{Client, InFlight, Node, PartitionKind};
 use seedbed::{Shown, holds, show};
-
-use crate::parts::{is_majority, recovery};
 
 use super::synod::{Ballot, Vote};
 use super::voting::{self, DURABLE, SAFE, SUCCEEDS, Voting};
@@ -371,8 +370,8 @@ fn all_faults() -> Scenario<MultiPaxos> {
         .large(|world| world.in_flight(InFlight::Dropped).crashes(4).torn(2).cancels(4))
         .workload(|client| (client.next_node(), ()))
         .may_block()
-        .monitor_nodes(SAFE, Voting::new(), votes_are_safe)
-        .monitor_nodes(RETURNS, Voting::new(), returns_chosen_slot)
+        .monitor_nodes(SAFE, Voting::default(), votes_are_safe)
+        .monitor_nodes(RETURNS, Voting::default(), returns_chosen_slot)
         .always(DURABLE, voting::is_durable)
         .covers([CHOSEN.name])
         .deployable()
@@ -387,7 +386,7 @@ fn one_leader() -> Scenario<MultiPaxos> {
         .small(|world| world.nodes(2).clients(3))
         .large(|world| world.nodes(5).calls(3))
         .workload(|_| (NodeId(0), ()))
-        .monitor_nodes(RETURNS, Voting::new(), returns_chosen_slot)
+        .monitor_nodes(RETURNS, Voting::default(), returns_chosen_slot)
         .monitor(SUCCEEDS, (), voting::succeeds)
         .covers([KEEPS.name])
         .deployable()
@@ -407,7 +406,7 @@ fn restart() -> Scenario<MultiPaxos> {
             let nodes = client.params.nodes;
             (NodeId((nodes - 1 - u32::from(client.number) % nodes) as u8), ())
         })
-        .monitor_nodes(RETURNS, Voting::new(), returns_chosen_slot)
+        .monitor_nodes(RETURNS, Voting::default(), returns_chosen_slot)
         .deployable()
 }
 
@@ -421,7 +420,7 @@ fn contention() -> Scenario<MultiPaxos> {
         .small(|world| world.nodes(2).clients(2))
         .large(|world| world.nodes(3).clients(3).calls(3))
         .workload(|client| (client.node(), ()))
-        .monitor_nodes(RETURNS, Voting::new(), returns_chosen_slot)
+        .monitor_nodes(RETURNS, Voting::default(), returns_chosen_slot)
         .covers([CHOSEN.name])
         .deployable()
 }

@@ -20,11 +20,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::{is_majority, recovery, worlds};
 use seedbed::prelude::*;
 use seedbed::scenario::{Node, PartitionKind};
 use seedbed::{Shown, show};
-
-use crate::parts::{is_majority, recovery, worlds};
 
 use super::commit::{self, AGREE, COMMITS, Commit, DECIDES, Phase, VALID};
 use super::synod::Ballot;
@@ -296,7 +295,7 @@ pub fn scenarios() -> Vec<Scenario<PaxosCommit>> {
         .named("paxos-commit/all-faults")
         .about("Under every kind of fault, leaders propose only safe votes, and all nodes decide.")
         .small(|world| world.nodes(2).duplicates(1).crashes(1).torn(1).lost_saves(1))
-        .monitor_nodes(SAFE, Voting::new(), votes_are_safe)
+        .monitor_nodes(SAFE, Voting::default(), votes_are_safe)
         .always(DURABLE, voting::is_durable)
         .covers([COMMITS.name, RECOVERS.name])
         .deployable();

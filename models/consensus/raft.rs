@@ -36,12 +36,11 @@ use std::hash::Hash;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use models_parts::recovery;
+use models_parts::sessions::{Sessions, SessionsOf};
 use seedbed::Shown;
 use seedbed::judge::object::Object;
 use seedbed::prelude::*;
-
-use crate::parts::recovery;
-use crate::services::sessions::{Sessions, SessionsOf};
 
 use log::{End, Entry, Log, Snapshot, Term};
 pub use orders::Order;

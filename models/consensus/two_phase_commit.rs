@@ -18,10 +18,9 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::recovery;
 use seedbed::prelude::*;
 use seedbed::{Shown, show};
-
-use crate::parts::recovery;
 
 use super::commit::{self, AGREE, COMMITS, COORDINATOR, Commit, DECIDES, Phase, VALID};
 use super::words::or_none;

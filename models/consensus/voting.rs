@@ -8,11 +8,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Debug, Formatter};
 
+use models_parts::is_majority;
+use models_parts::words::map;
 use seedbed::prelude::*;
 use seedbed::{holds, show};
-
-use crate::parts::is_majority;
-use crate::parts::words::map;
 
 use super::synod::Ballot;
 use super::words;
@@ -53,11 +52,13 @@ impl<V: Proposed> Debug for Voting<V> {
     }
 }
 
-impl<V: Proposed> Voting<V> {
-    pub fn new() -> Self {
+impl<V> Default for Voting<V> {
+    fn default() -> Self {
         Voting { promised: BTreeMap::new(), proposals: BTreeMap::new(), voters: BTreeMap::new() }
     }
+}
 
+impl<V: Proposed> Voting<V> {
     /// Records that an acceptor has started, or restarted with this promise on its disk.
     pub fn record_boot(&mut self, acceptor: NodeId, saved: Ballot) -> Result<(), String> {
         let promised = *self.promised.entry(acceptor).or_default();

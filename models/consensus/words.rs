@@ -6,10 +6,9 @@
 
 use std::fmt::Debug;
 
+use models_parts::words::map;
 use seedbed::protocol::NodeId;
 use seedbed::{Shown, show};
-
-use crate::parts::words::map;
 
 use super::synod::{Acceptor, Ballot, Msg, Synod, Vote};
 
@@ -36,7 +35,8 @@ fn last_vote<V>(last: Option<&Vote<V>>, show_value: fn(&V) -> Shown) -> Shown {
 }
 
 /// A message of the synod protocol, with the slot of its instance if there is a log.
-pub(crate) fn message<V>(slot: Option<u16>, msg: &Msg<V>, show_value: fn(&V) -> Shown) -> Shown {
+#[doc(hidden)]
+pub fn message<V>(slot: Option<u16>, msg: &Msg<V>, show_value: fn(&V) -> Shown) -> Shown {
     let head = |name: &str, of: &Ballot| {
         Shown::from(name).optional("slot", slot).field("ballot", &show_ballot(*of))
     };
@@ -52,11 +52,8 @@ pub(crate) fn message<V>(slot: Option<u16>, msg: &Msg<V>, show_value: fn(&V) -> 
 }
 
 /// An acceptor, as a struct with this name.
-pub(crate) fn acceptor<V>(
-    name: &str,
-    acceptor: &Acceptor<V>,
-    show_value: fn(&V) -> Shown,
-) -> Shown {
+#[doc(hidden)]
+pub fn acceptor<V>(name: &str, acceptor: &Acceptor<V>, show_value: fn(&V) -> Shown) -> Shown {
     Shown::from(name)
         .field("promised", &show_ballot(acceptor.ballot))
         .field("accepted", &last_vote(acceptor.accepted.as_ref(), show_value))
@@ -64,7 +61,8 @@ pub(crate) fn acceptor<V>(
 }
 
 /// The acceptor and the proposer of an instance, as a struct with this name.
-pub(crate) fn show_instance<V>(name: &str, synod: &Synod<V>, show_value: fn(&V) -> Shown) -> Shown {
+#[doc(hidden)]
+pub fn show_instance<V>(name: &str, synod: &Synod<V>, show_value: fn(&V) -> Shown) -> Shown {
     let shown = acceptor(name, &synod.acceptor, show_value);
     let Some(proposer) = &synod.proposer else { return shown };
     let promises = map(proposer.prepares.iter().map(|(acceptor, last)| {

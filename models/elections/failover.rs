@@ -21,6 +21,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::{settings, switches};
 use seedbed::prelude::*;
 use seedbed::world::{Clocks, InFlight, PartitionKind};
 use seedbed::{Shown, holds, show};

@@ -27,6 +27,7 @@ mod words;
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::{settings, switches};
 use seedbed::prelude::*;
 use seedbed::world::{Clocks, InFlight, PartitionKind};
 use seedbed::{Shown, holds};

@@ -23,6 +23,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::{settings, switches};
 use seedbed::prelude::*;
 use seedbed::scenario::{CALLS_RETURN, Clocks, InFlight, PartitionKind, Topology};
 use seedbed::{Shown, holds, show};

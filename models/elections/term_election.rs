@@ -20,6 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::{settings, switches};
 use seedbed::prelude::*;
 use seedbed::scenario::{CALLS_RETURN, Clocks};
 use seedbed::{Shown, holds, show};

@@ -22,6 +22,7 @@ mod scenarios;
 
 use std::ops::ControlFlow::{Break, Continue};
 
+use models_parts::{settings, switches};
 use seedbed::client::{Connection, Recipe, Unanswered};
 use seedbed::prelude::*;
 use seedbed::protocol::Value;

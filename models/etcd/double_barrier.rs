@@ -30,6 +30,7 @@ use std::ops::ControlFlow::{Break, Continue};
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::{settings, switches};
 use seedbed::client::{AnyValue, Connection, Recipe, last};
 use seedbed::prelude::*;
 use seedbed::{Shown, show};

@@ -15,6 +15,7 @@
 
 use std::collections::BTreeMap;
 
+use models_parts::{settings, switches};
 use seedbed::client::{self, AnyValue, Connection, Recipe, clients, last, servers};
 use seedbed::prelude::*;
 use seedbed::{Shown, holds, show};

@@ -31,11 +31,11 @@ use std::fmt::{self, Debug, Formatter};
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::recovery;
+use models_parts::{settings, switches};
 use seedbed::Shown;
 use seedbed::client;
 use seedbed::prelude::*;
-
-use crate::parts::recovery;
 
 use super::api::{LeaseId, Request, Response};
 use super::server::{Question, Reply};

@@ -20,15 +20,14 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use models_consensus::raft::{self, Raft, Reads, Timing, log::Command, properties::ELECTED};
+use models_parts::{is_majority, worlds};
 use seedbed::client::{self, AnyValue, Over, Recipe, StandsFor, clients, last};
 use seedbed::judge::object::Object;
 use seedbed::prelude::*;
 use seedbed::protocol::{Effect, Layer, ProcessId};
 use seedbed::scenario::{Client, InFlight, PartitionKind};
 use seedbed::{Shown, holds};
-
-use crate::consensus::raft::{self, Raft, Reads, Timing, log::Command, properties::ELECTED};
-use crate::parts::{is_majority, worlds};
 
 use super::api::{Error, LeaseId, Request, Response, grant};
 use super::mutex::{self, HOLD_LIVE, Mutex, ONE_HOLDER, WAITS};

@@ -23,6 +23,7 @@ use std::ops::ControlFlow::{Break, Continue};
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::{settings, switches};
 use seedbed::client::{AnyValue, Connection, Recipe};
 use seedbed::judge::object::{pool, priority_queue};
 use seedbed::prelude::*;

@@ -24,6 +24,7 @@ use std::ops::ControlFlow::{Break, Continue};
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::{settings, switches};
 use seedbed::client::{AnyValue, Connection, Recipe, clients, last};
 use seedbed::judge::object::{pool, queue};
 use seedbed::prelude::*;

@@ -6,9 +6,8 @@
 
 use std::fmt::Debug;
 
+use models_parts::words::map;
 use seedbed::{Shown, show};
-
-use crate::parts::words::map;
 
 use super::api::{
     self, Compare, CompareResult, CompareTarget, KeyRange, KeyValue, LeaseId, Range, Request,

@@ -23,11 +23,10 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::worlds;
 use seedbed::prelude::*;
 use seedbed::scenario::{CALLS_RETURN, Node};
 use seedbed::{Shown, holds, show};
-
-use crate::parts::worlds;
 
 use super::{
     EXPECTED, GRANTS, NEWEST, USES, network_faults, only_newest_used, scripted, wall_clock_faults,

@@ -39,10 +39,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::recovery;
+use models_parts::{settings, switches};
 use seedbed::prelude::*;
 use seedbed::{Shown, show};
-
-use crate::parts::recovery;
 
 pub use variants::scenarios;
 

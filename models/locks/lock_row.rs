@@ -18,11 +18,11 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::recovery;
+use models_parts::{settings, switches};
 use seedbed::prelude::*;
 use seedbed::world::Clocks;
 use seedbed::{Shown, show};
-
-use crate::parts::recovery;
 
 use super::{
     EXPECTED, GRANTS, NEWEST, OWN_NODES, USES, alone, has_own_nodes, network_faults,

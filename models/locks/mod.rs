@@ -1,8 +1,12 @@
 //! Distributed locks: mutual exclusion with or without leases, at a server or among peers.
+//!
+//! This package has no stable interface of its own: use it as `models::locks`.
 
+#![allow(missing_docs, reason = "a protocol is read as a page, and comments only what needs it")]
+
+mod compatibility;
 pub mod counter_lock;
 pub mod file_lock;
-pub mod kv_lock;
 pub mod lamport_mutex;
 pub mod lease_lock;
 pub mod lock_row;
@@ -48,11 +52,13 @@ fn only_newest_used<P: Protocol>(newest: &mut u64, event: &Event<'_, P>) -> Resu
     Ok(())
 }
 
-const EXPECTED: &str = "calls return the expected results";
+#[doc(hidden)]
+pub const EXPECTED: &str = "calls return the expected results";
 const FREE: &str = "the lock is free in the end";
 
 /// The calls of a client in one round, each with the outcome that it must have.
-type Script<P> = Vec<(<P as Protocol>::Op, Outcome<<P as Protocol>::Ret>)>;
+#[doc(hidden)]
+pub type Script<P> = Vec<(<P as Protocol>::Op, Outcome<<P as Protocol>::Ret>)>;
 
 /// Lets every client repeat a script, and adds the property `EXPECTED`. A lock that refuses
 /// everything is safe, so this property says which calls must succeed. `script` gets the number of
@@ -77,7 +83,8 @@ fn scripted<P: Protocol>(scenario: Scenario<P>, script: fn(u16) -> Script<P>) ->
 
 /// Runs a [`scripted`] client without competitors. The links are FIFO, so that an acquire can't
 /// overtake the release before it.
-fn alone<P: Protocol>(scenario: Scenario<P>, script: fn(u16) -> Script<P>) -> Scenario<P> {
+#[doc(hidden)]
+pub fn alone<P: Protocol>(scenario: Scenario<P>, script: fn(u16) -> Script<P>) -> Scenario<P> {
     scripted(scenario, script).clients(1).fifo().needs("one client", |_, world| world.clients == 1)
 }
 
@@ -94,7 +101,8 @@ fn has_own_nodes<C>(_: &C, world: &Params) -> bool {
 }
 
 /// Adds message loss, duplication and partitions of every kind to a large world.
-fn network_faults(world: Params) -> Params {
+#[doc(hidden)]
+pub fn network_faults(world: Params) -> Params {
     world.losses(3).duplicates(3).partitions(2).partition_kinds(PartitionKind::ALL)
 }
 
@@ -103,8 +111,10 @@ fn wall_clock_faults(world: Params) -> Params {
     world.horizon(50).skew(10).jump(10).jumps(2)
 }
 
-/// The scenarios of this folder's protocols.
-pub fn scenarios() -> Vec<AnyScenario> {
+/// The scenarios of this folder's protocols, and among them those of the lock in a key-value store.
+/// That one runs over Raft and Paxos, on which this package does not depend.
+#[doc(hidden)]
+pub fn scenarios_with(kv_lock: Vec<AnyScenario>) -> Vec<AnyScenario> {
     [
         any(lease_lock::scenarios()),
         any(lock_server::scenarios()),
@@ -112,7 +122,7 @@ pub fn scenarios() -> Vec<AnyScenario> {
         any(quorum_lock::scenarios()),
         any(session_lock::scenarios()),
         any(shared_session::scenarios()),
-        kv_lock::scenarios(),
+        kv_lock,
         any(counter_lock::scenarios()),
         any(file_lock::scenarios()),
         any(lamport_mutex::scenarios()),

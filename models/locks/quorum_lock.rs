@@ -26,11 +26,11 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::recovery;
+use models_parts::{settings, switches};
 use seedbed::prelude::*;
 use seedbed::world::Clocks;
 use seedbed::{Shown, holds, show};
-
-use crate::parts::recovery;
 
 use super::{EXPECTED, FREE, alone, network_faults, wall_clock_faults, without_timers};
 

@@ -13,10 +13,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::words::by_node;
 use seedbed::prelude::*;
 use seedbed::{Shown, show};
-
-use crate::parts::words::by_node;
 
 use super::peers::{self, CHEAP, CONTENDS, GOES_ON, ONE, Op};
 

@@ -18,6 +18,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::{settings, switches};
 use seedbed::prelude::*;
 use seedbed::scenario::{Clocks, HistoryForm, InFlight, PartitionKind};
 use seedbed::{Shown, holds, show};

@@ -32,12 +32,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::{is_majority, recovery, worlds};
+use models_parts::{settings, switches};
 use seedbed::judge::object::{Register, register};
 use seedbed::prelude::*;
 use seedbed::scenario::InFlight;
 use seedbed::{Shown, show};
-
-use crate::parts::{is_majority, recovery, worlds};
 
 pub type Data = u32;
 pub type Op = register::Op<Data>;

@@ -15,11 +15,10 @@
 //! Tolerates: reordering, delays, loss, duplication, partitions, pauses, crashes, torn steps, lost
 //! saves, cancels.
 
+use models_parts::words::map;
 use seedbed::judge::object::Kv;
 use seedbed::prelude::*;
 use seedbed::{holds, show};
-
-use crate::parts::words::map;
 
 use super::gossiping::{self, Bug, Config, HOLDS_BACK, REPAIRS, Replica, WAITS, as_access, call};
 use super::variables::{Data, mixed};

@@ -29,13 +29,13 @@ use std::collections::{BTreeSet, VecDeque};
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::reliable::{self, Reliable, Runs};
+use models_parts::worlds;
+use models_parts::{settings, switches};
 use seedbed::Shown;
 use seedbed::judge::object::Kv;
 use seedbed::prelude::*;
 use seedbed::scenario::{Client, Links};
-
-use crate::parts::reliable::{self, Reliable, Runs};
-use crate::parts::worlds;
 
 use super::variables::{self, Data, NONE_FAILS, none_fails};
 

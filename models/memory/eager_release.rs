@@ -3,7 +3,7 @@
 //! This is the write-shared protocol of <cite>Carter, Bennett and Zwaenepoel, Implementation and
 //! performance of Munin (SOSP 1991)</cite>, <https://doi.org/10.1145/121133.121159>. Every node has
 //! a copy of every page, and one process. Reads and writes are local. The first write to a page
-//! creates a [twin](crate::parts::twin), and puts the page into the *delayed update queue*. A
+//! creates a [twin](models_parts::twin), and puts the page into the *delayed update queue*. A
 //! release or a barrier flushes that queue: it sends the diffs to all copies, and waits for their
 //! acknowledgements. Only then does the lock return to node 0, which manages the locks and the
 //! barrier. If writes race, a diff may arrive for a word that is still in the queue. The node then
@@ -25,14 +25,13 @@ mod words;
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::reliable::{self, Reliable};
+use models_parts::twin::{Diff, Twinned, WORDS};
+use models_parts::worlds;
 use seedbed::judge::object::Kv;
 use seedbed::prelude::*;
 use seedbed::scenario::{Client, Property};
 use seedbed::{Shown, show};
-
-use crate::parts::reliable::{self, Reliable};
-use crate::parts::twin::{Diff, Twinned, WORDS};
-use crate::parts::worlds;
 
 use super::release::{self, Generation, Lock, Op, RACE_FREE, Ret};
 use super::variables::Var;

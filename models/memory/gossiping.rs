@@ -15,12 +15,11 @@ pub(super) mod words;
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::vector_clock::{self, Clock};
+use models_parts::{recovery, worlds};
 use seedbed::Shown;
 use seedbed::prelude::*;
 use seedbed::scenario::Client;
-
-use crate::parts::vector_clock::{self, Clock};
-use crate::parts::{recovery, worlds};
 
 use super::variables::{self, Called, Data, Var};
 

@@ -20,7 +20,7 @@
 //! acquires of the same lock. A data-race-free program, in which a lock guards every variable, sees
 //! a sequentially consistent memory. Links may delay and reorder messages, and there may be pauses
 //! and temporary partitions. Each lock token and each diff exists only once, so if messages can be
-//! lost, the protocol runs over [reliable](crate::parts::reliable) links. [`barriers`] adds
+//! lost, the protocol runs over [reliable](models_parts::reliable) links. [`barriers`] adds
 //! barriers and garbage collection of diffs.
 //!
 //! If writes race, the first guarantee assumes that no value is written to a variable twice, and
@@ -42,11 +42,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::twin::{Twinned, WORDS};
+use models_parts::vector_clock;
+use models_parts::{settings, switches};
 use seedbed::Shown;
 use seedbed::prelude::*;
-
-use crate::parts::twin::{Twinned, WORDS};
-use crate::parts::vector_clock;
 
 use super::release;
 use super::variables::{Data, Var};

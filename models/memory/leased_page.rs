@@ -23,14 +23,13 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::recovery;
+use models_parts::sessions::SessionsOf;
+use models_parts::worlds::{self, SERVED};
 use seedbed::Shown;
 use seedbed::judge::object::Register;
 use seedbed::prelude::*;
 use seedbed::scenario::CALLS_RETURN;
-
-use crate::parts::recovery;
-use crate::parts::worlds::{self, SERVED};
-use crate::services::sessions::SessionsOf;
 
 use super::abd::{Data, Op, Ret};
 use super::variables::{NONE_FAILS, none_fails};

@@ -19,12 +19,11 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::{recovery, worlds};
 use seedbed::judge::object::{Register, register};
 use seedbed::prelude::*;
 use seedbed::scenario::Property;
 use seedbed::{Shown, holds};
-
-use crate::parts::{recovery, worlds};
 
 use super::shared_counter::{ALL_COUNT, counts_once};
 use super::variables::Data;

@@ -22,13 +22,12 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::reliable::{self, Reliable, Runs};
+use models_parts::{twin, worlds};
 use seedbed::judge::object::Kv;
 use seedbed::prelude::*;
 use seedbed::scenario::{Client, Links};
 use seedbed::{Shown, holds, show};
-
-use crate::parts::reliable::{self, Reliable, Runs};
-use crate::parts::{twin, worlds};
 
 use super::variables::{self, Data, Var};
 

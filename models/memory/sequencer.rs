@@ -19,11 +19,10 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::twin;
 use seedbed::judge::object::Kv;
 use seedbed::prelude::*;
 use seedbed::{Shown, show};
-
-use crate::parts::twin;
 
 use super::pram::{Op, Pram, Ret, as_access, mixed};
 use super::variables::{Data, Var};

@@ -6,10 +6,9 @@
 
 use std::fmt::Debug;
 
+use models_parts::words::map;
 use seedbed::protocol::CallId;
 use seedbed::{Shown, show};
-
-use crate::parts::words::map;
 
 /// A call that has not returned yet.
 pub(super) fn pending(id: CallId, op: &dyn Debug) -> Shown {

@@ -74,14 +74,16 @@ impl Twinned {
     }
 
     /// How counterexamples show the page, and its twin if it has one.
-    pub(crate) fn show(&self) -> Shown {
+    #[doc(hidden)]
+    pub fn show(&self) -> Shown {
         let by_address = |words| map((self.first..).map(show_address).zip(words));
         show!(Page { words: by_address(self.words) }).optional("twin", self.twin.map(by_address))
     }
 }
 
 /// How counterexamples show words by their addresses, each of which is the number of a variable.
-pub(crate) fn show_words(words: &Diff) -> Shown {
+#[doc(hidden)]
+pub fn show_words(words: &Diff) -> Shown {
     map(words.iter().map(|(address, word)| (show_address(*address), word)))
 }
 

@@ -22,14 +22,13 @@
 
 use serde::{Deserialize, Serialize};
 
+use models_memory::abd::{Data, Op, Ret};
+use models_parts::words::map;
+use models_parts::{recovery, worlds};
 use seedbed::judge::object::Register;
 use seedbed::prelude::*;
 use seedbed::scenario::{Client, PartitionKind, Property};
 use seedbed::{Shown, holds, show};
-
-use crate::memory::abd::{Data, Op, Ret};
-use crate::parts::words::map;
-use crate::parts::{recovery, worlds};
 
 const KEEPER: NodeId = NodeId(0);
 

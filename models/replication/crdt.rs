@@ -20,11 +20,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::vector_clock::{self, Clock};
 use seedbed::prelude::*;
 use seedbed::scenario::Node;
 use seedbed::{Shown, holds, show};
-
-use crate::parts::vector_clock::{self, Clock};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Bug {

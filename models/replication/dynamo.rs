@@ -43,11 +43,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::recovery;
+use models_parts::vector_clock::Clock;
 use seedbed::Shown;
 use seedbed::prelude::*;
-
-use crate::parts::recovery;
-use crate::parts::vector_clock::Clock;
 
 pub use variants::scenarios;
 pub use versions::Versions;

@@ -17,13 +17,12 @@
 
 use serde::{Deserialize, Serialize};
 
+use models_memory::variables::{self, Data, Var};
+use models_parts::{recovery, worlds};
 use seedbed::judge::object::Kv;
 use seedbed::prelude::*;
 use seedbed::scenario::{Links, Node};
 use seedbed::{Shown, holds, show};
-
-use crate::memory::variables::{self, Data, Var};
-use crate::parts::{recovery, worlds};
 
 use super::words;
 

@@ -55,6 +55,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::{settings, switches};
 use seedbed::Shown;
 use seedbed::prelude::*;
 

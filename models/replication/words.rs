@@ -7,10 +7,9 @@
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 
+use models_parts::words::map;
 use seedbed::protocol::NodeId;
 use seedbed::{Shown, show};
-
-use crate::parts::words::map;
 
 /// A log, as a map from indices to entries.
 pub fn log(entries: impl IntoIterator<Item = impl Debug>) -> Shown {

@@ -14,6 +14,7 @@
 use std::fmt::Debug;
 use std::hash::Hash;
 
+use models_parts::{settings, switches};
 use seedbed::judge::object::{Kv, Object};
 use seedbed::prelude::*;
 use seedbed::{Shown, show};

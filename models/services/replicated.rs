@@ -20,6 +20,7 @@ use std::hash::Hash;
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::{settings, switches};
 use seedbed::judge::object::{Kv, Object};
 use seedbed::prelude::*;
 use seedbed::{Shown, holds, show};

@@ -6,9 +6,12 @@
 
 use std::fmt::Debug;
 
-use seedbed::client::{Unanswered, node_of};
-use seedbed::protocol::{CallId, ProcessId, Subject};
-use seedbed::{Shown, show};
+use seedbed::Shown;
+use seedbed::client::Unanswered;
+use seedbed::protocol::{ProcessId, Subject};
+
+use crate::parts::words::client_name;
+pub(super) use crate::parts::words::request;
 
 /// The process in the identifier of a request. It is shown as its client.
 #[derive(Clone, Copy)]
@@ -26,19 +29,6 @@ impl Subject for Requester {
     fn show_number(number: u64) -> String {
         client_name(ProcessId::numbered(number))
     }
-}
-
-/// A client has further processes for its background task, and when its numbers run out.
-fn client_name(process: ProcessId) -> String {
-    let node = node_of(CallId { process, number: 0 });
-    match process.0 == u16::from(node.0) {
-        true => node.to_string(),
-        false => format!("{node} in session {}", process.0),
-    }
-}
-
-pub(crate) fn request(id: CallId) -> Shown {
-    show!("request {} of {}", id.number, client_name(id.process))
 }
 
 /// The response that a recipe returns, or the reason why it has none.

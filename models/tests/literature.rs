@@ -5,7 +5,7 @@ mod specifications;
 use std::collections::HashSet;
 
 use models::scenarios;
-use seedbed::check::{CheckOptions, Verdict, check};
+use seedbed::check::{CheckOptions, Search, Verdict, check};
 use seedbed::prelude::*;
 use seedbed::protocol::Checkable;
 use seedbed::scenario::{Node, named};
@@ -59,8 +59,20 @@ fn two_phase_commit_has_its_published_counts() {
     assert_eq!([with(3), with(5)], [288, 8_832]);
 }
 
+/// No count is published for one resource manager. This one is stateright's, and it changes with
+/// the same rules as the published one below, which takes a minute.
 #[test]
-fn paxos_commit_has_its_published_count() {
+fn paxos_commit_has_the_count_of_stateright() {
+    let scenario = Scenario::<PaxosCommit>::new().nodes(5).servers(3).prompt();
+    let instance = scenario.clone().clients(0).may_block().instance();
+    let options = CheckOptions { search: Search::StaterightBfs, ..CheckOptions::full() };
+    let theirs = seedbed::stateright::check(&instance, options).states;
+    assert_eq!([states(scenario, |it| it.phase), theirs], [1_461; 2]);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_paxos_commit_has_its_published_count() {
     let scenario = Scenario::<PaxosCommit>::new().nodes(6).servers(3).prompt();
     assert_eq!(states(scenario, |it| it.phase), 1_321_761);
 }

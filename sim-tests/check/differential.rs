@@ -73,11 +73,23 @@ fn the_engines_agree_on_eager_worlds() {
     assert!(same(scenario, None, "eager") > 100);
 }
 
-/// The maximum number of states for stateright in a test. `seedbed run` compares larger worlds.
-const SMALL: usize = 20_000;
-
 #[test]
-fn the_engines_agree_on_the_catalogue() {
+fn the_engines_agree_on_the_smallest_worlds_of_the_catalogue() {
+    let compared = compare_on_the_catalogue(1_000);
+    assert!(compared > 140, "only {compared} scenarios are small");
+}
+
+/// `seedbed run` compares still larger worlds.
+#[test]
+#[ignore = "nightly"]
+fn nightly_the_engines_agree_on_the_catalogue() {
+    let compared = compare_on_the_catalogue(20_000);
+    assert!(compared > 500, "only {compared} scenarios are small");
+}
+
+/// Asserts that both engines find the same in each scenario that generates at most so many states,
+/// and returns the number of these scenarios.
+fn compare_on_the_catalogue(most_states: usize) -> usize {
     let mut compared = 0;
     for scenario in scenarios().iter().filter(|scenario| scenario.checkable()) {
         let (name, small) = (&scenario.name, &scenario.small);
@@ -85,7 +97,7 @@ fn the_engines_agree_on_the_catalogue() {
             let options = CheckOptions { search, states_max, ..CheckOptions::full() };
             scenario.check(small, options).expect("it is checkable")
         };
-        let ours = check(Search::Compact, Some(SMALL));
+        let ours = check(Search::Compact, Some(most_states));
         if matches!(ours.verdict, Verdict::Incomplete { .. }) {
             continue;
         }
@@ -108,7 +120,7 @@ fn the_engines_agree_on_the_catalogue() {
             assert_eq!(ours.marks, theirs.marks, "{name}");
         }
     }
-    assert!(compared > 140, "only {compared} scenarios are small");
+    compared
 }
 
 /// Why a search on the compact engine is incomplete.

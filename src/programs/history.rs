@@ -1,5 +1,6 @@
 //! The calls of a run as a history in JSON lines, which `seedbed judge` reads.
 
+use seedbed_support::sorting::CompactSort;
 use serde_json::{Value, json};
 
 use crate::message::Fields;
@@ -54,7 +55,7 @@ pub fn of(workload: Workload, run: &Run) -> History {
         let fields = r#""process":"nemesis","type":"info","f":"quiescence""#.to_owned();
         lines.push(Line { step, is_response: false, call: None, fields });
     }
-    lines.sort();
+    lines.compact_sort();
     let text = lines.iter().map(|Line { step, fields, .. }| {
         format!("{{{fields},\"time\":{}}}\n", run.steps[*step].time / MILLISECOND)
     });

@@ -6,6 +6,7 @@
 use clap::ValueEnum;
 use seedbed::protocol::NodeId;
 use seedbed::scenario::{Partition, PartitionKind};
+use seedbed_support::sorting::CompactSort;
 use serde::{Deserialize, Serialize};
 
 use crate::random::Random;
@@ -101,7 +102,7 @@ pub fn faults(settings: &Settings, seed: u64, duration: Time) -> Vec<PlannedFaul
             begin = end + 1 + random.below(2 * interval);
         }
     }
-    faults.sort_by_key(|fault| fault.begin);
+    faults.compact_sort_by_key(|fault| fault.begin);
     faults
 }
 

@@ -80,12 +80,22 @@ fn own_command() -> String {
         .flatten()
         .filter_map(|entry| Some(entry.ok()?.path().file_stem()?.to_string_lossy().into_owned()))
         .collect();
+    let manifest = std::fs::read_to_string("Cargo.toml").unwrap_or_default();
+    let features = if requires_cli(&manifest) { " --features cli" } else { "" };
     match examples.pop() {
         Some(only) if examples.is_empty() && !Path::new("src/main.rs").exists() => {
-            format!("cargo run --example {only} --")
+            format!("cargo run{features} --example {only} --")
         }
-        _ => "cargo run --".to_owned(),
+        _ => format!("cargo run{features} --"),
     }
+}
+
+/// Whether a manifest has a program that needs the feature `cli`, as that of `seedbed new` does.
+fn requires_cli(manifest: &str) -> bool {
+    manifest.lines().filter_map(|line| line.split_once('=')).any(|(key, features)| {
+        let mut features = features.split(['"', '\'']);
+        key.trim() == "required-features" && features.any(|feature| feature == "cli")
+    })
 }
 
 /// The result of one test case: a model check, a simulation or the replay of a regression trace.

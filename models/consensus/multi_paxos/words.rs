@@ -4,12 +4,12 @@
 //! <https://lamport.azurewebsites.net/pubs/paxos-simple.pdf>. The value of a slot is a call, or a
 //! no-op. Promises and proposals are maps from slots, which are numbered from 0.
 
+use models_parts::words::map;
 use seedbed::{Shown, show};
 
-use crate::consensus::synod::Ballot;
-use crate::consensus::voting::Proposed;
-use crate::consensus::words;
-use crate::parts::words::map;
+use crate::synod::Ballot;
+use crate::voting::Proposed;
+use crate::words;
 
 use super::{Acceptor, Msg, MultiPaxos, Role, Value, Votes};
 

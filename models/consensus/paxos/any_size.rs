@@ -4,13 +4,13 @@
 //! safe and promises durable. `answers` assumes bounded delays and enough retries, and checks that
 //! every call is answered. `one-client` measures the cost of calls without faults.
 
+use models_parts::{recovery, worlds};
 use seedbed::judge::object::register::Ret;
 use seedbed::prelude::*;
 use seedbed::scenario::{InFlight, Node, PartitionKind};
 
-use crate::consensus::synod::{self, Rules};
-use crate::consensus::voting::{self, DURABLE, SAFE, Voting};
-use crate::parts::{recovery, worlds};
+use crate::synod::{self, Rules};
+use crate::voting::{self, DURABLE, SAFE, Voting};
 
 use super::{
     AGREEMENT, Bug, Config, Msg, Paxos, Proposal, REGISTER, agreement, words, write_then_read,
@@ -71,7 +71,7 @@ fn all_faults() -> Scenario<Paxos> {
             ..=2 => scenario.may_block(),
             _ => scenario.with(|config| (config.retries, config.impatient) = (3, u8::MAX)),
         })
-        .monitor_nodes(SAFE, Voting::new(), votes_are_safe)
+        .monitor_nodes(SAFE, Voting::default(), votes_are_safe)
         .always(DURABLE, voting::is_durable)
 }
 

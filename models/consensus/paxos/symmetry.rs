@@ -7,7 +7,7 @@
 use seedbed::judge::object::register::{Op, Ret};
 use seedbed::scenario::{Interchange, Renaming};
 
-use crate::consensus::synod::Acceptor;
+use crate::synod::Acceptor;
 
 use super::{Asked, Msg, Paxos, Proposal, Value};
 

@@ -6,9 +6,9 @@
 
 use seedbed::{Shown, show};
 
-use crate::consensus::synod::Acceptor;
-use crate::consensus::voting::Proposed;
-use crate::consensus::words::{self, or_none};
+use crate::synod::Acceptor;
+use crate::voting::Proposed;
+use crate::words::{self, or_none};
 
 use super::{Asked, Msg, Paxos, Proposal};
 

@@ -4,14 +4,14 @@
 //! <https://arxiv.org/abs/cs/0408036>. Each participant has its own instance of Paxos, which
 //! chooses `Prepared` or `Aborted`. So values are shown as maps from participants.
 
+use models_parts::words::map;
 use seedbed::protocol::NodeId;
 use seedbed::{Shown, show};
 
-use crate::consensus::commit::{Phase, show_decision};
-use crate::consensus::synod::Ballot;
-use crate::consensus::voting::Proposed;
-use crate::consensus::words::{self, or_none};
-use crate::parts::words::map;
+use crate::commit::{Phase, show_decision};
+use crate::synod::Ballot;
+use crate::voting::Proposed;
+use crate::words::{self, or_none};
 
 use super::{Disk, Msg, PaxosCommit, Votes};
 

@@ -4,12 +4,11 @@
 //! servers start as if node 0 had won term 1 and committed its no-op entry. The state machine is a
 //! register, so that the report can tell reads from writes.
 
+use models_parts::worlds;
 use seedbed::Shown;
 use seedbed::judge::object::{Register, register};
 use seedbed::prelude::*;
 use seedbed::protocol::{Effect, Layer};
-
-use crate::parts::worlds;
 
 use super::log::{Log, Term};
 use super::{Config, LeaderState, MsgOf, NoOp, Raft, Reads, Role, Timer};

@@ -9,9 +9,8 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::is_majority;
 use seedbed::prelude::*;
-
-use crate::parts::is_majority;
 
 /// A term number. The first election is in term 1.
 pub type Term = u32;

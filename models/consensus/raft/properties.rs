@@ -13,8 +13,8 @@ use seedbed::prelude::*;
 use seedbed::scenario::{InFlight, Node};
 use seedbed::{Shown, holds};
 
-use crate::consensus::voting;
-use crate::consensus::words::or_none;
+use crate::voting;
+use crate::words::or_none;
 
 use super::log::Term;
 use super::orders::set;

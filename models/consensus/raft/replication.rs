@@ -6,9 +6,8 @@
 //! stored on a majority and still be overwritten. See figure 8 in Ongaro and Ousterhout, *In Search
 //! of an Understandable Consensus Algorithm*, <https://raft.github.io/raft.pdf>.
 
+use models_parts::sessions::SessionsOf;
 use seedbed::prelude::*;
-
-use crate::services::sessions::SessionsOf;
 
 use super::log::{Entry, Snapshot};
 use super::properties::{INSTALLS, OVERWRITES};

@@ -12,11 +12,10 @@ mod forwarding;
 mod leases;
 mod steps;
 
+use models_parts::{recovery, worlds};
 use seedbed::judge::object::{Kv, kv};
 use seedbed::prelude::*;
 use seedbed::scenario::{CALLS_RETURN, Clocks, PartitionKind};
-
-use crate::parts::{recovery, worlds};
 
 use super::properties::{self, *};
 use super::{

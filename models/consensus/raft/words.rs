@@ -6,12 +6,12 @@
 
 use std::fmt::Debug;
 
+use models_parts::sessions::Sessions;
+use models_parts::words::map;
 use seedbed::protocol::NodeId;
 use seedbed::{Shown, show};
 
-use crate::consensus::words::or_none;
-use crate::parts::words::map;
-use crate::services::sessions::Sessions;
+use crate::words::or_none;
 
 use super::log::{Entry, Log, Snapshot, Term};
 use super::orders::set;

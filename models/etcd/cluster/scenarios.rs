@@ -4,15 +4,15 @@
 //! each event once, and that a renewed lease does not end. The members converge only over reliable
 //! links, because the simplified log retransmits nothing; `lost-message` shows this.
 
+use models_parts::{recovery, worlds};
 use seedbed::client::{self, AnyValue, Recipe, Unanswered};
 use seedbed::holds;
 use seedbed::prelude::*;
 use seedbed::scenario::{Client, Clocks, InFlight, PartitionKind};
 
-use crate::etcd::api::{Error, KeyRange, Put, Request, Watch, get};
-use crate::etcd::member::{self, Ask, Config, LAGS_BEHIND, LEADS, Member, Node, RESTARTS};
-use crate::etcd::store::{Etcd, Store};
-use crate::parts::{recovery, worlds};
+use crate::api::{Error, KeyRange, Put, Request, Watch, get};
+use crate::member::{self, Ask, Config, LAGS_BEHIND, LEADS, Member, Node, RESTARTS};
+use crate::store::{Etcd, Store};
 
 use super::{Answer, Bug, GOES_ON, Holder, LEASE, LOSES, Single, Snapshot, TTL, Watcher};
 

@@ -9,9 +9,9 @@ use std::collections::BTreeMap;
 use seedbed::client::{self, AnyValue, last};
 use seedbed::prelude::*;
 
-use crate::etcd::api::{KeyRange, Revision};
-use crate::etcd::client::Node;
-use crate::etcd::faults::{SUCCEEDS, all_faults, succeeds};
+use crate::api::{KeyRange, Revision};
+use crate::client::Node;
+use crate::faults::{SUCCEEDS, all_faults, succeeds};
 
 use super::{DoubleBarrier, GroupBug, Op, SUCCESS, WAITERS, barrier};
 

@@ -6,9 +6,8 @@
 
 use std::collections::BTreeMap;
 
+use models_parts::words::map;
 use seedbed::{Shown, show};
-
-use crate::parts::words::map;
 
 use super::{EtcdLease, Lease, LeaseId, Msg, Op, Timer};
 

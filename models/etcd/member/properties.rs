@@ -7,13 +7,13 @@
 use seedbed::holds;
 use seedbed::prelude::*;
 
-use crate::etcd::store::Store;
+use crate::store::Store;
 
 use super::{Disk, Node, Term};
 
 /// Whether each follower durably stores its leader's log up to its match index, unless it has the
 /// log of a later leader by now.
-pub(in crate::etcd) fn match_indices_are_durable(system: &System<'_, Node>) -> bool {
+pub(crate) fn match_indices_are_durable(system: &System<'_, Node>) -> bool {
     system.nodes().all(|node| {
         let Node::Server(member) = node.state() else { return true };
         let Disk { term, log, .. } = node.disk();
@@ -35,23 +35,23 @@ pub(in crate::etcd) fn match_indices_are_durable(system: &System<'_, Node>) -> b
 
 impl Disk {
     /// The store, if it reflects the whole log of the newest term, and that is at least `term`.
-    pub(in crate::etcd) fn applied_store(&self, term: Term) -> Option<&Store> {
+    pub(crate) fn applied_store(&self, term: Term) -> Option<&Store> {
         let is_current = self.term >= term && self.log.term == self.term;
         (is_current && self.applied == self.log.entries.len()).then_some(&self.store)
     }
 
     /// The term of the leader that sent the log, and the number of applied entries.
-    pub(in crate::etcd) fn progress(&self) -> (Term, usize) {
+    pub(crate) fn progress(&self) -> (Term, usize) {
         (self.log.term, self.applied)
     }
 
     /// Whether this member has reached the term of the leader that sent the other one's log.
-    pub(in crate::etcd) fn knows_leader_of(&self, other: &Disk) -> bool {
+    pub(crate) fn knows_leader_of(&self, other: &Disk) -> bool {
         self.term >= other.log.term
     }
 
     /// Whether this member's log has all entries that the other one has applied.
-    pub(in crate::etcd) fn stores_applied_of(&self, other: &Disk) -> bool {
+    pub(crate) fn stores_applied_of(&self, other: &Disk) -> bool {
         self.log.entries.starts_with(&other.log.entries[..other.applied])
     }
 }

@@ -9,8 +9,8 @@ use std::collections::BTreeSet;
 
 use seedbed::prelude::*;
 
-use crate::etcd::api::{LeaseId, Request, Response};
-use crate::etcd::server::Reply;
+use crate::api::{LeaseId, Request, Response};
+use crate::server::Reply;
 
 use super::{Bug, LAGS_BEHIND, Member, Msg, Timer, keep_time, leads};
 

@@ -4,11 +4,11 @@
 //! at 1, to the entry. An entry has no term of its own: the whole log has the term of the leader
 //! that sent it.
 
+use models_parts::words::map;
+use models_parts::words::request as show_request_id;
 use seedbed::{Shown, show};
 
-use crate::etcd::words::{expiry_timer, show_request};
-use crate::parts::words::map;
-use crate::services::words::request as show_request_id;
+use crate::words::{expiry_timer, show_request};
 
 use super::{Ask, Disk, Entry, Log, Member, Msg, ReadName, Timer};
 

@@ -9,11 +9,11 @@ use seedbed::client::{AnyValue, Connection, Recipe};
 use seedbed::prelude::*;
 use seedbed::{Shown, show};
 
-use crate::etcd::api::{KeyRange, Put, Request, Revision, Watch};
-use crate::etcd::client::{Error, Etcd};
-use crate::etcd::informer::Bug;
-use crate::etcd::server::Server;
-use crate::etcd::words;
+use crate::api::{KeyRange, Put, Request, Revision, Watch};
+use crate::client::{Error, Etcd};
+use crate::informer::Bug;
+use crate::server::Server;
+use crate::words;
 
 use super::{Node, scenario};
 

@@ -4,11 +4,11 @@
 //! every field, and trace files store it, so it can't be shortened at its source. The fields that
 //! have their default values are removed from Raft's text instead.
 
+use models_parts::words::request;
 use seedbed::prelude::*;
 use seedbed::{Shown, show};
 
-use crate::etcd::words::show_watchers;
-use crate::services::words::request;
+use crate::words::show_watchers;
 
 use super::{Log, Member};
 

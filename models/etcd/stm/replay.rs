@@ -11,9 +11,9 @@ use seedbed::client;
 use seedbed::prelude::*;
 use seedbed::scenario::Property;
 
-use crate::etcd::api::{KeyRange, Revision};
-use crate::etcd::client::Node;
-use crate::etcd::store::Store;
+use crate::api::{KeyRange, Revision};
+use crate::client::Node;
+use crate::store::Store;
 
 use super::{ACCOUNTS, Op, Ret, account, money};
 

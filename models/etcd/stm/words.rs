@@ -4,10 +4,10 @@
 //! write set, and the revision of its commit if that succeeded. The isolation checkers call the
 //! attempts `T0`, `T1` and so on, so their reasons get a legend.
 
+use models_parts::words::map;
 use seedbed::{Shown, show};
 
-use crate::etcd::transactions::Transaction;
-use crate::parts::words::map;
+use crate::transactions::Transaction;
 
 use super::{Op, account};
 

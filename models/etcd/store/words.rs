@@ -4,16 +4,16 @@
 //! in etcd. The digest is left out, because it follows from the histories. So is the switch for
 //! the broken variant, which is a setting.
 
+use models_parts::words::map;
 use seedbed::{Shown, show};
 
-use crate::etcd::words::show_attributes;
-use crate::parts::words::map;
+use crate::words::show_attributes;
 
 use super::{Change, Store};
 
 impl Store {
     /// Appends the store's state to the fields of `shown`.
-    pub(in crate::etcd) fn show_fields(&self, shown: Shown) -> Shown {
+    pub(crate) fn show_fields(&self, shown: Shown) -> Shown {
         let keys = self.keys.iter().map(|(key, changes)| (key, show_history(changes)));
         let leases = self.leases.iter().map(|(id, ttl)| (id, show!(Lease { ttl })));
         shown

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use seedbed::holds;
 use seedbed::prelude::*;
 
-use crate::locks::{EXPECTED, FREE, alone, network_faults, wall_clock_faults, without_timers};
+use crate::{EXPECTED, FREE, alone, network_faults, wall_clock_faults, without_timers};
 
 use super::{
     Bug, Config, ENDS, EXPIRES, LAPSES, LeaseLock, Msg, Op, ProgressBug, REFUSES, Ret, SERVER,

@@ -10,9 +10,7 @@ use seedbed::holds;
 use seedbed::prelude::*;
 use seedbed::world::{Clocks, InFlight, PartitionKind};
 
-use crate::locks::{
-    EXPECTED, OWN_NODES, has_own_nodes, network_faults, scripted, wall_clock_faults,
-};
+use crate::{EXPECTED, OWN_NODES, has_own_nodes, network_faults, scripted, wall_clock_faults};
 
 use super::{
     Bug, Client, EXPIRES, HANDS_OVER, LOSES, Op, ProgressBug, QueueBug, SERVER, Server, SessionLock,

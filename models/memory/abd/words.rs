@@ -4,10 +4,9 @@
 //! then *propagates* a value to a majority. A timestamp names its writer as a process, as the
 //! identifiers of calls do. The timestamp of the initial value has no writer.
 
+use models_parts::words::map;
 use seedbed::prelude::*;
 use seedbed::{Shown, show};
-
-use crate::parts::words::map;
 
 use super::{Abd, Goal, Msg, Phase, Stamp, Stamped};
 

@@ -7,8 +7,8 @@
 use seedbed::prelude::*;
 use seedbed::{Shown, show};
 
-use crate::memory::dsm::{Access, PageId};
-use crate::memory::words::{pending, table};
+use crate::dsm::{Access, PageId};
+use crate::words::{pending, table};
 
 use super::{Msg, Page, Processor, Request};
 

@@ -6,7 +6,7 @@
 
 use seedbed::{Shown, show};
 
-use crate::memory::words::{pending, table};
+use crate::words::{pending, table};
 
 use super::{Dsm, Fault, Info, Msg, Op, Page};
 

@@ -4,11 +4,11 @@
 //! carries a diff. The first processor is also the manager of the locks and the barrier, so only
 //! its state has the fields of a manager.
 
+use models_parts::twin::{Twinned, show_words};
 use seedbed::{Shown, show};
 
-use crate::memory::release;
-use crate::memory::words::{pending, table};
-use crate::parts::twin::{Twinned, show_words};
+use crate::release;
+use crate::words::{pending, table};
 
 use super::{EagerRelease, Msg, Token};
 

@@ -4,10 +4,10 @@
 //! are 0. The writes of an origin are numbered from 1, so a clock includes a write if its entry for
 //! the origin is at least the write's `seq`. A write's `timestamp` is its Lamport time.
 
+use models_parts::words::{by_node, map};
 use seedbed::{Shown, show};
 
-use crate::memory::words::pending;
-use crate::parts::words::{by_node, map};
+use crate::words::pending;
 
 use super::{Msg, Op, Replica, Ret, Timer, Token, Write};
 
@@ -54,7 +54,7 @@ pub(super) fn state(replica: &Replica) -> Shown {
 }
 
 /// The value of a write or a variable, unless it was evicted or has expired.
-pub(in crate::memory) fn value(data: Option<u32>) -> Shown {
+pub(crate) fn value(data: Option<u32>) -> Shown {
     data.map_or_else(|| show!("dropped"), |data| show!("{data}"))
 }
 

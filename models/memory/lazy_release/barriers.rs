@@ -13,14 +13,14 @@
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::vector_clock;
 use seedbed::judge::object::Kv;
 use seedbed::prelude::*;
 use seedbed::protocol::{Effect, Layer};
 use seedbed::scenario::{Node, Property};
 use seedbed::{Shown, show};
 
-use crate::memory::release::{self, Op, RACE_FREE, Ret};
-use crate::parts::vector_clock;
+use crate::release::{self, Op, RACE_FREE, Ret};
 
 use super::words::write_notices;
 use super::{Clock, Intervals, LazyRelease};

@@ -6,15 +6,15 @@
 
 use std::collections::BTreeMap;
 
+use models_parts::reliable::{self, Reliable, Runs};
+use models_parts::twin::WORDS;
+use models_parts::worlds;
 use seedbed::judge::history::SyncKind;
 use seedbed::judge::object::Kv;
 use seedbed::prelude::*;
 use seedbed::scenario::{Client, Node, Property};
 
-use crate::memory::variables::{self, Data, Var};
-use crate::parts::reliable::{self, Reliable, Runs};
-use crate::parts::twin::WORDS;
-use crate::parts::worlds;
+use crate::variables::{self, Data, Var};
 
 use super::{Bug, CancelBug, Config, LazyRelease, Lock, Op, Ret};
 use super::{MERGED, ON_DEMAND, PASSED_ON, STILL_HERE, VALID_AGAIN, WAITS};

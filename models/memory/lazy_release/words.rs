@@ -4,12 +4,12 @@
 //! are grouped by their interval, which is named by its number and its processor. A diff maps each
 //! variable that it contains to its value.
 
+use models_parts::twin::show_words;
+use models_parts::words::map;
 use seedbed::{Shown, show};
 
-use crate::memory::release;
-use crate::memory::words::{pending, table};
-use crate::parts::twin::show_words;
-use crate::parts::words::map;
+use crate::release;
+use crate::words::{pending, table};
 
 use super::{IntervalId, Intervals, LazyRelease, Msg, Op, Page, Token};
 

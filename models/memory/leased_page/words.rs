@@ -4,11 +4,11 @@
 //! cache until the lease expires. After a restart, the home itself holds the lease, so that an
 //! earlier lease can expire.
 
+use models_parts::sessions::SessionsOf;
 use seedbed::judge::object::Register;
 use seedbed::{Shown, show};
 
-use crate::memory::words::pending;
-use crate::services::sessions::SessionsOf;
+use crate::words::pending;
 
 use super::{Data, LeasedPage, Msg, Timer};
 

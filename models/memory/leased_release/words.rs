@@ -4,10 +4,9 @@
 //! which is shown as its `value`. The home keeps its whole state on disk, so its steps change only
 //! the disk.
 
+use models_parts::words::map;
 use seedbed::prelude::*;
 use seedbed::{Shown, show};
-
-use crate::parts::words::map;
 
 use super::{Home, LeasedRelease, Msg, Op, Ret, Timer};
 

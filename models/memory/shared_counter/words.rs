@@ -4,10 +4,9 @@
 //! is its variable or page 0. A thread is named by its call. Its `step` is the one that it is
 //! taking, or takes when its timer fires.
 
+use models_parts::words::map;
 use seedbed::prelude::*;
 use seedbed::{Shown, show};
-
-use crate::parts::words::map;
 
 use super::{Data, Dsm, EagerRelease, LazyRelease, Machine, Memory, Msg, Op, Pram, Step};
 

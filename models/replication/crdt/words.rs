@@ -4,10 +4,9 @@
 //! share one type of operations, so the name of an operation depends on the data type. A violated
 //! law is shown as an equation, with the values of its terms.
 
+use models_parts::words::by_node;
 use seedbed::protocol::CallId;
 use seedbed::{Shown, show};
-
-use crate::parts::words::by_node;
 
 use super::{Crdt, Item, Op};
 

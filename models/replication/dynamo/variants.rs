@@ -4,12 +4,11 @@
 //! converge. Variants show that R + W > N alone gives no linearizability, and that with sloppy
 //! quorums a get may miss a completed put.
 
+use models_parts::vector_clock::Clock;
+use models_parts::worlds;
 use seedbed::judge::object::{Register, register};
 use seedbed::prelude::*;
 use seedbed::scenario::{Client, HistoryForm, PartitionKind};
-
-use crate::parts::vector_clock::Clock;
-use crate::parts::worlds;
 
 use super::properties::{
     Completed, counts_are_true, has_converged, has_no_hints, is_repaired, only_concurrent,

@@ -8,11 +8,10 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::vector_clock::{self, Clock};
+use models_parts::words::by_node;
 use seedbed::prelude::*;
 use seedbed::{Shown, show};
-
-use crate::parts::vector_clock::{self, Clock};
-use crate::parts::words::by_node;
 
 use super::{Bug, Cart, Dynamo};
 

@@ -4,9 +4,8 @@
 //! context is a vector clock, and is shown as a map from coordinators to their counters. A state
 //! has the versions and the hints of its disk, and the requests that the node coordinates.
 
+use models_parts::words::{by_node, map, set};
 use seedbed::{Shown, show};
-
-use crate::parts::words::{by_node, map, set};
 
 use super::{Dynamo, Hint, Msg, Op, Request, Ret, Store, Timer};
 

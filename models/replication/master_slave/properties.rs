@@ -4,12 +4,11 @@
 //! prefixes of each other, that acknowledged writes survive, and that failovers complete. Not all
 //! hold in every mode, so `variants.rs` chooses which ones a scenario checks, and when.
 
+use models_parts::reliable::Runs;
 use seedbed::holds;
 use seedbed::judge::object::register;
 use seedbed::prelude::*;
 use seedbed::scenario::Node;
-
-use crate::parts::reliable::Runs;
 
 use super::{Copy, Disk, MONITOR, MasterSlave, Monitor, Op, Replica, Ret, words};
 

@@ -7,12 +7,11 @@
 //! after a timeout. Without a fault that timeout never expires, so tests pass. With a fault, an
 //! acknowledged write may exist only on a master that is then deposed.
 
+use models_parts::reliable::{self, Reliable};
+use models_parts::worlds;
 use seedbed::judge::object::Register;
 use seedbed::prelude::*;
 use seedbed::scenario::{InFlight, PartitionKind};
-
-use crate::parts::reliable::{self, Reliable};
-use crate::parts::worlds;
 
 use super::properties::{as_register, failovers_complete};
 use super::variants::COMPLETE;

@@ -4,13 +4,13 @@
 //! for logs that are prefixes of each other, and for failovers that complete. The semi-synchronous
 //! scenarios add linearizability and the survival of acknowledged writes.
 
+use models_parts::recovery;
 use seedbed::judge::object::Register;
 use seedbed::prelude::*;
 use seedbed::scenario::{Client, HistoryForm, PartitionKind};
 use seedbed::world::Clocks;
 
-use crate::parts::recovery;
-use crate::replication::progress;
+use crate::progress;
 
 use super::properties::{
     acknowledged_writes_survive, all_replicas_have_acknowledged_calls, as_register,

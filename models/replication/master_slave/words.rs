@@ -6,7 +6,7 @@
 
 use seedbed::{Shown, show};
 
-use crate::replication::words::{log, position, positions};
+use crate::words::{log, position, positions};
 
 use super::{Copy, Disk, MasterSlave, Monitor, Msg, Reign, Replica, Timer};
 

@@ -4,11 +4,10 @@
 //! that a node acts only in its saved epoch, and that replicas agree. Survival is judged only while
 //! the latest epoch has a master, and visibility only at the nodes that reach a majority.
 
+use models_parts::is_majority;
 use seedbed::holds;
 use seedbed::prelude::*;
 use seedbed::scenario::Node;
-
-use crate::parts::is_majority;
 
 use super::{Msg, Op, Replica, Ret, words};
 

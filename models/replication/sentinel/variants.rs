@@ -6,13 +6,13 @@
 
 use std::collections::BTreeSet;
 
+use models_parts::worlds;
 use seedbed::holds;
 use seedbed::prelude::*;
 use seedbed::scenario::{Client, HistoryForm};
 use seedbed::world::{Clocks, InFlight, PartitionKind};
 
-use crate::parts::worlds;
-use crate::replication::progress;
+use crate::progress;
 
 use super::properties::{
     acts_in_its_epoch, read_values_survive, replicas_agree, responses_are_durable,

@@ -85,6 +85,7 @@ fn reports() -> Vec<Trial> {
     };
     // The longest come first, so that all threads are busy until the end.
     vec![
+        trial("nightly reduction", reduction::larger_worlds_are_current).with_ignored_flag(true),
         trial("reduction", reduction::the_report_is_current),
         trial("stateright", by_stateright::the_report_is_current),
         trial("models", protocols::each_memory_gives_what_it_claims),

@@ -2,10 +2,11 @@
 
 use std::cmp::Reverse;
 
-use models::scenarios;
+use models::{families, scenarios};
 use seedbed::judge::plural::counted;
 use seedbed::report::fault_matrix::Fault;
 use seedbed::report::known_bugs::correct_version;
+use seedbed::scenario::named;
 
 use crate::common::{assert_current, assert_part_current, read, root};
 use crate::guarantees::{self, survived};
@@ -26,12 +27,21 @@ fn described(code: &str) -> Option<(String, String)> {
 pub fn the_tables_are_current(all: &[Recorded]) {
     let (catalogue, report) = (scenarios(), read(guarantees::FILE));
     let (mut tables, mut folder) = (String::new(), None);
-    for variants in all.chunk_by(|one, next| one.file == next.file) {
+    let mut protocols = Vec::from_iter(all.chunk_by(|one, next| one.file == next.file));
+    // A protocol is listed with its family, even if its file is with the protocols that it uses.
+    let families = families();
+    let family_of = |variants: &[Recorded]| {
+        let name = &variants[0].scenario.name;
+        let family = families.iter().find(|(_, scenarios)| named(scenarios, name).is_some());
+        family.expect("each scenario has a family").0
+    };
+    protocols.sort_by_key(|variants| (family_of(variants), variants[0].file.file_name()));
+    for variants in protocols {
         let file = variants[0].file.with_extension("rs");
         let path = file.strip_prefix(root().join("models")).expect("it is in there");
-        let family = path.iter().next().expect("it is in a folder");
-        if folder.replace(family.to_owned()).as_deref() != Some(family) {
-            tables += &format!("\n## {}\n\n{HEAD}", family.display());
+        let family = family_of(variants);
+        if folder.replace(family) != Some(family) {
+            tables += &format!("\n## {family}\n\n{HEAD}");
         }
         let path = path.display();
         let (what, source) = described(&read(&file))

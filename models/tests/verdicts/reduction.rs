@@ -5,12 +5,13 @@ use std::collections::BTreeMap;
 use seedbed::check::Verdict;
 use seedbed::report::reduction::{ReducedWorld, Reductions, worlds};
 
-use crate::common::assert_current;
+use crate::common::{assert_current, read};
 use crate::recorded::{Found, Recorded};
 use crate::tables::{Report, assert_noticed, cells, rows};
 
-/// Worlds with at most this many states are searched again.
-const FEW: usize = 3_000;
+/// Worlds with at most this many states are searched again by `cargo test`, and at night.
+const FEW: usize = 500;
+const FEW_AT_NIGHT: usize = 3_000;
 
 /// With their dead messages, these worlds are too large for `seedbed reduce`.
 const TOO_LARGE: [&str; 8] = [
@@ -29,7 +30,13 @@ fn assert_order_keeps_states(world: &ReducedWorld) {
     assert_eq!([order.states, both.states], [*states, symmetry.states], "{scenario}");
 }
 
-fn is_current(report: &str, Recorded { scenario, found, .. }: &Recorded) -> bool {
+fn is_current(report: &str, recorded: &Recorded) -> bool {
+    agrees(report, recorded, FEW)
+}
+
+/// Whether a scenario's rows agree with its recorded verdict, and with new searches if it has at
+/// most `few` states.
+fn agrees(report: &str, Recorded { scenario, found, .. }: &Recorded, few: usize) -> bool {
     let (shown, worlds) = (rows(report, 0, &scenario.name), worlds(scenario));
     if TOO_LARGE.contains(&scenario.name.as_str()) {
         return shown.is_empty();
@@ -50,9 +57,16 @@ fn is_current(report: &str, Recorded { scenario, found, .. }: &Recorded) -> bool
                 .for_each(assert_order_keeps_states);
             Reductions { reductions: Vec::from_iter(world) }.markdown()
         };
-        is_recorded && !row.contains("!!") && (counts[0] > FEW || again().contains(row))
+        is_recorded && !row.contains("!!") && (counts[0] > few || again().contains(row))
     };
     shown.len() == worlds.len() && shown.iter().zip(&worlds).all(fits)
+}
+
+pub fn larger_worlds_are_current(all: &[Recorded]) {
+    let report = read("reports/reduction.md");
+    for recorded in all {
+        assert!(agrees(&report, recorded, FEW_AT_NIGHT), "{:?} is stale", recorded.scenario);
+    }
 }
 
 pub fn the_report_is_current(all: &[Recorded]) {

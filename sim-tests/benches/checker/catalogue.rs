@@ -105,7 +105,7 @@ fn median(mut values: Vec<f64>) -> f64 {
 
 pub fn table() {
     let mut worlds = Vec::new();
-    large_worlds(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../models"), &mut worlds);
+    large_worlds(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../../models"), &mut worlds);
     worlds.sort();
     let own = std::env::current_exe().expect("a program has a path");
     let before = std::env::var_os("BEFORE");

@@ -212,7 +212,7 @@ fn grows<O: Object>(name: &str, object: &O, op: impl Fn(u64, u64) -> O::Op) -> [
 
 fn histories() -> Option<PathBuf> {
     let named = std::env::var("SEEDBED_HISTORIES").ok();
-    let here = concat!(env!("CARGO_MANIFEST_DIR"), "/../../shared/histories");
+    let here = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../shared/histories");
     Some(PathBuf::from(named.as_deref().unwrap_or(here))).filter(|folder| folder.is_dir())
 }
 

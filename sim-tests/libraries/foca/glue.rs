@@ -6,8 +6,8 @@ use seedbed::library::{Context, Input, Library, Opaque};
 use seedbed::prelude::*;
 
 use super::foca::{self, Codec, Foca, NoCustomBroadcast, Notification, PostcardCodec};
-use crate::libraries::foca::config::{CLOCK, Config, JOIN_INTERVAL, Join, SUSPICION, Timer};
-use crate::libraries::foca::member::{self, Id, Member, View};
+use crate::foca::config::{CLOCK, Config, JOIN_INTERVAL, Join, SUSPICION, Timer};
+use crate::foca::member::{self, Id, Member, View};
 
 type Settings = Config<foca::Config>;
 type OpaqueTimer = Opaque<Timer<foca::Timer<Id>>>;

@@ -15,10 +15,28 @@ use crate::{Result, store};
 /// Each file has its own range of numbers, so that a change of one file recompiles no other.
 const NUMBERS_PER_FILE: usize = 2_000;
 
-/// The folders whose scenarios test the code of a folder.
+/// The end of the program's manifest. `"*"` stands for all packages but the mutated ones.
+const WORKSPACE: &str = r#"
+[workspace]
+
+[profile.release]
+opt-level = 1
+lto = "off"
+overflow-checks = true
+incremental = true
+codegen-units = 256
+
+[profile.release.package]
+"*" = { overflow-checks = false, incremental = false, codegen-units = 4 }
+seedbed-checkers.opt-level = 2
+seedbed-engine.opt-level = 2
+"#;
+
+/// The modules whose scenarios test the code of a folder.
 fn tested_by(folder: &str) -> Vec<&str> {
     match folder {
-        "parts" => vec!["memory", "replication"],
+        "parts" => vec!["memory", "replication", "services"],
+        "services" => vec!["services", "locks::kv_lock"],
         "memcached" => vec!["memcached", "caches"],
         _ => vec![folder],
     }
@@ -66,7 +84,7 @@ pub fn build(
     folder: &str,
     work: &Path,
 ) -> Result<Program> {
-    write_manifest(folder, work)?;
+    write_manifests(sources, folder, work)?;
     let omitted_file = work.join("omitted.json");
     let mut omitted: BTreeSet<String> = store::read(&omitted_file);
     loop {
@@ -107,40 +125,58 @@ fn main_function(folder: &str) -> String {
     )
 }
 
-fn write_manifest(folder: &str, work: &Path) -> Result<()> {
+/// The folders of `models` that are packages of their own, each with those that it depends on.
+fn packages(sources: &[Source], models: &Path) -> Result<Vec<(String, Vec<String>)>> {
+    let mut packages = Vec::new();
+    for folder in crate::folders(sources) {
+        let manifest = models.join(&folder).join("Cargo.toml");
+        if manifest.exists() {
+            let manifest = std::fs::read_to_string(manifest)?;
+            let used = manifest.lines().filter_map(|line| line.strip_prefix("models-"));
+            let used =
+                used.filter_map(|line| line.split_once('.')).map(|(name, _)| name.to_owned());
+            packages.push((folder, used.collect()));
+        }
+    }
+    Ok(packages)
+}
+
+/// Writes a manifest for each package of `models`, in which it also depends on `mutants`.
+fn write_manifests(sources: &[Source], folder: &str, work: &Path) -> Result<()> {
     let own = Path::new(env!("CARGO_MANIFEST_DIR"));
     let root = own.ancestors().nth(2).expect("this package is in sim-tests");
-    let manifest = format!(
-        r#"[package]
-name = "mutated"
+    let manifest = |name: &str, target: &str, used: &[String]| {
+        let dependency = |it: &String| format!("models-{it} = {{ path = {:?} }}\n", work.join(it));
+        let used = String::from_iter(used.iter().map(dependency));
+        format!(
+            r#"[package]
+name = "{name}"
 edition = "2024"
 
-[[bin]]
-name = "mutated-{folder}"
-path = "lib.rs"
+{target}
 
 [dependencies]
 crc32fast = "1.5"
-mutants = {{ path = {own:?}, default-features = false, features = ["worker"] }}
+{used}mutants = {{ path = {own:?}, default-features = false, features = ["worker"] }}
 seedbed = {{ path = {root:?} }}
 serde = {{ version = "1", features = ["derive"] }}
 
 [lints.rust]
 warnings = "allow"
-
-[workspace]
-
-[profile.release]
-opt-level = 1
-lto = "off"
-
-[profile.release.package]
-seedbed.opt-level = 2
-seedbed-judge.opt-level = 2
-mutated = {{ overflow-checks = true, incremental = true, codegen-units = 256 }}
 "#
-    );
-    store::write_text(&work.join("Cargo.toml"), &manifest)?;
+        )
+    };
+    let packages = packages(sources, &root.join("models"))?;
+    for (package, used) in &packages {
+        let text = manifest(&format!("models-{package}"), "[lib]\npath = \"mod.rs\"", used);
+        store::write_text(&work.join(package).join("Cargo.toml"), &text)?;
+    }
+    let all = Vec::from_iter(packages.into_iter().map(|(package, _)| package));
+    let program = format!("[[bin]]\nname = \"mutated-{folder}\"\npath = \"lib.rs\"");
+    store::write_text(
+        &work.join("Cargo.toml"),
+        &(manifest("mutated", &program, &all) + WORKSPACE),
+    )?;
     if !work.join("Cargo.lock").exists() {
         std::fs::copy(root.join("Cargo.lock"), work.join("Cargo.lock"))?;
     }

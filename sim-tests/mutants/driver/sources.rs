@@ -114,8 +114,8 @@ impl Function<'_> {
 /// The functions of steps and all that they call, in the order of the text.
 ///
 /// Calls are resolved by name, among the modules and types that the caller's file names. A call
-/// into another folder counts only if the file names that folder, too. A function that a property
-/// shares with a step is mutated for both.
+/// into another folder counts only if the file names that folder or its package, too. A function
+/// that a property shares with a step is mutated for both.
 pub fn protocol_functions(sources: &[Source]) -> Vec<Function<'_>> {
     let mut all = Functions::default();
     let mut named_in_file = Vec::new();
@@ -139,7 +139,10 @@ pub fn protocol_functions(sources: &[Source]) -> Vec<Function<'_>> {
             }
             let source = &sources[callee.source];
             let is_named = named.contains(&source.module()) || !named.is_disjoint(&callee.owner);
-            let is_in_reach = own.starts_with(source.folder()) || named.contains(&source.folder());
+            let folder = source.folder();
+            let is_in_reach = own.starts_with(&folder)
+                || named.contains(&folder)
+                || named.contains(&format!("models_{folder}"));
             own.starts_with(source.module_path()) || is_named && is_in_reach
         }));
         chosen.push(caller);

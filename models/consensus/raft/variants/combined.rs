@@ -5,13 +5,13 @@
 //! `reordering` is guided: it begins with fixed steps that delay a RequestVote, so it explores only
 //! the runs that follow them. In `replaced`, a new server takes over from the only member.
 
+use models_parts::worlds;
 use seedbed::judge::object::kv;
 use seedbed::prelude::*;
 use seedbed::scenario::{Links, PartitionKind};
 
-use crate::consensus::raft::properties::{self, *};
-use crate::consensus::raft::{ChangeMembers, ExtensionBug, Order, Reads, TransferLeadership};
-use crate::parts::worlds;
+use crate::raft::properties::{self, *};
+use crate::raft::{ChangeMembers, ExtensionBug, Order, Reads, TransferLeadership};
 
 use super::steps::*;
 use super::{LINEARIZABLE, Variant, map, timed};

@@ -8,8 +8,8 @@ use seedbed::judge::object::kv;
 use seedbed::prelude::*;
 use seedbed::scenario::Links;
 
-use crate::consensus::raft::properties::{self, *};
-use crate::consensus::raft::{Bug, ChangeMembers, ExtensionBug, Order, Reads, TransferLeadership};
+use crate::raft::properties::{self, *};
+use crate::raft::{Bug, ChangeMembers, ExtensionBug, Order, Reads, TransferLeadership};
 
 use super::steps::*;
 use super::{Variant, map, raft, timed};

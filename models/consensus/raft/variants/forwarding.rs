@@ -4,13 +4,13 @@
 //! with another one, the two would exchange messages without waiting for any timer. So only a
 //! heartbeat may be an empty AppendEntries.
 
+use models_parts::worlds;
 use seedbed::judge::object::kv;
 use seedbed::prelude::*;
 use seedbed::scenario::PartitionKind;
 
-use crate::consensus::raft::ExtensionBug;
-use crate::consensus::raft::properties::{self, *};
-use crate::parts::worlds;
+use crate::raft::ExtensionBug;
+use crate::raft::properties::{self, *};
 
 use super::steps::*;
 use super::{Variant, timed};

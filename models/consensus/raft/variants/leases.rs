@@ -4,13 +4,13 @@
 //! that promise after a restart (`two-members`), and when they learn of a later term
 //! (`later-term`). The leader may count only acknowledgements that arrive in time (`late-ack`).
 
+use models_parts::worlds;
 use seedbed::judge::object::{Kv, kv};
 use seedbed::prelude::*;
 use seedbed::scenario::{Client, InFlight, Links, PartitionKind};
 
-use crate::consensus::raft::properties::{self, *};
-use crate::consensus::raft::{ExtensionBug, Raft, Reads};
-use crate::parts::worlds;
+use crate::raft::properties::{self, *};
+use crate::raft::{ExtensionBug, Raft, Reads};
 
 use super::steps::*;
 use super::{LINEARIZABLE, Variant, map, timed};

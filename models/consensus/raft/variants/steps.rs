@@ -6,8 +6,8 @@
 
 use seedbed::{Shown, show};
 
-use crate::consensus::raft::log::Term;
-use crate::consensus::raft::{LogPosition, words};
+use crate::raft::log::Term;
+use crate::raft::{LogPosition, words};
 
 pub const TICK: &str = "tick 1";
 pub const ORDERED: &str = "server 1's timer for operator command 1 fires";

@@ -18,6 +18,7 @@ use std::marker::PhantomData;
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::{settings, switches};
 use seedbed::client::{self, AnyValue, Connection, Node, Recipe, Unanswered};
 use seedbed::judge::object::{Kv, kv};
 use seedbed::prelude::*;
@@ -30,7 +31,7 @@ use crate::services::{
     MapService, OneServer, Replicated, one_server, persistent, replicated, rough,
 };
 
-use super::{EXPECTED, alone, network_faults};
+use crate::locks::{EXPECTED, alone, network_faults};
 
 const KEY: &str = "lock";
 const FINDS_TAKEN: Marker<NodeId> = Marker::new("finds it taken");

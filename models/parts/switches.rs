@@ -9,6 +9,8 @@
 ///
 /// `switches { fenced = false => Unfenced }` adds a `bool`, with the value that means the bug.
 /// `bugs_in bug: Option<Bug>` adds a field that holds bugs. Traces show neither.
+#[doc(hidden)]
+#[macro_export]
 macro_rules! settings {
     (
         $(#[$meta:meta])*
@@ -56,10 +58,34 @@ macro_rules! settings {
 }
 
 /// Lets the steps of a protocol or a recipe see the bugs that its `settings!` switch on.
+#[doc(hidden)]
+#[macro_export]
 macro_rules! switches {
     ($settings:ty) => {
         fn has_bug(settings: &$settings, bug: &dyn std::any::Any) -> bool {
             bug.downcast_ref().is_some_and(|bug| settings.switches_on(bug))
         }
+    };
+}
+
+/// Implements `Interchange` by serialization, as `Scenario::alike` does. The protocols that had a
+/// renaming of their own use it, so that `.interchangeable(2..)` still works for them.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! interchange {
+    ($protocol:ty: $($method:ident($value:ident)),*) => {
+        impl seedbed::scenario::Interchange for $protocol {
+            fn renamed(&self, by: &seedbed::world::Renaming) -> Self {
+                by.copy(self)
+            }
+
+            $(fn $method(value: &Self::$value, by: &seedbed::world::Renaming) -> Self::$value {
+                by.copy(value)
+            })*
+        }
+    };
+    ($protocol:ty) => {
+        $crate::interchange!($protocol: renamed_msg(Msg), renamed_timer(Timer), renamed_disk(Disk),
+            renamed_op(Op), renamed_ret(Ret));
     };
 }

@@ -3,9 +3,9 @@
 //! A *local step* is a boot or a step that the checker asks of a node. A *library step* is one that
 //! the real node takes, in the first place or in a replay.
 
-#[path = "../libraries/omnipaxos/host.rs"]
+#[path = "omnipaxos/host.rs"]
 mod host;
-#[path = "../libraries/omnipaxos/storage.rs"]
+#[path = "omnipaxos/storage.rs"]
 mod storage;
 
 use std::fmt::{self, Debug, Formatter};

@@ -1,4 +1,6 @@
 //! Existing libraries under test: the adapter, three published crates, and async programs.
+//!
+//! These tests are a package of their own, so that no other test waits for those crates.
 
 mod async_programs;
 mod features;

@@ -13,7 +13,7 @@ use seedbed::Shown;
 use seedbed::judge::object::Object;
 use seedbed::protocol::{CallId, ProcessId};
 
-use crate::parts::words::map;
+use crate::words::map;
 
 /// The object's state, with each process's last command and its response.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -73,7 +73,8 @@ impl<State, Ret: Clone> Sessions<State, Ret> {
 impl<State: Debug, Ret: Debug> Sessions<State, Ret> {
     /// Appends the object's state, and the response to each process's last command, to the fields
     /// that a counterexample shows.
-    pub(crate) fn add_fields(&self, shown: Shown, show_call: fn(CallId) -> Shown) -> Shown {
+    #[doc(hidden)]
+    pub fn add_fields(&self, shown: Shown, show_call: fn(CallId) -> Shown) -> Shown {
         let responses = map(self.last.iter().map(|(&process, (number, ret))| {
             (show_call(CallId { process, number: *number }), ret)
         }));
