@@ -1,6 +1,7 @@
 //! Worlds in which a protocol would mean nothing are refused by name.
 
 use models::consensus::raft;
+use models::etcd::mutex;
 use models::locks::{maekawa, raymond, token_ring};
 use seedbed::scenario::AnyScenario;
 
@@ -23,6 +24,14 @@ fn senseless_quorums_links_and_members_are_refused() {
     let joint = joint.expect("it is listed");
     assert_refused(joint.clone(), &["nodes=5"], "the nodes that its membership changes name");
     assert_refused(joint.with(|config| config.members = 0), &[], "needs at least one member");
+}
+
+/// Each client of a service is a node.
+#[test]
+fn more_nodes_than_have_names_are_refused() {
+    for clients in ["clients=64", "clients=255", "clients=300"] {
+        assert_refused(mutex::scenarios().remove(0), &[clients], "nodes must be at most 64");
+    }
 }
 
 /// The projective planes of order 1 and 2 have 3 and 7 points, and 2 and 3 on a line.

@@ -8,7 +8,7 @@ use std::any::Any;
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use seedbed_engine::model::{Definition, Erased, Handlers, Hooks, Rename, node_count};
+use seedbed_engine::model::{Definition, Erased, Handlers, Hooks, Rename};
 
 use crate::judge::Model;
 use crate::protocol::files::RecordCodec;
@@ -217,7 +217,8 @@ impl<P: Protocol> Draft for Scenario<P> {
     }
 
     fn into_handlers(self: Box<Self>, definition: Arc<Definition>) -> Arc<dyn Handlers> {
-        let nodes = node_count(&definition.params);
+        // The settings are validated later, and a world with more nodes takes no step.
+        let nodes = u8::try_from(definition.params.nodes).unwrap_or(u8::MAX);
         Arc::new(Typed { scenario: self, definition, nodes })
     }
 }
