@@ -90,7 +90,8 @@ fn for_others(origin: &Origin) -> String {
 }
 
 fn is_reserved(name: &str) -> bool {
-    RESERVED.lines().any(|reserved| reserved == name)
+    // In code, the crates `a-b` and `a_b` have the same name.
+    RESERVED.lines().any(|reserved| reserved.replace('-', "_") == name.replace('-', "_"))
 }
 
 fn is_crate_name(name: &str) -> bool {
@@ -109,5 +110,6 @@ mod tests {
             assert!(!is_crate_name(wrong), "{wrong} was accepted");
         }
         assert!(is_reserved("fn") && is_reserved("seedbed") && !is_reserved("my-lock_2"));
+        assert!(is_reserved("seedbed-engine") && is_reserved("seedbed_judge"));
     }
 }
