@@ -1,6 +1,6 @@
 //! Distributed locks: mutual exclusion with or without leases, at a server or among peers.
-//!
-//! This package has no stable interface of its own: use it as `models::locks`.
+
+// This package has no stable interface of its own: use it as `models::locks`.
 
 #![allow(missing_docs, reason = "a protocol is read as a page, and comments only what needs it")]
 

@@ -1,6 +1,6 @@
 //! Components and worlds that several protocols share.
-//!
-//! This package has no stable interface of its own: use it as `models::parts`.
+
+// This package has no stable interface of its own: use it as `models::parts`.
 
 #![allow(missing_docs, reason = "a protocol is read as a page, and comments only what needs it")]
 
