@@ -13,7 +13,6 @@ pub(crate) mod horizon;
 mod impure;
 mod isolation;
 mod late_faults;
-mod memory;
 mod messages;
 mod old_copies;
 mod pauses;

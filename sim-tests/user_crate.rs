@@ -37,9 +37,6 @@ const DEPLOYED: [(&str, &str); 3] = [
     ("src/bin/deployed/wal.rs", include_str!("../models/storage/wal.rs")),
 ];
 
-/// Worlds that never end.
-const ENDLESS: &str = include_str!("user_crate/endless.rs");
-
 /// The manifest for the crates of the README and of `docs/tutorial.md`.
 const DOCS_MANIFEST: &str = r#"[package]
 name = "NAME"
@@ -127,7 +124,6 @@ pub fn programs() -> &'static Path {
             ("src/token.rs", TOKEN),
             ("src/bin/node.rs", NODE),
             ("src/bin/signed.rs", &signed),
-            ("src/bin/endless.rs", ENDLESS),
         ];
         let files = [&files[..], &DEPLOYED].concat();
         let output = cargo(&new_crate("programs", MANIFEST, &files), &["build", "--quiet"]);

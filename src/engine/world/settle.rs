@@ -441,6 +441,8 @@ impl PendingState {
     }
 }
 
+// They build scenarios, so only `sim-tests/unit` can compile them.
+#[cfg(feature = "unit-tests")]
 #[cfg(test)]
 mod tests {
     use super::super::{Clocks, Params};

@@ -11,6 +11,8 @@ mod common;
 mod fifo;
 mod horizon;
 mod retries;
+// They build scenarios, so only `sim-tests/unit` can compile them.
+#[cfg(feature = "unit-tests")]
 #[cfg(test)]
 mod tests;
 

@@ -56,7 +56,7 @@ impl Protocol for Endless {
     }
 }
 
-fn main() -> ExitCode {
+pub fn main() -> ExitCode {
     let worlds = [("count", Habit::Count), ("flood", Habit::Flood), ("arm", Habit::Arm)];
     let world = |(name, habit)| Scenario::<Endless>::with_config(habit).named(name).clients(0);
     let mut scenarios = Vec::from(worlds.map(|it| world(it).nodes(2)));

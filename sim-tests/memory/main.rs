@@ -1,6 +1,40 @@
 //! A search that would need more memory than there is ends as *incomplete*, and says what grows.
+//!
+//! A limit of memory applies to a whole process. So each test starts this program again, as the
+//! command line over endless worlds.
 
-use std::process::Command;
+mod endless;
+
+use std::process::{Command, ExitCode};
+
+use libtest_mimic::{Arguments, Trial};
+
+/// With this variable, the program is the command line.
+const IS_COMMAND_LINE: &str = "SEEDBED_ENDLESS_WORLDS";
+
+macro_rules! trials {
+    ($($test:ident),+ $(,)?) => {
+        vec![$(Trial::test(stringify!($test), || {
+            $test();
+            Ok(())
+        })),+]
+    };
+}
+
+fn main() -> ExitCode {
+    if std::env::var_os(IS_COMMAND_LINE).is_some() {
+        return endless::main();
+    }
+    let trials = trials![
+        an_unbounded_counter_is_incomplete_and_its_field_is_named,
+        many_messages_and_timers_do_not_use_up_the_memory_at_once,
+        a_short_counterexample_is_shown_although_the_world_floods_its_links,
+        messages_that_pile_up_on_the_way_to_quiescence_are_not_kept_for_each_round,
+        a_flood_on_the_way_to_quiescence_is_undecided,
+        a_search_keeps_its_memory_budget_within_a_tenth,
+    ];
+    libtest_mimic::run(&Arguments::from_args(), trials).exit_code()
+}
 
 /// What `check` prints about an endless world, and its exit status, with few addresses.
 fn checked(scenario: &str) -> (String, Option<i32>) {
@@ -11,15 +45,15 @@ fn checked(scenario: &str) -> (String, Option<i32>) {
 fn limited(kilobytes: u32, arguments: &[&str]) -> (String, Option<i32>) {
     let output = Command::new("sh")
         .args(["-c", &format!("ulimit -v {kilobytes}; exec \"$0\" \"$@\"")])
-        .arg(crate::user_crate::programs().join("endless"))
+        .arg(std::env::current_exe().expect("a test has a program"))
         .args(arguments)
+        .env(IS_COMMAND_LINE, "1")
         .output()
         .expect("there is a shell");
     let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     (text, output.status.code())
 }
 
-#[test]
 fn an_unbounded_counter_is_incomplete_and_its_field_is_named() {
     let (text, status) = checked("count");
     assert_eq!(status, Some(3), "{text}");
@@ -31,9 +65,8 @@ fn an_unbounded_counter_is_incomplete_and_its_field_is_named() {
     );
 }
 
-#[test]
 fn many_messages_and_timers_do_not_use_up_the_memory_at_once() {
-    // The unoptimised program takes 43 MB of address space, and one level of the search must fit.
+    // The program and one level of the search must fit into the address space.
     let (text, status) = limited(80_000, &["check", "flood"]);
     assert_eq!(status, Some(3), "{text}");
     assert!(text.contains("up to 3000 messages are in flight from n1 to n1"), "{text}");
@@ -41,7 +74,6 @@ fn many_messages_and_timers_do_not_use_up_the_memory_at_once() {
     assert_eq!(status, Some(3), "{text}");
 }
 
-#[test]
 fn a_short_counterexample_is_shown_although_the_world_floods_its_links() {
     let folder = tempfile::tempdir().expect("there is a temporary folder");
     let file = folder.path().join("gossip.json");
@@ -51,20 +83,17 @@ fn a_short_counterexample_is_shown_although_the_world_floods_its_links() {
     assert!(text.contains("   2  n1's timer 0 fires"), "{text}");
 }
 
-#[test]
 fn messages_that_pile_up_on_the_way_to_quiescence_are_not_kept_for_each_round() {
     let arguments = ["check", "pile", "--max-depth", "2", "--max-bytes", "55M", "--threads", "1"];
     let (text, _) = limited(4_000_000, &arguments);
     assert!(text.contains("the search stopped at depth 2"), "{text}");
 }
 
-#[test]
 fn a_flood_on_the_way_to_quiescence_is_undecided() {
     let (text, status) = limited(100_000, &["check", "rumours"]);
     assert!(status == Some(3) && text.contains("did not become quiescent"), "{text}");
 }
 
-#[test]
 fn a_search_keeps_its_memory_budget_within_a_tenth() {
     for (scenario, megabytes) in [("count", 40), ("count", 55), ("pairs", 30), ("pairs", 45)] {
         let budget = format!("{megabytes}M");
