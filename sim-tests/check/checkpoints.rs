@@ -12,6 +12,7 @@ use seedbed::scenario::AnyScenario;
 use serde_json::{Value, json};
 
 use super::scale::{on, report};
+use crate::clients::retries::retrying;
 
 /// How far each node counts.
 const LAST: u8 = 4;
@@ -334,16 +335,26 @@ fn a_checkpoint_of_another_seedbed_is_stale() {
 /// Worlds with retries or with clocks are decided by several searches, one after the other.
 #[test]
 fn a_check_of_several_searches_is_resumed() {
-    let retries = crate::clients::retries::retrying(2, false);
-    let fifo = retries.clone().fifo().into();
-    for scenario in [retries.into(), fifo, crate::end_to_end::horizon::with_distinct_stamps(3)] {
-        let expected = plain(&scenario);
-        assert_eq!(expected["verdict"], "holds");
-        for depth_max in [Some(4), None] {
-            let folder = tempfile::tempdir().unwrap();
-            Run::create(folder.path(), depth_max).check(&scenario);
-            let found = Run { processes: 2, ..Run::resume(folder.path()) }.check(&scenario);
-            assert_eq!((found.report, found.stale), (expected.clone(), None), "{depth_max:?}");
-        }
+    assert_resumed(&retrying(1, false).into());
+    assert_resumed(&retrying(1, false).fifo().into());
+    assert_resumed(&crate::end_to_end::horizon::with_distinct_stamps(3));
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_a_check_of_two_retried_requests_is_resumed() {
+    assert_resumed(&retrying(2, false).into());
+    assert_resumed(&retrying(2, false).fifo().into());
+}
+
+/// Asserts that a scenario holds, with the same report after a checkpoint early on or at the end.
+fn assert_resumed(scenario: &AnyScenario) {
+    let expected = plain(scenario);
+    assert_eq!(expected["verdict"], "holds");
+    for depth_max in [Some(4), None] {
+        let folder = tempfile::tempdir().unwrap();
+        Run::create(folder.path(), depth_max).check(scenario);
+        let found = Run { processes: 2, ..Run::resume(folder.path()) }.check(scenario);
+        assert_eq!((found.report, found.stale), (expected.clone(), None), "{depth_max:?}");
     }
 }

@@ -44,10 +44,20 @@ fn the_engines_agree_under_each_kind_of_fault() {
 
 #[test]
 fn the_engines_agree_under_all_faults_at_once() {
+    compare_under_all_faults(3);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_the_engines_agree_on_longer_runs_under_all_faults() {
+    compare_under_all_faults(4);
+}
+
+fn compare_under_all_faults(depth: usize) {
     for (time, params) in kinds_of_time() {
         for links in [Links::Unordered, Links::Fifo] {
             let params = with_all_faults(Params { skew: 0, ..params.clone() });
-            same(busy_world(&params, links, true), Some(4), &format!("{time}, {links:?}"));
+            same(busy_world(&params, links, true), Some(depth), &format!("{time}, {links:?}"));
         }
     }
 }

@@ -48,8 +48,19 @@ fn no_identifier_comes_again_after_many_retries() {
 
 #[test]
 fn a_client_that_retries_for_ever_can_be_checked() {
+    retrying(2, false).check().assert_holds();
+    holds_on_each_kind_of_link(1);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_a_client_that_retries_two_requests_can_be_checked() {
+    holds_on_each_kind_of_link(2);
+}
+
+fn holds_on_each_kind_of_link(numbers: u16) {
     for pauses in [false, true] {
-        let scenario = retrying(2, pauses);
+        let scenario = retrying(numbers, pauses);
         scenario.check().assert_holds();
         scenario.clone().losses(1).check().assert_holds();
         scenario.clone().fifo().check().assert_holds();
