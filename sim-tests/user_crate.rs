@@ -110,6 +110,7 @@ fn cargo_command(folder: &Path, args: &[&str]) -> Command {
         .env_remove("CARGO_ENCODED_RUSTFLAGS")
         .env_remove("GITHUB_ACTIONS")
         .env("RUST_BACKTRACE", "0")
+        .env("CARGO_PROFILE_DEV_DEBUG", "false")
         .env("CARGO_TARGET_DIR", target());
     command
 }
