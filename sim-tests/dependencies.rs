@@ -52,6 +52,22 @@ fn the_quickstart_builds_only_its_protocols() {
     assert_eq!(added, ["models-locks", "models-memory", "models-parts", "models-replication"]);
 }
 
+/// `cargo package` does not find a dependency with `publish = false`, so `.ci/install-packages`
+/// would fail.
+#[test]
+fn each_part_of_the_command_can_be_packaged() {
+    let tree = tree(&["-p", "models", "--edges", "normal"], "none");
+    let root = format!("({}", crate::root().display());
+    // The first line is `models` itself, on which no package depends.
+    let folders = tree.lines().skip(1).filter_map(|line| line.split_once(&root)?.1.split_once(')'));
+    let folders = BTreeSet::from_iter(folders.map(|(folder, _)| folder.trim_start_matches('/')));
+    assert!(folders.contains("models/parts"), "{folders:?}");
+    for folder in folders {
+        let manifest = std::fs::read_to_string(crate::root().join(folder).join("Cargo.toml"));
+        assert!(!manifest.expect("it is there").contains("\npublish = false"), "{folder}");
+    }
+}
+
 /// The whole lists: `UPDATE=1 cargo test dependencies` rewrites them.
 #[test]
 fn the_lists_are_known() {
