@@ -65,7 +65,7 @@ fn models() -> Vec<&'static str> {
 fn settings() -> Vec<String> {
     let table = Params::default().table();
     let keys = table.as_object().into_iter().flat_map(|table| table.keys());
-    let of_schedule = crate::world::schedule::settings::all().map(|setting| setting.name);
+    let of_schedule = crate::world::old_schedule::all().map(|setting| setting.name);
     keys.map(String::as_str).chain(of_schedule).map(|key| format!("{key}=")).collect()
 }
 

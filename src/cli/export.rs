@@ -6,7 +6,7 @@ use crate::process::replace_file;
 use crate::scenario::AnyScenario;
 use crate::trace::diagram::Diagram;
 use crate::trace::{TraceFile, shiviz, svg, text};
-use crate::world::node_names::NodeNames;
+use crate::world::NodeNames;
 
 use super::args::{Export, Form};
 use super::{Status, UsageError};

@@ -13,8 +13,7 @@ use crate::stateright::explore::{SHORT, listen};
 use crate::trace::listing::{Listing, Selection};
 use crate::trace::resemblance::Kept;
 use crate::trace::{TraceFile, svg};
-use crate::world::verify::Violation;
-use crate::world::{Clocks, Params};
+use crate::world::{Clocks, Params, Violation};
 
 use super::args::{Explore, Replay, node};
 use super::print::coloured;

@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use crate::prelude::*;
 use crate::protocol::{Effect, Retries, Shown};
 use crate::show;
-use crate::world::limit;
+use crate::world::{MANY_RETRIES, reach_limit};
 
 use super::log::{Answers, Background, Connection, HasBugs, Log, Progress, Unanswered};
 use super::recipe::RecipeValue;
@@ -139,12 +139,12 @@ impl<S: Protocol> Task<S> {
     /// Takes the next sequence number. `is_watched` says whether a search may end here.
     fn advance(&mut self, is_watched: bool) {
         if is_watched && self.sequence >= RETRIES_WATCHED {
-            limit::reach(limit::MANY_RETRIES);
+            reach_limit(MANY_RETRIES);
         }
         self.sequence += 1;
         let most = RequestId::sequences_of(self.call.number.into());
         if self.sequence == most {
-            limit::reach(&format!("the call {} can make {most} requests", self.call));
+            reach_limit(&format!("the call {} can make {most} requests", self.call));
         }
     }
 

@@ -18,8 +18,7 @@ use crate::trace::ending::words_with_ending;
 use crate::trace::shrink::{self, ShrinkOptions, Shrunk};
 use crate::trace::{self, TraceFile};
 use crate::world::refine::refine;
-use crate::world::verify::Violation;
-use crate::world::{Clocks, Faults, Instance, Links, Params, Partition, PartitionKind};
+use crate::world::{Clocks, Faults, Instance, Links, Params, Partition, PartitionKind, Violation};
 
 /// The kinds of fault: the columns of the matrix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::check::Verdict;
 use crate::judge::plural::counted;
 use crate::run::{Agreement, CheckReport, SimulateReport};
-use crate::world::verify::Violation;
+use crate::world::Violation;
 
 use super::matrix::{self, Row};
 use super::on_madsim::OnMadsim;

@@ -14,8 +14,7 @@ use crate::scenario::{AnyScenario, named};
 use crate::simulate::SimulateOptions;
 use crate::trace::shrink::{ShrinkOptions, Size};
 use crate::trace::{TraceFile, VERSION};
-use crate::world::verify::Violation;
-use crate::world::{Expect, Params};
+use crate::world::{Expect, Params, Violation};
 
 /// The folder of the corpus, below the folder of the reports.
 pub const FOLDER: &str = "regressions";

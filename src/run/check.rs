@@ -12,7 +12,7 @@ use crate::scenario::AnyScenario;
 use crate::trace;
 use crate::trace::ending::words_with_ending;
 use crate::trace::saved::with_start;
-use crate::world::schedule::settings::is_timing;
+use crate::world::old_schedule::is_timing;
 use crate::world::{Expect, Instance, Params};
 
 use super::agreement::Agreement;

@@ -6,13 +6,11 @@ use std::time::Instant;
 
 use crate::check::{CheckOptions, NOT_PURE, Verdict};
 use crate::judge::plural::{counted, counted_as};
-use crate::process;
 use crate::protocol::identity::{Audit, Identity, NONDETERMINISTIC, StateClasses};
 use crate::scenario::AnyScenario;
-use crate::trace;
 use crate::world::panics::caught;
-use crate::world::verify::Violation;
-use crate::world::{ActionKind, BadParam, Instance, Params, Words, World, digest_of};
+use crate::world::{ActionKind, BadParam, Instance, Params, Violation, Words, World, digest_of};
+use crate::{process, trace};
 
 use super::Unsupported;
 use super::check_report::{CheckReport, check_agrees};

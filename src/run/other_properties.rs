@@ -4,8 +4,7 @@
 use crate::check::{CheckOptions, Verdict};
 use crate::judge::plural::counted;
 use crate::scenario::AnyScenario;
-use crate::world::CALLS_RETURN;
-use crate::world::verify::WELL_FORMED;
+use crate::world::{CALLS_RETURN, WELL_FORMED};
 
 use super::agreement::Agreement;
 use super::check_report::CheckReport;

@@ -11,8 +11,9 @@ use crate::trace::feasible::{self, Feasibility};
 use crate::trace::lenient_replay::{LenientReplay, lenient_replay};
 use crate::trace::listing::Listing;
 use crate::trace::{self, BadTrace, Replayed, TraceFile, point_of_no_return, viewer};
-use crate::world::verify::{PropertyChecker, Violation};
-use crate::world::{Action, ActionKind, Clocks, Instance, Params, Schedule, refine};
+use crate::world::{
+    Action, ActionKind, Clocks, Instance, Params, PropertyChecker, Schedule, Violation, refine,
+};
 
 use super::{Unsupported, fine_grained};
 

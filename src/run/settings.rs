@@ -7,7 +7,7 @@ use seedbed_support::sorting::CompactSort;
 use crate::judge::spelling::hint;
 use crate::protocol::NamedFault;
 use crate::scenario::AnyScenario;
-use crate::world::schedule::settings as schedule;
+use crate::world::old_schedule as schedule;
 use crate::world::{BadParam, Instance, Params, current_name, settings};
 
 #[cfg(feature = "cli")]

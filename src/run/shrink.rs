@@ -4,8 +4,7 @@ use crate::scenario::AnyScenario;
 use crate::trace::adapted::Adapted;
 use crate::trace::shrink::{self, ShrinkOptions, Shrunk, Size};
 use crate::trace::{self, BadTrace, Replayed, TraceFile};
-use crate::world::Params;
-use crate::world::verify::Violation;
+use crate::world::{Params, Violation};
 
 use super::Unsupported;
 use super::replay::at_rest_in_time;

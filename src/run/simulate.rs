@@ -8,9 +8,8 @@ use crate::scenario::AnyScenario;
 use crate::simulate::spread::Spread;
 use crate::simulate::{self, Effort, Run, Scheduler, SimulateOptions, Simulated};
 use crate::trace::TraceFile;
-use crate::world::schedule::settings::is_of_layers;
-use crate::world::schedule::{Schedule, USUAL_CALL_INTERVAL};
-use crate::world::{BadParam, Instance, Params, System};
+use crate::world::old_schedule::is_of_layers;
+use crate::world::{BadParam, Instance, Params, Schedule, System, USUAL_CALL_INTERVAL};
 
 use super::agreement::Agreement;
 use super::check_report::schedule_note;

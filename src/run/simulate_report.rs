@@ -10,8 +10,7 @@ use crate::judge::plural::counted;
 use crate::simulate::run::SEEDS_IN_FULL;
 use crate::simulate::{Failure, Scheduler};
 use crate::trace::TraceFile;
-use crate::world::verify::Violation;
-use crate::world::{Action, Expect, Instance, Params, refine};
+use crate::world::{Action, Expect, Instance, Params, Violation, refine};
 
 use super::agreement::Agreement;
 

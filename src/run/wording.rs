@@ -9,9 +9,7 @@ use crate::scenario::AnyScenario;
 use crate::trace::evidence::{Evidence, NODES_MAX};
 use crate::trace::feasible::Feasibility;
 use crate::trace::{self, TraceFile};
-use crate::world::node_names::NodeNames;
-use crate::world::wording::Wording;
-use crate::world::{Action, Armed, InFlightMessage, Words, World};
+use crate::world::{Action, Armed, InFlightMessage, NodeNames, Wording, Words, World};
 
 use super::check_report::CheckReport;
 use super::simulate_report::SimulateReport;

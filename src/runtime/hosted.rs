@@ -11,8 +11,10 @@ use crate::simulate::spread::Spread;
 use crate::simulate::{GAVE_UP, Run, outcomes};
 use crate::world::panics::caught;
 use crate::world::refine::{Refinement, refine};
-use crate::world::verify::{AtRest, PropertyChecker, Violation};
-use crate::world::{Budget, CALLS_RETURN, Digest, Faults, Instance, Prospect, System, World};
+use crate::world::{
+    AtRest, Budget, CALLS_RETURN, Digest, Faults, Instance, PropertyChecker, Prospect, System,
+    Violation, World,
+};
 
 use super::RuntimeRun;
 use super::madsim::{ACTIONS_WAITED, End};

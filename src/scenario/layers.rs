@@ -13,7 +13,7 @@ use crate::protocol::files::{self, FileDisk, Files, RecordCodec};
 use crate::protocol::layers::ConnectionSettings;
 use crate::protocol::named_fault::NAMED_FAULTS_MAX;
 use crate::protocol::{Layers, NamedFault, NodeId, Protocol, Value};
-use crate::world::schedule::settings::named_by;
+use crate::world::old_schedule::named_by;
 use crate::world::{Ignored, InFlight, Links, Msg, Params, Schedule};
 
 use super::draft::Declared;

@@ -11,8 +11,7 @@ use crate::judge::object::Object;
 use crate::judge::{Assumptions, BUDGET, Calls, Model, Need, Verdict, linearizable, model_named};
 use crate::protocol::Protocol;
 use crate::world::second_judge::Order;
-use crate::world::verify::NO_ORDER;
-use crate::world::{self, CALLS_RETURN, HistoryForm, Kind};
+use crate::world::{self, CALLS_RETURN, HistoryForm, Kind, NO_ORDER};
 
 use super::monitor::Fold;
 use super::{Event, Monitor, Node, Record, System, Watch};

@@ -28,10 +28,7 @@ use crate::process::{self, Progress};
 use crate::protocol::NodeId;
 use crate::trace::evidence::Evidence;
 use crate::trace::{point_of_no_return, svg};
-use crate::world::node_names::NodeNames;
-use crate::world::verify::{PropertyChecker, Violation};
-use crate::world::wording::Wording;
-use crate::world::{Action, Instance, Kind, World};
+use crate::world::{Action, Instance, Kind, NodeNames, PropertyChecker, Violation, Wording, World};
 
 /// Whether a property holds in a state. stateright takes only functions without captures, so there
 /// is one for each place in the scenario's list, and it asks the model for the property there.

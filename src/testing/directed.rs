@@ -6,10 +6,7 @@ use crate::protocol::Checkable;
 use crate::scenario::{Scenario, System};
 use crate::trace::enabled_as;
 use crate::trace::saved::{Written, is_start, start};
-use crate::world::World;
-use crate::world::node_names::identifiers;
-use crate::world::verify::{PropertyChecker, Violation};
-use crate::world::wording::Wording;
+use crate::world::{PropertyChecker, Violation, Wording, World, identifiers};
 
 /// The state that a directed run has reached: see [`Scenario::run`].
 #[doc(alias = "directed test")]

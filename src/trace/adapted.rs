@@ -11,8 +11,10 @@ use std::collections::{HashMap, HashSet};
 use std::fmt;
 use std::sync::Arc;
 
-use crate::world::verify::{NO_DEADLOCK, Violation, WELL_FORMED};
-use crate::world::{Action, ActionKind, CALLS_RETURN, Draws, Instance, Work, World};
+use crate::world::{
+    Action, ActionKind, CALLS_RETURN, Draws, Instance, NO_DEADLOCK, Violation, WELL_FORMED, Work,
+    World,
+};
 
 use super::metered::metered;
 use super::resemblance::{Kept, shared_names_to_half};

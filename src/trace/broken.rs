@@ -4,8 +4,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use crate::world::verify::Violation;
-use crate::world::{Action, ActionKind, Choices, Instance, Params};
+use crate::world::{Action, ActionKind, Choices, Instance, Params, Violation};
 
 use super::ending::words_with_ending;
 

@@ -7,10 +7,9 @@ use std::collections::{HashMap, VecDeque};
 use seedbed_support::sorting::CompactSort;
 
 use crate::protocol::{CallId, NodeId, Outcome};
-use crate::world::verify::Violation;
-use crate::world::wording::Wording;
 use crate::world::{
-    Action, ActionKind, CALLS_RETURN, InFlightMessage, Model, Msg, Numbered, Status, World,
+    Action, ActionKind, CALLS_RETURN, InFlightMessage, Model, Msg, Numbered, Status, Violation,
+    Wording, World,
 };
 
 use super::explanation::{Explanation, explanation};

@@ -4,8 +4,7 @@
 
 use std::sync::Arc;
 
-use crate::world::verify::{ROUNDS_TO_SETTLE, Violation};
-use crate::world::{Action, Instance, Kind, State, Work, World};
+use crate::world::{Action, Instance, Kind, ROUNDS_TO_SETTLE, State, Violation, Work, World};
 
 use super::metered::metered;
 use super::saved::Step;

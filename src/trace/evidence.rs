@@ -1,12 +1,11 @@
 //! What the last state of a counterexample says about its violation: the values that the property
 //! compared, and the other properties that fail there.
 
-use crate::protocol::NodeId;
-use crate::protocol::notes;
+use crate::protocol::{NodeId, notes};
 use crate::world::panics::caught;
-use crate::world::verify::{NO_ORDER, PropertyChecker, ROUNDS_TO_SETTLE, Violation};
-use crate::world::wording::Wording;
-use crate::world::{Action, Kind, Liveness, World};
+use crate::world::{
+    Action, Kind, Liveness, NO_ORDER, PropertyChecker, ROUNDS_TO_SETTLE, Violation, Wording, World,
+};
 
 use super::explanation::contradicting_calls;
 

@@ -8,8 +8,7 @@
 use crate::judge::Verdict;
 use crate::protocol::{CallId, NodeId};
 use crate::world::panics::caught;
-use crate::world::verify::Violation;
-use crate::world::{Action, ActionKind, InFlightMessage, Kind, World};
+use crate::world::{Action, ActionKind, InFlightMessage, Kind, Violation, World};
 
 use super::step;
 

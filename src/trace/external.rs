@@ -2,8 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::world::node_names::NodeNames;
-use crate::world::verify::Violation;
+use crate::world::{NodeNames, Violation};
 
 use super::diagram::Diagram;
 use super::viewer::{self, data};

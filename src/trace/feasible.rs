@@ -19,11 +19,11 @@ use std::sync::Arc;
 use seedbed_support::sorting::CompactSort;
 use serde::{Deserialize, Serialize};
 
-use crate::world::verify::{PropertyChecker, Violation};
-use crate::world::{Action, ActionKind, Instance, System, World};
+use crate::world::{Action, ActionKind, Instance, PropertyChecker, System, Violation, World};
 
 use constraints::{Arrival, TimingConstraints};
 use solver::search;
+
 pub use solver::{Bound, solve};
 
 /// The result of a search for times.

@@ -6,12 +6,12 @@
 
 use std::sync::Arc;
 
-use crate::world::verify::{PropertyChecker, Violation};
-use crate::world::{Action, Instance};
+use crate::world::{Action, Instance, PropertyChecker, Violation};
 
 use super::TraceFile;
 use super::adapted::Adapted;
 use super::substitute::take_nearest;
+
 pub use super::substitute::{client, detour, nearest, start};
 
 /// The result of a lenient replay.

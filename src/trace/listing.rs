@@ -13,11 +13,9 @@ use seedbed_support::sorting::CompactSort;
 
 use crate::judge::report::markup::shortened;
 use crate::protocol::NodeId;
-use crate::world::node_names::NodeNames;
-use crate::world::verify::Violation;
-use crate::world::wording::Wording;
 use crate::world::{
-    Action, ActionKind, CALLS_RETURN, Fate, InFlightMessage, Instance, Kind, Property, World,
+    Action, ActionKind, CALLS_RETURN, Fate, InFlightMessage, Instance, Kind, NodeNames, Property,
+    Violation, Wording, World,
 };
 
 use super::adapted::Change;

@@ -5,8 +5,7 @@
 use std::collections::HashSet;
 
 use crate::check::space::{Resends, Space};
-use crate::world::verify::{self, Violation, repeated};
-use crate::world::{Action, ActionKind, Liveness, World};
+use crate::world::{Action, ActionKind, Liveness, Violation, World, repeated, verify};
 
 /// A path of worlds and the actions between them.
 type Path = [(World, Option<Action>)];

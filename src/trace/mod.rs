@@ -52,9 +52,9 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::world::verify::{PropertyChecker, Violation};
 use crate::world::{
-    Action, ActionKind, CALLS_RETURN, Clocks, Instance, Kind, Liveness, Params, Property, World,
+    Action, ActionKind, CALLS_RETURN, Clocks, Instance, Kind, Liveness, Params, Property,
+    PropertyChecker, Violation, World,
 };
 
 use saved::{Step, Transition};

@@ -8,8 +8,7 @@
 use std::collections::HashSet;
 
 use crate::check::space::Space;
-use crate::world::verify::{PropertyChecker, Violation};
-use crate::world::{Action, Effort, Work, World};
+use crate::world::{Action, Effort, PropertyChecker, Violation, Work, World};
 
 use super::diagram::{self, Diagram};
 use super::metered::metered;

@@ -4,9 +4,8 @@ use std::sync::Arc;
 
 use crate::protocol::named_fault::FaultPoint;
 use crate::protocol::{CallId, Layers, NodeId, ProcessId};
-use crate::world::wording::Wording;
 use crate::world::{
-    Action, ActionKind, Choices, CrashPoint, Draws, Instance, Offer, Sort, Words, World,
+    Action, ActionKind, Choices, CrashPoint, Draws, Instance, Offer, Sort, Wording, Words, World,
 };
 
 /// An enabled action, and the world after it.

@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::world::node_names::NodeNames;
+use crate::world::NodeNames;
 
 use super::diagram::{Diagram, Fate, Kind, Message};
 

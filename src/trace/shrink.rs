@@ -26,16 +26,18 @@ use std::sync::Arc;
 
 use crate::check::{self, CheckOptions, Verdict};
 use crate::process;
-use crate::world::verify::{PropertyChecker, Violation};
-use crate::world::{Action, ActionKind, CALLS_RETURN, Instance, Params, Work, World};
+use crate::world::{
+    Action, ActionKind, CALLS_RETURN, Instance, Params, PropertyChecker, Violation, Work, World,
+};
 
-pub use super::broken::{Broken, Size};
 use super::metered::metered;
 use super::saved::{Step, Transition};
 use super::substitute::take_nearest;
 use super::{BadTrace, lenient_replay};
 use same_bug::Bug;
 use worlds::Worlds;
+
+pub use super::broken::{Broken, Size};
 
 /// The first passes divide a long run into at most this many parts.
 const COARSE: usize = 32;

@@ -4,11 +4,10 @@
 use std::fmt::Write;
 
 use crate::protocol::{CallId, NodeId};
-use crate::world::node_names::NodeNames;
 use crate::world::value::{Value, difference, parse};
-use crate::world::wording::Wording;
 use crate::world::{
-    Action, ActionKind, Client, InFlightMessage, Kind, Monitors, Numbered, Status, Words, World,
+    Action, ActionKind, Client, InFlightMessage, Kind, Monitors, NodeNames, Numbered, Status,
+    Wording, Words, World,
 };
 
 use super::unsent;

@@ -1,8 +1,7 @@
 //! The space-time diagram for terminals: a column for each client and node, a line for each step,
 //! and its description at the right.
 
-use crate::world::Status;
-use crate::world::node_names::NodeNames;
+use crate::world::{NodeNames, Status};
 
 use super::diagram::{Diagram, Fate};
 

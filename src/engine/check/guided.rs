@@ -3,8 +3,7 @@
 
 use std::sync::Arc;
 
-use crate::world::verify::{PropertyChecker, repeated};
-use crate::world::{Action, Instance, Kind, Liveness, World};
+use crate::world::{Action, Instance, Kind, Liveness, PropertyChecker, World, repeated};
 
 use super::{Checked, Verdict};
 

@@ -80,15 +80,14 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::world::verify::Violation;
-use crate::world::{Action, Instance};
+use crate::world::{Action, Instance, Violation};
+
+use reduce::{InjectedBug, Reduce, Reduction};
 
 #[doc(hidden)]
 pub use fallback::NOT_PURE;
 #[doc(hidden)]
 pub use search::search;
-
-use reduce::{InjectedBug, Reduce, Reduction};
 
 /// The model checker and the search order to use.
 #[doc(alias = "engine")]

@@ -8,12 +8,11 @@ use seedbed_checkers::verdict::Verdict;
 
 use crate::protocol::connections::Notice;
 use crate::protocol::{Chooser, Circumstances, Layers, NodeId, Retries, notes};
-use crate::world::horizon::many_later_times;
 use crate::world::panics::{Author, by, caught};
 use crate::world::second_judge::SecondJudge;
 use crate::world::{
     Caller, Context, Disk, Event, FaultTimer, Input, Kind, Lane, Machine, Model, Monitors, Msg, Op,
-    Record, Running, Sort, State, System, Timer, take_remarks,
+    Record, Running, Sort, State, System, Timer, many_later_times, take_remarks,
 };
 
 use super::clock::{Clock, LATER, have_same_outline};

@@ -37,6 +37,11 @@ use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use crate::world::{Action, Instance, Violation};
+
+use spread::Spread;
+use totals::{Sampler, Totals};
+
 pub use campaign::{Campaign, WorldSize};
 #[doc(hidden)]
 pub use log::Log;
@@ -48,13 +53,8 @@ pub use run::{Run, run, run_with};
 pub use scheduler::Scheduler;
 pub use seeds::{parse_duration, parse_seeds};
 
-use spread::Spread;
-use totals::{Sampler, Totals};
-
-use crate::world::verify::Violation;
 #[doc(hidden)]
 pub use crate::world::verify::unsettled;
-use crate::world::{Action, Instance};
 
 /// The options of a simulation.
 #[derive(Clone, Debug)]

@@ -10,11 +10,17 @@ use rand_chacha::rand_core::SeedableRng;
 use crate::process;
 use crate::protocol::{Chance, Chooser, NodeId};
 use crate::world::panics::caught;
-use crate::world::verify::{PropertyChecker, Violation};
 use crate::world::{
-    Action, ActionKind, Context, Digest, InFlight, Instance, Kind, Machine, Params, Prospect,
-    Status, System,
+    Action, ActionKind, Context, Digest, InFlight, Instance, Kind, Machine, Params,
+    PropertyChecker, Prospect, Status, System, Violation,
 };
+
+use super::faults::{Plan, Window};
+use super::log::Log;
+use super::queue::{Due, Queue};
+use super::radix_heap::Entry;
+use super::scheduler::{Extent, Policy, Scheduler};
+use super::spread::Spread;
 
 mod clients;
 mod ending;
@@ -27,13 +33,6 @@ mod step;
 pub use clients::outcomes;
 pub use ending::GAVE_UP;
 pub use ending::has_waited_enough;
-
-use super::faults::{Plan, Window};
-use super::log::Log;
-use super::queue::{Due, Queue};
-use super::radix_heap::Entry;
-use super::scheduler::{Extent, Policy, Scheduler};
-use super::spread::Spread;
 
 /// The result of simulating one seed.
 #[derive(Debug)]

@@ -19,141 +19,65 @@
 // `World::enabled` and `World::apply` are the transition relation. `crate::check::space` defines
 // which of its transitions a search omits.
 
-#[doc(hidden)]
-pub mod panics;
+mod base;
+mod properties;
+mod quiescence;
 #[doc(hidden)]
 pub mod refine;
 #[doc(hidden)]
 pub mod settings;
-#[doc(hidden)]
-pub mod value;
-pub mod verify;
-
-mod act;
-mod action;
-mod choices;
-mod copies;
-mod digest;
-mod effect_sink;
-mod effort;
-mod enabled;
-mod enabled_calls;
-mod faults;
-mod final_phase;
-mod global_state;
-pub(crate) mod horizon;
-mod instance;
-mod lanes;
-#[doc(hidden)]
-pub mod limit;
-mod links;
-mod machine;
-mod named_faults;
-mod no_op;
-#[doc(hidden)]
-pub mod node_names;
-mod page_cache;
-mod params;
-mod partition;
-mod parts;
-mod pending;
-mod probe;
-mod prospect;
-mod record;
-#[doc(hidden)]
-pub mod schedule;
-#[doc(hidden)]
-pub mod second_judge;
-mod seen;
-pub(crate) mod settle;
-mod standstill;
-mod symmetry;
+mod state;
+mod step;
 mod system;
 mod text;
-mod time;
-mod wanted;
-#[doc(hidden)]
-pub mod wording;
+mod validation;
 
-pub use action::{Action, ActionKind, CrashPoint};
+pub use base::{CALLS_RETURN, Expect, Partition, PartitionKind, Renaming};
 #[doc(hidden)]
-pub use choices::Choices;
+pub use base::{
+    Digest, DigestMap, Disk, Interval, Kind, Liveness, MANY_RETRIES, Monitors, Msg, NO_DEADLOCK,
+    NO_ORDER, Numbered, Op, Property, Ret, Sort, State, Timer, Violation, WELL_FORMED, digest_of,
+    keep_copies, panics, reach_limit, repeated, stands_still, with_answers,
+};
+pub(crate) use base::{DigestSet, KEEPS_IDENTIFIERS};
 #[doc(hidden)]
-pub use choices::{record_fault, with_survivors};
+pub use properties::{AtRest, PropertyChecker, no_time_passed};
 #[doc(hidden)]
-pub use copies::{keep_copies, with_answers};
+pub use quiescence::{Effort, Prospect, ROUNDS_TO_SETTLE, Restless, Time, Work};
+pub(crate) use quiescence::{Interpreter, NEVER_SETTLES, Point, Settling, Uncached};
+pub(crate) use settings::NamedBudgets;
+pub use settings::{BadParam, Clocks, Faults, Ignored, InFlight, Link, Links, Params, Schedule};
 #[doc(hidden)]
-pub use digest::DigestMap;
-pub(crate) use digest::DigestSet;
+pub use settings::{Budget, USUAL_CALL_INTERVAL, current_name};
 #[doc(hidden)]
-pub use digest::{Digest, digest_of};
+pub use state::{
+    Armed, Content, Departure, Draws, Fate, InFlightMessage, LinkTimes, Offer, PendingState, Topic,
+    World, goes_after, is_newest,
+};
+pub(crate) use state::{discard_undeliverable, stays_behind};
+pub use step::{Action, ActionKind, CrashPoint};
 #[doc(hidden)]
-pub use effect_sink::{EffectSink, Env, Refused, Tearing};
-#[doc(hidden)]
-pub use effort::{Effort, Work};
-pub(crate) use enabled::stays_behind;
-#[doc(hidden)]
-pub use enabled::{Topic, goes_after, is_newest};
-#[doc(hidden)]
-pub use faults::Budget;
-pub use faults::Faults;
-pub use final_phase::FINAL_PHASE;
-#[doc(hidden)]
-pub use final_phase::FinalCall;
-pub(crate) use final_phase::NEVER_SETTLES;
-#[doc(hidden)]
-pub use global_state::World;
-pub use instance::{CALLS_RETURN, Expect, Instance};
-#[doc(hidden)]
-pub use instance::{Kind, Liveness, Property};
-#[doc(hidden)]
-pub use lanes::Lane;
-pub(crate) use lanes::discard_undeliverable;
-#[doc(hidden)]
-pub use lanes::{PacketKind, refusal_of, resets_at_crash};
-#[doc(hidden)]
-pub use links::{Departure, LinkTimes};
-pub(crate) use machine::first_violation;
-#[doc(hidden)]
-pub use machine::{
-    Caller, ClockUse, Context, Disk, Effect, Event, Input, Machine, Model, Monitors, Msg, Numbered,
-    Op, Ret, Sort, State, Timer, Words,
+pub use step::{
+    Choices, Context, Effect, EffectSink, Event, Input, Lane, PacketKind, Refused, Tearing,
+    record_fault, with_survivors,
 };
 #[doc(hidden)]
-pub use named_faults::FaultTimer;
-pub(crate) use named_faults::NamedBudgets;
+pub use system::{
+    Caller, Client, ClockUse, Entry, Env, FaultTimer, FinalCall, Machine, Model, Node, PageCache,
+    Part, Record, Running, Seen, System, Words, exit_index, refusal_of, resets_at_crash,
+    second_judge,
+};
+pub use system::{FINAL_PHASE, HistoryForm, Instance, Status};
+pub(crate) use system::{first_violation, many_later_times, needs_later_horizon, take_remarks};
 #[doc(hidden)]
-pub use no_op::Fate;
+pub use text::{NodeNames, Wording, identifiers, value};
+
 #[doc(hidden)]
-pub use page_cache::PageCache;
-#[doc(hidden)]
-pub use params::current_name;
-pub use params::{BadParam, Clocks, Ignored, InFlight, Links, Params};
-pub use partition::{Partition, PartitionKind};
-#[doc(hidden)]
-pub use parts::Content;
-#[doc(hidden)]
-pub use pending::{Armed, InFlightMessage, PendingState};
-#[doc(hidden)]
-pub use prospect::Prospect;
-pub use record::HistoryForm;
-#[doc(hidden)]
-pub use record::{Entry, Record};
-pub use schedule::{Link, Schedule};
-#[doc(hidden)]
-pub use seen::{Part, Seen};
-#[doc(hidden)]
-pub use settle::Restless;
-#[doc(hidden)]
-pub use standstill::Time;
-pub use symmetry::Renaming;
-pub use system::Status;
-#[doc(hidden)]
-pub use system::exit_index;
-pub(crate) use system::take_remarks;
-#[doc(hidden)]
-pub use system::{Client, Node, Running, System};
-#[doc(hidden)]
-pub use time::Interval;
-#[doc(hidden)]
-pub use wanted::{Draws, Offer};
+pub use self::validation::old_schedule;
+
+/// Violations of properties, and the evaluation of properties in a state.
+pub mod verify {
+    pub use super::base::{NO_DEADLOCK, Violation, WELL_FORMED, repeated, stands_still};
+    pub use super::properties::{AtRest, PropertyChecker, no_time_passed, unsettled};
+    pub use super::quiescence::{ROUNDS_TO_SETTLE, unanswered};
+}

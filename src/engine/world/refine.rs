@@ -9,8 +9,9 @@ use std::sync::Arc;
 use seedbed_support::plural::counted;
 
 use crate::process;
-
-use super::{Action, ActionKind, ClockUse, Instance, World};
+use crate::world::state::World;
+use crate::world::step::{Action, ActionKind};
+use crate::world::system::{ClockUse, Instance};
 
 /// A log that does not refine the model: the first step that is not enabled, and why.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

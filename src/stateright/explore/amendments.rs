@@ -9,7 +9,7 @@ use stateright::Model;
 
 use crate::stateright::WorldModel;
 use crate::trace::step;
-use crate::world::wording::Wording;
+use crate::world::Wording;
 
 use super::walk::{self, Walk};
 

@@ -4,8 +4,7 @@
 use stateright::Model;
 
 use crate::stateright::WorldModel;
-use crate::world::wording::Wording;
-use crate::world::{Action, ActionKind, World};
+use crate::world::{Action, ActionKind, Wording, World};
 
 /// The indices in a path's address. `None` if it has something else.
 pub(super) fn indices(address: &str) -> Option<Vec<usize>> {

@@ -15,8 +15,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::trace::substitute::{self, take_nearest};
-use crate::world::verify::{PropertyChecker, Violation, WELL_FORMED};
-use crate::world::{Action, CALLS_RETURN, Draws, Instance, Kind, Params, Topic, World};
+use crate::world::{
+    Action, CALLS_RETURN, Draws, Instance, Kind, Params, PropertyChecker, Topic, Violation,
+    WELL_FORMED, World,
+};
 
 use super::worlds::Worlds;
 

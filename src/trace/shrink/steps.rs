@@ -1,7 +1,6 @@
 //! The passes that remove or simplify steps, within one configuration.
 
-use crate::world::verify::PropertyChecker;
-use crate::world::{Action, ActionKind};
+use crate::world::{Action, ActionKind, PropertyChecker};
 
 use super::{SHORT, Shrinker, caller};
 

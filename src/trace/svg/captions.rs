@@ -1,7 +1,7 @@
 //! The text beside each row of a diagram: the step's sentence, and notes on what else it did.
 
 use crate::trace::diagram::{Call, Diagram, Fate, Kind, Message};
-use crate::world::node_names::NodeNames;
+use crate::world::NodeNames;
 
 /// If a step loses more messages, its caption counts them. Their arrows have their texts.
 const LOST_MAX: usize = 3;

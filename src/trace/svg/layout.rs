@@ -2,7 +2,7 @@
 //! steps, and their captions. A row is as high as its wrapped caption, so no text is cut.
 
 use crate::trace::diagram::Diagram;
-use crate::world::node_names::NodeNames;
+use crate::world::NodeNames;
 
 use super::Scale;
 use super::captions::{Phrase, captions};

@@ -9,8 +9,7 @@ mod wrap;
 use std::fmt::Write;
 
 use crate::judge::report::markup::{self, escaped};
-use crate::world::Status;
-use crate::world::node_names::NodeNames;
+use crate::world::{NodeNames, Status};
 
 use super::diagram::{Call, Diagram, Fate, Kind, Message, Row, Span};
 use layout::{COLUMN, LINE, Layout, MARGIN};

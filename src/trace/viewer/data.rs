@@ -3,14 +3,11 @@
 use serde_json::{Map, Value, json};
 
 use crate::protocol::NodeId;
-use crate::trace::Replayed;
 use crate::trace::diagram::{Call, Diagram, Fate, Kind, Message, Row};
 use crate::trace::listing::Listing;
-use crate::trace::step;
-use crate::world::node_names::NodeNames;
+use crate::trace::{Replayed, step};
 use crate::world::panics::caught;
-use crate::world::wording::Wording;
-use crate::world::{self, Armed, Disk, Interval, Liveness, Words, World};
+use crate::world::{self, Armed, Disk, Interval, Liveness, NodeNames, Wording, Words, World};
 
 use super::values::Values;
 

@@ -6,8 +6,7 @@ use std::collections::HashMap;
 use serde::Serialize;
 
 use crate::world::value::Value;
-use crate::world::wording::Wording;
-use crate::world::{Numbered, Sort};
+use crate::world::{Numbered, Sort, Wording};
 
 #[derive(Clone, PartialEq, Eq, Hash, Serialize)]
 #[serde(untagged)]

@@ -10,8 +10,7 @@ use std::collections::BTreeSet;
 
 use crate::check::state::shared::{MARKS_MAX, Shared};
 use crate::world::panics::caught;
-use crate::world::verify::{Violation, WELL_FORMED, repeated};
-use crate::world::{Action, Liveness, World};
+use crate::world::{Action, Liveness, Violation, WELL_FORMED, World, repeated};
 
 use super::fair_sccs::Property;
 use super::fairness::Obligation;

@@ -12,9 +12,10 @@ use std::sync::Arc;
 
 use crate::check::space::Space;
 use crate::check::{CheckOptions, Checked, Verdict};
-use crate::world::horizon::needs_later_horizon;
-use crate::world::verify::{PropertyChecker, Violation};
-use crate::world::{Action, ActionKind, Instance, Liveness, Params, Sort, World};
+use crate::world::{
+    Action, ActionKind, Instance, Liveness, Params, PropertyChecker, Sort, Violation, World,
+    needs_later_horizon,
+};
 
 use super::common::STATES_AHEAD;
 

@@ -19,8 +19,7 @@ mod tests;
 use std::sync::Arc;
 use std::time::Instant;
 
-use crate::world::Instance;
-use crate::world::verify::{PropertyChecker, Violation, repeated};
+use crate::world::{Instance, PropertyChecker, Violation, repeated};
 
 use super::reduce::Reduce;
 use super::space::repeatable::REPEATABLE_MAX;

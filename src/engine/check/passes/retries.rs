@@ -16,9 +16,7 @@ use std::sync::Arc;
 use crate::check::space::{Resends, Space};
 use crate::check::{CheckOptions, Checked, CountedCopies, Verdict};
 use crate::protocol::Retries;
-use crate::world::Instance;
-use crate::world::limit::{KEEPS_IDENTIFIERS, MANY_RETRIES};
-use crate::world::verify::{PropertyChecker, Violation};
+use crate::world::{Instance, KEEPS_IDENTIFIERS, MANY_RETRIES, PropertyChecker, Violation};
 
 use super::common::{STATES_AHEAD, Search, unreduced};
 

@@ -4,8 +4,7 @@ use std::collections::HashSet;
 
 use crate::check::fallback::{NO_PROOF, NOT_PURE};
 use crate::check::{CheckOptions, Verdict};
-use crate::world::verify::Violation;
-use crate::world::{Action, World};
+use crate::world::{Action, Violation, World};
 
 use super::Search;
 

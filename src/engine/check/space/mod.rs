@@ -29,11 +29,13 @@ use std::fmt;
 use std::sync::Arc;
 
 use crate::protocol::{NodeId, Retries};
-use crate::world::verify::PropertyChecker;
-use crate::world::{Action, Effort, Instance, Kind, Part, Property, Refused, World, keep_copies};
+use crate::world::{
+    Action, Effort, Instance, Kind, Part, Property, PropertyChecker, Refused, World, keep_copies,
+};
+
+use repeatable::Repeatable;
 
 pub(super) use concretize::ConcreteRun;
-use repeatable::Repeatable;
 
 /// How a search treats what a node can send again and again without any other change, such as a
 /// retry, a heartbeat, or the answer to one. With every copy, a world would have no end.

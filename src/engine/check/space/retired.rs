@@ -11,7 +11,7 @@
 use seedbed_support::sorting::CompactSort;
 
 use crate::protocol::{Attempt, NodeId};
-use crate::world::limit::KEEPS_IDENTIFIERS;
+use crate::world::KEEPS_IDENTIFIERS;
 use crate::world::{Action, ActionKind, InFlightMessage, Interval, Msg, World};
 
 use super::prompt;

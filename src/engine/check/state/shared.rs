@@ -5,15 +5,14 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
-use super::ids::{MsgId, StepNumber};
 use crate::check::CheckOptions;
 use crate::check::reduce::Reductions;
 use crate::check::space::{Space, repeatable};
 use crate::process;
 use crate::protocol::NodeId;
-use crate::world::verify::PropertyChecker;
-use crate::world::{ActionKind, Instance, Kind, Links, Part, World};
+use crate::world::{ActionKind, Instance, Kind, Links, Part, PropertyChecker, World};
 
+use super::ids::{MsgId, StepNumber};
 use super::interner::Interner;
 use super::locals::LocalStateTable;
 use super::vector::{Layout, Order, StateVector};

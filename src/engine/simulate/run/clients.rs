@@ -8,8 +8,10 @@ use crate::simulate::faults::{below, chance, patience_ticks};
 use crate::simulate::queue::Due;
 use crate::simulate::radix_heap::Entry;
 use crate::world::panics::caught;
-use crate::world::schedule::USUAL_CALL_INTERVAL;
-use crate::world::{ActionKind, Budget, Client, Digest, Instance, Machine, Status, System, Words};
+use crate::world::{
+    ActionKind, Budget, Client, Digest, Instance, Machine, Status, System, USUAL_CALL_INTERVAL,
+    Words,
+};
 
 use super::Simulator;
 

@@ -3,8 +3,10 @@
 use std::hash::Hasher;
 
 use crate::simulate::spread::Spread;
-use crate::world::verify::{AtRest, Violation, no_time_passed, stands_still};
-use crate::world::{CALLS_RETURN, Instance, Prospect, System, Time, Words};
+use crate::world::{
+    AtRest, CALLS_RETURN, Instance, Prospect, System, Time, Violation, Words, no_time_passed,
+    stands_still,
+};
 
 use super::{Run, Simulator};
 

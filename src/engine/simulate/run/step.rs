@@ -4,8 +4,7 @@ use std::hash::Hash;
 
 use crate::protocol::NodeId;
 use crate::simulate::faults::pick;
-use crate::world::verify::Violation;
-use crate::world::{ActionKind, Budget, CrashPoint, Env, State, Tearing, Words};
+use crate::world::{ActionKind, Budget, CrashPoint, Env, State, Tearing, Violation, Words};
 
 use super::Simulator;
 

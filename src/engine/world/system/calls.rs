@@ -3,11 +3,13 @@
 use std::sync::Arc;
 
 use crate::protocol::{CallId, Chooser, Name, NodeId, Outcome};
-use crate::world::{
-    ActionKind, Caller, CrashPoint, EffectSink, Env, Event, FINAL_PHASE, FinalCall, HistoryForm,
-    Input, Machine, Op, Part, Record, Refused, Ret, Tearing, Words,
-};
+use crate::world::base::{Op, Ret};
+use crate::world::step::{ActionKind, CrashPoint, EffectSink, Event, Input, Refused, Tearing};
 
+use super::final_calls::FINAL_PHASE;
+use super::history::{HistoryForm, Record};
+use super::machine::{Caller, Env, FinalCall, Machine, Words};
+use super::read_set::Part;
 use super::{Client, Status, System};
 
 impl Client {
@@ -92,7 +94,7 @@ impl System {
     ///
     /// # Errors
     /// If the client can't make this call now.
-    pub(in crate::world) fn prepare_call(
+    pub(crate) fn prepare_call(
         &mut self,
         call: CallId,
         node: NodeId,
@@ -149,7 +151,7 @@ impl System {
 
     /// The client that makes a call. Of `n` clients, client `c` is the processes `c`, `c + n`, `c +
     /// 2n` and so on.
-    pub(in crate::world) fn client_of(&self, call: CallId) -> usize {
+    pub(crate) fn client_of(&self, call: CallId) -> usize {
         usize::from(call.process.0) % self.clients.len()
     }
 
@@ -170,7 +172,7 @@ impl System {
     }
 
     /// Makes a client's next call.
-    pub(in crate::world) fn call(
+    pub(crate) fn call(
         &mut self,
         client: usize,
         node: NodeId,
@@ -199,7 +201,7 @@ impl System {
     }
 
     /// Makes the calls of all idle clients, in worlds with eager calls, until there are none.
-    pub(in crate::world) fn make_eager_calls(&mut self, env: &mut Env<'_, impl EffectSink>) {
+    pub(crate) fn make_eager_calls(&mut self, env: &mut Env<'_, impl EffectSink>) {
         while self.instance.eager
             && let Some((client, (node, op))) =
                 (0..self.clients.len()).find_map(|client| Some((client, self.next_call(client)?)))
@@ -210,7 +212,7 @@ impl System {
     }
 
     /// Cancels a client's open call.
-    pub(in crate::world) fn cancel(
+    pub(crate) fn cancel(
         &mut self,
         client: usize,
         tearing: Tearing<'_>,

@@ -1,10 +1,13 @@
 //! The nodes' disks: unsynced saves, and the points at which a crash can interrupt a step.
 
 use crate::protocol::NodeId;
-use crate::world::page_cache::PageCache;
-use crate::world::{CrashPoint, Disk, Effect, Part};
+use crate::world::base::Disk;
+use crate::world::step::{CrashPoint, Effect};
 
-use super::{Node, System, exit_index};
+use super::layers::exit_index;
+use super::page_cache::PageCache;
+use super::read_set::Part;
+use super::{Node, System};
 
 impl System {
     /// Whether a crash would lose saves.
@@ -31,12 +34,12 @@ impl System {
     }
 
     /// A node's unsynced saves that later ones have overwritten, the oldest first.
-    pub(in crate::world) fn overwritten_of(&self, node: NodeId) -> impl Iterator<Item = Disk> {
+    pub(crate) fn overwritten_of(&self, node: NodeId) -> impl Iterator<Item = Disk> {
         self.overwritten.iter().filter(move |(owner, _)| *owner == node).map(|(_, disk)| *disk)
     }
 
     /// A copy of a node's durable and unsynced saves.
-    pub(in crate::world) fn page_cache(&self, node: NodeId) -> PageCache {
+    pub(crate) fn page_cache(&self, node: NodeId) -> PageCache {
         let Node { durable, unsynced, .. } = *self.node(node);
         PageCache { durable, overwritten: self.overwritten_of(node).collect(), latest: unsynced }
     }
@@ -55,7 +58,7 @@ impl System {
     }
 
     /// The most unsynced saves that can survive a power loss after these effects of a node.
-    pub(in crate::world) fn survivors_max(&self, node: NodeId, effects: &[Effect]) -> u32 {
+    pub(crate) fn survivors_max(&self, node: NodeId, effects: &[Effect]) -> u32 {
         if !self.caches_saves() {
             return 0;
         }

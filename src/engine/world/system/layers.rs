@@ -2,10 +2,15 @@
 
 use crate::protocol::files::POWER_LOSS;
 use crate::protocol::{Chance, Circumstances, EXIT, Mark, Name, NodeId, notes};
-use crate::world::choices::{Choices, record_fault};
-use crate::world::{Effect, EffectSink, Env, Event, Input, Part, State, resets_at_crash};
+use crate::world::base::{Msg, State, Timer};
+use crate::world::step::{
+    Choices, Effect, EffectSink, Event, Input, Lane, PacketKind, record_fault,
+};
 
 use super::System;
+use super::instance::Instance;
+use super::machine::{Env, Machine};
+use super::read_set::Part;
 
 /// The index of the effect that ends the node's process, if a step has one.
 #[doc(hidden)]
@@ -30,7 +35,7 @@ pub(crate) fn take_remarks(effects: &mut Vec<Effect>) {
 
 impl System {
     /// What a node's next step learns from this state.
-    pub(in crate::world) fn circumstances(&self, me: NodeId, input: Input) -> Circumstances {
+    pub(crate) fn circumstances(&self, me: NodeId, input: Input) -> Circumstances {
         if input != Input::Boot {
             return Circumstances::default();
         }
@@ -71,7 +76,7 @@ impl System {
     }
 
     /// Emits the mark of a named fault.
-    pub(in crate::world) fn note_named_fault(
+    pub(crate) fn note_named_fault(
         &mut self,
         me: NodeId,
         fault: u8,
@@ -121,4 +126,44 @@ impl System {
         self.note_event(Event::Marked(me, mark));
         env.pending.marked(me, mark);
     }
+}
+
+impl Instance {
+    /// The lane of a message. Without lanes, all messages have the same one.
+    #[inline]
+    #[doc(hidden)]
+    pub fn lane(&self, msg: Msg) -> Lane {
+        self.machine.lane(msg)
+    }
+
+    #[doc(hidden)]
+    pub fn has_connections(&self) -> bool {
+        self.layers().connections.is_some()
+    }
+}
+
+/// The reset with which a node that is down answers a message, if that opens a connection.
+#[doc(hidden)]
+pub fn refusal_of(machine: &dyn Machine, msg: Msg) -> Option<Msg> {
+    machine.refusal(msg).filter(|_| machine.lane(msg).kind == PacketKind::Syn)
+}
+
+/// The resets that a crash sends, each with its receiver. `timers` are the node's armed timers, and
+/// `interrupted` is the input that it was handling.
+#[doc(hidden)]
+pub fn resets_at_crash(
+    machine: &dyn Machine,
+    timers: impl Iterator<Item = Timer>,
+    interrupted: Option<Input>,
+) -> Vec<(NodeId, Msg)> {
+    let reset_of_timer = |timer| machine.fault_timer(timer)?.reset;
+    let mut resets = Vec::from_iter(timers.filter_map(reset_of_timer));
+    let unarmed = match interrupted {
+        Some(Input::Recv(from, msg)) => refusal_of(machine, msg).map(|reset| (from, reset)),
+        Some(Input::Fired(timer)) => reset_of_timer(timer),
+        _ => None,
+    };
+    let lane = |(peer, reset): &(NodeId, Msg)| (*peer, machine.lane(*reset).number);
+    resets.extend(unarmed.filter(|new| resets.iter().all(|reset| lane(reset) != lane(new))));
+    resets
 }

@@ -1,17 +1,18 @@
 //! The steps of nodes: booting, handling an input, performing the effects, and crashing.
 
 use crate::protocol::{EXIT, NodeId, Outcome};
-use crate::world::page_cache::{PageCache, choose_survivors};
-use crate::world::{
-    CrashPoint, Effect, EffectSink, Env, Event, InFlight, Input, Part, State, Tearing, Words,
-    faults,
-};
+use crate::world::base::State;
+use crate::world::settings::InFlight;
+use crate::world::step::{CrashPoint, Effect, EffectSink, Event, Input, Tearing, torn_step_costs};
 
+use super::machine::{Env, Words};
+use super::page_cache::{PageCache, choose_survivors};
+use super::read_set::Part;
 use super::{Status, System};
 
 impl System {
     /// Chooses the clock skews, and then starts every node that does not join late, in order.
-    pub(in crate::world) fn start(&mut self, env: &mut Env<'_, impl EffectSink>) {
+    pub(crate) fn start(&mut self, env: &mut Env<'_, impl EffectSink>) {
         let skew = self.instance.params.skew;
         if skew > 0 {
             for node in NodeId::all(self.instance.nodes()) {
@@ -27,7 +28,7 @@ impl System {
     }
 
     /// Starts a node: at the beginning, after a crash, or when it joins.
-    pub(in crate::world) fn boot(
+    pub(crate) fn boot(
         &mut self,
         me: NodeId,
         tearing: Tearing<'_>,
@@ -43,7 +44,7 @@ impl System {
 
     /// Passes an input to a node and performs the effects. A torn step ends in a crash.
     #[inline]
-    pub(in crate::world) fn step(
+    pub(crate) fn step(
         &mut self,
         me: NodeId,
         input: Input,
@@ -104,7 +105,7 @@ impl System {
         if let Some(torn) = torn {
             self.seen.note(Part::Left);
             self.left
-                .pay(faults::tearing(torn.loses_saves))
+                .pay(torn_step_costs(torn.loses_saves))
                 .expect("a torn step is within the budgets");
             // If an effect panics, the log of the run still needs the crash point.
             self.crash_point = Some(torn);
@@ -174,7 +175,7 @@ impl System {
     /// Crashes a node: it loses its state and timers, and its open calls end with unknown outcomes.
     /// Its unsynced saves stay unsynced, unless the crash is a power loss that `loses_saves`.
     /// `interrupted` is the input that the node was handling.
-    pub(in crate::world) fn crash(
+    pub(crate) fn crash(
         &mut self,
         me: NodeId,
         loses_saves: bool,

@@ -24,9 +24,9 @@ use crate::check::state::memo::{Memo, memoize};
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
 use crate::protocol::NodeId;
-use crate::world::settle::{Interpreter, Point, Settling};
-use crate::world::verify::ROUNDS_TO_SETTLE;
-use crate::world::{Action, Client, Content, Faults, Part, World};
+use crate::world::{
+    Action, Client, Content, Faults, Interpreter, Part, Point, ROUNDS_TO_SETTLE, Settling, World,
+};
 
 use steps::CachedSteps;
 
@@ -177,7 +177,7 @@ impl Interpreter for SharingRuns {
     }
 
     fn knows_rest(&mut self, point: Point<'_>) -> bool {
-        let Point { world, schedule, round, is_idle } = point;
+        let Point { world, scheduler, round, is_idle } = point;
         // After a call has ended, this run judges nothing, but one that begins here does.
         let has_ended_call = world.system.clients != self.clients;
         if !is_idle || has_ended_call {
@@ -186,7 +186,7 @@ impl Interpreter for SharingRuns {
         if has_ended_call {
             return false;
         }
-        self.key.begin((self.steps.parts(), &world.waiting.flights, schedule, is_idle));
+        self.key.begin((self.steps.parts(), &world.waiting.flights, scheduler, is_idle));
         let number = if self.results.bytes_used() < 2 * RESULT_BYTES_MAX {
             Some(self.results.intern(self.key.bytes(), || None))
         } else {

@@ -7,10 +7,9 @@
 use crate::check::state::ids::ValueId;
 use crate::check::state::interner::Table;
 use crate::protocol::NodeId;
-use crate::world::settle::{Interpreter, Uncached};
 use crate::world::{
-    Action, ActionKind, Content, DigestMap, EffectSink, InFlightMessage, Interval, Msg, Part, Seen,
-    World,
+    Action, ActionKind, Content, DigestMap, EffectSink, InFlightMessage, Interpreter, Interval,
+    Msg, Part, Seen, Uncached, World,
 };
 
 use super::read_sets::{ReadSet, ReadSetCache};

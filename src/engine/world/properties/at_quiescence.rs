@@ -1,0 +1,193 @@
+//! The properties of the quiescent state: a world is run to quiescence, and judged there.
+
+use crate::world::base::panics::caught;
+use crate::world::base::{AT_THE_END, Kind, NEVER_QUIESCENT, Violation, WELL_FORMED};
+use crate::world::quiescence::{NEVER_SETTLES, Point, ROUNDS_TO_SETTLE, Restless};
+use crate::world::state::World;
+use crate::world::system::{Client, needs_later_horizon};
+
+use super::{PropertyChecker, of_kind};
+
+/// How many worlds are remembered because they reach quiescence without a violation.
+const RESTING_MAX: usize = 50_000;
+
+/// On a long path to quiescence, one world in so many is remembered.
+const KEPT: usize = 16;
+
+/// The result of the properties that are judged in a quiescent state.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum AtRest {
+    /// Every such property holds.
+    Holds,
+    /// One is violated.
+    Breaks(Violation),
+    /// The world still changed after the last round, so this property is undecided.
+    Unsettled(&'static str),
+    /// Some client goes on, so this is not the end, and nothing is judged.
+    GoesOn,
+}
+
+/// Why a property of the end is undecided.
+#[doc(hidden)]
+pub fn unsettled(property: &str) -> String {
+    format!("{property}: the world did not become quiescent in {ROUNDS_TO_SETTLE} rounds")
+}
+
+impl PropertyChecker {
+    /// Runs the world to quiescence, unless a client goes on, and judges that state.
+    pub fn at_rest(&self, world: &World) -> Option<Violation> {
+        if self.instance.has_final_phase() && self.doubt().is_none() && world.never_settles() {
+            self.note_doubt(NEVER_SETTLES.to_owned());
+        }
+        match self.rest(world) {
+            AtRest::Holds | AtRest::GoesOn => None,
+            AtRest::Breaks(violation) => Some(violation),
+            AtRest::Unsettled(name) => {
+                self.note_doubt(self.why_unsettled(name));
+                None
+            }
+        }
+    }
+
+    /// Why [`PropertyChecker::rest`] has left a property undecided.
+    #[doc(hidden)]
+    pub fn why_unsettled(&self, property: &str) -> String {
+        let stopped_clocks = needs_later_horizon(property);
+        let doubts = self.doubts.lock().expect("no thread panics with it");
+        if doubts.contains(&stopped_clocks) { stopped_clocks } else { unsettled(property) }
+    }
+
+    /// Runs the world to quiescence, unless a client goes on, and judges that state. A world that
+    /// changes for ever violates the first property.
+    pub fn rest(&self, world: &World) -> AtRest {
+        let Some((_, first)) = of_kind(&self.instance, Kind::Quiescent).next() else {
+            return AtRest::Holds;
+        };
+        if self.goes_on(world) {
+            return AtRest::GoesOn;
+        }
+        match self.rest_with_stopped_clocks(world, first) {
+            AtRest::Breaks(_) if world.system.may_depend_on_time() => {
+                self.rest_with_running_clocks(world, first)
+            }
+            result => result,
+        }
+    }
+
+    /// Whether a world is not run to quiescence, because its run has yet to go on.
+    pub(crate) fn goes_on(&self, world: &World) -> bool {
+        let is_called = world.system.is_called() && self.instance.calls_must_return();
+        let awaits_final_calls = world.system.has_final_calls_left() && !world.system.is_called();
+        world.system.may_call() || is_called || awaits_final_calls || self.skips(world)
+    }
+
+    /// Lets the clocks stop later and later, until the violation is gone or does not depend on it.
+    fn rest_with_running_clocks(&self, world: &World, first: &'static str) -> AtRest {
+        let clients = &world.system.clients;
+        let goes_on = |end: &World| end.system.clients != *clients;
+        for attempt in world.attempts_to_settle(ROUNDS_TO_SETTLE, goes_on) {
+            let result = self.judge_end(clients, attempt.end.as_ref().map_err(|why| *why), first);
+            let AtRest::Breaks(violation) = &result else { return result };
+            let is_judged_by_time = |end: &World| {
+                let mut properties = of_kind(&self.instance, Kind::Quiescent);
+                properties
+                    .any(|(n, name)| name == violation.property && end.system.is_judged_by_time(n))
+            };
+            if !attempt.depends_on_stopped_clocks
+                && !attempt.end.as_ref().is_ok_and(is_judged_by_time)
+            {
+                return result;
+            }
+        }
+        self.note_doubt(needs_later_horizon(first));
+        AtRest::Unsettled(first)
+    }
+
+    /// Judges the quiescent state with clocks that stop at the horizon, or now if that is later.
+    fn rest_with_stopped_clocks(&self, world: &World, first: &'static str) -> AtRest {
+        // Worlds with another overtime are equal, and may have another future.
+        let may_remember = world.system.overtime == 0 || !world.system.may_depend_on_time();
+        let clients = &world.system.clients;
+        let (mut known, mut path) = (None, Vec::new());
+        let ends = |Point { world, scheduler, round, .. }: Point<'_>| {
+            // Many worlds are the same once all nodes are up, and more of them after a round.
+            let (is_long, is_kept) = (round >= KEPT, round <= 2 || round.is_multiple_of(KEPT));
+            // The key is the world alone, so the scheduler must be in its initial state.
+            if may_remember && scheduler.is_as_new() && (is_kept || is_long) {
+                let resting = self.resting.lock().expect("no thread panics with it");
+                let more = resting.get(world).copied();
+                known = more.filter(|more| round + more <= ROUNDS_TO_SETTLE);
+                if known.is_none() && is_kept {
+                    path.push((world.clone(), round));
+                }
+            }
+            known.is_some() || world.system.clients != *clients
+        };
+        let (end, rounds) = match world.run_to_quiescence(ROUNDS_TO_SETTLE, ends) {
+            Ok(end) => end,
+            Err(why) => return self.judge_end(clients, Err(why), first),
+        };
+        if known.is_none() || end.system.clients != *clients {
+            let result = self.judge_end(clients, Ok(&end), first);
+            if result != AtRest::Holds {
+                return result;
+            }
+        }
+        let rounds = rounds + known.unwrap_or(0);
+        let path = path.into_iter().map(|(world, round)| (world, rounds - round));
+        let mut resting = self.resting.lock().expect("no thread panics with it");
+        // A search has left the earlier ones behind.
+        if resting.len() >= RESTING_MAX {
+            resting.clear();
+        }
+        resting.extend(path);
+        AtRest::Holds
+    }
+
+    /// Whether nothing is violated where the path to quiescence from a world with these clients has
+    /// ended.
+    pub(crate) fn is_fine_end(&self, clients: &[Client], end: &World) -> bool {
+        matches!(self.judge_reached_end(clients, end), AtRest::Holds | AtRest::GoesOn)
+    }
+
+    /// Judges where the path to quiescence from a world with these clients has ended.
+    fn judge_end(
+        &self,
+        clients: &[Client],
+        end: Result<&World, Restless>,
+        first: &'static str,
+    ) -> AtRest {
+        match end {
+            Ok(end) => self.judge_reached_end(clients, end),
+            Err(Restless::Undecided) => AtRest::Unsettled(first),
+            Err(Restless::ForEver) => AtRest::Breaks(Violation::new(first, NEVER_QUIESCENT)),
+        }
+    }
+
+    fn judge_reached_end(&self, clients: &[Client], end: &World) -> AtRest {
+        if let Some((WELL_FORMED, reason)) = &end.system.broken {
+            let reason = format!("on the way to the quiescent state, {reason}");
+            return AtRest::Breaks(Violation::panicked(reason));
+        }
+        // It is judged after that call has returned.
+        if end.system.clients != clients {
+            return AtRest::GoesOn;
+        }
+        self.end(end).map_or(AtRest::Holds, AtRest::Breaks)
+    }
+
+    /// The first property that a quiescent state violates.
+    fn end(&self, end: &World) -> Option<Violation> {
+        let machine = &self.instance.machine;
+        let mut wanted = of_kind(&self.instance, Kind::Quiescent);
+        let violated = caught(|| wanted.find(|(n, _)| !machine.holds(*n, &end.system)));
+        let reason = |property| match caught(|| machine.failure_at_end(property, &end.system)) {
+            Ok(Some(reason)) => format!("{AT_THE_END}, {reason}"),
+            _ => "it does not hold in the quiescent state".to_owned(),
+        };
+        match violated {
+            Err(reason) => Some(Violation::panicked(reason)),
+            Ok(violated) => violated.map(|(n, name)| Violation::new(name, reason(n))),
+        }
+    }
+}

@@ -1,0 +1,270 @@
+//! The evaluation of properties in a state. `at_quiescence` has those of the quiescent state.
+
+mod at_quiescence;
+
+pub use at_quiescence::{AtRest, unsettled};
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
+
+use seedbed_checkers::verdict::Verdict::{self, Violated};
+
+use crate::process::growth::Announcing;
+use crate::protocol::NodeId;
+use crate::world::base::panics::caught;
+use crate::world::base::{
+    CALLS_RETURN, DEADLOCK, DigestMap, Kind, Liveness, Property, Violation, WELL_FORMED,
+    stands_still,
+};
+use crate::world::quiescence::{ROUNDS_TO_SETTLE, STEPS_AT_ONCE, Time};
+use crate::world::state::World;
+use crate::world::system::second_judge::SecondJudge;
+use crate::world::system::{HistoryForm, Instance, Machine, Record, Running, System};
+
+/// Judges states, and each distinct history once.
+pub struct PropertyChecker {
+    instance: Arc<Instance>,
+    /// What the whole system is judged by, after every step.
+    of_system: Vec<(usize, &'static str)>,
+    histories: Mutex<Announcing<HashMap<Arc<Record>, Option<Violation>>>>,
+    /// Worlds that reach quiescence without a violation, and after how many rounds.
+    resting: Mutex<DigestMap<World, usize>>,
+    undecided: AtomicU64,
+    /// What could not be decided about a state.
+    doubts: Mutex<BTreeSet<String>>,
+    /// Whether states at the horizon are left out, because their clocks may have stopped.
+    skips_horizon: bool,
+    second_judge: Option<SecondJudge>,
+}
+
+impl PropertyChecker {
+    /// A checker without any histories.
+    pub fn new(instance: &Arc<Instance>) -> Self {
+        PropertyChecker {
+            instance: Arc::clone(instance),
+            of_system: of_kind(instance, Kind::System).collect(),
+            histories: Mutex::default(),
+            resting: Mutex::default(),
+            undecided: AtomicU64::new(0),
+            doubts: Mutex::default(),
+            skips_horizon: false,
+            second_judge: None,
+        }
+    }
+
+    /// The same checker, which finds no violation in a state at the horizon if `skips_horizon`.
+    pub(crate) fn skipping_horizon(self, skips_horizon: bool) -> Self {
+        PropertyChecker { skips_horizon, ..self }
+    }
+
+    /// Makes a second judge confirm the verdicts on histories. A disagreement becomes a
+    /// [doubt](Self::doubt).
+    #[doc(hidden)]
+    pub fn with_second_judge(self, judge: SecondJudge) -> Self {
+        PropertyChecker { second_judge: Some(judge), ..self }
+    }
+
+    fn skips(&self, world: &World) -> bool {
+        self.skips_horizon && world.system.ticks_to_horizon() == 0
+    }
+
+    /// What could not be decided about one of the states, because a bound was reached.
+    pub fn doubt(&self) -> Option<String> {
+        self.doubts.lock().expect("no thread panics with it").first().cloned()
+    }
+
+    fn note_doubt(&self, reason: String) {
+        self.doubts.lock().expect("no thread panics with it").insert(reason);
+    }
+
+    /// How many histories the judges could not decide.
+    pub fn undecided(&self) -> u64 {
+        self.undecided.load(Ordering::Relaxed)
+    }
+
+    /// How many distinct histories were judged.
+    pub fn histories(&self) -> usize {
+        self.histories.lock().expect("no judge panics").len()
+    }
+
+    /// The first property that a monitor saw violated, or that the whole system violates.
+    #[inline]
+    pub fn system(&self, machine: &dyn Machine, system: &System) -> Option<Violation> {
+        // So it is after nearly every step of a simulation.
+        let has_nothing_to_ask = system.broken.is_none() && self.of_system.is_empty();
+        if has_nothing_to_ask { None } else { self.broken_by_system(machine, system) }
+    }
+
+    fn broken_by_system(&self, machine: &dyn Machine, system: &System) -> Option<Violation> {
+        if let Some((name, reason)) = &system.broken {
+            return Some(Violation::new(name, reason.as_str()));
+        }
+        let broken = self.of_system.iter().find(|(n, _)| !machine.holds(*n, system));
+        broken.map(|(_, name)| Violation::new(name, "it does not hold in the last state"))
+    }
+
+    /// The first property that a node violates, by itself or together with another.
+    #[inline(always)]
+    pub fn node(&self, machine: &dyn Machine, system: &System, me: NodeId) -> Option<Violation> {
+        let (property, other) = machine.breaks(system.node(me).running(me)?, system)?;
+        Some(self.broken_by(property, me, other))
+    }
+
+    #[cold]
+    fn broken_by(&self, property: usize, me: NodeId, other: Option<NodeId>) -> Violation {
+        let who =
+            other.map_or(format!("{me} violates"), |other| format!("{me} and {other} violate"));
+        Violation::new(self.instance.properties[property].name, format!("{who} it"))
+    }
+
+    /// Whether a node violates no property by itself.
+    pub fn is_fine_alone(&self, node: Running) -> bool {
+        caught(|| self.instance.machine.breaks_alone(node).is_none()).unwrap_or(false)
+    }
+
+    /// Whether two nodes violate no property together.
+    pub fn are_fine_together(&self, one: Running, other: Running) -> bool {
+        caught(|| self.instance.machine.breaks_together(one, other).is_none()).unwrap_or(false)
+    }
+
+    /// The first property that the history violates.
+    pub fn history(&self, machine: &dyn Machine, history: &Arc<Record>) -> Option<Violation> {
+        if of_kind(&self.instance, Kind::History).next().is_none()
+            || history.form() == HistoryForm::None
+        {
+            return None;
+        }
+        let mut histories = self.histories.lock().expect("no judge panics");
+        if let Some(known) = histories.get(history) {
+            return known.clone();
+        }
+        let mut judges = of_kind(&self.instance, Kind::History);
+        let judge = |property| match &self.second_judge {
+            Some(second) => machine.judge_twice(property, history, second),
+            None => machine.judge(property, history),
+        };
+        let judged = caught(|| {
+            judges.find_map(|(n, name)| match judge(n) {
+                Verdict::Holds(_) => None,
+                Verdict::Violated(core) => Some(Violation::new(name, core.explanation.join(" "))),
+                // A property that can't be judged does not hold. Nor is it the violation that a
+                // broken variant expects, so it gets a name of its own.
+                Verdict::NotApplicable(why) => {
+                    Some(Violation::new(&format!("{name} can be judged"), why))
+                }
+                Verdict::Unknown(_) => {
+                    self.undecided.fetch_add(1, Ordering::Relaxed);
+                    None
+                }
+            })
+        });
+        if let Some(disagreement) = self.second_judge.as_ref().and_then(SecondJudge::disagreement) {
+            self.note_doubt(disagreement.clone());
+            return None;
+        }
+        let verdict = judged.unwrap_or_else(|reason| Some(Violation::panicked(reason)));
+        histories.insert(Arc::clone(history), verdict.clone());
+        verdict
+    }
+
+    /// The first property that a state violates, in the order of the scenario.
+    pub fn examine(&self, world: &World) -> Option<Violation> {
+        self.so_far(world).or_else(|| self.at_rest(world))
+    }
+
+    /// The first property that a state violates, whatever comes later.
+    pub fn so_far(&self, world: &World) -> Option<Violation> {
+        if self.skips(world) {
+            return None;
+        }
+        let (machine, system) = (self.instance.machine(), &world.system);
+        let judge = || {
+            let mut nodes = NodeId::all(self.instance.nodes());
+            let broken = self
+                .system(machine, system)
+                .or_else(|| nodes.find_map(|node| self.node(machine, system, node)))
+                .or_else(|| self.history(machine, &system.history))
+                .or_else(|| self.deadlock(world))
+                .or_else(|| self.standstill(world));
+            if broken.is_none() {
+                self.ask_goals(machine, system);
+            }
+            broken
+        };
+        caught(judge).unwrap_or_else(|reason| Some(Violation::panicked(reason)))
+    }
+
+    /// Asks what liveness properties ask of this state. No single state violates one, but to ask
+    /// may panic.
+    fn ask_goals(&self, machine: &dyn Machine, system: &System) {
+        for (n, _, liveness) in self.instance.liveness() {
+            match liveness {
+                Liveness::Eventually => drop(machine.holds(n, system)),
+                Liveness::LeadsTo => {
+                    machine.is_owed(n, system);
+                    machine.holds(n, system);
+                }
+                Liveness::InfinitelyOften(_) | Liveness::AlwaysReachable(_) => {}
+            }
+        }
+    }
+
+    /// Whether a state violates this property, whatever else it violates. No single state violates
+    /// a liveness property.
+    pub fn is_violated(&self, world: &World, property: usize) -> bool {
+        let (machine, system) = (self.instance.machine(), &world.system);
+        let Property { name, kind } = self.instance.properties[property];
+        let holds = caught(|| match kind {
+            Kind::EachNode | Kind::EachPair | Kind::System => machine.holds(property, system),
+            Kind::Events => system.broken.as_ref().is_none_or(|(broken, _)| *broken != name),
+            Kind::History => {
+                let judge = || !matches!(machine.judge(property, &system.history), Violated(_));
+                self.history(machine, &system.history).is_none() || judge()
+            }
+            Kind::Quiescent => {
+                let judge = |end: World| machine.holds(property, &end.system);
+                self.at_rest(world).is_none() || world.settle(ROUNDS_TO_SETTLE).is_some_and(judge)
+            }
+            Kind::Liveness(_) => true,
+        });
+        holds == Ok(false)
+    }
+
+    /// The violation of what every scenario must do, whatever its own properties are.
+    pub fn common(&self, world: &World) -> Option<Violation> {
+        let ill_formed = world.system.broken.as_ref().filter(|(name, _)| *name == WELL_FORMED);
+        let ill_formed = ill_formed.map(|(_, reason)| Violation::panicked(reason.to_string()));
+        ill_formed.or_else(|| self.deadlock(world)).or_else(|| self.standstill(world))
+    }
+
+    fn standstill(&self, world: &World) -> Option<Violation> {
+        (self.time(world) == Time::StandsStill).then(stands_still)
+    }
+
+    /// Whether time can pass from a state.
+    pub fn time(&self, world: &World) -> Time {
+        let time = if self.skips(world) { Time::Passes } else { world.time() };
+        if time == Time::Undecided {
+            self.note_doubt(no_time_passed());
+        }
+        time
+    }
+
+    fn deadlock(&self, world: &World) -> Option<Violation> {
+        let stuck = !self.instance.may_block && world.is_deadlock();
+        stuck.then(|| Violation::new(CALLS_RETURN, DEADLOCK))
+    }
+}
+
+/// Why it is undecided whether time stands still.
+#[doc(hidden)]
+pub fn no_time_passed() -> String {
+    format!("time has not advanced after {STEPS_AT_ONCE} steps")
+}
+
+/// The properties of a kind, each with its place and name.
+fn of_kind(instance: &Instance, kind: Kind) -> impl Iterator<Item = (usize, &'static str)> + '_ {
+    let properties = instance.properties.iter().enumerate();
+    properties.filter(move |(_, it)| it.kind == kind).map(|(n, property)| (n, property.name))
+}

@@ -1,0 +1,111 @@
+//! Fault budgets: how many faults of each kind may happen, and which budgets each action uses.
+
+use serde::{Deserialize, Serialize};
+
+/// The fault budgets: the maximum number of faults of each kind in a run.
+#[doc(alias("fault budget", "fault injection"))]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Faults {
+    /// The number of messages that may be lost.
+    #[doc(alias = "message loss")]
+    pub losses: u32,
+    /// The number of messages that may be duplicated.
+    pub duplicates: u32,
+    /// The number of partitions, of which there is at most one at a time.
+    pub partitions: u32,
+    /// The number of crashes.
+    pub crashes: u32,
+    /// The number of crashes that may happen in the middle of a step.
+    #[doc(alias = "torn write")]
+    pub torn: u32,
+    /// The number of crashes that may lose unsynced saves.
+    #[doc(alias("lost write", "power loss"))]
+    pub lost_saves: u32,
+    /// The number of pauses.
+    pub pauses: u32,
+    /// The number of clock jumps, each of at most `jump` units.
+    pub jumps: u32,
+    /// The number of calls that clients may cancel.
+    pub cancels: u32,
+    /// The number of nodes that join late.
+    pub joins: u32,
+    /// The number of times that rare timers may fire.
+    #[serde(default)]
+    pub rare_timers: u32,
+}
+
+/// One of the budgets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "they are the fields of `Faults`")]
+pub enum Budget {
+    Losses,
+    Duplicates,
+    Partitions,
+    Crashes,
+    Torn,
+    LostSaves,
+    Pauses,
+    Jumps,
+    Cancels,
+    Joins,
+    RareTimers,
+}
+
+impl Budget {
+    /// All budgets.
+    pub const ALL: [Budget; 11] = {
+        use Budget::*;
+        [
+            Losses, Duplicates, Partitions, Crashes, Torn, LostSaves, Pauses, Jumps, Cancels,
+            Joins, RareTimers,
+        ]
+    };
+
+    /// Its name, as a parameter.
+    pub fn name(self) -> &'static str {
+        match self {
+            Budget::Losses => "losses",
+            Budget::Duplicates => "duplicates",
+            Budget::Partitions => "partitions",
+            Budget::Crashes => "crashes",
+            Budget::Torn => "torn",
+            Budget::LostSaves => "lost_saves",
+            Budget::Pauses => "pauses",
+            Budget::Jumps => "jumps",
+            Budget::Cancels => "cancels",
+            Budget::Joins => "joins",
+            Budget::RareTimers => "rare_timers",
+        }
+    }
+
+    /// The faults that it pays for, as text.
+    pub fn words(self) -> &'static str {
+        match self {
+            Budget::Torn => "torn steps",
+            Budget::LostSaves => "lost saves",
+            Budget::Cancels => "cancelled calls",
+            Budget::RareTimers => "rare timers",
+            _ => self.name(),
+        }
+    }
+}
+
+#[doc(hidden)]
+impl Faults {
+    /// One of the budgets.
+    pub fn of(&mut self, budget: Budget) -> &mut u32 {
+        match budget {
+            Budget::Losses => &mut self.losses,
+            Budget::Duplicates => &mut self.duplicates,
+            Budget::Partitions => &mut self.partitions,
+            Budget::Crashes => &mut self.crashes,
+            Budget::Torn => &mut self.torn,
+            Budget::LostSaves => &mut self.lost_saves,
+            Budget::Pauses => &mut self.pauses,
+            Budget::Jumps => &mut self.jumps,
+            Budget::Cancels => &mut self.cancels,
+            Budget::Joins => &mut self.joins,
+            Budget::RareTimers => &mut self.rare_timers,
+        }
+    }
+}

@@ -1,0 +1,400 @@
+//! The enabled actions of a state, in a fixed order.
+
+use crate::protocol::{CallId, NodeId};
+use crate::world::base::Partition;
+use crate::world::settings::{Faults, Links};
+use crate::world::step::{Action, ActionKind, Input, Lane, PacketKind, with_survivors};
+use crate::world::system::{Part, Status};
+
+use super::global_state::World;
+use super::offers::{Draws, Listing, NodeStep};
+use super::pending::{Armed, InFlightMessage};
+use super::probe::Probe;
+use super::topic::Topic;
+
+/// Whether a message has to wait for the one before it, in the order in which a world keeps them.
+/// On FIFO links it always does. On other links it does only if the two are equal and the first may
+/// arrive now.
+pub fn goes_after(links: Links, same_link: bool, same_message: bool, ready: bool) -> bool {
+    same_link && (links == Links::Fifo || (same_message && ready))
+}
+
+/// Whether the second of two different messages on a FIFO link has to wait for the first.
+#[inline]
+pub(crate) fn stays_behind([before, own]: [Lane; 2]) -> bool {
+    before.number == own.number && own.kind != PacketKind::Reset
+}
+
+/// Whether a message is the newest of equal messages on its link. `later` has the messages after
+/// it, in the order in which a world keeps them. Network faults affect the newest one.
+pub fn is_newest<'a>(
+    flight: &InFlightMessage,
+    later: impl IntoIterator<Item = &'a InFlightMessage>,
+) -> bool {
+    let link = |flight: &InFlightMessage| (flight.from, flight.to);
+    let mut on_link = later.into_iter().take_while(|other| link(other) == link(flight));
+    !on_link.any(|newer| newer.msg == flight.msg)
+}
+
+impl World {
+    /// All enabled actions in a fixed order: steps, then the passing of time and the ends of
+    /// faults, then faults, and last the deliveries without effect.
+    pub fn enabled(&self) -> Vec<Action> {
+        let mut actions = self.enabled_with_effect();
+        actions.extend(self.no_op_deliveries());
+        actions
+    }
+
+    /// Whether [`World::enabled`] has an action. A tick may be of any length that can pass now.
+    pub fn is_enabled(&self, action: &Action) -> bool {
+        match action.did {
+            ActionKind::Tick(ticks) => ticks <= self.ticks_possible(),
+            _ => self.allows(action) || self.is_in_vain(action),
+        }
+    }
+
+    /// The first part of [`World::enabled`]: all actions but the no-op deliveries.
+    pub(crate) fn enabled_with_effect(&self) -> Vec<Action> {
+        let mut actions = Vec::new();
+        self.list_all(&mut actions);
+        actions
+    }
+
+    /// Lists what is enabled about all topics.
+    pub(crate) fn list_all(&self, actions: &mut impl Listing) {
+        let flights = self.waiting.flights.len();
+        for n in 0..flights {
+            self.list_about(Topic::Arrival(n), actions);
+        }
+        for topic in Topic::all(self.system.instance.nodes(), self.system.clients.len()) {
+            // `Partition` is the first fault of `Topic::all`. Message faults come before it.
+            if topic == Topic::Partition {
+                for n in 0..flights {
+                    self.list_about(Topic::Link(n), actions);
+                }
+            }
+            self.list_about(topic, actions);
+        }
+    }
+
+    /// The enabled actions about one topic, in a fixed order.
+    pub fn actions_about(&self, topic: Topic, actions: &mut Vec<Action>) {
+        self.list_about(topic, actions);
+    }
+
+    /// Lists what is enabled about one topic.
+    pub(crate) fn list_about(&self, topic: Topic, actions: &mut impl Listing) {
+        match topic {
+            Topic::Arrival(n) => self.add_deliveries(n, actions),
+            Topic::Timers(node) => self.add_firings(node, false, actions),
+            Topic::Call(client) => self.add_calls(client, actions),
+            Topic::Time if self.ticks_left() > 0 && self.ticks_allowed() > 0 => {
+                actions.push(ActionKind::Tick(1).into());
+            }
+            Topic::Time => {}
+            Topic::Heal if self.may_heal() => actions.push(ActionKind::Heal.into()),
+            Topic::Heal => {}
+            Topic::Resume(node) => {
+                self.system.seen.note(Part::Node(node));
+                let mut pauses = self.waiting.pauses.iter();
+                if pauses.any(|(paused, wait)| *paused == node && wait.ready()) {
+                    actions.push(ActionKind::Resume(node).into());
+                }
+            }
+            Topic::Restart(node) => {
+                if self.system.node(node).status == Status::Down
+                    && !self.system.is_permanently_down(node)
+                {
+                    self.add_steps(node, ActionKind::Restart(node), Input::Boot, actions);
+                }
+            }
+            Topic::Link(n) => self.add_link_faults(n, actions),
+            Topic::Partition => self.add_partitions(actions),
+            Topic::Faults(node) => self.add_node_faults(node, actions),
+            Topic::Cancel(client) => self.add_cancels(client, actions),
+        }
+    }
+
+    /// Whether an action is enabled and is not a no-op delivery. An action of another
+    /// configuration, with a node that this one does not have, is not enabled.
+    pub fn allows(&self, action: &Action) -> bool {
+        self.offers_of(action).iter().any(|offer| self.is_action_of(offer, action))
+    }
+
+    /// The topics of an action. There are several if equal messages are in flight.
+    pub(crate) fn topics_of(&self, did: ActionKind) -> impl Iterator<Item = Topic> {
+        use ActionKind::*;
+        let is_subject = move |flight: &InFlightMessage| match did {
+            Deliver(from, to, msg) | Lose(from, to, msg) | Duplicate(from, to, msg) => {
+                flight.what() == (from, to, msg)
+            }
+            _ => false,
+        };
+        let flights =
+            self.waiting.flights.iter().enumerate().filter(move |(_, flight)| is_subject(flight));
+        let messages = flights.map(move |(n, _)| match did {
+            Deliver(..) => Topic::Arrival(n),
+            _ => Topic::Link(n),
+        });
+        let client = |call: CallId| {
+            self.system.clients.iter().position(|client| client.process == call.process)
+        };
+        let other = match did {
+            Start | Deliver(..) | Lose(..) | Duplicate(..) => None,
+            Tick(_) => Some(Topic::Time),
+            Fire(node, _) => Some(Topic::Timers(node)),
+            Call(call, ..) => client(call).map(Topic::Call),
+            Cancel(call) => client(call).map(Topic::Cancel),
+            Partition(_) => Some(Topic::Partition),
+            Heal => Some(Topic::Heal),
+            Restart(node) => Some(Topic::Restart(node)),
+            Resume(node) => Some(Topic::Resume(node)),
+            Crash(node, _) | Join(node) | Pause(node) | Jump(node, _) | FireRare(node, _) => {
+                Some(Topic::Faults(node))
+            }
+        };
+        messages.chain(other)
+    }
+
+    fn partition(&self) -> Option<Partition> {
+        if self.system.instance.params.faults.partitions > 0 {
+            self.system.seen.note(Part::Partition);
+        }
+        self.system.partition
+    }
+
+    /// Whether there is a partition that may end now.
+    pub(crate) fn may_heal(&self) -> bool {
+        self.ends_partition() && self.waiting.links.heals == 0
+    }
+
+    /// Whether there is a partition that does not last for ever.
+    pub(crate) fn ends_partition(&self) -> bool {
+        self.partition().is_some() && !self.system.instance.params.lasting
+    }
+
+    /// Whether an action is enabled that is not a fault.
+    pub fn can_go_on(&self) -> bool {
+        let topics = || {
+            let all = Topic::all(self.system.instance.nodes(), self.system.clients.len());
+            all.take_while(|topic| !topic.is_fault())
+        };
+        // These come last: a workload may have very many choices that all call a node that is down.
+        let is_drawn =
+            |topic: &Topic| matches!(topic, Topic::Call(n) if self.system.workload_chooses(*n));
+        let mut ordered = topics().filter(|it| !is_drawn(it)).chain(topics().filter(is_drawn));
+        if ordered.any(|topic| !self.offers_about(topic, Draws::First).is_empty()) {
+            return true;
+        }
+        // A search may put repeatable messages into a FIFO queue. Such a state is never a deadlock:
+        // the state without them is the one to check.
+        let has_repeatable = self.waiting.flights.iter().any(|flight| flight.wait.stands());
+        (has_repeatable && self.system.instance.has_fifo_queues())
+            || self.deliverable().any(|flight| self.delivery_has_effect(flight))
+    }
+
+    /// Whether a call is open and only faults are enabled.
+    pub fn is_deadlock(&self) -> bool {
+        self.system.clients.iter().any(|client| client.open.is_some()) && !self.can_go_on()
+    }
+
+    /// Adds the deliveries of the message at index `n`, except the no-op deliveries.
+    fn add_deliveries(&self, n: usize, actions: &mut impl Listing) {
+        if !self.may_arrive(n) {
+            return;
+        }
+        let InFlightMessage { from, to, msg, .. } = self.waiting.flights[n];
+        let did = ActionKind::Deliver(from, to, msg);
+        if self.system.node(to).status != Status::Down {
+            self.add_steps(to, did, Input::Recv(from, msg), actions);
+        } else if !self.may_stay(from, to) {
+            // The crashed receiver loses the message. If it may stay, that is a no-op delivery.
+            actions.push(did.into());
+        }
+    }
+
+    /// Adds the firings of a node's timers that are due: of the rare timers, or of all others.
+    fn add_firings(&self, node: NodeId, are_rare: bool, actions: &mut impl Listing) {
+        let is_up = self.system.node(node).status == Status::Up;
+        let fires = if are_rare { ActionKind::FireRare } else { ActionKind::Fire };
+        for Armed { timer, wait, .. } in self.waiting.timers_of(node) {
+            if is_up
+                && wait.ready()
+                && self.system.instance.machine.is_rare(*timer) == are_rare
+                && (!are_rare || self.system.may_fire_rare(node, *timer))
+            {
+                self.add_steps(node, fires(node, *timer), Input::Fired(*timer), actions);
+            }
+        }
+    }
+
+    /// Adds the cancellation of client `n`'s open call, if its patience is over.
+    fn add_cancels(&self, n: usize, actions: &mut impl Listing) {
+        let system = &self.system;
+        if system.instance.params.faults.cancels == 0 {
+            return;
+        }
+        system.seen.note(Part::Calls);
+        let (client, patience) = (&system.clients[n], self.waiting.patience[n]);
+        let Some((call, node)) = client.open else { return };
+        if !patience.is_some_and(|wait| wait.ready()) {
+            return;
+        }
+        system.seen.note(Part::Left);
+        if system.left.cancels > 0 && system.node(node).status == Status::Up {
+            self.add_steps(node, ActionKind::Cancel(call), Input::Cancel(call), actions);
+        }
+    }
+
+    /// The messages that may arrive now, with equal ones listed once.
+    pub(crate) fn deliverable(&self) -> impl Iterator<Item = &InFlightMessage> {
+        let flights = &self.waiting.flights;
+        (0..flights.len()).filter(|n| self.may_arrive(*n)).map(|n| &flights[n])
+    }
+
+    /// Whether the message at index `n` can be delivered now.
+    pub(crate) fn may_arrive(&self, n: usize) -> bool {
+        let (flights, links) = (&self.waiting.flights, self.system.instance.params.links);
+        let flight = &flights[n];
+        let waits_for = |before: &InFlightMessage| {
+            let same_link = (before.from, before.to) == (flight.from, flight.to);
+            let same_message = before.msg == flight.msg;
+            let lanes = || [before, flight].map(|it| self.system.instance.lane(it.msg));
+            goes_after(links, same_link, same_message, before.wait.ready())
+                && (same_message || stays_behind(lanes()))
+        };
+        !(n > 0 && waits_for(&flights[n - 1]))
+            && flight.wait.ready()
+            && matches!(self.system.node(flight.to).status, Status::Up | Status::Down)
+            && !self.is_held(flight)
+    }
+
+    /// Adds the loss and the duplication of the message at index `n`, within the budgets.
+    fn add_link_faults(&self, n: usize, actions: &mut impl Listing) {
+        let (flights, system) = (&self.waiting.flights, &self.system);
+        let budgets = &system.instance.params.faults;
+        if budgets.losses | budgets.duplicates == 0 {
+            return;
+        }
+        let InFlightMessage { from, to, msg, wait } = flights[n];
+        // Losing or duplicating a repeatable message changes nothing, and a message from a node to
+        // itself does not cross the network.
+        let later = flights[n + 1..].iter().filter(|later| !later.wait.stands());
+        if from == to || wait.stands() || !is_newest(&flights[n], later) {
+            return;
+        }
+        if !system.instance.schedule().link_may_fail(from, to) {
+            return;
+        }
+        system.seen.note(Part::Left);
+        if system.left.losses > 0 {
+            actions.push(ActionKind::Lose(from, to, msg).into());
+        }
+        if system.left.duplicates > 0 {
+            actions.push(ActionKind::Duplicate(from, to, msg).into());
+        }
+    }
+
+    /// Adds every partition that may begin now.
+    fn add_partitions(&self, actions: &mut impl Listing) {
+        let instance = &self.system.instance;
+        if instance.params.faults.partitions == 0 || self.partition().is_some() {
+            return;
+        }
+        self.system.seen.note(Part::Left);
+        if self.system.left.partitions > 0 {
+            let mut partitions = Partition::all(&instance.params.partition_kinds, instance.nodes());
+            instance.retain_targeted(&mut partitions);
+            actions.extend(partitions.into_iter().map(|cut| ActionKind::Partition(cut).into()));
+        }
+    }
+
+    /// Adds a node's crashes, pause, late join, clock jumps and rare timers, within the budgets.
+    fn add_node_faults(&self, node: NodeId, actions: &mut impl Listing) {
+        let (system, left) = (&self.system, &self.system.left);
+        let Faults { crashes, pauses, jumps, joins, rare_timers, .. } =
+            system.instance.params.faults;
+        // Without these budgets, the list does not depend on the state, and no part is noted.
+        if crashes | pauses | jumps | joins | rare_timers == 0 && !system.has_layers {
+            return;
+        }
+        system.seen.note(Part::Left);
+        let status = system.node(node).status;
+        let may_fail = system.instance.may_fail(node);
+        if may_fail && matches!(status, Status::Up | Status::Paused) && left.crashes > 0 {
+            actions.push(ActionKind::Crash(node, false).into());
+            if left.lost_saves > 0 && system.is_exposed_to_power_loss(node) {
+                // A power loss is one action for each number of unsynced saves that survive it.
+                for survivors in 0..=system.survivors_max(node, &[]) {
+                    let choices = with_survivors(Vec::new(), survivors);
+                    actions.push(Action { choices, ..ActionKind::Crash(node, true).into() });
+                }
+            }
+        }
+        if may_fail && status == Status::Up && left.pauses > 0 {
+            actions.push(ActionKind::Pause(node).into());
+        }
+        if status == Status::Absent && left.joins > 0 {
+            self.add_steps(node, ActionKind::Join(node), Input::Boot, actions);
+        }
+        let jump = system.instance.params.jump.cast_signed();
+        if may_fail && left.jumps > 0 && jump > 0 && status != Status::Absent {
+            let jumps = (-jump..=jump).filter(|by| *by != 0);
+            actions.extend(jumps.map(|by| ActionKind::Jump(node, by).into()));
+        }
+        if left.rare_timers > 0 || !system.named_left.is_empty() {
+            self.add_firings(node, true, actions);
+        }
+    }
+
+    /// Adds the step of a node for an event.
+    fn add_steps(&self, node: NodeId, did: ActionKind, input: Input, actions: &mut impl Listing) {
+        self.add_step(NodeStep::new(did, node, input), actions);
+    }
+
+    /// Adds a step once for each list of choices, unless the list takes it as a whole.
+    pub(crate) fn add_step(&self, step: NodeStep, actions: &mut impl Listing) {
+        if actions.takes_step(&step) {
+            return;
+        }
+        if self.system.has_layers && step.may_fail {
+            for probe in self.probes_with_faults(step.node, step.input) {
+                self.add_outcomes(&step, &probe, actions);
+            }
+        } else {
+            for probe in self.probes(step.node, step.input) {
+                self.add_outcomes(&step, &probe, actions);
+            }
+        }
+    }
+
+    /// Adds a step with the choices of a probe, unless it is a no-op delivery. If crashes may tear
+    /// steps, also adds it for each prefix of its effects.
+    pub(crate) fn add_outcomes(&self, step: &NodeStep, probe: &Probe, actions: &mut impl Listing) {
+        let NodeStep { did, node, .. } = *step;
+        if let ActionKind::Deliver(from, to, _) = did
+            && !probe.changes()
+            && self.may_stay(from, to)
+        {
+            return;
+        }
+        let are_faults_possible = || step.may_fail && self.can_afford(step.input, &probe.faults);
+        if !probe.faults.is_empty() && !are_faults_possible() {
+            return;
+        }
+        let taken = || [&step.drawn[..], &probe.entries()].concat();
+        actions.push(Action { did, choices: taken(), torn: None });
+        if !step.may_fail {
+            return;
+        }
+        for torn in self.system.tears(node, &probe.effects) {
+            let performed = &probe.effects[..torn.kept.into()];
+            let survivors_max =
+                if torn.loses_saves { self.system.survivors_max(node, performed) } else { 0 };
+            for survivors in 0..=survivors_max {
+                let choices = with_survivors(taken(), survivors);
+                actions.push(Action { did, choices, torn: Some(torn) });
+            }
+        }
+    }
+}

@@ -1,0 +1,260 @@
+//! The model checker's global state: its initial states, its transitions, and the passing of time.
+
+use std::sync::Arc;
+
+use seedbed_support::sorting::CompactSort;
+
+use crate::protocol::{Chooser, NodeId};
+use crate::world::base::panics::caught;
+use crate::world::base::{Interval, Timer};
+use crate::world::settings::InFlight;
+use crate::world::step::{Action, ActionKind, Context, Refused, Tearing, next_choices};
+use crate::world::system::{Env, Instance, Machine, Part, Status, System};
+
+use super::links::LinkTimes;
+use super::pending::{Armed, InFlightMessage, PendingState};
+
+/// A world as a value: states can be compared, hashed and copied.
+#[derive(Clone, PartialEq, Eq, Hash)]
+#[doc(alias = "global state")]
+pub struct World {
+    /// Nodes, disks, processes, budgets, history and monitors.
+    pub system: System,
+    /// What is pending.
+    pub waiting: PendingState,
+}
+
+impl World {
+    /// Starts a world with these choices. Also returns the start as an action, and for each choice
+    /// the number of its values.
+    pub fn start(instance: &Arc<Instance>, choices: Vec<u32>) -> (World, Action, Vec<u32>) {
+        // With a prefix, the only initial state is the state after the prefix.
+        let Some((start, steps)) = instance.prefix.split_first() else {
+            return World::boot(instance, choices);
+        };
+        let (mut world, ..) = World::boot(instance, start.choices.clone());
+        for step in steps {
+            world.apply(step).expect("the prefix is a run");
+        }
+        (world, ActionKind::Start.into(), Vec::new())
+    }
+
+    /// Boots the nodes with these choices, and ignores the prefix. The result is as for
+    /// [`World::start`].
+    fn boot(instance: &Arc<Instance>, choices: Vec<u32>) -> (World, Action, Vec<u32>) {
+        let patience = vec![None; instance.params.clients as usize];
+        let mut world = World {
+            system: System::new(Arc::clone(instance), instance.machine()),
+            waiting: PendingState::with(instance, Vec::new(), Vec::new(), patience, Vec::new()),
+        };
+        let out = &mut Context::new(Chooser::listed(choices));
+        let pending = &mut world.waiting;
+        let env = &mut Env { machine: instance.machine(), out, pending };
+        if let Err(reason) = caught(|| world.system.start(env)) {
+            world.system.panicked(reason);
+        }
+        world.discard_undeliverable();
+        let arities = out.chooser.choices.iter().map(|choice| choice.of).collect();
+        let start = Action { did: ActionKind::Start, choices: out.taken(), torn: None };
+        if instance.has_final_phase() {
+            world.approach_final_phase(&start);
+        }
+        (world, start, arities)
+    }
+
+    /// The start with these choices, found without trying the others; `None` if there is none.
+    pub fn started(instance: &Arc<Instance>, choices: &[u32]) -> Option<(World, Action)> {
+        let mut taken = Vec::with_capacity(choices.len());
+        loop {
+            let (world, action, arities) = World::start(instance, taken.clone());
+            if taken.len() == arities.len() {
+                return (taken.len() == choices.len()).then_some((world, action));
+            }
+            // The number of values of a choice may depend on earlier choices, but not on later
+            // ones.
+            let next = *choices.get(taken.len())?;
+            if next >= arities[taken.len()] {
+                return None;
+            }
+            taken.push(next);
+        }
+    }
+
+    /// Every start of a world, with its action. The iterator is lazy, because with skewed clocks
+    /// there may be very many.
+    pub fn starts(instance: &Arc<Instance>) -> impl Iterator<Item = (World, Action)> + use<'_> {
+        let mut next = Some(Vec::new());
+        std::iter::from_fn(move || {
+            let (world, action, arities) = World::start(instance, next.take()?);
+            next = next_choices(&action.choices, &arities);
+            Some((world, action))
+        })
+    }
+
+    /// How many ticks may pass before something urgent must happen: `Interval::FOREVER` if nothing
+    /// ever becomes urgent.
+    pub fn ticks_allowed(&self) -> u32 {
+        let flights = self.waiting.flights.iter().map(|flight| self.ticks_allowed_by(flight));
+        let nodes =
+            NodeId::all(self.system.instance.nodes()).map(|node| self.ticks_allowed_at(node));
+        flights.chain(nodes).min().unwrap_or(Interval::FOREVER)
+    }
+
+    /// How many ticks may pass before a message must arrive.
+    pub(crate) fn ticks_allowed_by(&self, flight: &InFlightMessage) -> u32 {
+        // A message to a crashed node is lost when it arrives, so its deadline still holds. A
+        // paused or absent node takes no messages, and these don't hold up time.
+        let arrives = matches!(self.system.node(flight.to).status, Status::Up | Status::Down);
+        if arrives && !self.is_held(flight) { flight.wait.hi } else { Interval::FOREVER }
+    }
+
+    /// How many ticks may pass before a node's timer must fire, or its pause must end.
+    pub(crate) fn ticks_allowed_at(&self, node: NodeId) -> u32 {
+        let first = match self.system.node(node).status {
+            Status::Up => self.waiting.timers_of(node).iter().map(|armed| armed.wait.hi).min(),
+            _ => self.waiting.pause_of(node).map(|(_, wait)| wait.hi),
+        };
+        first.unwrap_or(Interval::FOREVER)
+    }
+
+    /// For how many ticks the passing of time still changes something.
+    pub fn ticks_left(&self) -> u32 {
+        if !self.system.instance.timed() {
+            return 0;
+        }
+        let PendingState { flights, timers, pauses, patience, links, .. } = &self.waiting;
+        let flights = flights.iter().map(|flight| flight.wait);
+        let timers = timers.iter().map(|armed| armed.wait);
+        let pauses = pauses.iter().map(|(_, wait)| *wait);
+        let cancels = patience.iter().copied().flatten();
+        let waits = flights.chain(timers).chain(pauses).chain(cancels);
+        let longest = waits.map(Interval::life).max().unwrap_or(0);
+        longest.max(links.life()).max(self.system.ticks_to_horizon())
+    }
+
+    /// Whether a partition holds a message.
+    pub fn is_held(&self, flight: &InFlightMessage) -> bool {
+        self.system.instance.params.in_flight == InFlight::Held
+            && self.system.blocked(flight.from, flight.to)
+    }
+
+    /// Performs an action in place. The caller has to know that it is enabled. An impossible action
+    /// is refused, and the world must not be used after that.
+    ///
+    /// # Errors
+    /// If there is no such message, timer, call or node.
+    pub fn apply(&mut self, action: &Action) -> Result<(), Refused> {
+        self.perform(action).map(drop)
+    }
+
+    /// Performs an action as [`World::apply`] does. Returns how many choices the action made.
+    pub(crate) fn perform(&mut self, action: &Action) -> Result<usize, Refused> {
+        if action.did == ActionKind::Start {
+            return Err(Refused("the world has started".to_owned()));
+        }
+        let World { system, waiting } = self;
+        let instance = Arc::clone(&system.instance);
+        let out = &mut Context::new(Chooser::listed(action.choices.clone()));
+        let is_before_final_phase = instance.has_final_phase() && system.final_calls_made() == 0;
+        waiting.marks.clear();
+        waiting.replaced.clear();
+        waiting.answers.clear();
+        if action.is_fault() {
+            system.seen.note(Part::Left);
+        }
+        let tearing = action.torn.map_or(Tearing::Not, Tearing::At);
+        let env = &mut Env { machine: instance.machine(), out, pending: waiting };
+        match caught(|| system.act(action.did, tearing, env)) {
+            Ok(Ok(_crash_point)) => {}
+            Ok(Err(refused)) => return Err(refused),
+            Err(reason) => system.panicked(reason),
+        }
+        self.discard_undeliverable();
+        if is_before_final_phase {
+            self.approach_final_phase(action);
+        }
+        Ok(out.chooser.choices.len())
+    }
+
+    /// A copy of the world, to which the action is applied.
+    ///
+    /// # Errors
+    /// See [`World::apply`].
+    pub fn after(&self, action: &Action) -> Result<World, Refused> {
+        let mut next = self.clone();
+        next.apply(action)?;
+        Ok(next)
+    }
+
+    /// The world of `instance` with this system and these pending messages and timers, whose
+    /// numbers come from another machine. The messages are in the order in which they were sent. No
+    /// call is open, and no node is paused.
+    pub fn of(
+        (instance, machine): (&Arc<Instance>, &dyn Machine),
+        system: &System,
+        flights: Vec<InFlightMessage>,
+        mut timers: Vec<Armed>,
+        links: LinkTimes,
+    ) -> World {
+        timers.compact_sort_by_key(|armed| armed.node);
+        let patience = vec![None; system.clients.len()];
+        let waiting = PendingState::with(&system.instance, flights, timers, patience, Vec::new());
+        let waiting = PendingState { links, ..waiting };
+        let mut world = World { system: system.clone(), waiting }.moved(machine, instance);
+        world.discard_undeliverable();
+        world
+    }
+
+    /// Converts a state of the runtime, which is untimed, into a state of the timed `instance`.
+    ///
+    /// The runtime has run for `units` of time. It represents time as clock jumps: `clocks` has how
+    /// far each node's clock had jumped at that node's last step. `wait` returns the remaining time
+    /// of a timer.
+    #[must_use]
+    pub fn in_time(
+        &self,
+        instance: &Arc<Instance>,
+        (units, clocks): (u32, &[u32]),
+        wait: impl Fn(NodeId, Timer) -> Interval,
+    ) -> World {
+        let mut world = self.clone();
+        for (node, clock) in world.system.nodes.iter_mut().zip(clocks) {
+            node.offset -= clock.cast_signed();
+        }
+        for armed in &mut world.waiting.timers {
+            armed.wait = wait(armed.node, armed.timer);
+        }
+        let longest = instance.delay_bounds().map(|(_, longest)| instance.ticks(longest));
+        for flight in &mut world.waiting.flights {
+            flight.wait = Interval { lo: 0, hi: longest.unwrap_or(Interval::FOREVER) };
+        }
+        world.system.instance = Arc::clone(instance);
+        world.waiting.instance = Arc::clone(instance);
+        world.system.set_time(u64::from(units) * u64::from(instance.params.scale));
+        world
+    }
+}
+
+impl World {
+    /// Updates what is pending after an action in a world whose final phase had not begun.
+    ///
+    /// The countdown to the final phase is kept as the patience of client 0, which has no open call
+    /// at that time. Each fault restarts it.
+    pub(crate) fn approach_final_phase(&mut self, action: &Action) {
+        let World { system, waiting } = self;
+        if system.final_calls_made() > 0 {
+            // As at quiescence, no old copies of repeatable messages are left.
+            waiting.flights.retain(|flight| !flight.wait.stands());
+            waiting.patience.fill(None);
+        } else if let Some(ticks) = system.instance.final_delay()
+            && system.clients.first().is_some_and(|client| client.open.is_none())
+        {
+            let countdown = &mut waiting.patience[0];
+            if !system.awaits_final_phase() {
+                *countdown = None;
+            } else if countdown.is_none() || action.is_fault() {
+                *countdown = Some(Interval { lo: ticks, hi: Interval::FOREVER });
+            }
+        }
+    }
+}

@@ -1,0 +1,28 @@
+//! The model checker's global state, and its transition relation.
+
+mod enabled;
+mod enabled_calls;
+mod global_state;
+mod lanes;
+mod links;
+mod lookup;
+mod mapping;
+mod no_op;
+mod offers;
+mod overtime;
+mod parts;
+mod pending;
+mod probe;
+mod symmetry;
+mod topic;
+
+pub(crate) use enabled::stays_behind;
+pub use enabled::{goes_after, is_newest};
+pub use global_state::World;
+pub(crate) use lanes::discard_undeliverable;
+pub use links::{Departure, LinkTimes};
+pub use no_op::Fate;
+pub use offers::{Draws, Offer};
+pub use parts::Content;
+pub use pending::{Armed, InFlightMessage, PendingState};
+pub use topic::Topic;

@@ -1,0 +1,405 @@
+//! A world as parts: everything except the messages in flight. An engine can store each distinct
+//! part once.
+
+use std::hash::{Hash, Hasher};
+use std::sync::Arc;
+
+use seedbed_support::sorting::CompactSort;
+
+use crate::protocol::NodeId;
+use crate::world::base::{Digest, Disk, Interval, Monitors, Partition, Renaming, Ret};
+use crate::world::settings::{Faults, NamedBudgets};
+use crate::world::system::{Client, Instance, Model, Node, Part, Record, System, Words};
+
+use super::global_state::World;
+use super::links::Departure;
+use super::mapping::Mapping;
+use super::pending::{Armed, InFlightMessage, PendingState};
+
+/// The contents of one part.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub enum Content {
+    /// The partition, and for how many ticks it lasts at least.
+    Partition(Option<Partition>, u64),
+    /// The budgets of faults.
+    Left(Faults),
+    /// The time that node clocks show.
+    Now(u32),
+    /// The clients and the history.
+    Calls(Calls),
+    /// The monitors.
+    Ghosts(Ghosts),
+    /// A node, its timers and its pause, and when its messages set out.
+    Node(Place),
+}
+
+/// The clients, when each may cancel its call, and the history.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Calls {
+    /// The clients.
+    pub clients: Vec<Client>,
+    /// The history.
+    pub history: Arc<Record>,
+    patience: Vec<Option<Interval>>,
+}
+
+/// The monitors, and the violation that one saw.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Ghosts {
+    monitors: Monitors,
+    broken: Option<(&'static str, String)>,
+}
+
+/// A node, its timers and its pause, and when its messages set out.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Place {
+    node: Node,
+    /// Its unsynced saves that later ones have overwritten.
+    overwritten: Vec<Disk>,
+    timers: Vec<Armed>,
+    pause: Option<(NodeId, Interval)>,
+    departures: Vec<Departure>,
+}
+
+impl PendingState {
+    pub(crate) fn pause_of(&self, node: NodeId) -> Option<(NodeId, Interval)> {
+        self.pauses.iter().find(|(paused, _)| *paused == node).copied()
+    }
+}
+
+impl World {
+    /// The contents of a part of this world.
+    pub fn content(&self, part: Part) -> Content {
+        let World { system, waiting } = self;
+        match part {
+            Part::Partition => Content::Partition(system.partition, waiting.links.heals),
+            Part::Left => Content::Left(system.named_left.packed_with(&system.left)),
+            Part::Now => Content::Now(system.now),
+            Part::Calls => Content::Calls(Calls {
+                clients: system.clients.clone(),
+                patience: waiting.patience.clone(),
+                history: Arc::clone(&system.history),
+            }),
+            Part::Ghosts => {
+                let (monitors, broken) = (system.monitors, system.broken.clone());
+                Content::Ghosts(Ghosts { monitors, broken })
+            }
+            Part::Node(me) => Content::Node(Place {
+                node: system.nodes[me.index()],
+                overwritten: system.overwritten_of(me).collect(),
+                timers: waiting.timers_of(me).to_vec(),
+                pause: waiting.pause_of(me),
+                departures: waiting.links.departures_of(me).to_vec(),
+            }),
+        }
+    }
+
+    /// Replaces the contents of a part.
+    pub(crate) fn set_content(&mut self, part: Part, content: &Content) {
+        let World { system, waiting } = self;
+        match content {
+            Content::Partition(partition, heals) => {
+                (system.partition, waiting.links.heals) = (*partition, *heals);
+            }
+            Content::Left(left) if system.has_layers => {
+                (system.named_left, system.left) = NamedBudgets::unpacked(left);
+            }
+            Content::Left(left) => system.left.clone_from(left),
+            Content::Now(now) => system.now = *now,
+            Content::Calls(calls) => {
+                system.clients.clone_from(&calls.clients);
+                system.history = Arc::clone(&calls.history);
+                waiting.patience.clone_from(&calls.patience);
+            }
+            Content::Ghosts(Ghosts { monitors, broken }) => {
+                (system.monitors, system.broken) = (*monitors, broken.clone());
+            }
+            Content::Node(place) => {
+                let Part::Node(me) = part else { unreachable!("only a node has these contents") };
+                system.nodes[me.index()] = place.node;
+                let overwritten = place.overwritten.iter().map(|disk| (me, *disk));
+                replace_entries(&mut system.overwritten, me, |save| save.0, overwritten);
+                let timers = place.timers.iter().copied();
+                replace_entries(&mut waiting.timers, me, |armed| armed.node, timers);
+                replace_entries(&mut waiting.pauses, me, |pause| pause.0, place.pause.into_iter());
+                let departures = place.departures.iter().copied();
+                replace_entries(&mut waiting.links.departures, me, |it| it.from, departures);
+            }
+        }
+    }
+
+    /// Whether a part has the same contents in both worlds.
+    pub fn agrees(&self, other: &World, part: Part) -> bool {
+        let (ours, theirs) = (&self.system, &other.system);
+        let (waits, also) = (&self.waiting, &other.waiting);
+        match part {
+            Part::Partition => {
+                ours.partition == theirs.partition && waits.links.heals == also.links.heals
+            }
+            Part::Left => ours.left == theirs.left && ours.named_left == theirs.named_left,
+            Part::Now => ours.now == theirs.now,
+            Part::Calls => {
+                ours.clients == theirs.clients
+                    && waits.patience == also.patience
+                    && (Arc::ptr_eq(&ours.history, &theirs.history)
+                        || ours.history == theirs.history)
+            }
+            Part::Ghosts => ours.monitors == theirs.monitors && ours.broken == theirs.broken,
+            Part::Node(me) => {
+                ours.nodes[me.index()] == theirs.nodes[me.index()]
+                    && ours.overwritten_of(me).eq(theirs.overwritten_of(me))
+                    && waits.timers_of(me) == also.timers_of(me)
+                    && waits.pause_of(me) == also.pause_of(me)
+                    && waits.links.departures_of(me) == also.links.departures_of(me)
+            }
+        }
+    }
+
+    /// Assembles a world from the contents of its parts, by part number, and from the messages in
+    /// flight, in the order in which a world keeps them.
+    ///
+    /// # Panics
+    /// If the contents are not those of a world's parts.
+    pub fn assemble<'a>(
+        instance: &Arc<Instance>,
+        mut contents: impl Iterator<Item = &'a Content>,
+        flights: Vec<InFlightMessage>,
+    ) -> World {
+        let mut system = System::blank(Arc::clone(instance));
+        system.nodes = vec![Node::ABSENT; instance.nodes().into()];
+        let waiting = PendingState::with(instance, flights, Vec::new(), Vec::new(), Vec::new());
+        let mut world = World { system, waiting };
+        for part in Part::all(instance.nodes()) {
+            world.set_content(part, contents.next().expect("a world has all its parts"));
+        }
+        world
+    }
+}
+
+/// Replaces the entries of one node in a list that is sorted by node.
+#[inline]
+fn replace_entries<T>(
+    list: &mut Vec<T>,
+    node: NodeId,
+    owner: impl Fn(&T) -> NodeId,
+    entries: impl ExactSizeIterator<Item = T>,
+) {
+    let begin = list.iter().take_while(|entry| owner(entry) < node).count();
+    let count = list[begin..].iter().take_while(|entry| owner(entry) == node).count();
+    if count == entries.len() {
+        list[begin..].iter_mut().zip(entries).for_each(|(old, new)| *old = new);
+    } else {
+        list.splice(begin..begin + count, entries);
+    }
+}
+
+impl Content {
+    /// These contents after a renaming. The reason of a monitor's violation is removed, because it
+    /// may contain names.
+    ///
+    /// # Panics
+    /// If a partition depends on the order of names.
+    #[must_use]
+    pub fn renamed(&self, instance: &Instance, by: &Renaming) -> Content {
+        let renamed = self.mapped(&Mapping::renaming(&*instance.machine, by), instance);
+        renamed.without_reason().unwrap_or(renamed)
+    }
+
+    /// These contents after a mapping of names and numbers.
+    pub(super) fn mapped(&self, by: &Mapping<'_>, instance: &Instance) -> Content {
+        match self {
+            Content::Partition(partition, heals) => {
+                Content::Partition(partition.map(|partition| by.partition(partition)), *heals)
+            }
+            Content::Left(_) | Content::Now(_) => self.clone(),
+            Content::Calls(calls) => Content::Calls(calls.mapped(by)),
+            Content::Ghosts(Ghosts { monitors, broken }) => {
+                let (monitors, broken) = (by.value(*monitors), broken.clone());
+                Content::Ghosts(Ghosts { monitors, broken })
+            }
+            Content::Node(Place { node, overwritten, timers, pause, departures }) => {
+                let mut timers: Vec<Armed> = timers.iter().map(|armed| by.armed(armed)).collect();
+                timers.compact_sort_by(|a, b| {
+                    instance.order_of_timers((a.node, a.timer), (b.node, b.timer))
+                });
+                let pause = pause.map(|(node, wait)| (by.node(node), wait));
+                let mut departures: Vec<Departure> =
+                    departures.iter().map(|it| by.departure(it)).collect();
+                departures.compact_sort();
+                let overwritten = overwritten.iter().map(|disk| by.value(*disk)).collect();
+                Content::Node(Place {
+                    node: node.mapped(by),
+                    overwritten,
+                    timers,
+                    pause,
+                    departures,
+                })
+            }
+        }
+    }
+
+    /// These contents without any remaining times. Only the passing of time changes those without
+    /// changing anything else.
+    #[must_use]
+    pub fn timeless(&self) -> Content {
+        let mut content = self.clone();
+        match &mut content {
+            Content::Now(now) => *now = 0,
+            Content::Calls(calls) => {
+                calls.patience.iter_mut().flatten().for_each(|wait| *wait = Interval::ANY_TIME);
+            }
+            Content::Partition(_, heals) => *heals = 0,
+            Content::Node(Place { timers, pause, departures, .. }) => {
+                departures.clear();
+                timers.iter_mut().for_each(|armed| armed.wait = Interval::ANY_TIME);
+                pause.iter_mut().for_each(|(_, wait)| *wait = Interval::ANY_TIME);
+            }
+            Content::Left(_) | Content::Ghosts(_) => {}
+        }
+        content
+    }
+
+    /// These contents without what is pending: only what a [`System`] has, and a property can read.
+    pub(crate) fn without_pending(&self) -> Content {
+        let mut content = self.clone();
+        match &mut content {
+            Content::Calls(calls) => calls.patience.clear(),
+            Content::Partition(_, heals) => *heals = 0,
+            Content::Node(place) => {
+                (place.timers, place.pause, place.departures) = (Vec::new(), None, Vec::new());
+            }
+            Content::Left(_) | Content::Now(_) | Content::Ghosts(_) => {}
+        }
+        content
+    }
+
+    /// The monitors without the reason of a violation; `None` for other parts.
+    pub fn without_reason(&self) -> Option<Content> {
+        let Content::Ghosts(Ghosts { monitors, broken }) = self else { return None };
+        let broken = broken.as_ref().map(|(property, _)| (*property, String::new()));
+        Some(Content::Ghosts(Ghosts { monitors: *monitors, broken }))
+    }
+
+    /// The node, if this is one.
+    pub fn node(&self) -> Option<&Node> {
+        match self {
+            Content::Node(place) => Some(&place.node),
+            _ => None,
+        }
+    }
+
+    /// The history, and whether a call is open, if these are the calls.
+    pub fn calls(&self) -> Option<(&Arc<Record>, bool)> {
+        match self {
+            Content::Calls(calls) => {
+                let open = calls.clients.iter().any(|client| client.open.is_some());
+                Some((&calls.history, open))
+            }
+            _ => None,
+        }
+    }
+
+    /// Whether a monitor saw a violation.
+    pub fn is_broken(&self) -> bool {
+        matches!(self, Content::Ghosts(ghosts) if ghosts.broken.is_some())
+    }
+
+    /// A digest of all that makes these contents what they are, which is the same in every process.
+    pub(crate) fn identity(&self, machine: &dyn Model) -> u64 {
+        let Content::Calls(calls) = self else { return self.digest(machine) };
+        let mut hasher = Digest::default();
+        calls.feed(machine, &mut hasher);
+        for Client { asked, next, .. } in &calls.clients {
+            let next = next.map(|(node, op)| (node, machine.digest_of(op)));
+            (asked.map(|op| machine.digest_of(op)), next).hash(&mut hasher);
+        }
+        calls.history.stage().hash(&mut hasher);
+        hasher.finish()
+    }
+
+    /// A digest that depends on values, not on their numbers.
+    pub fn digest(&self, machine: &dyn Model) -> u64 {
+        let mut hasher = Digest::default();
+        match self {
+            Content::Partition(partition, 0) => partition.hash(&mut hasher),
+            Content::Partition(partition, heals) => (partition, heals).hash(&mut hasher),
+            Content::Left(left) => left.hash(&mut hasher),
+            Content::Now(now) => now.hash(&mut hasher),
+            Content::Calls(calls) => calls.feed(machine, &mut hasher),
+            Content::Ghosts(Ghosts { monitors, broken }) => {
+                (machine.digest_of(*monitors), broken).hash(&mut hasher);
+            }
+            Content::Node(Place { node, overwritten, timers, pause, departures }) => {
+                let Node { status, state, durable, unsynced, offset, lost_power, incarnation } =
+                    node;
+                let state = state.map(|state| machine.digest_of(state));
+                let unsynced = unsynced.map(|disk| machine.digest_of(disk));
+                (status, state, machine.digest_of(*durable), unsynced, offset).hash(&mut hasher);
+                // Checkpoints have the digests of worlds without layers.
+                if *lost_power || *incarnation > 0 {
+                    (lost_power, incarnation).hash(&mut hasher);
+                }
+                overwritten.iter().for_each(|disk| machine.digest_of(*disk).hash(&mut hasher));
+                for Armed { node, timer, wait, length } in timers {
+                    (node, machine.digest_of(*timer), wait, length).hash(&mut hasher);
+                }
+                pause.hash(&mut hasher);
+                departures.iter().for_each(|it| it.hash(&mut hasher));
+            }
+        }
+        hasher.finish()
+    }
+}
+
+impl Node {
+    fn mapped(&self, by: &Mapping<'_>) -> Node {
+        Node {
+            state: self.state.map(|state| by.value(state)),
+            durable: by.value(self.durable),
+            unsynced: self.unsynced.map(|disk| by.value(disk)),
+            ..*self
+        }
+    }
+}
+
+impl Client {
+    fn mapped(&self, by: &Mapping<'_>) -> Client {
+        Client {
+            process: by.process(self.process),
+            open: self.open.map(|(call, node)| (by.call(call), by.node(node))),
+            last: self.last.map(|(op, end)| (by.value(op), end.map(|ret| by.value(ret)))),
+            asked: self.asked.map(|op| by.value(op)),
+            next: self.next.map(|(node, op)| (by.node(node), by.value(op))),
+            ..*self
+        }
+    }
+}
+
+impl Calls {
+    fn mapped(&self, by: &Mapping<'_>) -> Calls {
+        let (mut clients, mut patience) = (self.clients.clone(), self.patience.clone());
+        for (n, client) in self.clients.iter().enumerate() {
+            clients[by.client(n)] = client.mapped(by);
+            patience[by.client(n)] = self.patience[n];
+        }
+        Calls { clients, patience, history: Arc::new(self.history.mapped(by)) }
+    }
+
+    fn feed(&self, machine: &dyn Model, hasher: &mut Digest) {
+        let digest = |ret: Ret| machine.digest_of(ret);
+        for Client { process, made, open, last, finals_made, .. } in &self.clients {
+            let last = last.map(|(op, end)| (machine.digest_of(op), end.map(digest)));
+            (process, made, open, last).hash(hasher);
+            // Checkpoints have the digests of worlds without a final phase.
+            if *finals_made > 0 {
+                finals_made.hash(hasher);
+            }
+        }
+        self.patience.hash(hasher);
+        for entry in self.history.entries() {
+            let (op, ret) = (machine.digest_of(entry.op), entry.ret.map(digest));
+            (entry.call, entry.node, op, ret, entry.invoked, entry.returned).hash(hasher);
+            entry.items.iter().for_each(|item| digest(*item).hash(hasher));
+        }
+    }
+}

@@ -1,0 +1,166 @@
+//! The history of a world: its calls and their outcomes. It has the coarsest form that the
+//! scenario's properties allow, because every difference in it multiplies the states.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::protocol::{CallId, NodeId, Outcome, ProcessId};
+use crate::world::base::{Op, Ret};
+
+/// How much of the order of calls a history records.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
+#[serde(rename_all = "kebab-case")]
+pub enum HistoryForm {
+    /// No history is recorded, because no property needs one.
+    #[default]
+    None,
+    /// The history records the order of each process's own calls.
+    #[doc(alias = "session order")]
+    ProgramOrder,
+    /// The history also records the real-time order: which calls returned before others were
+    /// invoked.
+    RealTime,
+}
+
+/// One call in a history.
+///
+/// Times are epochs. The epoch advances only at a call that follows a return, so one call precedes
+/// another exactly if its `returned` is below the other's `invoked`, and equal orders of intervals
+/// have equal epochs.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Entry {
+    /// The call.
+    pub call: CallId,
+    /// The node that was called.
+    pub node: NodeId,
+    /// The operation.
+    pub op: Op,
+    /// The return value; `None` for open calls and unknown outcomes.
+    pub ret: Option<Ret>,
+    /// The items of its long answer.
+    pub items: Vec<Ret>,
+    /// The epoch of its invocation; 0 in program order.
+    pub invoked: u32,
+    /// The epoch of its return; `None` as long as the call may still take effect.
+    pub returned: Option<u32>,
+}
+
+/// A history: each process's calls in program order. Failed calls are removed.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Record {
+    pub(crate) form: HistoryForm,
+    pub(crate) epoch: u32,
+    pub(crate) returned: bool,
+    pub(crate) calls: BTreeMap<ProcessId, Vec<Entry>>,
+}
+
+impl Record {
+    /// An empty history.
+    pub fn new(form: HistoryForm) -> Self {
+        Record { form, epoch: 0, returned: false, calls: BTreeMap::new() }
+    }
+
+    /// Its form.
+    pub fn form(&self) -> HistoryForm {
+        self.form
+    }
+
+    /// What it keeps beside its entries, and how many each process has.
+    pub(crate) fn stage(&self) -> impl std::hash::Hash {
+        let entries = self
+            .calls
+            .iter()
+            .map(|(process, all)| (*process, Vec::from_iter(all.iter().map(|it| it.items.len()))));
+        (self.epoch, self.returned, Vec::from_iter(entries))
+    }
+
+    /// All calls, by process and then in program order.
+    pub fn entries(&self) -> impl Iterator<Item = &Entry> {
+        self.calls.values().flatten()
+    }
+
+    pub(crate) fn called(&mut self, call: CallId, node: NodeId, op: Op) {
+        if self.form == HistoryForm::None {
+            return;
+        }
+        if self.form == HistoryForm::RealTime && self.returned {
+            self.epoch += 1;
+            self.returned = false;
+        }
+        let entry = Entry {
+            call,
+            node,
+            op,
+            ret: None,
+            items: Vec::new(),
+            invoked: self.epoch,
+            returned: None,
+        };
+        self.calls.entry(call.process).or_default().push(entry);
+    }
+
+    pub(crate) fn item(&mut self, call: CallId, ret: Ret) {
+        if let Some(entry) = self.open(call) {
+            entry.items.push(ret);
+        }
+    }
+
+    pub(crate) fn ended(&mut self, call: CallId, outcome: &Outcome<Ret>) {
+        let epoch = self.epoch;
+        let Some(entry) = self.open(call) else { return };
+        match outcome {
+            Outcome::Ok(ret) => {
+                entry.ret = Some(*ret);
+                entry.returned = Some(epoch);
+                self.returned = self.form == HistoryForm::RealTime;
+            }
+            Outcome::Unknown => {}
+            Outcome::Failed => {
+                let calls = self.calls.get_mut(&call.process).expect("the call was just found");
+                calls.pop();
+                if calls.is_empty() {
+                    self.calls.remove(&call.process);
+                }
+                self.renumber();
+            }
+        }
+    }
+
+    fn open(&mut self, call: CallId) -> Option<&mut Entry> {
+        self.calls.get_mut(&call.process)?.last_mut().filter(|entry| entry.call == call)
+    }
+
+    /// Renumbers the epochs after a call was removed. Within an epoch all invocations precede all
+    /// returns. So the order of events is known, and a replay gives the canonical numbers.
+    fn renumber(&mut self) {
+        if self.form != HistoryForm::RealTime {
+            return;
+        }
+        let mut invoked_in = vec![false; self.epoch as usize + 1];
+        let mut returned_in = invoked_in.clone();
+        for entry in self.calls.values().flatten() {
+            invoked_in[entry.invoked as usize] = true;
+            if let Some(epoch) = entry.returned {
+                returned_in[epoch as usize] = true;
+            }
+        }
+        let (mut epoch, mut returned) = (0, false);
+        let mut anew = Vec::with_capacity(invoked_in.len());
+        for (invokes, returns) in invoked_in.into_iter().zip(returned_in) {
+            if invokes && returned {
+                epoch += 1;
+                returned = false;
+            }
+            anew.push(epoch);
+            returned |= returns;
+        }
+        for entry in self.calls.values_mut().flatten() {
+            entry.invoked = anew[entry.invoked as usize];
+            entry.returned = entry.returned.map(|old| anew[old as usize]);
+        }
+        (self.epoch, self.returned) = (epoch, returned);
+    }
+}

@@ -1,0 +1,414 @@
+//! A global state without its pending events: nodes, disks, clients, budgets, history and monitors.
+//!
+//! This file has the data and the monitors. `steps` runs the handlers and interprets their effects,
+//! `calls` has the clients' calls, `disks` has the unsynced saves, and `layers` has what steps and
+//! crashes do in a scenario with layers.
+//!
+//! The model checker caches a transition under the parts of the state that it touched. So a method
+//! that reads or writes a part must note that part in [`System::seen`]. A part that can't change in
+//! this configuration need not be noted.
+
+mod act;
+mod by_value;
+mod calls;
+mod disks;
+mod final_calls;
+mod history;
+mod horizon;
+mod instance;
+mod layers;
+mod machine;
+mod named_faults;
+mod page_cache;
+mod read_set;
+pub mod second_judge;
+mod steps;
+mod targets;
+
+pub use final_calls::FINAL_PHASE;
+pub use history::{Entry, HistoryForm, Record};
+pub(crate) use horizon::{LATER_BY, many_later_times, needs_later_horizon};
+pub use instance::Instance;
+pub(crate) use layers::take_remarks;
+pub use layers::{exit_index, refusal_of, resets_at_crash};
+pub(crate) use machine::first_violation;
+pub use machine::{Caller, ClockUse, Env, FaultTimer, FinalCall, Machine, Model, Words};
+pub use page_cache::PageCache;
+pub use read_set::{Part, Seen};
+
+use std::hash::{Hash, Hasher};
+use std::sync::Arc;
+
+use crate::protocol::named_fault::FaultPoint;
+use crate::protocol::{CallId, NodeId, Outcome, ProcessId};
+use crate::world::base::panics::caught;
+use crate::world::base::{Disk, Kind, LIMIT, Monitors, Op, Partition, Ret, State, WELL_FORMED};
+use crate::world::settings::{Faults, NamedBudgets, Params};
+use crate::world::step::{CrashPoint, Event};
+
+/// Whether a node is running, paused, crashed or yet to join.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Status {
+    /// The node has not joined yet.
+    Absent,
+    /// The node has crashed, and has not restarted yet.
+    #[doc(alias = "crashed")]
+    Down,
+    /// The node is running and processes inputs.
+    Up,
+    /// The node keeps its state, but processes no inputs until it resumes.
+    Paused,
+}
+
+/// A node and its disk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Node {
+    /// Its status.
+    pub status: Status,
+    /// Its state, if it is up or paused.
+    pub state: Option<State>,
+    /// The last save that was synced.
+    pub(crate) durable: Disk,
+    /// The last save, if it was not synced.
+    pub(crate) unsynced: Option<Disk>,
+    /// How many units the node's clock is ahead, by skew and jumps.
+    pub(crate) offset: i32,
+    /// Whether it has lost power and not booted since, if the scenario's layers need to know.
+    pub(crate) lost_power: bool,
+    /// How often it has crashed, if it has connections.
+    pub(crate) incarnation: u16,
+}
+
+/// A running node: it is up or paused.
+#[derive(Clone, Copy, Debug)]
+pub struct Running {
+    /// Its name.
+    pub id: NodeId,
+    /// Its state.
+    pub state: State,
+    /// Its last save.
+    pub disk: Disk,
+}
+
+impl Node {
+    /// A node that has never run.
+    pub(crate) const ABSENT: Node = Node {
+        status: Status::Absent,
+        state: None,
+        durable: Disk::EMPTY,
+        unsynced: None,
+        offset: 0,
+        lost_power: false,
+        incarnation: 0,
+    };
+
+    /// The node's last save, synced or not.
+    #[inline]
+    pub fn disk(&self) -> Disk {
+        self.unsynced.unwrap_or(self.durable)
+    }
+
+    /// The running node with this name; `None` if it does not run.
+    #[inline]
+    pub fn running(&self, id: NodeId) -> Option<Running> {
+        Some(Running { id, state: self.state?, disk: self.disk() })
+    }
+
+    /// The contents of the disk after a crash that loses the unsynced saves.
+    pub fn durable(&self) -> Disk {
+        self.durable
+    }
+}
+
+/// A client and its current process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Client {
+    /// The process.
+    pub process: ProcessId,
+    /// How many calls the client has made.
+    pub made: u16,
+    /// The open call, and the node that was called.
+    pub open: Option<(CallId, NodeId)>,
+    /// The last call that ended, and its outcome.
+    pub last: Option<(Op, Outcome<Ret>)>,
+    /// The operation of the open call.
+    pub(crate) asked: Option<Op>,
+    /// The next call, if no call is open. It follows from the other fields, and is computed once.
+    pub(crate) next: Option<(NodeId, Op)>,
+    /// Whether the workload makes choices for the next call. Then `next` is only the first option.
+    pub(crate) chooses: bool,
+    /// How many of its calls belong to the final phase.
+    pub(crate) finals_made: u16,
+}
+
+/// Nodes, disks, processes, budgets, history and monitors.
+#[derive(Clone)]
+pub struct System {
+    /// What the scenario fixes.
+    pub instance: Arc<Instance>,
+    /// The nodes.
+    pub nodes: Vec<Node>,
+    /// The clients.
+    pub clients: Vec<Client>,
+    /// The partition, if there is one.
+    pub partition: Option<Partition>,
+    /// What is left of the fault budgets.
+    pub left: Faults,
+    /// What is left of the budgets of the named faults. It belongs to the same part as `left`.
+    pub(crate) named_left: NamedBudgets,
+    /// Ticks since the start, up to the horizon. [`System::clock`] goes on after that.
+    pub now: u32,
+    /// Ticks since the horizon; no part of the state.
+    pub(crate) overtime: u64,
+    /// The calls.
+    pub history: Arc<Record>,
+    /// The monitors of all properties that have one.
+    pub monitors: Monitors,
+    /// The first property that a step violated by itself, and the reason: a monitor's, or that
+    /// steps are well-formed.
+    pub broken: Option<(&'static str, String)>,
+    /// The unsynced saves that later ones have overwritten, sorted by node, and the oldest of each
+    /// node first. They are not in [`Node`], which is `Copy`.
+    pub(crate) overwritten: Vec<(NodeId, Disk)>,
+    /// The parts that the interpreter read; no part of the state.
+    pub seen: Seen,
+    /// Whether a client may have become able to call since the last check.
+    pub(crate) has_calls_to_check: bool,
+    /// Events that monitors have not seen yet. It is empty between two actions.
+    pub(crate) new_events: Vec<Event>,
+    /// Whether there are monitors.
+    pub(crate) has_monitors: bool,
+    /// The crash in the middle of the step that is being performed.
+    crash_point: Option<CrashPoint>,
+    /// Whether the scenario's layers affect steps.
+    pub(crate) has_layers: bool,
+    /// The named faults that a simulator injects into the next step; no part of the state.
+    pub(crate) injected: Vec<FaultPoint>,
+}
+
+impl System {
+    /// A system whose nodes have not started.
+    pub fn new(instance: Arc<Instance>, machine: &dyn Machine) -> Self {
+        let client = |n: u32| Client {
+            process: ProcessId(u16::try_from(n).expect("parameters are validated")),
+            made: 0,
+            open: None,
+            last: None,
+            asked: None,
+            next: None,
+            chooses: false,
+            finals_made: 0,
+        };
+        let mut system = System::blank(instance);
+        let Params { nodes, clients, .. } = system.instance.params;
+        system.nodes = vec![Node::ABSENT; nodes as usize];
+        system.clients = (0..clients).map(client).collect();
+        system.has_calls_to_check = true;
+        if let Some(reason) = system.instance.ill_formed.clone() {
+            system.ill_formed(reason);
+        }
+        // The workload is the user's code, so it may panic.
+        let planned = caught(|| {
+            for client in 0..system.clients.len() {
+                system.plan_next_call(client, machine);
+            }
+        });
+        if let Err(reason) = planned {
+            system.panicked(reason);
+        }
+        system
+    }
+
+    /// A system without nodes and clients. The caller adds them.
+    pub(crate) fn blank(instance: Arc<Instance>) -> Self {
+        System {
+            nodes: Vec::new(),
+            clients: Vec::new(),
+            partition: None,
+            left: instance.params.faults.clone(),
+            named_left: NamedBudgets::of(instance.layers()),
+            now: 0,
+            overtime: 0,
+            history: Arc::new(Record::new(instance.history)),
+            monitors: Monitors::FRESH,
+            broken: None,
+            overwritten: Vec::new(),
+            seen: Seen::default(),
+            has_calls_to_check: false,
+            new_events: Vec::new(),
+            has_monitors: instance.properties.iter().any(|property| property.kind == Kind::Events),
+            crash_point: None,
+            has_layers: instance.layers().affect_steps(),
+            injected: Vec::new(),
+            instance,
+        }
+    }
+
+    #[inline]
+    fn has_node(&self, node: NodeId) -> bool {
+        node.index() < self.nodes.len()
+    }
+
+    /// Records that a step was not well-formed, unless there is an earlier violation.
+    #[cold]
+    fn ill_formed(&mut self, reason: String) {
+        self.seen.note(Part::Ghosts);
+        self.broken.get_or_insert((WELL_FORMED, reason));
+    }
+
+    /// Notes that the user's code panicked in the middle of an action. What the action did before
+    /// stays; a node that could not boot is down.
+    #[cold]
+    pub fn panicked(&mut self, reason: String) {
+        self.ill_formed(reason);
+        self.new_events.clear();
+        self.has_calls_to_check = false;
+        self.crash_point = None;
+        for node in NodeId::all(self.instance.nodes()) {
+            let Node { status, state, .. } = self.nodes[node.index()];
+            if state.is_none() && matches!(status, Status::Up | Status::Paused) {
+                self.node_mut(node).status = Status::Down;
+            }
+        }
+    }
+
+    /// The crash in the middle of the action that panicked, if there was one.
+    pub fn torn(&self) -> Option<CrashPoint> {
+        self.crash_point
+    }
+
+    /// Returns a node, and notes that it was read.
+    #[inline]
+    pub fn node(&self, node: NodeId) -> &Node {
+        self.seen.note(Part::Node(node));
+        &self.nodes[node.index()]
+    }
+
+    /// The state of a node that is up or paused.
+    #[inline]
+    pub fn state(&self, node: NodeId) -> Option<State> {
+        self.node(node).state
+    }
+
+    /// All nodes that run.
+    pub fn running(&self) -> impl Iterator<Item = Running> {
+        NodeId::all(self.instance.nodes()).filter_map(|node| self.node(node).running(node))
+    }
+
+    /// Whether a partition blocks the link between two nodes now.
+    #[inline]
+    pub fn blocked(&self, from: NodeId, to: NodeId) -> bool {
+        if self.instance.params.faults.partitions > 0 {
+            self.seen.note(Part::Partition);
+        }
+        self.partition.is_some_and(|partition| self.instance.cuts(partition, from, to))
+    }
+
+    /// Whether a node has crashed and never restarts.
+    #[inline]
+    pub(crate) fn is_permanently_down(&self, node: NodeId) -> bool {
+        self.node(node).status == Status::Down && self.instance.schedule().is_crash_stop(node)
+    }
+
+    /// The reading of a node's clock, in units.
+    #[inline]
+    pub fn clock(&self, node: NodeId) -> u32 {
+        if self.instance.params.horizon > 0 {
+            self.seen.note(Part::Now);
+        }
+        // Without clocks the time is always 0. That case avoids a slow division.
+        let units = match self.time() {
+            0 => 0,
+            ticks => {
+                u32::try_from(ticks / u64::from(self.instance.params.scale)).unwrap_or(u32::MAX)
+            }
+        };
+        units.saturating_add_signed(self.node(node).offset)
+    }
+
+    #[inline]
+    pub(crate) fn node_mut(&mut self, node: NodeId) -> &mut Node {
+        self.seen.note(Part::Node(node));
+        &mut self.nodes[node.index()]
+    }
+
+    /// Keeps an event until the next update of the monitors.
+    #[inline]
+    fn note_event(&mut self, event: Event) {
+        // Without monitors, events need not be recorded.
+        if self.has_monitors {
+            self.seen.note(Part::Ghosts);
+            self.new_events.push(event);
+        }
+    }
+
+    /// Turns the monitors off: they see no further events.
+    pub fn forget_monitors(&mut self) {
+        self.new_events.clear();
+        self.has_monitors = false;
+    }
+
+    /// Passes all new events to the monitors. The events happened at the node `me`.
+    #[inline]
+    fn update_monitors(&mut self, me: NodeId, machine: &dyn Machine) {
+        if self.new_events.is_empty() {
+            return;
+        }
+        let node = self.nodes[me.index()].running(me);
+        let (monitors, violation) = machine.watch(self.monitors, &self.new_events, node);
+        self.monitors = monitors;
+        self.new_events.clear();
+        // Only the first violation is kept.
+        if self.broken.is_none()
+            && let Some((property, reason)) = violation
+        {
+            self.broken = Some((self.instance.properties[property].name, reason));
+        }
+    }
+}
+
+impl PartialEq for System {
+    fn eq(&self, other: &Self) -> bool {
+        self.nodes == other.nodes
+            && self.clients == other.clients
+            && self.partition == other.partition
+            && self.left == other.left
+            && self.named_left == other.named_left
+            && self.now == other.now
+            && self.history == other.history
+            && self.monitors == other.monitors
+            && self.broken == other.broken
+            && self.overwritten == other.overwritten
+    }
+}
+
+impl Eq for System {}
+
+impl Hash for System {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        self.nodes.hash(hasher);
+        self.clients.hash(hasher);
+        self.partition.hash(hasher);
+        self.named_left.packed_with(&self.left).hash(hasher);
+        self.now.hash(hasher);
+        self.history.hash(hasher);
+        self.monitors.hash(hasher);
+        self.broken.hash(hasher);
+        // No length is hashed, so an empty list adds nothing to a digest.
+        for save in &self.overwritten {
+            save.hash(hasher);
+        }
+    }
+}
+
+impl System {
+    /// Ends the run in this state, because of a limit.
+    pub(crate) fn reach(&mut self, limit: &str) {
+        self.broken = Some((WELL_FORMED, format!("{LIMIT}{limit}")));
+    }
+
+    /// Whether a limit has ended the run.
+    pub(crate) fn has_reached_limit(&self) -> bool {
+        self.broken.as_ref().is_some_and(|(name, why)| *name == WELL_FORMED && why.contains(LIMIT))
+    }
+}

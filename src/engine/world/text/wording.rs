@@ -1,0 +1,248 @@
+//! Steps and values in the words that a protocol has chosen for people.
+//!
+//! A step has two spellings. Trace files, JSON and snapshot tests have the *stored* one, from
+//! `Debug` and the identifiers of nodes. Listings and diagrams have the *shown* one, which is made
+//! here.
+
+use crate::protocol::files::POWER_LOSS;
+use crate::protocol::notes::{self, Notes, Remark};
+use crate::protocol::{Mark, Outcome};
+use crate::world::base::panics::{Author, by, caught};
+use crate::world::base::{Numbered, Partition, Ret, Sort, Timer};
+use crate::world::settings::Link;
+use crate::world::state::{InFlightMessage, World};
+use crate::world::step::{Action, ActionKind, Choices};
+use crate::world::system::{Model, Words};
+
+use super::node_names::NodeNames;
+use super::value::{Value, parse};
+
+/// Formats the steps and values of one scenario.
+///
+/// The methods for steps substitute the names of nodes. Those for values leave that to the caller,
+/// who knows when its text is complete.
+#[doc(hidden)]
+pub struct Wording<'a> {
+    machine: &'a dyn Model,
+    #[doc(hidden)]
+    pub names: NodeNames,
+}
+
+/// A step in words.
+#[doc(hidden)]
+pub struct ShownStep {
+    #[doc(hidden)]
+    pub sentence: String,
+    /// The marks that the step emits.
+    #[doc(hidden)]
+    pub marks: Vec<String>,
+    /// The file operations that the step performs.
+    #[doc(hidden)]
+    pub operations: Vec<String>,
+}
+
+impl<'a> Wording<'a> {
+    #[doc(hidden)]
+    pub fn new(machine: &'a dyn Model) -> Self {
+        Wording { machine, names: NodeNames::of(machine) }
+    }
+
+    /// The wording of a world's scenario.
+    #[doc(hidden)]
+    pub fn of(world: &'a World) -> Self {
+        Wording::new(&*world.system.instance.machine)
+    }
+
+    /// A value. A `show_` function that panics must not hide the counterexample, so the value then
+    /// has its stored text.
+    #[doc(hidden)]
+    pub fn value<V: Numbered>(&self, value: V) -> String {
+        self.numbered(V::SORT, value.number())
+    }
+
+    fn numbered(&self, sort: Sort, number: u32) -> String {
+        let shown = caught(|| by(Author::Scenario, || self.machine.shown(sort, number)));
+        shown.unwrap_or_else(|_| self.machine.show(sort, number))
+    }
+
+    /// A state or a disk, taken apart.
+    #[doc(hidden)]
+    pub fn tree(&self, value: impl Numbered) -> Value {
+        parse(&self.value(value)).without_wrapper()
+    }
+
+    /// The outcome of a call.
+    #[doc(hidden)]
+    pub fn outcome(&self, outcome: Outcome<Ret>) -> String {
+        match outcome {
+            Outcome::Ok(ret) => format!("Ok({})", self.value(ret)),
+            Outcome::Failed | Outcome::Unknown => self.machine.outcome(&outcome),
+        }
+    }
+
+    /// A message with its sender and its receiver.
+    #[doc(hidden)]
+    pub fn message(&self, message: &InFlightMessage) -> String {
+        format!("{} from {} to {}", self.value(message.msg), message.from, message.to)
+    }
+
+    /// A timer as a noun phrase: `election timeout`, or `timer Tick`.
+    #[doc(hidden)]
+    pub fn timer(&self, timer: Timer) -> String {
+        let text = self.value(timer);
+        let is_phrase = text.starts_with(char::is_lowercase) && text != self.machine.words(timer);
+        if is_phrase { text } else { format!("timer {text}") }
+    }
+
+    /// A partition in a world. If some links are exempt from it, its name would mislead, so the
+    /// text lists the links that it cuts.
+    #[doc(hidden)]
+    pub fn partition_in(&self, world: &World, partition: Partition) -> String {
+        let Some(links) = world.system.instance.links_cut_in_part(partition) else {
+            return self.partition(partition);
+        };
+        format!("cut {}", Vec::from_iter(links.iter().map(Link::to_string)).join(", "))
+    }
+
+    /// A partition, with its effect if its name does not say that.
+    fn partition(&self, partition: Partition) -> String {
+        let text = partition.to_string();
+        match partition {
+            Partition::Mute(_) => text + ", which can receive but not send",
+            Partition::Deaf(_) => text + ", which can send but not receive",
+            Partition::Bridge(_) => text + ", which alone reaches the nodes before and after it",
+            Partition::Ring => text + "; each node reaches only its nearest neighbours",
+            // Names contain spaces, so a list of them needs a space after each comma.
+            Partition::Split(_) if !self.names.is_empty() => text.replace(',', ", "),
+            Partition::Split(_) | Partition::Isolate(_) => text,
+        }
+    }
+
+    /// An action whose state is not known. Its choices are numbers.
+    #[doc(hidden)]
+    pub fn action(&self, action: &Action) -> String {
+        self.sentence(action, &Notes::default())
+    }
+
+    /// An action that is taken in a world. It is taken once more, to learn the names of its choices
+    /// and its marks.
+    #[doc(hidden)]
+    pub fn step(&self, before: &World, action: &Action) -> ShownStep {
+        let mut after = None;
+        let notes = notes::record(|| after = before.after(action).ok());
+        let marks = after.iter().flat_map(|world| &world.waiting.marks);
+        let marks = marks.filter(|(_, mark)| !self.is_told_by_sentence(*mark));
+        let marks = marks.map(|(_, mark)| self.names.substituted(&mark_text(*mark, &notes)));
+        let sentence = match action.did {
+            ActionKind::Partition(partition) => {
+                let partition = self.partition_in(before, partition);
+                self.names.substituted(&format!("partition: {partition}"))
+            }
+            _ => self.sentence(action, &notes),
+        };
+        let operations = performed(action, &notes).filter_map(|remark| match remark {
+            Remark::Operation(operation) => Some(operation.clone()),
+            Remark::Sentence(_) => None,
+        });
+        ShownStep { sentence, marks: marks.collect(), operations: operations.collect() }
+    }
+
+    /// Whether a mark is that of a named fault or a power loss, which the step's sentence names.
+    fn is_told_by_sentence(&self, mark: Mark) -> bool {
+        let layers = self.machine.layers();
+        layers.fault_index(mark.name).is_some()
+            || layers.affect_steps() && mark.name == POWER_LOSS.name
+    }
+
+    fn sentence(&self, action: &Action, notes: &Notes) -> String {
+        let mut sentence = self.event(action.did);
+        let choices = Choices::of(&action.choices);
+        sentence += &chosen(&choices.own, &notes.choices);
+        let explanations = Vec::from_iter(performed(action, notes).filter_map(|it| match it {
+            Remark::Sentence(sentence) => Some(sentence),
+            Remark::Operation(_) => None,
+        }));
+        if explanations.is_empty() {
+            for point in &choices.faults {
+                let fault = self.machine.layers().fault(point.fault);
+                sentence += &format!(", with {}", fault.description);
+            }
+        }
+        sentence += &self.interruption(action, notes, choices.survivors);
+        for explanation in explanations {
+            sentence += &format!("; {explanation}");
+        }
+        self.names.substituted(&sentence)
+    }
+
+    fn event(&self, did: ActionKind) -> String {
+        let is_break = |timer| self.machine.fault_timer(timer).is_some_and(|it| it.reset.is_some());
+        match did {
+            ActionKind::FireRare(node, timer) if is_break(timer) => {
+                format!("{} breaks at {node}", self.value(timer))
+            }
+            ActionKind::Fire(node, timer) | ActionKind::FireRare(node, timer) => {
+                format!("{node}'s {} fires", self.timer(timer))
+            }
+            ActionKind::Crash(node, true) if self.shows_power_loss() => {
+                format!("{node} loses power")
+            }
+            ActionKind::Partition(partition) => format!("partition: {}", self.partition(partition)),
+            did => did.sentence(&|sort, number| self.numbered(sort, number)),
+        }
+    }
+
+    /// Whether a crash that the budget `lost_saves` pays for does more than lose saves.
+    fn shows_power_loss(&self) -> bool {
+        let layers = self.machine.layers();
+        layers.files.is_some() || layers.reports_power_loss
+    }
+
+    /// The crash in the middle of a step, by the file operation next to it.
+    fn interruption(&self, action: &Action, notes: &Notes, survivors: u32) -> String {
+        let Some(torn) = action.torn.filter(|_| self.shows_power_loss() && survivors == 0) else {
+            return action.crash_words(survivors);
+        };
+        let what = if torn.loses_saves { "loses power" } else { "crashes" };
+        let operation_at = |effect: Option<u16>| {
+            notes.remarks.iter().rev().find_map(|(place, remark)| match remark {
+                Remark::Operation(text) if Some(*place) == effect.map(usize::from) => Some(text),
+                _ => None,
+            })
+        };
+        match (operation_at(Some(torn.kept)), operation_at(torn.kept.checked_sub(1))) {
+            (Some(next), _) => format!(", and {what} before {next}"),
+            (None, Some(last)) => format!(", and {what} after {last}"),
+            (None, None) => format!(", and {what} after {} of its effects", torn.kept),
+        }
+    }
+}
+
+/// The remarks of a step, without those that come after its crash.
+fn performed<'n>(action: &Action, notes: &'n Notes) -> impl Iterator<Item = &'n Remark> + use<'n> {
+    let end = action.torn.map_or(usize::MAX, |torn| torn.kept.into());
+    notes.remarks.iter().filter(move |(place, _)| *place < end).map(|(_, remark)| remark)
+}
+
+/// The choices of a step. `named` has the text of some of them, each with its index. Those with an
+/// empty text are left out.
+fn chosen(choices: &[u32], named: &[(usize, String)]) -> String {
+    let texts = choices.iter().enumerate().map(|(index, choice)| {
+        let text = named.iter().find(|(named, _)| *named == index);
+        text.map_or(choice.to_string(), |(_, text)| text.clone())
+    });
+    let texts = Vec::from_iter(texts.filter(|text| !text.is_empty()));
+    let has_names = named.iter().any(|(_, text)| !text.is_empty());
+    let separator = if has_names { " and " } else { " " };
+    if texts.is_empty() { String::new() } else { format!(", choosing {}", texts.join(separator)) }
+}
+
+/// The name of a mark, and its subject unless that is `()`.
+fn mark_text(mark: Mark, notes: &Notes) -> String {
+    let typed = notes.subjects.iter().find(|(noted, _)| *noted == mark);
+    match typed.map(|(_, subject)| subject.as_str()) {
+        Some("()") => mark.name.to_owned(),
+        Some(subject) => format!("{} ({subject})", mark.name),
+        None => format!("{} {}", mark.name, mark.value),
+    }
+}
