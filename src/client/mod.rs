@@ -88,7 +88,6 @@ mod recipe;
 mod request_id;
 mod servers;
 mod sync_cell;
-mod task;
 mod value;
 
 pub use either::Either;

@@ -1,5 +1,9 @@
 //! A library's node as a protocol whose states can be copied and compared.
 
+mod audit;
+mod classes;
+mod past;
+
 use std::any::Any;
 use std::cell::RefCell;
 use std::fmt::{self, Debug, Formatter};
@@ -10,9 +14,9 @@ use std::sync::Arc;
 use crate::protocol::identity::StateClasses;
 use crate::protocol::{NodeId, Protocol, Shown};
 
-use super::classes::{ClassId, Classes};
-use super::past::{self, Event, EventOf, Past, Replay, Stimulus};
 use super::{Context, Input, Library};
+use classes::{ClassId, Classes};
+use past::{Event, EventOf, Past, Replay, Stimulus};
 
 /// The [`Protocol`] of a [`Library`]: write `Scenario::<Adapter<YourType>>::new()`.
 ///

@@ -8,11 +8,8 @@
 //! `docs/libraries.md` has an example, and explains the choice of an [`Identity`].
 
 mod adapter;
-mod audit;
-mod classes;
 mod environment;
 mod opaque;
-mod past;
 
 use std::fmt::Debug;
 

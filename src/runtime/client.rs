@@ -13,8 +13,8 @@ use crate::world::{Caller, Instance, Op, Ret};
 
 use super::inbox::{Answer, Arrival};
 use super::names::ProcessNames;
-use super::node::{UNIT, between};
 use super::platform::time::sleep;
+use super::time::{UNIT, between};
 
 /// A node's port for client calls. It is closed while the node is down.
 ///

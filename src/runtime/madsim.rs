@@ -33,7 +33,8 @@ use super::client::{self, ClientPort};
 use super::inbox::Arrival;
 use super::log::Log;
 use super::network::{self, Network};
-use super::node::{self, NodeContext, UNIT, duration};
+use super::node::{self, NodeContext};
+use super::time::{UNIT, duration};
 
 /// The random streams of the supervisor: above those of all nodes.
 const FAULTS: u64 = 1 << 60;

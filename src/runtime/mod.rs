@@ -50,6 +50,7 @@ mod names;
 mod node;
 mod platform;
 mod socket;
+mod time;
 mod transport;
 mod wire;
 

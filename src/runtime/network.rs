@@ -23,10 +23,10 @@ use crate::simulate::latency::LatencyModel;
 use crate::world::{Budget, InFlight, Instance, LinkTimes, Links, Msg, Partition};
 
 use super::log::{Log, Reset};
-use super::node::duration;
 use super::platform::task;
 use super::platform::time::{Instant, sleep_until, timeout};
 use super::socket::Socket;
+use super::time::duration;
 use super::wire::{decode_msg, encode_msg};
 
 /// The network.

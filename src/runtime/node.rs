@@ -8,10 +8,9 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Duration;
 
 use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
+use rand_chacha::rand_core::SeedableRng;
 use tokio::sync::mpsc::{self, UnboundedSender};
 
 use crate::protocol::{CallId, Chance, Chooser, Circumstances, Delay, NodeId, Outcome, Reading};
@@ -28,17 +27,8 @@ use super::inbox::{Answer, Arrival, Inbox, Tell};
 use super::log::Log;
 use super::platform::task::{self, JoinHandle, yield_now};
 use super::platform::time::{self, Instant};
+use super::time::{UNIT, between, duration};
 use super::transport::Transport;
-
-/// The length of a scenario's unit of time. On madsim everything takes a millisecond or more, which
-/// must be little compared with a tick.
-pub(super) const UNIT: Duration = Duration::from_millis(if cfg!(madsim) { 10_000 } else { 10 });
-
-/// The duration of a number of ticks.
-pub(super) fn duration(instance: &Instance, ticks: u64) -> Duration {
-    let micros = UNIT.as_micros() * u128::from(ticks) / u128::from(instance.params.scale);
-    Duration::from_micros(u64::try_from(micros).unwrap_or(u64::MAX))
-}
 
 /// A node's environment.
 pub(super) struct NodeContext {
@@ -390,11 +380,4 @@ impl Armed {
         let left = u32::try_from(left.as_millis() / UNIT.as_millis()).unwrap_or(u32::MAX);
         Reading { lo: 0, hi: self.longest, shown: Some(left.min(self.longest)) }
     }
-}
-
-/// A length of time between two bounds, in whole microseconds.
-pub(super) fn between(rng: &mut ChaCha8Rng, lo: Duration, hi: Duration) -> Duration {
-    let range = (hi - lo).as_micros() + 1;
-    let chosen = (u128::from(rng.next_u64()) * range) >> 64;
-    lo + Duration::from_micros(u64::try_from(chosen).unwrap_or(0))
 }

@@ -1,6 +1,9 @@
 //! Runs the handlers, the workload and the properties of a scenario for the engines, which know
 //! its values only by their ids.
 
+mod live;
+mod step;
+
 use std::any::Any;
 use std::fmt::Debug;
 use std::sync::{Arc, Mutex};
@@ -16,10 +19,10 @@ use crate::world::panics::{Author, by};
 use crate::world::second_judge::SecondJudge;
 use crate::world::{self, Caller, Context, Msg, Op, Ret, Sort, State, digest_of};
 
-use super::live::Nodes;
 use super::monitor::Watches;
-use super::step::Outbox;
 use super::{Client, Event, Liveness, Node, Property, Record, Scenario, System};
+use live::Nodes;
+use step::Outbox;
 
 /// How the states of nodes are copied and interned. Not every protocol allows that.
 pub(super) struct StateFunctions<P> {

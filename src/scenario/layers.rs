@@ -12,7 +12,7 @@ use crate::protocol::connections::{BREAKS, Notice, SocketEvent};
 use crate::protocol::files::{self, FileDisk, Files, RecordCodec};
 use crate::protocol::layers::ConnectionSettings;
 use crate::protocol::named_fault::NAMED_FAULTS_MAX;
-use crate::protocol::{Layers, NamedFault, NodeId, Protocol, Value};
+use crate::protocol::{Layers, NamedFault, NodeId, Protocol, Value, recover_files};
 use crate::world::old_schedule::named_by;
 use crate::world::{Ignored, InFlight, Links, Msg, Params, Schedule};
 
@@ -78,7 +78,7 @@ impl<P: Protocol> Scenario<P> {
         P::Disk: FileDisk,
     {
         self.declare().hooks.is_durable = Some(|disk| downcast::<P::Disk>(disk).is_durable());
-        self.recover = Some(files::recover);
+        self.recover = Some(recover_files);
         self
     }
 

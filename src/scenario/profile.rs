@@ -4,38 +4,11 @@
 use std::sync::Arc;
 
 use crate::judge::object::Object;
-use crate::judge::{Model, Need, history, model_named};
+use crate::judge::{Model, history};
 use crate::protocol::Protocol;
 
 use super::draft::{Declared, Draft};
-use super::{Expect, Property, Scenario};
-
-/// The consistency and cost claims of a scenario: see [`Scenario::gives`] and [`Scenario::costs`].
-#[doc(alias = "consistency guarantees")]
-#[derive(Clone, Debug, Default)]
-pub struct Profile {
-    /// The strongest consistency models that hold. Every model that they don't imply is violated.
-    pub gives: Vec<&'static str>,
-    /// Upper bounds on the cost of the operations.
-    pub bounds: Vec<Bound>,
-    /// Whether some operations have synchronisation labels.
-    pub is_labelled: bool,
-}
-
-/// An upper bound on the cost of an operation in the large world, without faults or concurrent
-/// calls.
-#[doc(alias = "message complexity")]
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Bound {
-    /// The name of the operation: `Read` for `Read(1)`.
-    pub op: &'static str,
-    /// The number of messages that a call causes, including those sent after it has returned.
-    pub messages: usize,
-    /// The number of consecutive message delays that a call waits for. A round trip has two.
-    pub delays: usize,
-    /// The bound for any number of nodes, and the source that proves it.
-    pub source: &'static str,
-}
+use super::{Bound, Expect, Profile, Property, Scenario};
 
 /// A function that converts a protocol's operation and return value to those of a sequential
 /// object, or returns `None` to leave the call out of the history.
@@ -46,28 +19,6 @@ pub type AsObject<P, O> = fn(
 
 /// A function that returns the synchronisation label of an operation, if it has one.
 pub type Label<P> = fn(&<P as Protocol>::Op) -> Option<history::Sync>;
-
-impl Profile {
-    fn giving(models: &[&'static str], is_labelled: bool) -> Arc<Profile> {
-        for name in models {
-            assert!(model_named(name).is_some(), "there is no consistency model {name}");
-        }
-        Arc::new(Profile { gives: models.to_vec(), is_labelled, ..Profile::default() })
-    }
-
-    /// Returns data that `model` needs and this scenario's histories do not record, if there is
-    /// any.
-    pub fn lacks(&self, model: &Model) -> Option<Need> {
-        let has = |need: &Need| *need == Need::Timing || *need == Need::Labels && self.is_labelled;
-        model.needs.iter().copied().rfind(|need| !has(need))
-    }
-
-    /// Whether the profile claims that `model` holds, directly or by implication.
-    pub fn claims(&self, model: &Model) -> bool {
-        let mut implied = self.gives.iter().flat_map(|it| model_named(it)).flat_map(Model::implied);
-        self.gives.contains(&model.name) || implied.any(|it| it.name == model.name)
-    }
-}
 
 /// Claims that `seedbed models` tests. A variant does not inherit them.
 impl<P: Protocol> Scenario<P> {

@@ -2,14 +2,16 @@
 
 use std::marker::PhantomData;
 use std::ops::Deref;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 
 use seedbed_engine::model::{Interned, States, Values, downcast};
 
 use crate::protocol::{CallId, NodeId, Outcome, Protocol};
 use crate::world::second_judge::SecondJudge;
-use crate::world::{self, Disk, HistoryForm, Running};
+use crate::world::{self, HistoryForm};
 
+use super::Node;
 use super::monitor::Watches;
 
 /// The global state as a property sees it: nodes, disks, client processes, fault budgets and the
@@ -27,18 +29,6 @@ pub struct System<'a, P: Protocol> {
     pub config: &'a P::Config,
     /// The history of the calls so far.
     pub history: Record<'a, P>,
-}
-
-/// A running node as a property sees it. It dereferences to the protocol's state.
-#[doc(alias = "local state")]
-pub struct Node<'a, P: Protocol> {
-    /// The node's identifier.
-    pub id: NodeId,
-    /// The protocol's configuration.
-    pub config: &'a P::Config,
-    state: &'a P,
-    disk: Disk,
-    values: &'a Values,
 }
 
 /// The history of a run: the calls of each process, in program order. Failed calls are omitted.
@@ -156,35 +146,6 @@ impl<P: Protocol> Deref for System<'_, P> {
 
     fn deref(&self) -> &world::System {
         self.plain
-    }
-}
-
-impl<'a, P: Protocol> Node<'a, P> {
-    pub(super) fn new(
-        node: Running,
-        state: &'a P,
-        (values, config): (&'a Values, &'a P::Config),
-    ) -> Self {
-        Node { id: node.id, config, state, disk: node.disk, values }
-    }
-
-    /// The protocol's state at this node. Unlike `Deref`, it borrows from the [`System`].
-    pub fn state(&self) -> &'a P {
-        self.state
-    }
-
-    /// The value that this node saved last, whether or not it is synced.
-    pub fn disk(&self) -> &'a P::Disk {
-        self.values.disks.get(self.disk.0)
-    }
-}
-
-/// The fields and methods of the protocol's state can be used directly on a node.
-impl<P: Protocol> Deref for Node<'_, P> {
-    type Target = P;
-
-    fn deref(&self) -> &P {
-        self.state
     }
 }
 

@@ -17,7 +17,7 @@ use std::fmt::{self, Debug, Display, Formatter};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Context, NamedFault, NodeId, Protocol, Shown, Value};
+use super::{NamedFault, NodeId, Shown};
 
 pub(crate) use table::{Command, CommandKind, Health, Socket, SocketTable};
 
@@ -165,39 +165,4 @@ pub trait Sockets<M> {
     /// Stops reading from a connection, or goes on. Unread messages fill the peer's window.
     #[doc(alias = "backpressure")]
     fn set_reading(&mut self, connection: ConnectionId, is_reading: bool);
-}
-
-// Each command of the table has one `Send`, which gives it its place among the step's effects.
-impl<M: Value, P: Protocol<Msg = SocketEvent<M>>> Sockets<M> for Context<'_, P> {
-    fn connect(&mut self, server: NodeId) -> ConnectionId {
-        let me = self.me;
-        assert!(server != me, "{me} connects to itself");
-        let connection = table(self).connect(me, server);
-        self.send(server, SocketEvent::Accepted(connection));
-        connection
-    }
-
-    fn write(&mut self, connection: ConnectionId, message: M) -> Result<(), WriteError> {
-        let window = self.layers().connections.and_then(|settings| settings.window);
-        table(self).write(connection, window)?;
-        self.send(connection.peer(self.me), SocketEvent::Data(connection, message));
-        Ok(())
-    }
-
-    fn close(&mut self, connection: ConnectionId) {
-        if table(self).close(connection) {
-            self.send(connection.peer(self.me), SocketEvent::Closed(connection));
-        }
-    }
-
-    fn set_reading(&mut self, connection: ConnectionId, is_reading: bool) {
-        if let Some(socket) = table(self).sockets.get_mut(&connection) {
-            socket.is_reading = is_reading;
-        }
-    }
-}
-
-fn table<'c, P: Protocol>(ctx: &'c mut Context<'_, P>) -> &'c mut SocketTable {
-    let table = ctx.circumstances_mut().and_then(|step| step.sockets.as_mut());
-    table.expect("operations on connections need `.sockets()` in the scenario")
 }

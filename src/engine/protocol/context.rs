@@ -1,8 +1,10 @@
 //! The context of a step: the node's identity, disk, clock and timers, and the buffer for its
 //! effects. A protocol has no other source of time or nondeterminism.
 
+mod files;
 mod layers;
 mod repetition;
+mod sockets;
 
 use std::fmt;
 use std::sync::atomic::AtomicBool;
@@ -15,6 +17,7 @@ use super::bugs::{self, Bug, Bugs};
 use super::layers::{Circumstances, Layers};
 use super::{CallId, Delay, Effect, Name, NodeId, Outcome, Protocol, Topology, notes};
 
+pub use files::recover_files;
 pub(crate) use layers::EXIT;
 #[doc(hidden)]
 pub use repetition::{Observed, Outputs, Surroundings};

@@ -5,17 +5,7 @@ use std::marker::PhantomData;
 use std::ops::Deref;
 use std::sync::{PoisonError, RwLock};
 
-use super::{CallId, NodeId, ProcessId, notes};
-
-/// A named event that a protocol emits only for monitors and as a coverage point.
-#[doc(alias = "coverage point")]
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Mark {
-    /// The name of the event, for example `enters`.
-    pub name: &'static str,
-    /// The subject, for example the number of a process, a token or a ballot.
-    pub value: u64,
-}
+use super::{CallId, Mark, NodeId, ProcessId, notes};
 
 /// A typed name for a mark. With a constant of this type, the compiler checks both the spelling of
 /// the name and the type of the subject:

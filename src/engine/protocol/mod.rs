@@ -29,10 +29,10 @@ pub use bugs::{Bug, Bugs};
 pub(crate) use context::EXIT;
 pub use context::{Attempt, Chance, Choice, Chooser, Context, Layer, Reading, Retries, StepBuffer};
 #[doc(hidden)]
-pub use context::{Observed, Outputs, Surroundings};
+pub use context::{Observed, Outputs, Surroundings, recover_files};
 #[doc(hidden)]
 pub use layers::{Circumstances, Layers};
-pub use mark::{Mark, Marker, Name, Subject};
+pub use mark::{Marker, Name, Subject};
 pub use named_fault::NamedFault;
 pub use shown::Shown;
 pub use topology::Topology;
@@ -412,4 +412,14 @@ impl Debug for CallId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         Display::fmt(self, f)
     }
+}
+
+/// A named event that a protocol emits only for monitors and as a coverage point.
+#[doc(alias = "coverage point")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Mark {
+    /// The name of the event, for example `enters`.
+    pub name: &'static str,
+    /// The subject, for example the number of a process, a token or a ballot.
+    pub value: u64,
 }

@@ -18,7 +18,6 @@ pub mod faults;
 pub mod latency;
 mod log;
 mod queue;
-mod radix_heap;
 #[doc(hidden)]
 pub mod run;
 mod scheduler;

@@ -1,6 +1,7 @@
 //! The simulator's pending events: a queue ordered by due tick and creation.
 
 mod enabled;
+mod radix_heap;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,9 +17,10 @@ use crate::world::{
 
 use super::faults::{chance, pick};
 use super::latency::LatencyModel;
-use super::radix_heap::{Entry, RadixHeap};
 use super::timers::TimerModel;
 use enabled::Enabled;
+pub use radix_heap::Entry;
+use radix_heap::RadixHeap;
 
 /// A pending event.
 #[derive(Clone, Copy, Debug)]

@@ -17,8 +17,7 @@ use crate::world::{
 
 use super::faults::{Plan, Window};
 use super::log::Log;
-use super::queue::{Due, Queue};
-use super::radix_heap::Entry;
+use super::queue::{Due, Entry, Queue};
 use super::scheduler::{Extent, Policy, Scheduler};
 use super::spread::Spread;
 

@@ -39,7 +39,7 @@ pub enum Operation<'a, R> {
 
 impl<'a, R> Operation<'a, R> {
     /// The same operation with another type of record.
-    pub(super) fn map<T>(self, convert: impl FnOnce(R) -> T) -> Operation<'a, T> {
+    pub(crate) fn map<T>(self, convert: impl FnOnce(R) -> T) -> Operation<'a, T> {
         use Operation::*;
         match self {
             Create { name } => Create { name },
@@ -97,7 +97,7 @@ impl FailedFsync {
 
 impl<R: Value> Files<R> {
     /// Performs an operation.
-    pub(super) fn perform(
+    pub(crate) fn perform(
         &mut self,
         operation: Operation<'_, R>,
         hardware: &mut dyn Hardware,
@@ -214,7 +214,7 @@ impl<R: Value> Files<R> {
 
     /// Lets a record of a file be corrupted before it is read. Only a read can notice a corruption,
     /// so the fault needs no step of its own.
-    pub(super) fn corrupt_by_chance(
+    pub(crate) fn corrupt_by_chance(
         &mut self,
         name: &str,
         hardware: &mut dyn Hardware,

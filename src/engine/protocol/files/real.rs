@@ -25,12 +25,12 @@ pub struct RecordCodec {
 }
 
 impl RecordCodec {
-    pub(super) fn encode(self, record: &dyn Any) -> Vec<u8> {
+    pub(crate) fn encode(self, record: &dyn Any) -> Vec<u8> {
         (self.encode)(record)
     }
 
     /// Reads and decodes a file.
-    pub(super) fn read<R: Any>(
+    pub(crate) fn read<R: Any>(
         self,
         files: &dyn RealFiles,
         name: &str,

@@ -2,10 +2,10 @@
 //!
 //! Both are decided at the beginning of the next boot, where the files are first read.
 
-use crate::protocol::{Context, Protocol, Value};
+use crate::protocol::Value;
 
 use super::image::{Change, Files};
-use super::{Corrupt, Hardware, REPLACED_DISKS, Simulated, WriteOrder};
+use super::{Corrupt, Hardware, WriteOrder};
 
 /// A `Disk` that consists of files: [`Files`], or a pair for the two kinds of server of an
 /// `Either`, in which a kind without a disk has `()`.
@@ -106,19 +106,5 @@ impl<L: FileDisk, R: FileDisk> FileDisk for (L, R) {
     fn lose_power(&mut self, hardware: &mut dyn Hardware) {
         self.0.lose_power(hardware);
         self.1.lose_power(hardware);
-    }
-}
-
-/// Runs before each boot of a node with files. It has at most one effect.
-#[doc(hidden)]
-pub fn recover<P: Protocol<Disk: FileDisk>>(ctx: &mut Context<'_, P>) {
-    let lost_power = ctx.circumstances().is_some_and(|boot| boot.lost_power);
-    if *ctx.disk() != P::Disk::default() && ctx.fails(REPLACED_DISKS) {
-        Simulated(ctx).explain(&|| " has a new, empty disk".to_owned());
-        ctx.save(P::Disk::default());
-    } else if lost_power && !ctx.disk().is_durable() {
-        let mut disk = ctx.disk().clone();
-        disk.lose_power(&mut Simulated(ctx));
-        ctx.save(disk);
     }
 }

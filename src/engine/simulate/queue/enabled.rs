@@ -6,11 +6,10 @@
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::Rng;
 
-use crate::simulate::radix_heap::Entry;
 use crate::simulate::scheduler::{Policy, Step, StepKind};
 use crate::world::{EffectSink, Lane, Links, PacketKind, stays_behind};
 
-use super::{Due, Queue};
+use super::{Due, Entry, Queue};
 
 /// The events that are due, and the scheduler that chooses among them.
 #[derive(Debug)]

@@ -5,8 +5,7 @@ use std::ops::RangeInclusive;
 
 use crate::protocol::{Chooser, NodeId};
 use crate::simulate::faults::{below, chance, patience_ticks};
-use crate::simulate::queue::Due;
-use crate::simulate::radix_heap::Entry;
+use crate::simulate::queue::{Due, Entry};
 use crate::world::panics::caught;
 use crate::world::{
     ActionKind, Budget, Client, Digest, Instance, Machine, Status, System, USUAL_CALL_INTERVAL,

@@ -3,15 +3,16 @@
 use std::fmt::{self, Debug, Formatter};
 use std::ops::RangeInclusive;
 
+use crate::client::log::{Answers, Background, Connection, HasBugs, Log, Progress, Unanswered};
+use crate::client::recipe::RecipeValue;
+use crate::client::request_id::RequestId;
+use crate::client::{AnyRecipe, AnyValue};
 use crate::prelude::*;
 use crate::protocol::{Effect, Retries, Shown};
 use crate::show;
 use crate::world::{MANY_RETRIES, reach_limit};
 
-use super::log::{Answers, Background, Connection, HasBugs, Log, Progress, Unanswered};
-use super::recipe::RecipeValue;
-use super::request_id::RequestId;
-use super::{AnyRecipe, AnyValue, Msg, Node, Timer};
+use super::{Msg, Node, Timer};
 
 /// A search that watches for retries ends when a call gives up a request with this sequence number.
 const RETRIES_WATCHED: u32 = 12;

@@ -8,15 +8,16 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
+use crate::library::Library;
 use crate::process;
-use crate::protocol::identity::{Audit, NONDETERMINISTIC};
+use crate::protocol::identity::{Audit, NONDETERMINISTIC, StateClasses};
 use crate::protocol::{Outputs, Surroundings};
 use crate::world::digest_of;
 use crate::world::panics::{Author, by, caught};
 
-use super::classes::{Class, ClassId, Edge, Graph, Split, outcomes};
+use super::Adapter;
+use super::classes::{Class, ClassId, Classes, Edge, Graph, Split, outcomes};
 use super::past::{Past, Replay, StimulusOf};
-use super::{Adapter, Library};
 
 /// The most steps of a random path.
 const WALK_LENGTH: usize = 12;
@@ -181,4 +182,24 @@ fn merges<L: Library>(edge: &Edge<L>, classes: &BTreeMap<ClassId, Class<L>>) -> 
 
 fn listed<'s, L: Library>(steps: impl IntoIterator<Item = &'s StimulusOf<L>>) -> String {
     Vec::from_iter(steps.into_iter().map(ToString::to_string)).join("; ")
+}
+
+impl<L: Library> StateClasses for Classes<L> {
+    fn begin_search(&self) {
+        let mut graph = self.graph();
+        graph.reached.clear();
+        graph.boots.clear();
+    }
+
+    fn nondeterminism(&self) -> Option<String> {
+        let panic = self.graph().nondeterminism.clone()?;
+        Some(match panic.find(NONDETERMINISTIC) {
+            Some(begin) => panic[begin..].to_owned(),
+            None => format!("{NONDETERMINISTIC}: when its inputs were repeated, {panic}"),
+        })
+    }
+
+    fn audit(&self, walks: usize, bytes_max: Option<u64>) -> Audit {
+        audit(&mut self.graph(), walks, bytes_max)
+    }
 }

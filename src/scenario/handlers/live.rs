@@ -5,12 +5,12 @@ use std::sync::Arc;
 use seedbed_engine::model::{Interning, LiveNodes, LiveState, Sent, Step, Values};
 
 use crate::protocol::{Circumstances, NodeId, Protocol};
+use crate::scenario::{Node, Property};
 use crate::world::panics::{Author, by};
 use crate::world::{Context, Running, System};
 
-use super::handlers::Typed;
+use super::Typed;
 use super::step::Outbox;
-use super::{Node, Property};
 
 pub(super) struct Nodes<P: Protocol> {
     typed: Arc<Typed<P>>,

@@ -6,7 +6,7 @@ use seedbed_engine::model::{Interning, Step, Values, number_sent, sent_index};
 use crate::protocol::{Circumstances, Effect, Input, Protocol, StepBuffer};
 use crate::world::{self, Disk, Msg, Ret, Timer};
 
-use super::handlers::Typed;
+use super::Typed;
 
 /// The effects of a step, and the messages of a simulated run that are not interned.
 pub(super) struct Outbox<P: Protocol> {

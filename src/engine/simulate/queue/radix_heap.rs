@@ -7,7 +7,7 @@
 //! distributed to lower buckets. So an entry moves at most once for each such bit, and entries are
 //! not compared with each other.
 
-use super::queue::Due;
+use super::Due;
 
 /// An event in the queue.
 #[derive(Clone, Copy, Debug)]

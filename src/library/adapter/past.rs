@@ -3,11 +3,12 @@
 use std::fmt::{self, Debug, Display, Formatter};
 use std::sync::Arc;
 
+use crate::library::{Input, Library};
 use crate::protocol::identity::NONDETERMINISTIC;
 use crate::protocol::{CallId, Effect, NodeId, Observed, Outputs, Surroundings};
 use crate::world::digest_of;
 
-use super::{Adapter, Input, Library};
+use super::Adapter;
 
 /// What a step handles.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

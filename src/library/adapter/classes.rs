@@ -9,13 +9,13 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt::{self, Debug, Formatter};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use crate::protocol::identity::{Audit, NONDETERMINISTIC, StateClasses};
+use crate::library::{Context, Library};
 use crate::protocol::{Bugs, CallId, Effect, Layers, NodeId, Surroundings, Topology};
 use crate::world::digest_of;
 use crate::world::panics::{Author, by, caught};
 
+use super::Adapter;
 use super::past::{Event, Past, Replay, StimulusOf, outcome};
-use super::{Adapter, Context, Library, audit};
 
 /// The index of a node of a decision tree.
 pub(super) type ClassId = usize;
@@ -35,7 +35,7 @@ pub(super) struct Graph<L: Library> {
     pub boots: BTreeMap<u64, Edge<L>>,
     pub surroundings: Option<OwnedSurroundings<L>>,
     /// The panic of the first step that could not be repeated.
-    nondeterminism: Option<String>,
+    pub nondeterminism: Option<String>,
 }
 
 /// A test, and a subtree for each of its outcomes.
@@ -167,7 +167,7 @@ impl<L: Library> Classes<L> {
     }
 
     /// A library that panics leaves the graph as it was.
-    fn graph(&self) -> MutexGuard<'_, Graph<L>> {
+    pub(super) fn graph(&self) -> MutexGuard<'_, Graph<L>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -192,26 +192,6 @@ impl<L: Library> Graph<L> {
                 None => self.splits.push(None),
             }
         }
-    }
-}
-
-impl<L: Library> StateClasses for Classes<L> {
-    fn begin_search(&self) {
-        let mut graph = self.graph();
-        graph.reached.clear();
-        graph.boots.clear();
-    }
-
-    fn nondeterminism(&self) -> Option<String> {
-        let panic = self.graph().nondeterminism.clone()?;
-        Some(match panic.find(NONDETERMINISTIC) {
-            Some(begin) => panic[begin..].to_owned(),
-            None => format!("{NONDETERMINISTIC}: when its inputs were repeated, {panic}"),
-        })
-    }
-
-    fn audit(&self, walks: usize, bytes_max: Option<u64>) -> Audit {
-        audit::audit(&mut self.graph(), walks, bytes_max)
     }
 }
 
