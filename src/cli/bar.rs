@@ -4,7 +4,7 @@ use std::io::{Write, stderr};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
-use crate::judge::plural::counted;
+use seedbed_support::plural::counted;
 
 use super::layout;
 

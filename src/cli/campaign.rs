@@ -3,7 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use crate::judge::plural::counted;
+use seedbed_support::plural::counted;
+
 use crate::process;
 use crate::run::{Agreement, FailedSeed, SimulateReport};
 use crate::scenario::AnyScenario;

@@ -6,8 +6,9 @@ use clap::{Arg, Command, ValueHint};
 use clap_complete::Shell;
 use seedbed_support::sorting::CompactSort;
 
+use crate::judge;
 use crate::judge::history::import::Format;
-use crate::judge::{self, staleness::MEASURES};
+use crate::judge::staleness::MEASURES;
 use crate::scenario::AnyScenario;
 use crate::world::Params;
 

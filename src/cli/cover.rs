@@ -15,7 +15,7 @@ pub fn cover(catalogue: &[AnyScenario], options: &Cover) -> Status {
     let work = |n: usize| ScenarioCoverage::measure(scenarios[n], options.seeds);
     let count = scenarios.len();
     let progress = Progress::start("scenarios", Some(count as u64), !options.many.json);
-    let found = parallel::counted(options.many.jobs, count, &progress, work);
+    let found = parallel::all_with_progress(options.many.jobs, count, &progress, work);
     drop(progress);
     let coverage: Vec<_> = found.into_iter().collect::<Result<_, _>>()?;
     if coverage.len() < count {

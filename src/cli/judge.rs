@@ -3,8 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use seedbed_support::limit::resident_bytes;
+
 use crate::judge::history::import::Reading;
-use crate::judge::limit::resident_bytes;
 use crate::judge::memory::Assumptions;
 use crate::judge::recorded::{Initial, Options, Request, UNLIMITED, default_model, format_named};
 use crate::judge::report::outputs::Outputs;

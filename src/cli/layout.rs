@@ -2,6 +2,8 @@
 
 use std::io::{IsTerminal, stdout};
 
+use seedbed_support::wrap::{Rules, wrapped};
+
 /// The width of tables and help texts if neither `COLUMNS` nor a terminal gives one.
 pub const DEFAULT_WIDTH: usize = 100;
 
@@ -45,7 +47,7 @@ pub fn length(text: &str) -> usize {
 
 /// Wraps each line that is longer than `width`. Continuation lines are indented. A line that begins
 /// with `next:` is a command to copy, and stays whole.
-pub fn wrapped(text: &str, width: Option<usize>) -> String {
+pub fn fitted(text: &str, width: Option<usize>) -> String {
     let Some(width) = width else { return text.to_owned() };
     let wrap = |line: &str| {
         if length(line) <= width || line.trim_start().starts_with("next: ") {
@@ -77,7 +79,7 @@ pub fn markdown(text: &str, width: Option<usize>) -> String {
         Some(width) if !block.starts_with(['|', '-', '#']) => {
             paragraph(&block.replace('\n', " "), width)
         }
-        _ => wrapped(block, width),
+        _ => fitted(block, width),
     };
     text.split("\n\n").map(fit).collect::<Vec<_>>().join("\n\n")
 }
@@ -104,31 +106,18 @@ pub fn labelled(label: &str, text: &str, column: usize, width: usize) -> String 
 /// Fills lines with the words of `text`: the first line after `start`, the others after `indent`
 /// spaces. A word that is longer than a line is not broken.
 fn filled(start: &str, text: &str, indent: usize, width: usize) -> String {
-    let mut lines = start.to_owned();
-    let mut column = length(start);
-    for (index, word) in words(text).into_iter().enumerate() {
-        if index > 0 && column + 1 + length(word) > width {
-            lines += &format!("\n{:indent$}", "");
-            column = indent;
-        } else if index > 0 {
-            lines.push(' ');
-            column += 1;
-        }
-        lines += word;
-        column += length(word);
+    let mut rules = Rules { columns: length, ..Rules::PLAIN };
+    // A command between backticks stays on one line.
+    if !has_open_quote(text) {
+        rules.belong_together = |before, _| has_open_quote(before);
     }
-    lines
+    let [first, others] = [length(start), indent].map(|used| width.saturating_sub(used));
+    let text = Vec::from_iter(text.split(' ').filter(|word| !word.is_empty())).join(" ");
+    start.to_owned() + &wrapped(&text, first, others, rules).join(&format!("\n{:indent$}", ""))
 }
 
-/// Splits a text at its spaces, except between backticks: a quoted command stays on one line.
-fn words(text: &str) -> Vec<&str> {
-    let has_quotes = text.matches('`').count().is_multiple_of(2);
-    let mut is_quoted = false;
-    let is_break = |c: char| {
-        is_quoted ^= has_quotes && c == '`';
-        c == ' ' && !is_quoted
-    };
-    text.split(is_break).filter(|word| !word.is_empty()).collect()
+fn has_open_quote(text: &str) -> bool {
+    !text.matches('`').count().is_multiple_of(2)
 }
 
 /// As many items of a list as fit into `room` columns, and the number of the others.
@@ -168,14 +157,14 @@ mod tests {
     #[test]
     fn only_long_lines_are_wrapped() {
         let text = "a   b\n  one two three four five";
-        assert_eq!(wrapped(text, None), text);
-        assert_eq!(wrapped(text, Some(15)), "a   b\n  one two three\n    four five");
+        assert_eq!(fitted(text, None), text);
+        assert_eq!(fitted(text, Some(15)), "a   b\n  one two three\n    four five");
     }
 
     #[test]
     fn a_step_continues_after_its_number() {
         assert_eq!(
-            wrapped("  12  n0 gets Read from n1", Some(20)),
+            fitted("  12  n0 gets Read from n1", Some(20)),
             "  12  n0 gets Read\n      from n1"
         );
     }
@@ -183,7 +172,7 @@ mod tests {
     #[test]
     fn the_changes_of_a_step_move_below_it() {
         let step = "  12  n0 gets Read    n0.seen: 1 -> 2";
-        assert_eq!(wrapped(step, Some(30)), "  12  n0 gets Read\n        n0.seen: 1 -> 2");
+        assert_eq!(fitted(step, Some(30)), "  12  n0 gets Read\n        n0.seen: 1 -> 2");
     }
 
     #[test]
@@ -196,9 +185,9 @@ mod tests {
     #[test]
     fn colours_take_no_room_and_commands_stay_whole() {
         let coloured = "\x1b[1;32mholds\x1b[0m here";
-        assert_eq!(wrapped(coloured, Some(10)), coloured);
+        assert_eq!(fitted(coloured, Some(10)), coloured);
         assert_eq!(
-            wrapped("try `seedbed list abd` now", Some(10)),
+            fitted("try `seedbed list abd` now", Some(10)),
             "try\n  `seedbed list abd`\n  now"
         );
     }

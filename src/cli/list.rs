@@ -1,8 +1,8 @@
 //! `seedbed list`: an overview of the protocols, or the details of some scenarios.
 
+use seedbed_support::plural::counted;
 use serde_json::json;
 
-use crate::judge::plural::counted;
 use crate::scenario::AnyScenario;
 
 use super::args::List;
@@ -21,7 +21,7 @@ pub fn list(catalogue: &[AnyScenario], problems: &[Problem<'_>], options: &List)
         verbatim!("{}", json!({ "scenarios": rows }));
     } else if options.verbose || !options.globs.is_empty() || scenarios.len() <= FEW {
         for scenario in scenarios {
-            verbatim!("{}", layout::wrapped(&details(scenario), layout::known_width()));
+            verbatim!("{}", layout::fitted(&details(scenario), layout::known_width()));
         }
     } else {
         overview(&by_protocol(problems, &scenarios), scenarios.len());

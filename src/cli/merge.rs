@@ -6,10 +6,10 @@
 use std::ops::Range;
 use std::slice;
 
+use seedbed_support::plural::counted;
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::judge::plural::counted;
 use crate::report::guarantees::Guarantee;
 use crate::report::known_bugs::TestedBug;
 use crate::report::matrix::Row;

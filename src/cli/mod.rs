@@ -42,10 +42,10 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches};
+use seedbed_support::plural::counted;
 use serde::Serialize;
 use serde_json::json;
 
-use crate::judge::plural::counted;
 use crate::process;
 use crate::report::known_bugs::TestedBug;
 use crate::report::{self, regressions};
@@ -137,7 +137,7 @@ fn run_over(
         Err(wrong) if layout::error_width().is_none() => wrong.exit(),
         Err(wrong) => {
             let message = wrong.render().ansi().to_string();
-            let message = layout::wrapped(&message, layout::error_width());
+            let message = layout::fitted(&message, layout::error_width());
             let _ = write!(anstream::stderr(), "{message}");
             return ExitCode::from(2);
         }
@@ -327,7 +327,7 @@ fn may_save(option: &str, path: Option<&Path>, alone: bool) -> Result<(), UsageE
     if !alone {
         return Err(UsageError(format!("`{option}` needs a single scenario: name one variant")));
     }
-    crate::judge::files::check(path)
+    seedbed_support::files::check(path)
         .map_err(|error| UsageError(format!("{} can't be written: {error}", path.display())))
 }
 

@@ -32,7 +32,7 @@ pub fn measured(scenarios: &[&AnyScenario], many: &BatchArgs) -> Result<Models, 
     let claiming: Vec<_> = scenarios.iter().filter(|it| it.profile.is_some()).collect();
     let progress = Progress::start("memories", Some(claiming.len() as u64), !many.json);
     let work = |n: usize| Memory::of(claiming[n], SEEDS).map_err(UsageError::from);
-    let found = parallel::counted(many.jobs, claiming.len(), &progress, work);
+    let found = parallel::all_with_progress(many.jobs, claiming.len(), &progress, work);
     drop(progress);
     let memories: Vec<_> =
         found.into_iter().filter_map(Result::transpose).collect::<Result<_, _>>()?;

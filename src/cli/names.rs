@@ -2,9 +2,9 @@
 
 use std::slice;
 
+use seedbed_support::spelling::closest;
 use wildmatch::WildMatch;
 
-use crate::judge::spelling::closest;
 use crate::scenario::AnyScenario;
 
 use super::{UsageError, program};

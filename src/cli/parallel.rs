@@ -1,11 +1,13 @@
-//! Work on several threads, whose results come in order.
+//! The work of a command on a [`Pool`], with the results on the calling thread.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
+use std::ops::ControlFlow;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, mpsc};
 
-use crate::process::{self, Progress};
+use crate::process::Progress;
+use crate::process::parallel::Pool;
 
 /// Does the work for each number below `count`, and passes on the results in the order of the
 /// numbers, each as soon as all before it are there. The output therefore does not depend on the
@@ -43,52 +45,35 @@ fn numbers_in_order(
     work: &(dyn Fn(usize) + Sync),
     take: &mut dyn FnMut(usize) -> bool,
 ) {
-    let next = AtomicUsize::new(0);
+    let pool = Pool { threads: threads.min(count), deadline: None, progress };
     let (done, results) = mpsc::channel();
-    let panicked = std::thread::scope(|scope| {
-        for _ in 0..threads.clamp(1, count.max(1)) {
-            let (done, next) = (done.clone(), &next);
-            scope.spawn(move || {
-                loop {
-                    let n = next.fetch_add(1, Ordering::Relaxed);
-                    if n >= count {
-                        break;
-                    }
-                    let result = catch_unwind(AssertUnwindSafe(|| work(n)));
-                    if process::interrupted() || done.send((n, result)).is_err() {
-                        break;
-                    }
-                }
-            });
-        }
-        drop(done);
-        let (mut early, mut wanted) = (BTreeMap::new(), 0);
-        for (n, result) in results {
-            early.insert(n, result);
-            progress.at((wanted + early.len()) as u64);
-            while let Some(result) = early.remove(&wanted) {
-                let goes_on = result.map(|()| take(wanted));
-                wanted += 1;
-                if !matches!(goes_on, Ok(true)) {
-                    next.store(count, Ordering::Relaxed);
-                    return goes_on.err();
-                }
+    // The pool notices the closed channel only with its next result in order.
+    let has_ended = AtomicBool::new(false);
+    // A panic travels like a result, so that the results before it are still taken.
+    let work = |n: u64| match has_ended.load(Ordering::Relaxed) {
+        true => Ok(()),
+        false => catch_unwind(AssertUnwindSafe(|| work(n as usize))),
+    };
+    let pass_on =
+        move |result| done.send(result).map_or(ControlFlow::Break(()), ControlFlow::Continue);
+    std::thread::scope(|scope| {
+        scope.spawn(|| pool.in_order(0..count as u64, work, pass_on));
+        for (n, result) in results.into_iter().enumerate() {
+            if result.is_err() || !take(n) {
+                has_ended.store(true, Ordering::Relaxed);
+                return result.unwrap_or_else(|panic| resume_unwind(panic));
             }
         }
-        None
     });
-    if let Some(panicked) = panicked {
-        resume_unwind(panicked);
-    }
 }
 
 /// The results of the work for each number below `count`, in order. After Ctrl-C, there are fewer.
 pub fn all<T: Send>(threads: usize, count: usize, work: impl Fn(usize) -> T + Sync) -> Vec<T> {
-    counted(threads, count, &Progress::hidden(), work)
+    all_with_progress(threads, count, &Progress::hidden(), work)
 }
 
 /// Collects the results like [`all`], and shows in `progress` how many are finished.
-pub fn counted<T: Send>(
+pub fn all_with_progress<T: Send>(
     threads: usize,
     count: usize,
     progress: &Progress,

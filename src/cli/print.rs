@@ -25,7 +25,7 @@ macro_rules! warn {
 
 /// Prints wrapped text on standard output.
 pub fn say(text: Arguments<'_>) {
-    verbatim(format_args!("{}", layout::wrapped(&text.to_string(), layout::terminal_width())));
+    verbatim(format_args!("{}", layout::fitted(&text.to_string(), layout::terminal_width())));
 }
 
 /// Prints a line on standard output as it is.
@@ -59,7 +59,7 @@ pub fn written(outcome: io::Result<()>) {
 
 /// Prints wrapped text on standard error.
 pub fn warn(line: Arguments<'_>) {
-    let line = layout::wrapped(&line.to_string(), layout::error_width());
+    let line = layout::fitted(&line.to_string(), layout::error_width());
     // If standard error is closed, the exit status still reports the failure.
     let _ = writeln!(io::stderr(), "{line}");
 }

@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use seedbed_support::plural::counted_as;
 use tempfile::NamedTempFile;
 
 use crate::check::scale::{Checkpoint, Scale};
-use crate::judge::plural::counted_as;
 use crate::protocol::NodeId;
 
 use super::UsageError;

@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
+use seedbed_support::plural::counted;
 use serde_json::json;
 
-use crate::judge::plural::counted;
 use crate::run::campaign::Worlds;
 use crate::run::{Agreement, Description};
 use crate::scenario::AnyScenario;

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::Path;
 
+use seedbed_support::plural::counted_as;
 use serde_json::json;
 
 use crate::check::CheckOptions;
-use crate::judge::plural::counted_as;
 use crate::process::{self, Progress};
 use crate::protocol::NamedFault;
 use crate::report::fault_matrix::{Fault, FaultMatrixOptions};
@@ -190,7 +190,7 @@ pub fn row(line: &Guarantee) -> String {
         Some(width) if width < ROW_WIDTH => {
             layout::labelled(&line.scenario, &line.results(), NAME_WIDTH, width)
         }
-        width => layout::wrapped(&line.to_string(), width),
+        width => layout::fitted(&line.to_string(), width),
     }
 }
 
@@ -264,7 +264,7 @@ pub fn bugs(catalogue: &[AnyScenario], tested: &[TestedBug], options: Bugs) -> S
     let each = Run { many: BatchArgs { jobs: 1, ..options.many.clone() }, ..options.clone() };
     let work = |n: usize| one(needed[n], false, &each);
     let progress = Progress::start("scenarios", Some(needed.len() as u64), !options.many.json);
-    let lines = parallel::counted(options.many.jobs, needed.len(), &progress, work);
+    let lines = parallel::all_with_progress(options.many.jobs, needed.len(), &progress, work);
     drop(progress);
     let scenarios: Vec<_> = lines.into_iter().collect::<Result<_, _>>()?;
     if scenarios.len() < needed.len() {
@@ -289,7 +289,7 @@ pub fn bugs(catalogue: &[AnyScenario], tested: &[TestedBug], options: Bugs) -> S
                 Some(width) => layout::labelled(&bug.bug, &results, NAME_WIDTH, width),
                 None => format!("{:<36} {results}", bug.bug),
             };
-            verbatim!("{}", layout::wrapped(&text, layout::known_width()));
+            verbatim!("{}", layout::fitted(&text, layout::known_width()));
         }
     }
     Ok(worst(found.scenarios.iter().map(|line| line.agreement)))

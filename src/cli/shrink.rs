@@ -3,9 +3,9 @@
 
 use std::path::Path;
 
+use seedbed_support::plural::counted;
 use serde_json::json;
 
-use crate::judge::plural::counted;
 use crate::process::{self, Progress};
 use crate::report::regressions::{self, Evidence};
 use crate::run::{Agreement, Shrinking};
@@ -70,7 +70,7 @@ fn every(
     let mut lines: Vec<Evidence> = Vec::new();
     let count = scenarios.len();
     let progress = Progress::start("scenarios", Some(count as u64), !options.json);
-    let found = parallel::counted(options.jobs, count, &progress, work);
+    let found = parallel::all_with_progress(options.jobs, count, &progress, work);
     drop(progress);
     if found.len() < count {
         return interrupted(found.len(), count, "scenario", "no trace was written");

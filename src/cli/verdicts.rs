@@ -1,8 +1,9 @@
 //! Plain `seedbed`: model-checks and simulates every scenario, and prints one line for each
 //! protocol. This is the quick part of `seedbed run`, and it writes no file.
 
+use seedbed_support::plural::{counted, counted_as};
+
 use crate::check::Verdict;
-use crate::judge::plural::{counted, counted_as};
 use crate::process::Progress;
 use crate::report::guarantees::Guarantee;
 use crate::run::{Agreement, Runner};
@@ -184,7 +185,7 @@ impl<'a> Outcome<'a> {
         let mut lines = vec![highlighted(row(&self.line), self.line.agreement.status())];
         for report in &self.reports {
             let indented = format!("    {}", report.replace('\n', "\n    "));
-            lines.push(layout::wrapped(&indented, layout::known_width()));
+            lines.push(layout::fitted(&indented, layout::known_width()));
         }
         lines.join("\n")
     }

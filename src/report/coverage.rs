@@ -9,10 +9,10 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::ops::Range;
 use std::sync::Arc;
 
+use seedbed_support::plural::counted;
 use serde::{Deserialize, Serialize};
 
 use crate::check::{CheckOptions, Verdict};
-use crate::judge::plural::counted;
 use crate::run::{Runner, Unsupported, fine_grained};
 use crate::scenario::AnyScenario;
 use crate::simulate::{self, SimulateOptions};

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Range;
 
+use seedbed_support::plural::counted;
 use serde::{Deserialize, Serialize};
 
 use crate::check::Verdict;
-use crate::judge::plural::counted;
 use crate::run::{Agreement, CheckReport, SimulateReport};
 use crate::world::Violation;
 

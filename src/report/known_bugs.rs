@@ -6,10 +6,10 @@
 
 use std::fmt;
 
+use seedbed_support::plural::counted;
 use serde::{Deserialize, Serialize};
 
 use crate::check::Verdict;
-use crate::judge::plural::counted;
 use crate::scenario::{AnyScenario, named};
 
 use super::guarantees::{Guarantee, Guarantees};

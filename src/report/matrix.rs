@@ -4,10 +4,10 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use seedbed_support::plural::counted;
 use seedbed_support::sorting::CompactSort;
 use serde::{Deserialize, Serialize, Serializer};
 
-use crate::judge::plural::counted;
 use crate::scenario::AnyScenario;
 use crate::world::Expect;
 

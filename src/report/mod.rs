@@ -38,7 +38,7 @@ pub use crate::run::{
     Agreement, CheckReport, FailedSeed, Log, SimulateReport, check_agrees, simulate_agrees,
 };
 #[doc(hidden)]
-pub use crate::trace::listing::counted;
+pub use seedbed_support::plural::counted;
 
 use serde::Serialize;
 

@@ -1,10 +1,10 @@
 //! Checks each memory protocol against every consistency model, and compares the results with the
 //! models that the protocol claims.
 
+use seedbed_support::plural::counted;
 use serde::Serialize;
 
 use crate::check::{CheckOptions, Verdict};
-use crate::judge::plural::counted;
 use crate::judge::{self, Model, models};
 use crate::run::{Unsupported, fine_grained};
 use crate::scenario::{AnyScenario, Profile};

@@ -2,9 +2,9 @@
 
 use std::fmt;
 
+use seedbed_support::plural::counted;
 use serde::{Deserialize, Serialize};
 
-use crate::judge::plural::counted;
 use crate::run::{Runner, Unsupported};
 use crate::scenario::AnyScenario;
 use crate::simulate::SimulateOptions;

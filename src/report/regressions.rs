@@ -7,8 +7,8 @@
 use std::path::{Path, PathBuf};
 
 use seedbed_support::sorting::CompactSort;
+use seedbed_support::spelling::closest;
 
-use crate::judge::spelling::closest;
 use crate::run::{Agreement, Runner, Shrinking, Unsupported};
 use crate::scenario::{AnyScenario, named};
 use crate::simulate::SimulateOptions;

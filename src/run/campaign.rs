@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use crate::judge::plural::counted;
+use seedbed_support::plural::counted;
+
 use crate::scenario::AnyScenario;
 use crate::simulate::campaign::{Size, medium};
 use crate::simulate::{self, Campaign, Effort, FINDINGS_MAX, Scheduler, WorldSize};

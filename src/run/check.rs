@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
+use seedbed_support::plural::counted;
+
 use crate::check::guided::check_after;
 use crate::check::reduce::Reduce;
 use crate::check::scale::Scale;
 use crate::check::{CheckOptions, Checked, Search, Verdict, check_with};
-use crate::judge::plural::counted;
 use crate::process::peak_bytes;
 use crate::scenario::AnyScenario;
 use crate::trace;

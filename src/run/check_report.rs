@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use seedbed_support::plural::{counted, counted_as};
 use serde::Serialize;
 
 use crate::check::reduce::Reduction;
 use crate::check::{CountedCopies, Verdict};
-use crate::judge::plural::{counted, counted_as};
 use crate::trace::TraceFile;
 use crate::trace::feasible::Feasibility;
 use crate::world::{Expect, Params};

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
+use seedbed_support::plural::{counted, counted_as};
+
 use crate::check::{CheckOptions, NOT_PURE, Verdict};
-use crate::judge::plural::{counted, counted_as};
 use crate::protocol::identity::{Audit, Identity, NONDETERMINISTIC, StateClasses};
 use crate::scenario::AnyScenario;
 use crate::world::panics::caught;

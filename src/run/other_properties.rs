@@ -1,8 +1,9 @@
 //! A search ends at its first violation. Short searches then find out whether other runs violate
 //! the other properties.
 
+use seedbed_support::plural::counted;
+
 use crate::check::{CheckOptions, Verdict};
-use crate::judge::plural::counted;
 use crate::scenario::AnyScenario;
 use crate::world::{CALLS_RETURN, WELL_FORMED};
 

@@ -3,12 +3,11 @@
 use std::sync::Arc;
 
 use seedbed_support::sorting::CompactSort;
+use seedbed_support::spelling::hint;
 
-use crate::judge::spelling::hint;
 use crate::protocol::NamedFault;
 use crate::scenario::AnyScenario;
-use crate::world::old_schedule as schedule;
-use crate::world::{BadParam, Instance, Params, current_name, settings};
+use crate::world::{BadParam, Instance, Params, current_name, old_schedule as schedule, settings};
 
 #[cfg(feature = "cli")]
 use {super::campaign::Sizes, crate::simulate::Scheduler};

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use seedbed_support::plural::counted;
 use serde::{Serialize, Serializer};
 
 use crate::check::Verdict;
-use crate::judge::plural::counted;
 use crate::simulate::run::SEEDS_IN_FULL;
 use crate::simulate::{Failure, Scheduler};
 use crate::trace::TraceFile;

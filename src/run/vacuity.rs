@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
-use crate::judge::plural::counted;
+use seedbed_support::plural::counted;
+
 use crate::protocol::files::POWER_LOSS;
 use crate::simulate::{self, Simulated};
 use crate::world::{

@@ -5,8 +5,9 @@
 
 use std::time::Duration;
 
+use seedbed_support::plural::counted;
+
 use crate::check::Verdict;
-use crate::judge::plural::counted;
 use crate::process;
 use crate::scenario::AnyScenario;
 use crate::simulate::{self, Effort, SimulateOptions};

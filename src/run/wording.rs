@@ -3,8 +3,9 @@
 
 use std::collections::BTreeMap;
 
+use seedbed_support::plural::counted;
+
 use crate::check::Verdict;
-use crate::judge::plural::counted;
 use crate::scenario::AnyScenario;
 use crate::trace::evidence::{Evidence, NODES_MAX};
 use crate::trace::feasible::Feasibility;

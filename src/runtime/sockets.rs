@@ -5,7 +5,8 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::judge::plural::{counted, counted_as};
+use seedbed_support::plural::{counted, counted_as};
+
 use crate::protocol::{Circumstances, NodeId, ProcessId};
 use crate::world::{Action, Instance, Links, Words};
 

@@ -11,9 +11,10 @@ use crate::world::{Model, Msg};
 use super::inbox::{Arrival, Inbox};
 use super::platform::task;
 use super::socket::Socket;
+use super::wire::encode_msg;
+
 #[cfg(not(madsim))]
 use super::tcp::Streams;
-use super::wire::encode_msg;
 
 /// A node's bound socket.
 pub(super) enum Transport {

@@ -4,7 +4,8 @@
 //! It is not self-describing, so each message carries a digest of its types, and a node never
 //! misreads a message from a build with other types.
 
-use serde::{Serialize, de::DeserializeOwned};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use crate::world::{Model, Msg, Sort};
 

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use seedbed_support::sorting::CompactSort;
+use seedbed_support::spelling::hint;
 
 use crate::judge::search::Limits;
-use crate::judge::spelling::hint;
 use crate::judge::transactions::{self, Anomaly, Finding, History, Keys, MODELS, Model};
 use crate::judge::{BUDGET, Core, Need, Verdict};
 use crate::protocol::{CallId, Protocol};

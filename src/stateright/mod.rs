@@ -18,12 +18,12 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use seedbed_support::plural::{counted, counted_as};
 use stateright::{Checker, HasDiscoveries, Model, Path, Property as Expectation};
 
 use crate::check::reduce::Reduce;
 use crate::check::space::{ENDLESS_QUEUE, Space};
 use crate::check::{CheckOptions, Checked, Search, Verdict, passes};
-use crate::judge::plural::{counted, counted_as};
 use crate::process::{self, Progress};
 use crate::protocol::NodeId;
 use crate::trace::evidence::Evidence;

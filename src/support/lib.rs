@@ -22,3 +22,5 @@ pub mod sorting;
 pub mod spelling;
 #[doc(hidden)]
 pub mod supervision;
+#[doc(hidden)]
+pub mod wrap;

@@ -474,5 +474,5 @@ impl Listing {
 /// A number of things: `1 state`, `2 states`.
 #[doc(hidden)]
 pub fn counted(count: usize, what: &str) -> String {
-    crate::judge::plural::counted(count, what)
+    seedbed_support::plural::counted(count, what)
 }

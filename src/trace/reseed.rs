@@ -10,10 +10,9 @@ use std::sync::Arc;
 
 use seedbed_support::sorting::CompactSort;
 
-use crate::process;
-use crate::simulate;
 use crate::world::refine::refine;
 use crate::world::{Faults, Instance, Params};
+use crate::{process, simulate};
 
 use super::broken::{Broken, Size};
 

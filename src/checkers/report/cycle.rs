@@ -6,7 +6,7 @@
 use seedbed_support::markup::{escaped, shortened, svg as frame};
 use seedbed_support::plural::counted_as;
 
-use super::drawing::{LINE, MOST, STYLE, WIDEST, wrapped};
+use super::drawing::{LINE, MOST, STYLE, WIDEST, reason_lines};
 
 /// A transaction of an anomaly.
 pub(crate) struct Row {
@@ -175,7 +175,7 @@ struct Sheet {
 
 impl Sheet {
     fn paragraph(&mut self, class: &str, text: &str) {
-        for line in wrapped(&shortened(text, 1_000)) {
+        for line in reason_lines(&shortened(text, 1_000)) {
             self.height += LINE;
             self.width = self.width.max(20 + width_of(&line));
             let (y, line) = (self.height, escaped(line.trim_end()));

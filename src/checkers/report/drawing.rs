@@ -6,13 +6,13 @@
 use std::fmt::Write;
 
 use seedbed_histories::history::SystemEvent;
+use seedbed_support::markup::{escaped, shortened, svg as frame};
+use seedbed_support::wrap::{Rules, wrapped};
 
 use crate::calls::Calls;
 use crate::reason::{DEPENDENCIES, Edge, describe};
 use crate::subject::Shown;
 use crate::verdict::Core;
-
-use seedbed_support::markup::{escaped, shortened, svg as frame};
 
 /// The greatest number of drawn calls, marks and edges. It limits the size of the file.
 pub(super) const MOST: usize = 60;
@@ -66,7 +66,7 @@ pub fn svg(calls: &Calls<'_>, core: &Core, words: &str) -> String {
     let reasons = core.cycle.iter().take(REASONS);
     let mut reasons: Vec<String> = reasons.map(|edge| shortened(&said(edge), REASON)).collect();
     if reasons.is_empty() {
-        let lines = core.explanation.iter().take(REASONS).flat_map(|line| wrapped(line));
+        let lines = core.explanation.iter().take(REASONS).flat_map(|line| reason_lines(line));
         reasons = lines.take(REASONS).collect();
     }
     let mut stage = Stage::of(&shown, &reasons);
@@ -268,16 +268,9 @@ fn text(call: &Shown, free: bool) -> String {
     format!("{}{}{never}", call.op, ret.map_or(String::new(), |ret| format!(" → {ret}")))
 }
 
-/// Splits a text into lines.
-pub(super) fn wrapped(text: &str) -> Vec<String> {
-    let mut lines = vec![String::new()];
-    for word in text.split_whitespace() {
-        let last = lines.last_mut().expect("there is one");
-        if last.chars().count() + word.chars().count() < REASON {
-            last.extend([word, " "]);
-        } else {
-            lines.push(shortened(word, REASON) + " ");
-        }
-    }
-    lines
+/// The lines of a reason below a drawing. Each ends in a space, so that copied text has its words.
+pub(super) fn reason_lines(text: &str) -> Vec<String> {
+    let words = Vec::from_iter(text.split_whitespace().map(|word| shortened(word, REASON)));
+    let lines = wrapped(&words.join(" "), REASON - 1, REASON - 1, Rules::PLAIN);
+    lines.into_iter().map(|line| line + " ").collect()
 }

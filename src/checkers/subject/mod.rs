@@ -333,6 +333,7 @@ impl<O: Object> States for TypedStates<'_, O> {
 }
 
 /// A number with its noun: `1 call`, `2 calls`.
+#[deprecated = "use `plural::counted_as`"]
 pub fn counted(number: usize, one: &str, many: &str) -> String {
     seedbed_support::plural::counted_as(number, one, many)
 }

@@ -1,6 +1,6 @@
 //! The shard that a scheduler has assigned to this job, by the variables that it sets.
 
-use crate::judge::plural::counted;
+use seedbed_support::plural::counted;
 
 /// Reads a number from the environment; `None` if the variable is missing or empty.
 fn variable(name: &str) -> Result<Option<usize>, String> {

@@ -2,6 +2,7 @@
 //! *incomplete*, a memory limit, and output files.
 
 pub(crate) mod growth;
+pub mod parallel;
 
 use std::io::{IsTerminal, Write, stderr};
 use std::path::Path;

@@ -181,7 +181,7 @@ pub fn simulate_seeds(
     let sampler = Sampler::new(instance, options).comparing_all(effort.compares_all);
     let mut totals = Totals::new(options.seeds.start);
     let one = |seed| sampler.part(seed, || run_seed(seed));
-    let cut_short = seeds::in_order(options, effort.budget, one, |part| {
+    let cut_short = seeds::run_all(options, effort.budget, one, |part| {
         totals.add(part);
         let found = &totals.simulated;
         let has_enough = options.until_failure && !found.failures.is_empty()

@@ -1,12 +1,10 @@
 //! Runs the seeds of a simulation on several threads, and hands their results over in order.
 
-use std::collections::BTreeMap;
 use std::num::IntErrorKind;
 use std::ops::{ControlFlow, Range};
-use std::sync::Mutex;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use crate::process::parallel::Pool;
 use crate::process::{self, Progress};
 
 use super::SimulateOptions;
@@ -83,90 +81,24 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
     Ok(Duration::from_secs_f64(seconds))
 }
 
-/// The results that threads have finished, on their way to `take`.
-struct InOrder<T, F> {
-    /// The next seed that `take` gets.
-    wanted: u64,
-    /// The results of later seeds.
-    early: BTreeMap<u64, T>,
-    /// It is `None` once it has had enough.
-    take: Option<F>,
-}
-
-impl<T, F: FnMut(T) -> ControlFlow<()>> InOrder<T, F> {
-    fn add(&mut self, seed: u64, result: T) {
-        self.early.insert(seed, result);
-        while let Some(take) = &mut self.take
-            && let Some(result) = self.early.remove(&self.wanted)
-        {
-            self.wanted += 1;
-            if take(result).is_break() {
-                self.take = None;
-            }
-        }
-    }
-}
-
 /// Runs `one` for the seeds, and passes the results to `take` in the order of the seeds, without a
 /// gap. It ends early when `take` says so, after Ctrl-C, and when the budget of time is spent; the
 /// first seed is run within any budget. Returns the reason if the result is incomplete.
-pub(super) fn in_order<T: Send>(
+pub(super) fn run_all<T: Send>(
     options: &SimulateOptions,
     budget: Option<Duration>,
     one: impl Fn(u64) -> T + Sync,
     take: impl FnMut(T) -> ControlFlow<()> + Send,
 ) -> Option<String> {
-    let (Range { start, end }, begin) = (options.seeds.clone(), Instant::now());
-    let total = end.saturating_sub(start);
+    let total = options.seeds.end.saturating_sub(options.seeds.start);
     let progress = match budget {
         Some(budget) => Progress::timed("seeds", budget, options.progress),
         None => Progress::start("seeds", Some(total), options.progress),
     };
-    let results = Mutex::new(InOrder { wanted: start, early: BTreeMap::new(), take: Some(take) });
-    let (begun, has_ended) = (AtomicU64::new(0), AtomicBool::new(false));
-    let work = || {
-        let _stop_others = EndOnPanic(&has_ended);
-        while !has_ended.load(Ordering::Relaxed) {
-            let count = begun.fetch_add(1, Ordering::Relaxed);
-            if count >= total {
-                return;
-            }
-            let result = one(start + count);
-            if process::interrupted() {
-                return;
-            }
-            let Ok(mut results) = results.lock() else { return };
-            results.add(start + count, result);
-            progress.at(results.wanted - start);
-            if results.take.is_none() || budget.is_some_and(|budget| begin.elapsed() >= budget) {
-                has_ended.store(true, Ordering::Relaxed);
-            }
-        }
-    };
-    std::thread::scope(|scope| {
-        // With a budget of time, this thread is one of the workers: walks follow a search that has
-        // run out of memory, and a new thread could not use what this one has freed.
-        let spawned = options.jobs.max(1) - usize::from(budget.is_some());
-        let workers = Vec::from_iter((0..spawned).map(|_| scope.spawn(work)));
-        if budget.is_some() {
-            work();
-        }
-        for worker in workers {
-            worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-        }
-    });
+    let deadline = budget.and_then(|budget| Instant::now().checked_add(budget));
+    let pool = Pool { threads: options.jobs, deadline, progress: &progress };
+    pool.in_order(options.seeds.clone(), one, take);
     process::interrupted().then(|| "it was interrupted".to_owned())
-}
-
-/// Ends the other threads if this one panics. They would wait for its seed for ever.
-struct EndOnPanic<'a>(&'a AtomicBool);
-
-impl Drop for EndOnPanic<'_> {
-    fn drop(&mut self) {
-        if std::thread::panicking() {
-            self.0.store(true, Ordering::Relaxed);
-        }
-    }
 }
 
 #[cfg(test)]

@@ -62,7 +62,7 @@ impl Tally {
         let sampler = Sampler::new(instance, options);
         let (mut totals, mut digests) = (Totals::new(options.seeds.start), Vec::new());
         let one = |seed| sampler.part(seed, || host(instance, seed));
-        let cut_short = seeds::in_order(options, None, one, |part| {
+        let cut_short = seeds::run_all(options, None, one, |part| {
             digests.push(part.run.digest);
             totals.add(part);
             ControlFlow::Continue(())
@@ -135,7 +135,7 @@ pub fn sum(
         let places = SimulateOptions { seeds: 0..again.len() as u64, ..options.clone() };
         let mut parts = Vec::new();
         let one = |place: u64| run_again(again[place as usize]);
-        totals.simulated.cut_short = seeds::in_order(&places, None, one, |part| {
+        totals.simulated.cut_short = seeds::run_all(&places, None, one, |part| {
             parts.push(part);
             ControlFlow::Continue(())
         });

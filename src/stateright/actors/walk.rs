@@ -9,11 +9,11 @@ use std::path::Path;
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
+use seedbed_support::delta::leave_out;
 use serde::{Deserialize, Serialize};
 use stateright::actor::ActorModelState;
 use stateright::{Expectation, Model};
 
-use crate::judge::delta::leave_out;
 use crate::process;
 use crate::trace::BadTrace;
 

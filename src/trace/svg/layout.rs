@@ -1,12 +1,14 @@
 //! Where the parts of a diagram go. From left to right there are the lanes, the numbers of the
 //! steps, and their captions. A row is as high as its wrapped caption, so no text is cut.
 
+use seedbed_support::wrap::wrapped;
+
 use crate::trace::diagram::Diagram;
 use crate::world::NodeNames;
 
 use super::Scale;
 use super::captions::{Phrase, captions};
-use super::wrap::{columns, wrapped};
+use super::wrap::{RULES, columns};
 
 /// The width of a column of text. Monospaced fonts of 12 pixels need at most this much.
 pub(super) const COLUMN: f64 = 7.25;
@@ -73,7 +75,7 @@ impl Lanes {
         }
         let by_words = all.iter().map(|name| {
             let longest = name.split_whitespace().map(columns).max().unwrap_or(0);
-            wrapped(name, longest, longest)
+            wrapped(name, longest, longest, RULES)
         });
         let stacked = Lanes::horizontal(by_words.collect(), diagram.clients);
         if stacked.right() <= LANES_MAX {
@@ -155,7 +157,7 @@ impl Layout {
         let width = WIDTH_MIN.max(text + longest.unwrap_or(0) as f64 * COLUMN + MARGIN);
 
         let room = columns_in(width - 4.0 * MARGIN);
-        let verdict = wrapped(diagram.broken.as_deref().unwrap_or_default(), room, room);
+        let verdict = wrapped(diagram.broken.as_deref().unwrap_or_default(), room, room, RULES);
         let mut y = row_positions(diagram, &captions, top + LINE, scale);
         let bottom = y.pop().expect("the end has a position") - LINE / 2.0;
         Layout { lanes, top, numbers, times, text, captions, y, bottom, verdict, width }
@@ -186,7 +188,7 @@ fn lines(phrases: &[Phrase], room: usize) -> Vec<Line> {
     for (n, Phrase { class, text }) in phrases.iter().enumerate() {
         let first = if n == 0 { 0 } else { INDENT };
         let others = first + INDENT;
-        for (n, text) in wrapped(text, room - first, room - others).into_iter().enumerate() {
+        for (n, text) in wrapped(text, room - first, room - others, RULES).into_iter().enumerate() {
             lines.push(Line { class, indent: if n == 0 { first } else { others }, text });
         }
     }

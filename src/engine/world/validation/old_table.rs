@@ -4,6 +4,8 @@
 use std::fmt;
 use std::sync::LazyLock;
 
+use seedbed_support::wrap::{Rules, wrapped};
+
 use crate::for_each_number;
 use crate::protocol::ProcessId;
 use crate::world::base::panics::caught;
@@ -407,7 +409,8 @@ pub fn text(columns: usize) -> String {
         text += &format!("\n{title}:\n");
         for Row { name, sentence, needs } in rows {
             let needs = if needs.is_empty() { needs } else { format!(" Requires {needs}.") };
-            let lines = wrapped(&format!("{sentence}{needs}"), columns - widest - 4);
+            let room = columns - widest - 4;
+            let lines = wrapped(&format!("{sentence}{needs}"), room, room, Rules::PLAIN);
             for (n, line) in lines.iter().enumerate() {
                 let name = if n == 0 { name } else { "" };
                 text += &format!("  {name:widest$}  {line}\n");
@@ -415,21 +418,6 @@ pub fn text(columns: usize) -> String {
         }
     }
     text
-}
-
-/// A text in lines of at most so many characters.
-fn wrapped(text: &str, width: usize) -> Vec<String> {
-    let mut lines = vec![String::new()];
-    for word in text.split(' ') {
-        let line = lines.last_mut().expect("there is a line");
-        if line.chars().count() + 1 + word.chars().count() > width {
-            lines.push(word.to_owned());
-        } else {
-            let gap = if line.is_empty() { "" } else { " " };
-            *line += &format!("{gap}{word}");
-        }
-    }
-    lines
 }
 
 /// The settings as tables in Markdown.
