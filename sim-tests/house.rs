@@ -1,7 +1,10 @@
 //! Tests for the rules of this code base: pure protocols, short functions, no cyclic imports.
 
+mod imports;
+mod tokens;
+
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 /// Names that no protocol may use, because only the world provides clocks, randomness, threads and
 /// I/O. Hash order would make runs differ.
@@ -168,84 +171,6 @@ fn few_modules_are_generic_over_protocols() {
         }
     }
     assert_eq!(names_a_protocol("// A Protocol.\nfn f<Q: Protocol>() {}"), [1]);
-}
-
-/// The paths that the code of a module names with `crate::` or `super::`, as in `check/store`.
-/// Its tests don't count.
-fn imports(module: &Path, text: &str) -> Vec<PathBuf> {
-    let lines = text.split("#[cfg(test)]\nmod tests").next().unwrap_or_default().lines();
-    let code: Vec<_> = lines.map(|line| line.split("//").next().unwrap_or_default()).collect();
-    let code = code.join(" ").replace("::", "/");
-    let ends_word = |c: char| !c.is_alphanumeric() && !"_/".contains(c);
-    // For each open brace, the path before it: `super/` of `super::{a, b}`.
-    let mut prefixes = vec![String::new()];
-    let mut found = Vec::new();
-    for piece in code.split_inclusive(ends_word) {
-        let path = prefixes.last().cloned().unwrap_or_default() + piece.trim_end_matches(ends_word);
-        let ups = path.split('/').take_while(|part| *part == "super").count();
-        let base = module.ancestors().nth(ups).filter(|_| ups > 0);
-        found.extend(base.map(|base| base.join(path.trim_start_matches("super/"))));
-        found.extend(path.strip_prefix("crate/").map(PathBuf::from));
-        if piece.ends_with('{') {
-            prefixes.push(if path.ends_with('/') { path } else { String::new() });
-        } else if piece.ends_with('}') {
-            prefixes.pop();
-        }
-    }
-    found
-}
-
-/// The imports between sibling modules that lie on cycles, or between them. A module includes its
-/// children.
-fn cyclic_imports(modules: &[(PathBuf, String)]) -> BTreeSet<[PathBuf; 2]> {
-    let mut edges: BTreeSet<[PathBuf; 2]> = BTreeSet::new();
-    for (module, text) in modules {
-        for import in imports(module, text) {
-            if let Some(fork) = module.iter().zip(&import).position(|(a, b)| a != b) {
-                edges.insert([module, &import].map(|path| path.iter().take(fork + 1).collect()));
-            }
-        }
-    }
-    loop {
-        let all = edges.clone();
-        edges.retain(|[from, to]| {
-            all.iter().any(|[_, end]| end == from) && all.iter().any(|[begin, _]| begin == to)
-        });
-        if edges == all {
-            return edges;
-        }
-    }
-}
-
-#[test]
-fn modules_import_each_other_in_no_cycle() {
-    let example = |last: &str| {
-        let texts =
-            [("a/b", "use super::{X, c};"), ("a/c/d", "super::super::e::f()"), ("a/e", last)];
-        cyclic_imports(&texts.map(|(module, text)| (module.into(), text.to_owned()))).len()
-    };
-    assert_eq!((example("use crate::a::b::B;"), example("use super::X; // super::b")), (3, 0));
-    let src = crate::root().join("src");
-    let module = |(path, text): (PathBuf, String)| {
-        let path = path.strip_prefix(&src).expect("it is in src");
-        // `crate` is the root of the package.
-        let path = path.strip_prefix("engine").unwrap_or(path).with_extension("");
-        (path.iter().filter(|part| *part != "mod").collect(), text)
-    };
-    // The folders of a group must not import each other in a cycle either.
-    let groups: [&[&str]; 5] = [
-        &["src/engine/check"],
-        &["src/engine/model"],
-        &["src/cli"],
-        &["src/report", "src/run"],
-        &["src/trace"],
-    ];
-    let cycles = groups.into_iter().flat_map(|folders| {
-        let files = folders.iter().copied().flat_map(sources);
-        cyclic_imports(&files.map(module).collect::<Vec<_>>())
-    });
-    let cycles: Vec<_> = cycles.collect();
-    assert!(cycles.is_empty(), "these imports [from, to] form cycles: {cycles:?}");
 }
 
 #[test]
