@@ -4,7 +4,9 @@
 //! This package is internal to seedbed, and has no stable interface. Use `seedbed-judge`, which
 //! re-exports it.
 
+mod call;
 pub mod history;
 pub mod object;
 #[doc(hidden)]
 pub mod subset_sums;
+mod value;

@@ -1,13 +1,11 @@
 //! The events of recorded histories, independent of the file format.
 
-use std::cmp::Ordering;
-use std::fmt::{self, Debug, Display};
-
-use serde::{Deserialize, Serialize};
+use std::fmt::{self, Display};
 
 use super::Sync;
 use super::edn::{self, Form, emit_str};
-use super::long_integers;
+
+pub use crate::value::Value;
 
 /// The process that caused an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -120,55 +118,6 @@ impl From<&Value> for Form {
     }
 }
 
-/// A value in a recorded history. Values are opaque: they are only compared.
-#[derive(Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum Value {
-    /// No value.
-    #[default]
-    Nil,
-    /// A number.
-    Number(i64),
-    /// A string.
-    Text(String),
-    /// Any other value, written as EDN.
-    Other(String),
-}
-
-impl Value {
-    /// The kinds of values in their order: nil, numbers of any size, texts, and all others.
-    fn rank(&self) -> u8 {
-        match self {
-            Value::Nil => 0,
-            Value::Number(_) => 1,
-            Value::Other(text) if long_integers::is_number(text) => 1,
-            Value::Text(_) => 2,
-            Value::Other(_) => 3,
-        }
-    }
-}
-
-impl Ord for Value {
-    fn cmp(&self, other: &Value) -> Ordering {
-        match (self, other) {
-            (Value::Number(one), Value::Number(other)) => one.cmp(other),
-            (Value::Text(one), Value::Text(other)) => one.cmp(other),
-            _ if self.rank() != other.rank() => self.rank().cmp(&other.rank()),
-            (Value::Other(one), Value::Other(other)) if self.rank() == 3 => one.cmp(other),
-            _ => {
-                let is_other = |value: &Value| matches!(value, Value::Other(_));
-                long_integers::compare(&format!("{self:?}"), &format!("{other:?}"))
-                    .then_with(|| is_other(self).cmp(&is_other(other)))
-            }
-        }
-    }
-}
-
-impl PartialOrd for Value {
-    fn partial_cmp(&self, other: &Value) -> Option<Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
 impl From<&Form> for Value {
     fn from(value: &Form) -> Self {
         match value {
@@ -176,17 +125,6 @@ impl From<&Form> for Value {
             Form::Integer(number) => Value::Number(*number),
             Form::String(text) => Value::Text(text.clone()),
             other => Value::Other(emit_str(other)),
-        }
-    }
-}
-
-impl Debug for Value {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Value::Nil => f.write_str("nil"),
-            Value::Number(number) => write!(f, "{number}"),
-            Value::Text(text) => write!(f, "{text:?}"),
-            Value::Other(text) => f.write_str(text),
         }
     }
 }

@@ -8,35 +8,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The synchronisation label of a call: its kind, its synchronisation object, and the grant that it
-/// belongs to.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct Sync {
-    /// The kind of synchronisation.
-    pub kind: SyncKind,
-    /// The name of the lock, flag or barrier.
-    pub object: String,
-    /// The sequence number of the grant. An acquire has the number of the release that it waited
-    /// for, plus one. A release has the number of its own grant. For a barrier, this is the
-    /// generation. The number is recorded rather than inferred, because a release may overlap the
-    /// acquire that it enables.
-    pub grant: u64,
-}
-
-/// The kind of a synchronising call.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum SyncKind {
-    /// An acquire: the caller sees the writes that others have released.
-    Acquire,
-    /// A release: the caller publishes its writes to later acquires.
-    Release,
-    /// A barrier: a release to, and an acquire from, every process of the same generation.
-    Barrier,
-    /// Both an acquire and a release, ordered with the calls before and after it: a fence, or an
-    /// access that is labelled strong.
-    Both,
-}
+pub use crate::call::{Sync, SyncKind};
 
 /// A system event, such as a fault, with the time at which it happened. It has no duration.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -4,11 +4,11 @@
 //! equal. The integer is therefore replaced with a tagged string before the parser sees it.
 
 use std::borrow::Cow;
-use std::cmp::Ordering;
 
 use clojure_reader::edn::Edn;
 
 use super::edn::Form;
+use crate::value::is_integer;
 
 /// The beginning of a string that stands for an integer, as it is parsed and as it is written.
 const MARK: &str = "\0integer ";
@@ -96,32 +96,8 @@ pub(super) fn digits_in(parsed: &str) -> Option<&str> {
     parsed.strip_prefix(MARK)
 }
 
-/// Whether a text is an integer of any size, without a leading zero.
-fn is_integer(text: &str) -> bool {
-    let digits = text.strip_prefix('-').unwrap_or(text);
-    digits.starts_with(|first| matches!(first, '1'..='9'))
-        && digits.bytes().all(|digit| digit.is_ascii_digit())
-}
-
 /// Whether a value is an integer that has no place in 64 bits.
 #[doc(hidden)]
 pub fn is_long(value: &Form) -> bool {
     matches!(value, Form::Other(Edn::Symbol(digits)) if is_integer(digits))
-}
-
-/// Compares two numbers of any size, as they are written in EDN. Of equal ones an integer is less.
-pub(super) fn compare(one: &str, other: &str) -> Ordering {
-    let rounded = |number: &str| number.parse::<f64>().unwrap_or(f64::NAN);
-    let by_digits = || {
-        let ascending = (one.len(), one).cmp(&(other.len(), other));
-        if one.starts_with('-') { ascending.reverse() } else { ascending }
-    };
-    let by_kind = || is_integer(other).cmp(&is_integer(one));
-    rounded(one).total_cmp(&rounded(other)).then_with(by_kind).then_with(by_digits)
-}
-
-/// Whether a value that is written in EDN is a number.
-pub(super) fn is_number(text: &str) -> bool {
-    let digits = text.strip_prefix('-').unwrap_or(text);
-    digits.starts_with(|first: char| first.is_ascii_digit()) && text.parse::<f64>().is_ok()
 }

@@ -10,7 +10,7 @@ use std::marker::PhantomData;
 use serde::{Deserialize, Serialize};
 
 use super::{Object, Shortcut, Value};
-use crate::history::Call;
+use crate::call::Call;
 
 /// A bank whose accounts are identified by values of type `A`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]

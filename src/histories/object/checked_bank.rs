@@ -11,7 +11,8 @@ use serde::{Deserialize, Serialize};
 
 use super::bank::{self, Balances, Bank};
 use super::{Object, Shortcut};
-use crate::history::{Call, Value};
+use crate::call::Call;
+use crate::value::Value;
 use ledger::Ledger;
 
 /// With fewer calls, the general search is fast, and finds a minimal counterexample.

@@ -12,7 +12,7 @@ use seedbed_support::limit;
 use serde::{Deserialize, Serialize};
 
 use super::{Object, Shortcut};
-use crate::history::Call;
+use crate::call::Call;
 
 /// A counter that starts at 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::Object;
-use crate::history::Value;
+use crate::value::Value;
 
 /// One log for each key. Offsets may have gaps and a poll may return any number of messages, so no
 /// history is compared with [`Object::apply`], which reveals no offsets and no messages.

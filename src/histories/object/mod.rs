@@ -64,7 +64,7 @@ use std::hash::Hash;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::history::Call;
+use crate::call::Call;
 
 /// The trait bounds that states, operations and responses must satisfy.
 pub trait Value:

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::counter::{self, Counter};
 use super::{Object, Shortcut};
-use crate::history::Call;
+use crate::call::Call;
 
 /// Which sum the adds of a counter return.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

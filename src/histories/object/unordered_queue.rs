@@ -12,7 +12,7 @@ use std::marker::PhantomData;
 use serde::{Deserialize, Serialize};
 
 use super::{Object, Shortcut, Value};
-use crate::history::Call;
+use crate::call::Call;
 
 /// The credit after a drain of unknown outcome.
 const ENDLESS: usize = usize::MAX;

@@ -11,7 +11,7 @@ use seedbed_support::sorting::SortByInteger;
 use serde::{Deserialize, Serialize};
 
 use super::{Object, Set, Shortcut, Value, set};
-use crate::history::Call;
+use crate::call::Call;
 
 /// A set that is initially empty, and can be read as a whole.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]

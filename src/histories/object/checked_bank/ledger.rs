@@ -2,8 +2,9 @@
 
 use seedbed_support::interner::Interner;
 
-use crate::history::{Call, Value};
+use crate::call::Call;
 use crate::object::bank;
+use crate::value::Value;
 
 /// Every read is stored with a balance for each account, so there must be few.
 const MOST_ACCOUNTS: usize = 128;
