@@ -8,12 +8,12 @@ use std::path::{Path, PathBuf};
 
 use serde::ser::{Serialize, SerializeStruct, Serializer};
 
+use crate::anomaly::Anomaly;
 use crate::invariant::findings;
 use crate::report::profile::Profile;
 use crate::staleness::Amount;
 use crate::subject::{Lines, counted};
-use crate::transactions::anomaly::Anomaly;
-use crate::verdict::Verdict;
+use crate::verdict::{NO_TIME, Verdict};
 
 /// The results of checking one history against one or more models.
 #[doc(alias("CheckResult", "report"))]
@@ -88,9 +88,6 @@ const ENDS: usize = 6;
 
 /// The text shows at most so many characters of a flat list, such as the read of a large set.
 const LONGEST_RESPONSE: usize = 400;
-
-#[doc(hidden)]
-pub const NO_TIME: &str = "the time ran out before there was a verdict";
 
 /// The result for one history and one model.
 #[derive(Clone, Debug, PartialEq)]

@@ -4,6 +4,7 @@
 //! This package is internal to seedbed, and has no stable interface. Use `seedbed-judge`, which
 //! re-exports it.
 
+mod anomaly;
 pub mod calls;
 mod interleave;
 #[doc(hidden)]

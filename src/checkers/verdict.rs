@@ -103,6 +103,10 @@ pub struct Progress {
     pub explained: usize,
 }
 
+/// Why a verdict is unknown after the deadline.
+#[doc(hidden)]
+pub const NO_TIME: &str = "the time ran out before there was a verdict";
+
 impl Verdict {
     /// Creates the verdict *holds*, with the name of the algorithm and an explanation.
     pub fn holds(algorithm: &'static str, explanation: impl Into<Cow<'static, str>>) -> Self {

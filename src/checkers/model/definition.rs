@@ -6,13 +6,11 @@ use std::fmt;
 
 use seedbed_support::supervision;
 
-use super::implied;
 use crate::calls::Calls;
-use crate::judgement::NO_TIME;
 use crate::memory::{
     self, CheckResult, Explanation, Found, MatchingResult, Memory, OrdersOfSessions, Source, Views,
 };
-use crate::verdict::{Core, Verdict};
+use crate::verdict::{Core, NO_TIME, Verdict};
 
 /// A consistency model, such as linearizability, PRAM or release consistency.
 #[doc(alias("consistency model", "memory model"))]
@@ -126,24 +124,6 @@ impl Fast {
 }
 
 impl Model {
-    /// Checks a history against the model, within a step budget.
-    #[doc(alias = "check")]
-    pub fn judge(&self, calls: &Calls<'_>, budget: u64) -> Verdict {
-        if let Some(obstacle) = self.obstacle(calls) {
-            return Verdict::NotApplicable(obstacle);
-        }
-        match &self.judge {
-            Judge::Object(judge) => judge(calls, budget),
-            Judge::Memory(weak) => {
-                let memory = calls.memory().expect("there is no obstacle");
-                let may_join = self.needs.is_empty() && !LINEAR.contains(&self.name);
-                implied::by_linearizability(self, calls, budget)
-                    .or_else(|| may_join.then(|| weak.by_joined_sessions(memory, budget))?)
-                    .unwrap_or_else(|| weak.judge(memory, budget))
-            }
-        }
-    }
-
     /// Why the model is not applicable to some calls, if it is not.
     #[doc(hidden)]
     pub fn obstacle(&self, calls: &Calls<'_>) -> Option<String> {
@@ -179,8 +159,6 @@ const BYTES_PER_MEMBER: usize = 128;
 /// The step budget for shrinking a violation to a core.
 pub const EFFORT: u64 = 30_000_000;
 
-/// The models whose cost does not grow with the number of sessions.
-const LINEAR: [&str; 3] = ["cache", "read-your-writes", "monotonic-reads"];
 /// From so many sessions on, they are joined.
 const MANY_SESSIONS: usize = 512;
 /// Sessions are joined in at most so many ways.

@@ -33,6 +33,9 @@ mod weak_causal;
 mod weak_ordering;
 mod writes_follow_reads;
 
+use crate::calls::Calls;
+use crate::verdict::Verdict;
+
 pub use definition::{EFFORT, Fast, FastProcedure, Judge, MemoryModel, Model, Need};
 
 /// All models in the order of reports, the strongest first. To add a model, add a line here and a
@@ -72,7 +75,28 @@ pub fn model_named(name: &str) -> Option<&'static Model> {
     models().iter().copied().find(|model| model.name == name)
 }
 
+/// The models whose cost does not grow with the number of sessions.
+const LINEAR: [&str; 3] = ["cache", "read-your-writes", "monotonic-reads"];
+
 impl Model {
+    /// Checks a history against the model, within a step budget.
+    #[doc(alias = "check")]
+    pub fn judge(&self, calls: &Calls<'_>, budget: u64) -> Verdict {
+        if let Some(obstacle) = self.obstacle(calls) {
+            return Verdict::NotApplicable(obstacle);
+        }
+        match &self.judge {
+            Judge::Object(judge) => judge(calls, budget),
+            Judge::Memory(weak) => {
+                let memory = calls.memory().expect("there is no obstacle");
+                let may_join = self.needs.is_empty() && !LINEAR.contains(&self.name);
+                implied::by_linearizability(self, calls, budget)
+                    .or_else(|| may_join.then(|| weak.by_joined_sessions(memory, budget))?)
+                    .unwrap_or_else(|| weak.judge(memory, budget))
+            }
+        }
+    }
+
     /// All models that this model implies, directly or transitively.
     pub fn implied(&self) -> Vec<&'static Model> {
         let mut found: Vec<&'static Model> = Vec::new();

@@ -9,9 +9,10 @@
 use seedbed_histories::history::Outcome;
 use seedbed_support::sorting::CompactSort;
 
-use super::anomaly::{Anomaly, Finding};
+use super::anomaly::Finding;
 use super::history::{History, Step};
 use super::writes::{Write, Writes};
+use crate::anomaly::Anomaly;
 use crate::search::Limits;
 
 /// The step of the write that a read observed; `None` for the initial state.

@@ -1,10 +1,9 @@
 //! Transactional anomalies, with their standard names and their explanations.
 
-use serde::Serialize;
-
 use super::graph::{Link, Why};
 use super::history::{History, Keys, Step};
 use super::shape::{NON_REPEATABLE_READ, Shape};
+use crate::anomaly::{Anomaly, Dependency, Member};
 use crate::subject::NONE;
 
 /// The verdict for a transactional history and an isolation level.
@@ -20,62 +19,6 @@ pub enum Finding {
     Unknown,
     /// The level needs a real-time order, which the history does not have.
     NotApplicable,
-}
-
-/// An anomaly that violates an isolation level.
-#[doc(alias = "phenomenon")]
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Anomaly {
-    /// The name of the anomaly, such as `G-single`.
-    pub name: String,
-    /// The common name of its special case, such as `write-skew`.
-    pub known_as: Option<&'static str>,
-    /// A description of the anomaly, in one sentence.
-    pub about: String,
-    /// The transactions involved, named T1, T2 and so on.
-    pub transactions: Vec<Member>,
-    /// The dependency from each transaction to the next, and from the last to the first. Empty if
-    /// the anomaly is not a cycle.
-    pub cycle: Vec<Dependency>,
-}
-
-/// A transaction that takes part in an anomaly.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Member {
-    /// The name of the transaction in explanations, such as `T1`.
-    pub name: String,
-    /// The process or session of the transaction.
-    pub process: u32,
-    /// The reads and writes of the transaction.
-    pub steps: String,
-    /// The line of the invocation.
-    pub line: Option<usize>,
-    /// The line of the completion.
-    pub return_line: Option<usize>,
-    #[serde(skip)]
-    pub(super) number: u32,
-    /// The index of the step at which the dependency from the previous member ends. `None` for
-    /// session order and real-time order. Without a cycle, it is the step that is at fault.
-    #[serde(skip)]
-    pub(super) incoming_step: Option<usize>,
-    /// The index of the step at which the dependency to the next member begins.
-    #[serde(skip)]
-    pub(super) outgoing_step: Option<usize>,
-}
-
-/// An edge of the dependency graph: one transaction must precede another.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Dependency {
-    /// The name of the earlier transaction.
-    pub before: String,
-    /// The name of the later transaction.
-    pub after: String,
-    /// The kind of the edge: `ww`, `wr`, `rw`, `process` or `realtime`.
-    pub kind: &'static str,
-    /// The key, for `ww`, `wr` and `rw` edges.
-    pub key: Option<String>,
-    /// The reason for the edge, as text.
-    pub why: String,
 }
 
 const UNRECORDED: &str = " The order of these writes is not recorded, but every other order has a \

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use super::anomaly::{Anomaly, steps_of_link};
+use super::anomaly::steps_of_link;
 use super::checker::Checker;
 use super::flaws::Tally;
 use super::graph::{CycleFinder, Link, TENTATIVE, Why};
@@ -15,6 +15,7 @@ use super::models::{Level, Order, Rule};
 use super::readers::Readers;
 use super::shape::{Class, Shape};
 use super::versions::Read;
+use crate::anomaly::Anomaly;
 use crate::subject::NONE;
 
 /// The steps for the cycles of one graph.

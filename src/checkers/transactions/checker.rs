@@ -2,7 +2,7 @@
 
 use seedbed_support::sorting::SortByInteger;
 
-use super::anomaly::{Anomaly, Finding};
+use super::anomaly::Finding;
 use super::flaws::Flaws;
 use super::graph::{CycleFinder, Graph, Link, TENTATIVE};
 use super::history::History;
@@ -14,6 +14,7 @@ use super::versions::{Pair, Versions};
 use super::waiver_search::Search;
 use super::writes::Writes;
 use super::{key_order, reading, solver, visibility};
+use crate::anomaly::Anomaly;
 use crate::search::Limits;
 use crate::subject::NONE;
 

@@ -1,6 +1,6 @@
 //! The anomalies that need no cycle: each is a read with an impossible result.
 
-use super::anomaly::Anomaly;
+use crate::anomaly::Anomaly;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Flaw {

@@ -7,11 +7,11 @@
 
 use seedbed_histories::history::Outcome;
 
-use super::anomaly::Anomaly;
 use super::flaws::{Flaw, Flaws};
 use super::history::{History, Map};
 use super::models::Order;
 use super::versions::{AssumedOrder, Pair, Versions};
+use crate::anomaly::Anomaly;
 use crate::subject::NONE;
 
 /// A transaction has read or written a version.

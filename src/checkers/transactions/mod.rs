@@ -37,7 +37,7 @@
 // | `report`, `notes`, `picture` | the output |
 
 mod ambiguity;
-pub(crate) mod anomaly;
+mod anomaly;
 mod census;
 mod checker;
 mod flaws;
@@ -70,7 +70,8 @@ mod visibility;
 mod waiver_search;
 mod writes;
 
-pub use anomaly::{Anomaly, Dependency, Finding, Member};
+pub use crate::anomaly::{Anomaly, Dependency, Member};
+pub use anomaly::Finding;
 pub use history::{History, Keys};
 pub use judge::Judge;
 pub use models::{MODELS, Model, model_named, models};

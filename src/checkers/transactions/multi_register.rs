@@ -7,8 +7,9 @@ use seedbed_histories::object::Object;
 use seedbed_support::sorting::SortByInteger;
 use seedbed_support::supervision;
 
-use super::anomaly::{Anomaly, Finding};
+use super::anomaly::Finding;
 use super::history::{History, Step};
+use crate::anomaly::Anomaly;
 use crate::linearizable::{self, Effort};
 use crate::search::Limits;
 use crate::subject::{NONE, Typed};

@@ -2,12 +2,12 @@
 
 use seedbed_support::spelling::hint;
 
-use super::anomaly::Anomaly;
 use super::models::{Level, Order, Rule, Visible};
 use super::shape::{
     CYCLE_NAMES, CYCLIC_VERSIONS, Class, FRACTURED_READ, LONG_FORK, LOST_UPDATE,
     NON_REPEATABLE_READ, WRITE_SKEW,
 };
+use crate::anomaly::Anomaly;
 
 /// Options for checking a history of transactions.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

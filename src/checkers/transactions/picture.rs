@@ -7,8 +7,8 @@ use seedbed_histories::history::{self, Call, Outcome};
 use seedbed_histories::object::Object;
 use seedbed_support::sorting::SortByInteger;
 
-use super::anomaly::{Anomaly, Member};
 use super::history::History;
+use crate::anomaly::{Anomaly, Member};
 use crate::calls::Calls;
 use crate::judgement::Judgement;
 use crate::memory::Assumptions;

@@ -8,11 +8,11 @@ use std::collections::BTreeSet;
 
 use seedbed_histories::history::Outcome;
 
-use super::anomaly::Anomaly;
 use super::flaws::{Flaw, Flaws};
 use super::history::{History, Keys, Step};
 use super::versions::{Read, Versions, Writers};
 use super::writes::{Write, Writes};
+use crate::anomaly::Anomaly;
 use crate::subject::NONE;
 
 /// The versions and the flaws of a history whose values are unique.

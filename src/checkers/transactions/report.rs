@@ -7,11 +7,12 @@ use seedbed_histories::history::Outcome;
 use seedbed_support::spelling::{closest, hint};
 use seedbed_support::supervision::{self, NO_MEMORY};
 
-use super::anomaly::{Anomaly, Finding};
+use super::anomaly::Finding;
 use super::history::{History, Step};
 use super::judge::Judge;
 use super::models::{ALIASES, Model, model_named, models};
 use super::notes;
+use crate::anomaly::Anomaly;
 use crate::judgement::{CoreCall, Judgement, Meaning, ModelResult, Order};
 use crate::reason::{DEPENDENCIES, Edge};
 use crate::report::profile::Profile;

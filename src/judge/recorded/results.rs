@@ -12,14 +12,12 @@ use seedbed_support::supervision::{self, NO_MEMORY};
 
 use super::selection::{Method, Selected};
 use crate::calls::Calls;
-use crate::judgement::{
-    CoreCall, Judgement, MOST_LINES, MeasureResult, ModelResult, NO_TIME, Order,
-};
+use crate::judgement::{CoreCall, Judgement, MOST_LINES, MeasureResult, ModelResult, Order};
 use crate::model::Model;
 use crate::report::profile::Profile;
 use crate::staleness::{Amount, Measure};
 use crate::subject::Subject;
-use crate::verdict::{Core, Verdict};
+use crate::verdict::{Core, NO_TIME, Verdict};
 
 pub(super) fn out_of_time(measure: &Measure) -> Amount {
     Amount::Unknown { at_least: measure.least, at_most: None, why: NO_TIME.to_owned() }
