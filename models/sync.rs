@@ -14,12 +14,6 @@
 pub use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering, fence};
 pub use std::thread;
 
-// Primitives that others are built on. Each is model-checked by itself. Its users are checked with
-// loom's own version, which does not spin and takes one step instead of ten.
-pub use crate::local::condvar::Condvar;
-pub use crate::local::mutex::{Mutex, MutexGuard};
-pub use crate::local::test_and_set::SpinLock;
-
 /// Whether to inject this bug. Always false with the standard library.
 #[inline(always)]
 pub const fn broken(_variant: &str) -> bool {

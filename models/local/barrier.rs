@@ -9,7 +9,8 @@
 //! Broken variants: waiting for the count to reach zero, although a fast thread may increase it
 //! again; waking only one thread.
 
-use crate::sync::{Condvar, Mutex, broken};
+use crate::sync::broken;
+use crate::{Condvar, Mutex};
 
 /// A barrier for a fixed number of threads.
 ///

@@ -11,7 +11,8 @@
 
 use std::collections::VecDeque;
 
-use crate::sync::{Condvar, Mutex, MutexGuard, broken};
+use crate::sync::broken;
+use crate::{Condvar, Mutex, MutexGuard};
 
 /// A channel with a fixed number of followers.
 ///

@@ -13,7 +13,8 @@
 
 use std::collections::VecDeque;
 
-use crate::sync::{Condvar, Mutex, MutexGuard, broken};
+use crate::sync::broken;
+use crate::{Condvar, Mutex, MutexGuard};
 
 /// A buffer with a fixed capacity.
 ///

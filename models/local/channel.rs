@@ -12,9 +12,8 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use crate::sync::{Condvar, Mutex, MutexGuard, broken};
-
-use super::select::Watcher;
+use crate::sync::broken;
+use crate::{Condvar, Mutex, MutexGuard};
 
 /// A queue between threads with a fixed capacity.
 ///
@@ -191,6 +190,33 @@ impl<T> State<T> {
     fn tell_watchers(&self) {
         for watcher in &self.watchers {
             watcher.tell();
+        }
+    }
+}
+
+/// A thread that waits for several channels.
+#[derive(Debug)]
+pub(super) struct Watcher {
+    told: Mutex<bool>,
+    changed: Condvar,
+}
+
+impl Watcher {
+    pub(super) fn new() -> Self {
+        Watcher { told: Mutex::new(false), changed: Condvar::new() }
+    }
+
+    /// Reports that a channel has changed.
+    fn tell(&self) {
+        *self.told.lock().expect("nothing panics under this lock") = true;
+        self.changed.notify_one();
+    }
+
+    /// Waits until a channel has changed since this watcher was created.
+    pub(super) fn sleep(&self) {
+        let mut told = self.told.lock().expect("nothing panics under this lock");
+        while !*told {
+            told = self.changed.wait(told).expect("nothing panics under this lock");
         }
     }
 }

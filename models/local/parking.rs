@@ -14,9 +14,10 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use crate::SpinLock;
 use crate::sync::Ordering::{Acquire, Release};
 use crate::sync::thread::{self, Thread};
-use crate::sync::{AtomicBool, SpinLock, broken, mark};
+use crate::sync::{AtomicBool, broken, mark};
 
 /// A queue of sleeping threads.
 ///

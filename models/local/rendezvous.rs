@@ -9,7 +9,8 @@
 //! senders and receivers share one queue; closing without waking the waiters; and, after a close,
 //! returning the item in the slot, which may be another sender's.
 
-use crate::sync::{Condvar, Mutex, MutexGuard, broken};
+use crate::sync::broken;
+use crate::{Condvar, Mutex, MutexGuard};
 
 use super::channel::Closed;
 

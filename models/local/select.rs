@@ -11,9 +11,9 @@
 
 use std::sync::Arc;
 
-use crate::sync::{Condvar, Mutex, broken};
+use crate::sync::broken;
 
-use super::channel::{Channel, Found};
+use super::channel::{Channel, Found, Watcher};
 
 /// Waits for any of several channels.
 ///
@@ -39,13 +39,6 @@ pub struct Select<'a, T> {
     next: usize,
 }
 
-/// A thread that waits for several channels.
-#[derive(Debug)]
-pub(super) struct Watcher {
-    told: Mutex<bool>,
-    changed: Condvar,
-}
-
 impl<'a, T> Select<'a, T> {
     /// Creates a select over these channels. Without channels, `receive` blocks forever.
     pub fn new(channels: &'a [&'a Channel<T>]) -> Self {
@@ -61,7 +54,7 @@ impl<'a, T> Select<'a, T> {
             if let Some(found) = self.look() {
                 return found;
             }
-            let watcher = Arc::new(Watcher { told: Mutex::new(false), changed: Condvar::new() });
+            let watcher = Arc::new(Watcher::new());
             self.channels.iter().for_each(|channel| channel.watch(&watcher));
             let found = if broken("select/looks-once") { None } else { self.look() };
             if found.is_none() {
@@ -87,21 +80,5 @@ impl<'a, T> Select<'a, T> {
             return Some((channel, item));
         }
         None
-    }
-}
-
-impl Watcher {
-    /// Reports that a channel has changed.
-    pub(super) fn tell(&self) {
-        *self.told.lock().expect("nothing panics under this lock") = true;
-        self.changed.notify_one();
-    }
-
-    /// Waits until a channel has changed since this watcher was created.
-    fn sleep(&self) {
-        let mut told = self.told.lock().expect("nothing panics under this lock");
-        while !*told {
-            told = self.changed.wait(told).expect("nothing panics under this lock");
-        }
     }
 }

@@ -9,7 +9,8 @@
 //! Broken variants: waiting for the count instead of the round, which misses a zero that lasts only
 //! briefly; waking only one of several waiters.
 
-use crate::sync::{Condvar, Mutex, MutexGuard, broken};
+use crate::sync::broken;
+use crate::{Condvar, Mutex, MutexGuard};
 
 /// A count of unfinished tasks.
 ///

@@ -7,7 +7,8 @@
 //! Broken variants: a blocked call is not added to the graph, so no cycle is found; and a call
 //! stays in the graph after it has acquired its lock, so it is reported although it runs.
 
-use crate::sync::{Condvar, Mutex, MutexGuard, broken};
+use crate::sync::broken;
+use crate::{Condvar, Mutex, MutexGuard};
 
 /// A set of locks with deadlock detection. The locks are numbered from 0, and each task identifies
 /// itself with a unique number.

@@ -18,8 +18,9 @@ use std::collections::VecDeque;
 use std::fmt;
 use std::sync::Arc;
 
+use crate::sync::broken;
 use crate::sync::thread::{self, JoinHandle};
-use crate::sync::{Condvar, Mutex, MutexGuard, broken};
+use crate::{Condvar, Mutex, MutexGuard};
 
 /// A pool of workers.
 ///

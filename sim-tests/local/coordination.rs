@@ -16,10 +16,9 @@ use crate::primitives::workers::Workers;
 use crate::sync::Ordering::Relaxed;
 use crate::sync::{AtomicBool, mark, spin_until};
 
-use super::explore::{
-    Inside, NO_HANG, NO_RACE, TestCase, Thread, always, case, spawn, test, together,
-};
+use super::explore::{Inside, NO_HANG, NO_RACE, TestCase, Thread, case, spawn, test, together};
 use super::trace::say;
+use super::violation::always;
 
 /// A counter that loom does not see, so it adds no interleavings.
 #[derive(Default)]

@@ -12,7 +12,8 @@ use crate::primitives::mutex::Mutex;
 use crate::sync::Ordering::Relaxed;
 use crate::sync::{AtomicBool, AtomicUsize, Plain, broken};
 
-use super::explore::{NO_HANG, NO_RACE, TestCase, always, case, spawn, test};
+use super::explore::{NO_HANG, NO_RACE, TestCase, case, spawn, test};
+use super::violation::always;
 
 /// A text in another language's memory. It exists until it is freed.
 struct Foreign {

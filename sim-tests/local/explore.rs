@@ -12,12 +12,13 @@
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
-use std::panic::{AssertUnwindSafe, catch_unwind, panic_any};
-use std::path::Path;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
-use super::{page, trace};
+use super::page::{compare, updates};
+use super::violation::{Broken, always};
+use super::{trace, turns};
 
 /// The property that loom violates with a data race.
 pub const NO_RACE: &str = "no data race";
@@ -84,9 +85,6 @@ enum Ending {
     Breaks { property: &'static str, execution: usize, lines: Vec<String> },
 }
 
-/// The panic of a program that violates a property.
-struct Broken(&'static str);
-
 thread_local! {
     static EXECUTIONS: Cell<usize> = const { Cell::new(0) };
     /// The histories of the current exploration, as text. Each distinct one is judged once.
@@ -105,19 +103,6 @@ pub fn is_new_history(history: String) -> bool {
 /// Stores the history that is being judged.
 pub fn judges(history: String) {
     JUDGED.set(Some(history));
-}
-
-/// Ends the execution, because it violates this property.
-pub fn breaks(property: &'static str) -> ! {
-    trace::abandon();
-    panic_any(Broken(property));
-}
-
-/// Checks a property.
-pub fn always(property: &'static str, holds: bool) {
-    if !holds && !trace::is_abandoned() {
-        breaks(property);
-    }
 }
 
 /// A thread of the program.
@@ -162,6 +147,7 @@ fn explore(program: fn(), variant: &'static str, preemptions: Option<usize>) -> 
     let run = move || {
         EXECUTIONS.set(EXECUTIONS.get() + 1);
         trace::begin();
+        turns::begin();
         program();
     };
     let ended = catch_unwind(AssertUnwindSafe(|| builder.check(run)));
@@ -184,6 +170,7 @@ pub fn visit_all(preemptions: Option<usize>, program: impl Fn() + Send + Sync + 
     builder.check(move || {
         EXECUTIONS.set(EXECUTIONS.get() + 1);
         trace::begin();
+        turns::begin();
         program();
     });
     EXECUTIONS.get()
@@ -326,46 +313,6 @@ fn explore_all(file: &str, cases: &[TestCase]) {
         let name = name.replace('/', ".");
         compare(&format!("../../src/judge/tests/histories/local/{name}.jsonl"), &history);
     }
-}
-
-/// Compares a text with a file in `sim-tests/local`. With `UPDATE=1` it rewrites the file, and also
-/// the page, which is generated from these files; the order in which tests write them is unknown.
-///
-/// # Panics
-/// If they differ.
-pub fn compare(file: &str, found: &str) {
-    let path =
-        Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/..")).join("sim-tests/local").join(file);
-    let expected = std::fs::read_to_string(&path).unwrap_or_default();
-    if expected == found {
-        return;
-    }
-    if updates() {
-        let _alone = alone();
-        std::fs::write(&path, found).expect("the file can be written");
-        return page::rewrite();
-    }
-    let (mut old, mut new) = (expected.lines(), found.lines());
-    let mut line = 1;
-    let (old, new) = loop {
-        match (old.next(), new.next()) {
-            (old, new) if old != new => break (old, new),
-            _ => line += 1,
-        }
-    };
-    let (old, new) = (old.unwrap_or("the end"), new.unwrap_or("the end"));
-    panic!("{}:{line}:\nexpected: {old}\nfound:    {new}\nUPDATE=1 rewrites it", path.display());
-}
-
-/// Whether to rewrite the files.
-pub fn updates() -> bool {
-    std::env::var_os("UPDATE").is_some()
-}
-
-/// Prevents concurrent rewriting while the guard is held.
-pub fn alone() -> std::sync::MutexGuard<'static, ()> {
-    static REWRITING: std::sync::Mutex<()> = std::sync::Mutex::new(());
-    REWRITING.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
 }
 
 /// Counts the threads in a critical section, and checks their greatest number.

@@ -7,7 +7,8 @@ use crate::primitives::watched::Watched;
 use crate::sync::Ordering::Relaxed;
 use crate::sync::{AtomicUsize, broken, mark};
 
-use super::explore::{NO_HANG, TestCase, Thread, always, case, spawn, test};
+use super::explore::{NO_HANG, TestCase, Thread, case, spawn, test};
+use super::violation::always;
 
 fn broadcast() -> TestCase {
     case("broadcast", "a leader hands two writes to two followers", || {

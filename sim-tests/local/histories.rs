@@ -23,9 +23,10 @@ use crate::primitives::test_and_set::TestAndSet;
 use crate::primitives::ticket::Ticket;
 use crate::sync::{AtomicUsize, Ordering::Relaxed};
 
-use super::explore::{TestCase, Thread, always, case, is_new_history, judges, spawn, test};
+use super::explore::{TestCase, Thread, case, is_new_history, judges, spawn, test};
 use super::recording::{Recording, is_linearizable};
 use super::trace::say;
+use super::violation::always;
 
 const JUDGED: &str = "linearizable";
 

@@ -15,7 +15,8 @@ use std::sync::{Arc, Mutex};
 use crate::sync::Ordering::{self, AcqRel, Acquire, Relaxed, Release, SeqCst};
 use crate::sync::{AtomicUsize, fence};
 
-use super::explore::{Thread, compare, in_own_process, spawn, visit_all};
+use super::explore::{Thread, in_own_process, spawn, visit_all};
+use super::page::compare;
 
 /// The memory orders that a test uses.
 #[derive(Clone, Copy)]

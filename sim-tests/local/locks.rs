@@ -16,11 +16,10 @@ use crate::primitives::ticket::Ticket;
 use crate::sync::Ordering::Relaxed;
 use crate::sync::{AtomicBool, AtomicUsize, Plain, broken, mark, spin_until};
 
-use super::explore::{
-    Inside, NO_HANG, NO_RACE, TestCase, Thread, always, case, spawn, test, together,
-};
+use super::explore::{Inside, NO_HANG, NO_RACE, TestCase, Thread, case, spawn, test, together};
 use super::trace::{panics, say};
 use super::turns;
+use super::violation::always;
 
 const EXCLUSION: &str = "mutual exclusion";
 

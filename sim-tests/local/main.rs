@@ -25,6 +25,7 @@ mod stress;
 mod threads;
 mod trace;
 mod turns;
+mod violation;
 
 /// `models/local` once more, over loom: see `models/sync.rs`.
 #[allow(unsafe_code, reason = "as in the library")]
@@ -37,3 +38,6 @@ mod primitives;
 #[allow(dead_code, reason = "it has all that `models/sync.rs` has")]
 #[path = "over_loom.rs"]
 mod sync;
+
+// Loom's versions of the primitives that others are built on: see `models/lib.rs`.
+use sync::{Condvar, Mutex, MutexGuard, SpinLock};

@@ -1,14 +1,12 @@
-//! Keeps `reports/local.md` up to date.
+//! Keeps the recorded results and `reports/local.md` up to date.
 //!
-//! Its tables are generated from the text files beside this one, from the sentence that begins with
+//! The tables are generated from the text files beside this one, from the sentence that begins with
 //! "Guarantees" in each primitive's header, and from the list of well-known bugs below, which come
 //! from textbooks and from sample programs. With `UPDATE=1` the tables are rewritten.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
-
-use super::explore::{alone, compare, updates};
 
 /// The results for a primitive, or for a sample program.
 #[derive(Default)]
@@ -246,11 +244,51 @@ fn page() -> (String, String) {
 }
 
 /// Rewrites the page from the text files.
-pub fn rewrite() {
+fn rewrite() {
     let (page, right) = page();
     if page != right {
         std::fs::write(root().join("reports/local.md"), right).expect("the page can be written");
     }
+}
+
+/// Compares a text with a file in `sim-tests/local`. With `UPDATE=1` it rewrites the file, and also
+/// the page, which is generated from these files; the order in which tests write them is unknown.
+///
+/// # Panics
+/// If they differ.
+pub fn compare(file: &str, found: &str) {
+    let path =
+        Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/..")).join("sim-tests/local").join(file);
+    let expected = std::fs::read_to_string(&path).unwrap_or_default();
+    if expected == found {
+        return;
+    }
+    if updates() {
+        let _alone = alone();
+        std::fs::write(&path, found).expect("the file can be written");
+        return rewrite();
+    }
+    let (mut old, mut new) = (expected.lines(), found.lines());
+    let mut line = 1;
+    let (old, new) = loop {
+        match (old.next(), new.next()) {
+            (old, new) if old != new => break (old, new),
+            _ => line += 1,
+        }
+    };
+    let (old, new) = (old.unwrap_or("the end"), new.unwrap_or("the end"));
+    panic!("{}:{line}:\nexpected: {old}\nfound:    {new}\nUPDATE=1 rewrites it", path.display());
+}
+
+/// Whether to rewrite the files.
+pub fn updates() -> bool {
+    std::env::var_os("UPDATE").is_some()
+}
+
+/// Prevents concurrent rewriting while the guard is held.
+fn alone() -> std::sync::MutexGuard<'static, ()> {
+    static REWRITING: std::sync::Mutex<()> = std::sync::Mutex::new(());
+    REWRITING.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
 }
 
 #[test]

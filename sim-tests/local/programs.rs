@@ -16,8 +16,9 @@ use crate::primitives::wait_group::WaitGroup;
 use crate::sync::Ordering::{Acquire, Relaxed, Release};
 use crate::sync::{AtomicBool, AtomicUsize, Plain, broken, mark};
 
-use super::explore::{NO_HANG, NO_RACE, TestCase, Thread, always, case, spawn, test};
+use super::explore::{NO_HANG, NO_RACE, TestCase, Thread, case, spawn, test};
 use super::trace::say;
+use super::violation::always;
 
 /// A file system: a name that refers to one of several files, each with a few cells. Truncating a
 /// file and writing each cell are separate steps, as in `WriteFile`. Renaming is a single step.

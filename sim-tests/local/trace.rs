@@ -14,8 +14,6 @@ use std::path::Path;
 
 use loom::sync::atomic::Ordering;
 
-use super::turns;
-
 /// A value for display. The greatest number means that there is none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Shown {
@@ -94,7 +92,6 @@ pub fn explore(variant: &'static str) {
 /// Starts an execution.
 pub fn begin() {
     ABANDONED.set(false);
-    turns::begin();
     RECORD.with_borrow_mut(|record| {
         record.events.clear();
         record.objects.clear();

@@ -7,8 +7,8 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::explore::always;
 use super::trace::me;
+use super::violation::always;
 
 /// The property of a first-come-first-served lock.
 pub const IN_TURN: &str = "no waiting thread is overtaken";

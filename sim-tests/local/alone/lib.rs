@@ -4,3 +4,8 @@
 pub mod local;
 #[path = "../../../models/sync.rs"]
 mod sync;
+
+// As in `models/lib.rs`.
+use local::condvar::Condvar;
+use local::mutex::{Mutex, MutexGuard};
+use local::test_and_set::SpinLock;
