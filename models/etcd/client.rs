@@ -8,8 +8,6 @@
 use std::ops::ControlFlow::{Break, Continue};
 use std::ops::Deref;
 
-use serde::{Deserialize, Serialize};
-
 use seedbed::client::{Connection, Unanswered};
 use seedbed::protocol::Value;
 
@@ -21,18 +19,8 @@ use super::api::{
 use super::server::{Question, Reply, Server};
 
 pub use super::api::{get, grant};
+pub use super::messages::Error;
 pub use super::server::Node;
-
-/// Why an operation failed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum Error {
-    /// The store rejected a request.
-    Refused(api::Error),
-    /// The call was cancelled, for example by a timeout.
-    Cancelled,
-    /// The session's key no longer exists.
-    SessionExpired,
-}
 
 /// A connection to etcd, with a session.
 pub struct Etcd<'a> {

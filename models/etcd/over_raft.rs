@@ -30,8 +30,9 @@ use seedbed::scenario::{Client, InFlight, PartitionKind};
 use seedbed::{Shown, holds};
 
 use super::api::{Error, LeaseId, Request, Response, grant};
+use super::messages::Waiting;
 use super::mutex::{self, HOLD_LIVE, Mutex, ONE_HOLDER, WAITS};
-use super::server::{self, Question, Reply, Server, Waiting, at_most_one};
+use super::server::{self, Question, Reply, Server, at_most_one};
 use super::stm::{self, Bank, Isolation, SUM};
 use super::store::Store;
 use super::words::expiry_timer;

@@ -19,11 +19,12 @@ use seedbed::prelude::*;
 use seedbed::scenario::{self, Event, Property};
 use seedbed::{Shown, holds, show};
 
-use super::api::{
-    self, KeyRange, LeaseId, Request, Response, Revision, Watch, WatchResponse, grant,
-};
+use super::api::{self, KeyRange, LeaseId, Request, Response, Revision, grant};
+use super::messages::Waiting;
 use super::store::{Etcd, Store};
 use super::words;
+
+pub use super::messages::{Question, Reply};
 
 /// A node of a scenario: the server, or a client that runs a recipe.
 pub type Node = client::Node<Server>;
@@ -49,29 +50,6 @@ impl Config {
             number => number.into(),
         }
     }
-}
-
-/// A client's request to the server.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum Question {
-    /// Executes a request immediately.
-    Do(Request),
-    /// Waits for the deletion of a key that existed at a revision. It models a watch from that
-    /// revision up to the first deletion.
-    AwaitDeletion(String, Revision),
-    /// Waits for the first events from a revision on. The store must keep its history.
-    AwaitEvent(Watch),
-}
-
-/// The server's reply to a [`Question`].
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum Reply {
-    /// The request was executed or rejected.
-    Done(Result<Response, api::Error>),
-    /// The key is deleted.
-    Deleted,
-    /// The watch has events, or its revision is compacted.
-    Happened(WatchResponse),
 }
 
 /// The server's timers.
@@ -184,9 +162,6 @@ impl Server {
         &self.store
     }
 }
-
-/// What each client waits for.
-pub(super) type Waiting = BTreeMap<NodeId, (CallId, Question)>;
 
 impl Question {
     /// Registers a watch. A client has one watch at a time, and the delayed watch of a cancelled

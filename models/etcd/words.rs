@@ -13,8 +13,7 @@ use super::api::{
     self, Compare, CompareResult, CompareTarget, KeyRange, KeyValue, LeaseId, Range, Request,
     Response, Revision, SortOrder, SortTarget, Watch, WatchResponse,
 };
-use super::client::Error;
-use super::server::{Question, Reply, Waiting};
+use super::messages::{Error, Question, Reply, Waiting};
 
 pub(super) fn show_question(question: &Question) -> Shown {
     match question {

@@ -15,6 +15,7 @@
 //! skew, drift, jumps. Only clients may crash. Without leases, the lock tolerates no lost message,
 //! crash or cancel, because nobody would release it.
 
+mod compatibility;
 mod words;
 
 use std::collections::BTreeSet;
@@ -26,7 +27,7 @@ use seedbed::prelude::*;
 use seedbed::world::Clocks;
 use seedbed::{Shown, holds, show};
 
-pub use crate::compatibility::Expiry;
+pub use compatibility::Expiry;
 
 use super::{
     EXPECTED, FREE, GRANTS, NEWEST, OWN_NODES, Script, USES, alone, has_own_nodes, network_faults,

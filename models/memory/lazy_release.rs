@@ -51,13 +51,10 @@ use seedbed::prelude::*;
 use super::release;
 use super::variables::{Data, Var};
 
+pub use super::release::{Generation, Lock, Ret};
 pub use variants::{all, scenarios};
 
-/// The number of a lock. The workload guards each variable by the lock with the same number.
-pub type Lock = u8;
 pub type PageId = u8;
-/// The number of times that a lock has been granted.
-pub type Generation = u32;
 
 /// The bugs that a scenario can inject.
 #[derive(Debug, PartialEq)]
@@ -141,16 +138,6 @@ pub enum Op {
     Release(Lock),
     Read(Var),
     Write(Var, Data),
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum Ret {
-    /// The number of the grant, from 1.
-    Acquired(Generation),
-    /// The number of the grant that has ended.
-    Released(Generation),
-    Value(Data),
-    Done,
 }
 
 /// A node's state of a lock.

@@ -16,8 +16,13 @@ use seedbed::prelude::*;
 use seedbed::scenario::{Client, Property, Record};
 use seedbed::{Shown, show};
 
-pub use super::lazy_release::{Generation, Lock, Ret};
 use super::variables::{self, Called, Data, Var};
+
+/// The number of a lock. The workload guards each variable by the lock with the same number.
+pub type Lock = u8;
+
+/// The number of times that a lock has been granted.
+pub type Generation = u32;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Op {
@@ -27,6 +32,16 @@ pub enum Op {
     Barrier,
     Read(Var),
     Write(Var, Data),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum Ret {
+    /// The number of the grant, from 1.
+    Acquired(Generation),
+    /// The number of the grant that has ended.
+    Released(Generation),
+    Value(Data),
+    Done,
 }
 
 /// How counterexamples show an operation.

@@ -18,6 +18,7 @@ use std::marker::PhantomData;
 
 use serde::{Deserialize, Serialize};
 
+use models_locks::{EXPECTED, alone, network_faults};
 use models_parts::{settings, switches};
 use seedbed::client::{self, AnyValue, Connection, Node, Recipe, Unanswered};
 use seedbed::judge::object::{Kv, kv};
@@ -30,8 +31,6 @@ use crate::parts::worlds;
 use crate::services::{
     MapService, OneServer, Replicated, one_server, persistent, replicated, rough,
 };
-
-use crate::locks::{EXPECTED, alone, network_faults};
 
 const KEY: &str = "lock";
 const FINDS_TAKEN: Marker<NodeId> = Marker::new("finds it taken");

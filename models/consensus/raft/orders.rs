@@ -10,11 +10,13 @@ use std::collections::BTreeSet;
 
 use seedbed::prelude::*;
 
-use super::properties::{CHANGES, HANDS_OVER};
 use super::{
     Bug, ChangeMembers, Configuration, ConfigurationEntry, ExtensionBug, Machine, OperatorTimer,
     Raft, Role, StartElection, TimeoutNow, TransferLeadership,
 };
+
+pub const CHANGES: Marker<NodeId> = Marker::new("the members change");
+pub const HANDS_OVER: Marker<NodeId> = Marker::new("a leader hands over");
 
 /// An operator command. It reaches the leader at some time when its precondition holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -18,6 +18,7 @@ use crate::words::or_none;
 
 use super::log::Term;
 use super::orders::set;
+pub use super::orders::{CHANGES, HANDS_OVER};
 use super::{
     AppendEntries, ChangeMembers, Configuration, ConfigurationEntry, LogPosition, Order, Raft,
     RequestVote, Role, StartElection, TimeoutNow, TransferLeadership, words,
@@ -30,8 +31,6 @@ pub const INSTALLS: Marker<NodeId> = Marker::new("a snapshot is installed");
 pub const COMES_AGAIN: Marker<CallId> = Marker::new("a request is in the log twice");
 pub const CONFIRMED: Marker<CallId> = Marker::new("a read is confirmed");
 pub const BY_LEASE: Marker<CallId> = Marker::new("a read is answered by lease");
-pub const CHANGES: Marker<NodeId> = Marker::new("the members change");
-pub const HANDS_OVER: Marker<NodeId> = Marker::new("a leader hands over");
 
 /// Election Safety: at most one leader is elected in a term.
 #[doc(alias = "Election Safety")]

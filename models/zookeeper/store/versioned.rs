@@ -7,12 +7,15 @@
 //! whereas the leader compares the versions. The connection may also be lost after a `SetData` has
 //! taken effect.
 
+mod words;
+
 use serde::{Deserialize, Serialize};
 
 use seedbed::Shown;
 use seedbed::prelude::*;
 
-use super::{Content, Service, Session, Store, Timer, Tree, Znode, words};
+use super::words as basic_words;
+use super::{Content, Service, Session, Store, Timer, Tree, Znode};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -106,11 +109,11 @@ impl Protocol for Versioned {
     }
 
     fn node_role(_: NodeId, _: &Self::Config) -> Option<&'static str> {
-        Some(words::ROLE)
+        Some(basic_words::ROLE)
     }
 
     fn show_timer(timer: &Timer) -> Shown {
-        words::show_timer(timer)
+        basic_words::show_timer(timer)
     }
 
     fn show_op((session, request): &Self::Op) -> Shown {
@@ -122,7 +125,7 @@ impl Protocol for Versioned {
     }
 
     fn show_state(versioned: &Self) -> Shown {
-        words::show_state(&versioned.store)
+        basic_words::show_state(&versioned.store)
     }
 }
 

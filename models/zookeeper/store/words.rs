@@ -6,12 +6,11 @@
 
 use seedbed::{Shown, show};
 
-use super::versioned::{self, Path, Response};
 use super::{Content, Request, Session, Store, Timer, Tree, Znode};
 
 pub(super) const ROLE: &str = "ensemble";
 
-fn show_session((client, number): Session) -> Shown {
+pub(super) fn show_session((client, number): Session) -> Shown {
     show!("session {number} of {client}")
 }
 
@@ -46,40 +45,6 @@ pub(super) fn show_request(sender: Session, request: &Request) -> Shown {
         Request::Close => show!(closeSession),
     };
     shown.field("in", &show_session(sender))
-}
-
-pub(super) fn show_versioned_request(sender: Session, asked: &versioned::Request) -> Shown {
-    let expected = |version: Option<u32>| version.map_or(-1, i64::from);
-    let shown = match *asked {
-        versioned::Request::Basic(ref basic) => return show_request(sender, basic),
-        versioned::Request::GetData { path: read } => show!(getData { path: show_path(read) }),
-        versioned::Request::SetData { path: written, data, version } => {
-            show!(setData { path: show_path(written), data, version: expected(version) })
-        }
-        versioned::Request::Delete { number, version } => {
-            show!(delete { sequence: number, version: expected(version) })
-        }
-    };
-    shown.field("in", &show_session(sender))
-}
-
-fn show_path(path: Path) -> String {
-    match path {
-        Path::Parent => "/parent".to_owned(),
-        Path::Child(sequence) => format!("/parent/{sequence}"),
-    }
-}
-
-pub(super) fn show_response(response: &Response) -> Shown {
-    match response {
-        Response::Basic(all) => show_znodes(all),
-        Response::Data { data, stat } => show!(OK { data, version: stat.version })
-            .field_if(stat.cversion > 0, "cversion", &stat.cversion)
-            .optional("ephemeral_owner", stat.ephemeral_owner.map(show_session))
-            .field_if(stat.num_children > 0, "num_children", &stat.num_children),
-        Response::Deleted => show!(OK),
-        Response::NoNode | Response::BadVersion => Shown::debug(response),
-    }
 }
 
 pub(super) fn show_timer(timer: &Timer) -> Shown {
