@@ -8,7 +8,6 @@ mod fallback;
 mod guided;
 mod liveness;
 mod persistent_sets;
-pub(crate) mod random_cases;
 mod reductions;
 mod scale;
 mod search;

@@ -21,6 +21,7 @@ mod interface;
 mod links;
 mod manual;
 mod properties;
+mod random_cases;
 mod randomness;
 mod semantics;
 mod simulate;

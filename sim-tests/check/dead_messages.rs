@@ -13,7 +13,7 @@ use seedbed::prelude::*;
 use seedbed::scenario::Interchange;
 use seedbed::world::{Clocks, InFlight, Instance, PartitionKind, Renaming, World};
 
-use super::random_cases::times;
+use crate::random_cases::times;
 
 const STATES: u8 = 4;
 const MESSAGES: u8 = 3;

@@ -12,7 +12,7 @@ use seedbed::check::{CheckOptions, Checked, Verdict, check};
 use seedbed::prelude::*;
 use seedbed::world::{Clocks, Ignored, InFlight, Instance, Links, World};
 
-use super::random_cases::times;
+use crate::random_cases::times;
 
 const STATES: u8 = 4;
 const MESSAGES: u8 = 2;

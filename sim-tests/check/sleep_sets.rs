@@ -13,7 +13,7 @@ use seedbed::prelude::*;
 use seedbed::scenario::{Monitor, Node};
 use seedbed::world::{Clocks, HistoryForm, InFlight, Instance, Links, Params, PartitionKind};
 
-use super::random_cases::times;
+use crate::random_cases::times;
 
 const STATES: u8 = 3;
 const MESSAGES: u8 = 2;

@@ -13,7 +13,7 @@ use seedbed::prelude::*;
 use seedbed::scenario::{Interchange, Node, Property};
 use seedbed::world::{Clocks, HistoryForm, Instance, Links, Params, PartitionKind, Renaming};
 
-use super::random_cases::times;
+use crate::random_cases::times;
 
 const STATES: usize = 3;
 const MESSAGES: usize = 2;

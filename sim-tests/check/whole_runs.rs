@@ -13,8 +13,8 @@ use seedbed::prelude::*;
 use seedbed::world::verify::PropertyChecker;
 use seedbed::world::{ActionKind, Clocks, InFlight, Links, Part, World};
 
-use super::random_cases::times;
 use super::scale::on;
+use crate::random_cases::times;
 
 const STATES: u8 = 4;
 const MESSAGES: u8 = 2;

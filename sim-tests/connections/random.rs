@@ -9,7 +9,7 @@ use seedbed::prelude::*;
 use super::model::{self, Settings};
 use super::script::{Do, On, Script};
 use super::scripted::{Outcomes, Peer, Scripted, Sender, peers, senders};
-use crate::check::random_cases::times;
+use crate::random_cases::times;
 
 /// A world with more states in the model, times `SEEDBED_CASES`, is replaced by another.
 const STATES_MAX: usize = 500;

@@ -13,7 +13,7 @@ use seedbed::prelude::*;
 use seedbed::world::World;
 
 use super::{check, over_connections};
-use crate::check::random_cases::times;
+use crate::random_cases::times;
 
 /// How many messages the concrete search keeps in flight.
 const IN_FLIGHT_MAX: usize = 3;

@@ -11,7 +11,7 @@ use seedbed::scenario::{AnyScenario, Link};
 use seedbed::simulate::{Campaign, Scheduler};
 use seedbed::world::Clocks;
 
-use crate::check::random_cases::times;
+use crate::random_cases::times;
 
 const NODES: u8 = 2;
 const STATES: u8 = 3;

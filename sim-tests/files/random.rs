@@ -21,7 +21,7 @@ use seedbed::world::Clocks;
 use super::checked;
 use super::model::{self, Budgets, Case, History};
 use super::script::{Command, Name, Script, Scripted};
-use crate::check::random_cases::times;
+use crate::random_cases::times;
 
 /// A case is left out if the model has more states.
 const STATES_MAX: usize = 400;

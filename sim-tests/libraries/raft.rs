@@ -5,9 +5,7 @@
 //! sends, to apply a call once, or to read through the leader.
 
 mod config;
-mod disk;
 mod glue;
-mod register;
 mod worlds;
 
 use seedbed::check::{CheckOptions, Verdict};

@@ -1,5 +1,8 @@
 //! Hosts a `RawNode` of the `raft` crate, and keeps the contract of its `Ready`.
 
+mod disk;
+pub mod register;
+
 use ::raft::eraftpb::Message;
 use ::raft::storage::MemStorage;
 use ::raft::{RawNode, StateRole};
@@ -8,8 +11,8 @@ use seedbed::prelude::*;
 use seedbed::protocol::{Delay, Shown};
 
 use super::config::{Bug, Config, node_of};
-use super::disk::{self, Disk};
-use super::register::{Op, Replica, Ret};
+use disk::Disk;
+use register::{Op, Replica, Ret};
 
 /// The crate draws election timeouts from `thread_rng`, so their range has only one value. The
 /// length of a tick varies instead, and that breaks ties between candidates.

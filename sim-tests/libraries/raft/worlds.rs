@@ -7,8 +7,8 @@ use seedbed::prelude::*;
 use seedbed::scenario::{Client, InFlight, PartitionKind};
 
 use super::config::Config;
+use super::glue::register::{APPLIES, DIGEST_BITS, Op, REGISTER};
 use super::glue::{LEADS, Raft};
-use super::register::{APPLIES, DIGEST_BITS, Op, REGISTER};
 
 pub type RaftScenario = Scenario<Adapter<Raft>>;
 

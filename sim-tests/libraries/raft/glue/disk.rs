@@ -5,8 +5,8 @@ use ::raft::storage::MemStorage;
 use ::raft::{RawNode, Ready};
 use seedbed::library::{Context, Opaque};
 
-use super::config::{Bug, raft_id};
-use super::glue::Raft;
+use super::Raft;
+use crate::raft::config::{Bug, raft_id};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Disk {

@@ -10,8 +10,8 @@ use seedbed::library::Context;
 use seedbed::prelude::*;
 use seedbed::world::digest_of;
 
-use super::config::Bug;
-use super::glue::Raft;
+use super::Raft;
+use crate::raft::config::Bug;
 
 pub type Op = register::Op<u16>;
 pub type Ret = register::Ret<u16>;

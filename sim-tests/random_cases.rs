@@ -1,4 +1,4 @@
-//! How many random protocols the tests of the reductions generate.
+//! How many random protocols the tests generate.
 
 /// The factor for the number of random cases.
 pub fn times() -> u32 {
