@@ -7,7 +7,7 @@ use seedbed_histories::history::Outcome;
 use seedbed_histories::history::edn::{Form, emit_str};
 use seedbed_histories::history::event::{Event, Kind, Process};
 use seedbed_histories::history::files::{Files, ImportError, Source};
-use seedbed_histories::history::import::{MOST_CALLS, refuse_call};
+use seedbed_histories::history::import::{MOST_CALLS, Unnumbered};
 use seedbed_histories::history::text::{Fault, faulty, is_comment, unreadable};
 use seedbed_histories::history::times::Times;
 
@@ -58,22 +58,29 @@ impl History {
 
     /// Fills an empty history with the transactions of files of events.
     fn read_events(&mut self, files: &Files, notes: &mut Vec<String>) -> Result<(), ImportError> {
-        match self.read_numbered(files, notes) {
-            Err(error) if files.numbers_clients_after(&error, &is_call) => {
+        let unnumbered = Unnumbered::default();
+        match self.read_numbered(files, &unnumbered, notes) {
+            Err(_) if unnumbered.has_called() => {
+                files.number_clients(&is_call);
                 *self = History::new(self.file.clone(), self.kind);
-                self.read_numbered(files, notes)
+                self.read_numbered(files, &unnumbered, notes)
             }
             done => done,
         }
     }
 
     /// Reads events whose clients all have numbers.
-    fn read_numbered(&mut self, files: &Files, notes: &mut Vec<String>) -> Result<(), ImportError> {
-        let mut events = Events::new(self);
+    fn read_numbered(
+        &mut self,
+        files: &Files,
+        unnumbered: &Unnumbered,
+        notes: &mut Vec<String>,
+    ) -> Result<(), ImportError> {
+        let mut events = Events::new(self, unnumbered);
         let mut of_files = files.events(&mut |event| events.take(event))?;
         if let Some(reason) = events.times.reason_to_sort() {
             *self = History::new(self.file.clone(), self.kind);
-            events = Events::new(self);
+            events = Events::new(self, unnumbered);
             of_files = files.events_by_time(&mut |event| events.take(event))?;
             of_files.push(reason);
         }
@@ -154,6 +161,7 @@ impl Layout {
 /// Turns events into transactions.
 struct Events<'a> {
     history: &'a mut History,
+    unnumbered: &'a Unnumbered,
     /// For each process its invocation, and how many transactions had ended by then.
     open: Map<u32, (Event, u32)>,
     times: Times,
@@ -162,14 +170,17 @@ struct Events<'a> {
 }
 
 impl<'a> Events<'a> {
-    fn new(history: &'a mut History) -> Self {
-        Events { history, open: Map::default(), times: Times::default(), changed: None }
+    fn new(history: &'a mut History, unnumbered: &'a Unnumbered) -> Self {
+        Events { history, unnumbered, open: Map::default(), times: Times::default(), changed: None }
     }
 
     fn take(&mut self, mut event: Event) -> Result<(), Fault> {
         self.times.take(&mut event);
         let Process::Client(process) = event.process else {
-            return refuse_call(&event, is_call).map_err(|why| faulty(event.line, why));
+            return self
+                .unnumbered
+                .refuse_call(&event, is_call)
+                .map_err(|why| faulty(event.line, why));
         };
         let ended = self.history.transactions.len();
         if ended == MOST_CALLS || self.history.values.len() > i32::MAX as usize {

@@ -24,7 +24,7 @@ use reader::{Reader, is_call};
 
 pub use super::files::{Format, ImportError, standard_input};
 #[doc(hidden)]
-pub use reader::refuse_call;
+pub use reader::Unnumbered;
 
 /// The interpretation of a completed read that returned `nil`.
 ///
@@ -319,9 +319,13 @@ pub fn read_files<O: Import>(
     absent: Option<&Form>,
     notes: &mut Vec<String>,
 ) -> Result<Recorded<O::Op, O::Ret>, ImportError> {
-    let mut read = || read_numbered::<O>(files, reading, absent, notes);
+    let unnumbered = Unnumbered::default();
+    let mut read = || read_numbered::<O>(files, reading, absent, &unnumbered, notes);
     match read() {
-        Err(error) if files.numbers_clients_after(&error, &is_call::<O>) => read(),
+        Err(_) if unnumbered.has_called() => {
+            files.number_clients(&is_call::<O>);
+            read()
+        }
         recorded => recorded,
     }
 }
@@ -331,10 +335,11 @@ fn read_numbered<O: Import>(
     files: &Files,
     reading: &Reading,
     absent: Option<&Form>,
+    unnumbered: &Unnumbered,
     notes: &mut Vec<String>,
 ) -> Result<Recorded<O::Op, O::Ret>, ImportError> {
     let keys = reading.keys.unwrap_or_else(|| has_keys(files, O::HAS_KEYS));
-    let new_reader = || Reader::<O>::new(files.format(), keys, reading, absent);
+    let new_reader = || Reader::<O>::new(files.format(), keys, reading, absent, unnumbered);
     let mut reader = new_reader();
     let mut of_files = files.events(&mut |event| reader.take(event))?;
     if let Some(reason) = reader.times.reason_to_sort() {
@@ -376,7 +381,8 @@ pub fn read<O: Import>(
     format: Format,
 ) -> Result<History<O::Op, O::Ret>, Fault> {
     let reading = Reading::default();
-    let mut reader = Reader::<O>::new(format, false, &reading, None);
+    let unnumbered = Unnumbered::default();
+    let mut reader = Reader::<O>::new(format, false, &reading, None, &unnumbered);
     let sink: Sink<'_> = &mut |event| reader.take(event);
     events(&mut input, (format, &mut Watch::default()), sink)?;
     reader.finish().map(|recorded| recorded.history)

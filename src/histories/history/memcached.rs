@@ -54,36 +54,41 @@ fn arguments(value: &Form) -> &[Form] {
     }
 }
 
+/// Reads one of [`COMMANDS`]. The error for any other command lists `further` ones before these.
+fn basic_op(event: &Event, further: &str) -> Result<Op, String> {
+    let expiry = |rest: &[Form]| rest.first().map_or(Ok(0), number);
+    let command = match (event.function.as_str(), arguments(&event.value)) {
+        ("get", _) => Command::Get,
+        ("gets", _) => Command::Gets,
+        ("set", [value, rest @ ..]) => Command::Set(text(value), expiry(rest)?),
+        ("add", [value, rest @ ..]) => Command::Add(text(value), expiry(rest)?),
+        ("replace", [value, rest @ ..]) => Command::Replace(text(value), expiry(rest)?),
+        ("cas", [version, value, rest @ ..]) => {
+            Command::Cas(text(value), expiry(rest)?, number(version)?)
+        }
+        ("append", [value]) => Command::Append(text(value)),
+        ("prepend", [value]) => Command::Prepend(text(value)),
+        ("incr", [by]) => Command::Incr(number(by)?),
+        ("decr", [by]) => Command::Decr(number(by)?),
+        ("touch", [expiry]) => Command::Touch(number(expiry)?),
+        ("delete", _) => Command::Delete,
+        ("flush_all" | "flush-all", []) => Command::FlushAll,
+        (name, _) => {
+            return Err(format!(
+                "memcached has no {name} with the value {}; its commands are {further}{COMMANDS}",
+                emit_str(&event.value)
+            ));
+        }
+    };
+    let key = event.key.as_ref().map(text).or((command == Command::FlushAll).then(String::new));
+    Ok(Op { key: key.ok_or("a command of memcached needs a key")?, command, shown: None })
+}
+
 impl Import for Memcached {
     const HAS_KEYS: bool = true;
 
     fn op(event: &Event) -> Result<Op, String> {
-        let expiry = |rest: &[Form]| rest.first().map_or(Ok(0), number);
-        let command = match (event.function.as_str(), arguments(&event.value)) {
-            ("get", _) => Command::Get,
-            ("gets", _) => Command::Gets,
-            ("set", [value, rest @ ..]) => Command::Set(text(value), expiry(rest)?),
-            ("add", [value, rest @ ..]) => Command::Add(text(value), expiry(rest)?),
-            ("replace", [value, rest @ ..]) => Command::Replace(text(value), expiry(rest)?),
-            ("cas", [version, value, rest @ ..]) => {
-                Command::Cas(text(value), expiry(rest)?, number(version)?)
-            }
-            ("append", [value]) => Command::Append(text(value)),
-            ("prepend", [value]) => Command::Prepend(text(value)),
-            ("incr", [by]) => Command::Incr(number(by)?),
-            ("decr", [by]) => Command::Decr(number(by)?),
-            ("touch", [expiry]) => Command::Touch(number(expiry)?),
-            ("delete", _) => Command::Delete,
-            ("flush_all" | "flush-all", []) => Command::FlushAll,
-            (name, _) => {
-                return Err(format!(
-                    "memcached has no {name} with the value {}; its commands are {COMMANDS}",
-                    emit_str(&event.value)
-                ));
-            }
-        };
-        let key = event.key.as_ref().map(text).or((command == Command::FlushAll).then(String::new));
-        Ok(Op { key: key.ok_or("a command of memcached needs a key")?, command, shown: None })
+        basic_op(event, "")
     }
 
     fn ret(op: &Op, event: &Event, _: NilReads) -> Result<Option<Reply>, String> {
@@ -172,9 +177,7 @@ impl Import for RecordedMemcached {
             }
             ("flush_all" | "flush-all", [delay]) => ("flush_all", delay),
             _ => {
-                let all_commands =
-                    |why: String| why.replace(COMMANDS, &format!("gat, gats, {COMMANDS}"));
-                let basic = Memcached::op(event).map_err(all_commands)?;
+                let basic = basic_op(event, "gat, gats, ")?;
                 return Ok(recorded::Op { basic, expiry: None, refusal: None });
             }
         };

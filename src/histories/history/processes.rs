@@ -13,9 +13,6 @@ use super::edn::{Form, emit_str};
 use super::event::{Kind, Process};
 use super::long_integers::is_long;
 
-/// The beginning of the error for a call of a process that has no number.
-pub(super) const UNNUMBERED: &str = "a process that makes calls";
-
 /// The greatest number of names in a note.
 const NAMES_SHOWN: usize = 10;
 

@@ -8,7 +8,7 @@ use seedbed_support::plural::counted_as;
 use super::{Files, ImportError, Sink, Source, events};
 use crate::history::event::{Event, Kind, Process};
 use crate::history::jepsen_log::Skipped;
-use crate::history::processes::{Processes, UNNUMBERED};
+use crate::history::processes::Processes;
 use crate::history::records::{self, Fields, Records};
 use crate::history::text::{Fault, faulty};
 use crate::history::times;
@@ -38,16 +38,8 @@ impl Files {
         Ok(notes)
     }
 
-    /// If reading failed at a call of a process with a name: gives a number to each process that
-    /// makes calls, and returns true, so that the history can be read again.
-    pub fn numbers_clients_after(
-        &self,
-        error: &ImportError,
-        is_call: &dyn Fn(&Event) -> bool,
-    ) -> bool {
-        if !error.reason.starts_with(UNNUMBERED) {
-            return false;
-        }
+    /// Gives a number to each process that has a name and makes calls, for all later readings.
+    pub fn number_clients(&self, is_call: &dyn Fn(&Event) -> bool) {
         let mut watch = Watch::new(self.parts);
         watch.processes = Processes::survey();
         let mut callers = BTreeSet::new();
@@ -65,7 +57,6 @@ impl Files {
             source.preview(self.format, &mut watch, sink);
         }
         *self.names() = watch.processes.into_names(&callers);
-        true
     }
 
     /// Notes on the files of the folders that are not read.

@@ -1,5 +1,6 @@
 //! Turns the events of a recorded history into calls on an object.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 
 use super::{
@@ -10,7 +11,6 @@ use crate::history::edn::{Form, emit_str};
 use crate::history::event::{Event, Kind, Process};
 use crate::history::field_names;
 use crate::history::files::Format;
-use crate::history::processes::UNNUMBERED;
 use crate::history::text::{Fault, faulty};
 use crate::history::times::Times;
 use crate::history::{Call, HistoryError, Recorder, SystemEvent};
@@ -23,6 +23,7 @@ pub(super) struct Reader<'a, O: Import> {
     reading: &'a Reading,
     nil: NilReads,
     absent: Option<&'a Form>,
+    unnumbered: &'a Unnumbered,
     /// The line of the last event.
     last: usize,
     /// For each function whose result was ignored, the first line with one.
@@ -30,7 +31,13 @@ pub(super) struct Reader<'a, O: Import> {
 }
 
 impl<'a, O: Import> Reader<'a, O> {
-    pub fn new(format: Format, keys: bool, reading: &'a Reading, absent: Option<&'a Form>) -> Self {
+    pub fn new(
+        format: Format,
+        keys: bool,
+        reading: &'a Reading,
+        absent: Option<&'a Form>,
+        unnumbered: &'a Unnumbered,
+    ) -> Self {
         let nil = reading.nil_reads.unwrap_or(match format {
             Format::JepsenLog | Format::JsonLines => NilReads::Value,
             Format::JepsenEdn => NilReads::Unknown,
@@ -43,6 +50,7 @@ impl<'a, O: Import> Reader<'a, O> {
             reading,
             nil,
             absent,
+            unnumbered,
             last: 0,
             ignored: BTreeMap::new(),
         }
@@ -90,7 +98,7 @@ impl<'a, O: Import> Reader<'a, O> {
                 self.ignored.entry(event.function.clone()).or_insert(event.line);
             }
         }
-        record::<O>(calls, &event, *nil, unknown)
+        record::<O>(calls, &event, *nil, unknown, self.unnumbered)
             .map_err(|reason| fault(explained(reason, &event)))?;
         if let (Some(keys), Process::Client(process), Kind::Invoke) =
             (keys, event.process, event.kind)
@@ -185,6 +193,7 @@ fn record<O: Import>(
     event: &Event,
     nil: NilReads,
     unknown: bool,
+    unnumbered: &Unnumbered,
 ) -> Result<(), String> {
     let text = |error: HistoryError| error.to_string();
     if let Some(time) = event.labels.time {
@@ -192,7 +201,7 @@ fn record<O: Import>(
     }
     let line = Some(event.line);
     let Process::Client(process) = event.process else {
-        refuse_call(event, is_call::<O>)?;
+        unnumbered.refuse_call(event, is_call::<O>)?;
         let what = match event.function.as_str() {
             "quiescence" => SystemEvent::Quiescence,
             _ => SystemEvent::Fault(said(event)),
@@ -232,13 +241,29 @@ pub(super) fn is_call<O: Import>(event: &Event) -> bool {
         || key_and_value(event).is_some_and(is_op_of_key)
 }
 
-/// Refuses a call of a process without a number, which would else be taken for a fault.
+/// Remembers whether a reading failed at a call of a process without a number. It may succeed once
+/// the clients are numbered.
 #[doc(hidden)]
-pub fn refuse_call(event: &Event, is_call: fn(&Event) -> bool) -> Result<(), String> {
-    if event.kind != Kind::Info && is_call(event) {
-        return Err(format!("{UNNUMBERED}, such as {}, must be a number", event.function));
+#[derive(Default)]
+pub struct Unnumbered {
+    has_called: Cell<bool>,
+}
+
+impl Unnumbered {
+    /// Refuses a call of a process without a number, which would else be taken for a fault.
+    pub fn refuse_call(&self, event: &Event, is_call: fn(&Event) -> bool) -> Result<(), String> {
+        if event.kind != Kind::Info && is_call(event) {
+            self.has_called.set(true);
+            let call = &event.function;
+            return Err(format!("a process that makes calls, such as {call}, must be a number"));
+        }
+        Ok(())
     }
-    Ok(())
+
+    /// Whether a call was refused.
+    pub fn has_called(&self) -> bool {
+        self.has_called.get()
+    }
 }
 
 /// Describes an event of a process that makes no calls.
