@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use seedbed_support::files;
 use thiserror::Error;
 
-use super::page::{self, Evidence};
+use super::page::{self, Evidence, Summary};
 use super::{cycle, drawing};
 use crate::calls::Calls;
 use crate::verdict::Core;
@@ -81,10 +81,9 @@ impl Outputs {
             write_to(file, &|out| out.write_all(svg.as_bytes()))?;
         }
         if let Some(file) = &self.html {
-            let lines = [words].into_iter().chain(core.explanation.iter().map(String::as_str));
-            let words = lines.collect::<Vec<_>>().join("\n");
+            let summary = Summary::new(words, &core.explanation);
             let page =
-                page::html_with_evidence(&from.display().to_string(), calls, evidence, &words);
+                page::html_with_evidence(&from.display().to_string(), calls, evidence, &summary);
             write_to(file, &|out| out.write_all(page.as_bytes()))?;
         }
         Ok(())

@@ -45,6 +45,9 @@ const FULL_TEXTS: usize = 1_000;
 /// The greatest total size of the texts of an anomaly's transactions.
 const CORE_TEXTS: usize = 60_000;
 
+/// The greatest number of characters in a summary.
+const LONGEST_SUMMARY: usize = 20_000;
+
 /// The resolution of time on the page.
 const MOMENTS: u64 = 1 << 22;
 
@@ -74,6 +77,26 @@ pub(crate) struct Evidence<'a> {
     pub rows: &'a [Row],
 }
 
+/// The text above the timeline.
+#[derive(Clone)]
+pub(super) struct Summary {
+    verdict: String,
+    explanation: String,
+}
+
+impl Summary {
+    /// `words` is what the public functions take: a verdict, and perhaps further lines. The `steps`
+    /// of an explanation follow these.
+    pub(super) fn new(words: &str, steps: &[String]) -> Summary {
+        let mut lines = words.lines();
+        let verdict: String =
+            lines.next().unwrap_or_default().chars().take(LONGEST_SUMMARY).collect();
+        let room = LONGEST_SUMMARY.saturating_sub(verdict.chars().count() + 1);
+        let lines = Vec::from_iter(lines.chain(steps.iter().map(String::as_str)));
+        Summary { verdict, explanation: lines.join("\n").chars().take(room).collect() }
+    }
+}
+
 /// Renders a history as HTML, with the core of a violation, which may be empty, and a summary of
 /// the result. If the page would be too large, it shows fewer calls.
 pub fn html(title: &str, calls: &Calls<'_>, core: &Core, words: &str) -> String {
@@ -88,7 +111,7 @@ pub fn html_with_order(
     (core, order): (&Core, &[usize]),
     words: &str,
 ) -> String {
-    html_with_evidence(title, calls, Evidence { core, order, rows: &[] }, words)
+    html_with_evidence(title, calls, Evidence { core, order, rows: &[] }, &Summary::new(words, &[]))
 }
 
 /// Renders a history. A cycle or an anomaly is also drawn above the timeline.
@@ -96,7 +119,7 @@ pub(super) fn html_with_evidence(
     title: &str,
     calls: &Calls<'_>,
     evidence: Evidence<'_>,
-    words: &str,
+    summary: &Summary,
 ) -> String {
     let figure = match evidence.rows {
         [] if evidence.core.cycle.is_empty() => String::new(),
@@ -107,7 +130,7 @@ pub(super) fn html_with_evidence(
     loop {
         // Users' text is escaped, so only the template has this comment.
         let page =
-            page(title, calls, evidence, words, most).replacen("<!-- figure -->", &figure, 1);
+            page(title, calls, evidence, summary, most).replacen("<!-- figure -->", &figure, 1);
         if page.len() < LARGEST || most < 1_000 {
             return page;
         }
@@ -120,7 +143,7 @@ fn page(
     title: &str,
     all: &Calls<'_>,
     Evidence { core, order, rows }: Evidence<'_>,
-    words: &str,
+    summary: &Summary,
     most: usize,
 ) -> String {
     let (subject, size) = (all.subject(), all.subject().size());
@@ -173,10 +196,10 @@ fn page(
             seedbed_support::plural::counted(cut, "more call")
         ),
     };
-    let words: String = words.chars().take(20_000).collect();
-    let words = format!("{words}{cut}").lines().collect::<Vec<_>>().join("\n");
-    let (verdict, explanation) = words.split_once('\n').unwrap_or((&words, ""));
-    let texts = [("title", title), ("verdict", verdict), ("explanation", explanation)];
+    let Summary { mut verdict, mut explanation } = summary.clone();
+    let last = if explanation.is_empty() { &mut verdict } else { &mut explanation };
+    last.push_str(&cut);
+    let texts = [("title", title), ("verdict", &verdict), ("explanation", &explanation)];
     markup::page_with_assets(TEMPLATE, &[ASSETS], &texts, &data)
 }
 
