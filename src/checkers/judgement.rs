@@ -176,11 +176,12 @@ impl Judgement {
     /// If there is nothing to choose from, every verdict.
     #[doc(hidden)]
     pub fn in_a_line(&self) -> String {
-        let with = |word: &str| {
-            let results = self.models.iter().filter(|result| result.verdict.word() == word);
+        let with = |is_wanted: fn(&Verdict) -> bool| {
+            let results = self.models.iter().filter(|result| is_wanted(&result.verdict));
             Vec::from_iter(results.map(|result| result.model))
         };
-        let holding = with("holds");
+        let holding = with(|verdict| matches!(verdict, Verdict::Holds(_)));
+        let unknown = with(|verdict| matches!(verdict, Verdict::Unknown(_)));
         let violated = Vec::from_iter(self.weakest_violated().map(|result| result.model));
         if violated.is_empty() && (holding.is_empty() || self.models.len() == 1) {
             let word = |result: &ModelResult| format!("{}: {}", result.model, result.verdict);
@@ -196,7 +197,7 @@ impl Judgement {
         let clauses = [
             (!violated.is_empty()).then(|| format!("not {}", violated.join(", not "))),
             clause(&strongest, "holds", "hold"),
-            clause(&with("unknown"), "is unknown", "are unknown"),
+            clause(&unknown, "is unknown", "are unknown"),
         ];
         Vec::from_iter(clauses.into_iter().flatten()).join("; ")
     }
@@ -211,15 +212,31 @@ impl Judgement {
     /// unknown or no model is applicable; otherwise 0. A staleness measure counts as violated only
     /// if no number is sufficient.
     pub fn exit_status(&self) -> u8 {
-        let models = self.models.iter().map(|result| result.verdict.word());
-        let words = models.chain(self.numbers.iter().map(|result| result.amount.word()));
-        let words: Vec<&str> = words.collect();
-        let none = words.iter().all(|word| *word == "not applicable");
-        match (words.contains(&"violated"), words.contains(&"unknown") || none) {
+        let is_violated =
+            self.models.iter().any(|result| matches!(result.verdict, Verdict::Violated(_)))
+                || self.numbers.iter().any(|result| matches!(result.amount, Amount::Never { .. }));
+        let none_applies = self.not_applicable().len() == self.models.len() + self.numbers.len();
+        match (is_violated, self.has_unknown() || none_applies) {
             (true, _) => 1,
             (false, true) => 3,
             (false, false) => 0,
         }
+    }
+
+    /// Whether the result of some model or measure is unknown.
+    #[doc(hidden)]
+    pub fn has_unknown(&self) -> bool {
+        self.models.iter().any(|result| matches!(result.verdict, Verdict::Unknown(_)))
+            || self.numbers.iter().any(|result| matches!(result.amount, Amount::Unknown { .. }))
+    }
+
+    /// The names of the models and measures that are not applicable.
+    fn not_applicable(&self) -> Vec<&'static str> {
+        let models =
+            self.models.iter().filter(|result| matches!(result.verdict, Verdict::NotApplicable(_)));
+        let numbers =
+            self.numbers.iter().filter(|result| matches!(result.amount, Amount::NotApplicable(_)));
+        models.map(|result| result.model).chain(numbers.map(|result| result.measure)).collect()
     }
 }
 
@@ -359,10 +376,7 @@ impl Judgement {
         if !profile.numbers.is_empty() {
             writeln!(f, "Staleness: {}.", profile.numbers.join(", "))?;
         }
-        let models = self.models.iter().map(|one| (one.model, one.verdict.word()));
-        let numbers = self.numbers.iter().map(|one| (one.measure, one.amount.word()));
-        let lacking = models.chain(numbers).filter(|(_, word)| *word == "not applicable");
-        match lacking.map(|(name, _)| name).collect::<Vec<_>>().as_slice() {
+        match self.not_applicable().as_slice() {
             [] => Ok(()),
             names => writeln!(f, "Not applicable: {}.", names.join(", ")),
         }

@@ -103,6 +103,39 @@ pub struct Progress {
     pub explained: usize,
 }
 
+/// Why a check had nothing to look at. [`Verdict`] has no variant for this, so code that must tell
+/// it from other reasons for *not applicable* keeps this type until it has decided.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Vacuous {
+    NoCall,
+    NoCommit,
+    NoOffset,
+    NoRead,
+    NoVisibleUpdate,
+}
+
+impl Vacuous {
+    /// The verdict that users see.
+    pub fn verdict(self) -> Verdict {
+        Verdict::NotApplicable(self.to_string())
+    }
+}
+
+impl fmt::Display for Vacuous {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let why = match self {
+            Vacuous::NoCall => "no call returned",
+            Vacuous::NoCommit => "no transaction committed",
+            Vacuous::NoOffset => "no call returned an offset",
+            Vacuous::NoRead => "no read returned",
+            Vacuous::NoVisibleUpdate => "no read shows the result of an update",
+        };
+        write!(f, "vacuous: {why}")
+    }
+}
+
 /// Why a verdict is unknown after the deadline.
 #[doc(hidden)]
 pub const NO_TIME: &str = "the time ran out before there was a verdict";

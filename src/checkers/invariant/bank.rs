@@ -5,10 +5,10 @@ use seedbed_histories::history::History;
 use seedbed_histories::object::bank;
 use seedbed_histories::object::checked_bank::{CheckedBank, Op, Ret};
 
-use super::definition::{Check, Invariant};
+use super::definition::{Check, Checked, Invariant};
 use super::final_reads::FinalReads;
-use super::findings::{Example, Findings, vacuous};
-use crate::verdict::Verdict;
+use super::findings::{Example, Findings};
+use crate::verdict::Vacuous;
 
 pub static INVARIANT: Invariant = Invariant {
     name: "bank-total",
@@ -47,7 +47,7 @@ fn check_final_reads(history: &History<Op, Ret>, findings: &mut Findings) -> Str
 }
 
 /// Checks the history of a bank.
-pub fn judge(bank: CheckedBank, history: &History<Op, Ret>, check: Check) -> Verdict {
+pub fn judge(bank: CheckedBank, history: &History<Op, Ret>, check: Check) -> Checked {
     let mut findings = Findings::default();
     let mut first = None;
     for (index, call) in history.calls().iter().enumerate() {
@@ -78,10 +78,10 @@ pub fn judge(bank: CheckedBank, history: &History<Op, Ret>, check: Check) -> Ver
     // The read that stands for `--initial` is on no line.
     let mut reads = history.calls().iter().filter(|call| !is_transfer(&call.op));
     if !reads.any(|read| read.ret.is_some() && read.line.is_some()) {
-        return vacuous("no read returned");
+        return Err(Vacuous::NoRead);
     }
     let remark = (check == Check::Eventual).then(|| check_final_reads(history, &mut findings));
     let total = first.map_or(0, |(_, total)| total);
     let success = format!("The total balance is conserved: it is {total} in every read.");
-    findings.verdict(success, Vec::from_iter(remark))
+    Ok(findings.verdict(success, Vec::from_iter(remark)))
 }

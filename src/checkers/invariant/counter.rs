@@ -10,10 +10,10 @@ use seedbed_histories::object::{counter, events};
 use seedbed_histories::subset_sums::SubsetSums;
 use seedbed_support::plural::counted;
 
-use super::definition::{Check, Invariant};
+use super::definition::{Check, Checked, Invariant};
 use super::final_reads::FinalReads;
-use super::findings::{Example, Findings, vacuous};
-use crate::verdict::Verdict;
+use super::findings::{Example, Findings};
+use crate::verdict::{Vacuous, Verdict};
 
 pub static INVARIANT: Invariant = Invariant {
     name: "counter-bounds",
@@ -141,27 +141,27 @@ fn check_agreement(
 }
 
 /// Checks the history of a counter.
-pub fn judge(counter: SummingCounter, history: &History<Op, Option<i64>>, check: Check) -> Verdict {
+pub fn judge(counter: SummingCounter, history: &History<Op, Option<i64>>, check: Check) -> Checked {
     let calls = history.calls();
     if calls.iter().all(|call| call.ret.flatten().is_none()) {
-        return vacuous("no read returned");
+        return Err(Vacuous::NoRead);
     }
     let mut findings = out_of_bounds(counter, calls, check == Check::Eventual);
     let within_bounds = "Every read is within the bounds implied by the adds.".to_owned();
     if check == Check::Invariant {
-        return findings.verdict(within_bounds, Vec::new());
+        return Ok(findings.verdict(within_bounds, Vec::new()));
     }
     let finals = FinalReads::of(history, |op| op.plain != counter::Op::Read);
     let sums = finals.calls.iter().filter_map(|read| calls[*read].ret.flatten());
     let Some((least, most)) = sums.clone().min().zip(sums.max()) else {
         if findings.is_empty() && !out_of_bounds(counter, calls, false).is_empty() {
             let why = "some reads are stale, and no final read shows whether the counter converges";
-            return Verdict::NotApplicable(why.to_owned());
+            return Ok(Verdict::NotApplicable(why.to_owned()));
         }
-        return findings.verdict(within_bounds, vec![finals.remark()]);
+        return Ok(findings.verdict(within_bounds, vec![finals.remark()]));
     };
     if !check_final_reads(calls, &finals.calls, &mut findings) && findings.is_empty() {
-        return Verdict::unknown("the adds of unknown outcome have too many possible sums");
+        return Ok(Verdict::unknown("the adds of unknown outcome have too many possible sums"));
     }
     let success = match least == most {
         true => format!("Every final read returns {least}, which the adds explain."),
@@ -170,5 +170,5 @@ pub fn judge(counter: SummingCounter, history: &History<Op, Option<i64>>, check:
              if they took effect that late."
         ),
     };
-    findings.verdict(success, vec![finals.remark()])
+    Ok(findings.verdict(success, vec![finals.remark()]))
 }

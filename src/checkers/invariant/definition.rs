@@ -1,5 +1,10 @@
 //! The description of an object's own model.
 
+use crate::verdict::{Vacuous, Verdict};
+
+/// The verdict of a [`Check`], or why it had nothing to look at.
+pub type Checked = Result<Verdict, Vacuous>;
+
 /// A model that applies to one kind of object.
 pub struct Invariant {
     /// The name of the model on the command line and in reports.

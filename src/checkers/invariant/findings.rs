@@ -81,8 +81,3 @@ pub fn listed(name: &str, count: usize, things: impl Iterator<Item = String>) ->
     };
     format!("{name} ({count}): {}{rest}.", named.join(", "))
 }
-
-/// The verdict of a history in which the check had nothing to look at.
-pub fn vacuous(why: &str) -> Verdict {
-    Verdict::NotApplicable(format!("vacuous: {why}"))
-}

@@ -11,10 +11,10 @@ use seedbed_histories::object::log::{Op, Record, Step};
 use seedbed_support::interner::Interner;
 use seedbed_support::plural::counted;
 
-use super::definition::{Check, Invariant};
+use super::definition::{Check, Checked, Invariant};
 use super::final_reads::FinalReads;
-use super::findings::{Example, Findings, listed, vacuous};
-use crate::verdict::Verdict;
+use super::findings::{Example, Findings, listed};
+use crate::verdict::{Vacuous, Verdict};
 
 pub static INVARIANT: Invariant = Invariant {
     name: "log-offsets",
@@ -287,7 +287,7 @@ impl<'a> Logs<'a> {
 }
 
 /// Checks the history of some logs.
-pub fn judge(history: &History<Op, Vec<Step>>, check: Check) -> Verdict {
+pub fn judge(history: &History<Op, Vec<Step>>, check: Check) -> Checked {
     let mut findings = Findings::default();
     let mut logs = Logs::of(history.calls());
     for partition in &mut logs.partitions {
@@ -299,7 +299,7 @@ pub fn judge(history: &History<Op, Vec<Step>>, check: Check) -> Verdict {
     logs.check_clients(history.calls(), final_calls, &mut findings);
     let offsets: usize = logs.partitions.iter().map(|partition| partition.offsets.len()).sum();
     if findings.is_empty() && offsets == 0 {
-        return vacuous("no call returned an offset");
+        return Err(Vacuous::NoOffset);
     }
     let unseen = logs.partitions.iter().flat_map(|partition| &partition.unseen);
     let count = unseen.clone().count();
@@ -307,9 +307,10 @@ pub fn judge(history: &History<Op, Vec<Step>>, check: Check) -> Verdict {
     let mut remarks = Vec::from_iter((count > 0).then(|| listed("Not yet polled", count, names)));
     if check == Check::Eventual && findings.is_empty() && count > 0 {
         let why = "no final poll of an assigned key shows whether all messages arrive";
-        return Verdict::NotApplicable(format!("{why}. {}", remarks[0].trim_end_matches('.')));
+        return Ok(Verdict::NotApplicable(format!("{why}. {}", remarks[0].trim_end_matches('.'))));
     }
     remarks.extend(finals.map(|finals| finals.remark()));
     let offsets = counted(offsets, "offset");
-    findings.verdict(format!("The sends and polls agree on {offsets} and their order."), remarks)
+    Ok(findings
+        .verdict(format!("The sends and polls agree on {offsets} and their order."), remarks))
 }

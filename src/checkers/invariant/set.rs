@@ -14,10 +14,10 @@ use seedbed_support::interner::Interner;
 use seedbed_support::plural::counted;
 use seedbed_support::sorting::CompactSort;
 
-use super::definition::{Check, Invariant};
+use super::definition::{Check, Checked, Invariant};
 use super::final_reads::FinalReads;
-use super::findings::{Example, Findings, listed, vacuous};
-use crate::verdict::Verdict;
+use super::findings::{Example, Findings, listed};
+use crate::verdict::Vacuous;
 
 pub static INVARIANT: Invariant = Invariant {
     name: "set-full",
@@ -258,7 +258,7 @@ impl Visibility<'_> {
 }
 
 /// Checks the history of a set.
-pub fn judge(history: &History<Op<Value>, Ret<Value>>, check: Check) -> Verdict {
+pub fn judge(history: &History<Op<Value>, Ret<Value>>, check: Check) -> Checked {
     let calls = history.calls();
     let mut all = Elements::of(calls);
     let sightings = all.sightings(&mut (0..calls.len()));
@@ -288,11 +288,12 @@ pub fn judge(history: &History<Op<Value>, Ret<Value>>, check: Check) -> Verdict 
         }
     }
     if findings.is_empty() && visibility.stable == 0 && !has_seen_a_remove {
-        return vacuous("no read shows the result of an update");
+        return Err(Vacuous::NoVisibleUpdate);
     }
     let stable = counted(visibility.stable, "element");
     let unit = if history.clock().is_some() { "the unit of the timestamps" } else { "events" };
     let mut remarks = visibility.remarks(unit);
     remarks.extend(finals.map(|finals| finals.remark()));
-    findings.verdict(format!("The set ends with {stable}; none is missing or invented."), remarks)
+    Ok(findings
+        .verdict(format!("The set ends with {stable}; none is missing or invented."), remarks))
 }

@@ -1,5 +1,7 @@
 //! Transactional anomalies, with their standard names and their explanations.
 
+use std::collections::BTreeMap;
+
 use super::graph::{Link, Why};
 use super::history::{History, Keys, Step};
 use super::shape::{NON_REPEATABLE_READ, Shape};
@@ -20,6 +22,9 @@ pub enum Finding {
     /// The level needs a real-time order, which the history does not have.
     NotApplicable,
 }
+
+/// For the name of each violated level, the anomaly that violates it.
+pub type Violations = BTreeMap<&'static str, Anomaly>;
 
 const UNRECORDED: &str = " The order of these writes is not recorded, but every other order has a \
                           forbidden cycle, too.";

@@ -1,5 +1,6 @@
 //! The lines that follow the verdicts of isolation levels.
 
+use super::anomaly::Violations;
 use super::census;
 use super::flaws::Tally;
 use super::options::Options;
@@ -18,11 +19,10 @@ pub(super) fn on_options(options: &Options) -> impl Iterator<Item = String> {
 
 /// Explains a violated level whose name some databases use for a weaker one. The facts are those of
 /// Martin Kleppmann's Hermitage.
-pub(super) fn on_names_of_levels(judgement: &Judgement) -> Option<String> {
+pub(super) fn on_names_of_levels(violations: &Violations) -> Option<String> {
     let is_violated_by = |model: &str, first: Class| {
-        let result = judgement.models.iter().find(|result| result.model == model);
-        let explanation = result.map(|result| result.verdict.explanation()).unwrap_or_default();
-        CYCLE_NAMES[first as usize..].iter().any(|[name, ..]| explanation.starts_with(name))
+        let names = CYCLE_NAMES[first as usize..].as_flattened();
+        violations.get(model).is_some_and(|anomaly| names.contains(&anomaly.name.as_str()))
     };
     let meaning = if is_violated_by("repeatable-read", Class::Single) {
         "PostgreSQL's \"repeatable read\" is snapshot-isolation, and MySQL's is \

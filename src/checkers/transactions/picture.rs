@@ -7,6 +7,7 @@ use seedbed_histories::history::{self, Call, Outcome};
 use seedbed_histories::object::Object;
 use seedbed_support::sorting::SortByInteger;
 
+use super::anomaly::Violations;
 use super::history::History;
 use crate::anomaly::{Anomaly, Member};
 use crate::calls::Calls;
@@ -16,25 +17,33 @@ use crate::report::cycle::{Arrow, Row};
 use crate::report::outputs::{OutputError, Outputs};
 use crate::report::page::Evidence;
 use crate::subject::Words;
-use crate::verdict::{Core, Verdict};
+use crate::verdict::Core;
 
 impl History {
     /// Writes the requested drawing and page, in which each transaction is a call.
     #[doc(hidden)]
-    pub fn write(&self, outputs: &Outputs, judgement: &Judgement) -> Result<(), OutputError> {
+    pub fn write(
+        &self,
+        outputs: &Outputs,
+        judgement: &Judgement,
+        violations: &Violations,
+    ) -> Result<(), OutputError> {
         if outputs.svg.is_none() && outputs.html.is_none() && outputs.edn.is_none() {
             return Ok(());
         }
-        let violation = clearest_violation(judgement);
-        let anomaly = violation.and_then(|core| anomaly_of(core, judgement));
+        let anomaly = clearest_violation(judgement, violations);
         let calls = self.as_calls(anomaly.map_or(&[], |anomaly| &anomaly.transactions));
         let mut places = vec![0; calls.len()];
         calls.iter().enumerate().for_each(|(place, call)| places[call.op.0 as usize] = place);
         let placed =
             |numbers: &[usize]| Vec::from_iter(numbers.iter().map(|number| places[*number]));
-        let core = violation.map(|core| Core {
-            calls: placed(&core.calls),
-            explanation: core.explanation.clone(),
+        let core = anomaly.map(|anomaly| Core {
+            calls: anomaly
+                .transactions
+                .iter()
+                .map(|member| places[member.number as usize])
+                .collect(),
+            explanation: anomaly.sentences(),
             ..Core::default()
         });
         let evidence = Evidence {
@@ -102,23 +111,12 @@ impl History {
 
 /// The violation of a weakest violated level. Of several, it is the one that relies least on
 /// session order and real-time order.
-fn clearest_violation(judgement: &Judgement) -> Option<&Core> {
-    let cores = judgement.weakest_violated().filter_map(|result| match &result.verdict {
-        Verdict::Violated(core) => Some(core),
-        _ => None,
-    });
-    let order_edges =
-        |anomaly: &Anomaly| anomaly.cycle.iter().filter(|edge| edge.key.is_none()).count();
-    cores.min_by_key(|core| anomaly_of(core, judgement).map_or(usize::MAX, order_edges))
-}
-
-/// The anomaly of which a core was made.
-fn anomaly_of<'a>(core: &Core, judgement: &'a Judgement) -> Option<&'a Anomaly> {
-    judgement.anomalies.iter().find(|anomaly| {
-        let numbers = anomaly.transactions.iter().map(|member| member.number as usize);
-        numbers.eq(core.calls.iter().copied())
-            && anomaly.sentences().iter().all(|sentence| core.explanation.contains(sentence))
-    })
+fn clearest_violation<'a>(
+    judgement: &Judgement,
+    violations: &'a Violations,
+) -> Option<&'a Anomaly> {
+    let anomalies = judgement.weakest_violated().filter_map(|result| violations.get(result.model));
+    anomalies.min_by_key(|anomaly| anomaly.cycle.iter().filter(|edge| edge.key.is_none()).count())
 }
 
 /// Transactions as calls that are only shown: each has its number and its words.

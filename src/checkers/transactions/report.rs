@@ -7,7 +7,7 @@ use seedbed_histories::history::Outcome;
 use seedbed_support::spelling::{closest, hint};
 use seedbed_support::supervision::{self, NO_MEMORY};
 
-use super::anomaly::Finding;
+use super::anomaly::{Finding, Violations};
 use super::history::{History, Step};
 use super::judge::Judge;
 use super::models::{ALIASES, Model, model_named, models};
@@ -16,7 +16,7 @@ use crate::anomaly::Anomaly;
 use crate::judgement::{CoreCall, Judgement, Meaning, ModelResult, Order};
 use crate::reason::{DEPENDENCIES, Edge};
 use crate::report::profile::Profile;
-use crate::verdict::{Core, Verdict, Witness};
+use crate::verdict::{Core, Vacuous, Verdict, Witness};
 
 /// The models with these names, each once; or an unknown name, and what may be meant.
 pub fn named(names: &[String]) -> Result<Vec<&'static Model>, (String, String)> {
@@ -96,7 +96,8 @@ impl History {
         judge: &mut Judge<'_>,
         judgement: &mut Judgement,
         tell: &dyn Fn(&Judgement),
-    ) {
+    ) -> Violations {
+        let mut violations = Violations::new();
         judgement.notes.extend(notes::on_options(&judge.options));
         for (at, level) in levels_of(judgement).into_iter().enumerate() {
             tell(judgement);
@@ -111,8 +112,11 @@ impl History {
                     let lines = calls.iter().map(|it| self.transactions[*it].line).collect();
                     judgement.order = Some(Order { model, calls, lines });
                 }
-                Finding::Violated(it) if !judgement.anomalies.contains(&it) => {
-                    judgement.anomalies.push(it)
+                Finding::Violated(anomaly) => {
+                    if !judgement.anomalies.contains(&anomaly) {
+                        judgement.anomalies.push(anomaly.clone());
+                    }
+                    violations.insert(model, anomaly);
                 }
                 _ => (),
             }
@@ -121,13 +125,14 @@ impl History {
         let found = Vec::from_iter(judgement.models.iter().map(|it| (it.model, &it.verdict)));
         let implies = |one: &str, other: &str| judgement.implies(one, other);
         judgement.profile = (found.len() > 1).then(|| Profile::among(&found, &implies, &|_| false));
-        judgement.notes.extend(notes::on_names_of_levels(judgement));
+        judgement.notes.extend(notes::on_names_of_levels(&violations));
+        violations
     }
 
     fn verdict(&self, model: &Model, finding: &Finding) -> (Verdict, Vec<CoreCall>) {
         let verdict = match finding {
             Finding::Holds(_) if self.with(Outcome::Ok).next().is_none() => {
-                Verdict::NotApplicable("vacuous: no transaction committed".to_owned())
+                Vacuous::NoCommit.verdict()
             }
             Finding::Holds(order) => Verdict::Holds(Witness {
                 algorithm: DEPENDENCIES.into(),

@@ -57,7 +57,7 @@ impl Task<'_> {
     fn fit(&self, counter: SummingCounter, history: &History<Op, Option<i64>>) -> Fit {
         let steps = STEPS_PER_CALL * history.calls().len() as u64 + FURTHER_STEPS;
         let effort = Effort { until: self.until, ..Effort::steps(steps) };
-        let violates = |check| matches!(judge(counter, history, check), Verdict::Violated(_));
+        let violates = |check| matches!(judge(counter, history, check), Ok(Verdict::Violated(_)));
         match linearizable::judge(&Typed::new(&counter, history.calls()), effort) {
             Verdict::Holds(_) => Fit::Holds,
             Verdict::Violated(_) if !violates(Check::Invariant) => Fit::WithinBounds,

@@ -5,6 +5,7 @@
 //! type changed in serialisation. A queue with several consumers may not guarantee FIFO order.
 
 use std::collections::BTreeSet;
+use std::fmt;
 
 use crate::history::edn::{self, Form, emit_str};
 use crate::object::AbstractOp;
@@ -13,8 +14,69 @@ use crate::subject::{Shown, Subject};
 use crate::transactions::{self, Keys};
 use crate::verdict::Core;
 
+/// A possible cause of a violation. Its values are written as in the history.
+pub(super) enum Hint {
+    InitialElement { value: String },
+    InitialOfKeys { value: String },
+    InitialSum { sum: String },
+    InitialValue { value: String, option: String },
+    OtherType { read: String, written: String },
+    Overdraft,
+    SeveralConsumers,
+}
+
+impl Hint {
+    /// Whether the remedy is the option `--initial`.
+    pub fn suggests_initial(&self) -> bool {
+        match self {
+            Hint::InitialElement { .. }
+            | Hint::InitialOfKeys { .. }
+            | Hint::InitialSum { .. }
+            | Hint::InitialValue { .. } => true,
+            Hint::OtherType { .. } | Hint::Overdraft | Hint::SeveralConsumers => false,
+        }
+    }
+}
+
+impl fmt::Display for Hint {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Hint: ")?;
+        match self {
+            Hint::InitialElement { value } => write!(
+                f,
+                "if {value} was there before the first call, use `--initial '[{value}]'`."
+            ),
+            Hint::InitialOfKeys { value } => {
+                write!(f, "if {value} is the initial value, use `--initial '{value}'`.")
+            }
+            Hint::InitialSum { sum } => write!(
+                f,
+                "{sum} is read before anything is added. If it is the initial sum, use \
+                 `--initial {sum}`."
+            ),
+            Hint::InitialValue { value, option } => write!(
+                f,
+                "{value} is read before it is written. If it is the initial value, or stands for \
+                 a missing value, use `--initial {option}`."
+            ),
+            Hint::OtherType { read, written } => write!(
+                f,
+                "{read} is read and {written} is written: they differ only by their type."
+            ),
+            Hint::Overdraft => f.write_str(
+                "the transfer takes more than the account has. If accounts may be overdrawn, use \
+                 `--negative-balances`.",
+            ),
+            Hint::SeveralConsumers => f.write_str(
+                "a queue with several consumers may not guarantee FIFO order. If so, use \
+                 `--object unordered-queue`.",
+            ),
+        }
+    }
+}
+
 /// What might be wrong instead of the system.
-pub(super) fn hints(object: &str, subject: &dyn Subject, core: &Core) -> Option<String> {
+pub(super) fn hints(object: &str, subject: &dyn Subject, core: &Core) -> Option<Hint> {
     match object {
         "set" | "broadcast" | "g-set" | "unordered-queue" => of_a_collection(subject, core),
         "counter" | "g-counter" | "pn-counter" => of_a_counter(subject),
@@ -24,9 +86,9 @@ pub(super) fn hints(object: &str, subject: &dyn Subject, core: &Core) -> Option<
 }
 
 /// The same for transactions.
-pub(super) fn of_transactions(history: &transactions::History, keys: Keys) -> Option<String> {
+pub(super) fn of_transactions(history: &transactions::History, keys: Keys) -> Option<Hint> {
     let (word, written) = history.garbage()?;
-    let initial = || format!("Hint: if {word} is the initial value, use `--initial '{word}'`.");
+    let initial = || Hint::InitialOfKeys { value: word.clone() };
     of_types(&word, written.into_iter()).or_else(|| (keys == Keys::Registers).then(initial))
 }
 
@@ -36,17 +98,13 @@ fn bare(word: &str) -> String {
 }
 
 /// Says so if one of the written values differs from one that is read only by its type.
-fn of_types(word: &str, mut written: impl Iterator<Item = String>) -> Option<String> {
+fn of_types(word: &str, mut written: impl Iterator<Item = String>) -> Option<Hint> {
     let other = written.find(|it| it != word && bare(it) == bare(word))?;
-    Some(format!("Hint: {word} is read and {other} is written: they differ only by their type."))
-}
-
-fn was_there(word: &str) -> String {
-    format!("Hint: if {word} was there before the first call, use `--initial '[{word}]'`.")
+    Some(Hint::OtherType { read: word.to_owned(), written: other })
 }
 
 /// These objects number no values, so the words of their calls are compared.
-fn of_a_collection(subject: &dyn Subject, core: &Core) -> Option<String> {
+fn of_a_collection(subject: &dyn Subject, core: &Core) -> Option<Hint> {
     let given = |call| {
         let op = subject.shown(call).op;
         ["add ", "enqueue "].iter().find_map(|it| op.strip_prefix(it)).map(str::to_owned)
@@ -64,28 +122,23 @@ fn of_a_collection(subject: &dyn Subject, core: &Core) -> Option<String> {
         }
     };
     let word = core.calls.iter().filter_map(found).flatten().find(|it| !written.contains(it))?;
-    of_types(&word, written.into_iter()).or_else(|| Some(was_there(&word)))
+    of_types(&word, written.into_iter()).or(Some(Hint::InitialElement { value: word }))
 }
 
 /// A transfer can only be stuck because it would overdraw its account.
-fn of_a_bank(subject: &dyn Subject, core: &Core) -> Option<String> {
-    let hint = "Hint: the transfer takes more than the account has. If accounts may be \
-        overdrawn, use `--negative-balances`.";
+fn of_a_bank(subject: &dyn Subject, core: &Core) -> Option<Hint> {
     let stuck = subject.shown(core.stuck.as_ref()?.call);
-    stuck.op.starts_with("transfer").then(|| hint.to_owned())
+    stuck.op.starts_with("transfer").then_some(Hint::Overdraft)
 }
 
-fn of_a_counter(subject: &dyn Subject) -> Option<String> {
+fn of_a_counter(subject: &dyn Subject) -> Option<Hint> {
     let Shown { op, ret, .. } = subject.shown(0);
     let is_alone = (1..subject.size()).all(|it| subject.call(0).precedes(&subject.call(it)));
     let sum = ret.filter(|sum| is_alone && op == "read" && sum != "0")?;
-    Some(format!(
-        "Hint: {sum} is read before anything is added. If it is the initial sum, use `--initial \
-         {sum}`."
-    ))
+    Some(Hint::InitialSum { sum })
 }
 
-fn of_values(object: &str, subject: &dyn Subject, core: &Core) -> Option<String> {
+fn of_values(object: &str, subject: &dyn Subject, core: &Core) -> Option<Hint> {
     let history = subject.numbered();
     let gives = |op| match op {
         AbstractOp::Write(value) | AbstractOp::Put(value) => Some(value),
@@ -122,21 +175,15 @@ fn of_values(object: &str, subject: &dyn Subject, core: &Core) -> Option<String>
         let word =
             if object == "kv" && bare(word).parse::<i64>().is_ok() { &bare(word) } else { word };
         let option = if word.contains('"') { format!("'{word}'") } else { word.to_owned() };
-        return (is_mark || before.count() == 0).then(|| {
-            format!(
-                "Hint: {word} is read before it is written. If it is the initial value, or \
-                 stands for a missing value, use `--initial {option}`."
-            )
-        });
+        return (is_mark || before.count() == 0)
+            .then(|| Hint::InitialValue { value: word.to_owned(), option });
     }
     let takes =
         (0..subject.size()).filter(|call| matches!(history.calls[*call].op, AbstractOp::Take(_)));
     let consumers = BTreeSet::from_iter(takes.map(|call| subject.span(call).process)).len();
     if !is_written[value as usize] {
-        Some(was_there(&word))
+        Some(Hint::InitialElement { value: word })
     } else {
-        let hint = "Hint: a queue with several consumers may not guarantee FIFO order. If so, \
-            use `--object unordered-queue`.";
-        (object == "queue" && consumers > 1).then(|| hint.to_owned())
+        (object == "queue" && consumers > 1).then_some(Hint::SeveralConsumers)
     }
 }

@@ -15,7 +15,7 @@ use crate::object::checked_bank::CheckedBank;
 use crate::object::log::Log;
 use crate::object::summing_counter::SummingCounter;
 use crate::object::{Set, WholeSet, whole_set};
-use crate::verdict::Verdict;
+use crate::verdict::{Vacuous, Verdict};
 
 /// The same history with other operations; `None` if a call can't be converted.
 fn converted<Op, Ret, NewOp, NewRet>(
@@ -51,7 +51,7 @@ impl Task<'_> {
 
     /// Judges calls on a generator of ids.
     pub fn judge_ids(&self) -> Result<Judgement, JudgeError> {
-        let judge = &|history: &_, _| ids::judge(history);
+        let judge = &|history: &_, _| Ok(ids::judge(history));
         self.judge_with_checks(&IdGenerator, OwnChecks { invariant: &ids::INVARIANT, judge })
     }
 
@@ -114,7 +114,7 @@ pub fn own_verdicts(object: &str, edn: &str) -> Option<[Verdict; 2]> {
         read::<O>(edn.as_bytes(), Format::JepsenEdn).ok()
     }
     let checks = [Check::Invariant, Check::Eventual];
-    match object {
+    let checked = match object {
         "set" => parsed::<WholeSet<Value>>(edn)
             .map(|history| checks.map(|check| set::judge(&history, check))),
         "counter" => parsed::<SummingCounter>(edn).map(|mut history| {
@@ -126,11 +126,12 @@ pub fn own_verdicts(object: &str, edn: &str) -> Option<[Verdict; 2]> {
             checks.map(|check| bank::judge(object, &history, check))
         }),
         "unique-ids" => {
-            parsed::<IdGenerator>(edn).map(|history| checks.map(|_| ids::judge(&history)))
+            parsed::<IdGenerator>(edn).map(|history| checks.map(|_| Ok(ids::judge(&history))))
         }
         "kafka" => {
             parsed::<Log>(edn).map(|history| checks.map(|check| log::judge(&history, check)))
         }
         _ => None,
-    }
+    };
+    Some(checked?.map(|checked| checked.unwrap_or_else(Vacuous::verdict)))
 }

@@ -5,7 +5,7 @@
 
 use std::time::Instant;
 
-use seedbed_checkers::invariant::definition::Check;
+use seedbed_checkers::invariant::definition::{Check, Checked};
 use seedbed_support::limit;
 use seedbed_support::sorting::SortByInteger;
 use seedbed_support::supervision::{self, NO_MEMORY};
@@ -17,7 +17,7 @@ use crate::model::Model;
 use crate::report::profile::Profile;
 use crate::staleness::{Amount, Measure};
 use crate::subject::Subject;
-use crate::verdict::{Core, NO_TIME, Verdict};
+use crate::verdict::{Core, NO_TIME, Vacuous, Verdict};
 
 pub(super) fn out_of_time(measure: &Measure) -> Amount {
     Amount::Unknown { at_least: measure.least, at_most: None, why: NO_TIME.to_owned() }
@@ -29,7 +29,7 @@ pub(super) struct Part<'a> {
     /// The calls, once for each object that may have had them.
     pub calls: Vec<Calls<'a>>,
     /// The object's own checks of these calls, if it has any.
-    pub own: Option<Box<dyn Fn(Check) -> Verdict + 'a>>,
+    pub own: Option<Box<dyn Fn(Check) -> Checked + 'a>>,
 }
 
 impl Part<'_> {
@@ -49,22 +49,19 @@ pub(super) fn profile(judgement: &Judgement) -> Profile {
     Profile::with_implications(&found.collect::<Vec<_>>(), &implies, numbers.collect())
 }
 
-/// Why nothing follows from a history that contradicts no model.
-const VACUOUS: &str = "vacuous: no call returned";
-
 fn none_returned(parts: &[Part<'_>]) -> bool {
     !parts.iter().any(Part::has_returns)
 }
 
 /// The verdict of a history is that of its key with the highest rank. A key that gave a check
 /// nothing to look at does not count.
-fn rank(verdict: &Verdict) -> u8 {
-    match verdict {
-        Verdict::NotApplicable(why) if why.contains("vacuous: ") => 0,
-        Verdict::Holds(_) => 1,
-        Verdict::NotApplicable(_) => 2,
-        Verdict::Unknown(_) => 3,
-        Verdict::Violated(_) => 4,
+fn rank(checked: &Checked) -> u8 {
+    match checked {
+        Err(_vacuous) => 0,
+        Ok(Verdict::Holds(_)) => 1,
+        Ok(Verdict::NotApplicable(_)) => 2,
+        Ok(Verdict::Unknown(_)) => 3,
+        Ok(Verdict::Violated(_)) => 4,
     }
 }
 
@@ -112,21 +109,28 @@ pub(super) fn result<'a, 'b>(
     let model = selected.meaning.model;
     supervision::begin_model(Some(model));
     let (mut total, mut about, mut orders) = (None, &parts[0].calls[0], Vec::new());
+    let mut highest_rank = None;
     for part in parts {
-        let (mut verdict, calls) = match &selected.method {
-            Method::General(model) => judge_part(part, model, budget, until),
+        let (checked, calls) = match &selected.method {
+            Method::General(model) => {
+                let (verdict, calls) = judge_part(part, model, budget, until);
+                (Ok(verdict), calls)
+            }
             Method::Own(check) => {
                 (part.own.as_ref().expect("the object has checks")(*check), &part.calls[0])
             }
-            Method::Inapplicable(why) => (Verdict::NotApplicable(why.clone()), &part.calls[0]),
+            Method::Inapplicable(why) => (Ok(Verdict::NotApplicable(why.clone())), &part.calls[0]),
         };
+        let rank = rank(&checked);
+        let mut verdict = checked.unwrap_or_else(Vacuous::verdict);
         if let Verdict::Holds(witness) = &verdict {
             orders.push((calls.subject(), witness.order.clone()));
         }
         if let Some(key) = &part.key {
             verdict.concerns(key);
         }
-        if total.as_ref().is_none_or(|total| rank(total) < rank(&verdict)) {
+        if highest_rank < Some(rank) {
+            highest_rank = Some(rank);
             (total, about) = (Some(verdict), calls);
         }
         if matches!(total, Some(Verdict::Violated(_))) {
@@ -137,7 +141,7 @@ pub(super) fn result<'a, 'b>(
     match &mut verdict {
         Verdict::Unknown(_) if supervision::is_full() => verdict = Verdict::unknown(NO_MEMORY),
         Verdict::Holds(_) if none_returned(parts) => {
-            verdict = Verdict::NotApplicable(VACUOUS.to_owned());
+            verdict = Vacuous::NoCall.verdict();
         }
         Verdict::Holds(witness) if parts[0].key.is_some() => {
             witness.explanation = match parts.len() {
@@ -254,7 +258,7 @@ pub(super) fn measured(
     }
     let (mut amount, core) = total.expect("a history has a part");
     if matches!(amount, Amount::Exactly { .. }) && none_returned(parts) {
-        amount = Amount::NotApplicable(VACUOUS.to_owned());
+        amount = Amount::NotApplicable(Vacuous::NoCall.to_string());
     }
     if let (Amount::Unknown { why, .. }, true) = (&mut amount, supervision::is_full()) {
         NO_MEMORY.clone_into(why);

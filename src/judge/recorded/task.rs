@@ -8,10 +8,10 @@ use std::sync::Mutex;
 use std::thread;
 use std::time::Instant;
 
-use seedbed_checkers::invariant::definition::{Check, Invariant};
+use seedbed_checkers::invariant::definition::{Check, Checked, Invariant};
 use seedbed_support::limit;
 
-use super::hints::hints;
+use super::hints::{Hint, hints};
 use super::initial::{Initial, initial_values, missing_value};
 use super::request::{BUDGET, JudgeError, Request, UNLIMITED};
 use super::results::{Part, excerpt, measured, out_of_time, profile};
@@ -28,7 +28,7 @@ use crate::history::text::faulty;
 use crate::history::{History, Value};
 use crate::judgement::{Judgement, MeasureResult};
 use crate::object::{AbstractOp, Object};
-use crate::staleness::Measure;
+use crate::staleness::{Amount, Measure};
 use crate::subject::numbered::TimedOp;
 use crate::subject::{Subject, counted};
 use crate::verdict::{Core, Verdict};
@@ -44,7 +44,7 @@ pub(super) struct Task<'a> {
 
 /// Runs one of an object's own checks on the history of a key.
 type OwnJudge<'a, O> =
-    &'a dyn Fn(&History<<O as Object>::Op, <O as Object>::Ret>, Check) -> Verdict;
+    &'a dyn Fn(&History<<O as Object>::Op, <O as Object>::Ret>, Check) -> Checked;
 
 /// The checks that an object has besides the general models.
 pub(super) struct OwnChecks<'a, O: Object> {
@@ -241,7 +241,8 @@ impl Task<'_> {
             }
             let judgement = &mut schedule.judgement;
             for (at, measure) in measures.iter().enumerate() {
-                if judgement.numbers[at].amount.word() == "unknown" && !limit::is_over(self.until) {
+                let is_unknown = matches!(judgement.numbers[at].amount, Amount::Unknown { .. });
+                if is_unknown && !limit::is_over(self.until) {
                     self.publish(judgement);
                     judgement.numbers[at] = measured(parts, measure, budget, self.until);
                 }
@@ -308,8 +309,9 @@ impl Task<'_> {
     }
 
     /// A hint, unless it is about an option that the user has given.
-    pub fn helpful(&self, hint: Option<String>) -> Option<String> {
-        hint.filter(|hint| self.request.options.initial.is_none() || !hint.contains("`--initial"))
+    pub fn helpful(&self, hint: Option<Hint>) -> Option<String> {
+        let has_initial = self.request.options.initial.is_some();
+        hint.filter(|hint| !(has_initial && hint.suggests_initial())).map(|hint| hint.to_string())
     }
 
     /// Shares what is known so far with whoever waits for it.

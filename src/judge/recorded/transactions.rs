@@ -30,12 +30,13 @@ impl Task<'_> {
         self.publish(&judgement);
         let limits = Limits { until: self.until, ..Limits::steps(options.budget) };
         let mut judge = Judge::with_options(&history, limits, self.request.transactions.clone())?;
-        history.judge_all(&mut judge, &mut judgement, &|known| self.publish(known));
+        let violations =
+            history.judge_all(&mut judge, &mut judgement, &|known| self.publish(known));
         if judgement.anomalies.iter().any(|it| it.name == "garbage-read") {
             judgement.notes.extend(self.helpful(hints::of_transactions(&history, keys)));
         }
         self.publish(&judgement);
-        history.write(&options.outputs, &judgement)?;
+        history.write(&options.outputs, &judgement, &violations)?;
         transactions::report::count_anomalies(judge, &mut judgement);
         Ok(judgement)
     }

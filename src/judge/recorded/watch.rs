@@ -190,9 +190,7 @@ impl Watcher<'_> {
 
     /// Adds a note on what may help, if a verdict is unknown.
     fn advised(&self, mut judgement: Judgement, until: Option<Instant>) -> Judgement {
-        let models = judgement.models.iter().map(|result| result.verdict.word());
-        let numbers = judgement.numbers.iter().map(|result| result.amount.word());
-        if !models.chain(numbers).any(|word| word == "unknown") {
+        if !judgement.has_unknown() {
             return judgement;
         }
         if let Some(why) = &self.full {

@@ -133,3 +133,22 @@ fn a_violation_is_a_few_calls() {
         assert!(said.contains("read -> 59") && said.lines().count() < 20, "{said}");
     }
 }
+
+/// A reason quotes its key, which must not make the key count as vacuous.
+#[test]
+fn the_name_of_a_key_does_not_change_the_verdict() {
+    let holds = r#"0 add ["a" 1]; 0 read ["a" nil] -> ["a" 1]"#;
+    for key in ["b", "vacuous: b"] {
+        let add = format!("1 add [{key:?} 1]");
+        let stale = format!("{holds}; {add}; 1 read [{key:?} nil] -> [{key:?} 0]; {add}");
+        assert_default("g-counter", &stale, &[": not applicable", "some reads are stale"]);
+        assert_default("g-counter", &format!("{holds}; {add}"), &[": holds", "vacuously"]);
+    }
+}
+
+#[test]
+fn a_value_that_names_an_option_does_not_suppress_a_hint() {
+    let calls = edn(r#"0 add ":`--initial"; 1 read -> ["`--initial"]"#);
+    let recording = Recording::of(&calls).models("set-full").initial("[1]");
+    recording.assert_says("set", &["they differ only by their type"]);
+}
