@@ -189,7 +189,7 @@ fn no_code_is_unfinished() {
 const PROGRAMS: [&str; 6] = ["chromium", "etcd", "memcached", "postgresql", "strace", "zookeeper"];
 
 #[test]
-fn a_test_is_ignored_only_if_it_needs_a_program_or_runs_at_night() {
+fn a_test_is_ignored_only_if_it_needs_a_program_or_data_or_runs_at_night() {
     let allowed = PROGRAMS.map(|program| format!("#[ignore = \"needs {program}\"]"));
     for (path, text) in all_sources() {
         let lines = Vec::from_iter(text.lines().map(str::trim));
@@ -197,7 +197,10 @@ fn a_test_is_ignored_only_if_it_needs_a_program_or_runs_at_night() {
             // The nightly workflow selects its tests by this word in their names.
             let is_nightly =
                 pair[0] == "#[ignore = \"nightly\"]" && pair[1].starts_with("fn nightly_");
-            let is_allowed = is_nightly || allowed.iter().any(|it| it == pair[0]);
+            // The command for all other ignored tests skips these by this word.
+            let is_external = pair[0] == "#[ignore = \"needs SEEDBED_HISTORIES\"]"
+                && pair[1].starts_with("fn external_");
+            let is_allowed = is_nightly || is_external || allowed.iter().any(|it| it == pair[0]);
             assert!(is_allowed, "{} has {}", path.display(), pair[0]);
         }
     }
@@ -212,7 +215,8 @@ const UNSAFE: [&str; 3] =
 fn lines_with(text: &str, word: &str) -> Vec<usize> {
     let is_part = |c: char| c.is_alphanumeric() || c == '_';
     let code = text.lines().map(|line| line.split("//").next().unwrap_or_default());
-    let has = |line: &str| line.split(|c| !is_part(c)).any(|part| part == word);
+    let has =
+        |line: &str| line.contains(word) && line.split(|c| !is_part(c)).any(|part| part == word);
     code.enumerate().filter(|(_, line)| has(line)).map(|(n, _)| n).collect()
 }
 

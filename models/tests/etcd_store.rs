@@ -1,7 +1,7 @@
 //! The store of `models/etcd` answers like a real etcd. `etcd/observed.jsonl` has what etcd 3.4.23
 //! answered to some 110 requests, one after the other, and random requests are played to both.
 //!
-//! The tests that need an installed etcd run with `cargo test -- --ignored`.
+//! The tests that need an installed etcd run with `cargo test etcd -- --ignored`.
 
 #[path = "etcd/corners.rs"]
 mod corners;

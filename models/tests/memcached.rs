@@ -1,5 +1,5 @@
 //! The model of memcached against a real one, which runs on a Unix socket in a temporary folder.
-//! The tests that need the server run with `cargo test -- --ignored`.
+//! The tests that need the server run with `cargo test memcached -- --ignored`.
 
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Write};

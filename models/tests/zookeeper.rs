@@ -1,5 +1,6 @@
 //! The model of ZooKeeper's store against a real ZooKeeper, which runs on a loopback port in a
-//! temporary folder. The test that needs the server runs with `cargo test -- --ignored`.
+//! temporary folder. The test that needs the server runs with
+//! `cargo test zookeeper -- --ignored`.
 //!
 //! The real server is a single one, so the model's follower catches up after each step, and no
 //! connection is lost.

@@ -3,7 +3,8 @@
 //! search on what real systems recorded; and both beside what others have (see `peers.rs`). At the
 //! end, what the project aims at, and what was measured. Ratios are within one run, so that the
 //! machine cancels out. With the word `stream`, `grows`, `peers`, `recorded`, `sizes` or `weaker`,
-//! only that is run. `SEEDBED_KEEP` names a folder that keeps the files of `sizes`.
+//! only that is run. `SEEDBED_KEEP` names a folder that keeps the files of `sizes`, and
+//! `SEEDBED_HISTORIES` the folder that `recorded` reads.
 
 mod database;
 mod peers;
@@ -211,9 +212,9 @@ fn grows<O: Object>(name: &str, object: &O, op: impl Fn(u64, u64) -> O::Op) -> [
 }
 
 fn histories() -> Option<PathBuf> {
-    let named = std::env::var("SEEDBED_HISTORIES").ok();
-    let here = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../shared/histories");
-    Some(PathBuf::from(named.as_deref().unwrap_or(here))).filter(|folder| folder.is_dir())
+    let folder = PathBuf::from(std::env::var_os("SEEDBED_HISTORIES")?);
+    assert!(folder.is_dir(), "SEEDBED_HISTORIES is not a folder: {}", folder.display());
+    Some(folder)
 }
 
 fn files(folder: &Path) -> Vec<PathBuf> {
@@ -269,7 +270,7 @@ fn beside_peers() {
 
 fn recorded(aims: &mut Vec<Aim>) {
     let Some(folder) = histories() else {
-        println!("\nno recorded histories here");
+        println!("\nrecorded histories are not measured, because SEEDBED_HISTORIES is not set");
         return;
     };
     println!("\nmilliseconds for recorded histories");

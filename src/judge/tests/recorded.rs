@@ -1,8 +1,7 @@
 //! History files with known verdicts, and the errors for files that can't be checked.
 
 use std::fs;
-use std::io::{Write, stderr};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use seedbed_judge::history::import::{NilReads, Reading};
@@ -13,7 +12,6 @@ use seedbed_judge::{
 };
 
 const OWN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/histories");
-const RECORDED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../shared/histories");
 
 /// Judges every row of a table of file, object and verdict.
 fn judge_all(folder: &Path, table: &str, object_of: impl Fn(&str) -> String) -> usize {
@@ -56,31 +54,34 @@ fn our_own_histories_are_judged_right() {
     assert_eq!(judge_all(folder, &table, object), 22);
 }
 
+/// The folder that `SEEDBED_HISTORIES` names, and its table of files and verdicts.
+fn external_histories() -> (PathBuf, String) {
+    let folder = std::env::var_os("SEEDBED_HISTORIES")
+        .expect("set SEEDBED_HISTORIES to a folder of histories, or use `--skip external_`");
+    let folder = PathBuf::from(folder);
+    let file = folder.join("verdicts.tsv");
+    let table = fs::read_to_string(&file)
+        .unwrap_or_else(|error| panic!("can't read {}: {error}", file.display()));
+    (folder, table)
+}
+
 #[test]
-fn recorded_histories_are_judged_right() {
-    let named = std::env::var("SEEDBED_HISTORIES").ok();
-    let folder = Path::new(named.as_deref().unwrap_or(RECORDED));
-    let Ok(table) = fs::read_to_string(folder.join("verdicts.tsv")) else {
-        assert!(named.is_none(), "SEEDBED_HISTORIES has no verdicts.tsv: {}", folder.display());
-        // Written directly, because the test harness hides the output of a test that passes.
-        let place = folder.display();
-        writeln!(stderr(), "\nNOT JUDGED: {place} holds no recorded histories").unwrap();
-        return;
-    };
+#[ignore = "needs SEEDBED_HISTORIES"]
+fn external_histories_are_judged_right() {
+    let (folder, table) = external_histories();
     let object = |line: &str| match line.split('/').next() {
         Some("kv") => "kv".to_owned(),
         Some("redis") => "register".to_owned(),
         _ => "cas-register".to_owned(),
     };
-    assert!(judge_all(folder, &table, object) > 0);
+    assert!(judge_all(&folder, &table, object) > 0);
 }
 
 /// A linearizable history satisfies every implied model. Any other history has a profile.
 #[test]
-fn recorded_histories_satisfy_what_their_verdicts_imply() {
-    let named = std::env::var("SEEDBED_HISTORIES").ok();
-    let folder = Path::new(named.as_deref().unwrap_or(RECORDED));
-    let Ok(table) = fs::read_to_string(folder.join("verdicts.tsv")) else { return };
+#[ignore = "needs SEEDBED_HISTORIES"]
+fn external_histories_satisfy_what_their_verdicts_imply() {
+    let (folder, table) = external_histories();
     let implied = model_named("linearizable").unwrap().implied();
     let (mut held, mut strongest) = (0, std::collections::BTreeMap::<String, usize>::new());
     for line in table.lines() {
