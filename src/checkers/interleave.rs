@@ -9,13 +9,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedbed_support::plural::counted_as;
 use seedbed_support::sorting::CompactSort;
 use seedbed_support::supervision;
 
 use crate::memory::Interleaving;
 use crate::search::shrinking::{Refute, Shrinking};
 use crate::search::{Constraint, FIRST, Limits, Machine, PreparedHistory, Seen};
-use crate::subject::{NONE, Subject, counted};
+use crate::subject::{NONE, Subject};
 use crate::verdict::{Core, Verdict, Witness};
 
 const ALGORITHM: &str = "search";
@@ -41,7 +42,7 @@ pub fn judge(subject: &dyn Subject, budget: u64) -> Verdict {
         steps += took;
         match found {
             Interleaving::Order(order) if part == NONE => {
-                let calls = counted(order.len(), "call", "calls");
+                let calls = counted_as(order.len(), "call", "calls");
                 let explanation = format!("An order of {calls} explains every response.");
                 let (algorithm, explanation) = (ALGORITHM.into(), explanation.into());
                 return Verdict::Holds(Witness { algorithm, explanation, order });
@@ -66,7 +67,9 @@ pub fn judge(subject: &dyn Subject, budget: u64) -> Verdict {
         }
     }
     Verdict::unknown(match fine {
-        0 => format!("no order was found in {}", seedbed_support::plural::counted(budget, "step")),
+        0 => {
+            format!("no order was found in {}", seedbed_support::plural::counted(budget, "step"))
+        }
         _ => format!(
             "an order exists for {fine} of {count} parts taken separately, which is necessary, \
              but no order of all calls was found within the step budget of {budget}"

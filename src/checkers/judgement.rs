@@ -6,13 +6,14 @@
 use std::fmt::{self, Display};
 use std::path::{Path, PathBuf};
 
+use seedbed_support::plural::counted_as;
 use serde::ser::{Serialize, SerializeStruct, Serializer};
 
 use crate::anomaly::Anomaly;
 use crate::invariant::findings;
 use crate::report::profile::Profile;
 use crate::staleness::Amount;
-use crate::subject::{Lines, counted};
+use crate::subject::Lines;
 use crate::verdict::{NO_TIME, Verdict};
 
 /// The results of checking one history against one or more models.
@@ -308,18 +309,18 @@ impl Judgement {
         let (file, object) = (self.file.display(), &self.object);
         let calls = match object.as_str() {
             "list-append" | "rw-register" => {
-                counted(self.operations, "transaction", "transactions")
+                counted_as(self.operations, "transaction", "transactions")
             }
-            _ => counted(self.operations, "call", "calls"),
+            _ => counted_as(self.operations, "call", "calls"),
         };
-        let processes = counted(self.processes, "process", "processes");
+        let processes = counted_as(self.processes, "process", "processes");
         writeln!(f, "{file}: {object}, {calls}, {processes}")?;
         if let Some(keys) = self.keys {
-            let keys = counted(keys, "key", "keys");
+            let keys = counted_as(keys, "key", "keys");
             writeln!(f, "The history has {keys}; each key is checked independently.")?;
         }
         if self.unknown_reads > 0 {
-            let reads = counted(self.unknown_reads, "read", "reads");
+            let reads = counted_as(self.unknown_reads, "read", "reads");
             let initial = "with `--nil-reads initial` it is the initial value";
             writeln!(f, "{reads} returned nil, which is treated as an unknown value; {initial}.")?;
         }

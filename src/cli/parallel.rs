@@ -89,6 +89,8 @@ pub fn all_with_progress<T: Send>(
 
 #[cfg(test)]
 mod tests {
+    use std::sync::atomic::AtomicUsize;
+
     use super::*;
 
     #[test]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use seedbed::judge::plural::counted;
+use seedbed_support::plural::counted;
 use serde_json::value::RawValue;
 
 use crate::message::{Address, excerpt};

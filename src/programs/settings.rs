@@ -5,9 +5,9 @@ use std::num::NonZeroU16;
 use std::ops::RangeInclusive;
 
 use clap::ValueEnum;
-use seedbed::judge::spelling::hint;
 use seedbed::judge::transactions::{MODELS, model_named};
 use seedbed::scenario::PartitionKind;
+use seedbed_support::spelling::hint;
 use serde::{Deserialize, Serialize};
 
 use crate::time::{MILLISECOND, SECOND, Time};

@@ -38,7 +38,7 @@ pub use crate::run::{
     Agreement, CheckReport, FailedSeed, Log, SimulateReport, check_agrees, simulate_agrees,
 };
 #[doc(hidden)]
-pub use seedbed_support::plural::counted;
+pub use crate::trace::listing::counted;
 
 use serde::Serialize;
 

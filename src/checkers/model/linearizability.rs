@@ -4,12 +4,15 @@
 
 use std::fmt::{self, Display};
 
-use super::definition::{Judge, Model, Need};
+use seedbed_support::plural::counted_as;
+
 use crate::calls::Calls;
 use crate::linearizable::origins;
 use crate::reason;
-use crate::subject::{Lines, Shown, Subject, counted};
+use crate::subject::{Lines, Shown, Subject};
 use crate::verdict::{Core, Stuck, Verdict};
+
+use super::definition::{Judge, Model, Need};
 
 /// Linearizability.
 pub const MODEL: Model = Model {
@@ -29,12 +32,12 @@ fn judge(calls: &Calls<'_>, budget: u64) -> Verdict {
                 0 => String::new(),
                 open => format!(
                     "; {} with an unknown outcome may not have taken effect",
-                    counted(open, "call", "calls")
+                    counted_as(open, "call", "calls")
                 ),
             };
             witness.explanation = format!(
                 "An order of {} explains every response and respects real time{left_out}.",
-                counted(ordered, "call", "calls")
+                counted_as(ordered, "call", "calls")
             )
             .into();
         }

@@ -10,13 +10,8 @@ use std::time::Instant;
 
 use seedbed_checkers::invariant::definition::{Check, Checked, Invariant};
 use seedbed_support::limit;
+use seedbed_support::plural::counted_as;
 
-use super::hints::{Hint, hints};
-use super::initial::{Initial, initial_values, missing_value};
-use super::request::{BUDGET, JudgeError, Request, UNLIMITED};
-use super::results::{Part, excerpt, measured, out_of_time, profile};
-use super::schedule::{Plan, Schedule};
-use super::selection::{Method, Selected, Selection, check_names};
 use crate::calls::Calls;
 use crate::history::edn::{Form, emit_str};
 use crate::history::export::to_jepsen_edn_with_keys;
@@ -29,9 +24,16 @@ use crate::history::{History, Value};
 use crate::judgement::{Judgement, MeasureResult};
 use crate::object::{AbstractOp, Object};
 use crate::staleness::{Amount, Measure};
+use crate::subject::Subject;
 use crate::subject::numbered::TimedOp;
-use crate::subject::{Subject, counted};
 use crate::verdict::{Core, Verdict};
+
+use super::hints::{Hint, hints};
+use super::initial::{Initial, initial_values, missing_value};
+use super::request::{BUDGET, JudgeError, Request, UNLIMITED};
+use super::results::{Part, excerpt, measured, out_of_time, profile};
+use super::schedule::{Plan, Schedule};
+use super::selection::{Method, Selected, Selection, check_names};
 
 pub(super) struct Task<'a> {
     pub request: &'a Request,
@@ -168,7 +170,7 @@ impl Task<'_> {
         };
         let parts = recorded.split().map_err(|it| self.files.error(faulty(0, it.to_string())))?;
         if read.is_primed {
-            let calls = counted(first.len(), "call", "calls");
+            let calls = counted_as(first.len(), "call", "calls");
             read.notes.push(format!(
                 "The initial state is modelled as {calls} by an extra process, before all other \
                  calls."

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use seedbed::cli::extension::{coloured, say, verbatim};
-use seedbed::judge::plural::counted;
+use seedbed_support::plural::counted;
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -91,7 +91,7 @@ pub fn may_save(trace: Option<&PathBuf>, page: Option<&PathBuf>) -> Result<(), S
     }
     let mut paths = trace.into_iter().chain(page);
     paths.try_for_each(|path| {
-        seedbed::judge::files::check(path).map_err(|why| unwritable(path, &why))
+        seedbed_support::files::check(path).map_err(|why| unwritable(path, &why))
     })
 }
 

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use seedbed::cli::extension::warn;
-use seedbed::judge::plural::counted;
 use seedbed::process::{self, Progress};
+use seedbed_support::plural::counted;
 use serde_json::json;
 
 use super::campaign::Campaign;

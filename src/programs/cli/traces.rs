@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use clap::parser::ValueSource;
 use clap::{ArgMatches, FromArgMatches};
 use seedbed::cli::extension::Form;
-use seedbed::judge::plural::counted;
 use seedbed::process::{self, Progress};
 use seedbed::trace::svg::Scale;
+use seedbed_support::plural::counted;
 use serde_json::json;
 
 use super::options::Permission;

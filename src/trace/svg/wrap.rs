@@ -28,6 +28,8 @@ fn belong_together(before: &str, after: &str) -> bool {
 mod tests {
     use seedbed_support::wrap::wrapped;
 
+    use super::*;
+
     #[test]
     fn fields_and_names_stay_on_one_line() {
         let lines =
