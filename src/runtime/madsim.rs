@@ -21,8 +21,9 @@ use crate::simulate::faults::{
     pick, victim,
 };
 use crate::simulate::run::{
-    events_afterwards, events_for, events_until_done, has_waited_enough, stream, window,
+    events_afterwards, events_for, events_until_done, has_waited_enough, window,
 };
+use crate::simulate::streams::stream;
 use crate::simulate::timers::TimerModel;
 use crate::world::refine::refine;
 use crate::world::{

@@ -99,11 +99,17 @@ pub(super) async fn run(context: NodeContext) -> io::Result<()> {
     Ok(())
 }
 
+/// What a node draws from a random stream.
+enum Purpose {
+    ProtocolChoices = 0,
+    TimerDelays = 1,
+}
+
 /// A separate random stream for each node, each of its boots, and each purpose.
-fn stream(context: &NodeContext, purpose: u64) -> ChaCha8Rng {
+fn stream(context: &NodeContext, purpose: Purpose) -> ChaCha8Rng {
     let boot = u64::from(context.log.boots(context.me));
     let mut rng = ChaCha8Rng::seed_from_u64(context.seed);
-    rng.set_stream(boot << 16 | u64::from(context.me.0) << 8 | purpose);
+    rng.set_stream(boot << 16 | u64::from(context.me.0) << 8 | purpose as u64);
     rng
 }
 
@@ -114,7 +120,8 @@ async fn boot(
     transport: Transport,
     inbox: UnboundedSender<Arrival>,
 ) -> io::Result<Node> {
-    let (chance, clock) = (stream(&context, 0), stream(&context, 1));
+    let chance = stream(&context, Purpose::ProtocolChoices);
+    let clock = stream(&context, Purpose::TimerDelays);
     let now = context.log.clock_at_boot(context.me, elapsed(&context.instance, context.born));
     let mut out = Context::new(Chooser::new(Chance::Drawn(Box::new(chance))));
     out.clock = context.log.shown(context.me, now + context.skew);

@@ -28,6 +28,8 @@ pub mod shard;
 #[doc(hidden)]
 pub mod spread;
 #[doc(hidden)]
+pub mod streams;
+#[doc(hidden)]
 pub mod timers;
 mod totals;
 

@@ -5,7 +5,6 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::SeedableRng;
 
 use crate::process;
 use crate::protocol::{Chance, Chooser, NodeId};
@@ -20,6 +19,7 @@ use super::log::Log;
 use super::queue::{Due, Entry, Queue};
 use super::scheduler::{Extent, Policy, Scheduler};
 use super::spread::Spread;
+use super::streams::Stream;
 
 mod clients;
 mod ending;
@@ -196,21 +196,17 @@ pub fn window(instance: &Arc<Instance>, seed: u64) -> Option<Window> {
         return None;
     }
     let pilot = || Simulator::calm(instance, seed, Setup::default()).events_without_faults();
-    Window::draw(&mut stream(seed, 7), instance, events_until_done(instance), pilot)
-}
-
-/// The random number streams: one for each purpose.
-pub fn stream(seed: u64, purpose: u64) -> ChaCha8Rng {
-    let mut rng = ChaCha8Rng::seed_from_u64(seed);
-    rng.set_stream(purpose);
-    rng
+    Window::draw(&mut Stream::FaultWindow.of(seed), instance, events_until_done(instance), pilot)
 }
 
 impl Setup {
     fn draw(instance: &Arc<Instance>, seed: u64, scheduler: Scheduler) -> Setup {
         let window = match scheduler {
             Scheduler::Latency => window(instance, seed),
-            _ => Some(Window::of_any_length(&mut stream(seed, 7), events_until_done(instance))),
+            _ => Some(Window::of_any_length(
+                &mut Stream::FaultWindow.of(seed),
+                events_until_done(instance),
+            )),
         };
         Setup { scheduler, window, is_bounded: false }
     }
@@ -225,12 +221,13 @@ impl Setup {
     }
 
     fn queue(self, instance: &Arc<Instance>, seed: u64) -> Queue {
-        let mut queue = Queue::new(instance, [2, 3, 6].map(|purpose| stream(seed, purpose)));
+        let streams = [Stream::MessageDelays, Stream::TimerDelays, Stream::OverdueOrder];
+        let mut queue = Queue::new(instance, streams.map(|stream| stream.of(seed)));
         if let Some(window) = self.window.filter(|_| self.scheduler != Scheduler::Latency) {
             let Params { nodes, clients, .. } = instance.params;
             let extent =
                 Extent { nodes: nodes as usize, clients: clients as usize, steps: window.events };
-            let mut rng = stream(seed, 8);
+            let mut rng = Stream::Scheduler.of(seed);
             let policy = Policy::draw(self.scheduler, extent, &mut rng);
             queue.choose_by(policy.expect("this scheduler chooses"), rng);
         }
@@ -287,7 +284,7 @@ struct Simulator {
 impl Simulator {
     fn new(instance: &Arc<Instance>, seed: u64, setup: Setup, audits_values: bool) -> Self {
         let is_by_latency = setup.scheduler == Scheduler::Latency;
-        let mut faults = stream(seed, 1);
+        let mut faults = Stream::Faults.of(seed);
         let plan = setup.plan(instance, &mut faults);
         let reads_state =
             |kind: Kind| !matches!(kind, Kind::History | Kind::Quiescent | Kind::Liveness(_));
@@ -300,10 +297,12 @@ impl Simulator {
             system: System::new(Arc::clone(instance), &*machine),
             machine,
             queue: setup.queue(instance, seed),
-            out: Context::new(Chooser::new(Chance::Drawn(Box::new(stream(seed, 4))))),
+            out: Context::new(Chooser::new(Chance::Drawn(Box::new(
+                Stream::ProtocolChoices.of(seed),
+            )))),
             plan,
             faults,
-            processes: stream(seed, 5),
+            processes: Stream::Clients.of(seed),
             property_checker: PropertyChecker::new(instance),
             digest: Digest::default(),
             handled: 0,
