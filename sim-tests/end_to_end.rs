@@ -16,6 +16,7 @@ mod late_faults;
 mod messages;
 mod old_copies;
 mod pauses;
+mod phrases;
 mod prompt;
 mod random;
 mod reachable;

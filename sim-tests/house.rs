@@ -138,9 +138,10 @@ fn lines_and_functions_are_short() {
 
 /// The files in `src` that may be generic over protocols. All other modules refer to a protocol's
 /// values by number.
-const TYPED: [&str; 7] = [
+const TYPED: [&str; 8] = [
     "src/library",
     "src/engine/protocol",
+    "src/engine/released/effect.rs",
     "src/scenario",
     "src/client",
     "src/prelude.rs",

@@ -198,3 +198,20 @@ mod earlier_paths {
         simulate_agrees,
     };
 }
+
+#[test]
+fn the_engines_follow_the_changed_params_of_an_instance() {
+    use crate::toys::{idle, ignore, quiet, toys};
+    use seedbed::{check, simulate, world};
+
+    let declared = toys(quiet(2).crashes(2), idle, ignore).instance();
+    let mut changed = world::Instance::clone(&toys(quiet(2), idle, ignore).instance());
+    changed.params.faults.crashes = 2;
+    let [declared, changed] = [declared, Arc::new(changed)].map(|instance| {
+        let states = check::check(&instance, check::CheckOptions::full()).states;
+        let digests = Vec::from_iter((0..10).map(|seed| simulate::run(&instance, seed).digest));
+        (states, digests, crate::toys::started(&instance).enabled())
+    });
+    assert!(declared.0 > 1);
+    assert_eq!(declared, changed);
+}

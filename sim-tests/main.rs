@@ -1,6 +1,8 @@
 //! The tests of the testbed: the rules of a world, the engines against each other, programs that
 //! its users write, and the rules of the house.
 
+#![allow(deprecated, reason = "these tests also cover the released `CheckReport::file`")]
+
 #[cfg(not(madsim))]
 compile_error!(
     "the test targets need `--cfg madsim`, which .cargo/config.toml sets; an environment RUSTFLAGS \

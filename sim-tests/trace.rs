@@ -4,6 +4,7 @@ mod adaptation;
 mod causes;
 mod explanations;
 mod feasibility;
+mod format;
 mod regressions;
 mod same_bug;
 mod shrinking;

@@ -92,6 +92,7 @@ pub mod cli;
 pub mod client;
 pub mod library;
 pub mod prelude;
+pub(crate) mod released;
 pub mod report;
 pub mod run;
 #[cfg(feature = "runtime")]

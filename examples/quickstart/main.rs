@@ -12,7 +12,7 @@ use models_locks::lease_lock;
 use models_memory::{abd, eager_release, leased_page, pram};
 use models_replication::sentinel;
 use seedbed::check::CheckOptions;
-use seedbed::run::{Agreement, CheckReport};
+use seedbed::run::{Agreement, Report};
 use seedbed::scenario::{AnyScenario, any, named};
 
 /// Each subject, with a correct scenario and a broken one.
@@ -43,7 +43,7 @@ fn catalogue() -> Vec<AnyScenario> {
 }
 
 /// A verdict in one line. A result that is not the expected one is shown in full.
-fn summary(scenario: &AnyScenario, report: &CheckReport) -> String {
+fn summary(scenario: &AnyScenario, report: &Report) -> String {
     let expected = scenario.expect(&scenario.small);
     match report.agreement {
         Agreement::AsExpected if expected.violated().is_some() => {
@@ -64,12 +64,13 @@ fn run(out: &mut dyn Write, page: &Path) -> Result<Agreement, Box<dyn Error>> {
         for name in names {
             let scenario = named(&catalogue, name).ok_or(format!("there is no scenario {name}"))?;
             let options = CheckOptions { threads, ..CheckOptions::default() };
-            let report = scenario.check(&scenario.small, options)?;
+            let report = scenario.model_check(&scenario.small_settings(), options)?;
             writeln!(out, "  {name:<20} {}", summary(scenario, &report))?;
             worst = worst.max(report.agreement);
             if name == DRAWN {
-                let trace = report.file().ok_or(format!("{name} has no counterexample"))?;
-                write_page(page, &scenario.html(&trace)?)?;
+                let trace =
+                    report.counterexample().ok_or(format!("{name} has no counterexample"))?;
+                write_page(page, &scenario.html(&trace.into())?)?;
             }
         }
     }

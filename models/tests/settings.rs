@@ -114,3 +114,53 @@ fn no_world_of_the_catalogue_is_refused() {
         assert!(found.vacuous.is_none() && !is_about_clocks, "{found}");
     }
 }
+
+#[test]
+fn check_and_replay_name_the_settings_that_a_bug_needs() {
+    let folder = crate::common::temporary();
+    let file = folder.path().join("x.json");
+    let path = file.to_str().unwrap();
+    let output = |args: &[&str]| String::from_utf8(crate::common::seedbed(args).stdout).unwrap();
+    let check = [
+        "check",
+        "lamport-mutex/fifo",
+        "--set",
+        "connections=true",
+        "--set",
+        "breaks=1",
+        "--save",
+        path,
+    ];
+    let checked = output(&check);
+    let saved = std::fs::read_to_string(&file).unwrap();
+    assert!(saved.contains("\"connection n1->n0#0 breaks at n1\""), "{saved}");
+    std::fs::write(&file, saved.replace("\"check\"", "\"a note\"")).unwrap();
+    for text in [checked, output(&["replay", path])] {
+        let first = text.lines().next().unwrap();
+        assert!(
+            first.contains("violate") && first.ends_with("connections=true breaks=1)"),
+            "{text}"
+        );
+    }
+    let replayed: serde_json::Value =
+        serde_json::from_str(&output(&["replay", path, "--json"])).unwrap();
+    assert_eq!(replayed["settings"]["breaks"], 1);
+    assert!(output(&["export", path, "--to", "itf"]).contains("--set breaks=1"));
+}
+
+#[test]
+fn list_and_run_name_the_budgets_of_named_faults() {
+    let output = |line: &str| crate::common::seedbed(&Vec::from_iter(line.split(' '))).stdout;
+    assert!(String::from_utf8(output("list wal/correct")).unwrap().contains(" fsync_failures=1"));
+    let run = output("run pipeline/keeps-queue --seeds 0..2 --cell-seeds 2 --json");
+    let run: serde_json::Value = serde_json::from_slice(&run).unwrap();
+    assert_eq!(run["settings"]["pipeline/keeps-queue"]["small"]["breaks"], 1);
+}
+
+#[test]
+fn a_bad_budget_of_a_named_fault_is_a_bad_value() {
+    let refused =
+        crate::common::seedbed(&["check", "kafka/clean-election", "--set", "lag_timeouts=-1"]);
+    let error = String::from_utf8(refused.stderr).unwrap();
+    assert!(error.contains("`-1` is not a valid value for `lag_timeouts`"), "{error}");
+}

@@ -59,7 +59,7 @@ fn settings_of_connections_are_refused_by_name_where_they_have_no_effect() {
         ("window=2", "window has no effect without sockets"),
         ("keep_alive=5", "keep_alive has no effect without"),
         ("connections=true window=2", "window has no effect without sockets"),
-        ("connections=true breaks=256", "from 0 to 255"),
+        ("connections=true breaks=10001", "at most 10000"),
         ("connections=true breaks=-1", "breaks"),
         ("connections=true losses=1", "losses"),
         ("connections=true links=unordered", "links"),

@@ -214,7 +214,7 @@ fn assert_refused(scenario: &AnyScenario, settings: &str, words: &str) {
 fn set_reaches_the_budgets_and_a_trace_keeps_them() {
     let scenario = never(call(&[Append("log", 2), Fsync("log")]), "ok, Io").into();
     assert!(checked(&scenario).file().is_none());
-    let file = checked(&set(&scenario, "fsync_failures=255").unwrap()).file().expect("it fails");
+    let file = checked(&set(&scenario, "fsync_failures=300").unwrap()).file().expect("it fails");
     assert_eq!(scenario.replay(&file).expect("it is a run").violation, file.violation);
     let broken = current::synced().breaks(Bug::NoSyncAfterRename, HAS_MANIFEST).into();
     let ordered = checked(&set(&broken, "write_order=prefix").unwrap());
@@ -238,9 +238,9 @@ fn a_bad_budget_is_refused_by_name() {
     const OVERFLOWS: NamedFault = NamedFault::new("overflows", "an overflow");
     let scenario = call(&[]).fault_budget(OVERFLOWS, 1).into();
     for (settings, words) in [
-        ("full_disks=256", "full_disks"),
-        ("full_disks=256", "from 0 to 255"),
-        ("overflows=256", "overflows"),
+        ("full_disks=10001", "full_disks"),
+        ("full_disks=10001", "at most 10000"),
+        ("overflows=10001", "overflows"),
         ("corruptions=-1", "corruptions"),
         ("evictions=1", "evictions"),
         ("overflow=1", "overflows"),
@@ -252,8 +252,8 @@ fn a_bad_budget_is_refused_by_name() {
         assert_refused(&scenario, settings, words);
     }
     assert_refused(&call(&[]).into(), "overflows=1", "overflows");
-    let declared = call(&[]).fault_budget(OVERFLOWS, 256).check().to_string();
-    assert!(declared.contains("overflows must be at most 255"), "{declared}");
+    let declared = call(&[]).fault_budget(OVERFLOWS, 10001).check().to_string();
+    assert!(declared.contains("overflows must be at most 10000"), "{declared}");
 }
 
 #[test]

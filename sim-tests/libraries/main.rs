@@ -2,6 +2,8 @@
 //!
 //! These tests are a package of their own, so that no other test waits for those crates.
 
+#![allow(deprecated, reason = "these tests also cover the released `CheckReport::file`")]
+
 mod async_programs;
 mod features;
 mod foca;

@@ -1,12 +1,15 @@
 //! Named faults, reported power losses, exits and lanes.
 
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
+use seedbed::check::{CheckOptions, Search};
 use seedbed::prelude::*;
 use seedbed::protocol::NamedFault;
+use seedbed::scenario::AnyScenario;
 use seedbed::simulate::{Scheduler, run_with};
-use seedbed::world::World;
 use seedbed::world::refine::refine;
+use seedbed::world::{Part, World};
 
 use crate::toys::{
     N0, N1, Toy, can, go, idle, listen, log_of, quiet, start, toy, toys, typed, words,
@@ -203,4 +206,55 @@ fn messages_overtake_only_those_of_other_lanes() {
     assert_eq!(next_logs(&world), [[12], [21]]);
     assert_eq!(next_logs(&go(&world, &["n0 gets 21 from n1"])), [[21, 12], [21, 22]]);
     assert_eq!(next_logs(&go(&world, &["n0 gets 12 from n1"])), [[12, 11], [12, 21]]);
+}
+
+/// More faults than a byte can number.
+static MANY: LazyLock<Vec<NamedFault>> = LazyLock::new(|| {
+    (0..300).map(|n| NamedFault::new(format!("fault_{n}").leak(), "a fault")).collect()
+});
+
+/// Each call logs the first of the last 20 of them that happens.
+fn twenty_faults() -> Scenario<Toy> {
+    let scenario = toys(calling(1), idle, |toy, input, ctx| {
+        let Call(call, _) = input else { return };
+        toy.log.extend((280..300).find(|n| ctx.fails(MANY[*n as usize])));
+        ctx.reply(call, 0);
+    });
+    let faults = MANY.iter().enumerate();
+    faults.fold(scenario, |scenario, (n, fault)| scenario.fault_budget(*fault, (n >= 280).into()))
+}
+
+#[test]
+fn a_scenario_has_any_number_of_named_faults() {
+    let once = twenty_faults().each_node("once", |it| !matches!(it.log[..], [a, b] if a == b));
+    let once = AnyScenario::from(once);
+    for search in [Search::Compact, Search::StaterightBfs] {
+        let report =
+            once.check(&once.small, CheckOptions { search, ..CheckOptions::full() }).unwrap();
+        // After one call there is no fault or one of 20. After two there may also be a pair.
+        assert_eq!((report.verdict.word(), report.states), ("holds", 1 + 21 + (21 + 20 * 19)));
+    }
+    let broken = twenty_faults().each_node("not the last", |it| !it.log.contains(&299));
+    for report in [broken.check(), broken.large(|it| it.calls(40)).simulate(0..100)] {
+        report.assert_violated("not the last");
+        assert!(report.steps.last().unwrap().ends_with("injecting fault_299#0"), "{report}");
+    }
+}
+
+#[test]
+fn a_named_budget_may_exceed_a_byte() {
+    let mut world =
+        start(toys(calling(1).calls(200), idle, asks_twice).fault_budget(OVERFLOWS, 301));
+    // The last of the enabled actions has the most faults.
+    while let Some(action) = world.enabled().pop() {
+        world.apply(&action).unwrap();
+    }
+    assert_eq!(log_of(&world, 0).iter().sum::<u32>(), 301);
+}
+
+#[test]
+fn a_world_is_assembled_from_its_contents_with_its_named_budgets() {
+    let world = go(&start(twenty_faults()), &[&format!("{CALL}, injecting fault_290#0")]);
+    let contents = Vec::from_iter(Part::all(1).map(|part| world.content(part)));
+    assert_eq!(World::assemble(&world.system.instance, contents.iter(), Vec::new()), world);
 }

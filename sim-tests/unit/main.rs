@@ -20,6 +20,15 @@ pub mod simulate;
 #[path = "../../src/engine/world/mod.rs"]
 pub mod world;
 
+#[path = "../../src/engine/released/mod.rs"]
+mod released_by_engine;
+
+/// Both packages have a module of this name.
+pub mod released {
+    pub use crate::released_by_engine::*;
+    pub(crate) use crate::seedbed::released::*;
+}
+
 #[path = "../../src/lib.rs"]
 mod seedbed;
 

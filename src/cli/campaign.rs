@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 use seedbed_support::plural::counted;
 
 use crate::process;
-use crate::run::{Agreement, FailedSeed, SimulateReport};
+use crate::run::{Agreement, SeedFailure, SimulationReport};
 use crate::scenario::AnyScenario;
 use crate::simulate::Campaign;
-use crate::trace::TraceFile;
+use crate::trace::Trace;
 use crate::trace::listing::Selection;
 use crate::trace::shrink::ShrinkOptions;
 
@@ -41,33 +41,33 @@ impl TimeShares {
 }
 
 /// The shrunk trace of a failure, and its file.
-pub struct Finding {
-    pub trace: TraceFile,
+pub struct SavedFailure {
+    pub trace: Trace,
     pub path: PathBuf,
     steps_before: usize,
 }
 
-impl Finding {
+impl SavedFailure {
     /// Shrinks a failure, and saves it at `path` or in the folder for failures. `None` if the
     /// scenario can only be simulated, since then there is no trace.
     pub fn save(
         scenario: &AnyScenario,
-        failure: &FailedSeed,
+        failure: &SeedFailure,
         path: Option<&Path>,
-    ) -> Result<Option<Finding>, UsageError> {
+    ) -> Result<Option<SavedFailure>, UsageError> {
         if !scenario.checkable() {
             return Ok(None);
         }
-        let whole = failure.file(&scenario.name).found_with(scenario.property);
+        let whole = failure.counterexample(&scenario.name);
         let steps_before = whole.trace.len() - 1;
         // A trace that can't be shrunk still shows the failure.
-        let shrunk = scenario.shrink(&whole, ShrinkOptions::default());
+        let shrunk = scenario.shrink_trace(&whole, ShrinkOptions::default());
         let trace = shrunk.map_or(whole, |shrunk| shrunk.best().clone());
         let name = scenario.name.replace(|letter: char| !letter.is_alphanumeric(), "-");
         let default = || Path::new(FAILURES).join(format!("{name}-seed-{}.json", failure.seed));
         let path = path.map_or_else(default, Path::to_owned);
         save(&path, &trace)?;
-        Ok(Some(Finding { trace, path, steps_before }))
+        Ok(Some(SavedFailure { trace, path, steps_before }))
     }
 
     /// Says where the trace is.
@@ -78,20 +78,20 @@ impl Finding {
 
     /// The trace as `replay` lists it.
     pub fn listing(&self, scenario: &AnyScenario) -> Result<String, UsageError> {
-        let replayed = scenario.replay(&self.trace)?;
+        let replayed = scenario.replay_trace(&self.trace)?;
         let reason = replayed.violation.iter().map(|it| replayed.listing.reason(it));
         let steps = replayed.listing.text(&Selection::default());
-        let (params, reason) = (&self.trace.params, String::from_iter(reason));
-        Ok(format!("the shrunk run ({params}):\n  {reason}\n{}", steps.trim_end()))
+        let (settings, reason) = (&self.trace.settings, String::from_iter(reason));
+        Ok(format!("the shrunk run ({settings}):\n  {reason}\n{}", steps.trim_end()))
     }
 }
 
 /// The campaigns of `run --for`: one for each scenario, with a line for each unless `--json` is
 /// given. An unexpected failure is shrunk and saved.
-pub fn of_run(
+pub(crate) fn of_run(
     scenarios: &[&AnyScenario],
     options: &Run,
-) -> Result<Vec<SimulateReport>, UsageError> {
+) -> Result<Vec<SimulationReport>, UsageError> {
     let Some(budget) = options.budget else { return Ok(Vec::new()) };
     let mut shares = TimeShares::new(budget, scenarios.len());
     let mut reports = Vec::new();
@@ -100,15 +100,15 @@ pub fn of_run(
             let campaign = Campaign::lasting(share).first_seed(options.seeds.start);
             let mut campaign = campaign.jobs(options.many.jobs);
             campaign.options.progress = !options.many.json;
-            scenario.campaign(&campaign)
+            scenario.run_campaign(&campaign)
         })?;
-        let mut line = format!("{}: campaign of seeds {}", scenario.name, report.seeds);
+        let mut line = format!("{}: campaign of seeds {:?}", scenario.name, report.seeds);
         match (report.violations.first(), report.agreement) {
             (Some(failure), agreement) => {
                 let property = &failure.violation.property;
                 line += &format!(": seed {} violates \"{property}\"{agreement}", failure.seed);
                 if agreement == Agreement::Otherwise
-                    && let Some(finding) = Finding::save(scenario, failure, None)?
+                    && let Some(finding) = SavedFailure::save(scenario, failure, None)?
                 {
                     line += &format!("; {}", finding.note());
                     report.notes.push(finding.note());

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use crate::check::reduce::Reduce;
 use crate::check::scale::Scale;
-use crate::check::{CheckOptions, Search, Verdict};
+use crate::check::{CheckOptions, CheckOutcome, Search, Stop};
 use crate::process;
-use crate::run::{Agreement, CheckReport};
+use crate::run::{Agreement, Report};
 use crate::scenario::{AnyScenario, named};
-use crate::trace::TraceFile;
-use crate::world::{digest_of, settings};
+use crate::trace::Trace;
+use crate::world::{Group, SettingRow, digest_of};
 
 use super::args::Check;
 use super::campaign::TimeShares;
@@ -29,14 +29,9 @@ pub fn check(catalogue: &[AnyScenario], options: &Check) -> Status {
 
 fn all(catalogue: &[AnyScenario], options: &Check) -> Status {
     let scenarios = chosen(catalogue, std::slice::from_ref(&options.scenario))?;
-    let from = options.from.as_deref().map(TraceFile::read).transpose()?;
-    let mut focused = focus::scenarios(&scenarios, options.property.as_deref())?;
-    for scenario in &mut focused {
-        if let Some(file) = &from {
-            scenario.schedule = file.schedule()?;
-        }
-        *scenario = scenario.with_schedule(&options.set)?;
-    }
+    let from = options.from.as_deref().map(Trace::read).transpose()?;
+    let focused = focus::scenarios(&scenarios, options.property.as_deref())?;
+
     let mut scenarios = Vec::from_iter(&focused);
     let (alone, is_first) = (scenarios.len() == 1, options.scale.process.unwrap_or(0) == 0);
     may_save("--save", options.save.as_deref().filter(|_| is_first), alone)?;
@@ -58,7 +53,7 @@ fn all(catalogue: &[AnyScenario], options: &Check) -> Status {
         Some(scale) => scale.all(process::interrupted()).contains(&true) || failure().is_some(),
         None => process::interrupted(),
     };
-    let mut reports: Vec<CheckReport> = Vec::new();
+    let mut reports: Vec<Report> = Vec::new();
     let mut shares = options.budget.map(|budget| TimeShares::new(budget, scenarios.len()));
     for scenario in scenarios.iter().take_while(|_| !stops()) {
         let search = || one(scenario, from.as_ref(), options, scale);
@@ -87,15 +82,11 @@ fn all(catalogue: &[AnyScenario], options: &Check) -> Status {
 }
 
 /// Reports a failure of the disk or of another process, if there was one.
-fn tell_failure(
-    scale: &Scale,
-    last: Option<&CheckReport>,
-    options: &Check,
-) -> Result<(), UsageError> {
+fn tell_failure(scale: &Scale, last: Option<&Report>, options: &Check) -> Result<(), UsageError> {
     let Some(failure) = scale.failure() else { return Ok(()) };
     // The reason of a search that this failure has stopped also names the last complete level.
-    let told = match last.map(|report| &report.verdict) {
-        Some(Verdict::Incomplete { reason }) if reason.contains(failure) => reason,
+    let told = match last.and_then(|report| report.verdict.stop()) {
+        Some(Stop::Io(reason)) => reason,
         _ => failure,
     };
     match scale.lost_process() {
@@ -110,18 +101,18 @@ fn tell_failure(
 /// Writes the files of a counterexample, and prepares the report for printing.
 fn finished(
     scenario: &AnyScenario,
-    mut report: CheckReport,
+    mut report: Report,
     options: &Check,
-) -> Result<CheckReport, UsageError> {
+) -> Result<Report, UsageError> {
     // Walks begin at the start, and have any depth. A search with a checkpoint is meant to be
     // resumed instead.
     let has_checkpoint = options.scale.checkpoint.is_some() || options.scale.resume.is_some();
     if options.from.is_none() && options.max_depth.is_none() && !has_checkpoint {
         report = scenario.with_walks(report, options.threads);
     }
-    let file = report.file().map(|file| file.found_with(scenario.property));
+    let file = report.counterexample();
     if let Some(file) = &file {
-        report.in_time = scenario.in_time(file);
+        report.in_time = scenario.feasibility_with_clocks(file);
         options.save.as_ref().map_or(Ok(()), |path| save(path, file))?;
     }
     export::html(options.html.as_deref(), scenario, file.as_ref())?;
@@ -154,7 +145,7 @@ fn how(options: &Check) -> CheckOptions {
 /// Starts or joins the processes of the search, if an option for large searches is given.
 fn joined(
     scenarios: &[&AnyScenario],
-    from: Option<&TraceFile>,
+    from: Option<&Trace>,
     options: &Check,
 ) -> Result<Option<Processes>, UsageError> {
     let scale = &options.scale;
@@ -189,23 +180,20 @@ fn joined(
 /// descriptions, whichever settings produced them.
 fn in_words(
     scenarios: &[&AnyScenario],
-    from: Option<&TraceFile>,
+    from: Option<&Trace>,
     options: &Check,
 ) -> Result<String, UsageError> {
     let world = |it: &&AnyScenario| {
-        let (params, _) =
-            it.checked_with(from.map_or(&it.small, |file| &file.params), &options.set)?;
-        match options.scale.place_by.iter().find(|node| **node >= params.nodes as usize) {
+        let (settings, _) = it
+            .checked_with(from.map_or(&it.small_settings(), |file| &file.settings), &options.set)?;
+        match options.scale.place_by.iter().find(|node| **node >= settings.nodes as usize) {
             Some(node) => Err(UsageError(format!("`--place-by`: {} has no node n{node}", it.name))),
-            None => Ok(params),
+            None => Ok(settings),
         }
     };
     let worlds = scenarios.iter().map(world).collect::<Result<Vec<_>, UsageError>>()?;
     let world = match (scenarios, &worlds[..]) {
-        ([scenario], [world]) => {
-            let schedule = String::from_iter(scenario.schedule.stated().map(|it| format!(" {it}")));
-            format!("{} ({world}{schedule})", scenario.name)
-        }
+        ([scenario], [world]) => format!("{} ({world})", scenario.name),
         _ => format!("{}{}", options.scenario, repeated(&options.set)),
     };
     let world = world + &focus::repeated(options.property.as_deref());
@@ -219,61 +207,65 @@ fn in_words(
 
 fn one(
     scenario: &AnyScenario,
-    from: Option<&TraceFile>,
+    from: Option<&Trace>,
     options: &Check,
     scale: Option<&Scale>,
-) -> Result<CheckReport, UsageError> {
+) -> Result<Report, UsageError> {
     let scenario =
         &if options.reduce.is_some() { scenario.without_own_reduction() } else { scenario.clone() };
-    let world = from.map_or(&scenario.small, |file| &file.params);
-    let (params, mut left_out) = scenario.checked_with(world, &options.set)?;
+    let world = &from.map_or_else(|| scenario.small_settings(), |file| file.settings.clone());
+    let (settings, mut left_out) = scenario.checked_with(world, &options.set)?;
     let mut steps = None;
     let mut kept = None;
     if let Some(file) = from {
-        // The scenario has the trace's schedule by now, with the settings of the command.
-        let from = file.origin().to_owned();
-        let file = TraceFile { from, params: params.clone(), hosted: None, ..file.clone() };
+        // The command selects the settings and the property.
+        let file =
+            Trace { property: None, settings: settings.clone(), hosted: None, ..file.clone() };
         let run = scenario.read(&file)?;
         steps = Some(run.file(&file).trace);
         kept = Some(run.kept);
         left_out.extend(run.change.map(|change| change.to_string()));
     }
     let mut report = match (scale, steps.as_deref()) {
-        (Some(scale), steps) => scenario.check_with((&params, steps), how(options), scale)?,
-        (None, Some(steps)) => scenario.check_from(&params, steps, how(options))?,
-        (None, None) => scenario.check(&params, how(options))?,
+        (Some(scale), steps) => {
+            scenario.model_check_with((&settings, steps), how(options), scale)?
+        }
+        (None, Some(steps)) => scenario.model_check_from(&settings, steps, how(options))?,
+        (None, None) => scenario.model_check(&settings, how(options))?,
     };
-    if let Some(kept) = kept.filter(|kept| kept.is_little() && report.verdict == Verdict::Holds) {
-        report.verdict = Verdict::Vacuous { reason: kept.to_string() };
+    if let Some(kept) =
+        kept.filter(|kept| kept.is_little() && report.verdict == CheckOutcome::Holds)
+    {
+        report.verdict = CheckOutcome::Vacuous { reason: kept.to_string() };
         report.agreement = Agreement::Undecided;
     }
     report.notes.extend(left_out);
-    report.notes.extend(scenario.idle_nodes(world, &params));
+    report.notes.extend(scenario.idle_nodes(world, &settings));
     Ok(report)
 }
 
 /// The command to suggest after a check.
-fn next_after_check(
-    catalogue: &[AnyScenario],
-    report: &CheckReport,
-    options: &Check,
-) -> Option<String> {
+fn next_after_check(catalogue: &[AnyScenario], report: &Report, options: &Check) -> Option<String> {
     let (name, set, program) = (&report.scenario, repeated(&options.set), program());
     let from = options.from.as_ref().map(|file| format!(" --from {}", file.display()));
     let set = set + &from.unwrap_or_default() + &focus::repeated(options.property.as_deref());
     match (&report.verdict, &options.save) {
-        (Verdict::Holds, _) => {
-            let simulated = |setting: &&String| !settings::is_for_searches(setting);
+        (CheckOutcome::Holds, _) => {
+            let simulated = |setting: &&String| {
+                SettingRow::named(setting).is_none_or(|row| row.group != Group::Searches)
+            };
             let set: Vec<String> = options.set.iter().filter(simulated).cloned().collect();
             // The large world may have no use for them.
-            named(catalogue, name)?.with_schedule(&set).ok()?.simulated_with(&set).ok()?;
+            named(catalogue, name)?.simulated_with(&set).ok()?;
             let property = focus::repeated(options.property.as_deref());
             Some(format!("{program} simulate {name}{}{property}", repeated(&set)))
         }
-        (Verdict::Violated(_), Some(file)) => Some(format!("{program} replay {}", file.display())),
-        (Verdict::Violated(_), None) => Some(format!(
+        (CheckOutcome::Violated(_), Some(file)) => {
+            Some(format!("{program} replay {}", file.display()))
+        }
+        (CheckOutcome::Violated(_), None) => Some(format!(
             "{program} check {name}{set} --save failure.json; {program} replay failure.json"
         )),
-        (Verdict::Incomplete { .. } | Verdict::Vacuous { .. }, _) => None,
+        _ => None,
     }
 }

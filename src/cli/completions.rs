@@ -10,7 +10,7 @@ use crate::judge;
 use crate::judge::history::import::Format;
 use crate::judge::staleness::MEASURES;
 use crate::scenario::AnyScenario;
-use crate::world::Params;
+use crate::world::SETTINGS;
 
 /// The script for a program with this catalogue. The names are in the script, so the shell
 /// completes them without a call of the program.
@@ -64,10 +64,7 @@ fn models() -> Vec<&'static str> {
 
 /// What `--set` may begin with: `nodes=`, and so on.
 fn settings() -> Vec<String> {
-    let table = Params::default().table();
-    let keys = table.as_object().into_iter().flat_map(|table| table.keys());
-    let of_schedule = crate::world::old_schedule::all().map(|setting| setting.name);
-    keys.map(String::as_str).chain(of_schedule).map(|key| format!("{key}=")).collect()
+    SETTINGS.iter().map(|row| format!("{}=", row.name)).collect()
 }
 
 /// Clap wants names that last as long as the program, which ends after this script.

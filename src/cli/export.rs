@@ -5,7 +5,7 @@ use std::path::Path;
 use crate::process::replace_file;
 use crate::scenario::AnyScenario;
 use crate::trace::diagram::Diagram;
-use crate::trace::{TraceFile, shiviz, svg, text};
+use crate::trace::{Trace, shiviz, svg, text};
 use crate::world::NodeNames;
 
 use super::args::{Export, Form};
@@ -13,20 +13,20 @@ use super::{Status, UsageError};
 
 /// Writes a trace in another format.
 pub fn export(catalogue: &[AnyScenario], options: &Export) -> Status {
-    let file = TraceFile::read(&options.file)?;
+    let file = Trace::read(&options.file)?;
     let scenario = super::of_saved_trace(catalogue, &file)?;
     let drawn = |draw: &dyn Fn(&Diagram, &NodeNames) -> String| -> Result<_, UsageError> {
         let listing = AnyScenario::describe_saved(scenario.read(&file)?, &file)?.listing;
         Ok(draw(listing.diagram().expect("a replayed trace has a diagram"), listing.names()))
     };
     let written = match options.to {
-        Form::Html => scenario.html(&file)?,
+        Form::Html => scenario.viewer_page(&file)?,
         Form::Svg => {
             drawn(&|diagram, names| svg::draw_named(diagram, names, options.scale))? + "\n"
         }
         Form::Text => drawn(&text::draw_named)?,
         Form::Shiviz => drawn(&shiviz::export_named)?,
-        Form::Itf => scenario.itf(&file)?,
+        Form::Itf => scenario.export_itf(&file)?,
     };
     match &options.out {
         Some(path) => write(path, &written)?,
@@ -39,10 +39,10 @@ pub fn export(catalogue: &[AnyScenario], options: &Export) -> Status {
 pub fn html(
     path: Option<&Path>,
     scenario: &AnyScenario,
-    file: Option<&TraceFile>,
+    file: Option<&Trace>,
 ) -> Result<(), UsageError> {
     match (path, file) {
-        (Some(path), Some(file)) => write(path, &scenario.html(file)?)?,
+        (Some(path), Some(file)) => write(path, &scenario.viewer_page(file)?)?,
         (Some(path), None) => {
             warn!("{} was not written: no run violates a property", path.display())
         }

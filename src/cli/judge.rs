@@ -10,7 +10,7 @@ use crate::judge::memory::Assumptions;
 use crate::judge::recorded::{Initial, Options, Request, UNLIMITED, default_model, format_named};
 use crate::judge::report::outputs::Outputs;
 use crate::judge::transactions;
-use crate::process::within_budget;
+use crate::process::check_resources;
 
 use super::args::Judge;
 use super::{Status, UsageError, print};
@@ -34,7 +34,8 @@ pub fn judge(options: &Judge) -> Status {
         outputs: Outputs { svg, html, edn },
     };
     request.fields.clone_from(&options.fields);
-    request.memory = Some(Arc::new(move || within_budget(memory, 0)));
+    request.memory =
+        Some(Arc::new(move || check_resources(memory, 0).map_err(|it| it.to_string())));
     request.bytes_max = Some(resident_bytes_max(memory));
     request.negative_balances = options.negative_balances;
     request.transactions = transaction_options(options)?;
@@ -81,7 +82,7 @@ fn resident_bytes_max(memory: Option<u64>) -> u64 {
 fn bytes_left(bytes_max: Option<u64>) -> u64 {
     let mut left = 0;
     for bit in (0..56).rev() {
-        if within_budget(bytes_max, left | 1 << bit).is_ok() {
+        if check_resources(bytes_max, left | 1 << bit).is_ok() {
             left |= 1 << bit;
         }
     }

@@ -66,15 +66,16 @@ fn details(scenario: &AnyScenario) -> String {
             "" => scenario.name.clone(),
             about => format!("{}: {about}", scenario.name),
         },
-        format!("  expected: {}", scenario.expect(&scenario.small)),
+        format!("  expected: {}", scenario.expected(&scenario.small_settings())),
     ];
     if let Some(reason) = ill_formed(scenario) {
         lines.push(format!("  ill-formed: {reason}"));
     }
+    let settings = scenario.declared_settings();
     if scenario.checkable() {
-        lines.push(format!("  checked:   {}", scenario.small));
+        lines.push(format!("  checked:   {}", settings.small));
     }
-    lines.push(format!("  simulated: {}", scenario.large));
+    lines.push(format!("  simulated: {}", settings.large));
     lines.join("\n")
 }
 
@@ -83,8 +84,9 @@ fn in_json(scenario: &AnyScenario) -> serde_json::Value {
     let mut row = json!({
         "scenario": scenario.name, "protocol": protocol, "variant": variant,
         "about": scenario.about, "checkable": scenario.checkable(), "small": scenario.small,
-        "large": scenario.large, "expected": scenario.expect(&scenario.small).to_string(),
-        "properties": scenario.properties(&scenario.small),
+        "large": scenario.large, "settings": scenario.declared_settings(),
+        "expected": scenario.expected(&scenario.small_settings()).to_string(),
+        "properties": scenario.property_names(&scenario.small_settings()),
     });
     if let Some(reason) = ill_formed(scenario) {
         row["ill_formed"] = json!(reason);
@@ -93,5 +95,5 @@ fn in_json(scenario: &AnyScenario) -> serde_json::Value {
 }
 
 fn ill_formed(scenario: &AnyScenario) -> Option<String> {
-    scenario.instance(&scenario.small).ill_formed.as_ref().map(ToString::to_string)
+    scenario.instantiate(&scenario.small_settings()).ill_formed.as_ref().map(ToString::to_string)
 }

@@ -51,7 +51,7 @@ use crate::report::known_bugs::TestedBug;
 use crate::report::{self, regressions};
 use crate::run::Agreement;
 use crate::scenario::{AnyScenario, catalogue, named};
-use crate::trace::TraceFile;
+use crate::trace::Trace;
 
 use args::{Args, BatchArgs, Command, List};
 use extension::Extension;
@@ -331,26 +331,26 @@ fn may_save(option: &str, path: Option<&Path>, alone: bool) -> Result<(), UsageE
         .map_err(|error| UsageError(format!("{} can't be written: {error}", path.display())))
 }
 
-fn save(path: &Path, file: &TraceFile) -> Result<(), UsageError> {
+fn save(path: &Path, file: &Trace) -> Result<(), UsageError> {
     file.write(path)
         .map_err(|error| UsageError(format!("{} can't be written: {error}", path.display())))
 }
 
 /// The scenario of a trace file.
-fn of_trace(catalogue: &[AnyScenario], file: &TraceFile) -> Result<AnyScenario, UsageError> {
+fn of_trace(catalogue: &[AnyScenario], file: &Trace) -> Result<AnyScenario, UsageError> {
     let scenario = named(catalogue, &file.scenario);
     let scenario =
         scenario.ok_or_else(|| UsageError(regressions::renamed(catalogue, &file.scenario)))?;
     let scenario = scenario.as_checked_for(file).into_owned();
-    scenario.fitted(&file.params)?;
+    scenario.effective_settings(&file.settings)?;
     Ok(scenario)
 }
 
 /// The scenario of a trace file, for a command that does not list the trace's steps. Warns if the
 /// scenario has changed since the trace was saved.
-fn of_saved_trace(catalogue: &[AnyScenario], file: &TraceFile) -> Result<AnyScenario, UsageError> {
+fn of_saved_trace(catalogue: &[AnyScenario], file: &Trace) -> Result<AnyScenario, UsageError> {
     let scenario = of_trace(catalogue, file)?;
-    if let (_, Some(change)) = scenario.adapted(file)? {
+    if let Some(change) = scenario.read(file)?.change {
         warn!("the trace was {change}");
     }
     Ok(scenario)

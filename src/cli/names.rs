@@ -99,12 +99,14 @@ pub fn by_protocol<'a>(problems: &[Problem<'a>], selected: &[&AnyScenario]) -> V
 
 /// Whether a scenario is a broken variant: it is expected to violate a property.
 pub fn is_broken(scenario: &AnyScenario) -> bool {
-    [&scenario.small, &scenario.large].iter().any(|it| scenario.expect(it).violated().is_some())
+    [&scenario.small_settings(), &scenario.large_settings()]
+        .iter()
+        .any(|it| scenario.expected(it).violated().is_some())
 }
 
 /// The names of the properties of some scenarios, each once, in the order of their declaration.
 pub fn properties<'a>(scenarios: impl Iterator<Item = &'a AnyScenario>) -> Vec<&'static str> {
-    distinct(scenarios.flat_map(|scenario| scenario.properties(&scenario.small)))
+    distinct(scenarios.flat_map(|scenario| scenario.property_names(&scenario.small_settings())))
 }
 
 fn distinct<'a>(names: impl Iterator<Item = &'a str>) -> Vec<&'a str> {

@@ -12,8 +12,9 @@ use crate::simulate::Campaign;
 use crate::stateright::explore::{SHORT, listen};
 use crate::trace::listing::{Listing, Selection};
 use crate::trace::resemblance::Kept;
-use crate::trace::{TraceFile, svg};
-use crate::world::{Clocks, Params, Violation};
+use crate::trace::{Trace, svg};
+use crate::world::verify::Violation;
+use crate::world::{Clocks, Settings};
 
 use super::args::{Explore, Replay, node};
 use super::print::coloured;
@@ -22,7 +23,7 @@ use super::{Status, UsageError, export, focus, of_saved_trace, of_trace, one, pr
 /// What is replayed: the world, the run, and the violation that a file records.
 struct Run {
     scenario: AnyScenario,
-    params: Params,
+    settings: Settings,
     description: Description,
     recorded: Option<Option<Violation>>,
     /// What is left of the trace, if that is too little for a run without a violation to be a pass.
@@ -31,27 +32,25 @@ struct Run {
     next: String,
 }
 
-/// The settings of the large world, and the worlds that the seeds of a campaign run.
+/// The worlds that the seeds of a campaign run.
 fn worlds(
     scenario: &AnyScenario,
-    settings: &[String],
+    assignments: &[String],
     campaign: &Campaign,
-) -> Result<(Params, Worlds), UsageError> {
-    let (sizes, left_out) = scenario.sizes_with(settings, campaign.scheduler)?;
+) -> Result<Worlds, UsageError> {
+    let (sizes, left_out) = scenario.sizes_with(assignments, campaign.scheduler)?;
     left_out.iter().for_each(|note| warn!("{note}"));
-    let worlds = scenario.worlds(&sizes, campaign)?;
-    Ok((sizes.large, worlds))
+    Ok(scenario.worlds(&sizes, campaign)?)
 }
 
 fn run(catalogue: &[AnyScenario], options: &Replay) -> Result<Run, UsageError> {
     let property = options.property.as_deref();
     if let Some(seed) = options.seed {
         let scenario = focus::scenario(one(catalogue, &options.what)?, property)?;
-        let scenario = scenario.with_schedule(&options.set)?;
         let campaign = options.sampling.applied_to(Campaign::of_seeds(0..0));
-        let (params, worlds) = worlds(&scenario, &options.set, &campaign)?;
+        let worlds = worlds(&scenario, &options.set, &campaign)?;
         let (instance, scheduler) = worlds.of_seed(seed);
-        let params = if campaign.is_plain() { params } else { instance.params.clone() };
+        let settings = instance.settings().clone();
         let description = scenario.describe_in(instance, seed, scheduler);
         if options.html.is_some() {
             let file = scenario.record_in(instance, seed, scheduler)?;
@@ -64,27 +63,27 @@ fn run(catalogue: &[AnyScenario], options: &Replay) -> Result<Run, UsageError> {
             scenario.name,
             options.sampling.repeated()
         );
-        return Ok(Run { scenario, params, description, recorded: None, too_little: None, next });
+        return Ok(Run { scenario, settings, description, recorded: None, too_little: None, next });
     }
-    let file = TraceFile::read(Path::new(&options.what))?;
+    let file = Trace::read(Path::new(&options.what))?;
     let scenario = match &options.against {
         Some(other) => one(catalogue, other)?.clone(),
         None => of_trace(catalogue, &file)?,
     };
     let scenario = focus::scenario(&scenario, property)?;
     scenario.accepts_origin(catalogue, &file)?;
-    scenario.as_checked_for(&file).fitted(&file.params)?;
+    scenario.as_checked_for(&file).effective_settings(&file.settings)?;
     let adapted = scenario.read(&file)?;
-    let kept = adapted.kept;
+    let (kept, settings) = (adapted.kept, adapted.instance.settings().clone());
     let description = AnyScenario::describe_saved(adapted, &file)?;
     let too_little = (kept.is_little() && description.violation.is_none()).then_some(kept);
     // The replay must violate the property that the file records.
     let is_as_saved = options.against.is_none() && property.is_none();
-    let recorded = is_as_saved.then(|| file.violation.clone());
+    let recorded = is_as_saved.then(|| file.violation.clone().map(Violation::from));
     export::html(options.html.as_deref(), &scenario, Some(&file))?;
     let command = if file.is_long() { "shrink" } else { "explore" };
     let next = format!("{} {command} {}", program(), options.what);
-    Ok(Run { scenario, params: file.params, description, recorded, too_little, next })
+    Ok(Run { scenario, settings, description, recorded, too_little, next })
 }
 
 /// The settings that say how much time may pass between steps.
@@ -94,10 +93,10 @@ const BOUNDS: [&str; 6] =
 /// The parameters with these time bounds, against which an untimed trace is tested.
 fn bounds(
     scenario: &AnyScenario,
-    params: &Params,
+    settings: &Settings,
     within: &[String],
-) -> Result<Params, UsageError> {
-    if params.clocks != Clocks::Asynchronous {
+) -> Result<Settings, UsageError> {
+    if settings.clocks != Clocks::Asynchronous {
         return Err(UsageError(
             "`--within` needs a trace with `clocks=asynchronous`; this one is already timed"
                 .to_owned(),
@@ -108,20 +107,20 @@ fn bounds(
         let known = BOUNDS.join(", ");
         return Err(UsageError(format!("`{key}` is not a time bound; `--within` accepts {known}")));
     }
-    let params = Params { clocks: Clocks::Bounded, ..params.clone() };
-    Ok(scenario.bounded(&params, within)?)
+    let settings = settings.with(|it| it.clocks = Clocks::Bounded);
+    Ok(scenario.bounded(&settings, within)?)
 }
 
 /// Lists a run, and says why it violates a property.
 pub fn replay(catalogue: &[AnyScenario], options: &Replay) -> Status {
-    let Run { scenario, params, description, recorded, too_little, next } =
+    let Run { scenario, settings, description, recorded, too_little, next } =
         run(catalogue, options)?;
     let Description { listing, trace, violation } = description;
     let within = if options.within.is_empty() {
         None
     } else {
-        let file = TraceFile::read(Path::new(&options.what))?;
-        let found = scenario.feasible(&file, &bounds(&scenario, &params, &options.within)?)?;
+        let file = Trace::read(Path::new(&options.what))?;
+        let found = scenario.feasibility(&file, &bounds(&scenario, &settings, &options.within)?)?;
         Some(if options.json { found } else { scenario.shown_feasibility(&file, found) })
     };
     let diagram = listing.diagram();
@@ -136,6 +135,7 @@ pub fn replay(catalogue: &[AnyScenario], options: &Replay) -> Status {
     if options.json {
         let mut report =
             json!({ "scenario": scenario.name, "violation": violation, "trace": trace });
+        report["settings"] = json!(settings);
         if let Some(within) = &within {
             report["within"] = json!(within);
         }
@@ -147,8 +147,8 @@ pub fn replay(catalogue: &[AnyScenario], options: &Replay) -> Status {
         }
         verbatim!("{report}");
     } else {
-        let selection = selection(&listing, &params, options)?;
-        say!("{}", headline((&scenario.name, &params), &listing, violation.as_ref(), too_little));
+        let selection = selection(&listing, &settings, options)?;
+        say!("{}", headline((&scenario.name, &settings), &listing, violation.as_ref(), too_little));
         if let Some(within) = &within {
             say!("  within {}: {within}", options.within.join(" "));
         }
@@ -175,10 +175,10 @@ pub fn replay(catalogue: &[AnyScenario], options: &Replay) -> Status {
 /// The steps that the options select.
 fn selection(
     listing: &Listing,
-    params: &Params,
+    settings: &Settings,
     options: &Replay,
 ) -> Result<Selection, UsageError> {
-    let names = Vec::from_iter((0..params.nodes as usize).map(|node| listing.names().name(node)));
+    let names = Vec::from_iter((0..settings.nodes as usize).map(|node| listing.names().name(node)));
     let find = |name: &String| {
         let found = names.iter().position(|known| known == name).or(node(name).ok());
         let known = names.join(", ");
@@ -204,7 +204,7 @@ fn list(listing: &Listing, selection: &Selection, is_violated: bool) -> Result<(
 
 /// The first lines of a replay: its verdict, and the reason.
 fn headline(
-    (name, params): (&str, &Params),
+    (name, settings): (&str, &Settings),
     listing: &Listing,
     violation: Option<&Violation>,
     too_little: Option<Kept>,
@@ -212,15 +212,15 @@ fn headline(
     let steps = counted(listing.steps(), "step");
     match (violation, too_little) {
         (Some(violation @ Violation { property, .. }), _) => {
-            let said = format!("{name} violates \"{property}\" in {steps} ({params})");
+            let said = format!("{name} violates \"{property}\" in {steps} ({settings})");
             format!("{}\n  {}", coloured(&said, 1), listing.reason(violation))
         }
         (None, Some(kept)) => {
-            let said = format!("{name}: the replay is vacuous ({params})");
+            let said = format!("{name}: the replay is vacuous ({settings})");
             format!("{}\n  {kept}", coloured(&said, Agreement::Undecided.status()))
         }
         (None, None) => {
-            let said = format!("{name}: no property is violated in {steps} ({params})");
+            let said = format!("{name}: no property is violated in {steps} ({settings})");
             coloured(&said, 0)
         }
     }
@@ -233,33 +233,34 @@ fn property(violation: &Option<Violation>) -> Option<&str> {
 /// Serves the explorer, and prints the address of the last step of the trace or seed.
 pub fn explore(catalogue: &[AnyScenario], options: &Explore) -> Status {
     let (scenario, file) = if options.what.ends_with(".json") {
-        let file = TraceFile::read(Path::new(&options.what))?;
+        let file = Trace::read(Path::new(&options.what))?;
         (of_saved_trace(catalogue, &file)?, Some(file))
     } else {
-        let scenario = one(catalogue, &options.what)?.with_schedule(&options.set)?;
+        let scenario = one(catalogue, &options.what)?.clone();
         let record = |seed| -> Result<_, UsageError> {
             let campaign = options.sampling.applied_to(Campaign::of_seeds(0..0));
-            let (_, worlds) = worlds(&scenario, &options.set, &campaign)?;
+            let worlds = worlds(&scenario, &options.set, &campaign)?;
             let (instance, scheduler) = worlds.of_seed(seed);
             Ok(scenario.record_in(instance, seed, scheduler)?)
         };
         let file = options.seed.map(record).transpose()?;
         (scenario, file)
     };
-    let (params, steps) = match file {
+    let (settings, steps) = match file {
         None => {
-            let (params, left_out) = scenario.checked_with(&scenario.small, &options.set)?;
+            let (settings, left_out) =
+                scenario.checked_with(&scenario.small_settings(), &options.set)?;
             left_out.iter().for_each(|note| warn!("{note}"));
-            (params, String::new())
+            (settings, String::new())
         }
         Some(file) => {
             let steps = scenario.locate_with_numbers(&file)?;
-            (Params { scale: 1, ..file.params }, steps)
+            (file.settings.with(|it| it.scale = 1), steps)
         }
     };
     let listener = listen(options.address)?;
     let short = if steps.is_empty() { "" } else { SHORT };
     verbatim!("http://{}/{short}", options.address);
-    scenario.explore(&params, listener, steps)?;
+    scenario.serve_explorer(&settings, listener, steps)?;
     Ok(0)
 }

@@ -18,7 +18,7 @@ use crate::report::known_bugs::{KnownBugs, TestedBug, correct_version};
 use crate::report::matrix::{Cell, Row};
 use crate::report::on_madsim::OnMadsim;
 use crate::report::{self, page};
-use crate::run::{Agreement, CheckReport, Runner, SimulateReport};
+use crate::run::{Agreement, Report, Runner, SimulationReport};
 use crate::scenario::{AnyScenario, CALLS_RETURN, named};
 use crate::simulate::SimulateOptions;
 
@@ -121,7 +121,7 @@ fn reported(
     tested: &[TestedBug],
     options: &Run,
     results: Vec<(Guarantee, Row)>,
-    campaigns: &[SimulateReport],
+    campaigns: &[SimulationReport],
 ) -> Status {
     let out = options.many.folder();
     let (lines, rows): (Vec<Guarantee>, Vec<Row>) = results.into_iter().unzip();
@@ -139,7 +139,7 @@ fn reported(
     let found = Guarantees { version: 1, thorough, scenarios: lines, matrix: rows };
     let lines = &found.scenarios;
     if let Some(out) = &out {
-        let (json, markdown) = (found.json(), found.markdown());
+        let (json, markdown) = (report::json(&found.with_settings(catalogue)), found.markdown());
         let html = page::page(catalogue, &found);
         write(out, REPORT, &[("json", &json), ("md", &markdown), ("html", &html)])?;
         if options.many.globs.is_empty() {
@@ -155,7 +155,7 @@ fn reported(
         }
     }
     if options.many.json {
-        let mut report = json!(found);
+        let mut report = json!(found.with_settings(catalogue));
         if !campaigns.is_empty() {
             report["campaigns"] = json!(campaigns);
         }
@@ -297,7 +297,7 @@ pub fn bugs(catalogue: &[AnyScenario], tested: &[TestedBug], options: Bugs) -> S
 
 /// The results for one kind of fault at a time: without named faults, and then with each of them.
 fn cells(scenario: &AnyScenario, line: &Guarantee, options: &Run) -> Vec<(Fault, Cell)> {
-    let small = scenario.instance(&scenario.small);
+    let small = scenario.instantiate(&scenario.small_settings());
     let of_row = |only: Option<NamedFault>| {
         let mut known = Known::of(scenario, line);
         if only.is_some_and(|fault| small.layers().possible_faults().all(|it| it != fault)) {
@@ -328,7 +328,7 @@ fn one(scenario: &AnyScenario, progress: bool, options: &Run) -> Result<Guarante
         // messages, which can make that world many times as large.
         let states_max = Some(STATES_MAX.min(10 * largest));
         let how = CheckOptions { states_max, progress, ..CheckOptions::default() };
-        let difference = scenario.second_opinion(&scenario.small, found, how)?;
+        let difference = scenario.cross_check(&scenario.small_settings(), found, how)?;
         if let Some(difference) = difference {
             warn!("{}: the engines disagree: {difference}", scenario.name);
             found.agreement = Agreement::Otherwise;
@@ -342,10 +342,10 @@ fn one(scenario: &AnyScenario, progress: bool, options: &Run) -> Result<Guarante
         check_determinism: false,
         progress,
     };
-    let simulate = scenario.simulate(&scenario.large, Runner::Fast, &how)?;
+    let simulate = scenario.run_seeds(&scenario.large_settings(), Runner::Fast, &how)?;
     let quick = SimulateOptions { refine: 0, progress: false, ..how };
     let first = SimulateOptions { seeds: FIRST_SEEDS, ..quick.clone() };
-    let begin = scenario.simulate(&scenario.large, Runner::Fast, &first)?.digest;
+    let begin = scenario.run_seeds(&scenario.large_settings(), Runner::Fast, &first)?.digest;
     let mut line = Guarantee::of(scenario, check.as_ref(), &simulate, begin);
     // A finite run can't violate a liveness property, except the one that every call returns.
     let judged = simulate.liveness.iter().all(|property| *property == CALLS_RETURN);
@@ -356,9 +356,9 @@ fn one(scenario: &AnyScenario, progress: bool, options: &Run) -> Result<Guarante
 }
 
 /// The checker's report of a scenario's small world; `None` if it can only be simulated.
-pub fn checked(scenario: &AnyScenario, progress: bool) -> Result<Option<CheckReport>, UsageError> {
+pub fn checked(scenario: &AnyScenario, progress: bool) -> Result<Option<Report>, UsageError> {
     let how = CheckOptions { states_max: Some(STATES_MAX), progress, ..CheckOptions::default() };
-    let check = || scenario.check(&scenario.small, how);
+    let check = || scenario.model_check(&scenario.small_settings(), how);
     Ok(scenario.checkable().then(check).transpose()?)
 }
 
@@ -370,6 +370,6 @@ fn later_failure(
     let Range { start, end } = options.seeds;
     let seeds = end..end + 20 * (end - start);
     let later = SimulateOptions { seeds, until_failure: true, ..options };
-    let found = scenario.simulate(&scenario.large, Runner::Fast, &later)?;
+    let found = scenario.run_seeds(&scenario.large_settings(), Runner::Fast, &later)?;
     Ok(found.violations.first().map(|failure| failure.seed))
 }

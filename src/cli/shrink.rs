@@ -8,9 +8,9 @@ use serde_json::json;
 
 use crate::process::{self, Progress};
 use crate::report::regressions::{self, Evidence};
-use crate::run::{Agreement, Shrinking};
+use crate::run::{Agreement, ShrunkTrace};
 use crate::scenario::AnyScenario;
-use crate::trace::TraceFile;
+use crate::trace::Trace;
 use crate::trace::shrink::ShrinkOptions;
 
 use super::args::Shrink;
@@ -30,10 +30,10 @@ pub fn shrink(catalogue: &[AnyScenario], options: &Shrink) -> Status {
 }
 
 fn one(catalogue: &[AnyScenario], path: &Path, options: &Shrink, how: ShrinkOptions) -> Status {
-    let file = TraceFile::read(path)?;
+    let file = Trace::read(path)?;
     let scenario = super::of_saved_trace(catalogue, &file)?;
     may_save("--html", options.html.as_deref(), true)?;
-    let shrinking = scenario.shrink(&file, how)?;
+    let shrinking = scenario.shrink_trace(&file, how)?;
     // A second file in the regression corpus would be a second test.
     let is_kept = path.parent().is_some_and(|folder| folder.ends_with(regressions::FOLDER));
     let default = if is_kept { path.to_owned() } else { path.with_extension("min.json") };
@@ -66,8 +66,8 @@ fn every(
 ) -> Status {
     let folder = options.out.clone().unwrap_or_else(|| "reports".into());
     let scenarios = chosen(catalogue, globs)?;
-    let work = |n: usize| regressions::evidence(catalogue, scenarios[n], options.seeds, how);
-    let mut lines: Vec<Evidence> = Vec::new();
+    let work = |n: usize| regressions::counterexamples(catalogue, scenarios[n], options.seeds, how);
+    let mut lines = Vec::new();
     let count = scenarios.len();
     let progress = Progress::start("scenarios", Some(count as u64), !options.json);
     let found = parallel::all_with_progress(options.jobs, count, &progress, work);
@@ -99,12 +99,13 @@ fn every(
             false => Ok(0),
         };
     }
+    let lines = Vec::from_iter(lines.into_iter().map(Evidence::from));
     export::write(&folder.join("shrinking.md"), &regressions::table(&lines))?;
     Ok(0)
 }
 
-fn in_words(scenario: &str, shrinking: &Shrinking) -> String {
-    let Shrinking { before, after, shortest, tried, gave_up, .. } = shrinking;
+fn in_words(scenario: &str, shrinking: &ShrunkTrace) -> String {
+    let ShrunkTrace { before, after, shortest, tried, gave_up, .. } = shrinking;
     let shortest = match shortest {
         Some(file) => format!("; shortest: {}", counted(file.trace.len() - 1, "step")),
         None => String::new(),
@@ -121,12 +122,12 @@ fn in_words(scenario: &str, shrinking: &Shrinking) -> String {
     format!("{scenario}: {}; tried {tried}{gave_up}{shortest}", pairs.join(", "))
 }
 
-fn in_json(scenario: &str, shrinking: &Shrinking) -> serde_json::Value {
-    let Shrinking { before, after, shortest, tried, gave_up, .. } = shrinking;
+fn in_json(scenario: &str, shrinking: &ShrunkTrace) -> serde_json::Value {
+    let ShrunkTrace { before, after, shortest, tried, gave_up, .. } = shrinking;
     json!({
         "scenario": scenario, "before": before, "after": after, "tried": tried,
         "gave_up": gave_up, "shortest": shortest.as_ref().map(|file| file.trace.len() - 1),
-        "trace": shrinking.best().trace,
+        "trace": shrinking.best().trace, "settings": shrinking.best().settings,
     })
 }
 
@@ -134,7 +135,7 @@ fn in_json(scenario: &str, shrinking: &Shrinking) -> serde_json::Value {
 pub fn keep(
     catalogue: &[AnyScenario],
     scenario: &AnyScenario,
-    file: &TraceFile,
+    file: &Trace,
     seed: u64,
 ) -> Result<std::path::PathBuf, UsageError> {
     let mut file = file.clone();
@@ -142,7 +143,7 @@ pub fn keep(
         let twin = regressions::twin(catalogue, scenario, &violation.property);
         file.kept_by = twin.map(|twin| twin.name.to_owned());
     }
-    let shrinking = scenario.shrink(&file, ShrinkOptions::default())?;
+    let shrinking = scenario.shrink_trace(&file, ShrinkOptions::default())?;
     let name = format!("{}-seed-{seed}.json", scenario.name.replace('/', "-"));
     let path = Path::new("reports").join(regressions::FOLDER).join(name);
     save(&path, shrinking.best())?;

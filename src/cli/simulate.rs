@@ -4,16 +4,16 @@ use std::time::Duration;
 
 use crate::process;
 use crate::run::campaign::Sizes;
-use crate::run::{Agreement, FailedSeed, Runner, SimulateReport};
+use crate::run::{Agreement, Runner, SeedFailure, SimulationReport};
 use crate::scenario::AnyScenario;
 use crate::simulate::seeds::ENDLESS;
 use crate::simulate::shard::{Tally, sum};
 use crate::simulate::spread::Spread;
 use crate::simulate::{Campaign, Scheduler, SimulateOptions, WorldSize};
-use crate::trace::TraceFile;
+use crate::trace::Trace;
 
 use super::args::{Sampling, Shard, Simulate};
-use super::campaign::{Finding, TimeShares};
+use super::campaign::{SavedFailure, TimeShares};
 use super::shards::{self, Job, Results};
 use super::{
     Status, UNCHECKED, UsageError, chosen, export, focus, interrupted, layout, may_save, print,
@@ -39,7 +39,7 @@ pub fn simulate(catalogue: &[AnyScenario], options: &Simulate) -> Status {
             Ok(match &mut shares {
                 Some(shares) => shares.spend(|share| run(Some(share)))?,
                 None if is_campaign => run(None)?,
-                None => scenario.simulate(&sizes.large, job.runner, &how(options))?,
+                None => scenario.run_seeds(&sizes.large, job.runner, &how(options))?,
             })
         };
         return reported(catalogue, options, one, |report| report.violations.first());
@@ -60,9 +60,8 @@ pub fn shard_results(
     let own = SimulateOptions { seeds: shard.seeds(&job.seeds), ..how(options) };
     let mut results = Results::default();
     for scenario in scenarios {
-        let scenario = scenario.with_schedule(&job.set)?;
-        let (params, _) = scenario.simulated_with(&job.set)?;
-        let (instance, how, host) = scenario.hosted_by(&params, job.runner, &own)?;
+        let (settings, _) = scenario.simulated_with(&job.set)?;
+        let (instance, how, host) = scenario.hosted_by(&settings, job.runner, &own)?;
         let Some(tally) = Tally::of(&instance, &how, host) else { return Ok(None) };
         results.tallies.push(if options.no_time { tally.without_time() } else { tally });
     }
@@ -83,7 +82,7 @@ pub fn merged(catalogue: &[AnyScenario], options: &Simulate, shards: Vec<Vec<Tal
         report.notes.extend(spread.note());
         Ok(report)
     };
-    reported(catalogue, options, one, SimulateReport::smallest_failure)
+    reported(catalogue, options, one, SimulationReport::smallest_failure)
 }
 
 fn how(options: &Simulate) -> SimulateOptions {
@@ -109,8 +108,8 @@ fn campaign_of(options: &Simulate, share: Option<Duration>) -> Campaign {
 fn reported(
     catalogue: &[AnyScenario],
     options: &Simulate,
-    mut one: impl FnMut(&AnyScenario, &Sizes) -> Result<SimulateReport, UsageError>,
-    kept: fn(&SimulateReport) -> Option<&FailedSeed>,
+    mut one: impl FnMut(&AnyScenario, &Sizes) -> Result<SimulationReport, UsageError>,
+    kept: fn(&SimulationReport) -> Option<&SeedFailure>,
 ) -> Status {
     let mut reports = Vec::new();
     let scenarios = chosen(catalogue, std::slice::from_ref(&options.job.scenario))?;
@@ -120,11 +119,10 @@ fn reported(
     let (set, scheduler) = (&options.job.set, campaign_of(options, options.budget).scheduler);
     let mut listing = None;
     for scenario in scenarios.iter().take_while(|_| !process::interrupted()) {
-        let scenario = &scenario.with_schedule(set)?;
         let (sizes, left_out) = scenario.sizes_with(set, scheduler)?;
         let mut report = one(scenario, &sizes)?;
         report.notes.extend(left_out);
-        report.notes.extend(scenario.idle_nodes(&scenario.large, &sizes.large));
+        report.notes.extend(scenario.idle_nodes(&scenario.large_settings(), &sizes.large));
         if options.no_time {
             report.seconds = 0.0;
         }
@@ -132,7 +130,7 @@ fn reported(
         let is_wanted = scenarios.len() == 1 || report.agreement == Agreement::Otherwise;
         if options.budget.is_some() && is_wanted && options.save != Some(None) {
             let finding = shrunk_failure(scenario, &report, options)?;
-            report.notes.extend(finding.iter().map(Finding::note));
+            report.notes.extend(finding.iter().map(SavedFailure::note));
             listing = finding.map(|it| (it, scenario.clone()));
         } else {
             write_failure(catalogue, scenario, (&report, kept(&report)), options)?;
@@ -161,12 +159,12 @@ fn reported(
 /// Shrinks and saves the first failure of a campaign, if there is one.
 fn shrunk_failure(
     scenario: &AnyScenario,
-    report: &SimulateReport,
+    report: &SimulationReport,
     options: &Simulate,
-) -> Result<Option<Finding>, UsageError> {
+) -> Result<Option<SavedFailure>, UsageError> {
     let path = options.save.as_ref().and_then(Option::as_deref);
     let finding = match report.violations.first() {
-        Some(failure) => Finding::save(scenario, failure, path)?,
+        Some(failure) => SavedFailure::save(scenario, failure, path)?,
         None => None,
     };
     export::html(options.html.as_deref(), scenario, finding.as_ref().map(|it| &it.trace))?;
@@ -177,14 +175,14 @@ fn shrunk_failure(
 fn write_failure(
     catalogue: &[AnyScenario],
     scenario: &AnyScenario,
-    (report, failure): (&SimulateReport, Option<&FailedSeed>),
+    (report, failure): (&SimulationReport, Option<&SeedFailure>),
     options: &Simulate,
 ) -> Result<(), UsageError> {
     let Some(failure) = failure.filter(|_| options.save.is_some() || options.html.is_some()) else {
         return export::html(options.html.as_deref(), scenario, None);
     };
-    let hosted = (options.job.runner == Runner::Madsim).then(|| report.params.clone());
-    let file = TraceFile { hosted, ..failure.file(&scenario.name) }.found_with(scenario.property);
+    let hosted = (options.job.runner == Runner::Madsim).then(|| report.settings.clone());
+    let file = Trace { hosted, ..failure.counterexample(&scenario.name) };
     match &options.save {
         Some(Some(path)) => save(path, &file)?,
         Some(None) => {
@@ -197,9 +195,9 @@ fn write_failure(
 }
 
 /// The command to suggest after a simulation: it replays a failure, or tries other seeds.
-fn next_after_simulate(report: &SimulateReport, options: &Simulate) -> Option<String> {
+fn next_after_simulate(report: &SimulationReport, options: &Simulate) -> Option<String> {
     let set = repeated(&options.job.set) + &focus::repeated(options.property.as_deref());
-    let (name, program, end) = (&report.scenario, program(), report.next_seed());
+    let (name, program, end) = (&report.scenario, program(), report.seeds.end);
     let mut failed = report.violations.iter().map(|failure| failure.seed);
     match failed.next() {
         _ if options.job.runner == Runner::Madsim => None,

@@ -3,7 +3,7 @@
 
 use seedbed_support::plural::{counted, counted_as};
 
-use crate::check::Verdict;
+use crate::check::CheckOutcome;
 use crate::process::Progress;
 use crate::report::guarantees::Guarantee;
 use crate::run::{Agreement, Runner};
@@ -148,7 +148,7 @@ impl<'a> Outcome<'a> {
         let check = checked(scenario, false)?;
         let refine = if scenario.checkable() { REFINED } else { 0 };
         let how = SimulateOptions { refine, ..SimulateOptions::of(0..SEEDS) };
-        let simulate = scenario.simulate(&scenario.large, Runner::Fast, &how)?;
+        let simulate = scenario.run_seeds(&scenario.large_settings(), Runner::Fast, &how)?;
         let line = Guarantee::of(scenario, check.as_ref(), &simulate, String::new());
         let check = check.filter(|report| report.agreement != Agreement::AsExpected);
         let mut reports = Vec::from_iter(check.as_ref().map(ToString::to_string));
@@ -170,7 +170,8 @@ impl<'a> Outcome<'a> {
     /// Whether the properties hold in every interleaving. A guided search covers only the runs
     /// that begin with its given steps.
     fn is_proved(&self) -> bool {
-        let holds = self.line.checked.as_ref().is_some_and(|it| it.verdict == Verdict::Holds);
+        let holds =
+            self.line.checked.as_ref().is_some_and(|it| it.verdict == CheckOutcome::Holds.into());
         holds && self.is_expected() && !self.scenario.is_guided()
     }
 

@@ -13,5 +13,7 @@ pub mod model;
 #[doc(hidden)]
 pub mod process;
 pub mod protocol;
+#[doc(hidden)]
+pub mod released;
 pub mod simulate;
 pub mod world;

@@ -164,7 +164,8 @@ impl AnyScenario {
     pub fn visit(&self, params: &Params, seeds: u64) -> Result<Vec<Visited>, Unsupported> {
         let instance = self.searchable(self.instance(params))?;
         // In a timed world the simulator must use the checker's ticks.
-        let params = if instance.timed() { params.clone() } else { fine_grained(params) };
+        let params =
+            if instance.timed() { params.clone() } else { (&fine_grained(&params.into())).into() };
         Ok(visited(&self.instance(&params), 0..seeds)?)
     }
 }
@@ -175,6 +176,7 @@ impl AnyScenario {
 /// # Errors
 /// If a log does not refine the world, which is an error in an engine.
 pub fn visited(instance: &Arc<Instance>, seeds: Range<u64>) -> Result<Vec<Visited>, NotRefined> {
+    let instance = &Instance::entered(instance);
     let mut seen = Seen { states: HashMap::new(), transitions: HashSet::new() };
     let mut curve = Vec::new();
     let total = seeds.end.saturating_sub(seeds.start);

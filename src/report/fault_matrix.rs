@@ -7,7 +7,7 @@ use std::sync::Arc;
 use seedbed_support::sorting::CompactSort;
 use serde::{Deserialize, Serialize};
 
-use crate::check::{self, CheckOptions, Verdict};
+use crate::check::{self, CheckOptions, CheckOutcome};
 use crate::process;
 use crate::protocol::NodeId;
 use crate::protocol::named_fault::is_valid_name;
@@ -15,10 +15,13 @@ use crate::run::fine_grained;
 use crate::scenario::AnyScenario;
 use crate::simulate::{self, Run};
 use crate::trace::ending::words_with_ending;
-use crate::trace::shrink::{self, ShrinkOptions, Shrunk};
-use crate::trace::{self, TraceFile};
-use crate::world::refine::refine;
-use crate::world::{Clocks, Faults, Instance, Links, Params, Partition, PartitionKind, Violation};
+use crate::trace::shrink::{self, ShrinkOptions};
+use crate::trace::{self, Trace, TraceFile};
+use crate::world::refine::refined_path;
+use crate::world::verify::Violation;
+use crate::world::{
+    Clocks, Faults, Finding, Instance, Links, Params, Partition, PartitionKind, Settings,
+};
 
 /// The kinds of fault: the columns of the matrix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -280,11 +283,23 @@ impl BrokenCell {
 
     /// Its trace as a trace file, for a replay. `scenario` may be the name of its row.
     pub fn file(&self, scenario: &str) -> TraceFile {
+        self.counterexample(scenario).into()
+    }
+
+    pub(super) fn counterexample(&self, scenario: &str) -> Trace {
         let (scenario, _) = parts_of(scenario);
         let (property, reason) = (self.property.clone(), self.reason.clone());
-        let file =
-            TraceFile::new(scenario, "the guarantee matrix", &self.params, self.trace.clone());
-        TraceFile { violation: Some(Violation { property, reason }), cycle: self.cycle, ..file }
+        let file = Trace::new(
+            scenario,
+            "the guarantee matrix",
+            &(&self.params).into(),
+            self.trace.clone(),
+        );
+        Trace {
+            violation: Some(Finding::from(&Violation { property, reason })),
+            cycle: self.cycle,
+            ..file
+        }
     }
 }
 
@@ -324,7 +339,7 @@ impl AnyScenario {
     /// soon as the fault has changed an outcome.
     pub(crate) fn sample_until(&self, fault: Fault, seeds: RangeInclusive<u64>) -> Option<Sampled> {
         let build = |params: &Params| self.instance(params);
-        let large = fine_grained(&self.large);
+        let large = Params::from(&fine_grained(&self.large_settings()));
         let (mut sampled, failed) = sample_until(&build, &large, fault, seeds)?;
         let nodes_min = self.small.nodes.min(large.nodes);
         sampled.broken = failed.and_then(|run| evidence(&build, nodes_min, run));
@@ -336,7 +351,7 @@ impl AnyScenario {
     pub(crate) fn violated_in(&self, params: &Params, run: &BrokenCell) -> Option<BrokenCell> {
         let instance = self.searchable(self.instance(params)).ok()?;
         instance.fits().ok()?;
-        let replayed = trace::replay_file(&instance, &run.file(&self.name)).ok()?;
+        let replayed = trace::replay_trace(&instance, &run.counterexample(&self.name)).ok()?;
         let violation = replayed.violation.filter(|found| found.property == run.property)?;
         let (reason, params) = (violation.reason, instance.params.clone());
         Some(BrokenCell { reason, params, ..run.clone() })
@@ -355,18 +370,21 @@ pub fn exhaust(
         return Exhausted::Not;
     };
     let states_max = Some(options.states_max);
-    let found = check::check(&instance, CheckOptions { states_max, ..CheckOptions::default() });
+    let instance = Instance::entered(&instance);
+    let found =
+        check::model_check(&instance, CheckOptions { states_max, ..CheckOptions::default() });
     match found.verdict {
         // A property may be asked for only under other faults.
-        Verdict::Holds | Verdict::Vacuous { .. } => Exhausted::Holds(found.states),
-        Verdict::Incomplete { .. } => Exhausted::CutShort(found.states),
-        Verdict::Violated(violation) => {
+        CheckOutcome::Holds | CheckOutcome::Vacuous { .. } => Exhausted::Holds(found.states),
+
+        CheckOutcome::Violated(violation) => {
             let (trace, cycle) = words_with_ending(&instance, &found.trace, Some(&violation));
-            let Violation { property, reason } = violation;
+            let Finding { property, reason, .. } = violation;
             let (params, cycle) = (instance.params.clone(), found.cycle.or(cycle));
             let cell = BrokenCell { property, reason, trace, params, seed: None, cycle };
             Exhausted::Breaks(Box::new(cell))
         }
+        _ => Exhausted::CutShort(found.states),
     }
 }
 
@@ -442,17 +460,23 @@ pub fn evidence(
         let Violation { property, reason } = violation;
         BrokenCell { property, reason, trace, params, seed: Some(seed), cycle: None }
     };
-    let log = run.trace();
+    let log = run.transitions();
     if !run.world.machine.keeps_states() {
-        return Some(cell(violation, run.world.trace(&log), params));
+        return Some(cell(violation, run.world.stored_steps(&log), params));
     }
-    let path = refine(&run.world, &log).ok()?.path;
+    let path = refined_path(&run.world, &log).ok()?.path;
     let options = ShrinkOptions { steps_max: 100_000, states_max: 0 };
+    let build = &|settings: &Settings| Instance::entered(&build(&settings.into()));
     match shrink::shrink_steps(&run.world, build, &path, nodes_min, options) {
-        Ok(Shrunk { smallest, .. }) if smallest.violation.property == violation.property => {
-            let (trace, cycle) = smallest.words(&run.world, &build(&smallest.params));
-            Some(BrokenCell { cycle, ..cell(smallest.violation, trace, smallest.params) })
+        Ok(shrink::ShrunkRun { smallest, .. })
+            if smallest.violation.property == violation.property =>
+        {
+            let (trace, cycle) = smallest.words(&run.world, &build(&smallest.settings));
+            Some(BrokenCell {
+                cycle,
+                ..cell(smallest.violation.into(), trace, (&smallest.settings).into())
+            })
         }
-        _ => Some(cell(violation, run.world.trace(&path), params)),
+        _ => Some(cell(violation, run.world.stored_steps(&path), params)),
     }
 }

@@ -9,7 +9,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::check::Verdict;
 use crate::run::{Agreement, CheckReport, SimulateReport};
-use crate::world::Violation;
+#[cfg(feature = "cli")]
+use crate::run::{Report, SimulationReport};
+use crate::world::verify::Violation;
 
 use super::matrix::{self, Row};
 use super::on_madsim::OnMadsim;
@@ -95,11 +97,12 @@ impl Guarantee {
     #[cfg(feature = "cli")]
     pub(crate) fn of(
         scenario: &crate::scenario::AnyScenario,
-        check: Option<&CheckReport>,
-        simulate: &SimulateReport,
+        check: Option<&Report>,
+        simulate: &SimulationReport,
         begin: String,
     ) -> Guarantee {
-        let mut line = Guarantee::new(scenario.about, check, simulate, begin);
+        let (check, simulate) = (check.cloned().map(CheckReport::from), simulate.clone().into());
+        let mut line = Guarantee::new(scenario.about, check.as_ref(), &simulate, begin);
         if let Some(checked) = line.checked.as_mut().filter(|_| scenario.is_guided()) {
             checked.world += GUIDED_WORLD;
         }
@@ -229,7 +232,26 @@ pub struct Guarantees {
 }
 
 impl Guarantees {
-    /// The contents of `guarantees.json`.
+    /// The contents of `guarantees.json`: the results, and the settings of each scenario.
+    #[cfg(feature = "cli")]
+    pub(crate) fn with_settings(
+        &self,
+        catalogue: &[crate::scenario::AnyScenario],
+    ) -> impl Serialize {
+        #[derive(Serialize)]
+        struct File<'a, S> {
+            #[serde(flatten)]
+            results: &'a Guarantees,
+            settings: BTreeMap<&'a str, S>,
+        }
+        let settings = self.scenarios.iter().filter_map(|line| {
+            let scenario = crate::scenario::named(catalogue, &line.scenario)?;
+            Some((&*line.scenario, scenario.declared_settings()))
+        });
+        File { results: self, settings: settings.collect() }
+    }
+
+    /// The results as JSON.
     pub fn json(&self) -> String {
         super::json(self)
     }

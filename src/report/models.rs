@@ -8,7 +8,7 @@ use crate::check::{CheckOptions, Verdict};
 use crate::judge::{self, Model, models};
 use crate::run::{Unsupported, fine_grained};
 use crate::scenario::{AnyScenario, Profile};
-use crate::trace::{self, TraceFile};
+use crate::trace::{self, Trace, TraceFile};
 use crate::world::{Entry, HistoryForm, Words};
 use crate::{process, simulate};
 
@@ -196,7 +196,8 @@ impl Cell {
         match found.verdict {
             Verdict::Holds => {}
             Verdict::Violated(_) => {
-                let run = TraceFile::new(&judged.name, "check", &found.params, found.trace);
+                let run =
+                    Trace::new(&judged.name, "check", &(&found.params).into(), found.trace).into();
                 return Cell::after(judged, model, run, None);
             }
             Verdict::Incomplete { reason } | Verdict::Vacuous { reason } => {
@@ -211,7 +212,7 @@ impl Cell {
                 seed,
             );
         }
-        let large = judged.instance(&fine_grained(&judged.large));
+        let large = judged.instantiate(&fine_grained(&judged.large_settings()));
         for seed in 0..seeds {
             let run = simulate::run(&large, seed);
             if run.violation.is_some() {

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::judge::report::markup::{self, Assets};
 use crate::scenario::{AnyScenario, named};
-use crate::trace::{TraceFile, VERSION, viewer};
+use crate::trace::{Trace, VERSION, viewer};
 
 use super::fault_matrix::{BrokenCell, Fault, parts_of};
 use super::guarantees::Guarantees;
@@ -123,7 +123,7 @@ fn viewer_data(
     let scenario = scenario.with_only_fault(only);
     // Other columns may share this data, so it names the column whose settings it has.
     let from = format!("guarantees, under {}", fault.name());
-    let data = scenario.viewer_data(&TraceFile { from, ..broken.file(name) });
+    let data = scenario.viewer_data(&Trace { from, ..broken.counterexample(name) });
     data.map(|data| data.to_string()).map_err(|error| error.to_string())
 }
 

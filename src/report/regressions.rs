@@ -9,12 +9,12 @@ use std::path::{Path, PathBuf};
 use seedbed_support::sorting::CompactSort;
 use seedbed_support::spelling::closest;
 
-use crate::run::{Agreement, Runner, Shrinking, Unsupported};
+use crate::run::{Agreement, Runner, Shrinking, ShrunkTrace, Unsupported};
 use crate::scenario::{AnyScenario, named};
 use crate::simulate::SimulateOptions;
 use crate::trace::shrink::{ShrinkOptions, Size};
-use crate::trace::{TraceFile, VERSION};
-use crate::world::{Expect, Params, Violation};
+use crate::trace::{Trace, TraceFile};
+use crate::world::{Expect, Settings};
 
 /// The folder of the corpus, below the folder of the reports.
 pub const FOLDER: &str = "regressions";
@@ -41,15 +41,20 @@ pub fn twin<'a>(
     same.or(twins.first()).copied()
 }
 
-/// The world in which a twin replays a trace. This is the trace's own world if the two have the
-/// same small world. Otherwise the broken variant may violate an assumption about the world, so the
-/// twin's own world is used.
-fn world_of_twin(scenario: &AnyScenario, twin: &AnyScenario, params: &Params) -> Params {
-    if scenario.small == twin.small {
-        return params.clone();
+/// The world in which the twin follows a trace. It has the trace's size, and where the two
+/// scenarios differ in their settings, the twin's own.
+fn world_of_twin(scenario: &AnyScenario, twin: &AnyScenario, traced: &Settings) -> Settings {
+    let mut world = traced.without_optional();
+    if scenario.small != twin.small {
+        world = twin.small_settings();
+        (world.nodes, world.clients) = (traced.nodes, traced.clients);
+        (world.calls, world.scale) = (traced.calls, traced.scale);
     }
-    let Params { nodes, clients, calls, scale, .. } = *params;
-    Params { nodes, clients, calls, scale, ..twin.small.clone() }
+    let [own, of_twin] = [scenario, twin].map(|it| it.instance(&it.small).settings().stated());
+    if own == of_twin {
+        world.overlay(traced);
+    }
+    world
 }
 
 /// The error message for a trace whose scenario is not in the list. It suggests similar names,
@@ -101,10 +106,10 @@ pub struct Regressed {
 /// Whether a file of the corpus belongs to a protocol that has no scenario in the list.
 #[doc(hidden)]
 pub fn is_of_others(catalogue: &[AnyScenario], path: &Path) -> bool {
-    let own = |file: &TraceFile| {
+    let own = |file: &Trace| {
         catalogue.iter().any(|it| file.scenario.split('/').next() == Some(it.protocol()))
     };
-    TraceFile::read(path).is_ok_and(|file| !own(&file))
+    Trace::read(path).is_ok_and(|file| !own(&file))
 }
 
 /// Replays one file of the corpus with its scenario and with the twin that it names. Returns the
@@ -115,7 +120,7 @@ pub fn is_of_others(catalogue: &[AnyScenario], path: &Path) -> bool {
 /// property, too.
 pub fn replay_file(catalogue: &[AnyScenario], path: &Path) -> Result<String, Regressed> {
     let name = path.display().to_string();
-    let file = TraceFile::read(path).map_err(|error| {
+    let file = Trace::read(path).map_err(|error| {
         let text = error.to_string();
         let reason = text.strip_prefix(&format!("{name}: ")).unwrap_or(&text).to_owned();
         let next = "restore it from version control, or delete it".to_owned();
@@ -126,17 +131,17 @@ pub fn replay_file(catalogue: &[AnyScenario], path: &Path) -> Result<String, Reg
     let known = |name: &str| named(catalogue, name).ok_or_else(|| bad(renamed(catalogue, name)));
     let scenario = known(&file.scenario)?;
     // This trace is of an old violation, which must not come back.
-    if scenario.expect(&file.params) == Expect::Holds {
-        let again = scenario.violated_again(&file).map_err(|error| bad(error.to_string()))?;
+    if scenario.expected(&file.settings) == Expect::Holds {
+        let again = scenario.reproduce(&file).map_err(|error| bad(error.to_string()))?;
         return match again.and_then(|again| again.violation) {
             None => Ok(file.scenario),
             Some(violation) => Err(bad(format!("{} violates {violation}", file.scenario))),
         };
     }
-    let replayed = scenario.replay(&file).map_err(|error| bad(error.to_string()))?;
-    let property = |violation: &Option<Violation>| violation.as_ref().map(|v| v.property.clone());
-    if property(&replayed.violation) != property(&file.violation) {
-        let (recorded, found) = (property(&file.violation), property(&replayed.violation));
+    let replayed = scenario.replay_trace(&file).map_err(|error| bad(error.to_string()))?;
+    let recorded = file.violation.as_ref().map(|violation| violation.property.clone());
+    let found = replayed.violation.map(|violation| violation.property);
+    if found != recorded {
         return Err(bad(format!(
             "the file records {}, but the replay finds {}",
             described(recorded),
@@ -145,8 +150,8 @@ pub fn replay_file(catalogue: &[AnyScenario], path: &Path) -> Result<String, Reg
     }
     if let Some(name) = &file.kept_by {
         let twin = known(name)?;
-        let world = world_of_twin(scenario, twin, &file.params);
-        let followed = twin.lenient_replay((scenario, &file), &world);
+        let world = world_of_twin(scenario, twin, &file.settings);
+        let followed = twin.replay_leniently((scenario, &file), &world);
         let followed = followed.map_err(|error| bad(error.to_string()))?;
         if let Some(violation) = followed.violation {
             return Err(bad(format!("{name}, which should be correct, violates {violation}")));
@@ -227,6 +232,41 @@ pub fn evidence(
     seeds_max: u64,
     options: ShrinkOptions,
 ) -> Result<Option<Evidence>, Unsupported> {
+    Ok(counterexamples(catalogue, scenario, seeds_max, options)?.map(Evidence::from))
+}
+
+/// The current form of [`Evidence`].
+pub(crate) struct Counterexamples {
+    pub scenario: String,
+    property: &'static str,
+    seed: Option<u64>,
+    pub shrinking: ShrunkTrace,
+    in_small: Option<Trace>,
+}
+
+#[cfg(feature = "cli")]
+impl Counterexamples {
+    /// The shortest of them.
+    pub fn best(&self) -> &Trace {
+        let shrunk = self.shrinking.best();
+        self.in_small.as_ref().filter(|it| it.trace.len() < shrunk.trace.len()).unwrap_or(shrunk)
+    }
+}
+
+impl From<Counterexamples> for Evidence {
+    fn from(found: Counterexamples) -> Self {
+        let Counterexamples { scenario, property, seed, shrinking, in_small } = found;
+        let (shrinking, in_small) = (shrinking.into(), in_small.map(TraceFile::from));
+        Evidence { scenario, property, seed, shrinking, in_small }
+    }
+}
+
+pub(crate) fn counterexamples(
+    catalogue: &[AnyScenario],
+    scenario: &AnyScenario,
+    seeds_max: u64,
+    options: ShrinkOptions,
+) -> Result<Option<Counterexamples>, Unsupported> {
     let Some(property) = scenario.expect(&scenario.small).violated() else { return Ok(None) };
     if !scenario.checkable() {
         return Ok(None);
@@ -238,31 +278,27 @@ pub fn evidence(
     // A finite run in which nothing has happened for long is no proof that nothing ever will.
     let small = scenario.instance(&scenario.small);
     let failed = failed.filter(|_| small.liveness().all(|(_, name, _)| name != property));
-    let failed = failed.map(|(_, file)| TraceFile { kept_by, ..file });
+    let failed = failed.map(|(_, file)| Trace { kept_by, ..file });
     let Some(file) = failed.or_else(|| in_small.clone()) else { return Ok(None) };
-    let shrinking = scenario.shrink(&file, options)?;
-    Ok(Some(Evidence { scenario: scenario.name.clone(), property, seed, shrinking, in_small }))
+    let shrinking = scenario.shrink_trace(&file, options)?;
+    Ok(Some(Counterexamples {
+        scenario: scenario.name.clone(),
+        property,
+        seed,
+        shrinking,
+        in_small,
+    }))
 }
 
 /// The checker's trace of the variant's small world, if it violates the expected property.
 fn shortest_in_small(
     scenario: &AnyScenario,
     kept_by: Option<String>,
-) -> Result<Option<TraceFile>, Unsupported> {
-    let checked = scenario.check(&scenario.small, crate::check::CheckOptions::default())?;
+) -> Result<Option<Trace>, Unsupported> {
+    let checked =
+        scenario.model_check(&scenario.small_settings(), crate::check::CheckOptions::default())?;
     let expected = checked.agreement == Agreement::AsExpected;
-    let violation = checked.verdict.violation().filter(|_| expected).cloned();
-    Ok(violation.map(|violation| TraceFile {
-        version: VERSION,
-        scenario: scenario.name.to_owned(),
-        from: "check".to_owned(),
-        violation: Some(violation),
-        kept_by,
-        params: checked.params,
-        hosted: None,
-        trace: checked.trace,
-        cycle: checked.cycle,
-    }))
+    Ok(checked.counterexample().filter(|_| expected).map(|trace| Trace { kept_by, ..trace }))
 }
 
 /// The first seed of the large world that violates a property, and its trace.
@@ -270,7 +306,7 @@ fn first_failure(
     scenario: &AnyScenario,
     property: &str,
     seeds_max: u64,
-) -> Result<Option<(u64, TraceFile)>, Unsupported> {
+) -> Result<Option<(u64, Trace)>, Unsupported> {
     let mut next = 0;
     while next < seeds_max {
         let how = SimulateOptions {
@@ -281,21 +317,11 @@ fn first_failure(
             check_determinism: false,
             progress: false,
         };
-        let mut report = scenario.simulate(&scenario.large, Runner::Fast, &how)?;
+        let mut report = scenario.run_seeds(&scenario.large_settings(), Runner::Fast, &how)?;
         let Some(failure) = report.violations.pop() else { return Ok(None) };
         next = failure.seed + 1;
         if failure.violation.property == property {
-            let file = TraceFile {
-                version: VERSION,
-                scenario: scenario.name.to_owned(),
-                from: format!("simulate, seed {}", failure.seed),
-                violation: Some(failure.violation),
-                kept_by: None,
-                params: failure.params,
-                hosted: None,
-                trace: failure.log.trace(),
-                cycle: None,
-            };
+            let file = failure.counterexample(&scenario.name);
             return Ok(Some((failure.seed, file)));
         }
     }

@@ -1,7 +1,7 @@
 //! Reads a saved trace as a run of a scenario, unless it is a trace of another protocol.
 
 use crate::scenario::AnyScenario;
-use crate::trace::TraceFile;
+use crate::trace::Trace;
 use crate::trace::adapted::Adapted;
 
 use super::Unsupported;
@@ -16,8 +16,8 @@ impl AnyScenario {
     ///
     /// A trace whose scenario names this protocol is always adapted. Any other trace is adapted if
     /// it resembles the runs of this protocol, which may have been renamed.
-    pub(crate) fn read(&self, file: &TraceFile) -> Result<Adapted, Unsupported> {
-        let run = Adapted::read(self.world_of(file, &file.params)?, file);
+    pub(crate) fn read(&self, file: &Trace) -> Result<Adapted, Unsupported> {
+        let run = Adapted::read(self.world_of(file, &file.settings)?, file);
         if protocol_of(&file.scenario) != protocol_of(&self.name) && !run.resembles(file) {
             return Err(self.other_protocol(file));
         }
@@ -31,7 +31,7 @@ impl AnyScenario {
     pub(crate) fn accepts_origin(
         &self,
         catalogue: &[AnyScenario],
-        file: &TraceFile,
+        file: &Trace,
     ) -> Result<(), Unsupported> {
         let Some(origin) = crate::scenario::named(catalogue, &file.scenario) else { return Ok(()) };
         if protocol_of(&origin.name) == protocol_of(&self.name) {
@@ -46,7 +46,7 @@ impl AnyScenario {
         Err(self.other_protocol(file))
     }
 
-    fn other_protocol(&self, file: &TraceFile) -> Unsupported {
+    fn other_protocol(&self, file: &Trace) -> Unsupported {
         Unsupported::OtherProtocol(self.name.clone(), file.scenario.clone())
     }
 }

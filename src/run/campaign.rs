@@ -9,18 +9,18 @@ use seedbed_support::plural::counted;
 use crate::scenario::AnyScenario;
 use crate::simulate::campaign::{Size, medium};
 use crate::simulate::{self, Campaign, Effort, FINDINGS_MAX, Scheduler, WorldSize};
-use crate::world::{Instance, Params};
+use crate::world::{Instance, Settings};
 
-use super::simulate::Runner;
-use super::simulate_report::SimulateReport;
+use super::runner::Runner;
+use super::simulate_report::SimulationReport;
 use super::{Unsupported, fine_grained};
 
 /// The settings of a scenario's small and large world, as a simulation runs them.
 #[derive(Clone, Debug)]
 pub(crate) struct Sizes {
     /// `None` if the small world does not accept the settings of the command.
-    pub small: Option<Params>,
-    pub large: Params,
+    pub small: Option<Settings>,
+    pub large: Settings,
 }
 
 /// The world of one size, for each kind of scheduler.
@@ -68,8 +68,8 @@ impl Worlds {
         let mut notes = vec![format!("schedulers: {}", Vec::from_iter(schedulers).join(", "))];
         if self.size == WorldSize::Varied {
             notes.extend(sizes.iter().map(|(size, runs)| {
-                let params = &self.by_size[*size as usize].for_choices.params;
-                format!("the {size} world in {}: {params}", counted(runs, "run"))
+                let settings = &self.by_size[*size as usize].for_choices.settings();
+                format!("the {size} world in {}: {settings}", counted(runs, "run"))
             }));
         }
         notes
@@ -83,8 +83,11 @@ impl AnyScenario {
     /// # Errors
     /// If the settings of the large world are not valid.
     #[doc(alias("simulate_for", "time budget"))]
-    pub fn campaign(&self, campaign: &Campaign) -> Result<SimulateReport, Unsupported> {
-        let sizes = Sizes { small: Some(self.small.clone()), large: self.large.clone() };
+    pub fn run_campaign(&self, campaign: &Campaign) -> Result<SimulationReport, Unsupported> {
+        let sizes = Sizes {
+            small: Some(self.small_settings().clone()),
+            large: self.large_settings().clone(),
+        };
         self.campaign_in(&sizes, campaign)
     }
 
@@ -93,7 +96,7 @@ impl AnyScenario {
         &self,
         sizes: &Sizes,
         campaign: &Campaign,
-    ) -> Result<SimulateReport, Unsupported> {
+    ) -> Result<SimulationReport, Unsupported> {
         let worlds = self.worlds(sizes, campaign)?;
         let large = &worlds.by_size[Size::Large as usize].for_latency;
         if campaign.options.refine > 0 {
@@ -102,7 +105,7 @@ impl AnyScenario {
         let effort = Effort { budget: campaign.budget, ..Effort::default() };
         let (found, _) = simulate::simulate_seeds(large, &campaign.options, effort, |seed| {
             let (instance, scheduler) = worlds.of_seed(seed);
-            simulate::run_with(instance, seed, scheduler)
+            simulate::run_scheduled(instance, seed, scheduler)
         });
         let mut notes = worlds.coverage(&found.seeds);
         if !found.marks.is_empty() {
@@ -131,23 +134,26 @@ impl AnyScenario {
 
     /// The worlds of a campaign.
     pub(crate) fn worlds(&self, sizes: &Sizes, campaign: &Campaign) -> Result<Worlds, Unsupported> {
-        let sized = |size, params: &Params| {
-            let for_latency = self.simulated(params, &fine_grained(params));
-            for_latency.fits()?;
-            let for_choices = self.simulated(params, params);
+        let sized = |size, settings: &Settings| {
+            let for_latency = self.simulated(settings, &fine_grained(settings));
+            for_latency.validate()?;
+            let for_choices = self.simulated(settings, settings);
             Ok::<_, Unsupported>(SizedWorld { size, for_latency, for_choices })
         };
         let large = sized(Size::Large, &sizes.large)?;
         // A scenario may expect another result of another size.
-        let smaller = |size, params: Params| {
-            sized(size, &params).ok().filter(|it| it.for_latency.expect == large.for_latency.expect)
+        let smaller = |size, settings: Settings| {
+            sized(size, &settings)
+                .ok()
+                .filter(|it| it.for_latency.expect == large.for_latency.expect)
         };
         let small = sizes.small.as_ref().filter(|_| campaign.size == WorldSize::Varied);
         let medium = small.map(|small| medium(small, &sizes.large)).filter(|it| *it != sizes.large);
         let medium =
             medium.and_then(|it| smaller(Size::Medium, it)).unwrap_or_else(|| large.clone());
         // Only the model checker supports prompt servers.
-        let small = small.and_then(|small| smaller(Size::Small, small.clone().prompt(false)));
+        let small =
+            small.and_then(|small| smaller(Size::Small, small.with(|it| it.prompt = false)));
         let by_size = [small.unwrap_or_else(|| medium.clone()), medium, large];
         Ok(Worlds { by_size, scheduler: campaign.scheduler, size: campaign.size })
     }

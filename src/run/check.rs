@@ -7,17 +7,16 @@ use seedbed_support::plural::counted;
 use crate::check::guided::check_after;
 use crate::check::reduce::Reduce;
 use crate::check::scale::Scale;
-use crate::check::{CheckOptions, Checked, Search, Verdict, check_with};
+use crate::check::{CheckOptions, CheckOutcome, Search, SearchResult, model_check_with};
 use crate::process::peak_bytes;
 use crate::scenario::AnyScenario;
 use crate::trace;
 use crate::trace::ending::words_with_ending;
 use crate::trace::saved::with_start;
-use crate::world::old_schedule::is_timing;
-use crate::world::{Expect, Instance, Params};
+use crate::world::{Expect, Instance, Settings};
 
 use super::agreement::Agreement;
-use super::check_report::{CheckReport, check_agrees, schedule_note};
+use super::check_report::{Report, agreement_of_check};
 use super::vacuity::{
     beyond_horizon, clocks_in_vain, clocks_in_vain_in_runs, idle_partitions, missing_faults,
     uncovered,
@@ -25,39 +24,39 @@ use super::vacuity::{
 use super::{Unsupported, library};
 
 /// One search of an instance.
-type Engine<'a> = &'a dyn Fn(&Arc<Instance>, CheckOptions) -> Checked;
+type Engine<'a> = &'a dyn Fn(&Arc<Instance>, CheckOptions) -> SearchResult;
 
 impl AnyScenario {
-    /// Model-checks the scenario with these parameters: explores every interleaving.
+    /// Model-checks the scenario with these settings: explores every interleaving.
     ///
     /// # Errors
     /// If the scenario can only be simulated.
-    pub fn check(
+    pub fn model_check(
         &self,
-        params: &Params,
+        settings: &Settings,
         options: CheckOptions,
-    ) -> Result<CheckReport, Unsupported> {
-        self.check_from(params, &self.guide, options)
+    ) -> Result<Report, Unsupported> {
+        self.model_check_from(settings, &self.guide, options)
     }
 
     /// Model-checks only the runs that begin with `steps`, which are written as in a trace file.
     ///
     /// # Errors
     /// If the scenario can only be simulated, or a step is not possible.
-    pub fn check_from(
+    pub(crate) fn model_check_from(
         &self,
-        params: &Params,
+        settings: &Settings,
         steps: &[String],
         options: CheckOptions,
-    ) -> Result<CheckReport, Unsupported> {
+    ) -> Result<Report, Unsupported> {
         #[cfg(feature = "stateright")]
-        let check = crate::stateright::check;
+        let check = crate::stateright::model_check;
         #[cfg(not(feature = "stateright"))]
         let check = match options.search {
-            Search::Compact => crate::check::check,
+            Search::Compact => crate::check::model_check,
             _ => return Err(Unsupported::NoStateright),
         };
-        self.checked_by((&check, false), (params, steps), self.own(options))
+        self.checked_by((&check, false), (settings, steps), self.own(options))
     }
 
     /// Model-checks a state space that exceeds the memory of one process, with the processes,
@@ -66,15 +65,15 @@ impl AnyScenario {
     ///
     /// # Errors
     /// If the scenario can only be simulated, or a step is not possible.
-    pub fn check_with(
+    pub(crate) fn model_check_with(
         &self,
-        (params, steps): (&Params, Option<&[String]>),
+        (settings, steps): (&Settings, Option<&[String]>),
         options: CheckOptions,
         scale: &Scale,
-    ) -> Result<CheckReport, Unsupported> {
-        let check = |instance: &Arc<Instance>, options| check_with(instance, options, scale);
+    ) -> Result<Report, Unsupported> {
+        let check = |instance: &Arc<Instance>, options| model_check_with(instance, options, scale);
         let steps = steps.unwrap_or(&self.guide);
-        let mut report = self.checked_by((&check, true), (params, steps), self.own(options))?;
+        let mut report = self.checked_by((&check, true), (settings, steps), self.own(options))?;
         report.notes.extend(scale.stale());
         Ok(report)
     }
@@ -89,13 +88,14 @@ impl AnyScenario {
     fn checked_by(
         &self,
         (check, is_scaled): (Engine<'_>, bool),
-        (params, steps): (&Params, &[String]),
+        (settings, steps): (&Settings, &[String]),
         options: CheckOptions,
-    ) -> Result<CheckReport, Unsupported> {
-        let search =
-            |scenario: &AnyScenario, options| scenario.searched_by(check, (params, steps), options);
+    ) -> Result<Report, Unsupported> {
+        let search = |scenario: &AnyScenario, options| {
+            scenario.searched_by(check, (settings, steps), options)
+        };
         match (self.new_state_classes)() {
-            Some(classes) => library::check(self, (params, is_scaled), classes, &search, options),
+            Some(classes) => library::check(self, (settings, is_scaled), classes, &search, options),
             None => search(self, options),
         }
     }
@@ -103,11 +103,11 @@ impl AnyScenario {
     fn searched_by(
         &self,
         check: Engine<'_>,
-        (params, steps): (&Params, &[String]),
+        (settings, steps): (&Settings, &[String]),
         options: CheckOptions,
-    ) -> Result<CheckReport, Unsupported> {
-        let instance = self.searchable(self.instance(params))?;
-        instance.fits()?;
+    ) -> Result<Report, Unsupported> {
+        let instance = self.searchable(self.instantiate(settings))?;
+        instance.validate()?;
         if steps.is_empty() {
             return Ok(self.check_report(&instance, &options, check(&instance, options)));
         }
@@ -118,7 +118,7 @@ impl AnyScenario {
         let mut report = self.check_report(&instance, &options, found);
         let given = counted(run.len() - 1, "given step");
         report.notes.push(format!("the verdict covers only the runs that begin with the {given}"));
-        if report.verdict == Verdict::Holds
+        if report.verdict == CheckOutcome::Holds
             && report.agreement == Agreement::Otherwise
             && steps != self.guide
         {
@@ -132,12 +132,12 @@ impl AnyScenario {
         &self,
         instance: &Arc<Instance>,
         options: &CheckOptions,
-        found: Checked,
-    ) -> CheckReport {
-        let is_own = instance.params == self.instance(&self.small).params;
+        found: SearchResult,
+    ) -> Report {
+        let is_own = instance.settings() == self.instantiate(&self.small_settings()).settings();
         let missing: Vec<_> =
             instance.covers.iter().copied().filter(|mark| !found.marks.contains(mark)).collect();
-        let holds = matches!(found.verdict, Verdict::Holds | Verdict::Vacuous { .. });
+        let holds = matches!(found.verdict, CheckOutcome::Holds | CheckOutcome::Vacuous { .. });
         let idle = found.depth == 1 && found.exhausted;
         let reason = instance
             .vacuous()
@@ -146,29 +146,26 @@ impl AnyScenario {
             .filter(|_| instance.expect == Expect::Holds)
             .or_else(|| found.exhausted.then(|| clocks_in_vain(instance)).flatten());
         let verdict = match (found.verdict, reason) {
-            (Verdict::Holds, Some(reason)) => Verdict::Vacuous { reason },
+            (CheckOutcome::Holds, Some(reason)) => CheckOutcome::Vacuous { reason },
             (verdict, _) => verdict,
         };
-        let mut notes = match verdict {
-            Verdict::Violated(_) => Vec::from_iter(clocks_in_vain_in_runs(instance)),
-            Verdict::Holds => [beyond_horizon(instance), idle_partitions(instance)]
+        let notes = match verdict {
+            CheckOutcome::Violated(_) => Vec::from_iter(clocks_in_vain_in_runs(instance)),
+            CheckOutcome::Holds => [beyond_horizon(instance), idle_partitions(instance)]
                 .into_iter()
                 .flatten()
                 .chain(missing_faults(instance, &found.marks))
                 .collect(),
-            Verdict::Incomplete { .. } | Verdict::Vacuous { .. } => Vec::new(),
+            _ => Vec::new(),
         };
-        notes.extend(schedule_note(instance.schedule().stated().filter(|it| !is_timing(it))));
+
         let (trace, cycle) = words_with_ending(instance, &found.trace, verdict.violation());
-        CheckReport {
+        Report {
             scenario: self.name.to_owned(),
-            engine: match options.search {
-                Search::Compact => "compact",
-                Search::StaterightBfs => "stateright-bfs",
-                Search::StaterightDfs => "stateright-dfs",
-            },
-            agreement: match check_agrees(instance.expect, &verdict) {
-                Agreement::Otherwise if verdict == Verdict::Holds && !is_own => {
+            engine: options.search,
+            only_property: self.property,
+            agreement: match agreement_of_check(instance.expect, &verdict) {
+                Agreement::Otherwise if verdict == CheckOutcome::Holds && !is_own => {
                     Agreement::Elsewhere
                 }
                 agreement => agreement,
@@ -185,7 +182,7 @@ impl AnyScenario {
             drops_resends: found.drops_resends,
             marks: found.marks,
             missing_marks: if holds { missing } else { Vec::new() },
-            params: instance.params.clone(),
+            settings: instance.settings().clone(),
             seconds: found.seconds,
             peak_bytes: peak_bytes(),
             trace,
@@ -195,22 +192,22 @@ impl AnyScenario {
         }
     }
 
-    /// Cross-checks a report against stateright's search with the same parameters, and describes
+    /// Cross-checks a report against stateright's search with the same settings, and describes
     /// the difference if there is one. stateright is an independent oracle: it does not use the
     /// transition cache, and has its own state store.
     ///
     /// # Errors
     /// If the scenario can only be simulated.
     #[cfg(feature = "stateright")]
-    pub fn second_opinion(
+    pub(crate) fn cross_check(
         &self,
-        params: &Params,
-        report: &CheckReport,
+        settings: &Settings,
+        report: &Report,
         options: CheckOptions,
     ) -> Result<Option<String>, Unsupported> {
         let options = CheckOptions { search: Search::StaterightBfs, ..options };
         let found =
-            self.checked_by((&crate::stateright::search, false), (params, &self.guide), options)?;
+            self.checked_by((&crate::stateright::search, false), (settings, &self.guide), options)?;
         Ok(report.difference(&found))
     }
 }

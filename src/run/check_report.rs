@@ -5,34 +5,26 @@ use std::collections::BTreeSet;
 use seedbed_support::plural::{counted, counted_as};
 use serde::Serialize;
 
-use crate::check::reduce::Reduction;
-use crate::check::{CountedCopies, Verdict};
-use crate::trace::TraceFile;
+use crate::check::reduce::ReductionSummary;
+use crate::check::{CheckOutcome, CountedCopies, Search};
+use crate::trace::Trace;
 use crate::trace::feasible::Feasibility;
-use crate::world::{Expect, Params};
+use crate::world::{Expect, Finding, Settings};
 
 use super::agreement::Agreement;
-
-/// Begins the note with the settings of a schedule. A report has no field for them.
-const SCHEDULE: &str = "schedule: ";
-
-/// The note on these settings of a schedule, if there are any.
-pub(super) fn schedule_note(settings: impl Iterator<Item = String>) -> Option<String> {
-    let settings = Vec::from_iter(settings);
-    (!settings.is_empty()).then(|| format!("{SCHEDULE}{}", settings.join(" ")))
-}
 
 /// The result of model-checking one scenario. `Display` gives the text that `seedbed check` prints.
 #[doc(alias = "model checking result")]
 #[derive(Clone, Debug, Serialize)]
-pub struct CheckReport {
+#[non_exhaustive]
+pub struct Report {
     /// The name of the scenario.
     pub scenario: String,
-    /// The search engine: `compact`, `stateright-bfs` or `stateright-dfs`.
-    pub engine: &'static str,
+    /// The search engine.
+    pub engine: Search,
     /// The verdict.
-    #[serde(flatten)]
-    pub verdict: Verdict,
+    #[serde(flatten, serialize_with = "CheckOutcome::serialize_as_verdict")]
+    pub verdict: CheckOutcome,
     /// Whether the search visited every reachable state.
     pub exhausted: bool,
     /// The number of distinct states.
@@ -40,7 +32,7 @@ pub struct CheckReport {
     /// The number of transitions. The initial state counts as one.
     pub transitions: usize,
     /// What the reduction saved, if one was requested or left something out.
-    pub reduction: Option<Reduction>,
+    pub reduction: Option<ReductionSummary>,
     /// The greatest depth that the search reached. The initial state has depth 1.
     pub depth: usize,
     /// The number of distinct histories that were checked.
@@ -63,8 +55,12 @@ pub struct CheckReport {
     pub missing_marks: Vec<&'static str>,
     /// Whether the result is the one that the scenario expects.
     pub agreement: Agreement,
-    /// The scenario's parameters.
-    pub params: Params,
+    /// The settings. JSON also has the released key `params`.
+    #[serde(flatten, serialize_with = "Settings::serialize_with_params")]
+    pub settings: Settings,
+    /// The only property that was checked, if one was selected.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub only_property: Option<&'static str>,
     /// The run time in seconds.
     pub seconds: f64,
     /// The process's peak memory use, in bytes.
@@ -80,29 +76,28 @@ pub struct CheckReport {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub in_time: Option<Feasibility>,
     /// Remarks on the result, such as settings that were ignored.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    /// They are for people: no result depends on them.
     pub notes: Vec<String>,
 }
 
-impl CheckReport {
+impl Report {
     /// The trace file of the violation, if there is one.
-    pub fn file(&self) -> Option<TraceFile> {
+    pub fn counterexample(&self) -> Option<Trace> {
         let violation = Some(self.verdict.violation()?.clone());
-        let file = TraceFile::new(&self.scenario, "check", &self.params, self.trace.clone());
-        let schedule = self.notes.iter().filter_map(|note| note.strip_prefix(SCHEDULE));
-        let file = file.with_schedule(schedule.flat_map(|settings| settings.split(' ')));
-        Some(TraceFile { violation, cycle: self.cycle, ..file })
+        let file = Trace::new(&self.scenario, "check", &self.settings, self.trace.clone());
+        let property = self.only_property.map(str::to_owned);
+        Some(Trace { violation, property, cycle: self.cycle, ..file })
     }
 
     /// Describes how this report differs from another engine's result in the same world, if both
     /// searches ended.
-    pub fn difference(&self, other: &CheckReport) -> Option<String> {
+    pub fn difference(&self, other: &Report) -> Option<String> {
         // After a violation the counts may differ: engines stop at different points. Only one
         // engine checks liveness properties, after it has visited every state.
         let mut reductions = self.reduction.iter().chain(&other.reduction);
         let counts_less = reductions.any(|it| it.reduce.dead());
-        let found = |report: &CheckReport| {
-            let CheckReport { states, transitions, depth, marks, .. } = report;
+        let found = |report: &Report| {
+            let Report { states, transitions, depth, marks, .. } = report;
             if report.exhausted && counts_less {
                 return format!("{} histories, {marks:?}", report.histories);
             }
@@ -113,38 +108,40 @@ impl CheckReport {
             format!("{} {property:?}, {} actions", report.verdict.word(), report.trace.len())
         };
         let (ours, theirs) = (found(self), found(other));
-        let ended = |report: &CheckReport| {
-            report.exhausted || !matches!(report.verdict, Verdict::Incomplete { .. })
+        let ended = |report: &Report| {
+            report.exhausted || !matches!(report.verdict, CheckOutcome::Incomplete { .. })
         };
         let both = ended(self) && ended(other);
-        (both && ours != theirs)
-            .then(|| format!("{} found {ours}, and {} found {theirs}", self.engine, other.engine))
+        (both && ours != theirs).then(|| {
+            format!(
+                "{} found {ours}, and {} found {theirs}",
+                self.engine.name(),
+                other.engine.name()
+            )
+        })
     }
 }
 
 /// Compares a check's result with the expected one.
-pub fn check_agrees(expect: Expect, verdict: &Verdict) -> Agreement {
+pub(crate) fn agreement_of_check(expect: Expect, verdict: &CheckOutcome) -> Agreement {
     match (verdict, expect.violated()) {
-        (Verdict::Incomplete { .. }, _) => Agreement::Undecided,
-        (Verdict::Vacuous { .. }, _) => Agreement::Undecided,
-        (Verdict::Holds, None) => Agreement::AsExpected,
-        (Verdict::Violated(found), Some(expected)) if found.property == expected => {
+        (CheckOutcome::Incomplete { .. }, _) => Agreement::Undecided,
+        (CheckOutcome::Vacuous { .. }, _) => Agreement::Undecided,
+        (CheckOutcome::Holds, None) => Agreement::AsExpected,
+        (CheckOutcome::Violated(found), Some(expected)) if found.property == expected => {
             Agreement::AsExpected
         }
         _ => Agreement::Otherwise,
     }
 }
 
-impl std::fmt::Display for CheckReport {
+impl std::fmt::Display for Report {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let (verdict, agreement) = (self.verdict.word(), self.agreement);
-        writeln!(f, "{}: {verdict}{agreement} ({})", self.scenario, self.params)?;
-        match &self.verdict {
-            Verdict::Holds => {}
-            Verdict::Violated(violation) => writeln!(f, "  {violation}")?,
-            Verdict::Incomplete { reason } | Verdict::Vacuous { reason } => {
-                writeln!(f, "  {reason}")?;
-            }
+        writeln!(f, "{}: {verdict}{agreement} ({})", self.scenario, self.settings)?;
+        let violation = self.verdict.violation().map(Finding::to_string);
+        if let Some(reason) = violation.or_else(|| self.verdict.reason()) {
+            writeln!(f, "  {reason}")?;
         }
         for (n, action) in self.trace.iter().enumerate().skip(1) {
             if self.cycle.is_some_and(|cycle| n == cycle + 1) {
@@ -171,7 +168,7 @@ impl std::fmt::Display for CheckReport {
             writeln!(f, "{reduction}")?;
         }
         if let Some(in_time) = &self.in_time {
-            let drift = self.params.drift;
+            let drift = self.settings.drift;
             writeln!(f, "  with a clock drift of at most {drift}: {in_time}")?;
         }
         self.notes.iter().try_for_each(|note| writeln!(f, "  {note}"))?;
@@ -183,7 +180,7 @@ impl std::fmt::Display for CheckReport {
             counted_as(self.histories, "history", "histories"),
             self.seconds,
             self.peak_bytes >> 20,
-            self.engine
+            self.engine.name()
         )
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::protocol::NodeId;
 use crate::scenario::AnyScenario;
 use crate::simulate;
-use crate::world::{ActionKind, Params};
+use crate::world::{Settings, TransitionKind};
 
 /// The number of runs in which a node has the chance to take part.
 const SEEDS: u64 = 20;
@@ -14,20 +14,22 @@ const SEEDS: u64 = 20;
 const CALLS_MAX: u32 = 20;
 
 impl AnyScenario {
-    /// A note if `params` has more nodes than `declared`, and if some nodes get no call, and send
+    /// A note if `settings` has more nodes than `declared`, and if some nodes get no call, and send
     /// and receive no message.
-    pub(crate) fn idle_nodes(&self, declared: &Params, params: &Params) -> Option<String> {
-        if params.nodes <= declared.nodes {
+    pub(crate) fn idle_nodes(&self, declared: &Settings, settings: &Settings) -> Option<String> {
+        if settings.nodes <= declared.nodes {
             return None;
         }
-        let calls = params.calls.min(CALLS_MAX);
-        let instance = self.instance(&Params { calls, ..params.clone() });
+        let calls = settings.calls.min(CALLS_MAX);
+        let instance = self.instantiate(&settings.with(|it| it.calls = calls));
         let mut idle = BTreeSet::from_iter(NodeId::all(instance.nodes()));
         for seed in 0..SEEDS {
-            for action in simulate::run(&instance, seed).trace() {
-                match action.did {
-                    ActionKind::Deliver(from, to, _) => idle.retain(|it| ![from, to].contains(it)),
-                    ActionKind::Call(_, node, _) => idle.retain(|it| *it != node),
+            for action in simulate::run_seed(&instance, seed).transitions() {
+                match action.kind {
+                    TransitionKind::Deliver(from, to, _) => {
+                        idle.retain(|it| ![from, to].contains(it))
+                    }
+                    TransitionKind::Call(_, node, _) => idle.retain(|it| *it != node),
                     _ => {}
                 }
             }
@@ -38,7 +40,7 @@ impl AnyScenario {
         let names = Vec::from_iter(idle.iter().map(NodeId::to_string)).join(", ");
         Some(format!(
             "nodes={} may add nothing: in {SEEDS} random runs, no call or message involves {names}",
-            params.nodes
+            settings.nodes
         ))
     }
 }

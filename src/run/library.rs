@@ -6,15 +6,17 @@ use std::time::Instant;
 
 use seedbed_support::plural::{counted, counted_as};
 
-use crate::check::{CheckOptions, NOT_PURE, Verdict};
-use crate::protocol::identity::{Audit, Identity, NONDETERMINISTIC, StateClasses};
+use crate::check::{CheckOptions, CheckOutcome, Stop};
+use crate::protocol::identity::{Audit, Identity, StateClasses};
 use crate::scenario::AnyScenario;
-use crate::world::panics::caught;
-use crate::world::{ActionKind, BadParam, Instance, Params, Violation, Words, World, digest_of};
+use crate::world::panics::catch;
+use crate::world::{
+    BadParam, Cause, Finding, Instance, Settings, TransitionKind, Words, World, digest_of,
+};
 use crate::{process, trace};
 
 use super::Unsupported;
-use super::check_report::{CheckReport, check_agrees};
+use super::check_report::{Report, agreement_of_check};
 
 /// A check with a budget first searches this many transitions by inputs, which decides small worlds
 /// and gives a shortest counterexample.
@@ -41,7 +43,7 @@ const DIAGNOSES: usize = 16;
 const USUAL_CAUSES: &str = "The usual causes are the order of a `HashMap` or `HashSet`, the wall \
     clock (`Instant::now`, `SystemTime`), `thread_rng`, and static variables";
 
-type Outcome = Result<CheckReport, Unsupported>;
+type Outcome = Result<Report, Unsupported>;
 
 /// One search of a scenario.
 type Search<'a> = &'a dyn Fn(&AnyScenario, CheckOptions) -> Outcome;
@@ -61,14 +63,14 @@ struct Check<'a> {
 /// checkpoints, a disk or several processes, which can't share merged states.
 pub(super) fn check(
     scenario: &AnyScenario,
-    (params, is_scaled): (&Params, bool),
+    (settings, is_scaled): (&Settings, bool),
     classes: Arc<dyn StateClasses>,
     search: Search<'_>,
     options: CheckOptions,
 ) -> Outcome {
-    let instance = scenario.searchable(scenario.instance(params))?;
-    instance.fits()?;
-    let identity = instance.schedule().identity.or(is_scaled.then_some(Identity::Inputs));
+    let instance = scenario.searchable(scenario.instantiate(settings))?;
+    instance.validate()?;
+    let identity = instance.settings().identity.or(is_scaled.then_some(Identity::Inputs));
     if is_scaled && identity != Some(Identity::Inputs) {
         return Err(refusal("checkpoints, disk and processes need `identity=inputs`"));
     }
@@ -93,7 +95,7 @@ pub(super) fn check(
     Ok(match nondeterminism(&report.verdict) {
         Some(reason) => {
             let reason = check.with_both_outcomes(reason);
-            check.incomplete(report, format!("{reason}. {USUAL_CAUSES}"))
+            check.incomplete(report, reason.explained("", &format!(". {USUAL_CAUSES}")))
         }
         None => report,
     })
@@ -104,14 +106,23 @@ fn refusal(reason: &str) -> Unsupported {
 }
 
 /// The difference between two executions of one step, if a search has found one.
-fn nondeterminism(verdict: &Verdict) -> Option<String> {
+fn nondeterminism(verdict: &CheckOutcome) -> Option<Stop> {
     match verdict {
-        Verdict::Incomplete { reason } if reason.contains(NOT_PURE) => Some(reason.clone()),
-        Verdict::Violated(Violation { reason, .. }) | Verdict::Incomplete { reason } => {
-            Some(reason[reason.find(NONDETERMINISTIC)?..].to_owned())
+        CheckOutcome::Violated(Finding { cause: Cause::Nondeterminism(difference), .. }) => {
+            Some(Stop::NondeterministicLibrary(difference.clone()))
         }
-        Verdict::Holds | Verdict::Vacuous { .. } => None,
+        CheckOutcome::Incomplete { reason } if reason.cause().is_impurity() => Some(reason.clone()),
+        _ => verdict.stop().filter(|it| matches!(it, Stop::NondeterministicLibrary(_))).cloned(),
     }
+}
+
+/// Why an audit has ended early, if it has.
+fn stop_of(audit: &Audit) -> Option<Stop> {
+    audit
+        .nondeterminism
+        .clone()
+        .map(Stop::NondeterministicLibrary)
+        .or(audit.shortage.map(Stop::from))
 }
 
 impl Check<'_> {
@@ -124,7 +135,8 @@ impl Check<'_> {
         let short =
             CheckOptions { states_max: Some(FIRST_SEARCH), progress: false, ..self.options };
         let first = (self.search)(self.scenario, short)?;
-        let is_cut_short = matches!(first.verdict, Verdict::Incomplete { .. }) && !first.exhausted;
+        let is_cut_short =
+            matches!(first.verdict, CheckOutcome::Incomplete { .. }) && !first.exhausted;
         if !is_cut_short || nondeterminism(&first.verdict).is_some() {
             return Ok(first);
         }
@@ -136,24 +148,25 @@ impl Check<'_> {
         let Some(timer) = periodic_timer(&self.instance) else {
             return (self.search)(self.scenario, self.options);
         };
-        let is_stated = self.instance.schedule().identity.is_some();
+        let is_stated = self.instance.settings().identity.is_some();
         let states_max = match self.options.states_max {
             budget if process::has_deadline() => budget,
             Some(budget) if is_stated => Some(budget),
             budget => Some(budget.unwrap_or(usize::MAX).min(ENDLESS_SEARCH)),
         };
         let report = (self.search)(self.scenario, CheckOptions { states_max, ..self.options })?;
-        let Verdict::Incomplete { reason } = &report.verdict else { return Ok(report) };
+        let CheckOutcome::Incomplete { reason } = &report.verdict else { return Ok(report) };
         if report.exhausted || nondeterminism(&report.verdict).is_some() {
             return Ok(report);
         }
-        let mut reason = format!(
-            "{reason}. It can't end, because {timer} fires again and again, and each input makes a \
+        let mut advice = format!(
+            ". It can't end, because {timer} fires again and again, and each input makes a \
              new state: declare the timer with `.rare(..)`, and set the budget `rare_timers`"
         );
         for (_, name, _) in self.instance.liveness() {
-            reason += &format!(". Until then the liveness property \"{name}\" can't be judged");
+            advice += &format!(". Until then the liveness property \"{name}\" can't be judged");
         }
+        let reason = reason.clone().explained("", &advice);
         Ok(self.incomplete(report, reason))
     }
 
@@ -163,10 +176,12 @@ impl Check<'_> {
             return Ok(report);
         }
         let audit = self.classes.audit(WALKS_TO_PASS, self.options.bytes_max);
-        let reason = match (&audit.refutation, &audit.stopped, &report.verdict) {
-            (_, Some(why), _) => format!("the audit of the view has ended early: {why}"),
-            (Some(refutation), ..) => format!("the view is not complete: {refutation}"),
-            (.., Verdict::Violated(violation)) => unconfirmed(&violation.property),
+        let reason = match (&audit.refutation, stop_of(&audit), &report.verdict) {
+            (_, Some(why), _) => why.explained("the audit of the view has ended early: ", ""),
+            (Some(refutation), ..) => {
+                Stop::Undecided(format!("the view is not complete: {refutation}"))
+            }
+            (.., CheckOutcome::Violated(violation)) => unconfirmed(&violation.property),
             _ => {
                 report.notes.push(format!(
                     "this assumes that the view is a node's whole state; {}",
@@ -189,34 +204,42 @@ impl Check<'_> {
             }
             let spend = |work: usize, budget: Option<usize>| Some(budget?.saturating_sub(work));
             budget = spend(report.transitions, budget);
-            let rounds = counted(round, "round");
-            if let Verdict::Incomplete { reason } = &report.verdict {
-                let reason = format!("a refined view shows no violation in {rounds}: {reason}");
+            let so_far =
+                format!("a refined view shows no violation in {}: ", counted(round, "round"));
+            if let CheckOutcome::Incomplete { reason } = &report.verdict {
+                let reason = reason.clone().explained(&so_far, "");
                 return Ok(self.incomplete(report, reason));
             }
             let audit = self.classes.audit(WALKS_TO_REFINE, self.options.bytes_max);
             budget = spend(audit.steps, budget);
-            let why = match (&audit.refutation, &audit.stopped, &report.verdict) {
-                (_, Some(why), _) => why.clone(),
-                (Some(_), ..) if budget == Some(0) => "its budget of states is spent".to_owned(),
+            let why = match (&audit.refutation, stop_of(&audit), &report.verdict) {
+                (_, Some(why), _) => why,
+                (Some(_), ..) if budget == Some(0) => {
+                    Stop::Undecided("its budget of states is spent".to_owned())
+                }
                 (Some(_), ..) => continue,
-                (.., Verdict::Violated(violation)) => unconfirmed(&violation.property),
-                (.., Verdict::Vacuous { reason }) => reason.clone(),
-                _ => format!("{}, but only `identity=inputs` gives a proof", passed(&audit)),
+                (.., CheckOutcome::Violated(violation)) => unconfirmed(&violation.property),
+                (.., CheckOutcome::Vacuous { reason }) => Stop::Undecided(reason.clone()),
+                _ => Stop::Undecided(format!(
+                    "{}, but only `identity=inputs` gives a proof",
+                    passed(&audit)
+                )),
             };
-            let reason = format!("a refined view shows no violation in {rounds}: {why}");
+            let reason = why.explained(&so_far, "");
             return Ok(self.incomplete(report, reason));
         }
     }
 
     /// The checker's own audit only names a step that is not deterministic. A search of merged
     /// states takes each step twice, and shows both outcomes if they differ.
-    fn with_both_outcomes(&self, reason: String) -> String {
-        if reason.contains(NONDETERMINISTIC) || self.is_scaled {
+    fn with_both_outcomes(&self, reason: Stop) -> Stop {
+        if matches!(reason, Stop::NondeterministicLibrary(_)) || self.is_scaled {
             return reason;
         }
         let mut searches = (0..DIAGNOSES).map(|_| self.merged_search(Some(FIRST_SEARCH)));
-        searches.find_map(|_| self.classes.nondeterminism()).unwrap_or(reason)
+        searches
+            .find_map(|_| self.classes.nondeterminism())
+            .map_or(reason, Stop::NondeterministicLibrary)
     }
 
     fn merged_search(&self, states_max: Option<usize>) -> Outcome {
@@ -226,19 +249,19 @@ impl Check<'_> {
         let report =
             (self.search)(&merged, CheckOptions { threads: 1, states_max, ..self.options })?;
         Ok(match self.classes.nondeterminism() {
-            Some(reason) => self.incomplete(report, reason),
+            Some(difference) => self.incomplete(report, Stop::NondeterministicLibrary(difference)),
             None => report,
         })
     }
 
     /// Whether a search of merged states has found nondeterminism, or a violation that unmerged
     /// nodes confirm. That gets a note.
-    fn is_final(&self, report: &mut CheckReport) -> bool {
+    fn is_final(&self, report: &mut Report) -> bool {
         if nondeterminism(&report.verdict).is_some() {
             return true;
         }
-        let Some(file) = report.file() else { return false };
-        let real = trace::replay_file(&self.instance, &file).ok().and_then(|run| run.violation);
+        let Some(file) = report.counterexample() else { return false };
+        let real = trace::replay_trace(&self.instance, &file).ok().and_then(|run| run.violation);
         let is_real = real.zip(file.violation).is_some_and(|(a, b)| a.property == b.property);
         if is_real {
             let note = "the search has merged states by their views, and unmerged nodes confirm \
@@ -248,16 +271,18 @@ impl Check<'_> {
         is_real
     }
 
-    fn incomplete(&self, report: CheckReport, reason: String) -> CheckReport {
-        let verdict = Verdict::Incomplete { reason };
-        let agreement = check_agrees(self.instance.expect, &verdict);
+    fn incomplete(&self, report: Report, reason: Stop) -> Report {
+        let verdict = CheckOutcome::Incomplete { reason };
+        let agreement = agreement_of_check(self.instance.expect, &verdict);
         let (trace, cycle, exhausted, missing_marks) = (Vec::new(), None, false, Vec::new());
-        CheckReport { verdict, agreement, trace, cycle, exhausted, missing_marks, ..report }
+        Report { verdict, agreement, trace, cycle, exhausted, missing_marks, ..report }
     }
 }
 
-fn unconfirmed(property: &str) -> String {
-    format!("merged states violate \"{property}\", but unmerged nodes don't confirm that run")
+fn unconfirmed(property: &str) -> Stop {
+    Stop::Unconfirmed(format!(
+        "merged states violate \"{property}\", but unmerged nodes don't confirm that run"
+    ))
 }
 
 fn passed(audit: &Audit) -> String {
@@ -268,15 +293,15 @@ fn passed(audit: &Audit) -> String {
 /// A timer that keeps firing in a random run without faults, in words.
 fn periodic_timer(instance: &Arc<Instance>) -> Option<String> {
     let trial = || {
-        let (mut world, _) = World::starts(instance).next()?;
+        let (mut world, _) = World::initial_states(instance).next()?;
         let mut firings = BTreeMap::new();
         for step in 0..TRIAL_STEPS as u64 {
-            let mut actions = world.enabled();
-            actions.retain(|action| action.did.costs().is_empty() && action.torn.is_none());
+            let mut actions = world.enabled_transitions();
+            actions.retain(|action| !action.kind.is_fault() && action.torn.is_none());
             let index = digest_of(&step).checked_rem(actions.len() as u64)?;
             let action = &actions[index as usize];
-            world.apply(action).ok()?;
-            if let ActionKind::Fire(node, timer) = action.did {
+            world.execute(action).ok()?;
+            if let TransitionKind::Fire(node, timer) = action.kind {
                 *firings.entry((node, timer)).or_insert(0) += 1;
             }
         }
@@ -284,5 +309,5 @@ fn periodic_timer(instance: &Arc<Instance>) -> Option<String> {
         (count >= FIRINGS_MIN).then(|| format!("{node}'s timer {}", instance.machine.words(timer)))
     };
     // The search reports a panic.
-    caught(trial).ok().flatten()
+    catch(trial).ok().flatten()
 }

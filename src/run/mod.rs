@@ -1,8 +1,8 @@
-//! Runs a scenario: [`AnyScenario`]'s methods `check`, `simulate`, `campaign`, `replay` and
-//! `shrink`, and the types that they take and return. The command line and the test harness both
+//! Runs a scenario: [`AnyScenario`]'s methods that check, simulate, replay and
+//! shrink, and the types that they take and return. The command line and the test harness both
 //! call these methods.
 //!
-//! [`CheckReport`] and [`SimulateReport`] hold the results of one scenario, and [`Agreement`] says
+//! [`Report`] and [`SimulationReport`] hold the results of one scenario, and [`Agreement`] says
 //! whether a result is the expected one.
 
 mod adaptation;
@@ -15,6 +15,7 @@ mod idle_nodes;
 mod library;
 mod other_properties;
 mod replay;
+mod runner;
 mod settings;
 mod shrink;
 mod simulate;
@@ -24,12 +25,18 @@ mod walks;
 #[cfg(feature = "cli")]
 mod wording;
 
+pub use crate::released::reports::{
+    CheckReport, FailedSeed, SimulateReport, check_agrees, simulate_agrees,
+};
+pub use crate::released::shrinking::Shrinking;
 pub use agreement::Agreement;
-pub use check_report::{CheckReport, check_agrees};
+pub use check_report::Report;
+pub(crate) use check_report::agreement_of_check;
 pub use replay::Description;
-pub use shrink::Shrinking;
-pub use simulate::Runner;
-pub use simulate_report::{FailedSeed, Log, SimulateReport, simulate_agrees};
+pub use runner::Runner;
+pub(crate) use shrink::ShrunkTrace;
+pub(crate) use simulate_report::agreement_of_seeds;
+pub use simulate_report::{Log, SeedFailure, SimulationReport};
 
 use std::sync::Arc;
 
@@ -37,7 +44,7 @@ use crate::scenario::AnyScenario;
 use crate::trace::BadTrace;
 use crate::trace::shrink::Unshrinkable;
 use crate::world::refine::NotRefined;
-use crate::world::{BadParam, Expect, Instance, Params};
+use crate::world::{BadParam, Expect, Instance, Settings};
 
 /// Why an engine can't process a scenario.
 #[derive(Debug, thiserror::Error)]
@@ -74,7 +81,7 @@ pub enum Unsupported {
          so this tests nothing; delete it"
     )]
     Outdated,
-    /// The parameters are not valid.
+    /// The settings are not valid.
     #[error(transparent)]
     Params(#[from] BadParam),
     /// A simulated run is not a path of the model checker.
@@ -90,14 +97,14 @@ pub enum Unsupported {
 }
 
 impl AnyScenario {
-    /// The expected result for the world with these parameters.
-    pub fn expect(&self, params: &Params) -> Expect {
-        self.instance(params).expect
+    /// The expected result for the world with these settings.
+    pub(crate) fn expected(&self, settings: &Settings) -> Expect {
+        self.instantiate(settings).expect
     }
 
-    /// The names of the scenario's properties under these parameters.
-    pub fn properties(&self, params: &Params) -> Vec<&'static str> {
-        self.instance(params).property_names()
+    /// The names of the scenario's properties under these settings.
+    pub(crate) fn property_names(&self, settings: &Settings) -> Vec<&'static str> {
+        self.instantiate(settings).property_names()
     }
 
     /// Refuses an instance whose states can't be compared.
@@ -113,7 +120,7 @@ impl AnyScenario {
 }
 
 /// Uses fine ticks, unless other ones were requested: this allows more orders of events.
-pub(crate) fn fine_grained(params: &Params) -> Params {
-    let scale = if params.scale == 1 { 100 } else { params.scale };
-    Params { scale, ..params.clone() }
+pub(crate) fn fine_grained(settings: &Settings) -> Settings {
+    let scale = if settings.scale == 1 { 100 } else { settings.scale };
+    settings.with(|it| it.scale = scale)
 }

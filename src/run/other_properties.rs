@@ -3,45 +3,47 @@
 
 use seedbed_support::plural::counted;
 
-use crate::check::{CheckOptions, Verdict};
+use crate::check::{CheckOptions, CheckOutcome};
 use crate::scenario::AnyScenario;
 use crate::world::{CALLS_RETURN, WELL_FORMED};
 
 use super::agreement::Agreement;
-use super::check_report::CheckReport;
+use super::check_report::Report;
 
 impl AnyScenario {
     /// After an unexpected violation, checks each other property alone, until the search has
     /// generated `states_max` states. Returns notes on those that are violated or undecided.
-    pub(crate) fn other_properties(&self, report: &CheckReport, states_max: usize) -> Vec<String> {
+    pub(crate) fn other_properties(&self, report: &Report, states_max: usize) -> Vec<String> {
         let is_unexpected = report.agreement == Agreement::Otherwise && self.property.is_none();
-        let Some(file) = report.file().filter(|_| is_unexpected) else { return Vec::new() };
+        let Some(file) = report.counterexample().filter(|_| is_unexpected) else {
+            return Vec::new();
+        };
         // Every search would end at the same violation of a built-in property.
         let violated = report.verdict.violation().map(|violation| violation.property.as_str());
         if matches!(violated, Some(WELL_FORMED | CALLS_RETURN)) {
             return Vec::new();
         }
-        let Ok(run) = self.replay(&file) else { return Vec::new() };
+        let Ok(run) = self.replay_trace(&file) else { return Vec::new() };
         let mut named = run.listing.also_violated().to_vec();
         named.extend(violated);
         let options = CheckOptions { states_max: Some(states_max), ..CheckOptions::default() };
         let (mut notes, mut undecided) = (Vec::new(), Vec::new());
-        for name in self.properties(&report.params) {
+        for name in self.property_names(&report.settings) {
             if named.contains(&name) {
                 continue;
             }
             named.push(name);
             let alone = self.with_only_property(name).ok();
-            let Some(Ok(found)) = alone.map(|it| it.check(&report.params, options)) else {
+            let Some(Ok(found)) = alone.map(|it| it.model_check(&report.settings, options)) else {
                 continue;
             };
             match &found.verdict {
-                Verdict::Violated(violation) if violation.property == name => {
+                CheckOutcome::Violated(violation) if violation.property == name => {
                     let steps = counted(found.trace.len() - 1, "step");
                     notes.push(format!("also violated, by another run of {steps}: \"{name}\""));
                 }
-                Verdict::Holds | Verdict::Vacuous { .. } => {}
-                Verdict::Violated(_) | Verdict::Incomplete { .. } => {
+                CheckOutcome::Holds | CheckOutcome::Vacuous { .. } => {}
+                _ => {
                     undecided.push(format!("\"{name}\""));
                 }
             }

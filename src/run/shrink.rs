@@ -2,43 +2,50 @@
 
 use crate::scenario::AnyScenario;
 use crate::trace::adapted::Adapted;
-use crate::trace::shrink::{self, ShrinkOptions, Shrunk, Size};
-use crate::trace::{self, BadTrace, Replayed, TraceFile};
-use crate::world::{Params, Violation};
+use crate::trace::shrink::{self, ShrinkOptions, ShrunkRun, Size};
+use crate::trace::{self, BadTrace, ReplayedRun, Trace};
+use crate::world::{Finding, Settings};
 
 use super::Unsupported;
 use super::replay::at_rest_in_time;
 
 /// The result of shrinking a trace.
 #[derive(Clone, Debug)]
-pub struct Shrinking {
+pub(crate) struct ShrunkTrace {
     /// The size of the original trace.
     pub before: Size,
     /// The smallest trace that was found.
-    pub smallest: TraceFile,
+    pub smallest: Trace,
     /// The size of the smallest trace.
     pub after: Size,
-    /// A shortest counterexample with the same parameters, found by the model checker; `None` if
+    /// A shortest counterexample with the same settings, found by the model checker; `None` if
     /// the world is too large.
-    pub shortest: Option<TraceFile>,
+    pub shortest: Option<Trace>,
     /// The number of candidate traces that were replayed.
     pub tried: u64,
     /// Whether the budget ran out before the trace was minimal.
     pub gave_up: bool,
 }
 
-impl Shrinking {
+impl ShrunkTrace {
     /// Keeps a trace as it is. A run that violates a liveness property must be fair, and would not
     /// be without some of its steps. The checker's runs already have shortest stems, and its paths
     /// to calls that can't be answered are shortest.
-    fn unchanged(file: &TraceFile, replayed: &Replayed) -> Shrinking {
-        let size = Size::of(&file.params, &replayed.actions());
+    fn unchanged(file: &Trace, replayed: &ReplayedRun) -> ShrunkTrace {
+        let size = Size::of_run(&file.settings, &replayed.actions());
         let smallest = file.clone();
-        Shrinking { before: size, smallest, after: size, shortest: None, tried: 0, gave_up: false }
+        ShrunkTrace {
+            before: size,
+            smallest,
+            after: size,
+            shortest: None,
+            tried: 0,
+            gave_up: false,
+        }
     }
 
     /// The best trace: the shortest one, if the checker found it.
-    pub fn best(&self) -> &TraceFile {
+    pub fn best(&self) -> &Trace {
         self.shortest.as_ref().unwrap_or(&self.smallest)
     }
 }
@@ -48,40 +55,41 @@ impl AnyScenario {
     ///
     /// # Errors
     /// If the trace is not one of this scenario's, or violates no property.
-    pub fn shrink(
+    pub(crate) fn shrink_trace(
         &self,
-        file: &TraceFile,
+        file: &Trace,
         options: ShrinkOptions,
-    ) -> Result<Shrinking, Unsupported> {
+    ) -> Result<ShrunkTrace, Unsupported> {
         let run = self.read(file)?;
         let instance = &run.instance;
         let file = &run.file(file);
-        let build = |params: &Params| {
-            self.world_of(file, params).expect("the scenario has a world with other parameters")
+        let build = |settings: &Settings| {
+            self.world_of(file, settings).expect("the scenario has a world with other settings")
         };
         let replayed = replay(&run, file.violation.as_ref())?;
         let broken = replayed.violation.as_ref().map(|violation| violation.property.as_str());
         let (last, _) = replayed.path.last().expect("a path has a start");
-        let is_stuck = replayed.violation.as_ref().is_some_and(Violation::is_unanswered);
+        let is_stuck = replayed.violation.as_ref().is_some_and(Finding::is_unanswered);
         let is_endless = is_stuck || at_rest_in_time(instance, file).is_some();
         // A call that hangs at the end of a seed's run does so however the run got there.
         let needs_fairness = instance.liveness().any(|(_, name, _)| Some(name) == broken)
-            && !replayed.violation.as_ref().is_some_and(Violation::is_deadlock)
-            && replayed.violation != last.hanging_calls();
+            && !replayed.violation.as_ref().is_some_and(Finding::is_deadlock)
+            && replayed.violation != last.calls_that_hang();
         if is_endless || needs_fairness {
-            return Ok(Shrinking::unchanged(file, &replayed));
+            return Ok(ShrunkTrace::unchanged(file, &replayed));
         }
-        let nodes_min = self.small.nodes.min(file.params.nodes);
+        let nodes_min = self.small_settings().nodes.min(file.settings.nodes);
         let found = shrink::shrink_and_search(instance, &build, &run.actions, nodes_min, options)?;
-        let Shrunk { smallest, before, after, tried, gave_up } = found.shrunk;
-        let saved = |run: shrink::Broken, how: &str| {
-            let (trace, cycle) = run.words(instance, &build(&run.params));
-            TraceFile {
+        let ShrunkRun { smallest, before, after, tried, gave_up } = found.shrunk;
+        let saved = |run: shrink::FailingRun, how: &str| {
+            let (trace, cycle) = run.words(instance, &build(&run.settings));
+            Trace {
                 from: format!("{}; {how} from {} steps", file.from, before.steps),
+                shrunk: true,
                 trace,
                 cycle,
                 violation: Some(run.violation),
-                params: run.params,
+                settings: run.settings,
                 ..file.clone()
             }
         };
@@ -91,12 +99,12 @@ impl AnyScenario {
         // The steps that reach quiescence count, too: they are in the file.
         let steps = after.steps + smallest.trace.len() - without_ending;
         let after = Size { steps, ..after };
-        Ok(Shrinking { before, smallest, after, shortest, tried, gave_up })
+        Ok(ShrunkTrace { before, smallest, after, shortest, tried, gave_up })
     }
 }
 
 /// Replays a saved run. It is judged in full only if a quick replay does not find its violation.
-fn replay(run: &Adapted, recorded: Option<&Violation>) -> Result<Replayed, BadTrace> {
+fn replay(run: &Adapted, recorded: Option<&Finding>) -> Result<ReplayedRun, BadTrace> {
     if let Some(recorded) = recorded
         && run.cycle.is_none()
     {

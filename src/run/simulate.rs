@@ -2,18 +2,15 @@
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-
 use crate::scenario::AnyScenario;
 use crate::simulate::spread::Spread;
-use crate::simulate::{self, Effort, Run, Scheduler, SimulateOptions, Simulated};
-use crate::trace::TraceFile;
-use crate::world::old_schedule::is_of_layers;
-use crate::world::{BadParam, Instance, Params, Schedule, System, USUAL_CALL_INTERVAL};
+use crate::simulate::{self, Effort, Run, Scheduler, SimulateOptions, Simulation};
+use crate::trace::Trace;
+use crate::world::{BadParam, Group, Instance, Settings, System, USUAL_CALL_INTERVAL};
 
 use super::agreement::Agreement;
-use super::check_report::schedule_note;
-use super::simulate_report::{FailedSeed, Log, SimulateReport, simulate_agrees};
+use super::runner::Runner;
+use super::simulate_report::{Log, SeedFailure, SimulationReport, agreement_of_seeds};
 use super::vacuity::{
     after_the_last_event, clocks_in_vain_in_runs, idle_partitions, little_happened, look_at_clocks,
     missing_faults, vacuous,
@@ -22,42 +19,19 @@ use super::{Unsupported, fine_grained};
 
 type Host = fn(&Arc<Instance>, u64) -> Run;
 
-/// The engine that runs a simulation.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-#[cfg_attr(feature = "cli", derive(clap::ValueEnum))]
-#[doc(alias = "simulation backend")]
-pub enum Runner {
-    /// seedbed's own discrete-event simulator.
-    #[default]
-    Fast,
-    /// The asynchronous runtime on madsim; needs `--cfg madsim`.
-    Madsim,
-}
-
-impl Runner {
-    /// The name on the command line.
-    pub fn name(self) -> &'static str {
-        match self {
-            Runner::Fast => "fast",
-            Runner::Madsim => "madsim",
-        }
-    }
-}
-
 impl AnyScenario {
-    /// Simulates seeds of the world with these parameters.
+    /// Simulates seeds of the world with these settings.
     ///
     /// # Errors
     /// If the runner is not in this build.
-    pub fn simulate(
+    pub fn run_seeds(
         &self,
-        params: &Params,
+        settings: &Settings,
         runner: Runner,
         options: &SimulateOptions,
-    ) -> Result<SimulateReport, Unsupported> {
+    ) -> Result<SimulationReport, Unsupported> {
         let (mut report, spread) =
-            self.simulate_with_spread(params, runner, options, Effort::default())?;
+            self.simulate_with_spread(settings, runner, options, Effort::default())?;
         report.notes.extend(spread.note());
         Ok(report)
     }
@@ -65,12 +39,12 @@ impl AnyScenario {
     /// Simulates seeds, and returns the spread of the faults separately instead of as a note.
     pub(crate) fn simulate_with_spread(
         &self,
-        params: &Params,
+        settings: &Settings,
         runner: Runner,
         options: &SimulateOptions,
         effort: Effort,
-    ) -> Result<(SimulateReport, Spread), Unsupported> {
-        let (instance, options, host) = self.hosted_by(params, runner, options)?;
+    ) -> Result<(SimulationReport, Spread), Unsupported> {
+        let (instance, options, host) = self.hosted_by(settings, runner, options)?;
         let (found, spread) =
             simulate::simulate_seeds(&instance, &options, effort, |seed| host(&instance, seed));
         Ok((self.report_of(&instance, runner, found), spread))
@@ -79,20 +53,20 @@ impl AnyScenario {
     /// The world that a runner runs, the options for it, and what runs a seed.
     pub(crate) fn hosted_by(
         &self,
-        params: &Params,
+        settings: &Settings,
         runner: Runner,
         options: &SimulateOptions,
     ) -> Result<(Arc<Instance>, SimulateOptions, Host), Unsupported> {
-        let instance = self.simulated(params, &fine_grained(params));
+        let instance = self.simulated(settings, &fine_grained(settings));
         // On madsim, nodes have clocks in every world.
         if runner == Runner::Fast {
-            instance.fits()?;
+            instance.validate()?;
         }
         // A log of the runtime must refine the model, so all of them are tested.
         let refine = if runner == Runner::Madsim { u64::MAX } else { options.refine };
         let refines = SimulateOptions { refine, ..options.clone() };
         let host: Host = match runner {
-            Runner::Fast => simulate::run,
+            Runner::Fast => simulate::run_seed,
             #[cfg(all(madsim, feature = "runtime"))]
             Runner::Madsim => crate::runtime::hosted,
             #[cfg(not(all(madsim, feature = "runtime")))]
@@ -114,18 +88,20 @@ impl AnyScenario {
         &self,
         instance: &Arc<Instance>,
         runner: Runner,
-        found: Simulated,
-    ) -> SimulateReport {
+        found: Simulation,
+    ) -> SimulationReport {
         look_at_clocks(instance, found.seeds.clone());
-        reported(&self.name, instance, runner, found)
+        let mut report = reported(&self.name, instance, runner, found);
+        report.violations.iter_mut().for_each(|failure| failure.log.property = self.property);
+        report
     }
 
     /// Simulates one seed, and returns its run as a trace file that can be replayed.
     ///
     /// # Errors
     /// If the scenario can only be simulated.
-    pub fn record(&self, params: &Params, seed: u64) -> Result<TraceFile, Unsupported> {
-        self.record_in(&self.simulated(params, &fine_grained(params)), seed, Scheduler::Latency)
+    pub(crate) fn record_seed(&self, settings: &Settings, seed: u64) -> Result<Trace, Unsupported> {
+        self.record_in(&self.simulated(settings, &fine_grained(settings)), seed, Scheduler::Latency)
     }
 
     /// Records one seed of a world under a scheduler.
@@ -134,11 +110,11 @@ impl AnyScenario {
         instance: &Arc<Instance>,
         seed: u64,
         scheduler: Scheduler,
-    ) -> Result<TraceFile, Unsupported> {
-        let run = simulate::run_with(&self.searchable(Arc::clone(instance))?, seed, scheduler);
-        let mut log = Log::new(Arc::clone(&run.world), run.trace());
-        log.scheduler = scheduler;
-        Ok(TraceFile { violation: run.violation, ..log.file(&self.name, seed) })
+    ) -> Result<Trace, Unsupported> {
+        let run = simulate::run_scheduled(&self.searchable(Arc::clone(instance))?, seed, scheduler);
+        let mut log = Log::new(Arc::clone(&run.world), run.transitions());
+        (log.scheduler, log.property) = (scheduler, self.property);
+        Ok(Trace { violation: run.finding, ..log.file(&self.name, seed) })
     }
 }
 
@@ -147,10 +123,14 @@ fn check_madsim(instance: &Arc<Instance>) -> Result<(), BadParam> {
     let system = System::new(Arc::clone(instance), instance.machine());
     let chooses = (0..system.clients.len()).any(|client| system.workload_chooses(client));
     // These settings state what the runner does anyway.
-    let usual = Schedule::default().call_interval(USUAL_CALL_INTERVAL).final_phase(false);
-    let is_supported = |it: &String| is_of_layers(it) || usual.stated().any(|own| own == *it);
-    let mut stated = instance.schedule().stated().filter(|it| !is_supported(it));
-    let what = match stated.next() {
+    let unusual = instance.settings().with(|it| {
+        it.call_interval.take_if(|interval| *interval == USUAL_CALL_INTERVAL);
+        it.final_phase.take_if(|is_on| !*is_on);
+    });
+    let unsupported = unusual.assignments(|group| {
+        matches!(group, Some(Group::Timing | Group::Targets | Group::FinalPhase))
+    });
+    let what = match unsupported.into_iter().next() {
         Some(setting) => setting,
         None if instance.has_final_phase() => "a final phase".to_owned(),
         None if chooses => "a workload that makes choices".to_owned(),
@@ -163,9 +143,9 @@ fn reported(
     name: &str,
     instance: &Arc<Instance>,
     runner: Runner,
-    found: Simulated,
-) -> SimulateReport {
-    let (vacuous, not_shown, mut notes) = match found.failures[..] {
+    found: Simulation,
+) -> SimulationReport {
+    let (vacuous, not_shown, notes) = match found.failures[..] {
         [] => {
             let vacuous = vacuous(instance, &found);
             let mut notes = little_happened(instance, &found);
@@ -177,17 +157,17 @@ fn reported(
         }
         _ => (None, None, Vec::from_iter(clocks_in_vain_in_runs(instance))),
     };
-    notes.extend(schedule_note(instance.schedule().stated()));
+
     let mut liveness = Vec::from_iter(instance.liveness().map(|(_, name, _)| name));
     liveness.dedup();
-    let mut report = SimulateReport {
+    let mut report = SimulationReport {
         scenario: name.to_owned(),
-        runner: runner.name(),
-        seeds: format!("{}..{}", found.seeds.start, found.seeds.end),
+        runner,
+        seeds: found.seeds.clone(),
         runs: found.seeds.end - found.seeds.start,
         events: found.events,
         messages: found.messages,
-        violations: found.failures.into_iter().map(FailedSeed::of).collect(),
+        violations: found.failures.into_iter().map(SeedFailure::of).collect(),
         undecided: found.undecided,
         liveness,
         refined: found.refined,
@@ -204,9 +184,9 @@ fn reported(
         events_afterwards: simulate::events_afterwards(instance),
         notes,
         agreement: Agreement::AsExpected,
-        params: instance.params.clone(),
+        settings: instance.settings().clone(),
         seconds: found.seconds,
     };
-    report.agreement = simulate_agrees(instance.expect, &report);
+    report.agreement = agreement_of_seeds(instance.expect, &report);
     report
 }

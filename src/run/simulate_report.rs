@@ -1,49 +1,53 @@
 //! The result of simulating seeds of a scenario, as a Rust value, text and JSON.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 
 use seedbed_support::plural::counted;
 use serde::{Serialize, Serializer};
 
-use crate::check::Verdict;
+use crate::check::{CheckOutcome, Stop};
 use crate::simulate::run::SEEDS_IN_FULL;
-use crate::simulate::{Failure, Scheduler};
-use crate::trace::TraceFile;
-use crate::world::{Action, Expect, Instance, Params, Violation, refine};
+use crate::simulate::{FailedRun, Scheduler};
+use crate::trace::Trace;
+use crate::world::{Expect, Finding, Instance, Settings, Transition, refine};
 
 use super::agreement::Agreement;
+use super::runner::Runner;
 
 /// A seed whose run violated a property.
 #[derive(Clone, Debug, Serialize)]
-pub struct FailedSeed {
+#[non_exhaustive]
+pub struct SeedFailure {
     /// The seed.
     pub seed: u64,
     /// The violation.
     #[serde(flatten)]
-    pub violation: Violation,
-    /// The parameters with which the trace can be replayed.
-    pub params: Params,
+    pub violation: Finding,
+    /// The settings of its world. JSON also has the released key `params`.
+    #[serde(flatten, serialize_with = "Settings::serialize_with_params")]
+    pub settings: Settings,
     /// The steps of the run.
     #[serde(rename = "trace")]
     pub log: Log,
 }
 
-impl FailedSeed {
+impl SeedFailure {
     /// The seed of a failure under the scheduler `latency`.
-    pub(super) fn of(failure: Failure) -> FailedSeed {
-        FailedSeed {
+    pub(super) fn of(failure: FailedRun) -> SeedFailure {
+        SeedFailure {
             seed: failure.seed,
-            params: failure.world.params.clone(),
+            settings: failure.world.settings().clone(),
             log: Log::new(failure.world, failure.trace),
             violation: failure.violation,
         }
     }
 
     /// The trace file of this run of a scenario.
-    pub fn file(&self, scenario: &str) -> TraceFile {
-        let (violation, params) = (Some(self.violation.clone()), self.params.clone());
-        TraceFile { violation, params, ..self.log.file(scenario, self.seed) }
+    pub fn counterexample(&self, scenario: &str) -> Trace {
+        let (violation, settings) = (Some(self.violation.clone()), self.settings.clone());
+        Trace { violation, settings, ..self.log.file(scenario, self.seed) }
     }
 }
 
@@ -51,25 +55,27 @@ impl FailedSeed {
 /// are ever read.
 #[derive(Clone, Debug)]
 pub struct Log {
-    world: Arc<Instance>,
-    actions: Vec<Action>,
+    pub(crate) world: Arc<Instance>,
+    pub(crate) actions: Vec<Transition>,
     pub(super) scheduler: Scheduler,
+    /// The only property that was checked, if one was selected.
+    pub(super) property: Option<&'static str>,
 }
 
 impl Log {
     /// The log of a run in this world.
-    pub(crate) fn new(world: Arc<Instance>, actions: Vec<Action>) -> Log {
-        Log { world, actions, scheduler: Scheduler::Latency }
+    pub(crate) fn new(world: Arc<Instance>, actions: Vec<Transition>) -> Log {
+        Log { world, actions, scheduler: Scheduler::Latency, property: None }
     }
 
     /// The trace file of this log, without its violation.
-    pub(super) fn file(&self, scenario: &str, seed: u64) -> TraceFile {
+    pub(super) fn file(&self, scenario: &str, seed: u64) -> Trace {
         let from = match self.scheduler {
             Scheduler::Latency => format!("simulate, seed {seed}"),
             scheduler => format!("simulate, seed {seed}, scheduler {scheduler}"),
         };
-        TraceFile::new(scenario, &from, &self.world.params, self.trace())
-            .with_schedule(self.world.schedule().stated())
+        let file = Trace::new(scenario, &from, self.world.settings(), self.trace());
+        Trace { seed: Some(seed), property: self.property.map(str::to_owned), ..file }
     }
 
     /// The steps as text, converted to a path of the model checker if the run refines one, or else
@@ -77,8 +83,9 @@ impl Log {
     /// that decide the final state. A long run takes up to a second.
     pub fn trace(&self) -> Vec<String> {
         let Log { world, actions, .. } = self;
-        let refined = world.machine.keeps_states().then(|| refine::refine(world, actions).ok());
-        world.trace(refined.flatten().as_ref().map_or(actions, |refined| &refined.path))
+        let refined =
+            world.machine.keeps_states().then(|| refine::refined_path(world, actions).ok());
+        world.stored_steps(refined.flatten().as_ref().map_or(actions, |refined| &refined.path))
     }
 }
 
@@ -92,13 +99,15 @@ impl Serialize for Log {
 /// prints.
 #[doc(alias = "simulation result")]
 #[derive(Clone, Debug, Serialize)]
-pub struct SimulateReport {
+#[non_exhaustive]
+pub struct SimulationReport {
     /// The name of the scenario.
     pub scenario: String,
-    /// The runner: `fast` or `madsim`.
-    pub runner: &'static str,
-    /// The seeds, as `first..end`.
-    pub seeds: String,
+    /// The runner.
+    pub runner: Runner,
+    /// The seeds. JSON has them as the text `first..end`.
+    #[serde(serialize_with = "range_as_text")]
+    pub seeds: Range<u64>,
     /// The number of runs.
     pub runs: u64,
     /// The number of events in all runs.
@@ -106,7 +115,7 @@ pub struct SimulateReport {
     /// The number of messages that were delivered in all runs.
     pub messages: u64,
     /// The seeds that failed.
-    pub violations: Vec<FailedSeed>,
+    pub violations: Vec<SeedFailure>,
     /// Seeds without a violation whose run was not checked in full: seed and reason.
     pub undecided: Vec<(u64, String)>,
     /// The scenario's liveness properties. A finite run can't violate them, so the simulator does
@@ -141,54 +150,50 @@ pub struct SimulateReport {
     /// The maximum number of events after the last reply of a run.
     pub events_afterwards: u64,
     /// Remarks on the result, such as settings that were ignored.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    /// They are for people: no result depends on them.
     pub notes: Vec<String>,
     /// Whether the result is the one that the scenario expects.
     pub agreement: Agreement,
-    /// The scenario's parameters.
-    pub params: Params,
+    /// The settings. JSON also has the released key `params`.
+    #[serde(flatten, serialize_with = "Settings::serialize_with_params")]
+    pub settings: Settings,
     /// The run time in seconds.
     pub seconds: f64,
 }
 
-impl SimulateReport {
+impl SimulationReport {
     /// The shortest run that violates the same property as the first failing seed.
-    pub fn smallest_failure(&self) -> Option<&FailedSeed> {
+    pub fn smallest_failure(&self) -> Option<&SeedFailure> {
         let property = &self.violations.first()?.violation.property;
         let equal = self.violations.iter().filter(|it| it.violation.property == *property);
         equal.min_by_key(|it| it.log.actions.len())
     }
 
-    /// The seed after the last one that was run.
-    pub fn next_seed(&self) -> u64 {
-        self.seeds.rsplit("..").next().and_then(|end| end.parse().ok()).unwrap_or(0)
-    }
-
     /// The word before `changed_by_faults`, if that is an estimate.
     pub(crate) fn about(&self) -> &'static str {
-        let is_estimate = self.next_seed() > SEEDS_IN_FULL && self.changed_by_faults > 0;
+        let is_estimate = self.seeds.end > SEEDS_IN_FULL && self.changed_by_faults > 0;
         if is_estimate { "about " } else { "" }
     }
 
     /// The verdict about these seeds. A violation is that of the first seed that failed.
-    pub(crate) fn verdict(&self, expect: Expect) -> Verdict {
+    pub(crate) fn verdict(&self, expect: Expect) -> CheckOutcome {
         if let Some((seed, event)) = self.nondeterministic.first() {
             let reason = format!("seed {seed} is not deterministic: {event}");
-            return Verdict::Incomplete { reason };
+            return CheckOutcome::Incomplete { reason: Stop::Undecided(reason) };
         }
         let undecided = self.undecided.first().map(|(seed, why)| format!("{seed}: {why}"));
         let vacuous = self.vacuous.clone().filter(|_| expect == Expect::Holds);
         match (self.violations.first(), self.cut_short.clone().or(undecided), vacuous) {
-            (Some(failure), ..) => Verdict::Violated(failure.violation.clone()),
-            (_, Some(reason), _) => Verdict::Incomplete { reason },
-            (.., Some(reason)) => Verdict::Vacuous { reason },
-            _ => Verdict::Holds,
+            (Some(failure), ..) => CheckOutcome::Violated(failure.violation.clone()),
+            (_, Some(reason), _) => CheckOutcome::Incomplete { reason: Stop::Undecided(reason) },
+            (.., Some(reason)) => CheckOutcome::Vacuous { reason },
+            _ => CheckOutcome::Holds,
         }
     }
 }
 
 /// Compares a simulation's result with the expected one.
-pub fn simulate_agrees(expect: Expect, report: &SimulateReport) -> Agreement {
+pub(crate) fn agreement_of_seeds(expect: Expect, report: &SimulationReport) -> Agreement {
     let broken =
         |property: &str| report.violations.iter().any(|v| v.violation.property == property);
     let sound = report.unrefined.is_empty() && report.nondeterministic.is_empty();
@@ -207,12 +212,12 @@ pub fn simulate_agrees(expect: Expect, report: &SimulateReport) -> Agreement {
     }
 }
 
-impl std::fmt::Display for SimulateReport {
+impl std::fmt::Display for SimulationReport {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let failed = self.violations.len();
-        let SimulateReport { scenario, runs, agreement, params, .. } = self;
+        let SimulationReport { scenario, runs, agreement, settings, .. } = self;
         let runs = counted(runs, "run");
-        writeln!(f, "{scenario}: {failed} of {runs} failed{agreement} ({params})")?;
+        writeln!(f, "{scenario}: {failed} of {runs} failed{agreement} ({settings})")?;
         for failure in self.violations.iter().take(5) {
             writeln!(f, "  seed {}: {}", failure.seed, failure.violation)?;
         }
@@ -233,10 +238,10 @@ impl std::fmt::Display for SimulateReport {
         let faults = if faults.is_empty() { "none" } else { &faults };
         // On madsim a run without the faults would be an unrelated run.
         let mattered = match self.runner {
-            "fast" => {
+            Runner::Fast => {
                 format!(" and changed an outcome in {}{}", self.about(), self.changed_by_faults)
             }
-            _ => String::new(),
+            Runner::Madsim => String::new(),
         };
         let faulty = counted(self.faulty, "run");
         writeln!(f, "  faults happened in {faulty}{mattered}: {faults}")?;
@@ -260,13 +265,17 @@ impl std::fmt::Display for SimulateReport {
             .map(|it| if self.seconds > 0.0 { it } else { String::new() });
         write!(
             f,
-            "  seeds {}, {}, {}{rate}, {} refined, digest {},{time} {}",
+            "  seeds {:?}, {}, {}{rate}, {} refined, digest {},{time} {}",
             self.seeds,
             counted(self.events, "event"),
             counted(self.messages, "message"),
             self.refined,
             self.digest,
-            self.runner
+            self.runner.name()
         )
     }
+}
+
+fn range_as_text<S: Serializer>(seeds: &Range<u64>, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_str(&format_args!("{seeds:?}"))
 }

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use seedbed_support::plural::counted;
 
 use crate::protocol::files::POWER_LOSS;
-use crate::simulate::{self, Simulated};
+use crate::simulate::{self, Simulation};
 use crate::world::{
-    Budget, ClockUse, Faults, Instance, Kind, Params, Partition, PartitionKind, refine,
+    Budget, Budgets, ClockUse, Instance, Kind, Partition, PartitionKind, Settings, refine,
 };
 
 /// With fewer events on average, a run has only its start and one step.
@@ -22,7 +22,7 @@ pub(super) fn uncovered(mark: &str) -> String {
 
 /// Names the kinds of partition of a world that cut none of its links, if it has such kinds.
 pub(super) fn idle_partitions(instance: &Instance) -> Option<String> {
-    let Params { partition_kinds, topology, faults, .. } = &instance.params;
+    let Settings { partition_kinds, topology, faults, .. } = instance.settings();
     let is_idle = |kind: &&PartitionKind| {
         faults.partitions > 0
             && Partition::effective(&[**kind], instance.nodes(), *topology).is_empty()
@@ -37,11 +37,11 @@ pub(super) fn idle_partitions(instance: &Instance) -> Option<String> {
 pub(super) fn missing_faults(instance: &Instance, marks: &BTreeSet<&'static str>) -> Vec<String> {
     let (layers, mut notes) = (instance.layers(), Vec::new());
     if layers.files.is_some() && !marks.contains(POWER_LOSS.name) {
-        let reason = match &instance.params.faults {
-            Faults { lost_saves: 0, .. } => {
+        let reason = match &instance.settings().faults {
+            Budgets { lost_saves: 0, .. } => {
                 "so a missing fsync would not show: set `crashes` and `lost_saves`"
             }
-            Faults { torn: 0, .. } => {
+            Budgets { torn: 0, .. } => {
                 "because no crash found anything unsynced: set `torn` for one in the middle of \
                  a step"
             }
@@ -59,7 +59,7 @@ pub(super) fn missing_faults(instance: &Instance, marks: &BTreeSet<&'static str>
 /// Why a pass is vacuous because of clocks: nodes depend on clocks that never advance, or clock
 /// faults are set and no node reads a clock.
 pub(super) fn clocks_in_vain(instance: &Instance) -> Option<String> {
-    let Params { skew, faults, .. } = &instance.params;
+    let Settings { skew, faults, .. } = instance.settings();
     let unread = |name: &str| format!("{name} means nothing: no node reads its clock");
     match instance.machine.clock_use() {
         ClockUse::Decides => {
@@ -85,7 +85,7 @@ pub(super) fn beyond_horizon(instance: &Instance) -> Option<String> {
         format!(
             "times after horizon={} are not checked, and a node or a property would act \
              differently then",
-            instance.params.horizon
+            instance.settings().horizon
         )
     })
 }
@@ -106,15 +106,15 @@ pub(super) fn look_at_clocks(instance: &Arc<Instance>, seeds: Range<u64>) {
     let is_open = instance.machine.clock_use() == ClockUse::Read;
     if is_open && !instance.timed() && instance.machine.keeps_states() {
         for seed in seeds.take(3) {
-            let run = simulate::run(instance, seed);
+            let run = simulate::run_seed(instance, seed);
             // A log that is no path of the model ends early here.
-            let _ = refine::refine(&run.world, &run.trace());
+            let _ = refine::refined_path(&run.world, &run.transitions());
         }
     }
 }
 
 /// Why a simulation without a violation is vacuous, if it is.
-pub(super) fn vacuous(instance: &Instance, found: &Simulated) -> Option<String> {
+pub(super) fn vacuous(instance: &Instance, found: &Simulation) -> Option<String> {
     if let Some(reason) = instance.vacuous().or_else(|| clocks_in_vain_in_runs(instance)) {
         return Some(reason);
     }
@@ -123,9 +123,9 @@ pub(super) fn vacuous(instance: &Instance, found: &Simulated) -> Option<String> 
         return None;
     }
     // Nodes that have not joined do so when the faults end.
-    let budget = Faults { joins: 0, ..instance.params.faults.clone() };
+    let budget = Budgets { joins: 0, ..instance.settings().faults };
     let has_named = instance.layers().possible_faults().next().is_some();
-    let spared = (has_named || budget != Faults::default()) && found.faulty == 0;
+    let spared = (has_named || budget != Budgets::default()) && found.faulty == 0;
     let missing = instance.covers.iter().find(|mark| !found.marks.contains(*mark));
     missing
         .map(|mark| uncovered(mark))
@@ -133,13 +133,13 @@ pub(super) fn vacuous(instance: &Instance, found: &Simulated) -> Option<String> 
 }
 
 /// What a pass of several seeds did not test, although it is not vacuous.
-pub(super) fn little_happened(instance: &Instance, found: &Simulated) -> Vec<String> {
+pub(super) fn little_happened(instance: &Instance, found: &Simulation) -> Vec<String> {
     let runs = found.seeds.end - found.seeds.start;
     let mut notes = Vec::new();
     if runs < 2 {
         return notes;
     }
-    let is_silent = instance.params.nodes > 1 && found.messages < runs;
+    let is_silent = instance.settings().nodes > 1 && found.messages < runs;
     if is_silent || found.events < EVENTS_EXPECTED * runs {
         notes.push(format!(
             "little happened: {runs} runs had {} and delivered {} in all",
@@ -148,7 +148,7 @@ pub(super) fn little_happened(instance: &Instance, found: &Simulated) -> Vec<Str
         ));
     }
     // Torn steps and lost saves count as crashes, and late nodes always join.
-    let mut budgets = Faults { torn: 0, lost_saves: 0, joins: 0, ..instance.params.faults.clone() };
+    let mut budgets = Budgets { torn: 0, lost_saves: 0, joins: 0, ..instance.settings().faults };
     let missing = Budget::ALL
         .into_iter()
         .filter(|budget| *budgets.of(*budget) > 0 && !found.faults.contains_key(budget.words()));

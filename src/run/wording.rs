@@ -5,26 +5,27 @@ use std::collections::BTreeMap;
 
 use seedbed_support::plural::counted;
 
-use crate::check::Verdict;
+use crate::check::CheckOutcome;
 use crate::scenario::AnyScenario;
 use crate::trace::evidence::{Evidence, NODES_MAX};
 use crate::trace::feasible::Feasibility;
-use crate::trace::{self, TraceFile};
-use crate::world::{Action, Armed, InFlightMessage, NodeNames, Wording, Words, World};
+use crate::trace::{self, Trace};
+use crate::world::{Armed, InFlightMessage, NodeNames, Transition, Wording, Words, World};
 
-use super::check_report::CheckReport;
-use super::simulate_report::SimulateReport;
+use super::check_report::Report;
+use super::simulate_report::SimulationReport;
 
 impl AnyScenario {
     /// The steps of a trace, with its start.
-    pub(crate) fn shown_steps(&self, file: &TraceFile) -> Vec<String> {
+    pub(crate) fn shown_steps(&self, file: &Trace) -> Vec<String> {
         self.path_of(file).map_or_else(|| file.trace.clone(), |path| sentences(file, &path))
     }
 
     /// A report whose reason is followed by the values that the property compared.
-    pub(crate) fn shown_check(&self, mut report: CheckReport) -> CheckReport {
-        let Some(file) = report.file() else { return report };
-        let (Some(path), Verdict::Violated(violation)) = (self.path_of(&file), &mut report.verdict)
+    pub(crate) fn shown_check(&self, mut report: Report) -> Report {
+        let Some(file) = report.counterexample() else { return report };
+        let (Some(path), CheckOutcome::Violated(violation)) =
+            (self.path_of(&file), &mut report.verdict)
         else {
             return report;
         };
@@ -36,19 +37,19 @@ impl AnyScenario {
         lines.extend(evidence.also_violated());
         violation.reason = lines.join("\n  ");
         report.in_time = report.in_time.map(|found| self.shown_feasibility(&file, found));
-        CheckReport { trace: sentences(&file, &path), ..report }
+        Report { trace: sentences(&file, &path), ..report }
     }
 
     /// The lines that name the other properties which fail at the end of a trace.
-    pub(crate) fn also_violated(&self, file: &TraceFile) -> Vec<String> {
+    pub(crate) fn also_violated(&self, file: &Trace) -> Vec<String> {
         let run = self.path_of(file).zip(file.violation.as_ref());
         run.map(|(path, violation)| Evidence::of(&path, violation).also_violated())
             .unwrap_or_default()
     }
 
     /// A report whose reasons name the nodes, with a note if its seeds violate several properties.
-    pub(crate) fn shown_simulation(&self, mut report: SimulateReport) -> SimulateReport {
-        let names = NodeNames::of(&*self.instance(&report.params).machine);
+    pub(crate) fn shown_simulation(&self, mut report: SimulationReport) -> SimulationReport {
+        let names = NodeNames::of(&*self.instantiate(&report.settings).machine);
         let mut counts: BTreeMap<String, usize> = BTreeMap::new();
         for failure in &mut report.violations {
             failure.violation.reason = names.substituted(&failure.violation.reason);
@@ -63,11 +64,7 @@ impl AnyScenario {
     }
 
     /// The result of a test of feasibility, whose texts each begin with a message or a timer.
-    pub(crate) fn shown_feasibility(
-        &self,
-        file: &TraceFile,
-        mut found: Feasibility,
-    ) -> Feasibility {
+    pub(crate) fn shown_feasibility(&self, file: &Trace, mut found: Feasibility) -> Feasibility {
         let Some(path) = self.path_of(file) else { return found };
         let (wording, spellings) = (Wording::of(&path[0].0), spellings(&path));
         let texts = match &mut found {
@@ -86,13 +83,13 @@ impl AnyScenario {
         found
     }
 
-    fn path_of(&self, file: &TraceFile) -> Option<Vec<(World, Option<Action>)>> {
-        let instance = self.world_of(file, &file.params).ok()?;
+    fn path_of(&self, file: &Trace) -> Option<Vec<(World, Option<Transition>)>> {
+        let instance = self.world_of(file, &file.settings).ok()?;
         trace::followed(&instance, &file.trace).ok().map(|(_, path)| path)
     }
 }
 
-fn sentences(file: &TraceFile, path: &[(World, Option<Action>)]) -> Vec<String> {
+fn sentences(file: &Trace, path: &[(World, Option<Transition>)]) -> Vec<String> {
     let wording = Wording::of(&path[0].0);
     let steps =
         path.iter().filter_map(|(world, action)| Some(wording.step(world, action.as_ref()?)));
@@ -100,7 +97,7 @@ fn sentences(file: &TraceFile, path: &[(World, Option<Action>)]) -> Vec<String> 
 }
 
 /// The shown phrase for the stored one of each message and timer of a run.
-fn spellings(path: &[(World, Option<Action>)]) -> BTreeMap<String, String> {
+fn spellings(path: &[(World, Option<Transition>)]) -> BTreeMap<String, String> {
     let (wording, machine) = (Wording::of(&path[0].0), path[0].0.system.instance.machine());
     let mut spellings = BTreeMap::new();
     for (world, _) in path {

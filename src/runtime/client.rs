@@ -124,7 +124,7 @@ pub(super) async fn run_named(
     on_outcome: OnOutcome,
     (names, mut thoughts): (Option<Arc<ProcessNames>>, Option<ChaCha8Rng>),
 ) -> io::Result<Option<NodeId>> {
-    let clients = u16::try_from(instance.params.clients).expect("parameters are validated");
+    let clients = u16::try_from(instance.settings().clients).expect("parameters are validated");
     let mut process = names.as_ref().map_or(ProcessId(client), |names| names.first(client));
     let mut last: Option<(Op, Outcome<Ret>)> = None;
     for number in 0.. {

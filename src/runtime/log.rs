@@ -6,17 +6,18 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use tokio::sync::Notify;
 use tokio::sync::mpsc::UnboundedSender;
 
+use crate::protocol::named_fault::FaultId;
 use crate::protocol::{Choice, NodeId};
 use crate::simulate::faults::Releases;
 use crate::world::{
-    Action, ActionKind, Budget, Context, CrashPoint, Disk, Faults, Input, Instance, Model, Msg,
-    PageCache, Params, Timer, exit_index, refusal_of, resets_at_crash, with_survivors,
+    Budget, Budgets, CrashPoint, Disk, Input, Instance, Model, Msg, PageCache, StepContext, Timer,
+    Transition, TransitionKind, exit_index, refusal_of, resets_at_crash,
 };
 
 use super::platform::time::Instant;
 
 /// Called with each action when it begins.
-pub(super) type Sink = Box<dyn Fn(&Action) + Send + Sync>;
+pub(super) type Sink = Box<dyn Fn(&Transition) + Send + Sync>;
 
 /// A reset that a node which is down sends: its sender and receiver, its number on the link, and
 /// the packet.
@@ -34,13 +35,13 @@ pub(super) struct Log {
 }
 
 struct Entries {
-    actions: Vec<Action>,
+    actions: Vec<Transition>,
     /// The choices of the start: the clocks' skews, and then those of each node's first boot.
     start: Vec<Vec<u32>>,
     /// From which action on the units of some budgets may be spent.
     releases: Releases,
     nodes: Vec<Progress>,
-    spent: Faults,
+    spent: Budgets,
     /// How many steps have begun.
     steps: u64,
     /// How many of them were messages that arrived.
@@ -49,7 +50,7 @@ struct Entries {
     /// number that chooses the effect. The earliest is last.
     tears: Vec<(u64, u64)>,
     /// The named faults that happen at their next opportunities.
-    due_faults: Vec<u8>,
+    due_faults: Vec<FaultId>,
     /// Where the network takes the resets of nodes that are down.
     resets: Option<UnboundedSender<Reset>>,
     /// Whether the faults have ended.
@@ -124,7 +125,7 @@ struct Step {
 }
 
 impl Step {
-    fn new(place: usize, out: &Context) -> Step {
+    fn new(place: usize, out: &StepContext) -> Step {
         let exits_after = exit_index(&out.effects);
         let effects = exits_after.map_or(out.effects.len(), |exit| exit + 1);
         Step { place, effects, performed: 0, tears_after: None, exits_after }
@@ -160,17 +161,17 @@ impl Log {
     /// A log that begins with the start of the world. The first nodes are present from the
     /// beginning.
     pub(super) fn new(instance: &Instance, skews: Vec<u32>, sink: Option<Sink>) -> Self {
-        let nodes = instance.params.nodes as usize;
-        let there = nodes - (instance.params.faults.joins as usize).min(nodes);
+        let nodes = instance.settings().nodes as usize;
+        let there = nodes - (instance.settings().faults.joins as usize).min(nodes);
         let mut start = vec![skews];
         start.resize(1 + there, Vec::new());
         Log {
             entries: Mutex::new(Entries {
-                actions: vec![ActionKind::Start.into()],
+                actions: vec![TransitionKind::Start.into()],
                 start,
                 releases: Releases::default(),
                 nodes: vec![Progress::default(); nodes],
-                spent: Faults::default(),
+                spent: Budgets::default(),
                 steps: 0,
                 deliveries: 0,
                 tears: Vec::new(),
@@ -213,7 +214,7 @@ impl Log {
     }
 
     /// Logs that a node starts, for the first time or again.
-    pub(super) fn boot(&self, node: NodeId, clock: Option<u32>, out: &Context) {
+    pub(super) fn boot(&self, node: NodeId, clock: Option<u32>, out: &StepContext) {
         let mut entries = self.entries();
         let progress = &mut entries.nodes[node.index()];
         progress.boots += 1;
@@ -225,33 +226,37 @@ impl Log {
             entries.nodes[node.index()].step = Some(Step::new(0, out));
             return;
         }
-        let did = if again { ActionKind::Restart(node) } else { ActionKind::Join(node) };
+        let kind = if again { TransitionKind::Restart(node) } else { TransitionKind::Join(node) };
         drop(entries);
-        self.begin(node, did, clock, out);
+        self.begin(node, kind, clock, out);
     }
 
     /// Logs that a step begins. If its `clock` matters and has moved since the last time, a clock
     /// jump comes first: time does not pass otherwise in the asynchronous world.
-    pub(super) fn begin(&self, node: NodeId, did: ActionKind, clock: Option<u32>, out: &Context) {
+    pub(super) fn begin(
+        &self,
+        node: NodeId,
+        kind: TransitionKind,
+        clock: Option<u32>,
+        out: &StepContext,
+    ) {
         let mut entries = self.entries();
         let passed = clock.map_or(0, |clock| clock - entries.nodes[node.index()].clock);
         if passed > 0 {
             entries.nodes[node.index()].clock += passed;
             self.push_jump(&mut entries, node, passed.cast_signed());
         }
-        if let ActionKind::Deliver(from, to, msg) = did {
+        if let TransitionKind::Deliver(from, to, msg) = kind {
             entries.take_message(from, to, msg);
             entries.deliveries += 1;
         }
-        entries.spent.cancels += u32::from(matches!(did, ActionKind::Cancel(_)));
-        if let ActionKind::FireRare(_, timer) = did {
-            entries.spent.rare_timers += u32::from(self.machine.fault_timer(timer).is_none());
-        }
+        entries.spent.cancels += u32::from(matches!(kind, TransitionKind::Cancel(_)));
+        entries.spent.rare_timers += u32::from(matches!(kind, TransitionKind::FireRare(..)));
         entries.steps += 1;
         let step = Step::new(entries.actions.len(), out);
         let tears_after = self.tears_after(&mut entries, node, step.effects);
         entries.nodes[node.index()].step = Some(Step { tears_after, ..step });
-        self.push(&mut entries, Action { did, choices: taken(&out.chooser.choices), torn: None });
+        self.push(&mut entries, out.transition(kind, None));
     }
 
     /// Records that a node has dropped a packet for which it has no socket. That is no action.
@@ -265,12 +270,12 @@ impl Log {
     }
 
     /// The named faults that happen at their next opportunities.
-    pub(super) fn due_faults(&self) -> Vec<u8> {
+    pub(super) fn due_faults(&self) -> Vec<FaultId> {
         self.entries().due_faults.clone()
     }
 
     /// Lets a named fault happen, if it is due.
-    pub(super) fn take_due_fault(&self, fault: u8) -> bool {
+    pub(super) fn take_due_fault(&self, fault: FaultId) -> bool {
         let due = &mut self.entries().due_faults;
         due.iter().position(|other| *other == fault).map(|place| due.remove(place)).is_some()
     }
@@ -338,11 +343,11 @@ impl Log {
     }
 
     /// Whether a fault of this kind may still happen within the scenario's budgets.
-    pub(super) fn allows(&self, fault: Budget, budgets: &Faults) -> bool {
+    pub(super) fn allows(&self, fault: Budget, budgets: &Budgets) -> bool {
         let mut entries = self.entries();
         let spent = *entries.spent.of(fault);
         let is_released = entries.releases.allow(fault, spent, entries.actions.len() as u64);
-        !entries.calm && spent < *budgets.clone().of(fault) && is_released
+        !entries.calm && spent < budgets.get(fault) && is_released
     }
 
     /// Records that a node has sent a message.
@@ -376,7 +381,7 @@ impl Log {
         let refusal = refusal_of(&*self.machine, msg);
         // The model discards the other packets of a connection without an action.
         if refusal.is_some() || self.machine.has_socket(None, msg) {
-            self.push(entries, ActionKind::Deliver(from, to, msg).into());
+            self.push(entries, TransitionKind::Deliver(from, to, msg).into());
         }
         if let Some(reset) = refusal {
             entries.send_reset(to, from, reset);
@@ -385,10 +390,10 @@ impl Log {
 
     fn push_jump(&self, entries: &mut Entries, node: NodeId, by: i32) {
         entries.furthest_jump = entries.furthest_jump.max(by.unsigned_abs());
-        self.push(entries, ActionKind::Jump(node, by).into());
+        self.push(entries, TransitionKind::Jump(node, by).into());
     }
 
-    fn push(&self, entries: &mut Entries, action: Action) {
+    fn push(&self, entries: &mut Entries, action: Transition) {
         if let Some(sink) = &self.sink {
             sink(&action);
         }
@@ -414,7 +419,7 @@ impl Log {
     }
 
     /// Makes a named fault due.
-    pub(super) fn plan_named_fault(&self, fault: u8) {
+    pub(super) fn plan_named_fault(&self, fault: FaultId) {
         self.entries().due_faults.push(fault);
     }
 
@@ -449,9 +454,9 @@ impl Log {
             } else {
                 self.push_crash(entries, node, step, loses_power);
             }
-            let interrupted = step.and_then(|step| match entries.actions[step.place].did {
-                ActionKind::Deliver(from, _, msg) => Some(Input::Recv(from, msg)),
-                ActionKind::FireRare(_, timer) => Some(Input::Fired(timer)),
+            let interrupted = step.and_then(|step| match entries.actions[step.place].kind {
+                TransitionKind::Deliver(from, _, msg) => Some(Input::Recv(from, msg)),
+                TransitionKind::Break(_, timer) => Some(Input::Fired(timer)),
                 _ => None,
             });
             for (peer, reset) in resets_at_crash(&*self.machine, timers, interrupted) {
@@ -474,7 +479,8 @@ impl Log {
         let loses_saves = survivors.is_some() || is_power && is_synced && is_noticed;
         // A boot that has no effect yet leaves its power loss to the next one.
         let is_idle_boot = torn.is_some_and(|step| {
-            step.performed == 0 && matches!(entries.actions[step.place].did, ActionKind::Restart(_))
+            step.performed == 0
+                && matches!(entries.actions[step.place].kind, TransitionKind::Restart(_))
         });
         progress.lost_power = loses_saves || progress.lost_power && is_idle_boot;
         entries.spent.crashes += 1;
@@ -485,11 +491,10 @@ impl Log {
             let kept = u16::try_from(performed).expect("a step has few effects");
             let action = &mut entries.actions[place];
             action.torn = Some(CrashPoint { kept, loses_saves });
-            action.choices = with_survivors(std::mem::take(&mut action.choices), survivors);
+            action.survivors = survivors;
         } else {
-            let choices = with_survivors(Vec::new(), survivors);
-            let did = ActionKind::Crash(node, loses_saves);
-            self.push(entries, Action { did, choices, torn: None });
+            let kind = TransitionKind::Crash(node, loses_saves);
+            self.push(entries, Transition { survivors, ..kind.into() });
         }
     }
 
@@ -505,14 +510,14 @@ impl Log {
     pub(super) fn lost(&self, from: NodeId, to: NodeId, msg: Msg, is_cut_off: bool) {
         let mut entries = self.entries();
         entries.spent.losses += u32::from(!is_cut_off);
-        self.push(&mut entries, ActionKind::Lose(from, to, msg).into());
+        self.push(&mut entries, TransitionKind::Lose(from, to, msg).into());
     }
 
     /// Logs that the network duplicates a message.
     pub(super) fn duplicated(&self, from: NodeId, to: NodeId, msg: Msg) {
         let mut entries = self.entries();
         entries.spent.duplicates += 1;
-        self.push(&mut entries, ActionKind::Duplicate(from, to, msg).into());
+        self.push(&mut entries, TransitionKind::Duplicate(from, to, msg).into());
     }
 
     /// From now on no step is torn, no call is given up, and no rare timer or named fault
@@ -546,8 +551,8 @@ impl Log {
     }
 
     /// The faults that have happened. Only planned jumps count.
-    pub(super) fn spent(&self) -> Faults {
-        self.entries().spent.clone()
+    pub(super) fn spent(&self) -> Budgets {
+        self.entries().spent
     }
 
     /// How many messages nodes have received.
@@ -576,18 +581,18 @@ impl Log {
     }
 
     /// Returns the whole log, and the asynchronous world that it must refine.
-    pub(super) fn close(&self, instance: &Instance) -> (Vec<Action>, Arc<Instance>) {
+    pub(super) fn close(&self, instance: &Instance) -> (Vec<Transition>, Arc<Instance>) {
         let whole = self.so_far(instance);
         self.entries().actions.clear();
         whole
     }
 
     /// Returns the log so far and the world that it must refine, without closing the log.
-    pub(super) fn so_far(&self, instance: &Instance) -> (Vec<Action>, Arc<Instance>) {
+    pub(super) fn so_far(&self, instance: &Instance) -> (Vec<Transition>, Arc<Instance>) {
         let entries = self.entries();
         let mut log = entries.actions.clone();
         log[0].choices = entries.start.concat();
-        let spent = Faults::spent_in(instance.machine(), &log);
+        let spent = Budgets::spent(&log);
         let world = asynchronous(instance, spent, entries.furthest_jump);
         (log, Arc::new(world))
     }
@@ -596,15 +601,19 @@ impl Log {
 /// The scenario's asynchronous instance, where every wait may take any time, with budgets
 /// for the faults that happened. A pause is only slowness there, and a partition loses messages.
 /// Clients are tasks of their own, so none makes a call in the step that ended its previous call.
-fn asynchronous(instance: &Instance, mut spent: Faults, jump: u32) -> Instance {
-    let mut faults = instance.params.faults.clone();
+fn asynchronous(instance: &Instance, mut spent: Budgets, jump: u32) -> Instance {
+    let mut faults = instance.settings().faults;
     for budget in Budget::ALL {
         let own = faults.of(budget);
         *own = (*own).max(*spent.of(budget));
     }
-    let params =
-        Params { delay: None, scale: 1, jump, faults, ..instance.params.clone().untimed() };
-    Instance { params, eager: false, ..instance.clone() }
+    let settings = instance.settings().clone().untimed().with(|it| {
+        it.delay = None;
+        it.scale = 1;
+        it.jump = jump;
+        it.faults = faults;
+    });
+    Instance { eager: false, ..instance.with_settings(settings) }
 }
 
 fn taken(choices: &[Choice]) -> Vec<u32> {

@@ -15,6 +15,7 @@ use rand_chacha::ChaCha8Rng;
 use tokio::sync::mpsc::{self, UnboundedReceiver};
 
 use crate::process;
+use crate::protocol::named_fault::FaultId;
 use crate::protocol::{CallId, Circumstances, NodeId};
 use crate::simulate::faults::{
     Plan, Planned, below, chance, down_ticks, jump, partition_ticks, patience_ticks, pause_ticks,
@@ -25,9 +26,9 @@ use crate::simulate::run::{
 };
 use crate::simulate::streams::stream;
 use crate::simulate::timers::TimerModel;
-use crate::world::refine::refine;
+use crate::world::refine::refined_path;
 use crate::world::{
-    Action, ActionKind, Faults, Instance, Interval, Params, Prospect, Timer, World,
+    Budgets, Instance, Interval, Prospect, Settings, Timer, Transition, TransitionKind, World,
 };
 
 use super::client::{self, ClientPort};
@@ -53,10 +54,10 @@ const IDLE: u32 = 10;
 /// A run ends after this many actions without an invocation or a response.
 pub(super) const ACTIONS_WAITED: u64 = 20_000;
 
-/// The result of one run on madsim: see [`host`].
-pub struct RuntimeRun {
+/// The result of one run on madsim.
+pub(crate) struct ClusterRun {
     /// The actions of the nodes in the order in which they began, starting with the initial action.
-    pub log: Vec<Action>,
+    pub log: Vec<Transition>,
     /// The instance of the asynchronous model that the log must refine.
     pub world: Arc<Instance>,
     /// Whether every client finished.
@@ -101,7 +102,7 @@ pub struct Counters {
     /// Messages that nodes received, including those from themselves.
     pub deliveries: u64,
     /// The number of faults of each kind.
-    pub faults: Faults,
+    pub faults: Budgets,
 }
 
 /// What ends a fault, or comes later for another reason.
@@ -115,11 +116,7 @@ enum Later {
 
 /// Runs a scenario's nodes and clients on madsim from a seed, with fault injection, and returns the
 /// log. It checks no properties: see [`hosted`](super::hosted()).
-///
-/// # Panics
-/// If a node, a client or the runtime panics.
-#[doc(alias = "run on madsim")]
-pub fn host(instance: &Arc<Instance>, seed: u64) -> RuntimeRun {
+pub(crate) fn run_cluster(instance: &Arc<Instance>, seed: u64) -> ClusterRun {
     // Each run has its own table of values, which is dropped with it.
     let instance = instance.without_values();
     // Runs in a new thread: only there can madsim make the standard library's thread-local state
@@ -147,7 +144,7 @@ struct Cluster {
     timers: TimerModel,
     log: Arc<Log>,
     /// The actions, as they are logged.
-    actions: UnboundedReceiver<ActionKind>,
+    actions: UnboundedReceiver<TransitionKind>,
     ports: Vec<Arc<ClientPort>>,
     machines: Vec<Option<NodeHandle>>,
     rng: ChaCha8Rng,
@@ -163,19 +160,19 @@ struct Cluster {
 
 impl Cluster {
     async fn new(instance: Arc<Instance>, seed: u64, handle: Handle) -> Self {
-        let nodes = instance.params.nodes as usize;
-        let skewed = if instance.params.skew > 0 { nodes } else { 0 };
+        let nodes = instance.settings().nodes as usize;
+        let skewed = if instance.settings().skew > 0 { nodes } else { 0 };
         let mut rng = stream(seed, SKEWS);
-        let skew = u64::from(instance.params.skew) + 1;
+        let skew = u64::from(instance.settings().skew) + 1;
         let skews: Vec<_> =
             (0..skewed).map(|_| u32::try_from(below(&mut rng, skew)).unwrap_or(0)).collect();
         let (tell, actions) = mpsc::unbounded_channel();
-        let sink = Box::new(move |action: &Action| {
-            let _ = tell.send(action.did);
+        let sink = Box::new(move |action: &Transition| {
+            let _ = tell.send(action.kind);
         });
         let log = Arc::new(Log::new(&instance, skews.clone(), Some(sink)));
         let mut rng = stream(seed, FAULTS);
-        let plan = Plan::draw(&mut rng, &instance.params, window(&instance, seed));
+        let plan = Plan::draw(&mut rng, instance.settings(), window(&instance, seed));
         let plan = plan.with_named_faults(&mut rng, &instance);
         log.plan_releases(plan.releases.clone());
         let router = handle.create_node().name("network").ip(network::ADDRESS).build();
@@ -207,8 +204,8 @@ impl Cluster {
     }
 
     /// Starts the world, injects faults, heals them, and waits for the clients.
-    async fn run(mut self) -> RuntimeRun {
-        let Params { nodes, ref faults, .. } = self.instance.params;
+    async fn run(mut self) -> ClusterRun {
+        let Settings { nodes, ref faults, .. } = *self.instance.settings();
         let first = nodes - faults.joins.min(nodes);
         for node in NodeId::all(u8::try_from(first).expect("parameters are validated")) {
             self.build(node);
@@ -283,7 +280,7 @@ impl Cluster {
                 (waited, span, clients) = (0, most, world.system.clients.clone());
             }
             // The log has no partitions: its world would deliver what the network withholds.
-            let is_cut = self.instance.params.lasting && self.partitions > 0;
+            let is_cut = self.instance.settings().lasting && self.partitions > 0;
             let prospect = if is_cut { Prospect::Unclear } else { world.prospect() };
             if waited >= ACTIONS_WAITED
                 || has_waited_enough(&self.instance, prospect, waited / most)
@@ -299,7 +296,7 @@ impl Cluster {
     /// The world as it is now; `None` if the log does not refine the model.
     fn world(&self) -> Option<World> {
         let (log, world) = self.log.so_far(&self.instance);
-        let refined = refine(&world, &log).ok()?;
+        let refined = refined_path(&world, &log).ok()?;
         Some(self.end_of_run(Prospect::GoesOn).in_time(refined.world))
     }
 
@@ -313,13 +310,13 @@ impl Cluster {
         sleep(Duration::from_millis(1)).await;
     }
 
-    fn report(&self, finished: bool, prospect: Prospect) -> RuntimeRun {
+    fn report(&self, finished: bool, prospect: Prospect) -> ClusterRun {
         let Cluster { pauses, partitions, joins, .. } = *self;
-        let faults = Faults { pauses, partitions, joins, ..self.log.spent() };
+        let faults = Budgets { pauses, partitions, joins, ..self.log.spent() };
         let counters = Counters { deliveries: self.log.deliveries(), faults };
         let end = self.end_of_run(prospect);
         let (log, world) = self.log.close(&self.instance);
-        RuntimeRun { log, world, finished, counters, end }
+        ClusterRun { log, world, finished, counters, end }
     }
 
     fn end_of_run(&self, prospect: Prospect) -> End {
@@ -367,7 +364,7 @@ impl Cluster {
 
     fn start_clients(&self) -> Vec<JoinHandle<Option<NodeId>>> {
         let clients =
-            u16::try_from(self.instance.params.clients).expect("parameters are validated");
+            u16::try_from(self.instance.settings().clients).expect("parameters are validated");
         let ports = self.ports.iter().cloned().map(Some).collect::<Vec<_>>();
         let run = |client: u16| {
             let (instance, ports) = (Arc::clone(&self.instance), ports.clone());
@@ -394,7 +391,7 @@ impl Cluster {
                 None => self.next_action().await,
             };
             match action {
-                Some(did) => self.after(did).await,
+                Some(kind) => self.after(kind).await,
                 None if next.is_none() => return,
                 None => {}
             }
@@ -403,7 +400,7 @@ impl Cluster {
 
     /// Waits for the next action; `None` if there will be none. Clocks run meanwhile, so it waits
     /// long only for a message or a timer.
-    async fn next_action(&mut self) -> Option<ActionKind> {
+    async fn next_action(&mut self) -> Option<TransitionKind> {
         if let Ok(action) = timeout(UNIT * IDLE, self.actions.recv()).await {
             return action;
         }
@@ -414,17 +411,18 @@ impl Cluster {
     }
 
     /// Injects the faults that are planned after an action.
-    async fn after(&mut self, did: ActionKind) {
-        use ActionKind::{Call, Deliver, Fire, FireRare, Join, Restart};
+    async fn after(&mut self, kind: TransitionKind) {
+        use TransitionKind::{Call, Deliver, Fire, FireRare, Join, Restart};
         self.happened += 1;
         self.kill_exiting_nodes().await;
-        let node = match did {
+        let node = match kind {
             Deliver(_, node, _) | Fire(node, _) | FireRare(node, _) => node,
+            TransitionKind::FireFault(node, _) | TransitionKind::Break(node, _) => node,
             Call(_, node, _) | Restart(node) | Join(node) => node,
             _ => return,
         };
-        if let Call(call, ..) = did
-            && self.log.spent().cancels < self.instance.params.faults.cancels
+        if let Call(call, ..) = kind
+            && self.log.spent().cancels < self.instance.settings().faults.cancels
             && chance(&mut self.rng, self.plan.cancels_in_1000)
         {
             let ticks = patience_ticks(&mut self.rng, &self.instance);
@@ -462,7 +460,7 @@ impl Cluster {
             }
             Planned::Partition if !self.network.is_cut() => self.cut(),
             Planned::Jump if !self.log.is_absent(node) => {
-                let by = jump(&mut self.rng, &self.instance.params);
+                let by = jump(&mut self.rng, self.instance.settings());
                 if by != 0 {
                     self.log.jump(node, by);
                 }
@@ -474,7 +472,7 @@ impl Cluster {
     }
 
     /// Makes a named fault due, and offers it to one of its fault timers, if it has any.
-    fn named_fault(&mut self, fault: u8) {
+    fn named_fault(&mut self, fault: FaultId) {
         self.log.plan_named_fault(fault);
         let instance = &self.instance;
         let is_its_timer = |(node, timer): &(NodeId, Timer)| {
@@ -509,7 +507,7 @@ impl Cluster {
         self.partitions += 1;
         self.network.cut(kinds[pick(&mut self.rng, kinds.len())]);
         let ticks = partition_ticks(&mut self.rng, &self.instance);
-        if !self.instance.params.lasting {
+        if !self.instance.settings().lasting {
             self.plan_later(ticks, Later::Heal);
         }
     }
@@ -562,7 +560,7 @@ impl Cluster {
             self.ports[node.index()].close();
             self.handle.kill(self.machine(node));
             let in_1000 = self.plan.lost_saves_in_1000;
-            let may_lose = self.log.spent().lost_saves < self.instance.params.faults.lost_saves;
+            let may_lose = self.log.spent().lost_saves < self.instance.settings().faults.lost_saves;
             self.log.killed(node, chance(&mut self.rng, in_1000) && may_lose);
             let ticks = down_ticks(&mut self.rng, &self.instance);
             self.plan_later(ticks, Later::Restart(node));
@@ -589,11 +587,11 @@ impl Cluster {
         }
         self.plan.by_step.clear();
         self.plan.cancels_in_1000 = 0;
-        if self.instance.params.shortest_partition > 0 {
+        if self.instance.settings().shortest_partition > 0 {
             self.go_on(u64::MAX / 2, |cluster| !cluster.network.is_cut()).await;
         }
         self.later.clear();
-        if !self.instance.params.lasting {
+        if !self.instance.settings().lasting {
             self.network.heal();
         }
         self.network.calm();

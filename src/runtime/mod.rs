@@ -70,9 +70,13 @@ mod tcp;
 #[cfg(madsim)]
 pub use self::hosted::hosted;
 #[cfg(madsim)]
-pub use self::madsim::{Counters, RuntimeRun, host};
+pub use self::madsim::Counters;
+#[cfg(madsim)]
+pub(crate) use self::madsim::{ClusterRun, run_cluster};
 #[cfg(not(madsim))]
 pub use self::sockets::{Place, serve};
+#[cfg(madsim)]
+pub use crate::released::runtime::{RuntimeRun, host};
 
 #[cfg(all(test, madsim))]
 mod tests;

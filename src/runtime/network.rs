@@ -149,17 +149,18 @@ impl Network {
     }
 
     fn is_fifo(&self) -> bool {
-        self.instance.params.links == Links::Fifo
+        self.instance.settings().links == Links::Fifo
     }
 
     /// How many copies of a message set out: none if it is lost, and two if it is duplicated.
     fn copies(&self, from: NodeId, to: NodeId, msg: Msg) -> u32 {
         let conditions = &mut *self.conditions();
-        if self.instance.params.in_flight != InFlight::Held && self.blocks(conditions, from, to) {
+        if self.instance.settings().in_flight != InFlight::Held && self.blocks(conditions, from, to)
+        {
             self.log.lost(from, to, msg, true);
             return 0;
         }
-        let allows = |fault| self.log.allows(fault, &self.instance.params.faults);
+        let allows = |fault| self.log.allows(fault, &self.instance.settings().faults);
         let Conditions { rng, losses_in_1000, duplicates_in_1000, .. } = conditions;
         if allows(Budget::Duplicates) && chance(rng, *duplicates_in_1000) {
             self.log.duplicated(from, to, msg);
@@ -237,7 +238,7 @@ impl Network {
 
     /// Whether a message must wait for the end of a partition, or for its receiver to join.
     fn is_held(&self, flight: &Flight) -> bool {
-        let holds = self.is_fifo() || self.instance.params.in_flight == InFlight::Held;
+        let holds = self.is_fifo() || self.instance.settings().in_flight == InFlight::Held;
         holds && self.blocks(&self.conditions(), flight.from, flight.to)
             || self.log.is_absent(flight.to)
     }
@@ -247,7 +248,7 @@ impl Network {
         let nodes = self.instance.nodes();
         let since = &self.conditions().partitions[flight.partitions..];
         let is_blocked = || since.iter().any(|p| p.blocks(nodes, flight.from, flight.to));
-        !self.is_fifo() && self.instance.params.in_flight == InFlight::Dropped && is_blocked()
+        !self.is_fifo() && self.instance.settings().in_flight == InFlight::Dropped && is_blocked()
     }
 
     fn blocks(&self, conditions: &Conditions, from: NodeId, to: NodeId) -> bool {

@@ -17,8 +17,8 @@ use crate::protocol::{CallId, Chance, Chooser, Circumstances, Delay, NodeId, Out
 use crate::simulate::faults::fault_points;
 use crate::simulate::timers::TimerModel;
 use crate::world::{
-    self, ActionKind, Budget, Context, Effect, Input, Instance, Links, Machine, Msg, Numbered,
-    PacketKind, Ret, Sort, State, Timer, record_fault,
+    self, Budget, Input, Instance, Links, Machine, Msg, Numbered, PacketKind, Ret, Sort, State,
+    StepContext, StepEffect, Timer, TransitionKind,
 };
 
 use super::client::ClientPort;
@@ -71,7 +71,7 @@ struct Node {
     callers: BTreeMap<CallId, UnboundedSender<Answer>>,
     /// Messages that have overtaken others on a FIFO link and wait for them.
     early: BTreeMap<(NodeId, u64), Msg>,
-    out: Context,
+    out: StepContext,
     clock: ChaCha8Rng,
 }
 
@@ -123,7 +123,7 @@ async fn boot(
     let chance = stream(&context, Purpose::ProtocolChoices);
     let clock = stream(&context, Purpose::TimerDelays);
     let now = context.log.clock_at_boot(context.me, elapsed(&context.instance, context.born));
-    let mut out = Context::new(Chooser::new(Chance::Drawn(Box::new(chance))));
+    let mut out = StepContext::new(Chooser::new(Chance::Drawn(Box::new(chance))));
     out.clock = context.log.shown(context.me, now + context.skew);
     let machine = context.instance.machine.live(context.instance.nodes(), true);
     out.disk = saved;
@@ -152,7 +152,7 @@ async fn boot(
 
 /// The units of time since the world started; 0 in a scenario without clocks.
 pub(super) fn elapsed(instance: &Instance, born: Instant) -> u32 {
-    if !instance.timed() && instance.params.horizon == 0 {
+    if !instance.timed() && instance.settings().horizon == 0 {
         return 0;
     }
     u32::try_from(born.elapsed().as_millis() / UNIT.as_millis()).unwrap_or(u32::MAX)
@@ -161,7 +161,7 @@ pub(super) fn elapsed(instance: &Instance, born: Instant) -> u32 {
 /// The time of a step for the log, if anything can depend on it. Properties may read clocks up to
 /// the horizon.
 fn logged_time(instance: &Instance, machine: &dyn Machine, now: u32) -> Option<u32> {
-    (machine.has_read_clock() || now <= instance.params.horizon).then_some(now)
+    (machine.has_read_clock() || now <= instance.settings().horizon).then_some(now)
 }
 
 impl Node {
@@ -170,7 +170,7 @@ impl Node {
         let me = self.context.me;
         match arrival {
             Arrival::Message(from, number, msg)
-                if self.context.instance.params.links == Links::Fifo =>
+                if self.context.instance.settings().links == Links::Fifo =>
             {
                 self.early.insert((from, number), msg);
                 self.receive_in_order(from).await
@@ -191,13 +191,13 @@ impl Node {
             Arrival::Call(call, op, answers) => {
                 let _ = answers.send(Answer::Accepted);
                 self.callers.insert(call, answers);
-                self.step(ActionKind::Call(call, me, op), Input::Call(call, op)).await
+                self.step(TransitionKind::Call(call, me, op), Input::Call(call, op)).await
             }
             Arrival::GiveUp(call) => {
                 if !self.allows(Budget::Cancels) || !self.callers.contains_key(&call) {
                     return Ok(());
                 }
-                self.step(ActionKind::Cancel(call), Input::Cancel(call)).await?;
+                self.step(TransitionKind::Cancel(call), Input::Cancel(call)).await?;
                 self.end(call, Outcome::Unknown);
                 Ok(())
             }
@@ -217,12 +217,15 @@ impl Node {
         }
         self.timers.remove(&timer);
         log.set_timer(*me, timer, None);
-        let fires = if is_rare { ActionKind::FireRare } else { ActionKind::Fire };
+        let fires = |node, timer| match is_rare {
+            true => TransitionKind::of_rare_timer(&*self.machine, node, timer),
+            false => TransitionKind::Fire(node, timer),
+        };
         self.step(fires(*me, timer), Input::Fired(timer)).await
     }
 
     fn allows(&self, fault: Budget) -> bool {
-        self.context.log.allows(fault, &self.context.instance.params.faults)
+        self.context.log.allows(fault, &self.context.instance.settings().faults)
     }
 
     /// Handles the messages of a FIFO link, up to the first gap. A lost message blocks the link
@@ -241,15 +244,15 @@ impl Node {
             self.context.log.discarded(from, self.context.me, msg);
             return Ok(());
         }
-        let did = ActionKind::Deliver(from, self.context.me, msg);
-        self.step(did, Input::Recv(from, msg)).await
+        let kind = TransitionKind::Deliver(from, self.context.me, msg);
+        self.step(kind, Input::Recv(from, msg)).await
     }
 
-    async fn step(&mut self, did: ActionKind, input: Input) -> io::Result<()> {
+    async fn step(&mut self, kind: TransitionKind, input: Input) -> io::Result<()> {
         let now = elapsed(&self.context.instance, self.context.born);
         let Node { context, out, timers, .. } = self;
         out.clock = context.log.shown(context.me, now + context.skew);
-        out.chooser.choices.clear();
+        out.begin_transition();
         out.timers.clear();
         if context.instance.stopwatches {
             out.timers.extend(timers.iter().map(|(timer, armed)| (*timer, armed.reading())));
@@ -257,7 +260,7 @@ impl Node {
         self.run_handler(input);
         let Node { context, machine, out, .. } = self;
         let now = logged_time(&context.instance, &**machine, now);
-        context.log.begin(context.me, did, now, out);
+        context.log.begin(context.me, kind, now, out);
         self.perform().await
     }
 
@@ -265,7 +268,7 @@ impl Node {
     fn run_handler(&mut self, input: Input) {
         let NodeContext { log, me, deployment, .. } = &self.context;
         if !self.machine.layers().affect_steps() {
-            self.state = self.machine.step(*me, self.state, input, &mut self.out);
+            self.state = self.machine.handle(*me, self.state, input, &mut self.out, None);
             return;
         }
         let (mut step, boots) = (deployment.clone(), log.boots(*me));
@@ -274,9 +277,9 @@ impl Node {
         if boots > 0 {
             step.injected = fault_points(&mut self.clock, &log.due_faults());
         }
-        self.state = self.machine.step_in(*me, self.state, input, &mut self.out, &mut step);
+        self.state = self.machine.handle(*me, self.state, input, &mut self.out, Some(&mut step));
         for point in step.happened() {
-            record_fault(&mut self.out.chooser, point);
+            self.out.faults.push(point);
             log.take_due_fault(point.fault);
         }
     }
@@ -303,15 +306,15 @@ impl Node {
         Ok(())
     }
 
-    async fn perform_one(&mut self, effect: Effect) -> io::Result<()> {
+    async fn perform_one(&mut self, effect: StepEffect) -> io::Result<()> {
         match effect {
-            Effect::Save(disk) => {
+            StepEffect::Save(disk) => {
                 self.out.disk = disk;
                 let model = &self.context.instance.machine;
                 let (types, bytes) = (model.disk_types(disk), model.write(Sort::Disk, disk.0));
                 self.disk.save(&types, &bytes).await?;
                 // If the scenario has no lost saves, it assumes a disk without a cache.
-                if self.context.instance.params.faults.lost_saves == 0 {
+                if self.context.instance.settings().faults.lost_saves == 0 {
                     self.disk.sync().await?;
                 } else if model.layers().files.is_some() {
                     // Simulated files have a page cache of their own, within each save.
@@ -321,13 +324,13 @@ impl Node {
                     self.context.log.saved(self.context.me, disk);
                 }
             }
-            Effect::Sync => {
+            StepEffect::Sync => {
                 self.disk.sync().await?;
                 self.context.log.synced(self.context.me);
             }
             // Nothing arrives without a link. The check of the log reports the ill-formed step.
-            Effect::Send(to, _) if !self.context.instance.links(self.context.me, to) => {}
-            Effect::Send(to, msg) => {
+            StepEffect::Send(to, _) if !self.context.instance.links(self.context.me, to) => {}
+            StepEffect::Send(to, msg) => {
                 let me = self.context.me;
                 let number = self.context.log.next_sent(me, to);
                 if to == me {
@@ -338,16 +341,18 @@ impl Node {
                 }
                 self.context.log.sent(me, to);
             }
-            Effect::Arm(timer, delay) => self.arm(timer, delay),
-            Effect::Disarm(timer) => {
+            StepEffect::Exit => unreachable!("the node has stopped before its exit"),
+            StepEffect::Remark(_) => unreachable!("only an explanation makes remarks"),
+            StepEffect::Arm(timer, delay) => self.arm(timer, delay),
+            StepEffect::Disarm(timer) => {
                 if let Some(armed) = self.timers.remove(&timer) {
                     armed.sleeper.abort();
                     self.context.log.set_timer(self.context.me, timer, None);
                 }
             }
-            Effect::Reply(call, outcome) => self.end(call, outcome),
+            StepEffect::Reply(call, outcome) => self.end(call, outcome),
             // Histories and monitors read items and marks from the log.
-            Effect::Item(..) | Effect::Mark(_) => {}
+            StepEffect::Item(..) | StepEffect::Mark(_) => {}
         }
         Ok(())
     }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use seedbed_support::plural::{counted, counted_as};
 
 use crate::protocol::{Circumstances, NodeId, ProcessId};
-use crate::world::{Action, Instance, Links, Words};
+use crate::world::{Instance, Links, Transition, Words};
 
 use super::boots::Boot;
 use super::client::{self, ClientPort};
@@ -54,7 +54,8 @@ pub fn serve(
     place: Place<'_>,
     tell: impl Fn(&str) + Send + Sync + 'static,
 ) -> io::Result<()> {
-    let nodes = instance.params.nodes as usize;
+    let instance = &Instance::entered(instance);
+    let nodes = instance.settings().nodes as usize;
     if place.peers.len() != nodes || place.me.index() >= nodes {
         let reason = format!(
             "the scenario has {}, but this node is {} and was given {}: give one address for each \
@@ -71,13 +72,12 @@ pub fn serve(
     let tell: Tell = Arc::new(tell);
     let tell_step = Arc::clone(&tell);
     let model = Arc::clone(&instance.machine);
-    let sink = Box::new(move |action: &Action| tell_step(&action.words(&*model)));
+    let sink = Box::new(move |action: &Transition| tell_step(&action.words(&*model)));
     let port = Arc::new(ClientPort::new());
     // Rare timers have a budget in tests only.
-    let mut deployed = Instance::clone(instance);
-    deployed.params.faults.rare_timers = u32::MAX;
+    let unlimited = instance.settings().with(|it| it.faults.rare_timers = u32::MAX);
     let mut context = NodeContext {
-        instance: Arc::new(deployed),
+        instance: Arc::new(instance.with_settings(unlimited)),
         me: place.me,
         peers: place.peers.to_vec(),
         dir: place.disk.to_owned(),
@@ -106,7 +106,7 @@ fn obstacle(instance: &Instance) -> Option<&'static str> {
         Some("the scenario has files: add `.deployable_on_files()` to it")
     } else if !instance.machine.is_deployable() {
         Some("the scenario is not deployable: add `.deployable()` to it")
-    } else if instance.params.links == Links::Fifo
+    } else if instance.settings().links == Links::Fifo
         && instance.nodes() > 1
         && !instance.has_connections()
     {
@@ -172,14 +172,14 @@ async fn start_clients(
 ) -> io::Result<()> {
     let ports = NodeId::all(instance.nodes()).map(|node| (node == me).then(|| Arc::clone(port)));
     let ports = ports.collect::<Vec<_>>();
-    let clients = u16::try_from(instance.params.clients).expect("parameters are validated");
+    let clients = u16::try_from(instance.settings().clients).expect("parameters are validated");
     let first = |client| client::next(instance, client, ProcessId(client), 0, None);
     let here = (0..clients).filter(|client| first(*client).is_some_and(|(node, _)| node == me));
     let here: Vec<_> = here.collect();
     if here.is_empty() {
         return Ok(());
     }
-    let unsaved = unsaved_names(disk, instance.params.calls)?;
+    let unsaved = unsaved_names(disk, instance.settings().calls)?;
     let names = Arc::new(ProcessNames::open(disk, me, clients, unsaved).await?);
     for client in here {
         let (instance, ports, tell) = (Arc::clone(instance), ports.clone(), Arc::clone(tell));

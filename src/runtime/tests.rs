@@ -14,10 +14,10 @@ use crate::prelude::*;
 use crate::run::Runner;
 use crate::scenario::AnyScenario;
 use crate::simulate::SimulateOptions;
-use crate::world::refine::refine;
+use crate::world::refine::refined_path;
 use crate::world::{
-    self, Action, ActionKind, Budget, CrashPoint, Faults, InFlight, Instance, Params,
-    PartitionKind, Sort,
+    self, Budget, CrashPoint, Faults, InFlight, Instance, Params, PartitionKind, Sort, Transition,
+    TransitionKind,
 };
 
 use super::client::ClientPort;
@@ -25,7 +25,7 @@ use super::disk::Disk;
 use super::names::ProcessNames;
 use super::platform::{self, File, SYNCED_FOLDERS};
 use super::wire::{decode, encode};
-use super::{RuntimeRun, host};
+use super::{ClusterRun, run_cluster};
 
 /// Node 0 keeps a sum on its disk. Every node takes calls and repeatedly asks node 0.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -187,8 +187,8 @@ fn storm() -> Faults {
     }
 }
 
-fn text(run: &RuntimeRun) -> String {
-    run.world.trace(&run.log).join("\n")
+fn text(run: &ClusterRun) -> String {
+    run.world.stored_steps(&run.log).join("\n")
 }
 
 #[test]
@@ -196,9 +196,9 @@ fn every_log_refines_the_model_despite_all_faults() {
     let instance = instance(storm());
     let (mut seeds, mut kept) = (BTreeMap::<&str, u32>::new(), BTreeMap::<u16, u32>::new());
     for seed in 0..300 {
-        let run = host(&instance, seed);
+        let run = run_cluster(&instance, seed);
         assert!(run.finished, "seed {seed}: the clients did not finish: {:?}", run.counters);
-        if let Err(refusal) = refine(&run.world, &run.log) {
+        if let Err(refusal) = refined_path(&run.world, &run.log) {
             panic!("seed {seed}: {refusal}\n{}", text(&run));
         }
         let (mut spent, mut budget) = (run.counters.faults, storm());
@@ -223,15 +223,15 @@ fn every_log_refines_the_model_despite_all_faults() {
 }
 
 /// Whether a node receives the reply to one of its calls.
-fn is_answer(run: &RuntimeRun, action: &Action) -> bool {
-    run.world.words(action).contains(" gets Added(")
+fn is_answer(run: &ClusterRun, action: &Transition) -> bool {
+    run.world.stored_step(action).contains(" gets Added(")
 }
 
 /// A run whose log has everything that the test below tampers with.
-fn eventful(instance: &Arc<Instance>) -> RuntimeRun {
-    let torn = |action: &Action| action.torn.is_some();
-    let crash = |action: &Action| matches!(action.did, ActionKind::Crash(..));
-    let mut runs = (0..100).map(|seed| host(instance, seed));
+fn eventful(instance: &Arc<Instance>) -> ClusterRun {
+    let torn = |action: &Transition| action.torn.is_some();
+    let crash = |action: &Transition| matches!(action.kind, TransitionKind::Crash(..));
+    let mut runs = (0..100).map(|seed| run_cluster(instance, seed));
     let found = runs.find(|run| run.log.iter().any(torn) && run.log.iter().any(crash));
     found.expect("kills hit steps and the time between them")
 }
@@ -240,44 +240,45 @@ fn eventful(instance: &Arc<Instance>) -> RuntimeRun {
 fn a_log_that_was_tampered_with_is_refused() {
     let instance = instance(Faults { crashes: 4, torn: 4, ..Faults::default() });
     let run = eventful(&instance);
-    refine(&run.world, &run.log).unwrap();
-    let refused = |what: &str, tamper: &dyn Fn(&mut Vec<Action>)| {
+    refined_path(&run.world, &run.log).unwrap();
+    let refused = |what: &str, tamper: &dyn Fn(&mut Vec<Transition>)| {
         let mut log = run.log.clone();
         tamper(&mut log);
         assert_ne!(log, run.log);
-        assert!(refine(&run.world, &log).is_err(), "{what} was accepted");
+        assert!(refined_path(&run.world, &log).is_err(), "{what} was accepted");
     };
     let call = CallId { process: crate::protocol::ProcessId(0), number: 0 };
     let model = &run.world.machine;
     let msg = model.read(Sort::Msg, &encode(&Msg::Add(call, 77))).expect("it is a message");
-    let invented = ActionKind::Deliver(NodeId(1), KEEPER, world::Msg(msg));
+    let invented = TransitionKind::Deliver(NodeId(1), KEEPER, world::Msg(msg));
     refused("a message that nobody sent", &|log| log.push(invented.into()));
-    let first = |log: &[Action], wanted: &dyn Fn(&Action) -> bool| {
+    let first = |log: &[Transition], wanted: &dyn Fn(&Transition) -> bool| {
         log.iter().position(wanted).expect("the run has one")
     };
-    let added = |action: &Action| is_answer(&run, action) && action.torn.is_none();
+    let added = |action: &Transition| is_answer(&run, action) && action.torn.is_none();
     refused("a message that arrives before it is sent", &|log| {
         let at = first(log, &added);
         let early = log.remove(at);
         log.insert(1, early);
     });
     refused("a step that is torn after all of its effects", &|log| {
-        let at = first(log, &|action: &Action| action.torn.is_some());
+        let at = first(log, &|action: &Transition| action.torn.is_some());
         log[at].torn = Some(CrashPoint { kept: 100, loses_saves: false });
     });
     refused("a restart without a crash", &|log| {
-        let at = first(log, &|action: &Action| matches!(action.did, ActionKind::Crash(..)));
+        let at =
+            first(log, &|action: &Transition| matches!(action.kind, TransitionKind::Crash(..)));
         log.remove(at);
     });
     refused("a choice that is out of range", &|log| log[0].choices[0] = 4);
     refused("a call that is made twice", &|log| {
-        let at = first(log, &|action: &Action| matches!(action.did, ActionKind::Call(..)));
+        let at = first(log, &|action: &Transition| matches!(action.kind, TransitionKind::Call(..)));
         log.insert(at, log[at].clone());
     });
     refused("one crash more than the budget", &|log| {
-        for _ in run.counters.faults.crashes..=run.world.params.faults.crashes {
-            log.push(ActionKind::Crash(KEEPER, false).into());
-            log.push(ActionKind::Restart(KEEPER).into());
+        for _ in run.counters.faults.crashes..=run.world.settings().faults.crashes {
+            log.push(TransitionKind::Crash(KEEPER, false).into());
+            log.push(TransitionKind::Restart(KEEPER).into());
         }
     });
 }
@@ -286,21 +287,29 @@ fn a_log_that_was_tampered_with_is_refused() {
 fn a_seed_always_gives_the_same_log() {
     let instance = instance(storm());
     for seed in 0..10 {
-        let (run, again) = (host(&instance, seed), host(&instance, seed));
+        let (run, again) = (run_cluster(&instance, seed), run_cluster(&instance, seed));
         assert_eq!(text(&run), text(&again), "seed {seed}");
         assert_eq!(run.counters, again.counters, "seed {seed}");
     }
-    assert_ne!(text(&host(&instance, 1)), text(&host(&instance, 2)));
+    assert_ne!(text(&run_cluster(&instance, 1)), text(&run_cluster(&instance, 2)));
+}
+
+#[test]
+fn the_released_log_refines_its_world() {
+    let run = super::host(&instance(storm()), 1);
+    assert!(run.log.iter().any(crate::world::Action::is_fault));
+    assert!(crate::world::refine::refine(&run.world, &run.log).is_ok());
 }
 
 #[test]
 fn nothing_of_a_run_is_left_in_memory() {
     let instance = instance(storm());
     for seed in 0..30 {
-        let run = host(&instance, seed);
+        let run = run_cluster(&instance, seed);
         // Nodes and clients share the machine, as did whatever madsim might still keep. The result
         // has it twice: in the log's world, and in the one where time passes.
-        assert_eq!(Arc::strong_count(&run.world.machine), 2, "seed {seed}");
+        assert_eq!(Arc::strong_count(&run.end.instance.machine), 2, "seed {seed}");
+        assert_eq!(Arc::strong_count(&run.world.machine), 1, "seed {seed}");
     }
 }
 
@@ -309,10 +318,11 @@ fn without_a_budget_no_step_is_torn() {
     let instance = instance(Faults { crashes: 4, ..Faults::default() });
     let mut crashes = 0;
     for seed in 0..50 {
-        let run = host(&instance, seed);
+        let run = run_cluster(&instance, seed);
         assert_eq!(run.counters.faults.torn, 0, "seed {seed}");
         crashes += run.counters.faults.crashes;
-        refine(&run.world, &run.log).unwrap_or_else(|refusal| panic!("seed {seed}: {refusal}"));
+        refined_path(&run.world, &run.log)
+            .unwrap_or_else(|refusal| panic!("seed {seed}: {refusal}"));
     }
     assert!(crashes > 50);
 }
@@ -324,10 +334,12 @@ fn clocks_and_stopwatches_become_jumps_and_choices() {
     let instance = scenario.instance();
     let (mut jumps, mut planned, mut readings) = (0, 0, 0);
     for seed in 0..30 {
-        let run = host(&instance, seed);
-        refine(&run.world, &run.log).unwrap_or_else(|refusal| panic!("seed {seed}: {refusal}"));
-        let count = |wanted: &dyn Fn(&Action) -> bool| run.log.iter().filter(|a| wanted(a)).count();
-        jumps += count(&|action| matches!(action.did, ActionKind::Jump(..)));
+        let run = run_cluster(&instance, seed);
+        refined_path(&run.world, &run.log)
+            .unwrap_or_else(|refusal| panic!("seed {seed}: {refusal}"));
+        let count =
+            |wanted: &dyn Fn(&Transition) -> bool| run.log.iter().filter(|a| wanted(a)).count();
+        jumps += count(&|action| matches!(action.kind, TransitionKind::Jump(..)));
         planned += run.counters.faults.jumps;
         readings += count(&|action| is_answer(&run, action) && action.choices != [0]);
     }
@@ -347,8 +359,8 @@ fn unsynced(lost_saves: u32) -> Arc<Instance> {
 fn a_crash_loses_what_was_not_synced_if_the_budget_allows_it() {
     let lost = |budget: u32| {
         let instance = unsynced(budget);
-        let runs = (0..60).map(|seed| host(&instance, seed));
-        let runs = runs.inspect(|run| drop(refine(&run.world, &run.log).unwrap()));
+        let runs = (0..60).map(|seed| run_cluster(&instance, seed));
+        let runs = runs.inspect(|run| drop(refined_path(&run.world, &run.log).unwrap()));
         runs.map(|run| run.counters.faults.lost_saves).sum::<u32>()
     };
     assert_eq!(lost(0), 0);
@@ -361,7 +373,7 @@ fn rare_timers_fire_until_the_faults_end() {
         let mut scenario = unshared(Faults { rare_timers: 5, ..Faults::default() });
         scenario = scenario.clients(clients).scale(100).rare(|timer| *timer == Timer::Hello);
         let instance = scenario.instance();
-        (0..20).map(|seed| host(&instance, seed).counters.faults.rare_timers).sum::<u32>()
+        (0..20).map(|seed| run_cluster(&instance, seed).counters.faults.rare_timers).sum::<u32>()
     };
     assert!(fired(3) > 20, "only {} fire while clients make calls", fired(3));
     // Without clients, the faults end early, and most of the timers are due later.
@@ -386,7 +398,8 @@ fn what_is_not_deployable_is_refused() {
     let scenario = Scenario::<Sum>::new().named("sum/plain");
     let options = SimulateOptions::of(0..1);
     let scenario = AnyScenario::from(scenario);
-    let refused = scenario.simulate(&scenario.large, Runner::Madsim, &options).map(drop);
+    let refused =
+        scenario.run_seeds(&scenario.large_settings(), Runner::Madsim, &options).map(drop);
     let reason = refused.unwrap_err().to_string();
     assert!(reason.starts_with("sum/plain does not run on madsim"), "{reason}");
 }
@@ -396,9 +409,9 @@ fn a_partition_holds_or_drops_messages_as_the_scenario_says() {
     let dropped = |in_flight: InFlight| {
         let faults = Faults { partitions: 2, ..Faults::default() };
         let instance = unshared(faults).in_flight(in_flight).instance();
-        let runs = (0..30).map(|seed| host(&instance, seed));
-        let runs = runs.inspect(|run| drop(refine(&run.world, &run.log).unwrap()));
-        let lost = |action: &&Action| matches!(action.did, ActionKind::Lose(..));
+        let runs = (0..30).map(|seed| run_cluster(&instance, seed));
+        let runs = runs.inspect(|run| drop(refined_path(&run.world, &run.log).unwrap()));
+        let lost = |action: &&Transition| matches!(action.kind, TransitionKind::Lose(..));
         runs.map(|run| run.log.iter().filter(lost).count()).sum::<usize>()
     };
     assert_eq!(dropped(InFlight::Held), 0);

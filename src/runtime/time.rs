@@ -13,7 +13,7 @@ pub(super) const UNIT: Duration = Duration::from_millis(if cfg!(madsim) { 10_000
 
 /// The duration of a number of ticks.
 pub(super) fn duration(instance: &Instance, ticks: u64) -> Duration {
-    let micros = UNIT.as_micros() * u128::from(ticks) / u128::from(instance.params.scale);
+    let micros = UNIT.as_micros() * u128::from(ticks) / u128::from(instance.settings().scale);
     Duration::from_micros(u64::try_from(micros).unwrap_or(u64::MAX))
 }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::judge::{Model, Need, model_named};
 
-/// The consistency and cost claims of a scenario: see [`Scenario::gives`] and [`Scenario::costs`].
+/// The consistency and cost claims of a scenario: see `Scenario::gives` and `Scenario::costs`.
 #[doc(alias = "consistency guarantees")]
 #[derive(Clone, Debug, Default)]
 pub struct Profile {

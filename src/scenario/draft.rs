@@ -218,7 +218,7 @@ impl<P: Protocol> Draft for Scenario<P> {
 
     fn into_handlers(self: Box<Self>, definition: Arc<Definition>) -> Arc<dyn Handlers> {
         // The settings are validated later, and a world with more nodes takes no step.
-        let nodes = u8::try_from(definition.params.nodes).unwrap_or(u8::MAX);
+        let nodes = u8::try_from(definition.settings.nodes).unwrap_or(u8::MAX);
         Arc::new(Typed { scenario: self, definition, nodes })
     }
 }

@@ -17,7 +17,7 @@ use crate::judge::Verdict;
 use crate::protocol::{Checkable, Chooser, Circumstances, NodeId, Protocol, Shown, notes};
 use crate::world::panics::{Author, by};
 use crate::world::second_judge::SecondJudge;
-use crate::world::{self, Caller, Context, Msg, Op, Ret, Sort, State, digest_of};
+use crate::world::{self, Caller, Msg, Op, Ret, Sort, State, StepContext, digest_of};
 
 use super::monitor::Watches;
 use super::{Client, Event, Liveness, Node, Property, Record, Scenario, System};
@@ -59,7 +59,7 @@ impl<P: Protocol> Typed<P> {
         &self,
         outbox: &mut Outbox<P>,
         (step, state): (Step<'_>, State),
-        ctx: &mut Context,
+        ctx: &mut StepContext,
         circumstances: Option<&mut Circumstances>,
     ) -> (P, bool) {
         let mut node = match step.input {
@@ -98,7 +98,7 @@ impl<P: Protocol> Handlers for Typed<P> {
         &self,
         step: Step<'_>,
         state: State,
-        ctx: &mut Context,
+        ctx: &mut StepContext,
         circumstances: Option<&mut Circumstances>,
     ) -> (State, bool) {
         let mut outbox = Outbox::new();
@@ -111,7 +111,7 @@ impl<P: Protocol> Handlers for Typed<P> {
         &self,
         step: Step<'_>,
         state: State,
-        ctx: &mut Context,
+        ctx: &mut StepContext,
         circumstances: Option<&mut Circumstances>,
     ) -> String {
         let mut outbox = Outbox::new();

@@ -8,8 +8,8 @@ use seedbed_engine::model::{Definition, Erased, Interned, Rename, home, node_cou
 use crate::judge::Model;
 use crate::protocol::identity::StateClasses;
 use crate::protocol::{NodeId, Protocol};
-use crate::world::FINAL_PHASE;
-use crate::world::panics::{Author, by, caught};
+use crate::world::panics::{Author, by, catch};
+use crate::world::{FINAL_PHASE, Settings};
 
 use super::draft::{Declared, Draft, Fields};
 use super::layers::over_connections;
@@ -22,8 +22,8 @@ pub(super) struct Overrides<'a> {
     pub(super) model: Option<&'static Model>,
     /// The name of the only property that is checked.
     pub(super) property: Option<&'static str>,
-    /// Settings that replace those of the scenario's schedule.
-    pub(super) schedule: Option<&'a Schedule>,
+    /// Optional settings that replace the scenario's own.
+    pub(super) optional: Option<&'a Settings>,
     /// The classes in which the states of a library are merged.
     pub(super) state_classes: Option<&'a Arc<dyn StateClasses>>,
 }
@@ -61,7 +61,7 @@ impl Declared {
 
     /// Whether rare timers may fire in the small world or in the large one.
     fn has_budget_for_rare(&self, small: &Params) -> bool {
-        let large = || caught(|| by(Author::Scenario, || self.large_params(small)));
+        let large = || catch(|| by(Author::Scenario, || self.large_params(small)));
         let has_rare = self.hooks.is_rare.is_some();
         small.faults.rare_timers > 0
             || has_rare && large().is_ok_and(|it| it.faults.rare_timers > 0)
@@ -71,13 +71,13 @@ impl Declared {
     fn list_final_calls(&self, params: &Params) -> Vec<(NodeId, Box<dyn Erased>)> {
         let Some(calls) = &self.final_calls else { return Vec::new() };
         let at = |node| calls(node).into_iter().map(move |op| (node, op));
-        NodeId::all(node_count(params)).flat_map(at).collect()
+        NodeId::all(node_count(params.nodes)).flat_map(at).collect()
     }
 
     /// The renamings that the interchangeable nodes make, and how values are renamed.
     fn renamings(&self, params: &Params) -> Option<(Vec<Renaming>, Rename)> {
         let (kinds, generate) = self.symmetry.as_ref()?;
-        let nodes = node_count(params);
+        let nodes = node_count(params.nodes);
         let homes: Vec<_> =
             (0..params.clients).map(|client| home(client, self.servers, params.nodes)).collect();
         let mut alike: BTreeMap<u8, Vec<NodeId>> = BTreeMap::new();
@@ -101,7 +101,7 @@ pub(super) fn instance_under(
     let fields = plain.fields();
     let declared = Declared::edit(fields.declared);
     declared.counts_rare |= declared.has_budget_for_rare(fields.params);
-    let adds_connections = overrides.schedule.is_some_and(|it| it.connections == Some(true));
+    let adds_connections = overrides.optional.is_some_and(|it| it.connections == Some(true));
     *fields.params = match adds_connections && !declared.has_connections() {
         true => over_connections(params.clone()),
         false => params.clone(),
@@ -111,11 +111,11 @@ pub(super) fn instance_under(
         let adapted = adapt.iter().fold(plain.copy(), |scenario, change| change(scenario));
         built(overridden(adapted, overrides))
     };
-    caught(|| by(Author::Scenario, build)).unwrap_or_else(|reason| {
+    catch(|| by(Author::Scenario, build)).unwrap_or_else(|panic| {
         // These are the functions of the scenario that `built` calls.
         let declared = Declared::edit(plain.fields().declared);
         (declared.symmetry, declared.final_calls) = (None, None);
-        Arc::new(Instance { ill_formed: Some(reason), ..Instance::clone(&built(plain)) })
+        Arc::new(Instance { ill_formed: Some(panic.reason), ..Instance::clone(&built(plain)) })
     })
 }
 
@@ -127,8 +127,8 @@ fn overridden(mut scenario: Box<dyn Draft>, overrides: Overrides<'_>) -> Box<dyn
         focus_on(&mut *scenario, property);
     }
     let declared = Declared::edit(scenario.fields().declared);
-    if let Some(schedule) = overrides.schedule {
-        declared.schedule.apply(schedule);
+    if let Some(optional) = overrides.optional {
+        declared.schedule.settings_mut().overlay(optional);
     }
     declared.state_classes = overrides.state_classes.cloned();
     scenario
@@ -153,14 +153,16 @@ fn built(mut scenario: Box<dyn Draft>) -> Arc<Instance> {
     let declared = Arc::clone(declared);
     let final_calls = declared.list_final_calls(&params);
     // Some run must get to the final phase.
-    if !final_calls.is_empty() && declared.schedule.final_phase != Some(false) {
+    if !final_calls.is_empty() && declared.schedule.settings().final_phase != Some(false) {
         covers.push(FINAL_PHASE.name);
     }
     let layers = declared.layers(&params);
     let (renamings, rename) = declared.renamings(&params).unzip();
+    let settings =
+        Arc::new(Settings::from(&params).with(|it| it.overlay(declared.schedule.settings())));
     let definition = Arc::new(Definition {
-        params: params.clone(),
-        schedule: declared.schedule.clone(),
+        schedule: Schedule::of(&settings),
+        settings,
         layers_lack: declared.lack(&layers, &params),
         layers,
         hooks: declared.hooks.clone(),

@@ -10,29 +10,26 @@ use serde::de::DeserializeOwned;
 
 use crate::protocol::connections::{BREAKS, Notice, SocketEvent};
 use crate::protocol::files::{self, FileDisk, Files, RecordCodec};
-use crate::protocol::layers::ConnectionSettings;
-use crate::protocol::named_fault::NAMED_FAULTS_MAX;
+use crate::protocol::layers::{ConnectionSettings, DeclaredFault};
 use crate::protocol::{Layers, NamedFault, NodeId, Protocol, Value, recover_files};
-use crate::world::old_schedule::named_by;
-use crate::world::{Ignored, InFlight, Links, Msg, Params, Schedule};
+use crate::world::{BUDGET_MAX, Ignored, InFlight, Links, Msg, Params, SettingRow, Settings};
 
 use super::draft::Declared;
 use super::{Scenario, schema};
 
 /// Named faults, power losses, files, lanes and connections.
 impl<P: Protocol> Scenario<P> {
-    /// Sets how often a named fault may happen in a run of the small world: at most 255 times.
+    /// Sets how often a named fault may happen in a run of the small world.
     /// `--set` knows the budget by the fault's name.
     ///
     /// As with the other budgets, the large world has ten times as many, unless the scenario calls
-    /// [`large`](Self::large) or [`large_fault_budget`](Self::large_fault_budget). A scenario can
-    /// have eight named faults. Files have four of them, and connections one.
+    /// [`large`](Self::large) or [`large_fault_budget`](Self::large_fault_budget).
     ///
     /// # Panics
     /// If another setting has the fault's name.
     pub fn fault_budget(mut self, fault: NamedFault, budget: u32) -> Self {
         self.declare().add_fault(fault);
-        self.declare().schedule.state_budget(fault.name, budget);
+        self.declare().schedule.settings_mut().state_budget(fault.name, budget);
         self
     }
 
@@ -116,7 +113,7 @@ impl<P: Protocol> Scenario<P> {
 
 impl Declared {
     pub(super) fn has_connections(&self) -> bool {
-        self.hooks.socket_event.is_some() || self.schedule.connections == Some(true)
+        self.hooks.socket_event.is_some() || self.schedule.settings().connections == Some(true)
     }
 
     fn add_fault(&mut self, fault: NamedFault) {
@@ -124,16 +121,15 @@ impl Declared {
             return;
         }
         let name = fault.name;
-        let is_free = Params::default().get(name).is_none()
-            && named_by(name).is_none()
-            && self.faults.iter().all(|other| other.name != name);
+        let is_free =
+            SettingRow::named(name).is_none() && self.faults.iter().all(|other| other.name != name);
         assert!(is_free, "`{name}` is the name of another setting");
         self.faults.push(fault);
     }
 
     /// The layers of a scenario that nothing changes any more.
     pub(super) fn layers(&self, params: &Params) -> Layers {
-        let (schedule, has_files) = (&self.schedule, self.hooks.is_durable.is_some());
+        let (schedule, has_files) = (self.schedule.settings(), self.hooks.is_durable.is_some());
         let unsteady = self.steady()..params.nodes;
         let positive = |value: Option<u32>| value.filter(|value| *value > 0);
         let connections = self.has_connections().then(|| ConnectionSettings {
@@ -143,13 +139,14 @@ impl Declared {
         });
         let of_files = files::FAULTS.into_iter().filter(|_| has_files);
         let faults = of_files.chain(connections.map(|_| BREAKS)).chain(self.faults.clone());
-        let with_budget = |fault: NamedFault| {
-            (fault, schedule.budget(fault.name).unwrap_or(0).try_into().unwrap_or(u8::MAX))
+        let declared = |fault: NamedFault| DeclaredFault {
+            fault,
+            is_possible: positive(schedule.budget(fault.name)).is_some(),
         };
         let nodes = unsteady.filter(|node| *node < u64::BITS).map(|node| NodeId(node as u8));
         let faulty = nodes.filter(|node| schedule.node_may_fail(*node));
         Layers {
-            faults: faults.map(with_budget).collect(),
+            faults: faults.map(declared).collect(),
             faulty_nodes: faulty.map(|node| 1 << node.0).sum(),
             reports_power_loss: self.reports_power_loss,
             files: has_files.then(|| schedule.write_order.unwrap_or_default()),
@@ -164,9 +161,7 @@ impl Declared {
     /// What the scenario's layers need, and its world does not have.
     pub(super) fn lack(&self, layers: &Layers, params: &Params) -> Option<&'static str> {
         let has_connections = layers.connections.is_some();
-        if layers.faults.len() > NAMED_FAULTS_MAX {
-            Some("at most 8 named faults, of which files have 4, and connections 1")
-        } else if self.hooks.lane.is_some() && has_connections {
+        if self.hooks.lane.is_some() && has_connections {
             Some("either lanes of its own or connections")
         } else if has_connections && *params != over_connections(params.clone()) {
             Some(
@@ -179,11 +174,11 @@ impl Declared {
     }
 
     /// The budgets of the named faults in the large world.
-    pub(super) fn large_budgets(&self) -> Schedule {
+    pub(super) fn large_budgets(&self) -> Settings {
         let factor = if self.enlarge.is_empty() { 10 } else { 1 };
-        let mut large = Schedule::default();
-        for (name, budget) in self.schedule.budgets() {
-            large.state_budget(name, budget.saturating_mul(factor).min(u8::MAX.into()));
+        let mut large = Settings::default();
+        for (name, budget) in self.schedule.settings().budgets() {
+            large.state_budget(name, budget.saturating_mul(factor).min(BUDGET_MAX));
         }
         self.large_budgets.iter().for_each(|(name, budget)| large.state_budget(name, *budget));
         large

@@ -28,7 +28,7 @@ impl<'a, P: Protocol> Node<'a, P> {
         Node { id: node.id, config, state, disk: node.disk, values }
     }
 
-    /// The protocol's state at this node. Unlike `Deref`, it borrows from the [`System`].
+    /// The protocol's state at this node. Unlike `Deref`, it borrows from the `System`.
     pub fn state(&self) -> &'a P {
         self.state
     }

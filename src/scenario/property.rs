@@ -9,7 +9,7 @@ use seedbed_support::sorting::CompactSort;
 use crate::judge::history::{self, Call, History};
 use crate::judge::object::Object;
 use crate::judge::{Assumptions, BUDGET, Calls, Model, Need, Verdict, linearizable, model_named};
-use crate::protocol::Protocol;
+use crate::protocol::{Protocol, notes};
 use crate::world::second_judge::Order;
 use crate::world::{self, CALLS_RETURN, HistoryForm, Kind, NO_ORDER};
 
@@ -365,6 +365,7 @@ fn describe_calls<Op: fmt::Debug, Ret: fmt::Debug>(
     core: &[usize],
     history: &History<Op, Ret>,
 ) -> String {
+    notes::list_of_calls();
     let calls = core.iter().map(|index| {
         let call = &history.calls()[*index];
         let ret = call.ret.as_ref().map_or("?".to_owned(), |ret| format!("{ret:?}"));

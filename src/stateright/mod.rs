@@ -22,20 +22,23 @@ use seedbed_support::plural::{counted, counted_as};
 use stateright::{Checker, HasDiscoveries, Model, Path, Property as Expectation};
 
 use crate::check::reduce::Reduce;
-use crate::check::space::{ENDLESS_QUEUE, Space};
-use crate::check::{CheckOptions, Checked, Search, Verdict, passes};
+use crate::check::space::Space;
+use crate::check::{CheckOptions, CheckOutcome, Checked, Search, SearchResult, Stop, passes};
 use crate::process::{self, Progress};
 use crate::protocol::NodeId;
+use crate::released::replay::current_path;
 use crate::trace::evidence::Evidence;
 use crate::trace::{point_of_no_return, svg};
-use crate::world::{Action, Instance, Kind, NodeNames, PropertyChecker, Violation, Wording, World};
+use crate::world::{
+    Action, Evaluator, Finding, Instance, Kind, NodeNames, Transition, Wording, World,
+};
 
 /// Whether a property holds in a state. stateright takes only functions without captures, so there
 /// is one for each place in the scenario's list, and it asks the model for the property there.
 type Holds = fn(&WorldModel, &World) -> bool;
 
 fn holds<const PLACE: usize>(model: &WorldModel, world: &World) -> bool {
-    !model.property_checker.is_violated(world, PLACE)
+    !model.evaluator.is_violated(world, PLACE)
 }
 
 macro_rules! for_each_place {
@@ -52,9 +55,9 @@ const EXPLORED_MAX: usize = 5_000;
 /// An instance of a scenario as a stateright [`Model`].
 pub struct WorldModel {
     space: Space,
-    property_checker: PropertyChecker,
+    evaluator: Evaluator,
     marks: Mutex<BTreeSet<&'static str>>,
-    found: Mutex<Option<Violation>>,
+    found: Mutex<Option<Finding>>,
     latch: bool,
     latched: AtomicBool,
     stop: Arc<AtomicBool>,
@@ -79,7 +82,7 @@ struct Audit {
 }
 
 /// A state with its steps and the states after them.
-type Expanded = (World, Vec<(Action, World)>);
+type Expanded = (World, Vec<(Transition, World)>);
 
 /// The first states are in the sample, and then one in this many.
 const AUDITED_FIRST: usize = 500;
@@ -97,18 +100,18 @@ impl Audit {
         }
         let mut sample = self.sample.lock().expect("nothing here panics");
         if sample.len() < AUDITED_MAX {
-            sample.push((world.clone(), space.steps(world).collect()));
+            sample.push((world.clone(), space.successors(world).collect()));
         }
     }
 
     /// The first difference when the steps of the sample are taken again.
-    fn difference(&self, space: &Space) -> Option<String> {
+    fn difference(&self, space: &Space) -> Option<Stop> {
         let sample = self.sample.lock().expect("nothing here panics");
         sample.iter().find_map(|(world, before)| {
-            let again: Vec<_> = space.steps(world).collect();
+            let again: Vec<_> = space.successors(world).collect();
             let (action, _) = before.iter().find(|step| !again.contains(step))?;
-            let action = space.instance.words(action);
-            Some(format!("a handler is not pure: `{action}` had a different outcome when repeated"))
+            let action = space.instance.stored_step(action);
+            Some(Stop::NotPure(format!("`{action}` had a different outcome when repeated")))
         })
     }
 }
@@ -116,9 +119,10 @@ impl Audit {
 impl WorldModel {
     /// Creates a model for a search. It keeps the first violation, and stops when `stop` is set.
     pub fn for_search(instance: &Arc<Instance>, stop: Arc<AtomicBool>) -> Self {
+        let instance = &Instance::entered(instance);
         WorldModel {
             space: Space::new(instance),
-            property_checker: PropertyChecker::new(instance),
+            evaluator: Evaluator::new(instance),
             marks: Mutex::default(),
             found: Mutex::default(),
             latch: true,
@@ -141,7 +145,7 @@ impl WorldModel {
 
     /// What the end of a path violates, and the values that the property compared, as a paragraph.
     /// It is empty if all properties hold there.
-    fn violation_text(&self, path: &[(World, Option<Action>)]) -> String {
+    fn violation_text(&self, path: &[(World, Option<Transition>)]) -> String {
         let Some(violation) = self.violation(path) else { return String::new() };
         let evidence = Evidence::of(path, &violation);
         let mut text = format!("violates \"{}\": {}\n", violation.property, evidence.reason);
@@ -152,12 +156,16 @@ impl WorldModel {
     }
 
     /// The space-time diagram of a path. `number` gives the number of the step with an index.
-    fn picture(&self, path: &[(World, Option<Action>)], number: impl Fn(usize) -> usize) -> String {
+    fn picture(
+        &self,
+        path: &[(World, Option<Transition>)],
+        number: impl Fn(usize) -> usize,
+    ) -> String {
         let violation = self.violation(path);
-        let (mut diagram, _) = point_of_no_return::drawn(
+        let (mut diagram, _) = point_of_no_return::diagram_with_point(
             path,
             violation.as_ref(),
-            &self.property_checker,
+            &self.evaluator,
             EXPLORED_MAX,
         );
         diagram.rows.iter_mut().for_each(|row| row.step = number(row.step));
@@ -165,8 +173,8 @@ impl WorldModel {
         svg::draw_named(&diagram, &names, svg::Scale::Step)
     }
 
-    fn violation(&self, path: &[(World, Option<Action>)]) -> Option<Violation> {
-        self.property_checker.examine(&path.last()?.0)
+    fn violation(&self, path: &[(World, Option<Transition>)]) -> Option<Finding> {
+        self.evaluator.examine(&path.last()?.0)
     }
 
     /// Collects the marks that a world's last action emitted.
@@ -183,8 +191,8 @@ impl WorldModel {
         if self.latched.load(Ordering::Acquire) || self.stop.load(Ordering::Relaxed) {
             return true;
         }
-        let Some(violation) = self.property_checker.examine(world) else {
-            if self.latch && self.property_checker.doubt().is_some() {
+        let Some(violation) = self.evaluator.examine(world) else {
+            if self.latch && self.evaluator.doubt().is_some() {
                 self.stop.store(true, Ordering::Relaxed);
             }
             return true;
@@ -201,14 +209,15 @@ impl WorldModel {
 
 impl Model for WorldModel {
     type State = World;
+    // Programs name this type, so the methods below convert at their borders.
     type Action = Action;
 
     fn init_states(&self) -> Vec<World> {
         let taken = |(world, _)| self.with_marks_taken(world);
         if self.latch {
-            self.space.starts().map(taken).collect()
+            self.space.initial_states().map(taken).collect()
         } else {
-            World::starts(&self.space.instance).map(taken).collect()
+            World::initial_states(&self.space.instance).map(taken).collect()
         }
     }
 
@@ -228,14 +237,19 @@ impl Model for WorldModel {
             self.audit.note(&self.space, world);
         } else {
             // The explorer shows every action, and a search needs fewer.
-            actions.extend(world.enabled_with_overtime());
+            actions.extend(world.enabled_with_overtime().into_iter().map(Action::from));
         }
     }
 
     fn next_state(&self, world: &World, action: Action) -> Option<World> {
+        let action = world.transition(&action);
+
         // The explorer shows every message.
-        let next =
-            if self.latch { self.space.successor(world, &action) } else { world.after(&action) };
+        let next = if self.latch {
+            self.space.next_state(world, &action)
+        } else {
+            world.next_state(&action)
+        };
         let next = next.expect("an enabled action can be done");
         if Space::has_standing(&next) {
             self.has_standing.store(true, Ordering::Relaxed);
@@ -262,30 +276,32 @@ impl Model for WorldModel {
         let own = own.map(|(property, holds)| Expectation::always(property.name, holds));
         let others: Holds = |model, world| {
             let places = OWN_PROPERTIES.len()..model.space.instance.properties.len();
-            places.into_iter().all(|place| !model.property_checker.is_violated(world, place))
+            places.into_iter().all(|place| !model.evaluator.is_violated(world, place))
         };
         let others = (all.len() > OWN_PROPERTIES.len())
             .then(|| Expectation::always("all other properties", others));
-        let common: Holds = |model, world| model.property_checker.common(world).is_none();
+        let common: Holds = |model, world| model.evaluator.common(world).is_none();
         let common = Expectation::always("no deadlock, well-formed steps", common);
         own.chain(others).chain([common]).collect()
     }
 
     fn format_action(&self, action: &Action) -> String {
-        Wording::new(&*self.space.instance.machine).action(action)
+        let machine = &*self.space.instance.machine;
+        Wording::new(machine).action(&action.transition(machine))
     }
 
     fn format_step(&self, world: &World, action: Action) -> Option<String> {
+        let action = world.transition(&action);
         if !self.describes_steps {
             return None;
         }
-        let next = world.after(&action).ok()?;
-        let described = crate::trace::step::describe(world, &action, &next);
+        let next = world.next_state(&action).ok()?;
+        let described = crate::trace::step::description(world, &action, &next);
         Some(self.violation_text(&[(world.clone(), Some(action)), (next, None)]) + &described)
     }
 
     fn as_svg(&self, path: Path<World, Action>) -> Option<String> {
-        self.describes_steps.then(|| self.picture(&path.into_vec(), |step| step))
+        self.describes_steps.then(|| self.picture(&current_path(&path.into_vec()), |step| step))
     }
 }
 
@@ -296,8 +312,13 @@ impl Model for WorldModel {
 /// pass is *holds* only if seedbed's own search, which stores whole states, counts as many.
 /// stateright's testers judge linearizability and sequential consistency beside seedbed's judges.
 pub fn check(instance: &Arc<Instance>, options: CheckOptions) -> Checked {
+    model_check(&Instance::entered(instance), options).into()
+}
+
+/// Runs the search that `options` selects.
+pub(crate) fn model_check(instance: &Arc<Instance>, options: CheckOptions) -> SearchResult {
     if options.search == Search::Compact {
-        return crate::check::check(instance, options);
+        return crate::check::model_check(instance, options);
     }
     passes::decided(instance, options, |space, options| {
         confirmed(space, search_once(space, options), options)
@@ -305,17 +326,17 @@ pub fn check(instance: &Arc<Instance>, options: CheckOptions) -> Checked {
 }
 
 /// What stateright finds by itself.
-pub(crate) fn search(instance: &Arc<Instance>, options: CheckOptions) -> Checked {
+pub(crate) fn search(instance: &Arc<Instance>, options: CheckOptions) -> SearchResult {
     passes::decided(instance, options, search_once)
 }
 
 /// One search with stateright.
-fn search_once(space: &Space, options: CheckOptions) -> Checked {
+fn search_once(space: &Space, options: CheckOptions) -> SearchResult {
     let begin = Instant::now();
     let stop = Arc::new(AtomicBool::new(false));
     let model = WorldModel::for_search(&space.instance, Arc::clone(&stop));
-    let property_checker = space.property_checker().with_second_judge(testers::judge());
-    let mut builder = WorldModel { space: space.clone(), property_checker, ..model }
+    let evaluator = space.evaluator().with_second_judge(testers::judge());
+    let mut builder = WorldModel { space: space.clone(), evaluator, ..model }
         .checker()
         .threads(options.threads)
         .finish_when(HasDiscoveries::AnyFailures);
@@ -336,8 +357,8 @@ fn search_once(space: &Space, options: CheckOptions) -> Checked {
 /// Confirms a pass of stateright with an exact search without reductions. That search also decides
 /// whether a call may stay open for ever although some step is always enabled, which stateright
 /// can't: its states don't know their predecessors.
-fn confirmed(space: &Space, found: Checked, options: CheckOptions) -> Checked {
-    if found.verdict != Verdict::Holds {
+fn confirmed(space: &Space, found: SearchResult, options: CheckOptions) -> SearchResult {
+    if found.verdict != CheckOutcome::Holds {
         return found;
     }
     let exact = CheckOptions {
@@ -347,26 +368,28 @@ fn confirmed(space: &Space, found: Checked, options: CheckOptions) -> Checked {
         reduce: Reduce::None,
         ..options
     };
-    let ours = crate::check::search(space, exact);
+    let ours = crate::check::search_space(space, exact);
     let reason = match ours.verdict {
-        Verdict::Violated(ref violation) if violation.is_deadlock() => {
-            return Checked { verdict: ours.verdict, trace: ours.trace, ..found };
+        CheckOutcome::Violated(ref violation) if violation.is_deadlock() => {
+            return SearchResult { verdict: ours.verdict, trace: ours.trace, ..found };
         }
-        Verdict::Holds | Verdict::Vacuous { .. } if ours.states == found.states => return found,
-        Verdict::Incomplete { reason } => reason,
-        Verdict::Violated(violation) => format!(
+        CheckOutcome::Holds | CheckOutcome::Vacuous { .. } if ours.states == found.states => {
+            return found;
+        }
+        CheckOutcome::Incomplete { reason } => reason,
+        CheckOutcome::Violated(violation) => Stop::Undecided(format!(
             "stateright has missed states, perhaps by a collision of its 64-bit fingerprints: \
              `--engine compact` finds a violation of \"{}\"",
             violation.property
-        ),
-        Verdict::Holds | Verdict::Vacuous { .. } => format!(
+        )),
+        _ => Stop::Undecided(format!(
             "stateright counts {}, and the exact search {}: perhaps two states have the same \
              64-bit fingerprint",
             counted(found.states, "state"),
             ours.states
-        ),
+        )),
     };
-    Checked { verdict: Verdict::Incomplete { reason }, exhausted: false, ..found }
+    SearchResult { verdict: CheckOutcome::Incomplete { reason }, exhausted: false, ..found }
 }
 
 fn conclude(
@@ -374,14 +397,15 @@ fn conclude(
     stop: &AtomicBool,
     begin: Instant,
     options: CheckOptions,
-) -> Checked {
+) -> SearchResult {
     let interrupted = wait(&checker, stop, options);
     let checker = checker.join();
     let (states, transitions) = (checker.unique_state_count(), checker.state_count());
     let model = checker.model();
     let audit =
         || (!process::interrupted()).then(|| model.audit.difference(&model.space)).flatten();
-    let doubt = model.space.instance.machine.disagreement().or_else(audit);
+    let doubt =
+        model.space.instance.machine.disagreement().map(Stop::InconsistentTraits).or_else(audit);
     // stateright can't find the path to a state that it does not meet again.
     let is_doubtful = doubt.is_some();
     let found = model.found.lock().expect("no property checker panics").clone();
@@ -392,26 +416,26 @@ fn conclude(
     // A liveness property is no predicate of a state, and stateright's `eventually` is not sound.
     let unjudged = || model.space.instance.liveness().next().map(|(_, name, _)| name);
     let verdict = match (found, cut_short) {
-        (Some(violation), _) => Verdict::Violated(violation),
-        (None, Some(reason)) => Verdict::Incomplete { reason },
+        (Some(violation), _) => CheckOutcome::Violated(violation),
+        (None, Some(reason)) => CheckOutcome::Incomplete { reason },
         (None, None) => match unjudged() {
             Some(name) => {
                 let reason =
                     format!("only `--engine compact` can check the liveness of \"{name}\"");
-                Verdict::Incomplete { reason }
+                CheckOutcome::Incomplete { reason: Stop::Undecided(reason) }
             }
-            None => Verdict::Holds,
+            None => CheckOutcome::Holds,
         },
     };
-    let trace = trace.map_or(Vec::new(), |path| with_start(model, path));
-    Checked {
+    let trace = trace.map_or(Vec::new(), |path| with_start(model, current_path(&path.into_vec())));
+    SearchResult {
         verdict,
         exhausted,
         states,
         transitions,
         reduction: None,
         depth: checker.max_depth(),
-        histories: model.property_checker.histories(),
+        histories: model.evaluator.histories(),
         has_standing: model.has_standing.load(Ordering::Relaxed),
         liveness: None,
         drops_resends: false,
@@ -423,10 +447,9 @@ fn conclude(
 }
 
 /// A path's actions, including the start of its world.
-fn with_start(model: &WorldModel, path: Path<World, Action>) -> Vec<Action> {
-    let path = path.into_vec();
+fn with_start(model: &WorldModel, path: Vec<(World, Option<Transition>)>) -> Vec<Transition> {
     let first = &path[0].0;
-    let mut starts = model.space.starts();
+    let mut starts = model.space.initial_states();
     let start = starts.find(|(world, _)| world == first).map(|(_, action)| action);
     let start = start.expect("a path begins where a world starts");
     std::iter::once(start).chain(path.into_iter().filter_map(|(_, action)| action)).collect()
@@ -438,7 +461,7 @@ fn wait(
     checker: &impl Checker<WorldModel>,
     stop: &AtomicBool,
     options: CheckOptions,
-) -> Option<String> {
+) -> Option<Stop> {
     let progress = Progress::start("states", None, options.progress);
     let mut reason = None;
     let mut pause = Duration::from_micros(200);
@@ -446,8 +469,8 @@ fn wait(
         std::thread::sleep(pause);
         pause = (pause * 2).min(Duration::from_millis(50));
         progress.at(checker.unique_state_count() as u64);
-        if let Err(limit) = process::within_budget(options.bytes_max, 0) {
-            reason.get_or_insert(limit);
+        if let Err(limit) = process::check_resources(options.bytes_max, 0) {
+            reason.get_or_insert(limit.into());
         }
         if reason.is_some() {
             stop.store(true, Ordering::Relaxed);
@@ -457,33 +480,33 @@ fn wait(
 }
 
 /// The limit that stopped a search, if it was not interrupted.
-fn cut_short(checker: &impl Checker<WorldModel>, options: CheckOptions) -> Option<String> {
+fn cut_short(checker: &impl Checker<WorldModel>, options: CheckOptions) -> Option<Stop> {
     if checker.model().has_endless_queue.load(Ordering::Relaxed) {
-        return Some(ENDLESS_QUEUE.to_owned());
+        return Some(Stop::EndlessQueue);
     }
     // stateright stops after the first block of states that reaches its target. At the target the
     // count may or may not be complete, so the search counts as incomplete.
     if let Some(most) = options.states_max
         && checker.state_count() >= most
     {
-        return Some(format!("the search stopped at {}", counted(most, "state")));
+        return Some(Stop::MaxStates(most));
     }
     // A state at the depth limit is neither judged nor expanded.
     if let Some(deepest) = options.depth_max
         && checker.max_depth() >= deepest
     {
-        return Some(format!("the search stopped at depth {deepest}"));
+        return Some(Stop::MaxDepth(deepest));
     }
     if checker.model().gives_up.load(Ordering::Relaxed) {
         return Some(passes::too_many_repeatable());
     }
-    let property_checker = &checker.model().property_checker;
-    let undecided = property_checker.undecided();
+    let evaluator = &checker.model().evaluator;
+    let undecided = evaluator.undecided();
     let undecided = (undecided > 0).then(|| {
         let histories = counted_as(undecided, "history", "histories");
         format!("the history checkers could not decide {histories}")
     });
-    property_checker.doubt().or(undecided)
+    evaluator.doubt().or(undecided).map(Stop::Undecided)
 }
 
 #[cfg(test)]
@@ -517,10 +540,11 @@ mod tests {
         let options = CheckOptions { search: Search::StaterightBfs, ..CheckOptions::default() };
         let verdict = |missing: usize| {
             let found = search_once(&space, options);
-            confirmed(&space, Checked { states: found.states - missing, ..found }, options).verdict
+            confirmed(&space, SearchResult { states: found.states - missing, ..found }, options)
+                .verdict
         };
-        assert_eq!(verdict(0), Verdict::Holds);
-        let Verdict::Incomplete { reason } = verdict(1) else { panic!("a state is missing") };
-        assert!(reason.contains("counts 3 states, and the exact search 4"), "{reason}");
+        assert_eq!(verdict(0), CheckOutcome::Holds);
+        let CheckOutcome::Incomplete { reason } = verdict(1) else { panic!("a state is missing") };
+        assert!(reason.to_string().contains("counts 3 states, and the exact search 4"), "{reason}");
     }
 }

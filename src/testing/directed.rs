@@ -6,7 +6,8 @@ use crate::protocol::Checkable;
 use crate::scenario::{Scenario, System};
 use crate::trace::enabled_as;
 use crate::trace::saved::{Written, is_start, start};
-use crate::world::{PropertyChecker, Violation, Wording, World, identifiers};
+use crate::world::verify::{PropertyChecker, Violation};
+use crate::world::{Wording, World, identifiers};
 
 /// The state that a directed run has reached: see [`Scenario::run`].
 #[doc(alias = "directed test")]
@@ -76,8 +77,8 @@ impl<P: Checkable> Scenario<P> {
         let first = steps.next_if(|step| is_start(step.as_ref()));
         let words = first.as_ref().map_or("start", AsRef::as_ref);
         let (world, _) = start(&instance, words).ok_or_else(|| {
-            let starts = World::starts(&instance).take(STARTS);
-            let possible = starts.map(|(_, action)| instance.words(&action)).collect();
+            let starts = World::initial_states(&instance).take(STARTS);
+            let possible = starts.map(|(_, action)| instance.stored_step(&action)).collect();
             Impossible { step: words.to_owned(), after: 0, possible }
         })?;
         let violation = PropertyChecker::new(&instance).examine(&world);
@@ -106,7 +107,7 @@ impl<P: Checkable> Reached<P> {
                 after,
                 possible: alternatives(&world, step.as_ref()),
             })?;
-            world = world.after(&action).expect("an enabled action can be done");
+            world = world.next_state(&action).expect("an enabled action can be done");
             violation = violation.or_else(|| property_checker.examine(&world));
         }
         Ok(Reached { world, violation, of: PhantomData })
@@ -130,7 +131,11 @@ impl<P: Checkable> Reached<P> {
 }
 
 fn possible(world: &World) -> Vec<String> {
-    world.enabled().iter().map(|action| world.system.instance.words(action)).collect()
+    world
+        .enabled_transitions()
+        .iter()
+        .map(|action| world.system.instance.stored_step(action))
+        .collect()
 }
 
 /// The enabled steps, in the spelling of a step that is not enabled. Steps that are shown alike
@@ -141,7 +146,9 @@ fn alternatives(world: &World, step: &str) -> Vec<String> {
         return stored;
     }
     let wording = Wording::of(world);
-    let shown = Vec::from_iter(world.enabled().iter().map(|it| wording.step(world, it).sentence));
+    let shown = Vec::from_iter(
+        world.enabled_transitions().iter().map(|it| wording.step(world, it).sentence),
+    );
     let is_unique = |text: &String| shown.iter().filter(|other| *other == text).count() == 1;
     let both = shown.iter().zip(stored);
     both.map(|(shown, stored)| if is_unique(shown) { shown.clone() } else { stored }).collect()

@@ -224,8 +224,8 @@ impl Suite {
     fn failure_text(&self, scenario: &AnyScenario, report: Report) -> String {
         let report = report.written(&self.failures).kept_in(&self.corpus);
         let mut text = report.to_string();
-        let (Some(trace), Some(path)) = (&report.trace, &report.file) else { return text };
-        if let Ok(Description { listing, .. }) = scenario.replay(trace)
+        let (Some(trace), Some(path)) = (&report.counterexample, &report.file) else { return text };
+        if let Ok(Description { listing, .. }) = scenario.replay_trace(trace)
             && let Some(diagram) = listing.diagram()
         {
             let picture = path.with_extension("svg");

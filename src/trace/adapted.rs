@@ -12,15 +12,15 @@ use std::fmt;
 use std::sync::Arc;
 
 use crate::world::{
-    Action, ActionKind, CALLS_RETURN, Draws, Instance, NO_DEADLOCK, Violation, WELL_FORMED, Work,
-    World,
+    CALLS_RETURN, Draws, Finding, Instance, NO_DEADLOCK, Transition, TransitionKind, WELL_FORMED,
+    Work, World,
 };
 
 use super::metered::metered;
 use super::resemblance::{Kept, shared_names_to_half};
 use super::saved::{self, Frame, Name, Outline};
 use super::substitute::{self, detour, similarity};
-use super::{BadTrace, Replayed, TraceFile, followed, replay_recorded};
+use super::{BadTrace, ReplayedRun, Trace, followed, replay_recorded};
 
 /// How many steps the search for detours may take.
 const STEPS_MAX: u64 = 20_000;
@@ -62,7 +62,7 @@ pub(crate) struct Adapted {
     /// The world.
     pub(crate) instance: Arc<Instance>,
     /// The actions, the start first.
-    pub(crate) actions: Vec<Action>,
+    pub(crate) actions: Vec<Transition>,
     /// The number of steps before the cycle, if the trace is a lasso.
     pub(crate) cycle: Option<usize>,
     /// What had to change.
@@ -73,7 +73,7 @@ pub(crate) struct Adapted {
 
 impl Adapted {
     /// Reads the trace of a file.
-    pub(crate) fn read(instance: Arc<Instance>, file: &TraceFile) -> Adapted {
+    pub(crate) fn read(instance: Arc<Instance>, file: &Trace) -> Adapted {
         // A trace that is read is then replayed, judged and listed, all with the same steps.
         let instance = metered(&instance, &Work::of(u64::MAX));
         if let Ok((start, path)) = followed(&instance, &file.trace) {
@@ -96,7 +96,7 @@ impl Adapted {
     /// Whether the trace that was saved in `file` can be one of this world's protocol, if its name
     /// does not say so. The world must have the property that the trace violates. If steps had to
     /// change, most of their names must be left.
-    pub(crate) fn resembles(&self, file: &TraceFile) -> bool {
+    pub(crate) fn resembles(&self, file: &Trace) -> bool {
         let recorded = file.violation.as_ref();
         let has_property = recorded.is_none_or(|violation| self.has_property(&violation.property));
         let violates = || self.replay(recorded).is_ok_and(|run| run.violation.is_some());
@@ -105,7 +105,7 @@ impl Adapted {
             let is_only_start = recorded.is_some() && self.actions.len() == 1;
             return has_property && !is_only_start || violates();
         }
-        match shared_names_to_half(&file.trace, &self.instance.trace(&self.actions)) {
+        match shared_names_to_half(&file.trace, &self.instance.stored_steps(&self.actions)) {
             Ordering::Greater => has_property,
             Ordering::Equal => has_property && violates(),
             Ordering::Less => false,
@@ -118,13 +118,17 @@ impl Adapted {
     }
 
     /// Replays the actions, and looks for the recorded violation first.
-    pub(crate) fn replay(&self, recorded: Option<&Violation>) -> Result<Replayed, BadTrace> {
+    pub(crate) fn replay(&self, recorded: Option<&Finding>) -> Result<ReplayedRun, BadTrace> {
         replay_recorded(&self.instance, &self.actions, recorded, self.cycle)
     }
 
     /// The saved file with these actions in place of its own.
-    pub(crate) fn file(&self, saved: &TraceFile) -> TraceFile {
-        TraceFile { trace: self.instance.trace(&self.actions), cycle: self.cycle, ..saved.clone() }
+    pub(crate) fn file(&self, saved: &Trace) -> Trace {
+        Trace {
+            trace: self.instance.stored_steps(&self.actions),
+            cycle: self.cycle,
+            ..saved.clone()
+        }
     }
 }
 
@@ -132,7 +136,7 @@ impl Adapted {
 struct Attempt {
     world: World,
     /// The steps taken so far.
-    taken: Vec<Action>,
+    taken: Vec<Transition>,
     /// The names in the saved trace.
     names: HashSet<Name>,
     /// What has become of names: those that are still in use are their own successors.
@@ -144,7 +148,7 @@ struct Attempt {
 impl Attempt {
     /// Follows a trace to its end. With `detours`, other messages may arrive first if a step needs
     /// that, and no name may be a new one.
-    fn of(instance: &Arc<Instance>, file: &TraceFile, detours: bool) -> Adapted {
+    fn of(instance: &Arc<Instance>, file: &Trace, detours: bool) -> Adapted {
         let first = file.trace.first().map_or("", String::as_str);
         let lenient = || substitute::start(instance, &saved::choices(first));
         let (world, begun) = saved::start(instance, first).unwrap_or_else(lenient);
@@ -165,14 +169,18 @@ impl Attempt {
             let is = attempt.follow(was);
             left_out += usize::from(is.is_none());
             kept.count(was, is.is_some());
-            let is_same = is.as_ref() == Some(was) && attempt.taken.len() == taken + 1;
+            let is_same = match &attempt.taken[taken..] {
+                [step] => is.as_ref() == Some(was) || is_former_text(step, was, instance),
+                _ => false,
+            };
             if !is_same && change.is_none() {
                 change = Some((step, was.clone(), is));
             }
         }
         // The start is all that differs, or the trace is empty.
-        let (step, was, is) = change
-            .unwrap_or_else(|| (0, first.to_owned(), Some(instance.words(&attempt.taken[0]))));
+        let (step, was, is) = change.unwrap_or_else(|| {
+            (0, first.to_owned(), Some(instance.stored_step(&attempt.taken[0])))
+        });
         let is_all = left_out + 1 >= file.trace.len() && file.trace.len() > 1;
         let change = Some(Change { step, was, is, left_out, is_all });
         Adapted { instance: Arc::clone(instance), actions: attempt.taken, cycle, change, kept }
@@ -192,31 +200,31 @@ impl Attempt {
         };
         for action in &actions {
             self.taken.push(action.clone());
-            self.world = self.world.after(action).expect("an enabled action can be done");
+            self.world = self.world.next_state(action).expect("an enabled action can be done");
         }
         let (is, instance) = (actions.last()?, &self.world.system.instance);
         let [old, new] = [Outline::parse(was), Outline::of(is, instance)].map(|step| step?.name);
         self.now.extend(old.zip(new));
-        Some(instance.words(is))
+        Some(instance.stored_step(is))
     }
 
     /// The enabled action that a saved step has become.
-    fn nearest(&self, world: &World, was: &str) -> Option<Action> {
+    fn nearest(&self, world: &World, was: &str) -> Option<Transition> {
         if let Some(ticks) = saved::ticks(was) {
             let ticks = ticks.min(world.ticks_possible());
-            return (ticks > 0).then(|| ActionKind::Tick(ticks).into());
+            return (ticks > 0).then(|| TransitionKind::Tick(ticks).into());
         }
         if let Some(same) = saved::taken(world, was) {
             return Some(same.action);
         }
         let (instance, old) = (&world.system.instance, Outline::parse(was)?);
-        let has_frame = |did: ActionKind| {
-            Outline::of(&did.into(), instance).is_some_and(|new| new.frame == old.frame)
+        let has_frame = |kind: TransitionKind| {
+            Outline::of(&kind.into(), instance).is_some_and(|new| new.frame == old.frame)
         };
         let enabled = world.enabled_where(Draws::Near(&saved::choices(was)), has_frame);
         let alike = enabled.into_iter().filter_map(|action| {
             let new = Outline::of(&action, instance)?;
-            let rank = (old.name == new.name, similarity(&instance.words(&action), was));
+            let rank = (old.name == new.name, similarity(&instance.stored_step(&action), was));
             self.is_successor(&old, &new).then_some((rank, action))
         });
         // The first of several that are equally similar.
@@ -238,4 +246,10 @@ impl Attempt {
             (old, new) => old == new,
         }
     }
+}
+
+/// Whether an earlier release has stored a step as this text.
+fn is_former_text(step: &Transition, text: &str, instance: &Instance) -> bool {
+    saved::former_spelling(step.kind)
+        .is_some_and(|kind| instance.stored_step(&Transition { kind, ..step.clone() }) == text)
 }

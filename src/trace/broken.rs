@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use crate::world::{Action, ActionKind, Choices, Instance, Params, Violation};
+use crate::world::{Finding, Instance, Settings, Transition, TransitionKind};
 
 use super::ending::words_with_ending;
 
@@ -30,48 +30,48 @@ pub struct Size {
 
 impl Size {
     /// Returns the size of a run in a world with the given settings.
-    pub fn of(params: &Params, actions: &[Action]) -> Size {
-        let count = |wanted: fn(&Action) -> bool| actions.iter().filter(|a| wanted(a)).count();
-        let steps = actions.iter().map(|action| match action.did {
-            ActionKind::Start => 0,
-            ActionKind::Tick(ticks) => ticks.div_ceil(params.scale.max(1)) as usize,
+    pub(crate) fn of_run(settings: &Settings, actions: &[Transition]) -> Size {
+        let count = |wanted: fn(&Transition) -> bool| actions.iter().filter(|a| wanted(a)).count();
+        let steps = actions.iter().map(|action| match action.kind {
+            TransitionKind::Start => 0,
+            TransitionKind::Tick(ticks) => ticks.div_ceil(settings.scale.max(1)) as usize,
             _ => 1,
         });
-        let ticks = actions.iter().map(|action| match action.did {
-            ActionKind::Tick(ticks) => ticks,
-            ActionKind::Jump(_, by) => by.unsigned_abs(),
-            _ => Choices::of(&action.choices).own.into_iter().fold(0, u32::saturating_add),
+        let ticks = actions.iter().map(|action| match action.kind {
+            TransitionKind::Tick(ticks) => ticks,
+            TransitionKind::Jump(_, by) => by.unsigned_abs(),
+            _ => action.choices.iter().copied().fold(0, u32::saturating_add),
         });
         Size {
-            faults: count(Action::is_fault),
-            calls: count(|action| matches!(action.did, ActionKind::Call(..))),
-            processes: params.clients,
-            nodes: params.nodes,
+            faults: count(Transition::is_fault),
+            calls: count(|action| matches!(action.kind, TransitionKind::Call(..))),
+            processes: settings.clients,
+            nodes: settings.nodes,
             steps: steps.sum(),
-            params: ticks.map(u64::from).sum::<u64>() + assumptions(params),
+            params: ticks.map(u64::from).sum::<u64>() + assumptions(settings),
         }
     }
 }
 
 /// The sum of the world's bounds on time and calls, which a smaller run may not need.
-fn assumptions(params: &Params) -> u64 {
-    let Params { drift, pause, patience, skew, jump, horizon, calls, .. } = params;
+fn assumptions(settings: &Settings) -> u64 {
+    let Settings { drift, pause, patience, skew, jump, horizon, calls, .. } = settings;
     [drift, pause, patience, skew, jump, horizon, calls].into_iter().map(|n| u64::from(*n)).sum()
 }
 
 /// A counterexample: a run that violates a property.
 #[doc(alias = "counterexample")]
 #[derive(Debug)]
-pub struct Broken {
+pub(crate) struct FailingRun {
     /// The settings of the run's world.
-    pub params: Params,
+    pub settings: Settings,
     /// The actions of the run, beginning with the start.
-    pub actions: Vec<Action>,
+    pub actions: Vec<Transition>,
     /// The violation at the end of the run.
-    pub violation: Violation,
+    pub violation: Finding,
 }
 
-impl Broken {
+impl FailingRun {
     /// The run in words, with its ending in its own `world`. `found_in` has the actions' values.
     /// Also returns the number of steps before its cycle, if it ends in one.
     pub(crate) fn words(

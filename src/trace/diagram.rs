@@ -8,12 +8,14 @@ use seedbed_support::sorting::CompactSort;
 
 use crate::protocol::{CallId, NodeId, Outcome};
 use crate::world::{
-    Action, ActionKind, CALLS_RETURN, InFlightMessage, Model, Msg, Numbered, Status, Violation,
-    Wording, World,
+    CALLS_RETURN, Finding, InFlightMessage, Model, Msg, Numbered, Status, Transition,
+    TransitionKind, Wording, World,
 };
 
-use super::explanation::{Explanation, explanation};
+use super::explanation::{Explanation, explain};
 use super::unsent;
+
+pub use crate::released::explaining::diagram;
 
 /// A run, ready to be drawn. Its texts are those that the protocol shows to people.
 #[derive(Clone, Debug, Default)]
@@ -151,13 +153,16 @@ pub struct Span {
 }
 
 /// The diagram of a path of worlds and the actions between them.
-pub fn diagram(path: &[(World, Option<Action>)], violation: Option<&Violation>) -> Diagram {
+pub(crate) fn diagram_of(
+    path: &[(World, Option<Transition>)],
+    violation: Option<&Finding>,
+) -> Diagram {
     let Some((first, _)) = path.first() else { return Diagram::default() };
     let mut builder = Builder::new(first);
     let (mut time, mut passed) = (0, 0);
     for (n, step) in path.windows(2).enumerate() {
         let [(before, Some(action)), (after, _)] = step else { continue };
-        let ActionKind::Tick(ticks) = action.did else {
+        let TransitionKind::Tick(ticks) = action.kind else {
             passed = 0;
             builder.step(n + 1, time, before, action, after);
             continue;
@@ -167,20 +172,20 @@ pub fn diagram(path: &[(World, Option<Action>)], violation: Option<&Violation>) 
             builder.drawn.rows.pop();
         }
         (time, passed) = (time + u64::from(ticks), passed + ticks);
-        let row = Row::worded(n + 1, time, &ActionKind::Tick(passed).into(), &builder.wording);
+        let row = Row::worded(n + 1, time, &TransitionKind::Tick(passed).into(), &builder.wording);
         builder.drawn.rows.push(row);
     }
     let Builder { mut drawn, wording, .. } = builder;
     drawn.end();
-    drawn.broken = violation.map(|Violation { property, reason }| {
+    drawn.broken = violation.map(|Finding { property, reason, .. }| {
         format!("{property}: {}", wording.names.substituted(reason))
     });
     // Each step may have led to a deadlock, or to a run that never does what it should.
     let mut liveness = first.system.instance.liveness().map(|(_, name, _)| name);
     let mut depends_on_all =
-        |it: &Violation| it.property == CALLS_RETURN || liveness.any(|name| name == it.property);
+        |it: &Finding| it.property == CALLS_RETURN || liveness.any(|name| name == it.property);
     if let Some(violation) = violation.filter(|it| !depends_on_all(it)) {
-        let explained = explanation(path, violation);
+        let explained = explain(path, violation);
         let of_states = explained.of_states;
         drawn.explain(explained, &wording);
         drawn.find_what_matters(&violation.reason, of_states);
@@ -190,7 +195,7 @@ pub fn diagram(path: &[(World, Option<Action>)], violation: Option<&Violation>) 
 
 impl Row {
     /// The row of an action at a time.
-    pub fn new(step: usize, time: u64, action: &Action, machine: &dyn Model) -> Row {
+    pub(crate) fn of_step(step: usize, time: u64, action: &Transition, machine: &dyn Model) -> Row {
         Row::worded(step, time, action, &Wording::new(machine))
     }
 
@@ -199,15 +204,23 @@ impl Row {
         (!self.marks.is_empty()).then(|| format!("mark: {}", self.marks.join(", ")))
     }
 
-    pub(super) fn worded(step: usize, time: u64, action: &Action, wording: &Wording<'_>) -> Row {
+    pub(super) fn worded(
+        step: usize,
+        time: u64,
+        action: &Transition,
+        wording: &Wording<'_>,
+    ) -> Row {
         let words = wording.action(action);
-        let label = match action.did {
-            ActionKind::Call(..) | ActionKind::Deliver(..) => String::new(),
-            ActionKind::Fire(_, timer) | ActionKind::FireRare(_, timer) => {
+        let label = match action.kind {
+            TransitionKind::Call(..) | TransitionKind::Deliver(..) => String::new(),
+            TransitionKind::Fire(_, timer)
+            | TransitionKind::FireRare(_, timer)
+            | TransitionKind::FireFault(_, timer)
+            | TransitionKind::Break(_, timer) => {
                 format!("◷ {}", wording.names.substituted(&wording.value(timer)))
             }
-            did if did.deed().is_empty() => words.clone(),
-            did => did.deed().to_owned(),
+            kind if kind.deed().is_empty() => words.clone(),
+            kind => kind.deed().to_owned(),
         };
         Row {
             step,
@@ -223,14 +236,14 @@ impl Row {
     }
 }
 
-fn kind_of(action: &Action) -> Kind {
-    match action.did {
-        _ if action.is_fault() && !matches!(action.did, ActionKind::Join(_)) => Kind::Fault,
-        ActionKind::Start => Kind::Start,
-        ActionKind::Deliver(..) => Kind::Arrival,
-        ActionKind::Fire(..) => Kind::Timer,
-        ActionKind::Call(..) => Kind::Call,
-        ActionKind::Tick(_) => Kind::Time,
+fn kind_of(action: &Transition) -> Kind {
+    match action.kind {
+        _ if action.is_fault() && !matches!(action.kind, TransitionKind::Join(_)) => Kind::Fault,
+        TransitionKind::Start => Kind::Start,
+        TransitionKind::Deliver(..) => Kind::Arrival,
+        TransitionKind::Fire(..) => Kind::Timer,
+        TransitionKind::Call(..) => Kind::Call,
+        TransitionKind::Tick(_) => Kind::Time,
         _ => Kind::Recovery,
     }
 }
@@ -279,7 +292,7 @@ impl<'a> Builder<'a> {
             clients: first.system.clients.len(),
             nodes: first.system.nodes.len(),
             timed: first.system.instance.timed(),
-            rows: vec![Row::worded(0, 0, &ActionKind::Start.into(), &wording)],
+            rows: vec![Row::worded(0, 0, &TransitionKind::Start.into(), &wording)],
             ..Diagram::default()
         };
         let mut builder = Builder { drawn, wording, in_flight: HashMap::new() };
@@ -294,15 +307,15 @@ impl<'a> Builder<'a> {
         self.wording.names.substituted(&self.wording.value(value))
     }
 
-    fn step(&mut self, step: usize, time: u64, before: &World, action: &Action, after: &World) {
+    fn step(&mut self, step: usize, time: u64, before: &World, action: &Transition, after: &World) {
         let row = self.drawn.rows.len();
         let shown = self.wording.step(before, action);
         let plain = Row::worded(step, time, action, &self.wording);
         self.drawn.rows.push(Row { words: shown.sentence, marks: shown.marks, ..plain });
         let mut old = Vec::from_iter(before.waiting.flights.iter().map(InFlightMessage::what));
-        let ended = match action.did {
-            ActionKind::Deliver(from, to, msg) => Some(((from, to, msg), Fate::Arrived(row))),
-            ActionKind::Lose(from, to, msg) => Some(((from, to, msg), Fate::Lost(row))),
+        let ended = match action.kind {
+            TransitionKind::Deliver(from, to, msg) => Some(((from, to, msg), Fate::Arrived(row))),
+            TransitionKind::Lose(from, to, msg) => Some(((from, to, msg), Fate::Lost(row))),
             _ => None,
         };
         if let Some((message, fate)) = ended {
@@ -315,7 +328,7 @@ impl<'a> Builder<'a> {
             self.end(gone, Fate::Lost(row));
         }
         for message in sent {
-            self.send(message, row, matches!(action.did, ActionKind::Duplicate(..)));
+            self.send(message, row, matches!(action.kind, TransitionKind::Duplicate(..)));
         }
         for message in unsent::missing(before, action, after).messages {
             let lost = self.message(message.what(), row, Fate::Lost(row));
@@ -375,9 +388,9 @@ impl<'a> Builder<'a> {
         }
     }
 
-    fn calls(&mut self, before: &World, action: &Action, after: &World, row: usize) {
-        let asked = match action.did {
-            ActionKind::Call(call, _, op) => Some((call, self.text(op))),
+    fn calls(&mut self, before: &World, action: &Transition, after: &World, row: usize) {
+        let asked = match action.kind {
+            TransitionKind::Call(call, _, op) => Some((call, self.text(op))),
             _ => None,
         };
         let clients = before.system.clients.iter().zip(&after.system.clients);

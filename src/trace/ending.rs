@@ -4,10 +4,12 @@
 
 use std::sync::Arc;
 
-use crate::world::{Action, Instance, Kind, ROUNDS_TO_SETTLE, State, Violation, Work, World};
+use crate::world::{Finding, Instance, Kind, ROUNDS_TO_SETTLE, State, Transition, Work, World};
 
 use super::metered::metered;
 use super::saved::Step;
+
+pub use crate::released::explaining::with_ending;
 
 /// How many steps may be taken to find out which ones can be left out.
 const STEPS_MAX: usize = 50_000;
@@ -15,21 +17,12 @@ const STEPS_MAX: usize = 50_000;
 /// How many handlers may be executed for that.
 const HANDLERS_MAX: u64 = 4_000;
 
-/// A saved trace with the steps that decide its violation.
-pub fn with_ending(
-    instance: &Arc<Instance>,
-    trace: Vec<String>,
-    violation: Option<&Violation>,
-) -> Vec<String> {
-    words_with_ending(instance, &trace, violation).0
-}
-
 /// A run in words, with the steps that decide its violation; and the number of steps before their
 /// cycle, if they end in one.
 pub(crate) fn words_with_ending(
     instance: &Arc<Instance>,
     run: &[impl Step],
-    violation: Option<&Violation>,
+    violation: Option<&Finding>,
 ) -> (Vec<String>, Option<usize>) {
     let mut words: Vec<_> = run.iter().map(|step| step.text(instance)).collect();
     let mut cycle = None;
@@ -39,13 +32,13 @@ pub(crate) fn words_with_ending(
     {
         let ending = Ending::of(end);
         cycle = ending.cycle.map(|stem| run.len() - 1 + stem);
-        words.extend(instance.trace(&ending.actions));
+        words.extend(instance.stored_steps(&ending.actions));
     }
     (words, cycle)
 }
 
 /// Whether a property is judged in the quiescent state.
-pub(crate) fn is_judged_at_rest(instance: &Instance, violation: &Violation) -> bool {
+pub(crate) fn is_judged_at_rest(instance: &Instance, violation: &Finding) -> bool {
     let violated = instance.index_of_violated(violation);
     violated.is_some_and(|index| instance.properties[index].kind == Kind::Quiescent)
 }
@@ -53,7 +46,7 @@ pub(crate) fn is_judged_at_rest(instance: &Instance, violation: &Violation) -> b
 /// The steps that follow the last state of a run.
 #[derive(Default)]
 pub(super) struct Ending {
-    pub actions: Vec<Action>,
+    pub actions: Vec<Transition>,
     /// How many of them come before those that repeat for ever, if some do.
     pub cycle: Option<usize>,
 }
@@ -74,10 +67,10 @@ impl Ending {
     }
 
     /// The shortest stem and cycle that give the same endless run as these.
-    fn lasso(world: &World, mut actions: Vec<Action>, mut stem: usize) -> Ending {
+    fn lasso(world: &World, mut actions: Vec<Transition>, mut stem: usize) -> Ending {
         let mut worlds = vec![world.clone()];
         for (n, action) in actions.iter().enumerate() {
-            worlds.push(worlds[n].after(action).expect("an enabled action can be done"));
+            worlds.push(worlds[n].next_state(action).expect("an enabled action can be done"));
         }
         let cycle = &actions[stem..];
         let is_period = |length: &usize| {
@@ -98,7 +91,7 @@ impl Ending {
 
 /// The fewest steps, of those that lead to the quiescent state, after which all nodes are as they
 /// are there, and stay so.
-fn deciding(world: &World, mut path: Vec<Action>, rest: &World) -> Vec<Action> {
+fn deciding(world: &World, mut path: Vec<Transition>, rest: &World) -> Vec<Transition> {
     let rest = states(rest);
     let mut steps_left = STEPS_MAX;
     let work = Work::of(HANDLERS_MAX);
@@ -130,13 +123,18 @@ fn states(world: &World) -> Vec<Option<State>> {
 }
 
 /// Whether all nodes have these states after some steps, and keep them until quiescence.
-fn decides(world: &World, path: &[Action], rest: &[Option<State>], steps_left: &mut usize) -> bool {
+fn decides(
+    world: &World,
+    path: &[Transition],
+    rest: &[Option<State>],
+    steps_left: &mut usize,
+) -> bool {
     let mut end = world.clone();
     if !path.iter().all(|action| end.take(action)) || states(&end) != rest {
         return false;
     }
-    let Some((_, onwards)) = end.settled(ROUNDS_TO_SETTLE) else { return false };
+    let Some((_, onwards)) = end.path_to_quiescence(ROUNDS_TO_SETTLE) else { return false };
     *steps_left = steps_left.saturating_sub(onwards.len());
     let mut world = end;
-    onwards.iter().all(|action| world.apply(action).is_ok() && states(&world) == rest)
+    onwards.iter().all(|action| world.execute(action).is_ok() && states(&world) == rest)
 }

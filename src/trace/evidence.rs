@@ -2,9 +2,9 @@
 //! compared, and the other properties that fail there.
 
 use crate::protocol::{NodeId, notes};
-use crate::world::panics::caught;
+use crate::world::panics::catch;
 use crate::world::{
-    Action, Kind, Liveness, NO_ORDER, PropertyChecker, ROUNDS_TO_SETTLE, Violation, Wording, World,
+    Evaluator, Finding, Kind, Liveness, NO_ORDER, ROUNDS_TO_SETTLE, Transition, Wording, World,
 };
 
 use super::explanation::contradicting_calls;
@@ -33,10 +33,10 @@ pub(crate) struct Evidence {
 
 impl Evidence {
     /// The evidence at the end of a run.
-    pub(crate) fn of(path: &[(World, Option<Action>)], violation: &Violation) -> Evidence {
+    pub(crate) fn of(path: &[(World, Option<Transition>)], violation: &Finding) -> Evidence {
         let Some((last, _)) = path.last() else { return Evidence::default() };
         let (instance, names) = (&last.system.instance, Wording::of(last).names);
-        let property_checker = PropertyChecker::new(instance);
+        let evaluator = Evaluator::new(instance);
         let monitored = monitors_of_last_step(path);
         let reason = names.substituted(&reason(last, violation));
         let mut evidence = Evidence { reason, ..Evidence::default() };
@@ -49,7 +49,7 @@ impl Evidence {
                 evidence.nodes.extend(nodes);
             } else if !evidence.others.iter().any(is_named) {
                 let reported = monitored.iter().find(|(reporter, _)| *reporter == index);
-                if reported.is_some() || property_checker.is_violated(last, index) {
+                if reported.is_some() || evaluator.is_violated(last, index) {
                     let compared = || evaluated(last, index).1.into_iter().next();
                     let reason = reported.map(|(_, reason)| reason.clone()).or_else(compared);
                     let reason = match (property.kind, reason) {
@@ -93,14 +93,18 @@ impl Evidence {
 
 /// The reason of a violation. If it lists calls that can't be linearized, these get the protocol's
 /// words in place of the `Debug` output of the sequential object.
-fn reason(last: &World, violation: &Violation) -> String {
+fn reason(last: &World, violation: &Finding) -> String {
     let mut properties = last.system.instance.properties.iter();
     let property =
         properties.position(|it| it.name == violation.property && it.kind == Kind::History);
-    let Some(property) = property.filter(|_| violation.reason.starts_with(NO_ORDER)) else {
+    let Some(property) = property else {
         return violation.reason.clone();
     };
-    let (core, wording) = (contradicting_calls(last, property), Wording::of(last));
+    let mut core = Vec::new();
+    if !notes::record(|| core = contradicting_calls(last, property)).lists_calls {
+        return violation.reason.clone();
+    }
+    let wording = Wording::of(last);
     let calls = core.iter().filter_map(|call| {
         let entry = last.system.history.entries().find(|entry| entry.call == *call)?;
         let result = entry.ret.map_or("?".to_owned(), |ret| wording.value(ret));
@@ -135,7 +139,7 @@ fn evaluated(world: &World, property: usize) -> (Vec<NodeId>, Vec<String>) {
         }
         let mut holds = Ok(true);
         let evaluate = || system.instance.machine.holds(property, &only);
-        let mut messages = notes::record(|| holds = caught(evaluate)).failures;
+        let mut messages = notes::record(|| holds = catch(evaluate)).failures;
         if holds == Ok(false) {
             if messages.len() > MESSAGES_MAX {
                 let more = messages.split_off(MESSAGES_MAX).len();
@@ -149,11 +153,11 @@ fn evaluated(world: &World, property: usize) -> (Vec<NodeId>, Vec<String>) {
 }
 
 /// The violations that monitors report in the last step, each with the index of its property.
-fn monitors_of_last_step(path: &[(World, Option<Action>)]) -> Vec<(usize, String)> {
+fn monitors_of_last_step(path: &[(World, Option<Transition>)]) -> Vec<(usize, String)> {
     let [.., (before, Some(action)), _] = path else { return Vec::new() };
     let properties = before.system.instance.properties.iter().enumerate();
     let monitors = properties.filter(|(_, property)| property.kind == Kind::Events);
     let monitors = Vec::from_iter(monitors.map(|(index, _)| index));
-    let reports = notes::record(|| drop(before.after(action))).monitors;
+    let reports = notes::record(|| drop(before.next_state(action))).monitors;
     reports.into_iter().map(|(monitor, reason)| (monitors[monitor], reason)).collect()
 }

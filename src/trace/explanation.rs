@@ -5,15 +5,17 @@
 //! - A property of histories: the calls that contradict each other decide it.
 //! - A property with a monitor: the steps that changed its monitor decide it.
 
-use crate::judge::Verdict;
+use crate::judge::Verdict as HistoryVerdict;
 use crate::protocol::{CallId, NodeId};
-use crate::world::panics::caught;
-use crate::world::{Action, ActionKind, InFlightMessage, Kind, Violation, World};
+use crate::world::panics::catch;
+use crate::world::{Finding, InFlightMessage, Kind, Transition, TransitionKind, World};
 
 use super::step;
 
+pub use crate::released::explaining::{deciding_nodes, explanation};
+
 /// A run: the worlds, each with the action that leads to the next.
-type Run = [(World, Option<Action>)];
+type Run = [(World, Option<Transition>)];
 
 /// What decides that a run violates a property.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -33,7 +35,7 @@ pub struct Explanation {
 
 /// Explains the violation at the end of a run. Nothing decides the properties that every scenario
 /// has.
-pub fn explanation(path: &Run, violation: &Violation) -> Explanation {
+pub(crate) fn explain(path: &Run, violation: &Finding) -> Explanation {
     let Some((last, _)) = path.last() else { return Explanation::default() };
     let properties = &last.system.instance.properties;
     let Some(property) = last.system.instance.index_of_violated(violation) else {
@@ -46,7 +48,7 @@ pub fn explanation(path: &Run, violation: &Violation) -> Explanation {
         Kind::Liveness(_) => {}
         kind @ (Kind::EachNode | Kind::EachPair | Kind::System | Kind::Quiescent) => {
             found.of_states = true;
-            found.nodes = deciding_nodes(path, violation);
+            found.nodes = nodes_that_decide(path, violation);
             // At rest, nothing that is in flight changes a state.
             if kind != Kind::Quiescent {
                 found.would_undo = undone_by(last, property);
@@ -58,7 +60,7 @@ pub fn explanation(path: &Run, violation: &Violation) -> Explanation {
 
 /// The nodes whose states decide that a property is false in the last state, each with the step
 /// that it has its state from. Step 0 is the start.
-pub fn deciding_nodes(path: &Run, violation: &Violation) -> Vec<(NodeId, usize)> {
+pub(crate) fn nodes_that_decide(path: &Run, violation: &Finding) -> Vec<(NodeId, usize)> {
     let Some((last, _)) = path.last() else { return Vec::new() };
     let (system, instance) = (&last.system, &last.system.instance);
     let Some(property) = instance.properties.iter().position(|it| it.name == violation.property)
@@ -79,7 +81,7 @@ pub fn deciding_nodes(path: &Run, violation: &Violation) -> Vec<(NodeId, usize)>
     ) {
         return Vec::new();
     }
-    let nodes = NodeId::all(instance.nodes()).filter(|node| caught(|| decides(*node)) == Ok(true));
+    let nodes = NodeId::all(instance.nodes()).filter(|node| catch(|| decides(*node)) == Ok(true));
     nodes.map(|node| (node, since(path, node))).collect()
 }
 
@@ -95,7 +97,7 @@ fn since(path: &Run, node: NodeId) -> usize {
 /// The calls that contradict each other in the last state's history.
 pub(super) fn contradicting_calls(last: &World, property: usize) -> Vec<CallId> {
     let (machine, history) = (last.system.instance.machine(), &last.system.history);
-    let Ok(Verdict::Violated(core)) = caught(|| machine.judge(property, history)) else {
+    let Ok(HistoryVerdict::Violated(core)) = catch(|| machine.judge(property, history)) else {
         return Vec::new();
     };
     let calls: Vec<CallId> = history.entries().map(|entry| entry.call).collect();
@@ -120,8 +122,8 @@ fn undone_by(last: &World, property: usize) -> Vec<InFlightMessage> {
         // It may still take a while.
         world.waiting.flights[n].wait.lo = 0;
         let (from, to, msg) = world.waiting.flights[n].what();
-        let arrived = world.after(&ActionKind::Deliver(from, to, msg).into());
-        arrived.is_ok_and(|after| caught(|| machine.holds(property, &after.system)) == Ok(true))
+        let arrived = world.next_state(&TransitionKind::Deliver(from, to, msg).into());
+        arrived.is_ok_and(|after| catch(|| machine.holds(property, &after.system)) == Ok(true))
     };
     let flights = &last.waiting.flights;
     (0..flights.len()).filter(|n| undoes(*n)).map(|n| flights[n]).collect()

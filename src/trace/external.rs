@@ -2,7 +2,8 @@
 
 use serde_json::{Value, json};
 
-use crate::world::{NodeNames, Violation};
+use crate::world::NodeNames;
+use crate::world::verify::Violation;
 
 use super::diagram::Diagram;
 use super::viewer::{self, data};

@@ -19,10 +19,13 @@ use std::sync::Arc;
 use seedbed_support::sorting::CompactSort;
 use serde::{Deserialize, Serialize};
 
-use crate::world::{Action, ActionKind, Instance, PropertyChecker, System, Violation, World};
+use crate::world::verify::Violation;
+use crate::world::{Evaluator, Finding, Instance, System, Transition, TransitionKind, World};
 
 use constraints::{Arrival, TimingConstraints};
 use solver::search;
+
+pub use crate::released::explaining::feasible;
 
 pub use solver::{Bound, solve};
 
@@ -70,9 +73,13 @@ const TRIES: usize = 4_096;
 
 /// Looks for times at which a trace of `loose` is possible in `tight`, the same scenario with other
 /// bounds. Ticks in the trace are ignored.
-pub fn feasible(loose: &Arc<Instance>, tight: &Arc<Instance>, trace: &[Action]) -> Feasibility {
-    let is_tick = |action: &&Action| matches!(action.did, ActionKind::Tick(_));
-    let trace: Vec<Action> = trace.iter().filter(|action| !is_tick(action)).cloned().collect();
+pub(crate) fn feasibility(
+    loose: &Arc<Instance>,
+    tight: &Arc<Instance>,
+    trace: &[Transition],
+) -> Feasibility {
+    let is_tick = |action: &&Transition| matches!(action.kind, TransitionKind::Tick(_));
+    let trace: Vec<Transition> = trace.iter().filter(|action| !is_tick(action)).cloned().collect();
     let mut constraints = TimingConstraints::new(tight, trace.len());
     let mut system = System::new(Arc::clone(loose), loose.machine());
     for (step, action) in trace.iter().enumerate() {
@@ -99,7 +106,9 @@ pub fn feasible(loose: &Arc<Instance>, tight: &Arc<Instance>, trace: &[Action]) 
             let took = constraints.took.into_iter();
             let took = took.map(|(what, from, to)| (what, at[to] - at[from])).collect();
             match describe(tight, &trace, &at, &arrivals) {
-                Ok((trace, violation)) => Feasibility::Possible(Timed { trace, took, violation }),
+                Ok((trace, violation)) => {
+                    Feasibility::Possible(Timed { trace, took, violation: violation.into() })
+                }
                 Err(reason) => Feasibility::Unknown(reason),
             }
         }
@@ -107,11 +116,11 @@ pub fn feasible(loose: &Arc<Instance>, tight: &Arc<Instance>, trace: &[Action]) 
 }
 
 /// The untimed worlds of a trace.
-fn worlds(loose: &Arc<Instance>, trace: &[Action]) -> Option<Vec<World>> {
+fn worlds(loose: &Arc<Instance>, trace: &[Transition]) -> Option<Vec<World>> {
     let (start, rest) = trace.split_first()?;
-    let mut worlds = vec![World::started(loose, &start.choices)?.0];
+    let mut worlds = vec![World::initial_with(loose, &start.choices)?.0];
     for action in rest {
-        let next = worlds.last()?.after(action).ok()?;
+        let next = worlds.last()?.next_state(action).ok()?;
         worlds.push(next);
     }
     Some(worlds)
@@ -120,10 +129,10 @@ fn worlds(loose: &Arc<Instance>, trace: &[Action]) -> Option<Vec<World>> {
 /// Replays a trace with its times in the timed world. Returns its actions and its violation.
 fn describe(
     tight: &Arc<Instance>,
-    trace: &[Action],
+    trace: &[Transition],
     at: &[i64],
     arrivals: &[&Arrival],
-) -> Result<(Vec<String>, Violation), String> {
+) -> Result<(Vec<String>, Finding), String> {
     let steps = trace.iter().enumerate().skip(1).map(|(n, action)| (n, 0, at[n], action));
     let mut events: Vec<_> = steps.collect();
     for arrival in arrivals {
@@ -132,29 +141,32 @@ fn describe(
         events.push((before.unwrap_or(0), 1, time, &arrival.action));
     }
     events.compact_sort_by_key(|(step, arrival, time, _)| (*step, *arrival, *time));
-    let (mut world, start) = World::started(tight, &trace[0].choices)
+    let (mut world, start) = World::initial_with(tight, &trace[0].choices)
         .ok_or("the timed world has no such initial state")?;
-    let (property_checker, mut now) = (PropertyChecker::new(tight), 0);
-    let mut words = vec![tight.words(&start)];
+    let (evaluator, mut now) = (Evaluator::new(tight), 0);
+    let mut words = vec![tight.stored_step(&start)];
     for (.., time, action) in events {
         let ticks = u32::try_from(time - now).map_err(|_| "time would run backwards".to_owned())?;
         if ticks > world.ticks_allowed() {
-            return Err(format!("an event is overdue before `{}`", tight.words(action)));
+            return Err(format!("an event is overdue before `{}`", tight.stored_step(action)));
         }
         let ticks = ticks.min(world.ticks_left());
         if ticks > 0 {
-            let tick = Action::from(ActionKind::Tick(ticks));
-            world = world.after(&tick).map_err(|refused| refused.to_string())?;
-            words.push(tight.words(&tick));
+            let tick = Transition::from(TransitionKind::Tick(ticks));
+            world = world.next_state(&tick).map_err(|refused| refused.to_string())?;
+            words.push(tight.stored_step(&tick));
         }
-        if !world.is_enabled(action) {
-            return Err(format!("`{}` is not enabled in the timed world", tight.words(action)));
+        if !world.can_take(action) {
+            return Err(format!(
+                "`{}` is not enabled in the timed world",
+                tight.stored_step(action)
+            ));
         }
-        world = world.after(action).map_err(|refused| refused.to_string())?;
-        words.push(tight.words(action));
+        world = world.next_state(action).map_err(|refused| refused.to_string())?;
+        words.push(tight.stored_step(action));
         now = time;
     }
-    let violation = property_checker.examine(&world);
+    let violation = evaluator.examine(&world);
     violation
         .map(|violation| (words, violation))
         .ok_or("the timed run violates no property".to_owned())

@@ -4,17 +4,14 @@
 use serde_json::{Value as Json, json};
 
 use crate::world::value::{Value, parse};
-use crate::world::{Action, Words, World};
+use crate::world::{Transition, Words, World};
 
-/// Writes a finite path as ITF; `source` says where it comes from.
-pub fn export(path: &[(World, Option<Action>)], source: &str) -> String {
-    export_run(path, None, source)
-}
+pub use crate::released::explaining::{export, export_run};
 
 /// Writes a run as ITF. After its last state, an endless run goes on with the state after `repeats`
 /// steps, and so on for ever.
-pub fn export_run(
-    path: &[(World, Option<Action>)],
+pub(crate) fn export_path(
+    path: &[(World, Option<Transition>)],
     repeats: Option<usize>,
     source: &str,
 ) -> String {
@@ -24,7 +21,9 @@ pub fn export_run(
         let mut state = state_of(world, &last);
         state["#meta"] = json!({ "index": index });
         states.push(state);
-        last = action.as_ref().map_or(String::new(), |action| world.system.instance.words(action));
+        last = action
+            .as_ref()
+            .map_or(String::new(), |action| world.system.instance.stored_step(action));
     }
     let mut trace = json!({
         "#meta": {

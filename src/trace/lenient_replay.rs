@@ -6,30 +6,36 @@
 
 use std::sync::Arc;
 
-use crate::world::{Action, Instance, PropertyChecker, Violation};
+use crate::world::{Evaluator, Finding, Instance, Transition};
 
-use super::TraceFile;
-use super::adapted::Adapted;
-use super::substitute::take_nearest;
+use super::substitute::{self, take_nearest};
 
-pub use super::substitute::{client, detour, nearest, start};
+pub use super::substitute::client;
+pub use crate::released::replay::{
+    LenientReplay, detour, lenient_replay, lenient_replay_words, nearest, start,
+};
 
 /// The result of a lenient replay.
 #[derive(Clone, Debug)]
-pub struct LenientReplay {
+pub(crate) struct LenientRun {
     /// The steps that were taken, the start first.
-    pub trace: Vec<Action>,
+    pub trace: Vec<Transition>,
     /// The violation, if there is one.
-    pub violation: Option<Violation>,
+    pub violation: Option<Finding>,
 }
 
 /// Replays a trace leniently, to its end or to the first violation. The trace is of a world with
 /// `clients` clients, and its values have the numbers that they have in this one.
-pub fn lenient_replay(instance: &Arc<Instance>, wishes: &[Action], clients: u32) -> LenientReplay {
-    let (mut world, start) = start(instance, wishes.first().map_or(&[], |start| &start.choices));
-    let property_checker = PropertyChecker::new(instance);
+pub(crate) fn replay_leniently(
+    instance: &Arc<Instance>,
+    wishes: &[Transition],
+    clients: u32,
+) -> LenientRun {
+    let (mut world, start) =
+        substitute::start(instance, wishes.first().map_or(&[], |start| &start.choices));
+    let evaluator = Evaluator::new(instance);
     let mut trace = vec![start];
-    let mut violation = property_checker.so_far(&world);
+    let mut violation = evaluator.so_far(&world);
     for wish in wishes.iter().skip(1) {
         if violation.is_some() {
             break;
@@ -37,18 +43,8 @@ pub fn lenient_replay(instance: &Arc<Instance>, wishes: &[Action], clients: u32)
         let Some(taken) = take_nearest(&world, wish, clients) else { continue };
         world = taken.next;
         trace.push(taken.action);
-        violation = property_checker.so_far(&world);
+        violation = evaluator.so_far(&world);
     }
-    let violation = violation.or_else(|| property_checker.at_rest(&world));
-    LenientReplay { trace, violation }
-}
-
-/// Replays a trace of which only the words are known, since no world can take all its steps any
-/// more: see [`adapted`](super::adapted). Words do not say of which protocol they are, and any
-/// number of steps may be dropped. [`AnyScenario::replay`](crate::scenario::AnyScenario::replay)
-/// refuses a trace of another protocol, or one of which too little is left.
-pub fn lenient_replay_words(instance: &Arc<Instance>, trace: &[String]) -> LenientReplay {
-    let file = TraceFile::new("", "", &instance.params, trace.to_vec());
-    let actions = Adapted::read(Arc::clone(instance), &file).actions;
-    lenient_replay(instance, &actions, instance.params.clients)
+    let violation = violation.or_else(|| evaluator.at_rest(&world));
+    LenientRun { trace, violation }
 }

@@ -13,15 +13,18 @@ use seedbed_support::sorting::CompactSort;
 
 use crate::judge::report::markup::shortened;
 use crate::protocol::NodeId;
+use crate::world::verify::Violation;
 use crate::world::{
-    Action, ActionKind, CALLS_RETURN, Fate, InFlightMessage, Instance, Kind, NodeNames, Property,
-    Violation, Wording, World,
+    CALLS_RETURN, Fate, Finding, InFlightMessage, Instance, Kind, NodeNames, Property, Transition,
+    TransitionKind, Wording, World,
 };
 
 use super::adapted::Change;
 use super::diagram::{self, Call, Diagram, Row};
 use super::evidence::{Evidence, NODES_MAX};
 use super::step::{self, Changes};
+
+pub use crate::released::explaining::counted;
 
 /// A run of at most this many steps is listed whole. In a shortest counterexample each one matters.
 const SHORT_RUN: usize = 50;
@@ -77,7 +80,7 @@ pub struct Listing {
     diagram: Diagram,
     names: NodeNames,
     /// The violation of the run, if it has one, with its reason in the protocol's words.
-    violation: Option<(Violation, String)>,
+    violation: Option<(Finding, String)>,
     /// Whether the violated property has said which values it compared.
     has_compared_values: bool,
     /// The other properties that fail in the last state.
@@ -98,10 +101,9 @@ pub struct Listing {
 
 impl Listing {
     /// The list of a run, which the diagram shows.
-    #[doc(hidden)]
-    pub fn new(
-        path: &[(World, Option<Action>)],
-        violation: Option<&Violation>,
+    pub(crate) fn of_path(
+        path: &[(World, Option<Transition>)],
+        violation: Option<&Finding>,
         diagram: Diagram,
         no_return: Option<usize>,
         cycle: Option<usize>,
@@ -109,7 +111,7 @@ impl Listing {
         let changes = diagram.rows.windows(2).map(|rows| {
             let (before, after) = (&path[rows[0].step].0, &path[rows[1].step].0);
             let action = path[rows[1].step - 1].1.as_ref().expect("each step has an action");
-            step::changes_by(before, action, after)
+            step::changes_of(before, action, after)
         });
         let start = path.first().map(|(world, _)| step::start(world)).unwrap_or_default();
         let mut changes: Vec<Changes> = std::iter::once(start).chain(changes).collect();
@@ -132,13 +134,12 @@ impl Listing {
     }
 
     /// The list of a run whose states can't be kept: steps and their times alone.
-    #[doc(hidden)]
-    pub fn of_actions(instance: &Instance, actions: &[Action]) -> Listing {
+    pub(crate) fn of_transitions(instance: &Instance, actions: &[Transition]) -> Listing {
         let mut diagram = Diagram { timed: true, ..Diagram::default() };
         let (wording, mut time) = (Wording::new(&*instance.machine), 0);
         for (step, action) in actions.iter().enumerate() {
-            match action.did {
-                ActionKind::Tick(ticks) => time += u64::from(ticks),
+            match action.kind {
+                TransitionKind::Tick(ticks) => time += u64::from(ticks),
                 _ => diagram.rows.push(Row::worded(step, time, action, &wording)),
             }
         }
@@ -173,7 +174,7 @@ impl Listing {
     /// The reason of a violation of this run, in the protocol's words.
     pub(crate) fn reason(&self, violation: &Violation) -> String {
         match &self.violation {
-            Some((own, reason)) if own == violation => reason.clone(),
+            Some((own, reason)) if Violation::from(own.clone()) == *violation => reason.clone(),
             _ => self.names.substituted(&violation.reason),
         }
     }
@@ -202,7 +203,7 @@ impl Listing {
 
     /// What decides the violation: states, calls that contradict each other, or the last steps that
     /// told its monitor something.
-    fn explained(&self, last: &World, violation: &Violation, evidence: &Evidence) -> Vec<String> {
+    fn explained(&self, last: &World, violation: &Finding, evidence: &Evidence) -> Vec<String> {
         if violation.is_deadlock() {
             let wording = Wording::of(last);
             let ignored = last.waiting.flights.iter().filter(|it| last.fate(it) == Fate::InVain);
@@ -271,7 +272,7 @@ impl Listing {
     }
 
     /// The last two steps that told the property's monitor something.
-    fn watched(&self, last: &World, violation: &Violation) -> Vec<String> {
+    fn watched(&self, last: &World, violation: &Finding) -> Vec<String> {
         let is_seen = |it: &Property| it.name == violation.property && it.kind == Kind::Events;
         if !last.system.instance.properties.iter().any(is_seen) {
             return Vec::new();
@@ -469,10 +470,4 @@ impl Listing {
             }
         }
     }
-}
-
-/// A number of things: `1 state`, `2 states`.
-#[doc(hidden)]
-pub fn counted(count: usize, what: &str) -> String {
-    seedbed_support::plural::counted(count, what)
 }

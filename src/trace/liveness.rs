@@ -5,21 +5,25 @@
 use std::collections::HashSet;
 
 use crate::check::space::{Resends, Space};
-use crate::world::{Action, ActionKind, Liveness, Violation, World, repeated, verify};
+use crate::world::{
+    Cause, Finding, Liveness, Transition, TransitionKind, World, repeated, unanswered_calls,
+};
+
+pub use crate::released::explaining::{unanswered, violation};
 
 /// A path of worlds and the actions between them.
-type Path = [(World, Option<Action>)];
+type Path = [(World, Option<Transition>)];
 
 /// The search for a reachable mark gives up after this many states.
 const STATES_MAX: usize = 100_000;
 
 /// The violation of a liveness property by a path that ends, or whose cycle begins after `cycle`
 /// steps.
-pub fn violation(
+pub(crate) fn violated_by(
     path: &Path,
     cycle: Option<usize>,
     (property, name, liveness): (usize, &str, Liveness),
-) -> Option<Violation> {
+) -> Option<Finding> {
     let last = path.len().checked_sub(1)?;
     let begin = cycle.unwrap_or(last);
     let owed_at = match liveness {
@@ -29,7 +33,9 @@ pub fn violation(
         })?,
         Liveness::AlwaysReachable(mark) => {
             let lost = is_lost(&path[last].0, mark);
-            return lost.then(|| Violation::new(name, format!("\"{mark}\" is out of reach")));
+            return lost.then(|| {
+                Finding::new(name, Cause::NoProgress, format!("\"{mark}\" is out of reach"))
+            });
         }
     };
     // No state may satisfy the property after the last obligation, nor in the cycle.
@@ -45,12 +51,12 @@ pub fn violation(
         return None;
     }
     let unmarked = liveness.mark().is_none_or(|mark| !sets_mark(&path[begin..], mark));
-    let depends_on_time = |(world, action): &(World, Option<Action>)| {
+    let depends_on_time = |(world, action): &(World, Option<Transition>)| {
         action.as_ref().is_some_and(|action| world.depends_on_time(action))
     };
     let repeats = || !path[begin..].iter().any(depends_on_time);
     let shown = stays_open && unmarked && is_fair(&path[begin..]) && repeats();
-    shown.then(|| Violation::new(name, repeated(begin, length)))
+    shown.then(|| Finding::new(name, Cause::NoProgress, repeated(begin, length)))
 }
 
 /// Takes from the worlds of a lasso the copies that its search did not count. They pile up in the
@@ -59,7 +65,7 @@ pub(super) fn count_copies(path: &mut Path) {
     let space = Space::with(&path[0].0.system.instance, Resends::Counted);
     let mut worlds = vec![path[0].0.clone()];
     for (n, action) in path.iter().filter_map(|(_, action)| action.as_ref()).enumerate() {
-        let Ok(next) = worlds[n].after(action) else { return };
+        let Ok(next) = worlds[n].next_state(action) else { return };
         worlds.push(space.without_excess(next));
     }
     path.iter_mut().zip(worlds).for_each(|((world, _), counted)| *world = counted);
@@ -71,20 +77,20 @@ pub(super) fn count_copies(path: &mut Path) {
 fn is_fair(cycle: &Path) -> bool {
     let (Some((first, _)), Some((last, _))) = (cycle.first(), cycle.last()) else { return false };
     let space = Space::with(&first.system.instance, Resends::Counted);
-    let steps = |world: &World| -> HashSet<ActionKind> {
-        let owed = space.actions(world).into_iter().chain(space.held_back(world));
+    let steps = |world: &World| -> HashSet<TransitionKind> {
+        let owed = space.transitions(world).into_iter().chain(space.held_back(world));
         let faultless = owed.filter(|action| !action.is_fault());
-        faultless.map(|action| action.did).collect()
+        faultless.map(|action| action.kind).collect()
     };
     let mut owed = steps(first);
     for (world, action) in cycle {
         let enabled = steps(world);
         owed.retain(|step| enabled.contains(step));
         if let Some(action) = action.as_ref().filter(|action| !action.is_fault()) {
-            owed.remove(&action.did);
-            let next = world.after(action).expect("a path can be replayed");
+            owed.remove(&action.kind);
+            let next = world.next_state(action).expect("a path can be replayed");
             for (node, timer) in &next.waiting.replaced {
-                owed.remove(&ActionKind::Fire(*node, *timer));
+                owed.remove(&TransitionKind::Fire(*node, *timer));
             }
         }
     }
@@ -92,7 +98,8 @@ fn is_fair(cycle: &Path) -> bool {
 }
 
 fn sets_mark(path: &Path, wanted: &str) -> bool {
-    let after = |(world, action): &(World, Option<Action>)| world.after(action.as_ref()?).ok();
+    let after =
+        |(world, action): &(World, Option<Transition>)| world.next_state(action.as_ref()?).ok();
     let mut worlds = path.iter().filter_map(after);
     worlds.any(|world| world.waiting.marks.iter().any(|(_, mark)| mark.name == wanted))
 }
@@ -101,7 +108,7 @@ fn sets_mark(path: &Path, wanted: &str) -> bool {
 /// search is exhaustive; if there are too many states, the answer is no.
 fn is_lost(world: &World, wanted: &str) -> bool {
     let unfinished = (0..world.system.clients.len()).any(|client| world.system.unfinished(client));
-    let may_reach = |world: &World, action: &Action, next: &World| {
+    let may_reach = |world: &World, action: &Transition, next: &World| {
         let is_marked = next.waiting.marks.iter().any(|(_, mark)| mark.name == wanted);
         is_marked || world.depends_on_stopped_clocks(action)
     };
@@ -111,9 +118,9 @@ fn is_lost(world: &World, wanted: &str) -> bool {
 
 /// The violation if a call is open at the end of a path, and no run without faults answers it. The
 /// search is exhaustive; if there are too many states, there is no violation.
-pub fn unanswered(path: &Path) -> Option<Violation> {
+pub(crate) fn unanswered_at_end(path: &Path) -> Option<Finding> {
     let (world, _) = path.last()?;
     Space::new(&world.system.instance)
         .proves(|space| space.is_stuck(world, STATES_MAX))
-        .then(|| verify::unanswered(world))
+        .then(|| unanswered_calls(world))
 }

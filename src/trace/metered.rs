@@ -13,9 +13,9 @@ use std::cmp::Ordering;
 use std::panic::{self, AssertUnwindSafe};
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use seedbed_engine::delegate;
+use seedbed_engine::{delegate, forward_queries, forward_settings, forward_values, released_steps};
 
-use crate::judge::Verdict;
+use crate::judge::Verdict as HistoryVerdict;
 use crate::protocol::connections::Notice;
 use crate::protocol::named_fault::FaultPoint;
 use crate::protocol::{
@@ -23,9 +23,9 @@ use crate::protocol::{
 };
 use crate::world::second_judge::SecondJudge;
 use crate::world::{
-    Caller, ClockUse, Context, DigestMap, Disk, Effect, Event, FaultTimer, FinalCall, Input,
-    Instance, Lane, Machine, Model, Monitors, Msg, Op, Record, Renaming, Running, Schedule, Sort,
-    State, System, Timer, Work,
+    Caller, ClockUse, DigestMap, Disk, Event, FaultTimer, FinalCall, Input, Instance, Lane,
+    Machine, Model, Monitors, Msg, Op, Record, Renaming, Running, Sort, State, StepContext,
+    StepEffect, System, Timer, Work,
 };
 
 /// The same world with the same numbers, whose handlers are paid from `work`.
@@ -74,7 +74,7 @@ enum Next {
     /// It chooses one of so many values.
     Chooses(u32),
     /// It returns.
-    Returns { state: State, effects: Vec<Effect>, points: Vec<FaultPoint> },
+    Returns { state: State, effects: Vec<StepEffect>, points: Vec<FaultPoint> },
     /// It panics. Only an execution repeats that.
     Panics,
 }
@@ -89,7 +89,7 @@ impl Metered {
         me: NodeId,
         state: State,
         input: Input,
-        ctx: &Context,
+        ctx: &StepContext,
         circumstances: &Circumstances,
     ) -> Point {
         let stopwatch = |&(timer, Reading { lo, hi, shown })| Stopwatch { timer, lo, hi, shown };
@@ -121,11 +121,12 @@ impl Metered {
     fn execute(
         &self,
         mut point: Point,
-        ctx: &mut Context,
+        ctx: &mut StepContext,
         circumstances: &mut Circumstances,
     ) -> State {
         let (earlier_choices, earlier_effects) = (ctx.chooser.choices.len(), ctx.effects.len());
-        let step = || self.inner.step_in(point.me, point.state, point.input, ctx, circumstances);
+        let step =
+            || self.inner.handle(point.me, point.state, point.input, ctx, Some(circumstances));
         let result = panic::catch_unwind(AssertUnwindSafe(step));
         // A machine notes that the clock was read only when the handler returns.
         let may_have_read = result.is_err() || self.inner.clock_use() != ClockUse::Unread;
@@ -164,21 +165,21 @@ fn is_in_range(chooser: &Chooser, of: u32) -> bool {
 // The default of a provided method would hide the answer of the inner model.
 #[deny(clippy::missing_trait_methods)]
 impl Machine for Metered {
-    fn step(&self, me: NodeId, state: State, input: Input, ctx: &mut Context) -> State {
-        self.step_in(me, state, input, ctx, &mut Circumstances::default())
-    }
+    released_steps!();
 
-    fn step_in(
+    fn handle(
         &self,
         me: NodeId,
         state: State,
         input: Input,
-        ctx: &mut Context,
-        circumstances: &mut Circumstances,
+        ctx: &mut StepContext,
+        circumstances: Option<&mut Circumstances>,
     ) -> State {
+        let mut usual = Circumstances::default();
+        let circumstances = circumstances.unwrap_or(&mut usual);
         // Only an execution makes notes.
         if notes::is_recording() {
-            return self.inner.step_in(me, state, input, ctx, circumstances);
+            return self.inner.handle(me, state, input, ctx, Some(circumstances));
         }
         let mut point = self.beginning(me, state, input, ctx, circumstances);
         // The chooser before the first choice, for the case that the handler has to run after all.
@@ -206,7 +207,7 @@ impl Machine for Metered {
             // It shows no further choices: after a power loss there are exponentially many.
             let chooser = std::mem::take(&mut ctx.chooser);
             circumstances.injected.clear();
-            let booted = self.inner.step_in(me, state, input, ctx, circumstances);
+            let booted = self.inner.handle(me, state, input, ctx, Some(circumstances));
             circumstances.points.clear();
             ctx.chooser = chooser;
             return booted;
@@ -217,37 +218,13 @@ impl Machine for Metered {
         self.execute(point, ctx, circumstances)
     }
 
-    delegate! {
-        fn layers() -> &Layers;
-        fn fault_timer(timer: Timer) -> Option<FaultTimer>;
-        fn has_unsynced_files(disk: Disk) -> bool;
-        fn lane(msg: Msg) -> Lane;
-        fn has_socket(state: Option<State>, msg: Msg) -> bool;
-        fn refusal(msg: Msg) -> Option<Msg>;
-        fn socket_event(notice: Notice) -> Option<Msg>;
-        fn protocol_state(state: State) -> State;
-        fn has_read_clock() -> bool;
-        fn judges_by_clock() -> bool;
-        fn next_call(caller: &Caller) -> Option<(NodeId, Op)>;
-        fn choose_call(caller: &Caller, chooser: &mut Chooser) -> Option<(NodeId, Op)>;
-        fn watch(monitors: Monitors, events: &[Event], node: Option<Running>)
-            -> (Monitors, Option<(usize, String)>);
-        fn breaks_alone(node: Running) -> Option<usize>;
-        fn breaks_together(one: Running, other: Running) -> Option<usize>;
-        fn breaks(me: Running, system: &System) -> Option<(usize, Option<NodeId>)>;
-        fn holds(property: usize, system: &System) -> bool;
-        fn is_owed(property: usize, system: &System) -> bool;
-        fn is_rare(timer: Timer) -> bool;
-        fn judge(property: usize, history: &Record) -> Verdict;
-        fn judge_twice(property: usize, history: &Record, second: &SecondJudge) -> Verdict;
-        fn show(sort: Sort, number: u32) -> String;
-        fn digest(sort: Sort, number: u32) -> u64;
-        fn moved(sort: Sort, number: u32, to: &dyn Model) -> u32;
-    }
+    forward_queries!();
 }
 
 #[deny(clippy::missing_trait_methods)]
 impl Model for Metered {
+    forward_settings!();
+
     /// The simulator runs on this machine, too: the seeds of a small world share most steps. So the
     /// states of a running system are interned, and don't have the numbers of their nodes.
     fn live(&self, _: u8, _: bool) -> Box<dyn Machine> {
@@ -268,30 +245,8 @@ impl Model for Metered {
     }
 
     delegate! {
-        fn shown(sort: Sort, number: u32) -> String;
-        fn properties_set_aside() -> Vec<&'static str>;
-        fn node_roles() -> Vec<Option<String>>;
-        fn schedule() -> &Schedule;
-        fn final_calls() -> usize;
-        fn final_call(index: usize) -> Option<FinalCall>;
-        fn failure_at_end(property: usize, system: &System) -> Option<String>;
-        fn compare(sort: Sort, one: u32, other: u32) -> Ordering;
-        fn same_kind(sort: Sort, one: u32, other: u32) -> bool;
-        fn renamed(sort: Sort, number: u32, by: &Renaming) -> u32;
         fn sharing(other: &dyn Model) -> Arc<dyn Model>;
-        fn retries() -> Retries;
-        fn attempt(msg: Msg, ends: [Option<State>; 2]) -> Option<Attempt<Msg>>;
-        fn lacks() -> Option<&'static str>;
-        fn keeps_states() -> bool;
-        fn disagreement() -> Option<String>;
-        fn clock_use() -> ClockUse;
-        fn depends_on_horizon() -> bool;
-        fn is_deployable() -> bool;
-        fn write(sort: Sort, number: u32) -> Vec<u8>;
-        fn read(sort: Sort, bytes: &[u8]) -> Option<u32>;
-        fn msg_types(msg: Msg) -> u64;
-        fn disk_types(disk: Disk) -> String;
-        fn as_any() -> &dyn Any;
-        fn connection_values() -> Option<&dyn Any>;
     }
+
+    forward_values!();
 }

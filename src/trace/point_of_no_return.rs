@@ -8,10 +8,12 @@
 use std::collections::HashSet;
 
 use crate::check::space::Space;
-use crate::world::{Action, Effort, PropertyChecker, Violation, Work, World};
+use crate::world::{Budget, Effort, Evaluator, Finding, Transition, Work, World};
 
 use super::diagram::{self, Diagram};
 use super::metered::metered;
+
+pub use crate::released::explaining::{drawn, point_of_no_return};
 
 /// The maximum number of states that the search for one run may visit.
 pub const STATES_MAX: usize = 30_000;
@@ -27,15 +29,15 @@ const DEPTH_MAX: usize = 300;
 const STEPS_MAX: usize = 120;
 
 /// The diagram of a run, with its point of no return.
-pub fn drawn(
-    path: &[(World, Option<Action>)],
-    violation: Option<&Violation>,
-    property_checker: &PropertyChecker,
+pub(crate) fn diagram_with_point(
+    path: &[(World, Option<Transition>)],
+    violation: Option<&Finding>,
+    evaluator: &Evaluator,
     states_max: usize,
 ) -> (Diagram, Option<usize>) {
-    let mut drawn = diagram::diagram(path, violation);
+    let mut drawn = diagram::diagram_of(path, violation);
     let explained = violation.filter(|_| path.len() <= STEPS_MAX);
-    let no_return = explained.and_then(|_| point_of_no_return(path, property_checker, states_max));
+    let no_return = explained.and_then(|_| find(path, evaluator, states_max));
     drawn.no_return = no_return.and_then(|step| drawn.rows.iter().position(|row| row.step >= step));
     (drawn, no_return)
 }
@@ -43,21 +45,20 @@ pub fn drawn(
 /// The step after which the violation is inevitable, counted from 1. The last world of the path
 /// violates the property. `None` if the search needs more than `states_max` states, or more work
 /// than these allow.
-pub fn point_of_no_return(
-    path: &[(World, Option<Action>)],
-    property_checker: &PropertyChecker,
+pub(crate) fn find(
+    path: &[(World, Option<Transition>)],
+    evaluator: &Evaluator,
     states_max: usize,
 ) -> Option<usize> {
-    let first_broken =
-        path.iter().position(|(world, _)| property_checker.examine(world).is_some())?;
+    let first_broken = path.iter().position(|(world, _)| evaluator.examine(world).is_some())?;
     let mut effort = Effort::of(states_max);
     let work = Work::of((states_max / STATES_OF_HANDLER) as u64);
     let instance = metered(&path[0].0.system.instance, &work);
     // What this checker learns is false once the work is exceeded, so it is not the caller's.
-    let property_checker = PropertyChecker::new(&instance);
+    let evaluator = Evaluator::new(&instance);
     for lost in (1..=first_broken).rev() {
         let before = path[lost - 1].0.counted_by(&instance);
-        let is_avoidable = is_avoidable(&before, &property_checker, &mut effort)?;
+        let is_avoidable = is_avoidable(&before, &evaluator, &mut effort)?;
         if work.is_exceeded() {
             return None;
         } else if is_avoidable {
@@ -71,20 +72,16 @@ pub fn point_of_no_return(
 /// one last.
 struct Branch {
     world: World,
-    next: Vec<Action>,
+    next: Vec<Transition>,
 }
 
 /// Whether some path avoids the violation; `None` if there are too many states.
 #[expect(clippy::mutable_key_type, reason = "what a step has looked at is no part of a world")]
-fn is_avoidable(
-    world: &World,
-    property_checker: &PropertyChecker,
-    effort: &mut Effort,
-) -> Option<bool> {
+fn is_avoidable(world: &World, evaluator: &Evaluator, effort: &mut Effort) -> Option<bool> {
     let space = Space::new(&world.system.instance).with_ends();
     let mut calm = world.clone();
     calm.system.end_faults();
-    calm.system.left.joins = world.system.left.joins;
+    calm.system.set_budget(Budget::Joins, world.system.budgets().joins);
     let mut seen = HashSet::from([calm.clone()]);
     let mut path: Vec<Branch> = vec![branch(&space, calm)];
     while let Some(branch_now) = path.last_mut() {
@@ -93,8 +90,8 @@ fn is_avoidable(
             continue;
         };
         let next =
-            space.successor(&branch_now.world, &action).expect("an enabled action can be done");
-        if property_checker.so_far(&next).is_some() {
+            space.next_state(&branch_now.world, &action).expect("an enabled action can be done");
+        if evaluator.so_far(&next).is_some() {
             continue;
         }
         if !seen.insert(next.clone()) {
@@ -105,17 +102,17 @@ fn is_avoidable(
         }
         effort.keep(&next).filter(|()| path.len() < DEPTH_MAX)?;
         let branch = branch(&space, next);
-        if branch.next.is_empty() && property_checker.at_rest(&branch.world).is_none() {
+        if branch.next.is_empty() && evaluator.at_rest(&branch.world).is_none() {
             return Some(true);
         }
         path.push(branch);
     }
     // If only faults are enabled, this world is the end.
-    Some(seen.len() == 1 && !world.can_go_on() && property_checker.at_rest(world).is_none())
+    Some(seen.len() == 1 && !world.can_go_on() && evaluator.at_rest(world).is_none())
 }
 
 fn branch(space: &Space, world: World) -> Branch {
-    let mut next = space.actions(&world);
+    let mut next = space.transitions(&world);
     next.retain(|action| !action.is_fault());
     next.reverse();
     Branch { world, next }

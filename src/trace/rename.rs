@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use seedbed_support::sorting::CompactSort;
 
 use crate::protocol::{CallId, NodeId, ProcessId};
-use crate::world::{Action, ActionKind};
+use crate::world::{Transition, TransitionKind};
 
 use super::lenient_replay::client;
 
@@ -27,20 +27,22 @@ pub struct NameMap {
 impl NameMap {
     /// Renames an action of a world with `clients` clients; `None` if it involves a node or client
     /// that is left out.
-    pub fn rename(&self, action: &Action, clients: u32) -> Option<Action> {
-        use ActionKind::*;
+    pub fn rename(&self, action: &Transition, clients: u32) -> Option<Transition> {
+        use TransitionKind::*;
         let node = |node: NodeId| self.nodes.get(&node).copied();
         let call = |call: CallId| {
             let client = self.clients.get(&client(call, clients))?;
             Some(CallId { process: ProcessId(u16::try_from(*client).ok()?), ..call })
         };
-        let did = match action.did {
-            Start | Tick(_) | Heal => action.did,
+        let kind = match action.kind {
+            Start | Tick(_) | Heal => action.kind,
             Deliver(from, to, msg) => Deliver(node(from)?, node(to)?, msg),
             Lose(from, to, msg) => Lose(node(from)?, node(to)?, msg),
             Duplicate(from, to, msg) => Duplicate(node(from)?, node(to)?, msg),
             Fire(at, timer) => Fire(node(at)?, timer),
             FireRare(at, timer) => FireRare(node(at)?, timer),
+            FireFault(at, timer) => FireFault(node(at)?, timer),
+            Break(at, entry) => Break(node(at)?, entry),
             Call(made, at, op) => Call(call(made)?, node(at)?, op),
             Cancel(made) => Cancel(call(made)?),
             Partition(partition) => Partition(partition.renamed(node)?),
@@ -51,7 +53,7 @@ impl NameMap {
             Resume(at) => Resume(node(at)?),
             Jump(at, by) => Jump(node(at)?, by),
         };
-        Some(Action { did, ..action.clone() })
+        Some(Transition { kind, ..action.clone() })
     }
 }
 /// The nodes and clients that take part in a trace.
@@ -66,17 +68,17 @@ pub struct Cast {
 impl Cast {
     /// The participants of a trace of a world with `clients` clients. NameMap inside messages don't
     /// count.
-    pub fn of(trace: &[Action], clients: u32) -> Cast {
-        use ActionKind::*;
+    pub fn of(trace: &[Transition], clients: u32) -> Cast {
+        use TransitionKind::*;
         let mut cast = Cast::default();
         for action in trace {
-            match action.did {
+            match action.kind {
                 Deliver(from, to, _) | Lose(from, to, _) | Duplicate(from, to, _) => {
                     cast.nodes.extend([from, to]);
                 }
                 _ => cast.nodes.extend(action.node()),
             }
-            if let Call(call, node, _) = action.did {
+            if let Call(call, node, _) = action.kind {
                 cast.callers.entry(client(call, clients)).or_insert(node);
             }
         }
@@ -145,9 +147,10 @@ mod tests {
 
     #[test]
     fn steps_of_those_left_out_are_dropped() {
-        use ActionKind::*;
+        use TransitionKind::*;
         let names = NameMap { nodes: nodes(&[(4, 1), (0, 0)]), clients: BTreeMap::from([(3, 1)]) };
-        let renamed = |did: ActionKind| names.rename(&did.into(), 5).map(|action| action.did);
+        let renamed =
+            |kind: TransitionKind| names.rename(&kind.into(), 5).map(|action| action.kind);
         let [n0, n1, n2, n4] = [0, 1, 2, 4].map(NodeId);
         assert_eq!(renamed(Deliver(n4, n0, Msg(7))), Some(Deliver(n1, n0, Msg(7))));
         assert_eq!(renamed(Fire(n0, Timer(3))), Some(Fire(n0, Timer(3))));
@@ -162,10 +165,10 @@ mod tests {
 
     #[test]
     fn callers_get_the_workloads_nodes_and_the_others_every_order() {
-        use ActionKind::*;
+        use TransitionKind::*;
         let [n0, n1, n2, n4] = [0, 1, 2, 4].map(NodeId);
         let steps = [Start, Call(call(8, 0), n4, Op(0)), Deliver(n4, n2, Msg(0))];
-        let cast = Cast::of(&steps.map(Action::from), 5);
+        let cast = Cast::of(&steps.map(Transition::from), 5);
         assert_eq!(cast.nodes, BTreeSet::from([n2, n4]));
         assert_eq!(cast.callers, BTreeMap::from([(3, n4)]));
         let found = cast.renamings(&BTreeMap::from([(0, n1), (1, n2)]), 3, 100);

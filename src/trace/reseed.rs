@@ -10,11 +10,11 @@ use std::sync::Arc;
 
 use seedbed_support::sorting::CompactSort;
 
-use crate::world::refine::refine;
-use crate::world::{Faults, Instance, Params};
+use crate::world::refine::refined_path;
+use crate::world::{Budgets, Instance, Settings};
 use crate::{process, simulate};
 
-use super::broken::{Broken, Size};
+use super::broken::{FailingRun, Size};
 
 /// How many seeds of a world run before the next world's turn.
 pub const SEEDS: u64 = 4;
@@ -30,33 +30,38 @@ const FUTILE_MAX: u32 = 20;
 
 /// The worlds in which a run may be smaller than `size`, the smallest first: those without faults,
 /// then those with the run's faults.
-pub fn smaller_worlds(params: &Params, size: &Size, nodes_min: u32) -> Vec<Params> {
+pub fn smaller_worlds(settings: &Settings, size: &Size, nodes_min: u32) -> Vec<Settings> {
     let mut shapes = Vec::new();
-    for calls in doubling(params.calls) {
-        for clients in doubling(params.clients) {
-            shapes.extend((nodes_min..=params.nodes).map(|n| (calls * clients, clients, n, calls)));
+    for calls in doubling(settings.calls) {
+        for clients in doubling(settings.clients) {
+            shapes
+                .extend((nodes_min..=settings.nodes).map(|n| (calls * clients, clients, n, calls)));
         }
     }
     shapes.compact_sort();
-    let with = |faults: &Faults, calls_max: u32| -> Vec<Params> {
+    let with = |faults: &Budgets, calls_max: u32| -> Vec<Settings> {
         let few = shapes.iter().filter(|(all, ..)| *all <= calls_max);
         let worlds = few.map(|&(_, clients, nodes, calls)| {
-            let faults = faults.clone();
-            Params { clients, nodes, calls, faults, ..params.clone() }
+            settings.with(|it| {
+                it.clients = clients;
+                it.nodes = nodes;
+                it.calls = calls;
+                it.faults = *faults;
+            })
         });
-        worlds.filter(|world| world != params).collect()
+        worlds.filter(|world| world != settings).collect()
     };
-    let calm = Faults { joins: params.faults.joins, ..Faults::default() };
+    let calm = Budgets { joins: settings.faults.joins, ..Budgets::default() };
     // A run with fewer faults is smaller, however many calls it makes. With the same faults it must
     // make fewer calls; but it may fail before it has made all of them.
     let calls_max = 2 * u32::try_from(size.calls).unwrap_or(u32::MAX / 2).max(1);
-    let same = with(&params.faults, calls_max);
-    if params.faults == calm { same } else { [with(&calm, u32::MAX), same].concat() }
+    let same = with(&settings.faults, calls_max);
+    if settings.faults == calm { same } else { [with(&calm, u32::MAX), same].concat() }
 }
 
 /// Whether the seeds of a world run in this round, counted from 1. A large world has its turn less
 /// often, so that it gets no more of the budget than a small one.
-pub fn has_turn(world: &Params, round: u32) -> bool {
+pub fn has_turn(world: &Settings, round: u32) -> bool {
     round.is_multiple_of((world.clients * world.calls).div_ceil(CALLS_OF_ROUND).max(1))
 }
 
@@ -97,25 +102,26 @@ impl Fresh {
 
     /// Runs the next seed of a world, and returns the run if it violates the property. A
     /// scenario may end its calls at the horizon, so some seeds use an earlier one. `world` returns
-    /// the world with some parameters, if the scenario has it.
+    /// the world with some settings, if the scenario has it.
     pub fn run(
         &mut self,
-        world: impl Fn(&Params) -> Option<Arc<Instance>>,
-        params: &Params,
+        world: impl Fn(&Settings) -> Option<Arc<Instance>>,
+        settings: &Settings,
         property: &str,
-    ) -> Option<Broken> {
+    ) -> Option<FailingRun> {
         let seed = self.seed;
         self.seed += 1;
         self.events_left = self.events_left.saturating_sub(1);
         // Timers go on until the horizon, so the first rounds have short runs only with a near one.
         let latest = FIRST_HORIZON.saturating_mul(2u32.saturating_pow(self.rounds - 1));
-        let earlier = (params.horizon.min(latest) >> (seed % 4)).max(params.horizon.min(1));
-        let params = Params { horizon: earlier, ..params.clone() };
-        let instance = world(&params).filter(|built| built.params == params)?;
-        let run = simulate::run(&instance, seed);
+        let earlier = (settings.horizon.min(latest) >> (seed % 4)).max(settings.horizon.min(1));
+        let settings = settings.with(|it| it.horizon = earlier);
+        let instance = world(&settings)
+            .filter(|built| built.settings().without_optional() == settings.without_optional())?;
+        let run = simulate::run_seed(&instance, seed);
         self.events_left = self.events_left.saturating_sub(run.events);
-        let violation = run.violation.clone().filter(|found| found.property == property)?;
-        let actions = refine(&instance, &run.trace_in(&instance)).ok()?.path;
-        Some(Broken { params, actions, violation })
+        let violation = run.finding.clone().filter(|found| found.property == property)?;
+        let actions = refined_path(&instance, &run.transitions_in(&instance)).ok()?.path;
+        Some(FailingRun { settings, actions, violation })
     }
 }

@@ -5,58 +5,58 @@ use std::sync::Arc;
 use crate::protocol::named_fault::FaultPoint;
 use crate::protocol::{CallId, Layers, NodeId, ProcessId};
 use crate::world::{
-    Action, ActionKind, Choices, CrashPoint, Draws, Instance, Offer, Sort, Wording, Words, World,
+    CrashPoint, Draws, Instance, Offer, Sort, Transition, TransitionKind, Wording, Words, World,
 };
 
 /// An enabled action, and the world after it.
-pub(crate) struct Transition {
-    pub(crate) action: Action,
+pub(crate) struct Successor {
+    pub(crate) action: Transition,
     pub(crate) next: World,
 }
 
-impl Transition {
+impl Successor {
     /// Takes an action, if it is enabled.
-    pub(crate) fn of(world: &World, action: Action) -> Option<Transition> {
-        world.after_enabled(&action).map(|next| Transition { action, next })
+    pub(crate) fn of(world: &World, action: Transition) -> Option<Successor> {
+        world.after_enabled(&action).map(|next| Successor { action, next })
     }
 }
 
 /// A step that a replay can follow: an action, or its words in a file.
 pub(crate) trait Step {
     /// The world that begins with this step, if it is a start.
-    fn start(&self, instance: &Arc<Instance>) -> Option<(World, Action)>;
+    fn start(&self, instance: &Arc<Instance>) -> Option<(World, Transition)>;
     /// Takes this step, which is no tick, if it is one of a world's enabled actions.
-    fn taken_in(&self, world: &World) -> Option<Transition>;
+    fn taken_in(&self, world: &World) -> Option<Successor>;
     /// How many ticks pass in it, if it is a tick.
     fn ticks(&self) -> Option<u32>;
     /// The step in words.
     fn text(&self, instance: &Instance) -> String;
 }
 
-impl Step for Action {
-    fn start(&self, instance: &Arc<Instance>) -> Option<(World, Action)> {
-        World::started(instance, &self.choices).filter(|(_, start)| start == self)
+impl Step for Transition {
+    fn start(&self, instance: &Arc<Instance>) -> Option<(World, Transition)> {
+        World::initial_with(instance, &self.choices).filter(|(_, start)| start == self)
     }
 
-    fn taken_in(&self, world: &World) -> Option<Transition> {
-        Transition::of(world, self.clone())
+    fn taken_in(&self, world: &World) -> Option<Successor> {
+        Successor::of(world, self.clone())
     }
 
     fn ticks(&self) -> Option<u32> {
-        if let ActionKind::Tick(ticks) = self.did { Some(ticks) } else { None }
+        if let TransitionKind::Tick(ticks) = self.kind { Some(ticks) } else { None }
     }
 
     fn text(&self, instance: &Instance) -> String {
-        instance.words(self)
+        instance.stored_step(self)
     }
 }
 
 impl Step for String {
-    fn start(&self, instance: &Arc<Instance>) -> Option<(World, Action)> {
+    fn start(&self, instance: &Arc<Instance>) -> Option<(World, Transition)> {
         start(instance, self)
     }
 
-    fn taken_in(&self, world: &World) -> Option<Transition> {
+    fn taken_in(&self, world: &World) -> Option<Successor> {
         taken(world, self)
     }
 
@@ -73,22 +73,22 @@ impl Step for String {
 pub(crate) struct Written(pub(crate) String);
 
 impl Step for Written {
-    fn start(&self, instance: &Arc<Instance>) -> Option<(World, Action)> {
+    fn start(&self, instance: &Arc<Instance>) -> Option<(World, Transition)> {
         self.0.start(instance)
     }
 
     /// A protocol may show different values alike. Such a text names no action.
-    fn taken_in(&self, world: &World) -> Option<Transition> {
+    fn taken_in(&self, world: &World) -> Option<Successor> {
         if let Some(stored) = self.0.taken_in(world) {
             return Some(stored);
         }
         // Only its handler knows the names of an event's choices, which end its sentence.
         let wording = Wording::of(world);
-        let is_named = |did: ActionKind| self.0.starts_with(&wording.action(&did.into()));
+        let is_named = |kind: TransitionKind| self.0.starts_with(&wording.action(&kind.into()));
         let enabled = world.enabled_where(Draws::All, is_named);
         let mut shown = enabled.into_iter().filter(|it| wording.step(world, it).sentence == self.0);
         let first = shown.next()?;
-        if shown.all(|other| other == first) { Transition::of(world, first) } else { None }
+        if shown.all(|other| other == first) { Successor::of(world, first) } else { None }
     }
 
     fn ticks(&self) -> Option<u32> {
@@ -101,30 +101,38 @@ impl Step for Written {
 }
 
 /// Takes the enabled action with these words.
-pub(super) fn taken(world: &World, words: &str) -> Option<Transition> {
+pub(super) fn taken(world: &World, words: &str) -> Option<Successor> {
     let instance = &world.system.instance;
-    let spelled = |offer: Offer| {
-        let action = match offer {
-            Offer::Action(action) => action,
-            Offer::Step(step) => {
-                let details = words.strip_prefix(&step.did.words(instance.machine()))?;
-                with_details(step.did, details, instance.layers())
-            }
-        };
-        (instance.words(&action) == words).then_some(action)
+    let spelled = |offer: Offer| match offer {
+        Offer::Transition(action) => (instance.stored_step(&action) == words).then_some(action),
+        Offer::Step(step) => {
+            let spelled_as = |kind: TransitionKind| {
+                let details = words.strip_prefix(&kind.words(instance.machine()))?;
+                let action = with_details(kind, details, instance.layers());
+                (instance.stored_step(&action) == words)
+                    .then_some(Transition { kind: step.kind, ..action })
+            };
+            spelled_as(step.kind).or_else(|| spelled_as(former_spelling(step.kind)?))
+        }
     };
     let offers = world.offers(Draws::Near(&choices(words)));
     let mut actions: Vec<_> = offers.into_iter().filter_map(spelled).collect();
     // Different messages may have the same text. As in the world's list, no-op deliveries are last.
     if actions.len() > 1 {
-        actions.sort_by_cached_key(|action| !world.allows(action));
+        actions.sort_by_cached_key(|action| !world.is_enabled_with_effect(action));
     }
-    actions.into_iter().find_map(|action| Transition::of(world, action))
+    actions.into_iter().find_map(|action| Successor::of(world, action))
+}
+
+/// The event whose words traces of version 1, and older guides, have for a broken connection.
+pub(super) fn former_spelling(kind: TransitionKind) -> Option<TransitionKind> {
+    let TransitionKind::Break(node, entry) = kind else { return None };
+    Some(TransitionKind::FireRare(node, entry))
 }
 
 /// An event with the choices, named faults and crash point that the end of its sentence names. What
 /// is malformed is ignored, so the caller has to compare the action's words with the sentence.
-fn with_details(did: ActionKind, details: &str, layers: &Layers) -> Action {
+fn with_details(kind: TransitionKind, details: &str, layers: &Layers) -> Transition {
     let (chosen, crash) = details.split_once(", and crashes after ").unwrap_or((details, ""));
     let kept = crash.split(' ').next().and_then(|kept| kept.parse().ok());
     let loses_saves = crash.contains(" without its unsynced saves");
@@ -132,29 +140,32 @@ fn with_details(did: ActionKind, details: &str, layers: &Layers) -> Action {
         crash.split_once(" except the first ").and_then(|(_, count)| count.parse().ok());
     let fault = |text: &str| {
         let (name, ordinal) = text.split_once('#')?;
-        Some(FaultPoint { fault: layers.fault_index(name)?, ordinal: ordinal.parse().ok()? })
+        Some(FaultPoint { fault: layers.fault_id(name)?, ordinal: ordinal.parse().ok()? })
     };
     let faults = chosen.split(", injecting ").skip(1).filter_map(fault).collect();
-    let choices = Choices { own: choices(chosen), faults, survivors: survivors.unwrap_or(0) };
-    Action {
-        did,
-        choices: choices.entries(),
+    Transition {
+        kind,
+        choices: choices(chosen),
+        faults,
+        survivors: survivors.unwrap_or(0),
         torn: kept.map(|kept| CrashPoint { kept, loses_saves }),
     }
 }
 
 /// Finds the start with these words. It fixes one choice at a time, since there may be very many
 /// starts.
-pub(crate) fn start(instance: &Arc<Instance>, words: &str) -> Option<(World, Action)> {
+pub(crate) fn start(instance: &Arc<Instance>, words: &str) -> Option<(World, Transition)> {
     let mut choices = Vec::new();
     loop {
-        let (world, action, of) = World::start(instance, choices.clone());
+        let (world, action, of) = World::initial(instance, choices.clone());
         let Some(of) = of.get(choices.len()) else {
-            return (instance.words(&action) == words).then_some((world, action));
+            return (instance.stored_step(&action) == words).then_some((world, action));
         };
         let begins = |next: &u32| {
             let choices = [&choices[..], &[*next]].concat();
-            words.starts_with(&instance.words(&Action { choices, ..ActionKind::Start.into() }))
+            words.starts_with(
+                &instance.stored_step(&Transition { choices, ..TransitionKind::Start.into() }),
+            )
         };
         // The greatest that fits: "12" also begins with "1".
         let next = (0..*of).rev().find(begins)?;
@@ -211,14 +222,17 @@ pub(super) struct Outline {
 
 impl Outline {
     /// The outline of an action.
-    pub(super) fn of(action: &Action, instance: &Instance) -> Option<Outline> {
-        use ActionKind::*;
+    pub(super) fn of(action: &Transition, instance: &Instance) -> Option<Outline> {
+        use TransitionKind::*;
         let machine = &*instance.machine;
-        let (frame, value) = match action.did {
+        let (frame, value) = match action.kind {
             Deliver(from, to, msg) => (Frame::Deliver(from, to), machine.words(msg)),
             Lose(from, to, msg) => (Frame::Lose(from, to), machine.words(msg)),
             Duplicate(from, to, msg) => (Frame::Duplicate(from, to), machine.words(msg)),
-            Fire(node, timer) | FireRare(node, timer) => (Frame::Fire(node), machine.words(timer)),
+            Fire(node, timer)
+            | FireRare(node, timer)
+            | FireFault(node, timer)
+            | Break(node, timer) => (Frame::Fire(node), machine.words(timer)),
             Call(call, _, op) => (Frame::Call(call), machine.words(op)),
             _ => return None,
         };
@@ -228,16 +242,20 @@ impl Outline {
     /// The outline of a saved step.
     pub(super) fn parse(words: &str) -> Option<Outline> {
         let torn = words.rsplit_once(", and crashes after ");
-        let did = torn.map_or(words, |(did, _)| did);
-        let did = did.split_once(", injecting ").map_or(did, |(did, _)| did);
-        let did = did.rsplit_once(", choosing ").map_or(did, |(did, _)| did);
+        let event = torn.map_or(words, |(event, _)| event);
+        let event = event.split_once(", injecting ").map_or(event, |(event, _)| event);
+        let event = event.rsplit_once(", choosing ").map_or(event, |(event, _)| event);
         let node = |name: &str| name.strip_prefix('n')?.parse().ok().map(NodeId);
-        let (first, rest) = did.split_once(' ')?;
+        let (first, rest) = event.split_once(' ')?;
         let (frame, value) = match (first, rest.split_once(' ')?) {
             ("lost:" | "duplicated:", _) => {
                 let (from, to) = rest.rsplit_once(" from ")?.1.split_once(" to ")?;
                 let fault = if first == "lost:" { Frame::Lose } else { Frame::Duplicate };
                 (fault(node(from)?, node(to)?), rest)
+            }
+            // A break has the same outline in both of its spellings.
+            ("connection", (_, rest)) => {
+                (Frame::Fire(node(rest.strip_prefix("breaks at ")?)?), "Break")
             }
             (to, ("gets", rest)) => {
                 let (msg, from) = rest.rsplit_once(" from ")?;

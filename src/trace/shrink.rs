@@ -24,20 +24,24 @@ mod worlds;
 use std::ops::Range;
 use std::sync::Arc;
 
-use crate::check::{self, CheckOptions, Verdict};
+use crate::check::{self, CheckOptions, CheckOutcome};
 use crate::process;
+use crate::trace::substitute;
 use crate::world::{
-    Action, ActionKind, CALLS_RETURN, Instance, Params, PropertyChecker, Violation, Work, World,
+    CALLS_RETURN, Evaluator, Finding, Instance, Settings, Transition, TransitionKind, Work, World,
 };
 
 use super::metered::metered;
-use super::saved::{Step, Transition};
+use super::saved::{Step, Successor};
 use super::substitute::take_nearest;
 use super::{BadTrace, lenient_replay};
 use same_bug::Bug;
 use worlds::Worlds;
 
-pub use super::broken::{Broken, Size};
+pub use crate::released::shrinking::{Broken, Shrunk, shortest, shrink};
+
+pub(crate) use super::broken::FailingRun;
+pub use super::broken::Size;
 
 /// The first passes divide a long run into at most this many parts.
 const COARSE: usize = 32;
@@ -76,7 +80,7 @@ impl Default for ShrinkOptions {
 }
 
 impl ShrinkOptions {
-    fn handlers_of_steps(self, run: &[Action]) -> u64 {
+    fn handlers_of_steps(self, run: &[Transition]) -> u64 {
         let by_default = HANDLERS_OF_STEPS.max(REPLAYS * run.len() as u64);
         handlers(self.steps_max, Self::default().steps_max, by_default)
     }
@@ -96,9 +100,9 @@ fn handlers(limit: u64, default_limit: u64, by_default: u64) -> u64 {
 
 /// The result of shrinking.
 #[derive(Debug)]
-pub struct Shrunk {
+pub(crate) struct ShrunkRun {
     /// The smallest run that was found.
-    pub smallest: Broken,
+    pub smallest: FailingRun,
     /// The size of the run before shrinking.
     pub before: Size,
     /// The size of the run after shrinking.
@@ -120,54 +124,35 @@ pub enum Unshrinkable {
     NothingBroken,
 }
 
-/// Shrinks a trace of `instance` to a smaller run that violates the same property.
-///
-/// `words` are the steps of the trace. `build` creates instances of the same scenario with other
-/// settings, and `nodes_min` is the minimum number of nodes that the scenario needs. The ids in the
-/// actions of the result belong to `instance`.
-///
-/// # Errors
-/// If the trace is not a run of the scenario, or violates no property.
-#[doc(alias("minimize", "delta debugging"))]
-pub fn shrink(
-    instance: &Arc<Instance>,
-    build: &dyn Fn(&Params) -> Arc<Instance>,
-    words: &[String],
-    nodes_min: u32,
-    options: ShrinkOptions,
-) -> Result<Shrunk, Unshrinkable> {
-    shrink_steps(instance, build, words, nodes_min, options)
-}
-
 /// The same for actions or their words.
 pub(crate) fn shrink_steps(
     instance: &Arc<Instance>,
-    build: &dyn Fn(&Params) -> Arc<Instance>,
+    build: &dyn Fn(&Settings) -> Arc<Instance>,
     steps: &[impl Step],
     nodes_min: u32,
     options: ShrinkOptions,
-) -> Result<Shrunk, Unshrinkable> {
+) -> Result<ShrunkRun, Unshrinkable> {
     let options = ShrinkOptions { states_max: 0, ..options };
     shrink_and_search(instance, build, steps, nodes_min, options).map(|found| found.shrunk)
 }
 
 /// The results of all stages.
 pub(crate) struct Found {
-    pub(crate) shrunk: Shrunk,
+    pub(crate) shrunk: ShrunkRun,
     /// A [`shortest`] run in the world of the shrunk one, if it shows the same bug.
-    pub(crate) shortest: Option<Broken>,
+    pub(crate) shortest: Option<FailingRun>,
 }
 
 /// Shrinks a trace as [`shrink`] does, and then searches the resulting world for a shortest run.
 pub(crate) fn shrink_and_search(
     instance: &Arc<Instance>,
-    build: &dyn Fn(&Params) -> Arc<Instance>,
+    build: &dyn Fn(&Settings) -> Arc<Instance>,
     steps: &[impl Step],
     nodes_min: u32,
     options: ShrinkOptions,
 ) -> Result<Found, Unshrinkable> {
     let original = violating(instance, steps)?;
-    let before = Size::of(&original.params, &original.actions);
+    let before = Size::of_run(&original.settings, &original.actions);
     let worlds = Worlds::new(instance, build);
     // The run may resist, and a fresh seed may not. So half of the work is kept for the seeds, and
     // for what the first stage has then left undone.
@@ -188,7 +173,7 @@ pub(crate) fn shrink_and_search(
     }
     let reserve = if shrinker.is_minimal { 0 } else { handlers / 5 };
     worlds.work.grant(handlers / 2 - reserve);
-    shrinker.reseed(instance.params.scale, options.steps_max);
+    shrinker.reseed(instance.settings().scale, options.steps_max);
     worlds.work.grant(reserve);
     if !shrinker.is_minimal {
         shrinker.minimize();
@@ -200,43 +185,44 @@ pub(crate) fn shrink_and_search(
     });
     shrinker.split_ticks();
     let (after, tried, gave_up) = (shrinker.size(), shrinker.tried, !shrinker.is_minimal);
-    let shrunk = Shrunk { smallest: shrinker.best, before, after, tried, gave_up };
+    let shrunk = ShrunkRun { smallest: shrinker.best, before, after, tried, gave_up };
     Ok(Found { shrunk, shortest })
 }
 
 /// Replays a trace, and finds its violation.
-fn violating(instance: &Arc<Instance>, steps: &[impl Step]) -> Result<Broken, Unshrinkable> {
+fn violating(instance: &Arc<Instance>, steps: &[impl Step]) -> Result<FailingRun, Unshrinkable> {
     let replayed = super::replay_quickly(instance, steps)?;
     let actions = replayed.actions();
     let (end, _) = replayed.path.last().expect("a path has an end");
-    let violation = replayed.violation.or_else(|| end.hanging_calls());
+    let violation = replayed.violation.or_else(|| end.calls_that_hang());
     let violation = violation.ok_or(Unshrinkable::NothingBroken)?;
-    Ok(Broken { params: instance.params.clone(), actions, violation })
+    Ok(FailingRun { settings: instance.settings().clone(), actions, violation })
 }
 
 /// Uses the model checker to find a shortest run of `instance` that violates `property`. Returns
 /// `None` if the state space is too large.
-pub fn shortest(
+pub(crate) fn shortest_run(
     instance: &Arc<Instance>,
     property: &str,
     options: ShrinkOptions,
-) -> Option<Broken> {
+) -> Option<FailingRun> {
     let work = Work::of(options.handlers_of_steps(&[]) + options.handlers_of_states());
     let found = search_for(&metered(instance, &work), &work, options.states_max)?;
     (found.violation.property == property).then_some(found)
 }
 
 /// A shortest finite run that violates any property, in a world whose handlers `work` pays for.
-fn search_for(instance: &Arc<Instance>, work: &Work, states_max: usize) -> Option<Broken> {
+fn search_for(instance: &Arc<Instance>, work: &Work, states_max: usize) -> Option<FailingRun> {
     if states_max == 0 {
         return None;
     }
     let states_max = Some(states_max);
-    let found = check::check(instance, CheckOptions { states_max, ..CheckOptions::default() });
+    let found =
+        check::model_check(instance, CheckOptions { states_max, ..CheckOptions::default() });
     match found.verdict {
-        Verdict::Violated(violation) if found.cycle.is_none() && !work.is_exceeded() => {
-            let params = instance.params.clone();
-            Some(Broken { params, actions: found.trace, violation })
+        CheckOutcome::Violated(violation) if found.cycle.is_none() && !work.is_exceeded() => {
+            let settings = instance.settings().clone();
+            Some(FailingRun { settings, actions: found.trace, violation })
         }
         _ => None,
     }
@@ -254,11 +240,11 @@ struct Shrinker<'a> {
     search: Search<'a>,
     /// The world of the best run.
     instance: Arc<Instance>,
-    property_checker: PropertyChecker,
+    evaluator: Evaluator,
     /// The states of the best run, one after each action; empty until the first candidate is
     /// accepted.
     states: Vec<World>,
-    best: Broken,
+    best: FailingRun,
     /// Whether no pass makes the best run smaller.
     is_minimal: bool,
     /// Whether a replay may deliver extra messages so that a waiting client can go on.
@@ -269,18 +255,18 @@ struct Shrinker<'a> {
 
 /// A candidate that was replayed up to the violation.
 struct Candidate {
-    actions: Vec<Action>,
+    actions: Vec<Transition>,
     /// The states after its last actions. The earlier ones are those of the best run.
     states: Vec<World>,
-    violation: Violation,
+    violation: Finding,
 }
 
 impl<'a> Shrinker<'a> {
-    fn of(search: Search<'a>, instance: &Arc<Instance>, best: Broken, steps_left: u64) -> Self {
+    fn of(search: Search<'a>, instance: &Arc<Instance>, best: FailingRun, steps_left: u64) -> Self {
         Shrinker {
             search,
             instance: Arc::clone(instance),
-            property_checker: PropertyChecker::new(instance),
+            evaluator: Evaluator::new(instance),
             states: Vec::new(),
             best,
             is_minimal: false,
@@ -291,7 +277,7 @@ impl<'a> Shrinker<'a> {
     }
 
     fn size(&self) -> Size {
-        Size::of(&self.best.params, &self.best.actions)
+        Size::of_run(&self.best.settings, &self.best.actions)
     }
 
     fn is_long(&self) -> bool {
@@ -310,12 +296,12 @@ impl<'a> Shrinker<'a> {
             self.leave_out_groups();
         }
         if self.is_long() {
-            self.leave_out(Action::is_fault, 2);
+            self.leave_out(Transition::is_fault, 2);
             self.sweep();
         }
         if !self.is_long() {
             self.leave_out_coarsely();
-            self.leave_out(Action::is_fault, usize::MAX);
+            self.leave_out(Transition::is_fault, usize::MAX);
         }
     }
 
@@ -327,7 +313,7 @@ impl<'a> Shrinker<'a> {
     /// Repeats all passes until none makes the run smaller, or the budget is spent.
     fn minimize(&mut self) {
         // What a checker has learned after the work was exceeded is false.
-        self.property_checker = PropertyChecker::new(&self.instance);
+        self.evaluator = Evaluator::new(&self.instance);
         if self.is_long() {
             self.leave_out_coarsely();
         }
@@ -335,7 +321,7 @@ impl<'a> Shrinker<'a> {
             let before = self.size();
             self.smaller_world();
             self.leave_out_overtime();
-            self.leave_out(Action::is_fault, usize::MAX);
+            self.leave_out(Transition::is_fault, usize::MAX);
             self.leave_out(is_call, usize::MAX);
             self.leave_out(|_| true, usize::MAX);
             self.leave_out_calls();
@@ -348,13 +334,13 @@ impl<'a> Shrinker<'a> {
     fn accept(&mut self, candidate: Candidate) {
         self.states.truncate(candidate.actions.len() - candidate.states.len());
         self.states.extend(candidate.states);
-        self.best.params = self.instance.params.clone();
+        self.best.settings = self.instance.settings().clone();
         self.best.actions = candidate.actions;
         self.best.violation = candidate.violation;
     }
 
     /// Accepts a trace in the same world, if it is smaller and shows the bug.
-    fn attempt(&mut self, wanted: &[Action]) -> bool {
+    fn attempt(&mut self, wanted: &[Transition]) -> bool {
         let shared = self.best.actions.iter().zip(wanted).take_while(|(a, b)| a == b).count();
         let shared = shared.min(self.states.len());
         let instance = Arc::clone(&self.instance);
@@ -377,11 +363,10 @@ impl<'a> Shrinker<'a> {
     fn try_world(
         &mut self,
         instance: &Arc<Instance>,
-        wanted: &[Action],
+        wanted: &[Transition],
         small_enough: fn(&Size, &Size) -> bool,
     ) -> bool {
-        let property_checker =
-            std::mem::replace(&mut self.property_checker, PropertyChecker::new(instance));
+        let evaluator = std::mem::replace(&mut self.evaluator, Evaluator::new(instance));
         match self.lenient_replay(instance, wanted, 0) {
             Some(candidate) if self.is_better(instance, &candidate, small_enough) => {
                 self.instance = Arc::clone(instance);
@@ -389,7 +374,7 @@ impl<'a> Shrinker<'a> {
                 true
             }
             _ => {
-                self.property_checker = property_checker;
+                self.evaluator = evaluator;
                 false
             }
         }
@@ -401,7 +386,7 @@ impl<'a> Shrinker<'a> {
         candidate: &Candidate,
         small_enough: fn(&Size, &Size) -> bool,
     ) -> bool {
-        small_enough(&Size::of(&instance.params, &candidate.actions), &self.size())
+        small_enough(&Size::of_run(instance.settings(), &candidate.actions), &self.size())
             && self.search.bug.is_shown_by(instance, &candidate.actions)
     }
 
@@ -410,7 +395,7 @@ impl<'a> Shrinker<'a> {
     fn lenient_replay(
         &mut self,
         instance: &Arc<Instance>,
-        wanted: &[Action],
+        wanted: &[Transition],
         shared: usize,
     ) -> Option<Candidate> {
         if !self.has_budget() {
@@ -419,7 +404,7 @@ impl<'a> Shrinker<'a> {
         self.tried += 1;
         let (mut actions, mut states) = (wanted[..shared].to_vec(), Vec::new());
         if shared == 0 {
-            let (world, start) = lenient_replay::start(instance, &wanted.first()?.choices);
+            let (world, start) = substitute::start(instance, &wanted.first()?.choices);
             states.push(world);
             actions.push(start);
         }
@@ -427,10 +412,10 @@ impl<'a> Shrinker<'a> {
         'wishes: for wish in &wanted[actions.len()..] {
             self.steps_left = self.steps_left.checked_sub(1)?;
             let world = states.last().unwrap_or_else(|| &self.states[shared - 1]);
-            let clients = self.instance.params.clients;
+            let clients = self.instance.settings().clients;
             let steps_left = self.detours.then_some(&mut self.steps_left);
-            for Transition { action, next } in steps_to(world, wish, clients, steps_left) {
-                violation = self.property_checker.so_far(&next);
+            for Successor { action, next } in steps_to(world, wish, clients, steps_left) {
+                violation = self.evaluator.so_far(&next);
                 actions.push(action);
                 states.push(next);
                 if violation.is_some() {
@@ -441,8 +426,8 @@ impl<'a> Shrinker<'a> {
         let end = states.last().unwrap_or_else(|| &self.states[shared - 1]);
         let violation = match violation {
             Some(violation) => violation,
-            None if self.search.bug.property == CALLS_RETURN => end.hanging_calls()?,
-            None if self.search.bug.may_show_at_rest() => self.property_checker.at_rest(end)?,
+            None if self.search.bug.property == CALLS_RETURN => end.calls_that_hang()?,
+            None if self.search.bug.may_show_at_rest() => self.evaluator.at_rest(end)?,
             None => return None,
         };
         let is_real = !self.search.worlds.work.is_exceeded();
@@ -458,42 +443,42 @@ impl<'a> Shrinker<'a> {
 /// there is a budget for detours, the deliveries that a call needs come first.
 fn steps_to(
     world: &World,
-    wish: &Action,
+    wish: &Transition,
     clients: u32,
     steps_left: Option<&mut u64>,
-) -> Vec<Transition> {
+) -> Vec<Successor> {
     if let Some(taken) = take_nearest(world, wish, clients) {
         return vec![taken];
     }
-    let mut taken: Vec<Transition> = Vec::new();
+    let mut taken: Vec<Successor> = Vec::new();
     if let Some(steps_left) = steps_left
         && caller_waits(world, wish, clients)
     {
-        let step = |world: &World| lenient_replay::nearest(world, wish, clients);
-        for action in lenient_replay::detour(world, step, steps_left) {
+        let step = |world: &World| substitute::nearest(world, wish, clients);
+        for action in substitute::detour(world, step, steps_left) {
             let before = taken.last().map_or(world, |last| &last.next);
-            let next = before.after(&action).expect("an enabled action can be done");
-            taken.push(Transition { action, next });
+            let next = before.next_state(&action).expect("an enabled action can be done");
+            taken.push(Successor { action, next });
         }
     }
     taken
 }
 
-fn is_call(action: &Action) -> bool {
-    matches!(action.did, ActionKind::Call(..))
+fn is_call(action: &Transition) -> bool {
+    matches!(action.kind, TransitionKind::Call(..))
 }
 
 /// Whether a call can't begin because the client's previous call is still open.
-fn caller_waits(world: &World, wish: &Action, clients: u32) -> bool {
+fn caller_waits(world: &World, wish: &Transition, clients: u32) -> bool {
     let caller = caller(wish, clients);
     let client = caller.and_then(|caller| world.system.clients.get(caller as usize));
     client.is_some_and(|client| client.open.is_some())
 }
 
 /// The client that makes a call.
-fn caller(action: &Action, clients: u32) -> Option<u32> {
-    match action.did {
-        ActionKind::Call(call, ..) => Some(lenient_replay::client(call, clients)),
+fn caller(action: &Transition, clients: u32) -> Option<u32> {
+    match action.kind {
+        TransitionKind::Call(call, ..) => Some(lenient_replay::client(call, clients)),
         _ => None,
     }
 }

@@ -6,11 +6,13 @@ use std::fmt::Write;
 use crate::protocol::{CallId, NodeId};
 use crate::world::value::{Value, difference, parse};
 use crate::world::{
-    Action, ActionKind, Client, InFlightMessage, Kind, Monitors, NodeNames, Numbered, Status,
-    Wording, Words, World,
+    Client, InFlightMessage, Kind, Monitors, NodeNames, Numbered, Status, Transition,
+    TransitionKind, Wording, Words, World,
 };
 
 use super::unsent;
+
+pub use crate::released::explaining::{changes_by, describe};
 
 /// What a step changed.
 #[derive(Clone, Debug, Default)]
@@ -47,7 +49,7 @@ pub fn start(world: &World) -> Changes {
 }
 
 /// The changes of a step, and what was lost in it.
-pub fn changes_by(before: &World, action: &Action, after: &World) -> Changes {
+pub(crate) fn changes_of(before: &World, action: &Transition, after: &World) -> Changes {
     let mut changes = changes(before, after);
     changes.results.extend(remarks(before, action, after));
     changes
@@ -70,13 +72,13 @@ pub fn changes(before: &World, after: &World) -> Changes {
 
 /// What no state shows about a step: what a partition or a crash took away, its file operations,
 /// and that a timer is rare.
-pub(super) fn remarks(before: &World, action: &Action, after: &World) -> Vec<String> {
+pub(super) fn remarks(before: &World, action: &Transition, after: &World) -> Vec<String> {
     let wording = Wording::of(before);
     let mut remarks = Vec::new();
     let mut note = |why: &str, messages: Vec<String>| {
         remarks.extend(messages.into_iter().map(|message| format!("{why}: {message}")));
     };
-    if let ActionKind::Partition(_) = action.did {
+    if let TransitionKind::Partition(_) = action.kind {
         note("lost", missing(&wording, &before.waiting.flights, &after.waiting.flights));
     }
     let held = |world: &World| -> Vec<_> {
@@ -89,7 +91,7 @@ pub(super) fn remarks(before: &World, action: &Action, after: &World) -> Vec<Str
     let instance = &before.system.instance;
     if instance.has_connections() {
         let mut left = before.waiting.flights.clone();
-        if let ActionKind::Deliver(from, to, msg) = action.did {
+        if let TransitionKind::Deliver(from, to, msg) = action.kind {
             let delivered = left.iter().position(|flight| flight.what() == (from, to, msg));
             delivered.into_iter().for_each(|index| _ = left.remove(index));
         }
@@ -101,10 +103,9 @@ pub(super) fn remarks(before: &World, action: &Action, after: &World) -> Vec<Str
     } else {
         note("never saved", unsent.save.map(|disk| wording.value(disk)).into_iter().collect());
     }
-    match action.did {
-        ActionKind::FireRare(_, timer) if instance.machine.fault_timer(timer).is_some() => {}
-        ActionKind::FireRare(..) => remarks.push("this timer is rare".to_owned()),
-        ActionKind::Deliver(_, to, _) if before.system.node(to).status == Status::Down => {
+    match action.kind {
+        TransitionKind::FireRare(..) => remarks.push("this timer is rare".to_owned()),
+        TransitionKind::Deliver(_, to, _) if before.system.node(to).status == Status::Down => {
             remarks.push("lost, because the node is down".to_owned());
         }
         _ => {}
@@ -136,7 +137,8 @@ impl Changes {
             let list = if is_only_change { &mut self.results } else { &mut self.others };
             list.extend(disk(old.durable(), new.durable()));
             // The crash lost what was not synced.
-            let is_power_loss = after.system.left.lost_saves < before.system.left.lost_saves;
+            let is_power_loss =
+                after.system.budgets().lost_saves < before.system.budgets().lost_saves;
             if is_power_loss && !has_files && new.status == Status::Down && new.disk() != old.disk()
             {
                 self.results.extend(disk(old.disk(), new.disk()));
@@ -225,10 +227,10 @@ fn missing(
 }
 
 /// A step as the explorer shows it: the changes, the marks, and the state after it.
-pub fn describe(before: &World, action: &Action, after: &World) -> String {
+pub(crate) fn description(before: &World, action: &Transition, after: &World) -> String {
     let step = Wording::of(before).step(before, action);
     let mut text = step.sentence + "\n";
-    for line in changes_by(before, action, after).all() {
+    for line in changes_of(before, action, after).all() {
         let _ = writeln!(text, "  {line}");
     }
     for mark in &step.marks {

@@ -2,7 +2,7 @@
 //! node crashed in the middle of it. No state shows this, and it is often the reason for what
 //! follows.
 
-use crate::world::{Action, Disk, InFlightMessage, World};
+use crate::world::{Disk, InFlightMessage, Transition, World};
 
 /// What is missing after a step because of a partition, or because of a crash in the middle.
 #[derive(Default)]
@@ -14,14 +14,14 @@ pub(super) struct Missing {
 }
 
 /// Compares a step with the same one without the partition and the crash.
-pub(super) fn missing(before: &World, action: &Action, after: &World) -> Missing {
+pub(super) fn missing(before: &World, action: &Transition, after: &World) -> Missing {
     if before.system.partition.is_none() && action.torn.is_none() {
         return Missing::default();
     }
     let mut calm = before.clone();
     calm.system.partition = None;
-    let whole = Action { torn: None, ..action.clone() };
-    let Ok(calm) = calm.after(&whole) else { return Missing::default() };
+    let whole = Transition { torn: None, ..action.clone() };
+    let Ok(calm) = calm.next_state(&whole) else { return Missing::default() };
     let mut sent = after.waiting.flights.clone();
     let messages = calm.waiting.flights.iter().filter(|message| {
         let same = sent.iter().position(|other| other.what() == message.what());

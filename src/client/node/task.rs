@@ -10,7 +10,8 @@ use crate::client::{AnyRecipe, AnyValue};
 use crate::prelude::*;
 use crate::protocol::{Effect, Retries, Shown};
 use crate::show;
-use crate::world::{MANY_RETRIES, reach_limit};
+use crate::world::Limit;
+use crate::world::panics::reach_limit;
 
 use super::{Msg, Node, Timer};
 
@@ -140,12 +141,12 @@ impl<S: Protocol> Task<S> {
     /// Takes the next sequence number. `is_watched` says whether a search may end here.
     fn advance(&mut self, is_watched: bool) {
         if is_watched && self.sequence >= RETRIES_WATCHED {
-            reach_limit(MANY_RETRIES);
+            reach_limit(Limit::ManyRetries);
         }
         self.sequence += 1;
         let most = RequestId::sequences_of(self.call.number.into());
         if self.sequence == most {
-            reach_limit(&format!("the call {} can make {most} requests", self.call));
+            reach_limit(Limit::Requests { call: self.call, most });
         }
     }
 

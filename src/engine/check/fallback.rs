@@ -3,41 +3,32 @@
 //! A reduced search may end without a verdict that can be trusted. That need not be the fault of
 //! the user's code, so the search is repeated without the reduction before it reports anything.
 
-use super::Verdict;
+use crate::check::Stop;
+
+use super::CheckOutcome;
 use super::reduce::{InjectedBug, Reductions, judges_rest, needs_every_message};
 use super::space::Space;
-
-/// Why a search with a proof-only reduction gives no counterexample: it would not be a shortest
-/// one.
-pub const NO_PROOF: &str =
-    "a property may be violated, and this reduction gives no counterexamples";
-
-/// How the reason begins if a repeated step had another outcome.
-pub const NOT_PURE: &str = "a handler is not pure";
-
-/// How the reason begins if a renamed state behaves differently.
-pub const NOT_SYMMETRIC: &str = "the declared symmetry does not hold";
 
 /// The reductions that earlier searches of one space have given up.
 #[derive(Default)]
 pub struct GivenUp {
     /// Why persistent sets or quorum steps prove nothing.
-    proof_only: Option<String>,
+    proof_only: Option<Stop>,
     /// Why symmetry reduction is not sound.
-    symmetry: Option<String>,
+    symmetry: Option<Stop>,
     dead_messages: bool,
     /// A difference between two runs of a step that no reduction explains.
-    impurity: Option<String>,
+    impurity: Option<Stop>,
 }
 
 impl GivenUp {
     /// Turns these reductions off for a new search.
     pub fn apply(&self, reductions: &mut Reductions) {
         if let Some(why) = &self.proof_only {
-            reductions.give_up_proof_only(why);
+            reductions.give_up_proof_only(&why.to_string());
         }
         if let Some(why) = &self.symmetry {
-            reductions.give_up_symmetry(why);
+            reductions.give_up_symmetry(&why.to_string());
         }
         reductions.drops_dead &= !self.dead_messages;
     }
@@ -47,27 +38,27 @@ impl GivenUp {
         &mut self,
         space: &Space,
         reductions: &Reductions,
-        verdict: &Verdict,
+        verdict: &CheckOutcome,
         has_dropped: bool,
     ) -> bool {
         let instance = &space.instance;
         let has_bug = reductions.injected_bug != InjectedBug::None;
         match verdict {
-            Verdict::Holds => return false,
-            Verdict::Incomplete { reason } if reductions.proof_only.is_some() => {
+            CheckOutcome::Holds => return false,
+            CheckOutcome::Incomplete { reason } if reductions.proof_only.is_some() => {
                 self.proof_only = Some(reason.clone());
             }
-            _ if reductions.proof_only.is_some() => self.proof_only = Some(NO_PROOF.to_owned()),
-            Verdict::Incomplete { reason } if reason.starts_with(NOT_SYMMETRIC) && !has_bug => {
+            _ if reductions.proof_only.is_some() => self.proof_only = Some(Stop::NoCounterexample),
+            CheckOutcome::Incomplete { reason: reason @ Stop::NotSymmetric(_) } if !has_bug => {
                 self.symmetry = Some(reason.clone());
             }
-            Verdict::Incomplete { reason } if reason.starts_with(NOT_PURE) && has_dropped => {
+            CheckOutcome::Incomplete { reason } if reason.is_impurity() && has_dropped => {
                 // Quiescence lies beyond the levels for which dropped messages are proven dead.
                 self.impurity = (!judges_rest(instance)).then(|| reason.clone());
                 self.dead_messages = true;
                 return !has_bug;
             }
-            Verdict::Violated(violation)
+            CheckOutcome::Violated(violation)
                 if has_dropped && needs_every_message(instance, &violation.property) =>
             {
                 self.dead_messages = true;
@@ -79,9 +70,11 @@ impl GivenUp {
     }
 
     /// The verdict of the last search. It can't be *holds* if a handler was seen to be impure.
-    pub fn verdict(&self, last: Verdict) -> Verdict {
+    pub fn verdict(&self, last: CheckOutcome) -> CheckOutcome {
         match (last, &self.impurity) {
-            (Verdict::Holds, Some(reason)) => Verdict::Incomplete { reason: reason.clone() },
+            (CheckOutcome::Holds, Some(reason)) => {
+                CheckOutcome::Incomplete { reason: reason.clone() }
+            }
             (last, _) => last,
         }
     }

@@ -3,23 +3,24 @@
 
 use std::sync::Arc;
 
-use crate::world::{Action, Instance, Kind, Liveness, PropertyChecker, World, repeated};
+use crate::check::Stop;
+use crate::world::{Evaluator, Instance, Kind, Liveness, Transition, World, repeated};
 
-use super::{Checked, Verdict};
+use super::{CheckOutcome, SearchResult};
 
 /// Checks what follows a run. `run` has its actions, the start first, and `worlds` the world after
 /// each. The counterexample begins with them.
 #[doc(hidden)]
 pub fn check_after(
     instance: &Arc<Instance>,
-    run: &[Action],
+    run: &[Transition],
     worlds: &[World],
-    check: impl FnOnce(&Arc<Instance>) -> Checked,
-) -> Checked {
-    let property_checker = PropertyChecker::new(instance);
-    let broken = worlds.iter().position(|world| property_checker.examine(world).is_some());
+    check: impl FnOnce(&Arc<Instance>) -> SearchResult,
+) -> SearchResult {
+    let evaluator = Evaluator::new(instance);
+    let broken = worlds.iter().position(|world| evaluator.examine(world).is_some());
     let last = broken.unwrap_or(run.len() - 1);
-    let mut guided = Instance { prefix: run[..=last].to_vec(), ..Instance::clone(instance) };
+    let mut guided = instance.with_guide(&run[..=last]);
     let mut unjudged = None;
     for (n, name, liveness) in instance.liveness().filter(|_| broken.is_none()) {
         let holds = |world: &World| instance.machine.holds(n, &world.system);
@@ -43,18 +44,18 @@ pub fn check_after(
     found.depth += last;
     found.cycle = found.cycle.map(|cycle| cycle + last);
     match (&mut found.verdict, unjudged) {
-        (Verdict::Violated(violation), _) => {
+        (CheckOutcome::Violated(violation), _) => {
             found.trace.splice(..1, run[..=last].iter().cloned());
             if let Some(begin) = found.cycle {
                 violation.reason = repeated(begin, found.trace.len() - 1 - begin);
             }
         }
-        (Verdict::Holds | Verdict::Vacuous { .. }, Some(name)) => {
+        (CheckOutcome::Holds | CheckOutcome::Vacuous { .. }, Some(name)) => {
             let reason = format!(
                 "the given steps trigger \"{name}\", and the search does not check whether its \
                  goal is reached"
             );
-            found.verdict = Verdict::Incomplete { reason };
+            found.verdict = CheckOutcome::Incomplete { reason: Stop::Undecided(reason) };
         }
         _ => (),
     }

@@ -50,16 +50,17 @@
 //   fallback         the reductions that a search gives up
 //   space, reduce    what a search leaves out, and which reductions it applies
 //   scc              strongly connected components
+//   outcome          how a search ends, and why
 
 #[doc(hidden)]
 pub mod bfs;
 mod canonical;
-mod deprecated;
 mod expand;
 mod fallback;
 #[doc(hidden)]
 pub mod guided;
 mod liveness;
+mod outcome;
 #[doc(hidden)]
 pub mod passes;
 mod por;
@@ -80,14 +81,16 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::world::{Action, Instance, Violation};
+use crate::world::{Instance, Transition};
 
-use reduce::{InjectedBug, Reduce, Reduction};
+use reduce::{InjectedBug, Reduce, ReductionSummary};
 
 #[doc(hidden)]
-pub use fallback::NOT_PURE;
+pub use crate::released::checking::search;
+pub use crate::released::checking::{Checked, Verdict, check, check_with};
+pub use outcome::{CheckOutcome, Stop};
 #[doc(hidden)]
-pub use search::search;
+pub use search::search_space;
 
 /// The model checker and the search order to use.
 #[doc(alias = "engine")]
@@ -103,6 +106,17 @@ pub enum Search {
     StaterightBfs,
     /// stateright's depth-first search.
     StaterightDfs,
+}
+
+impl Search {
+    /// Returns its name on the command line and in JSON.
+    pub fn name(self) -> &'static str {
+        match self {
+            Search::Compact => "compact",
+            Search::StaterightBfs => "stateright-bfs",
+            Search::StaterightDfs => "stateright-dfs",
+        }
+    }
 }
 
 /// The options of a model-checking run: engine, threads, limits and reductions.
@@ -121,7 +135,7 @@ pub struct CheckOptions {
     /// free on the machine or in its container.
     pub bytes_max: Option<u64>,
     /// Whether [`Search::Compact`] stores 64-bit fingerprints instead of states. A collision may
-    /// hide states, so the verdict is never [`Verdict::Holds`].
+    /// hide states, so the verdict is never [`CheckOutcome::Holds`].
     #[doc(alias = "hash compaction")]
     pub fingerprints: bool,
     /// The state-space reductions of [`Search::Compact`].
@@ -171,52 +185,13 @@ impl CheckOptions {
     }
 }
 
-/// The verdict of a model-checking run. In JSON, it has the keys `verdict`, `property` and
-/// `reason`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(tag = "verdict", rename_all = "lowercase")]
-pub enum Verdict {
-    /// Every reachable state was checked, and no property is violated.
-    Holds,
-    /// A property is violated.
-    Violated(Violation),
-    /// The search found no violation, but it stopped early or could not decide a property.
-    Incomplete {
-        /// Why the search is incomplete.
-        reason: String,
-    },
-    /// No property is violated, but only because a property was never put to the test.
-    #[doc(alias = "vacuity")]
-    Vacuous {
-        /// Why the result is vacuous.
-        reason: String,
-    },
-}
-
-impl Verdict {
-    /// Returns the name of the verdict, as in JSON: `holds`, `violated`, `incomplete` or `vacuous`.
-    pub fn word(&self) -> &'static str {
-        match self {
-            Verdict::Holds => "holds",
-            Verdict::Violated(_) => "violated",
-            Verdict::Incomplete { .. } => "incomplete",
-            Verdict::Vacuous { .. } => "vacuous",
-        }
-    }
-
-    /// Returns the violation, if there is one.
-    pub fn violation(&self) -> Option<&Violation> {
-        if let Verdict::Violated(violation) = self { Some(violation) } else { None }
-    }
-}
-
 /// The size of the second search that checks liveness, with a bounded number of copies of each
 /// retransmitted message.
 #[doc(alias = "bounded retransmissions")]
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct CountedCopies {
     /// The bound on the copies of each retransmitted message in flight: see
-    /// [`Params::resends`](field@crate::world::Params::resends).
+    /// [`Settings::resends`](field@crate::world::Settings::resends).
     pub resends: u32,
     /// The number of distinct states.
     pub states: usize,
@@ -228,9 +203,9 @@ pub struct CountedCopies {
 ///
 /// # Panics
 /// If the options select one of stateright's searches. `seedbed::stateright::check` runs those.
-#[doc(alias("model check", "verify"))]
-pub fn check(instance: &Arc<Instance>, options: CheckOptions) -> Checked {
-    passes::decided(instance, options, search)
+#[doc(hidden)]
+pub fn model_check(instance: &Arc<Instance>, options: CheckOptions) -> SearchResult {
+    passes::decided(instance, options, search_space)
 }
 
 /// Model-checks an instance with the disk, checkpoint or other processes that `scale` provides.
@@ -239,11 +214,12 @@ pub fn check(instance: &Arc<Instance>, options: CheckOptions) -> Checked {
 ///
 /// # Panics
 /// If an option is [not supported](CheckOptions::refuses_scale).
-pub fn check_with(
+#[doc(hidden)]
+pub fn model_check_with(
     instance: &Arc<Instance>,
     options: CheckOptions,
     scale: &scale::Scale,
-) -> Checked {
+) -> SearchResult {
     assert_eq!(options.refuses_scale(), None, "this option needs an in-memory search");
     scale::resume::with_checkpoint(scale, instance, |instance| {
         passes::decided(instance, options, |space, options| {
@@ -254,9 +230,10 @@ pub fn check_with(
 
 /// The result of a model-checking run: the verdict, the counts and the counterexample.
 #[derive(Debug)]
-pub struct Checked {
+#[doc(hidden)]
+pub struct SearchResult {
     /// The verdict.
-    pub verdict: Verdict,
+    pub verdict: CheckOutcome,
     /// Whether every reachable state was explored. This can be true even if a liveness property is
     /// violated, or if the engine can't check liveness properties.
     #[doc(alias = "complete search")]
@@ -266,7 +243,7 @@ pub struct Checked {
     /// The number of transitions, plus the number of initial states.
     pub transitions: usize,
     /// The effect of the reductions, if any was requested or omitted something.
-    pub reduction: Option<Reduction>,
+    pub reduction: Option<ReductionSummary>,
     /// The depth of the search: the number of states on the longest of the shortest paths. The
     /// initial state has depth 1.
     #[doc(alias = "diameter")]
@@ -278,7 +255,7 @@ pub struct Checked {
     /// The size of the second search that checked liveness, if some message is repeatable.
     pub liveness: Option<CountedCopies>,
     /// Whether the liveness search dropped a retransmission because an equal message was in flight:
-    /// see [`Params::resends`](field@crate::world::Params::resends).
+    /// see [`Settings::resends`](field@crate::world::Settings::resends).
     pub drops_resends: bool,
     /// The number of distinct histories that were checked.
     pub histories: usize,
@@ -289,17 +266,17 @@ pub struct Checked {
     pub marks: BTreeSet<&'static str>,
     /// The counterexample: the path to the violation. It is empty if there is no violation.
     #[doc(alias = "counterexample")]
-    pub trace: Vec<Action>,
+    pub trace: Vec<Transition>,
     /// The length of the stem, if the counterexample is a lasso: the number of steps before its
     /// cycle.
     #[doc(alias = "lasso")]
     pub cycle: Option<usize>,
 }
 
-impl Checked {
+impl SearchResult {
     /// The same counts without a verdict and a trace.
-    fn undecided(self, reason: String) -> Checked {
-        let verdict = Verdict::Incomplete { reason };
-        Checked { verdict, exhausted: false, trace: Vec::new(), cycle: None, ..self }
+    fn undecided(self, reason: Stop) -> SearchResult {
+        let verdict = CheckOutcome::Incomplete { reason };
+        SearchResult { verdict, exhausted: false, trace: Vec::new(), cycle: None, ..self }
     }
 }

@@ -6,17 +6,19 @@ use std::sync::Arc;
 use seedbed_support::plural::counted;
 use serde::{Deserialize, Serialize};
 
-use super::Checked;
+use super::SearchResult;
 use crate::world::{
     CALLS_RETURN, Instance, Kind, Links, Liveness, Partition, Property, Renaming, World,
 };
+
+pub use crate::released::checking::Reduction;
 
 /// The most nodes and clients for sleep sets. Each of them, and each part of the world, has one
 /// bit.
 pub(super) const ACTORS_MAX: u32 = 56;
 
 /// The state-space reductions to apply. A search skips a reduction that would be unsound for the
-/// scenario, and [`Reduction::refused`] says why.
+/// scenario, and [`ReductionSummary::refused`] says why.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "cli", derive(clap::ValueEnum))]
 #[serde(rename_all = "kebab-case")]
@@ -131,7 +133,7 @@ pub(super) struct Reductions {
     /// Whether some partitions are equal, and explored once.
     pub merges_partitions: bool,
     pub injected_bug: InjectedBug,
-    refused: Vec<String>,
+    refused: Vec<Refusal>,
 }
 
 impl Reductions {
@@ -143,9 +145,10 @@ impl Reductions {
     ) -> Self {
         let mut refused = Vec::new();
         let renamings = if requested.symmetry() { renamings(instance) } else { Ok(Vec::new()) };
-        let renamings =
-            renamings.map_err(|why| refused.push(format!("symmetry: {why}"))).unwrap_or_default();
-        let few = instance.params.nodes + instance.params.clients <= ACTORS_MAX;
+        let renamings = renamings
+            .map_err(|why| refused.push(Refusal::new(Reduce::Symmetry, &why)))
+            .unwrap_or_default();
+        let few = instance.settings().nodes + instance.settings().clients <= ACTORS_MAX;
         let sleeps = requested.order()
             && few
             && !by_fingerprint
@@ -156,15 +159,15 @@ impl Reductions {
              clients"
         );
         if requested.order() && instance.has_final_phase() {
-            refused.push(format!("order: {FINAL_PHASE_READS_ALL}"));
+            refused.push(Refusal::new(Reduce::Order, FINAL_PHASE_READS_ALL));
         } else if requested.order() && instance.layers().has_lanes {
-            refused.push(format!("order: {HAS_LANES}"));
+            refused.push(Refusal::new(Reduce::Order, HAS_LANES));
         } else if requested.order() && !sleeps {
-            refused.push(format!("order: {needs}"));
+            refused.push(Refusal::new(Reduce::Order, &needs));
         }
         let obstacle = keeps_dead(instance);
         if let Some(why) = obstacle.filter(|_| requested == Reduce::All) {
-            refused.push(format!("{DEAD_MESSAGES}: {why}"));
+            refused.push(Refusal::new(Reduce::Dead, why));
         }
         let mut properties = instance.properties.iter().filter(|it| it.name != CALLS_RETURN);
         // No budget is left in a quiescent state.
@@ -204,14 +207,13 @@ impl Reductions {
 
     /// Goes without the proof-only reduction.
     pub fn give_up_proof_only(&mut self, why: &str) {
-        let name = self.proof_only.take().and_then(Reduce::proof_only);
-        self.refused.extend(name.map(|name| format!("{name}: {why}")));
+        self.refused.extend(self.proof_only.take().map(|method| Refusal::new(method, why)));
     }
 
     /// Goes without symmetry reduction.
     pub fn give_up_symmetry(&mut self, why: &str) {
         self.renamings.clear();
-        self.refused.push(format!("symmetry: {why}"));
+        self.refused.push(Refusal::new(Reduce::Symmetry, why));
     }
 
     /// The result, if a reduction was requested, or the default one has left something out. The
@@ -221,9 +223,9 @@ impl Reductions {
         states: usize,
         transitions: usize,
         has_dropped: bool,
-    ) -> Option<Reduction> {
+    ) -> Option<ReductionSummary> {
         let is_requested = !matches!(self.requested, Reduce::None | Reduce::Dead);
-        (is_requested || has_dropped || self.merges_partitions).then(|| Reduction {
+        (is_requested || has_dropped || self.merges_partitions).then(|| ReductionSummary {
             reduce: self.requested,
             names: self.renamings.len() + 1,
             states,
@@ -238,7 +240,7 @@ const HAS_LANES: &str = "a link has several lanes or connections";
 
 /// Why a world has no proof-only reduction: by persistent sets, or else by quorum steps.
 fn proof_only_obstacle(instance: &Instance, persists: bool) -> Option<&'static str> {
-    let params = &instance.params;
+    let settings = instance.settings();
     let sees_all = |it: &Property| match it.kind {
         Kind::System => true,
         Kind::Liveness(liveness) => {
@@ -256,7 +258,8 @@ fn proof_only_obstacle(instance: &Instance, persists: bool) -> Option<&'static s
         instance.liveness().next().map(|_| "liveness properties need fairness for each delivery")
     } else if instance.properties.iter().any(sees_all) {
         Some("a property reads the states of all nodes")
-    } else if judges_rest(instance) && (params.prompt || params.lasting || !instance.uses_up()) {
+    } else if judges_rest(instance) && (settings.prompt || settings.lasting || !instance.uses_up())
+    {
         Some("the steps that reach quiescence are not part of the search")
     } else {
         None
@@ -269,9 +272,9 @@ fn keeps_dead(instance: &Instance) -> Option<&'static str> {
         Some("in a timed world, each message in flight constrains the time")
     } else if instance.has_final_phase() {
         Some(FINAL_PHASE_READS_ALL)
-    } else if instance.params.links == Links::Fifo {
+    } else if instance.settings().links == Links::Fifo {
         Some("on FIFO links, each message must arrive before the next")
-    } else if instance.params.prompt && judges_rest(instance) {
+    } else if instance.settings().prompt && judges_rest(instance) {
         Some("servers are not prompt in the steps that reach quiescence")
     } else if instance.expect.violated().is_some_and(|it| needs_every_message(instance, it)) {
         Some("the expected counterexample needs every message")
@@ -292,9 +295,9 @@ pub(super) fn judges_rest(instance: &Instance) -> bool {
 }
 
 fn has_equal_partitions(instance: &Instance) -> bool {
-    let (params, nodes) = (&instance.params, instance.nodes());
-    params.faults.partitions > 0 && {
-        let all = Partition::all(&params.partition_kinds, nodes);
+    let (settings, nodes) = (instance.settings(), instance.nodes());
+    settings.faults.partitions > 0 && {
+        let all = Partition::all(&settings.partition_kinds, nodes);
         // No two splits are equal, and there may be very many.
         let mut others = all.iter().filter(|it| !matches!(it, Partition::Split(_)));
         others.any(|one| all.iter().any(|other| one != other && one.equals(*other, nodes)))
@@ -308,7 +311,7 @@ fn has_equal_partitions(instance: &Instance) -> bool {
 #[expect(clippy::mutable_key_type, reason = "the read set is no part of a world")]
 fn renamings(instance: &Arc<Instance>) -> Result<Vec<Renaming>, String> {
     let renamings = instance.interchangeable()?;
-    let starts: HashSet<World> = World::starts(instance).map(|(world, _)| world).collect();
+    let starts: HashSet<World> = World::initial_states(instance).map(|(world, _)| world).collect();
     for by in renamings {
         if !starts.iter().all(|world| starts.contains(&world.renamed(by))) {
             return Err(format!("the set of initial states changes under the permutation {by}"));
@@ -319,7 +322,8 @@ fn renamings(instance: &Arc<Instance>) -> Result<Vec<Renaming>, String> {
 
 /// The effect of the reductions on a search.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Reduction {
+#[non_exhaustive]
+pub struct ReductionSummary {
     /// The requested reductions.
     pub reduce: Reduce,
     /// The order of the symmetry group: the number of permutations, including the identity. It is 1
@@ -331,38 +335,72 @@ pub struct Reduction {
     /// The number of transitions between the represented states, plus the number of initial states.
     pub transitions: usize,
     /// For each requested reduction that was not applied, the reason.
-    pub refused: Vec<String>,
+    pub refused: Vec<Refusal>,
 }
 
-/// How a refusal begins if dead messages stay, and if no reduction is made at all.
-const DEAD_MESSAGES: &str = "dead messages";
-const ANY_METHOD: &str = "any method";
+/// A requested reduction that a search has not applied. In JSON it is its text.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Refusal {
+    /// The reduction, or [`Reduce::All`] if the search has applied none.
+    pub method: Reduce,
+    /// Why it was not applied.
+    pub reason: String,
+}
 
-impl Reduction {
+impl Refusal {
+    pub(crate) fn new(method: Reduce, reason: &str) -> Refusal {
+        Refusal { method, reason: reason.to_owned() }
+    }
+}
+
+impl std::fmt::Display for Refusal {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let method = match self.method {
+            Reduce::Dead => "dead messages",
+            Reduce::Symmetry => "symmetry",
+            Reduce::Order => "order",
+            other => other.proof_only().unwrap_or("any method"),
+        };
+        write!(f, "{method}: {}", self.reason)
+    }
+}
+
+impl Serialize for Refusal {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+impl ReductionSummary {
     /// The result of a search that supports no reduction, if one was requested.
-    pub(super) fn unsupported(requested: Reduce, found: &Checked, why: &str) -> Option<Reduction> {
-        (!matches!(requested, Reduce::None | Reduce::Dead)).then(|| Reduction {
+    pub(super) fn unsupported(
+        requested: Reduce,
+        found: &SearchResult,
+        why: &str,
+    ) -> Option<ReductionSummary> {
+        (!matches!(requested, Reduce::None | Reduce::Dead)).then(|| ReductionSummary {
             reduce: requested,
             names: 1,
             states: found.states,
             transitions: found.transitions,
-            refused: vec![format!("{ANY_METHOD}: {why}")],
+            refused: vec![Refusal::new(Reduce::All, why)],
         })
     }
 
-    fn refuses(&self, method: &str) -> bool {
-        self.refused.iter().any(|reason| reason.starts_with(method))
+    fn refuses(&self, method: Reduce) -> bool {
+        self.refused.iter().any(|refusal| refusal.method == method)
     }
 }
 
-impl std::fmt::Display for Reduction {
+impl std::fmt::Display for ReductionSummary {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let Reduction { names, states, transitions, refused, .. } = self;
+        let ReductionSummary { names, states, transitions, refused, .. } = self;
         for reason in refused {
             writeln!(f, "  not reduced by {reason}")?;
         }
-        if self.reduce.dead() && !self.refuses(ANY_METHOD) {
-            let dead = if self.refuses(DEAD_MESSAGES) { "" } else { "dead messages and " };
+        if self.reduce.dead() && !self.refuses(Reduce::All) {
+            let dead = if self.refuses(Reduce::Dead) { "" } else { "dead messages and " };
             write!(f, "  {dead}equivalent partitions are omitted; `--reduce none` keeps them")?;
             if refused.is_empty()
                 && let Some(name) = self.reduce.proof_only()

@@ -2,8 +2,9 @@
 
 use std::ops::Range;
 
+use crate::check::Stop;
 use crate::protocol::NodeId;
-use crate::world::{ActionKind, Fate, InFlight, Part, Topic};
+use crate::world::{Fate, InFlight, Part, Topic, TransitionKind};
 
 use super::bfs::{self, All, Counts, Sink, Worker as Expands};
 use super::expand::cache::{Enabled, Step, TransitionInfo};
@@ -13,7 +14,6 @@ use super::expand::deltas::{Delta, Subject};
 use super::expand::successors::{Source, Successors};
 use super::expand::ticks::Ticks;
 use super::expand::transitions::Steps;
-use super::fallback::NOT_PURE;
 use super::por::persistent::Persistent;
 use super::por::quorum::{Quorum, is_silent};
 use super::por::sleep::Sleep;
@@ -130,7 +130,7 @@ impl Expands for Worker<'_> {
     /// The caches and the interpreter differ if a handler is not a pure function of its node's
     /// state and its input. They would also if a step read a part that the interpreter did not
     /// note.
-    fn audit(&mut self, packed: &[u8]) -> Option<String> {
+    fn audit(&mut self, packed: &[u8]) -> Option<Stop> {
         // The audit reaches states that a proof-only reduction leaves out, so these make no claims.
         let is_proof_only = self.shared.reductions.proof_only.is_some();
         let dead = match &mut self.next.canonicalizer.dead {
@@ -145,21 +145,22 @@ impl Expands for Worker<'_> {
         self.expand(packed, &mut remembered);
         (self.persistent, self.quorum) = proof_only;
         let (space, world) = (&self.shared.space, self.shared.world_of(packed));
-        let steps = space.steps(&world).filter(|(_, next)| !space.gives_up(next));
+        let steps = space.successors(&world).filter(|(_, next)| !space.gives_up(next));
         let steps = steps.map(|(action, next)| (action, self.next.canonicalizer.of(&next)));
-        let difference = remembered.difference(steps, |action| space.instance.words(action));
+        let difference = remembered.difference(steps, |action| space.instance.stored_step(action));
         if let Some(dead) = dead {
             self.next.canonicalizer.dead = Some(dead);
         }
-        difference.map(|it| format!("{NOT_PURE}: {it}"))
+        difference.map(Stop::NotPure)
     }
 
-    fn disagreement(&self) -> Option<String> {
+    fn disagreement(&self) -> Option<Stop> {
         let refuted = self.shared.interner().refuted.clone();
-        refuted.or_else(|| self.shared.instance.machine.disagreement())
+        refuted
+            .or_else(|| self.shared.instance.machine.disagreement().map(Stop::InconsistentTraits))
     }
 
-    fn out_of_memory(&self) -> Option<&String> {
+    fn out_of_memory(&self) -> Option<&Stop> {
         self.shared.out_of_memory.get()
     }
 
@@ -182,9 +183,9 @@ impl Expands for Worker<'_> {
 impl<'a> Worker<'a> {
     /// A worker with empty caches.
     pub fn new(shared: &'a Shared) -> Self {
-        let (params, reductions) = (&shared.instance.params, &shared.reductions);
+        let (settings, reductions) = (shared.instance.settings(), &shared.reductions);
         let sleep =
-            || Sleep::new(params.nodes, params.clients, shared.order, reductions.injected_bug);
+            || Sleep::new(settings.nodes, settings.clients, shared.order, reductions.injected_bug);
         Worker {
             shared,
             steps: Steps::new(shared),
@@ -418,7 +419,7 @@ impl<'a> Worker<'a> {
         let local = deltas.after(tables, node, self.state.locals[node], delta);
         next.reset(&self.state);
         next.state.locals[node] = local;
-        next.hand_over_after(ActionKind::Deliver(from, to, msg), sink);
+        next.hand_over_after(TransitionKind::Deliver(from, to, msg), sink);
     }
 
     #[inline]
@@ -462,14 +463,14 @@ impl<'a> Worker<'a> {
         // So the property checker is asked whether this is a deadlock.
         self.is_unlisted = true;
         copies.flags.gives_up |= space.gives_up(&world);
-        for (action, next) in space.steps(&world) {
+        for (action, next) in space.successors(&world) {
             if space.gives_up(&next) {
                 copies.flags.gives_up = true;
                 continue;
             }
             copies.flags.has_repeatable |= Space::has_standing(&next);
             self.steps.observed.note(&world, &action, &next);
-            let is_candidate = shared.property_checker.examine(&next).is_some();
+            let is_candidate = shared.evaluator.examine(&next).is_some();
             let number = shared.interner_mut().step_of(&action, &next);
             let info = TransitionInfo {
                 is_candidate,

@@ -3,7 +3,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
-use crate::world::{ClockUse, Clocks, Params};
+use crate::world::{ClockUse, Clocks, Settings};
 
 /// A time that is later than any that a protocol computes from 0.
 pub(super) const LATER: u32 = 1_000_000;
@@ -21,16 +21,16 @@ pub(super) struct Clock {
 }
 
 impl Clock {
-    /// The clocks of a world with these parameters.
-    pub(super) fn new(params: &Params) -> Self {
-        let stands_still = !params.has_running_clocks() && params.faults.jumps == 0;
+    /// The clocks of a world with these settings.
+    pub(super) fn new(settings: &Settings) -> Self {
+        let stands_still = !settings.has_running_clocks() && settings.faults.jumps == 0;
         let earliest =
-            params.horizon.saturating_sub(params.faults.jumps.saturating_mul(params.jump));
+            settings.horizon.saturating_sub(settings.faults.jumps.saturating_mul(settings.jump));
         Clock {
             stands_still,
             is_read: AtomicBool::new(false),
             decides: AtomicBool::new(false),
-            horizon: (params.clocks != Clocks::Asynchronous).then_some(earliest),
+            horizon: (settings.clocks != Clocks::Asynchronous).then_some(earliest),
             depends_on_horizon: AtomicBool::new(false),
         }
     }

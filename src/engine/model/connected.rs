@@ -14,30 +14,31 @@ use std::cmp::Ordering;
 use std::ops::Deref;
 use std::sync::Arc;
 
-use seedbed_checkers::verdict::Verdict;
+use seedbed_checkers::verdict::Verdict as HistoryVerdict;
 
-use crate::delegate;
 use crate::protocol::connections::{BREAKS, ConnectionId, Health, Notice};
 use crate::protocol::layers::ConnectionSettings;
+use crate::protocol::named_fault::FaultId;
 use crate::protocol::{Attempt, Chooser, Circumstances, Layers, NodeId, Retries};
 use crate::world::second_judge::SecondJudge;
 use crate::world::{
-    Caller, ClockUse, Clocks, Context, Disk, Event, FaultTimer, FinalCall, Input, Lane, Machine,
-    Model, Monitors, Msg, Op, Params, Record, Renaming, Running, Schedule, Sort, State, System,
+    Caller, ClockUse, Clocks, Disk, Event, FaultTimer, FinalCall, Input, Lane, Machine, Model,
+    Monitors, Msg, Op, Record, Renaming, Running, Settings, Sort, State, StepContext, System,
     Timer, first_violation,
 };
+use crate::{delegate, forward_settings, released_steps};
 
 use values::{Alarm, Mapping, Packet, Values};
 
 /// Adds connections to a protocol's machine, if its scenario has them.
-pub(super) fn if_needed(inner: Arc<dyn Model>, params: &Params) -> Arc<dyn Model> {
-    let Some(settings) = inner.layers().connections else { return inner };
+pub(super) fn if_needed(inner: Arc<dyn Model>, settings: &Settings) -> Arc<dyn Model> {
+    let Some(connections) = inner.layers().connections else { return inner };
     let network = Network {
-        settings,
-        is_timed: params.clocks != Clocks::Asynchronous,
-        round_trip: params.delay.map(|(least, most)| (2 * least, 2 * most)),
-        breaks: inner.layers().fault_index(BREAKS.name).expect("connections can break"),
-        schedule: inner.schedule().clone(),
+        connections,
+        is_timed: settings.clocks != Clocks::Asynchronous,
+        round_trip: settings.delay.map(|(least, most)| (2 * least, 2 * most)),
+        breaks: inner.layers().fault_id(BREAKS.name).expect("connections can break"),
+        settings: inner.settings().clone(),
     };
     Arc::new(Connected { inner, network: Arc::new(network), values: Arc::new(Values::new()) })
 }
@@ -51,13 +52,13 @@ struct Connected<M> {
 
 /// What the steps need to know of the scenario.
 struct Network {
-    settings: ConnectionSettings,
+    connections: ConnectionSettings,
     is_timed: bool,
     /// The least and the most units that a message and its answer take, if that is bounded.
     round_trip: Option<(u32, u32)>,
-    /// The index of [`BREAKS`].
-    breaks: u8,
-    schedule: Schedule,
+    /// The id of [`BREAKS`].
+    breaks: FaultId,
+    settings: Settings,
 }
 
 impl<M> Connected<M> {
@@ -89,19 +90,18 @@ fn values_of(model: &dyn Model) -> &Arc<Values> {
 // The default of a provided method would hide the answer of the inner machine.
 #[deny(clippy::missing_trait_methods)]
 impl<M: Deref<Target: Machine>> Machine for Connected<M> {
-    fn step(&self, me: NodeId, state: State, input: Input, ctx: &mut Context) -> State {
-        self.step_in(me, state, input, ctx, &mut Circumstances::default())
-    }
+    released_steps!();
 
-    fn step_in(
+    fn handle(
         &self,
         me: NodeId,
         state: State,
         input: Input,
-        ctx: &mut Context,
-        circumstances: &mut Circumstances,
+        ctx: &mut StepContext,
+        circumstances: Option<&mut Circumstances>,
     ) -> State {
-        step::take(self, me, state, input, ctx, circumstances)
+        let mut usual = Circumstances::default();
+        step::take(self, me, state, input, ctx, circumstances.unwrap_or(&mut usual))
     }
 
     fn fault_timer(&self, timer: Timer) -> Option<FaultTimer> {
@@ -110,9 +110,13 @@ impl<M: Deref<Target: Machine>> Machine for Connected<M> {
             Alarm::Break { connection, peer } => {
                 // A connection that carries messages one way needs to break only at its sender: the
                 // receiver can tell no difference.
-                let fires = self.network.settings.is_explicit || peer == connection.server;
+                let fires = self.network.connections.is_explicit || peer == connection.server;
                 let reset = Some((peer, self.reset(connection)));
-                Some(FaultTimer { fault: fires.then_some(self.network.breaks), reset })
+                Some(FaultTimer {
+                    fault: fires.then_some(self.network.breaks),
+                    reset,
+                    connection: Some(connection),
+                })
             }
             Alarm::Timeout(_) | Alarm::Read(_) => None,
         }
@@ -179,7 +183,7 @@ impl<M: Deref<Target: Machine>> Machine for Connected<M> {
 
     fn show(&self, sort: Sort, number: u32) -> String {
         let inner = &|sort, number| self.inner.show(sort, number);
-        self.values.stored_text(sort, number, self.network.settings.is_explicit, inner)
+        self.values.stored_text(sort, number, self.network.connections.is_explicit, inner)
     }
 
     fn digest(&self, sort: Sort, number: u32) -> u64 {
@@ -201,16 +205,18 @@ impl<M: Deref<Target: Machine>> Machine for Connected<M> {
         fn choose_call(caller: &Caller, chooser: &mut Chooser) -> Option<(NodeId, Op)>;
         fn holds(property: usize, system: &System) -> bool;
         fn is_owed(property: usize, system: &System) -> bool;
-        fn judge(property: usize, history: &Record) -> Verdict;
-        fn judge_twice(property: usize, history: &Record, second: &SecondJudge) -> Verdict;
+        fn judge(property: usize, history: &Record) -> HistoryVerdict;
+        fn judge_twice(property: usize, history: &Record, second: &SecondJudge) -> HistoryVerdict;
     }
 }
 
 #[deny(clippy::missing_trait_methods)]
 impl Model for Connected<Arc<dyn Model>> {
+    forward_settings!();
+
     fn shown(&self, sort: Sort, number: u32) -> String {
         let inner = &|sort, number| self.inner.shown(sort, number);
-        self.values.shown_text(sort, number, self.network.settings.is_explicit, inner)
+        self.values.shown_text(sort, number, self.network.connections.is_explicit, inner)
     }
 
     fn compare(&self, sort: Sort, one: u32, other: u32) -> Ordering {
@@ -296,7 +302,6 @@ impl Model for Connected<Arc<dyn Model>> {
     delegate! {
         fn properties_set_aside() -> Vec<&'static str>;
         fn node_roles() -> Vec<Option<String>>;
-        fn schedule() -> &Schedule;
         fn final_calls() -> usize;
         fn final_call(index: usize) -> Option<FinalCall>;
         fn failure_at_end(property: usize, system: &System) -> Option<String>;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::protocol::connections::Notice;
 use crate::protocol::{Attempt, Layers, NamedFault, NodeId};
-use crate::world::{Msg, Params, Property, Renaming, Schedule, Sort, State};
+use crate::world::{Msg, Property, Renaming, Settings, Sort, State};
 
 use super::handlers::Handlers;
 use super::table::Erased;
@@ -27,7 +27,7 @@ type EndCheck = Arc<dyn Fn(&dyn Any) -> Result<(), String> + Send + Sync>;
 pub type Attempts = fn(&Values, Msg, [Option<State>; 2]) -> Option<Attempt<Msg>>;
 
 /// Whether a configuration and the settings satisfy a precondition.
-type Precondition = Arc<dyn Fn(&dyn Any, &Params) -> bool + Send + Sync>;
+type Precondition = Arc<dyn Fn(&dyn Any, &Settings) -> bool + Send + Sync>;
 
 /// Makes the state of a node a value that can be copied and compared.
 type AsErased = fn(&dyn Any) -> &dyn Erased;
@@ -82,8 +82,9 @@ pub struct Hooks {
 
 /// A scenario that nothing changes any more, apart from its [`Handlers`].
 pub struct Definition {
-    pub params: Params,
-    pub schedule: Schedule,
+    pub settings: Arc<Settings>,
+    /// The same settings, for [`Model::schedule`](crate::world::Model::schedule).
+    pub schedule: crate::released::Schedule,
     pub layers: Layers,
     pub hooks: Hooks,
     /// The number of nodes that are home to no client.
@@ -111,6 +112,6 @@ pub fn home(n: u32, servers: u32, nodes: u32) -> NodeId {
 
 /// The number of nodes of a world.
 #[inline]
-pub fn node_count(params: &Params) -> u8 {
-    u8::try_from(params.nodes).expect("parameters are validated")
+pub fn node_count(nodes: u32) -> u8 {
+    u8::try_from(nodes).expect("parameters are validated")
 }

@@ -5,16 +5,16 @@ use std::any::Any;
 use std::fmt::Debug;
 use std::sync::{Arc, Mutex};
 
-use seedbed_checkers::verdict::Verdict;
+use seedbed_checkers::verdict::Verdict as HistoryVerdict;
 
 use crate::protocol::{Chooser, Circumstances, NodeId, Retries, Shown};
 use crate::world::second_judge::SecondJudge;
-use crate::world::{Caller, Context, Event, Input, Op, Record, Running, Sort, State, System};
+use crate::world::{Caller, Event, Input, Op, Record, Running, Sort, State, StepContext, System};
 
 use super::table::Erased;
 use super::values::{Sent, Values};
 
-/// An input of a node, and what the step needs besides its [`Context`].
+/// An input of a node, and what the step needs besides its [`StepContext`].
 #[derive(Clone, Copy)]
 pub struct Step<'a> {
     pub me: NodeId,
@@ -80,7 +80,7 @@ pub trait Handlers: Any + Send + Sync {
         &self,
         step: Step<'_>,
         state: State,
-        ctx: &mut Context,
+        ctx: &mut StepContext,
         circumstances: Option<&mut Circumstances>,
     ) -> (State, bool);
 
@@ -89,7 +89,7 @@ pub trait Handlers: Any + Send + Sync {
         &self,
         step: Step<'_>,
         state: State,
-        ctx: &mut Context,
+        ctx: &mut StepContext,
         circumstances: Option<&mut Circumstances>,
     ) -> String;
 
@@ -134,7 +134,7 @@ pub trait Handlers: Any + Send + Sync {
         values: &Values,
         history: &Record,
         second: Option<&SecondJudge>,
-    ) -> Verdict;
+    ) -> HistoryVerdict;
 
     /// A value as the protocol shows it to people; `None` for the monitors.
     fn shown(&self, sort: Sort, value: &dyn Any) -> Option<Shown>;
@@ -166,7 +166,7 @@ pub trait LiveNodes {
         &mut self,
         step: Step<'_>,
         interning: Interning,
-        ctx: &mut Context,
+        ctx: &mut StepContext,
         circumstances: Option<&mut Circumstances>,
     ) -> bool;
 

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use crate::protocol::{Attempt, NodeId, Retries};
 use crate::world::panics::{Author, by};
 use crate::world::{
-    ClockUse, Disk, FinalCall, Machine, Model, Msg, Op, Renaming, Schedule, Sort, State, System,
+    ClockUse, Disk, FinalCall, Machine, Model, Msg, Op, Renaming, Settings, Sort, State, System,
 };
 
 use super::clock::Clock;
@@ -33,12 +33,12 @@ impl Interned {
     pub fn model(handlers: Arc<dyn Handlers>, definition: Arc<Definition>) -> Arc<dyn Model> {
         let machine = Interned {
             values: new_values(&*handlers, &definition, true),
-            clock: Arc::new(Clock::new(&definition.params)),
+            clock: Arc::new(Clock::new(&definition.settings)),
             handlers,
             definition: Arc::clone(&definition),
             retries: Retries::Exact,
         };
-        connected::if_needed(Arc::new(machine), &definition.params)
+        connected::if_needed(Arc::new(machine), &definition.settings)
     }
 
     fn without_values_audited(&self, is_audited: bool) -> Arc<dyn Model> {
@@ -70,10 +70,14 @@ impl Model for Interned {
             Some(name) => Some(name.clone()),
             None => self.handlers.node_role(node).map(str::to_owned),
         };
-        NodeId::all(node_count(&self.definition.params)).map(role).collect()
+        NodeId::all(node_count(self.definition.settings.nodes)).map(role).collect()
     }
 
-    fn schedule(&self) -> &Schedule {
+    fn settings(&self) -> &Settings {
+        &self.definition.settings
+    }
+
+    fn schedule(&self) -> &crate::released::Schedule {
         &self.definition.schedule
     }
 
@@ -82,10 +86,10 @@ impl Model for Interned {
     }
 
     fn final_call(&self, index: usize) -> Option<FinalCall> {
-        let Definition { final_calls, servers, params, .. } = &*self.definition;
+        let Definition { final_calls, servers, settings, .. } = &*self.definition;
         let (node, op) = final_calls.get(index)?;
-        let is_at_home = |client: &u32| home(*client, *servers, params.nodes) == *node;
-        let client = (0..params.clients).find(is_at_home).unwrap_or(0) as usize;
+        let is_at_home = |client: &u32| home(*client, *servers, settings.nodes) == *node;
+        let client = (0..settings.clients).find(is_at_home).unwrap_or(0) as usize;
         Some(FinalCall { client, node: *node, op: Op(self.values.ops.adopt(&**op)) })
     }
 
@@ -142,8 +146,8 @@ impl Model for Interned {
     }
 
     fn lacks(&self) -> Option<&'static str> {
-        let Definition { hooks, params, layers_lack, .. } = &*self.definition;
-        let unmet = hooks.requirements.iter().find(|it| !(it.is_met)(self.config(), params));
+        let Definition { hooks, settings, layers_lack, .. } = &*self.definition;
+        let unmet = hooks.requirements.iter().find(|it| !(it.is_met)(self.config(), settings));
         unmet.map(|requirement| requirement.what).or(*layers_lack)
     }
 

@@ -4,15 +4,16 @@
 use std::any::Any;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use seedbed_checkers::verdict::Verdict;
+use seedbed_checkers::verdict::Verdict as HistoryVerdict;
 
 use crate::protocol::connections::Notice;
 use crate::protocol::{Chooser, Circumstances, Layers, NodeId, Retries, notes};
-use crate::world::panics::{Author, by, caught};
+use crate::released_steps;
+use crate::world::panics::{Author, by, catch};
 use crate::world::second_judge::SecondJudge;
 use crate::world::{
-    Caller, Context, Disk, Event, FaultTimer, Input, Kind, Lane, Machine, Model, Monitors, Msg, Op,
-    Record, Running, Sort, State, System, Timer, many_later_times, take_remarks,
+    Caller, Disk, Event, FaultTimer, Input, Kind, Lane, Machine, Model, Monitors, Msg, Op, Record,
+    Running, Sort, State, StepContext, System, Timer, many_later_times, take_remarks,
 };
 
 use super::clock::{Clock, LATER, have_same_outline};
@@ -35,7 +36,7 @@ pub struct Interned {
 struct Taken<'a> {
     step: Step<'a>,
     state: State,
-    ctx: &'a Context,
+    ctx: &'a StepContext,
     /// The circumstances before the step, if there are layers.
     circumstances: Option<Circumstances>,
     /// The number of choices that were made before the step.
@@ -91,7 +92,7 @@ impl Interned {
     fn run(
         &self,
         (me, state, input): (NodeId, State, Input),
-        ctx: &mut Context,
+        ctx: &mut StepContext,
         circumstances: Option<&mut Circumstances>,
     ) -> State {
         let step = Step { me, input, values: &self.values, retries: self.retries };
@@ -120,13 +121,13 @@ impl Interned {
     /// for the distance alone.
     fn repeated_at(&self, taken: &Taken<'_>, time: u32) -> Option<String> {
         let choices = taken.ctx.taken().split_off(taken.earlier_choices);
-        let mut ctx = Context::new(Chooser::listed(choices));
+        let mut ctx = StepContext::new(Chooser::listed(choices));
         (ctx.disk, ctx.timers, ctx.clock) = (taken.ctx.disk, taken.ctx.timers.clone(), time);
         let mut circumstances = taken.circumstances.clone();
         let repeat = || {
             self.handlers.describe_step(taken.step, taken.state, &mut ctx, circumstances.as_mut())
         };
-        caught(|| by(Author::Node(taken.step.me), repeat)).ok()
+        catch(|| by(Author::Node(taken.step.me), repeat)).ok()
     }
 
     /// If the clock may have stopped, tests whether a step that read it behaves differently at
@@ -162,7 +163,7 @@ impl Interned {
             self.clock.read();
             let differs = |units| {
                 let later = system.later_by(units);
-                caught(|| self.evaluate(condition, &later)).is_ok_and(|it| it.is_true != is_true)
+                catch(|| self.evaluate(condition, &later)).is_ok_and(|it| it.is_true != is_true)
             };
             let is_open = system.ticks_to_horizon() == 0 && !self.clock.depends_on_horizon();
             if is_open && system.instance.timed() && many_later_times().any(differs) {
@@ -189,19 +190,17 @@ impl Interned {
 }
 
 impl Machine for Interned {
-    fn step(&self, me: NodeId, state: State, input: Input, ctx: &mut Context) -> State {
-        self.run((me, state, input), ctx, None)
-    }
+    released_steps!();
 
-    fn step_in(
+    fn handle(
         &self,
         me: NodeId,
         state: State,
         input: Input,
-        ctx: &mut Context,
-        circumstances: &mut Circumstances,
+        ctx: &mut StepContext,
+        circumstances: Option<&mut Circumstances>,
     ) -> State {
-        self.run((me, state, input), ctx, Some(circumstances))
+        self.run((me, state, input), ctx, circumstances)
     }
 
     fn layers(&self) -> &Layers {
@@ -213,7 +212,11 @@ impl Machine for Interned {
         let (fault, _) = kinds.find(|(_, is_fault)| {
             by(Author::Scenario, || is_fault(self.values.timers.erased(timer.0)))
         })?;
-        Some(FaultTimer { fault: self.definition.layers.fault_index(fault.name), reset: None })
+        Some(FaultTimer {
+            fault: self.definition.layers.fault_id(fault.name),
+            reset: None,
+            connection: None,
+        })
     }
 
     fn has_unsynced_files(&self, disk: Disk) -> bool {
@@ -236,7 +239,7 @@ impl Machine for Interned {
     }
 
     fn choose_call(&self, caller: &Caller, chooser: &mut Chooser) -> Option<(NodeId, Op)> {
-        if u32::from(caller.number) >= self.definition.params.calls {
+        if u32::from(caller.number) >= self.definition.settings.calls {
             return None;
         }
         let lent = LentChooser { chooser: Mutex::new(std::mem::take(chooser)), owner: chooser };
@@ -279,11 +282,16 @@ impl Machine for Interned {
         is_declared || self.fault_timer(timer).is_some()
     }
 
-    fn judge(&self, property: usize, history: &Record) -> Verdict {
+    fn judge(&self, property: usize, history: &Record) -> HistoryVerdict {
         self.handlers.judge(property, &self.values, history, None)
     }
 
-    fn judge_twice(&self, property: usize, history: &Record, second: &SecondJudge) -> Verdict {
+    fn judge_twice(
+        &self,
+        property: usize,
+        history: &Record,
+        second: &SecondJudge,
+    ) -> HistoryVerdict {
         self.handlers.judge(property, &self.values, history, Some(second))
     }
 

@@ -5,16 +5,16 @@ use std::any::Any;
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 
-use seedbed_checkers::verdict::Verdict;
+use seedbed_checkers::verdict::Verdict as HistoryVerdict;
 
-use crate::delegate;
 use crate::protocol::connections::Notice;
 use crate::protocol::{Chooser, Circumstances, Layers, NodeId, Retries};
 use crate::world::panics::{Author, by};
 use crate::world::{
-    Caller, Context, Disk, Event, FaultTimer, Input, Lane, Machine, Model, Monitors, Msg, Op,
-    Record, Running, Sort, State, System, Timer,
+    Caller, Disk, Event, FaultTimer, Input, Lane, Machine, Model, Monitors, Msg, Op, Record,
+    Running, Sort, State, StepContext, System, Timer,
 };
+use crate::{delegate, released_steps};
 
 use super::handlers::{Condition, Interning, LiveNodes, LiveState, NodeState, Step};
 use super::interned::Interned;
@@ -40,7 +40,7 @@ impl Live {
         let definition = &*inner.definition;
         // Only a page cache and the audit of values compare disks.
         let caches_saves =
-            definition.params.faults.lost_saves > 0 && definition.layers.files.is_none();
+            definition.settings.faults.lost_saves > 0 && definition.layers.files.is_none();
         let disks = caches_saves || inner.values.disks.is_audited;
         Live {
             interning: Interning { msgs: finds_equals, disks },
@@ -58,7 +58,7 @@ impl Live {
         &self,
         me: NodeId,
         input: Input,
-        ctx: &mut Context,
+        ctx: &mut StepContext,
         circumstances: Option<&mut Circumstances>,
     ) {
         let step = Step { me, input, values: &self.inner.values, retries: Retries::Exact };
@@ -102,20 +102,17 @@ fn with_state(nodes: &dyn LiveNodes, node: Running) -> NodeState<'_> {
 }
 
 impl Machine for Live {
-    fn step(&self, me: NodeId, state: State, input: Input, ctx: &mut Context) -> State {
-        self.run(me, input, ctx, None);
-        state
-    }
+    released_steps!();
 
-    fn step_in(
+    fn handle(
         &self,
         me: NodeId,
         state: State,
         input: Input,
-        ctx: &mut Context,
-        circumstances: &mut Circumstances,
+        ctx: &mut StepContext,
+        circumstances: Option<&mut Circumstances>,
     ) -> State {
-        self.run(me, input, ctx, Some(circumstances));
+        self.run(me, input, ctx, circumstances);
         state
     }
 
@@ -127,7 +124,7 @@ impl Machine for Live {
         fn next_call(caller: &Caller) -> Option<(NodeId, Op)>;
         fn choose_call(caller: &Caller, chooser: &mut Chooser) -> Option<(NodeId, Op)>;
         fn is_rare(timer: Timer) -> bool;
-        fn judge(property: usize, history: &Record) -> Verdict;
+        fn judge(property: usize, history: &Record) -> HistoryVerdict;
     }
 
     // On FIFO links, equal messages have equal numbers, so these are interned.

@@ -11,6 +11,9 @@ use std::sync::{Arc, LazyLock, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use seedbed_support::memory_usage::{self, Usage};
+use serde::{Deserialize, Serialize};
+
+pub use crate::released::checking::within_budget;
 
 static INTERRUPTED: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
 
@@ -53,14 +56,25 @@ pub fn interrupted() -> bool {
     INTERRUPTED.load(Ordering::Relaxed)
 }
 
-/// How the reasons of [`within_budget`] begin.
-const OUT_OF_MEMORY: &str = "it needs more than";
-const OUT_OF_TIME: &str = "its budget of time is spent";
-
-/// Whether a search has stopped for this reason because memory or time ran out.
-#[doc(hidden)]
-pub fn is_out_of_resources(reason: &str) -> bool {
-    reason.contains(OUT_OF_MEMORY) || reason.contains(OUT_OF_TIME)
+/// Why the process lets no search go on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+#[non_exhaustive]
+pub enum Shortage {
+    /// Ctrl-C was pressed.
+    #[error("it was interrupted")]
+    Interrupted,
+    /// The budget of time is spent.
+    #[error("its budget of time is spent")]
+    Time,
+    /// The memory budget, of so many bytes, is spent.
+    #[error("it needs more than {0} bytes")]
+    MemoryBudget(u64),
+    /// Little is left of the memory that was free, which was so many MB.
+    #[error("it needs more than two thirds of the {0} MB that were free")]
+    FreeMemory(u64),
+    /// Little is left of the address space, which has so many MB.
+    #[error("it needs more than two thirds of the {0} MB that `ulimit -v` allows")]
+    AddressSpace(u64),
 }
 
 /// When the searches of this process must stop.
@@ -91,26 +105,22 @@ pub fn within_time<T>(budget: Duration, search: impl FnOnce() -> T) -> T {
 ///
 /// # Errors
 /// The reason why it must stop.
-pub fn within_budget(bytes_max: Option<u64>, bytes_next: u64) -> Result<(), String> {
+pub fn check_resources(bytes_max: Option<u64>, bytes_next: u64) -> Result<(), Shortage> {
     static FREE: LazyLock<Usage> = LazyLock::new(usable_memory);
     if interrupted() {
-        return Err("it was interrupted".to_owned());
+        return Err(Shortage::Interrupted);
     }
     if deadline().is_some_and(|deadline| Instant::now() >= deadline) {
-        return Err(OUT_OF_TIME.to_owned());
+        return Err(Shortage::Time);
     }
     let (used, free) = (used_memory(), &*FREE);
     let bytes_next = bytes_next + growth::announced();
     let [resident, addresses] = [used.resident, used.addresses].map(|used| used + bytes_next);
     match bytes_max {
-        Some(most) if resident > most => Err(format!("{OUT_OF_MEMORY} {most} bytes")),
-        None if resident > free.resident / 3 * 2 => {
-            let most = free.resident >> 20;
-            Err(format!("{OUT_OF_MEMORY} two thirds of the {most} MB that were free"))
-        }
+        Some(most) if resident > most => Err(Shortage::MemoryBudget(most)),
+        None if resident > free.resident / 3 * 2 => Err(Shortage::FreeMemory(free.resident >> 20)),
         _ if addresses > free.addresses / 3 * 2 => {
-            let most = free.addresses >> 20;
-            Err(format!("{OUT_OF_MEMORY} two thirds of the {most} MB that `ulimit -v` allows"))
+            Err(Shortage::AddressSpace(free.addresses >> 20))
         }
         _ => Ok(()),
     }

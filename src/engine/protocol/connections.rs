@@ -85,7 +85,7 @@ pub enum SocketEvent<M> {
 
 impl<M> SocketEvent<M> {
     /// Shows the event with a function for its message. Use it in
-    /// [`Protocol::show_msg`].
+    /// `Protocol::show_msg`.
     pub fn show(&self, message: impl FnOnce(&M) -> Shown) -> Shown {
         Shown::from(match self {
             SocketEvent::Accepted(connection) => format!("Accepted({connection})"),

@@ -18,7 +18,7 @@ use super::layers::{Circumstances, Layers};
 use super::{CallId, Delay, Effect, Name, NodeId, Outcome, Protocol, Topology, notes};
 
 pub use files::recover_files;
-pub(crate) use layers::EXIT;
+
 #[doc(hidden)]
 pub use repetition::{Observed, Outputs, Surroundings};
 

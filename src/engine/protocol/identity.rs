@@ -4,9 +4,7 @@ use std::any::Any;
 use std::fmt::Debug;
 use std::panic::RefUnwindSafe;
 
-/// How the message of a panic begins if a library's node behaves differently when it is replayed.
-#[doc(hidden)]
-pub const NONDETERMINISTIC: &str = "the library is not deterministic";
+use crate::process::Shortage;
 
 /// When `check` takes two states of a library's node for the same one.
 #[doc(alias("state matching", "abstraction"))]
@@ -52,7 +50,17 @@ pub struct Audit {
     /// The shortest proof that two merged states differ.
     #[doc(hidden)]
     pub refutation: Option<String>,
-    /// Why the audit has ended early: a budget is spent, or a node is not deterministic.
+    /// Why the audit has ended early, if a budget is spent.
     #[doc(hidden)]
-    pub stopped: Option<String>,
+    pub shortage: Option<Shortage>,
+    /// The step at which it has ended, if a node is not deterministic.
+    #[doc(hidden)]
+    pub nondeterminism: Option<String>,
+}
+
+impl Audit {
+    /// Whether it has ended early.
+    pub fn has_stopped(&self) -> bool {
+        self.shortage.is_some() || self.nondeterminism.is_some()
+    }
 }

@@ -7,15 +7,15 @@ use super::NodeId;
 use super::connections::SocketTable;
 use super::files::{RealFiles, RecordCodec, WriteOrder};
 use super::identity::StateClasses;
-use super::named_fault::{FaultPoint, NamedFault};
+use super::named_fault::{FaultId, FaultPoint, NamedFault};
 
 /// The layers of a scenario, and their settings.
 #[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct Layers {
-    /// The named faults, each with its budget.
+    /// The named faults, by their ids.
     #[doc(hidden)]
-    pub faults: Vec<(NamedFault, u8)>,
+    pub faults: Vec<DeclaredFault>,
     /// The nodes at which they may happen, one bit each.
     #[doc(hidden)]
     pub faulty_nodes: u64,
@@ -38,6 +38,15 @@ pub struct Layers {
     /// The classes of their states, in a search that merges them.
     #[doc(hidden)]
     pub state_classes: Option<Arc<dyn StateClasses>>,
+}
+
+/// A named fault that a scenario has.
+#[derive(Clone, Copy, Debug)]
+#[doc(hidden)]
+pub struct DeclaredFault {
+    pub fault: NamedFault,
+    /// Whether the settings give it a budget. Otherwise no step has an opportunity for it.
+    pub is_possible: bool,
 }
 
 /// How the nodes of a scenario use connections.
@@ -72,24 +81,30 @@ impl Layers {
         !self.faults.is_empty() || self.reports_power_loss
     }
 
-    /// The index of the fault with this name.
+    /// The ids of all named faults.
+    pub(crate) fn fault_ids(&self) -> impl Iterator<Item = FaultId> {
+        (0..).map(FaultId).take(self.faults.len())
+    }
+
+    /// The id of the fault with this name.
     #[doc(hidden)]
-    pub fn fault_index(&self, name: &str) -> Option<u8> {
-        (0..).zip(&self.faults).find(|(_, (fault, _))| fault.name == name).map(|(index, _)| index)
+    pub fn fault_id(&self, name: &str) -> Option<FaultId> {
+        self.fault_ids().find(|id| self.fault(*id).name == name)
     }
 
-    pub(crate) fn fault(&self, index: u8) -> NamedFault {
-        self.faults[usize::from(index)].0
+    #[doc(hidden)]
+    pub fn fault(&self, id: FaultId) -> NamedFault {
+        self.faults[id.index()].fault
     }
 
-    pub(crate) fn budget(&self, index: u8) -> u8 {
-        self.faults[usize::from(index)].1
+    pub(crate) fn is_possible(&self, id: FaultId) -> bool {
+        self.faults[id.index()].is_possible
     }
 
     /// The faults that have a budget.
     #[doc(hidden)]
     pub fn possible_faults(&self) -> impl Iterator<Item = NamedFault> {
-        self.faults.iter().filter(|(_, budget)| *budget > 0).map(|(fault, _)| *fault)
+        self.faults.iter().filter(|it| it.is_possible).map(|it| it.fault)
     }
 
     pub(crate) fn node_may_fail(&self, node: NodeId) -> bool {
@@ -133,7 +148,7 @@ impl Circumstances {
     }
 
     /// Notes an opportunity for a fault, and returns whether the fault happens.
-    pub(crate) fn fails(&mut self, fault: u8) -> bool {
+    pub(crate) fn fails(&mut self, fault: FaultId) -> bool {
         let earlier = self.points.iter().filter(|point| point.fault == fault).count();
         let ordinal = u16::try_from(earlier).expect("a step has few opportunities for faults");
         let point = FaultPoint { fault, ordinal };

@@ -26,7 +26,7 @@ mod shown;
 mod topology;
 
 pub use bugs::{Bug, Bugs};
-pub(crate) use context::EXIT;
+
 pub use context::{Attempt, Chance, Choice, Chooser, Context, Layer, Reading, Retries, StepBuffer};
 #[doc(hidden)]
 pub use context::{Observed, Outputs, Surroundings, recover_files};

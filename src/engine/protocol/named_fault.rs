@@ -1,12 +1,5 @@
 //! Named faults: faults with budgets of their own, such as a failed `fsync`.
 
-/// The most named faults of one scenario.
-#[doc(hidden)]
-pub const NAMED_FAULTS_MAX: usize = 8;
-
-/// The largest budget of a named fault.
-pub(crate) const BUDGET_MAX: u32 = u8::MAX as u32;
-
 /// A kind of fault that has a name and a budget of its own.
 ///
 /// `Scenario::fault_budget` sets the budget, and so does
@@ -45,12 +38,24 @@ pub const fn is_valid_name(name: &str) -> bool {
     rest.is_empty() && !name.is_empty()
 }
 
+/// The index of a named fault among those of its scenario.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize,
+)]
+#[doc(hidden)]
+pub struct FaultId(pub u32);
+
+impl FaultId {
+    pub(crate) fn index(self) -> usize {
+        self.0 as usize
+    }
+}
+
 /// An opportunity for a named fault within a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
 #[doc(hidden)]
 pub struct FaultPoint {
-    /// The fault's index among those of the scenario.
-    pub fault: u8,
+    pub fault: FaultId,
     /// How many opportunities for the same fault the step had before this one.
     pub ordinal: u16,
 }

@@ -25,6 +25,8 @@ pub struct Notes {
     pub monitors: Vec<(usize, String)>,
     /// The remarks of steps, each with the number of its step's effects before it.
     pub(crate) remarks: Vec<(usize, Remark)>,
+    /// Whether a judge has explained a violation by nothing but a list of calls.
+    pub lists_calls: bool,
 }
 
 /// What a step says about the effects that follow.
@@ -38,10 +40,6 @@ pub(crate) enum Remark {
 
 /// The place of a remark whose effects are never performed.
 const UNPLACED: usize = usize::MAX;
-
-/// The name of the mark that holds the place of a remark among the effects. A protocol that embeds
-/// another one forwards it in order, and the machine takes it out again.
-const REMARK: &str = "\0remark";
 
 thread_local! {
     static IS_RECORDING: Cell<bool> = const { Cell::new(false) };
@@ -105,26 +103,24 @@ pub(crate) fn unlisted_choice(index: usize) {
     }
 }
 
-/// Notes a remark, and returns the mark that holds its place.
+/// Notes a remark, and returns its index, which holds its place among the effects.
 #[cold]
-pub(crate) fn remark(remark: Remark) -> Mark {
+pub(crate) fn remark(remark: Remark) -> usize {
     NOTES.with_borrow_mut(|notes| {
         notes.remarks.push((UNPLACED, remark));
-        Mark { name: REMARK, value: notes.remarks.len() as u64 - 1 }
+        notes.remarks.len() - 1
     })
 }
 
-/// If a mark holds the place of a remark, notes that so many effects precede it, and returns true.
-pub(crate) fn place_remark(mark: Mark, effects: usize) -> bool {
-    if is_remark(mark) {
-        NOTES.with_borrow_mut(|notes| notes.remarks[mark.value as usize].0 = effects);
-    }
-    is_remark(mark)
+/// Notes that so many effects precede the remark with this index.
+pub(crate) fn place_remark(index: usize, effects: usize) {
+    NOTES.with_borrow_mut(|notes| notes.remarks[index].0 = effects);
 }
 
-/// Whether a mark holds the place of a remark.
-pub(super) fn is_remark(mark: Mark) -> bool {
-    mark.name == REMARK
+/// Notes that a judge explains a violation by a list of calls.
+#[doc(hidden)]
+pub fn list_of_calls() {
+    NOTES.with_borrow_mut(|notes| notes.lists_calls = true);
 }
 
 /// Notes the text of a mark's subject.

@@ -8,7 +8,7 @@ use std::fmt;
 use std::ops::Range;
 use std::time::Duration;
 
-use crate::world::{Budget, Params};
+use crate::world::{Budget, Settings};
 
 use super::seeds::ENDLESS;
 use super::{Scheduler, SimulateOptions};
@@ -165,7 +165,7 @@ impl fmt::Display for Size {
 /// It keeps the large world's nodes and clients. A protocol that tolerates many faults on five
 /// nodes may not tolerate some of them on three, and clients may wait for each other.
 #[doc(hidden)]
-pub fn medium(small: &Params, large: &Params) -> Params {
+pub fn medium(small: &Settings, large: &Settings) -> Settings {
     let between = |small: u32, large: u32| (small.max(1) * large).isqrt().min(large);
     let mut medium = large.clone();
     // Calls may come in groups, such as to acquire a lock and to release it. A divisor of the
@@ -175,7 +175,7 @@ pub fn medium(small: &Params, large: &Params) -> Params {
     medium.calls = (1..=between(group, large.calls)).rfind(is_whole).unwrap_or(large.calls);
     for budget in Budget::ALL.into_iter().filter(|budget| *budget != Budget::Joins) {
         let most = medium.faults.of(budget);
-        *most = between(*small.faults.clone().of(budget), *most);
+        *most = between(small.faults.get(budget), *most);
     }
     medium
 }

@@ -4,7 +4,7 @@
 //! faults happen, and how many, so that some runs have no faults and some have only one kind. Then
 //! it chooses when they happen, counted in events. Half of the runs put them among the first
 //! events, where they meet the most calls. The other half spread them over a [`Window`] that covers
-//! the whole run, also what follows the last reply. If the scenario's schedule states a duration or
+//! the whole run, also what follows the last reply. If the settings state a duration or
 //! an interval between faults, the plan counts ticks instead of events.
 
 use std::collections::BTreeMap;
@@ -14,8 +14,8 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::Rng;
 
 use crate::protocol::NodeId;
-use crate::protocol::named_fault::FaultPoint;
-use crate::world::{Budget, Faults, Instance, Params};
+use crate::protocol::named_fault::{FaultId, FaultPoint};
+use crate::world::{Budget, Budgets, Instance, NamedBudgets, Settings};
 
 /// A fault that is planned for a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -35,7 +35,7 @@ pub enum Planned {
     /// A client cancels a call that has been open for a while.
     Cancel,
     /// The named fault with this index happens at one of its next opportunities.
-    Named(u8),
+    Named(FaultId),
 }
 
 /// The events over which a run spreads its faults, if it spreads them over its whole length.
@@ -89,9 +89,9 @@ pub struct Releases([Vec<u64>; OPPORTUNISTIC.len()]);
 
 impl Releases {
     /// Releases each budget within a window: at once, for a burst, or unit by unit.
-    fn draw(rng: &mut ChaCha8Rng, budgets: &Faults, window: Window) -> Releases {
+    fn draw(rng: &mut ChaCha8Rng, budgets: &Budgets, window: Window) -> Releases {
         Releases(OPPORTUNISTIC.map(|budget| {
-            let units = *budgets.clone().of(budget) as usize;
+            let units = budgets.get(budget) as usize;
             let mut events = match chance(rng, 500) {
                 true => vec![below(rng, window.events + 1); units],
                 false => (0..units).map(|_| below(rng, window.events + 1)).collect(),
@@ -145,9 +145,10 @@ pub struct Plan {
 
 impl Plan {
     /// Chooses the plan of a run.
-    pub fn draw(rng: &mut ChaCha8Rng, params: &Params, window: Option<Window>) -> Plan {
-        let budget = &params.faults;
-        let first_events = 10 + u64::from(params.clients * params.calls) * u64::from(params.nodes);
+    pub fn draw(rng: &mut ChaCha8Rng, settings: &Settings, window: Option<Window>) -> Plan {
+        let budget = &settings.faults;
+        let first_events =
+            10 + u64::from(settings.clients * settings.calls) * u64::from(settings.nodes);
         let steps = window.map_or(first_events, |window| window.events + 1);
         let mut by_step: BTreeMap<u64, Vec<Planned>> = BTreeMap::new();
         let torn = budget.torn.min(budget.crashes);
@@ -193,15 +194,15 @@ impl Plan {
         }
     }
 
-    /// Chooses a plan in ticks, if the schedule states a duration or an interval between faults.
+    /// Chooses a plan in ticks, if the settings state a duration or an interval between faults.
     pub fn in_time(rng: &mut ChaCha8Rng, instance: &Instance) -> Option<Plan> {
-        let (params, schedule) = (&instance.params, instance.schedule());
-        let duration = schedule.duration.filter(|units| *units > 0);
+        let settings = instance.settings();
+        let duration = settings.duration.filter(|units| *units > 0);
         let duration = duration.map(|units| u64::from(instance.ticks(units)));
-        let paced = schedule.fault_interval.as_ref().map(|it| paced_faults(rng, instance, it));
+        let paced = settings.fault_interval.as_ref().map(|it| paced_faults(rng, instance, it));
         let last_fault = paced.iter().flatten().map(|(tick, _)| *tick).max();
         let end = duration.or(last_fault)?;
-        let mut plan = Plan::draw(rng, params, Some(Window { events: end }));
+        let mut plan = Plan::draw(rng, settings, Some(Window { events: end }));
         if let Some(paced) = paced {
             plan.replace_faults(paced.into_iter().filter(|(tick, _)| *tick <= end));
         }
@@ -232,9 +233,10 @@ impl Plan {
             return self;
         }
         let mut by_step = BTreeMap::from_iter(self.by_step.drain(..));
-        let budgets = (0..).zip(&instance.layers().faults);
-        for (fault, (_, budget)) in budgets.filter(|(_, (_, budget))| *budget > 0) {
-            for _ in 0..some_of(rng, u32::from(*budget)) {
+        let layers = instance.layers();
+        let budgets = NamedBudgets::of(layers, instance.settings());
+        for fault in layers.fault_ids().filter(|fault| layers.is_possible(*fault)) {
+            for _ in 0..some_of(rng, budgets.left(fault)) {
                 by_step.entry(below(rng, self.steps)).or_default().push(Planned::Named(fault));
             }
         }
@@ -256,7 +258,7 @@ impl Plan {
     }
 
     /// Whether a fault may still happen, with these budgets left.
-    pub fn has_faults_left(&self, left: &Faults) -> bool {
+    pub fn has_faults_left(&self, left: &Budgets) -> bool {
         let rates = [
             (self.losses_in_1000, left.losses),
             (self.duplicates_in_1000, left.duplicates),
@@ -276,7 +278,7 @@ fn paced_faults(
     instance: &Instance,
     interval: &RangeInclusive<u32>,
 ) -> Vec<(u64, Option<Planned>)> {
-    let budget = &instance.params.faults;
+    let budget = &instance.settings().faults;
     let tears = some_of(rng, budget.torn.min(budget.crashes));
     let counts = [
         (None, tears),
@@ -297,7 +299,7 @@ fn paced_faults(
 /// The opportunities in the next step at which these due faults happen, if the step has them: the
 /// first one in half of the cases, the second one in a quarter, and so on. A fault that is due
 /// twice has its second opportunity chosen among the later ones.
-pub fn fault_points(rng: &mut ChaCha8Rng, due: &[u8]) -> Vec<FaultPoint> {
+pub fn fault_points(rng: &mut ChaCha8Rng, due: &[FaultId]) -> Vec<FaultPoint> {
     let mut points: Vec<FaultPoint> = Vec::new();
     for &fault in due {
         let earlier = points.iter().rfind(|point| point.fault == fault);
@@ -319,9 +321,9 @@ pub fn victim(rng: &mut ChaCha8Rng, instance: &Instance, last: NodeId) -> NodeId
 
 /// How many ticks a pause lasts.
 pub fn pause_ticks(rng: &mut ChaCha8Rng, instance: &Instance) -> u64 {
-    let is_bounded = instance.timed() && instance.params.pause > 0;
-    let longest = u64::from(instance.ticks(instance.params.pause));
-    match &instance.schedule().pause_length {
+    let is_bounded = instance.timed() && instance.settings().pause > 0;
+    let longest = u64::from(instance.ticks(instance.settings().pause));
+    match &instance.settings().pause_length {
         Some(length) if is_bounded => ticks_within(rng, instance, length).min(longest),
         Some(length) => ticks_within(rng, instance, length),
         None if is_bounded => below(rng, longest + 1),
@@ -331,16 +333,16 @@ pub fn pause_ticks(rng: &mut ChaCha8Rng, instance: &Instance) -> u64 {
 
 /// How many ticks a partition lasts. The shortest one is as likely as any other.
 pub fn partition_ticks(rng: &mut ChaCha8Rng, instance: &Instance) -> u64 {
-    if let Some(length) = &instance.schedule().partition_length {
+    if let Some(length) = &instance.settings().partition_length {
         return ticks_within(rng, instance, length).max(instance.shortest_partition().into());
     }
-    let least = instance.params.shortest_partition.max(1) - 1;
+    let least = instance.settings().shortest_partition.max(1) - 1;
     u64::from(instance.ticks(least)) + some_units(rng, instance, 60)
 }
 
 /// How many ticks a crashed node is down.
 pub fn down_ticks(rng: &mut ChaCha8Rng, instance: &Instance) -> u64 {
-    match &instance.schedule().downtime {
+    match &instance.settings().downtime {
         Some(length) => ticks_within(rng, instance, length),
         None => some_units(rng, instance, 40),
     }
@@ -354,12 +356,12 @@ fn ticks_within(rng: &mut ChaCha8Rng, instance: &Instance, units: &RangeInclusiv
 
 /// After how many ticks a client gives up.
 pub fn patience_ticks(rng: &mut ChaCha8Rng, instance: &Instance) -> u64 {
-    u64::from(instance.ticks(instance.params.patience)) + some_units(rng, instance, 30)
+    u64::from(instance.ticks(instance.settings().patience)) + some_units(rng, instance, 30)
 }
 
 /// By how many units a clock jumps; never 0, unless clocks do not jump.
-pub fn jump(rng: &mut ChaCha8Rng, params: &Params) -> i32 {
-    let most = i32::try_from(params.jump).expect("numbers are validated");
+pub fn jump(rng: &mut ChaCha8Rng, settings: &Settings) -> i32 {
+    let most = i32::try_from(settings.jump).expect("numbers are validated");
     if most == 0 {
         return 0;
     }
@@ -370,7 +372,7 @@ pub fn jump(rng: &mut ChaCha8Rng, params: &Params) -> i32 {
 
 /// The ticks of some units: at least one, and at most so many.
 fn some_units(rng: &mut ChaCha8Rng, instance: &Instance, most: u64) -> u64 {
-    (1 + below(rng, most)) * u64::from(instance.params.scale)
+    (1 + below(rng, most)) * u64::from(instance.scale())
 }
 
 /// No faults in a third of the runs, and otherwise between one and the whole budget.

@@ -47,7 +47,7 @@ impl LatencyModel {
                 nodes,
             };
         }
-        let longest = [2, 10, 40][pick(rng, 3)] * u64::from(instance.params.scale);
+        let longest = [2, 10, 40][pick(rng, 3)] * u64::from(instance.scale());
         let late_in_1000 = [0, 100, 300][pick(rng, 3)];
         let slow_in_1000 = [0, 150, 400][pick(rng, 3)];
         let mut slowness = || if chance(rng, slow_in_1000) { SLOW } else { 1 };

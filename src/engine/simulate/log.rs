@@ -1,76 +1,96 @@
-//! A run's log, in little memory: chance draws nothing in most actions, and no crash tears them.
+//! A run's log, in little memory: most transitions have no choice and no fault within.
 
-use crate::world::{Action, ActionKind, CrashPoint};
+use crate::protocol::named_fault::FaultPoint;
+use crate::world::{CrashPoint, Digest, Machine, StepContext, Transition, TransitionKind};
 
 /// Every event, and the ticks between them.
 #[derive(Debug, Default)]
-pub struct Log {
-    happened: Vec<ActionKind>,
-    /// All that chance drew, in order.
-    drawn: Vec<u32>,
-    /// The actions that have more than a happening, in order.
-    more: Vec<More>,
+pub struct RunLog {
+    events: Vec<TransitionKind>,
+    /// The choices of all transitions, in order.
+    choices: Vec<u32>,
+    /// The transitions that are more than their event, sorted by `index`.
+    details: Vec<Details>,
 }
 
-/// What else an action has.
+/// What a transition has besides its event.
 #[derive(Debug)]
-struct More {
-    /// Its place in the log.
-    place: usize,
-    /// How many values chance drew.
+struct Details {
+    /// Its index in `events`.
+    index: usize,
+    /// The number of its choices.
     choices: usize,
+    faults: Vec<FaultPoint>,
     torn: Option<CrashPoint>,
+    survivors: u32,
 }
 
-impl Log {
-    /// Adds an action; returns what chance drew in it.
+impl RunLog {
+    /// Adds the transition that has been taken in a context, and hashes it.
     #[inline(always)]
-    pub fn add(
+    pub(super) fn record(
         &mut self,
-        did: ActionKind,
-        choices: impl Iterator<Item = u32>,
-        torn: Option<CrashPoint>,
-    ) -> &[u32] {
-        let (place, before) = (self.happened.len(), self.drawn.len());
-        self.happened.push(did);
-        // One by one: nearly always there are none, and to reserve room for them takes longer.
-        for choice in choices {
-            self.drawn.push(choice);
+        (kind, torn): (TransitionKind, Option<CrashPoint>),
+        ctx: &StepContext,
+        machine: &dyn Machine,
+        digest: &mut Digest,
+    ) {
+        if torn.is_none() && ctx.is_plain() {
+            self.events.push(kind);
+            kind.feed((&[], None), machine, digest);
+        } else {
+            // The digest goes by value, so that the usual case can keep it in registers.
+            *digest = self.record_details(ctx.transition(kind, torn), machine, *digest);
         }
-        let choices = self.drawn.len() - before;
-        if choices > 0 || torn.is_some() {
-            self.more.push(More { place, choices, torn });
+    }
+
+    #[inline(never)]
+    fn record_details(
+        &mut self,
+        taken: Transition,
+        machine: &dyn Machine,
+        mut digest: Digest,
+    ) -> Digest {
+        taken.feed(machine, &mut digest);
+        self.push(taken);
+        digest
+    }
+
+    fn push(&mut self, transition: Transition) {
+        let index = self.events.len();
+        self.events.push(transition.kind);
+        if !transition.is_plain() {
+            let Transition { choices, faults, torn, survivors, .. } = transition;
+            self.details.push(Details { index, choices: choices.len(), faults, torn, survivors });
+            self.choices.extend(choices);
         }
-        &self.drawn[before..]
     }
 
     /// So many ticks pass.
     #[inline]
     pub fn pass(&mut self, ticks: u32) {
-        match self.happened.last_mut() {
-            Some(ActionKind::Tick(before)) => *before += ticks,
-            _ => self.happened.push(ActionKind::Tick(ticks)),
+        match self.events.last_mut() {
+            Some(TransitionKind::Tick(before)) => *before += ticks,
+            _ => self.events.push(TransitionKind::Tick(ticks)),
         }
     }
 
     /// What happened, in order.
-    pub fn actions(&self) -> impl Iterator<Item = Action> {
-        let (mut more, mut drawn) = (self.more.iter().peekable(), &*self.drawn);
-        self.happened.iter().enumerate().map(move |(place, did)| {
-            let Some(more) = more.next_if(|more| more.place == place) else { return (*did).into() };
-            let (choices, rest) = drawn.split_at(more.choices);
-            drawn = rest;
-            Action { did: *did, choices: choices.to_vec(), torn: more.torn }
+    pub fn transitions(&self) -> impl Iterator<Item = Transition> {
+        let (mut details, mut later) = (self.details.iter().peekable(), &*self.choices);
+        self.events.iter().enumerate().map(move |(index, &kind)| {
+            let Some(own) = details.next_if(|it| it.index == index) else { return kind.into() };
+            let choices = later.split_off(..own.choices).expect("they were added").to_vec();
+            let Details { torn, survivors, .. } = *own;
+            Transition { kind, choices, faults: own.faults.clone(), torn, survivors }
         })
     }
 }
 
-impl FromIterator<Action> for Log {
-    fn from_iter<I: IntoIterator<Item = Action>>(actions: I) -> Self {
-        let mut log = Log::default();
-        for Action { did, choices, torn } in actions {
-            log.add(did, choices.into_iter(), torn);
-        }
+impl FromIterator<Transition> for RunLog {
+    fn from_iter<I: IntoIterator<Item = Transition>>(transitions: I) -> Self {
+        let mut log = RunLog::default();
+        transitions.into_iter().for_each(|transition| log.push(transition));
         log
     }
 }
@@ -79,30 +99,32 @@ impl FromIterator<Action> for Log {
 mod tests {
     use super::*;
     use crate::protocol::NodeId;
+    use crate::protocol::named_fault::FaultId;
 
     #[test]
     fn actions_come_out_as_they_went_in() {
         let torn = Some(CrashPoint { kept: 1, loses_saves: false });
-        let restart = ActionKind::Restart(NodeId(1));
+        let restart = TransitionKind::Restart(NodeId(1));
+        let faults = vec![FaultPoint { fault: FaultId(300), ordinal: 1 }];
         let actions = [
-            Action { did: ActionKind::Start, choices: vec![3, 0], torn: None },
-            ActionKind::Heal.into(),
-            Action { did: restart, choices: Vec::new(), torn },
-            Action { did: restart, choices: vec![5], torn },
+            Transition { choices: vec![3, 0], ..TransitionKind::Start.into() },
+            TransitionKind::Heal.into(),
+            Transition { torn, survivors: 2, ..restart.into() },
+            Transition { kind: restart, choices: vec![5], faults, torn, survivors: 0 },
             restart.into(),
         ];
-        let log: Log = actions.iter().cloned().collect();
-        assert!(log.actions().eq(actions));
+        let log: RunLog = actions.iter().cloned().collect();
+        assert!(log.transitions().eq(actions));
     }
 
     #[test]
     fn ticks_without_an_event_between_them_are_one_action() {
-        let mut log = Log::default();
+        let mut log = RunLog::default();
         log.pass(2);
         log.pass(3);
-        log.add(ActionKind::Heal, std::iter::empty(), None);
+        log.push(TransitionKind::Heal.into());
         log.pass(1);
-        let all = [ActionKind::Tick(5), ActionKind::Heal, ActionKind::Tick(1)];
-        assert!(log.actions().eq(all.map(Action::from)));
+        let all = [TransitionKind::Tick(5), TransitionKind::Heal, TransitionKind::Tick(1)];
+        assert!(log.transitions().eq(all.map(Transition::from)));
     }
 }

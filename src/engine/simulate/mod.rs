@@ -38,19 +38,24 @@ use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::world::{Action, Instance, Violation};
+use crate::world::{Finding, Instance, Transition};
 
 use spread::Spread;
 use totals::{Sampler, Totals};
 
+#[doc(hidden)]
+pub use crate::released::simulation::Log;
+pub use crate::released::simulation::{Failure, Simulated, run, run_with, simulate};
 pub use campaign::{Campaign, WorldSize};
 #[doc(hidden)]
-pub use log::Log;
+pub use log::RunLog;
+pub use run::Run;
 #[doc(hidden)]
 pub use run::bounded_walk;
 #[doc(hidden)]
 pub use run::{GAVE_UP, events_afterwards, outcomes};
-pub use run::{Run, run, run_with};
+#[doc(hidden)]
+pub use run::{run_scheduled, run_seed};
 pub use scheduler::Scheduler;
 pub use seeds::{parse_duration, parse_seeds};
 
@@ -80,20 +85,22 @@ pub struct SimulateOptions {
 
 /// A seed whose run violates a property.
 #[derive(Debug)]
-pub struct Failure {
+#[doc(hidden)]
+pub struct FailedRun {
     /// The seed.
     pub seed: u64,
     /// The violation.
-    pub violation: Violation,
+    pub violation: Finding,
     /// The actions of the run.
-    pub trace: Vec<Action>,
+    pub trace: Vec<Transition>,
     /// The instance that interprets the ids in `trace`.
     pub world: Arc<Instance>,
 }
 
 /// The results of a simulation over a range of seeds.
 #[derive(Debug)]
-pub struct Simulated {
+#[doc(hidden)]
+pub struct Simulation {
     /// The seeds that were run.
     pub seeds: Range<u64>,
     /// The number of events in all runs, not counting ticks.
@@ -101,7 +108,7 @@ pub struct Simulated {
     /// The number of messages that were delivered in all runs.
     pub messages: u64,
     /// The seeds that failed, in order.
-    pub failures: Vec<Failure>,
+    pub failures: Vec<FailedRun>,
     /// The seeds that have no violation but leave a property undecided, each with the reason.
     pub undecided: Vec<(u64, String)>,
     /// The number of logs that were checked and refine the model.
@@ -144,18 +151,6 @@ impl SimulateOptions {
     }
 }
 
-/// Simulates a range of seeds of an instance.
-///
-/// `host` runs one seed. Pass [`run()`] for the built-in simulator.
-#[doc(alias = "deterministic simulation")]
-pub fn simulate(
-    instance: &Arc<Instance>,
-    options: &SimulateOptions,
-    host: impl Fn(&Arc<Instance>, u64) -> Run + Sync,
-) -> Simulated {
-    simulate_seeds(instance, options, Effort::default(), |seed| host(instance, seed)).0
-}
-
 /// How much work a simulation does, besides what its options say.
 #[derive(Clone, Copy, Default)]
 #[doc(hidden)]
@@ -178,7 +173,7 @@ pub fn simulate_seeds(
     options: &SimulateOptions,
     effort: Effort,
     run_seed: impl Fn(u64) -> Run + Sync,
-) -> (Simulated, Spread) {
+) -> (Simulation, Spread) {
     let begin = Instant::now();
     let sampler = Sampler::new(instance, options).comparing_all(effort.compares_all);
     let mut totals = Totals::new(options.seeds.start);
@@ -191,14 +186,14 @@ pub fn simulate_seeds(
         if has_enough { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     });
     let spread = totals.spread;
-    (Simulated { cut_short, seconds: begin.elapsed().as_secs_f64(), ..totals.finish() }, spread)
+    (Simulation { cut_short, seconds: begin.elapsed().as_secs_f64(), ..totals.finish() }, spread)
 }
 
-impl Simulated {
+impl Simulation {
     /// The number of seeds of which something is kept.
     #[doc(hidden)]
     pub fn findings(&self) -> usize {
-        let Simulated { failures, undecided, unrefined, nondeterministic, .. } = self;
+        let Simulation { failures, undecided, unrefined, nondeterministic, .. } = self;
         failures.len() + undecided.len() + unrefined.len() + nondeterministic.len()
     }
 }

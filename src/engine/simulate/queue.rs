@@ -10,17 +10,19 @@ use rand_chacha::ChaCha8Rng;
 use seedbed_support::sorting::CompactSort;
 
 use crate::protocol::{CallId, Delay, Mark, NodeId, Reading};
+use crate::released_timers;
 use crate::world::{
-    Armed, Context, EffectSink, InFlightMessage, Instance, Interval, LinkTimes, Links, Machine,
-    Msg, PacketKind, Refused, System, Timer, World,
+    Armed, EffectSink, InFlightMessage, Instance, Interval, LinkTimes, Machine, Msg, PacketKind,
+    Refused, StepContext, System, Timer, World,
 };
 
 use super::faults::{chance, pick};
 use super::latency::LatencyModel;
 use super::timers::TimerModel;
 use enabled::Enabled;
-pub use radix_heap::Entry;
 use radix_heap::RadixHeap;
+
+pub use radix_heap::Entry;
 
 /// A pending event.
 #[derive(Clone, Copy, Debug)]
@@ -118,10 +120,7 @@ impl Queue {
             free_timers: Vec::new(),
             armed: vec![Vec::new(); nodes],
             parked: Vec::new(),
-            last_on_link: vec![
-                0;
-                if instance.params.links == Links::Fifo { nodes * nodes } else { 0 }
-            ],
+            last_on_link: vec![0; if instance.is_fifo() { nodes * nodes } else { 0 }],
             last_in_lane: instance.layers().has_lanes.then(BTreeMap::new),
             link_times: LinkTimes::default(),
             links,
@@ -176,7 +175,7 @@ impl Queue {
     /// wait for a late one, and the run would end before it.
     pub fn heal(&mut self, is_call_open: bool) {
         self.latency.calm();
-        let may_matter = self.instance.params.links == Links::Fifo || is_call_open;
+        let may_matter = self.instance.is_fifo() || is_call_open;
         if may_matter && self.instance.delay_bounds().is_none() {
             self.hasten();
         }
@@ -209,7 +208,7 @@ impl Queue {
 
     /// Exchanges the places of parked events. On a FIFO link, a message keeps its place.
     fn shuffle_parked(&mut self) {
-        let is_fifo = self.instance.params.links == Links::Fifo;
+        let is_fifo = self.instance.is_fifo();
         let stays = |entry: &Entry| is_fifo && matches!(entry.what, Due::Message(_));
         for n in 0..self.parked.len() {
             let other = pick(&mut self.order, self.parked.len());
@@ -268,7 +267,7 @@ impl Queue {
     pub fn duplicate(&mut self, slot: u32) -> Msg {
         let message = *self.message(slot).expect("only what is in flight is duplicated");
         let Message { from, to, msg, sets_out, queued: (due, created) } = message;
-        if self.instance.params.links == Links::Unordered {
+        if !self.instance.is_fifo() {
             // The network makes the copy, so it needs no turn of its own.
             self.set_out((from, to), msg, sets_out);
         } else {
@@ -282,7 +281,7 @@ impl Queue {
     #[inline]
     fn set_out(&mut self, (from, to): (NodeId, NodeId), msg: Msg, sets_out: u64) {
         let mut due = sets_out + self.flight_ticks(from, to);
-        if self.instance.params.links == Links::Fifo {
+        if self.instance.is_fifo() {
             due = self.behind_earlier_messages((from, to), msg, due);
         }
         let queued = (due, self.created);
@@ -352,7 +351,7 @@ impl Queue {
             let left = u32::try_from(due.saturating_sub(self.now)).unwrap_or(Interval::FOREVER - 1);
             Interval { lo: left, hi: left }
         };
-        let wait = |m: &Message| match instance.params.delay {
+        let wait = |m: &Message| match instance.settings().delay {
             None if m.from != m.to => Interval::ANY_TIME,
             _ if !instance.timed() => Interval::ANY_TIME,
             _ => exactly(m.queued.0),
@@ -399,7 +398,7 @@ impl Queue {
 
     /// The reading of a stopwatch: the same bounds as in the checker's world, and the true value.
     fn reading(&self, armed: Running) -> Reading {
-        let scale = u64::from(self.instance.params.scale);
+        let scale = u64::from(self.instance.scale());
         let elapsed = self.now - armed.since;
         let units = |ticks: u64| {
             let units = u32::try_from(ticks.saturating_sub(elapsed) / scale);
@@ -511,7 +510,9 @@ impl EffectSink for Queue {
         self.marks.push(mark);
     }
 
-    fn show_timers(&self, node: NodeId, out: &mut Context) {
+    released_timers!();
+
+    fn read_timers(&self, node: NodeId, out: &mut StepContext) {
         let own = self.armed[node.index()].iter();
         let own = own.filter_map(|slot| self.timers[*slot as usize]);
         out.timers.clear();

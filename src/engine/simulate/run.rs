@@ -7,15 +7,16 @@ use std::sync::Arc;
 use rand_chacha::ChaCha8Rng;
 
 use crate::process;
+use crate::protocol::named_fault::FaultId;
 use crate::protocol::{Chance, Chooser, NodeId};
-use crate::world::panics::caught;
+use crate::world::panics::catch;
 use crate::world::{
-    Action, ActionKind, Context, Digest, InFlight, Instance, Kind, Machine, Params,
-    PropertyChecker, Prospect, Status, System, Violation,
+    Budget, Digest, Evaluator, Finding, InFlight, Instance, Kind, Machine, Prospect, Settings,
+    Status, StepContext, System, Transition, TransitionKind,
 };
 
 use super::faults::{Plan, Window};
-use super::log::Log;
+use super::log::RunLog;
 use super::queue::{Due, Entry, Queue};
 use super::scheduler::{Extent, Policy, Scheduler};
 use super::spread::Spread;
@@ -38,7 +39,7 @@ pub use ending::has_waited_enough;
 pub struct Run {
     /// The log: every event, and the ticks between them, with the numbers of the run's machine.
     #[doc(hidden)]
-    pub log: Log,
+    pub log: RunLog,
     /// A digest of the tick, action and state of every event.
     pub digest: u64,
     /// The number of events, not counting ticks.
@@ -46,7 +47,10 @@ pub struct Run {
     /// The number of messages that were delivered.
     pub messages: u64,
     /// The first violation, if there is one.
-    pub violation: Option<Violation>,
+    pub violation: Option<crate::released::Violation>,
+    /// The same with its cause. The engines read only this field.
+    #[doc(hidden)]
+    pub finding: Option<Finding>,
     /// Why the run is undecided, if it is. This matters only if there is no violation.
     pub undecided: Option<String>,
     /// The number of faults of each kind.
@@ -80,33 +84,36 @@ pub struct Setup {
 
 impl Run {
     /// Returns the actions of the run. Their ids belong to [`world`](Self::world).
-    pub fn trace(&self) -> Vec<Action> {
-        self.trace_in(&self.world)
+    #[doc(hidden)]
+    pub fn transitions(&self) -> Vec<Transition> {
+        self.transitions_in(&self.world)
     }
 
     /// Returns the actions of the run, with the ids of another instance of the same protocol.
-    pub fn trace_in(&self, instance: &Instance) -> Vec<Action> {
+    #[doc(hidden)]
+    pub fn transitions_in(&self, instance: &Instance) -> Vec<Transition> {
         let (from, to) = (&*self.world.machine, &*instance.machine);
-        self.log.actions().map(|action| action.moved(from, to)).collect()
+        self.log.transitions().map(|action| action.moved(from, to)).collect()
     }
 
-    /// Makes the run undecided if a limit of seedbed has ended it.
+    /// Gives the run its final verdict. It is undecided if a limit of seedbed has ended it.
     #[doc(hidden)]
-    pub fn excuse_limit(&mut self) {
-        if let Some(limit) = self.violation.as_ref().and_then(Violation::limit) {
-            self.undecided = Some(limit.to_owned());
-            self.violation = None;
+    pub fn close(&mut self) {
+        if let Some(limit) = self.finding.as_ref().and_then(Finding::limit) {
+            self.undecided = Some(limit.to_string());
+            self.finding = None;
         }
+        self.violation = self.finding.clone().map(Into::into);
     }
 
     /// Keeps the log only if there is a violation, and frees all other values. Otherwise many long
     /// runs would fill the memory.
     pub(super) fn forget(&mut self, instance: &Arc<Instance>) {
-        if self.violation.is_none() {
-            (self.log, self.world) = (Log::default(), Arc::clone(instance));
+        if self.finding.is_none() {
+            (self.log, self.world) = (RunLog::default(), Arc::clone(instance));
         } else {
             let world = self.world.without_values();
-            (self.log, self.world) = (self.trace_in(&world).into_iter().collect(), world);
+            (self.log, self.world) = (self.transitions_in(&world).into_iter().collect(), world);
         }
     }
 
@@ -129,13 +136,13 @@ const STATES_AUDITED: u32 = 200;
 /// How many events may follow the last reply, or the start if there are no clients. The run ends
 /// earlier if nothing is pending.
 pub fn events_afterwards(instance: &Instance) -> u64 {
-    200 + 40 * u64::from(instance.params.nodes)
+    200 + 40 * u64::from(instance.nodes())
 }
 
 /// How many events there may be until all clients are done: so many before the faults end, and
 /// again so many afterwards.
 pub fn events_until_done(instance: &Instance) -> u64 {
-    let Params { clients, calls, nodes, .. } = instance.params;
+    let Settings { clients, calls, nodes, .. } = instance.settings();
     events_afterwards(instance) + u64::from(clients * calls * nodes) * 40
 }
 
@@ -168,12 +175,14 @@ pub(super) fn sample_weight(seed: u64) -> u64 {
 }
 
 /// Simulates one seed with the built-in simulator and its default scheduler.
-pub fn run(instance: &Arc<Instance>, seed: u64) -> Run {
-    run_with(instance, seed, Scheduler::Latency)
+#[doc(hidden)]
+pub fn run_seed(instance: &Arc<Instance>, seed: u64) -> Run {
+    run_scheduled(instance, seed, Scheduler::Latency)
 }
 
 /// Simulates one seed with the built-in simulator and the given scheduler.
-pub fn run_with(instance: &Arc<Instance>, seed: u64, scheduler: Scheduler) -> Run {
+#[doc(hidden)]
+pub fn run_scheduled(instance: &Arc<Instance>, seed: u64, scheduler: Scheduler) -> Run {
     let setup = Setup::draw(instance, seed, scheduler.of_seed(seed));
     Simulator::new(instance, seed, setup, sample_weight(seed) > 0).run()
 }
@@ -191,8 +200,8 @@ pub fn bounded_walk(instance: &Arc<Instance>, seed: u64) -> Run {
 /// The window over which a seed of the scheduler `latency` spreads its faults, if it has one.
 #[doc(hidden)]
 pub fn window(instance: &Arc<Instance>, seed: u64) -> Option<Window> {
-    let schedule = instance.schedule();
-    if schedule.duration.is_some_and(|units| units > 0) || schedule.fault_interval.is_some() {
+    let settings = instance.settings();
+    if settings.duration.is_some_and(|units| units > 0) || settings.fault_interval.is_some() {
         return None;
     }
     let pilot = || Simulator::calm(instance, seed, Setup::default()).events_without_faults();
@@ -214,8 +223,8 @@ impl Setup {
     fn plan(self, instance: &Instance, rng: &mut ChaCha8Rng) -> Plan {
         let plan = match self.scheduler {
             Scheduler::Latency => Plan::in_time(rng, instance)
-                .unwrap_or_else(|| Plan::draw(rng, &instance.params, self.window)),
-            _ => Plan::draw(rng, &instance.params, self.window).with_rare_timers_released(),
+                .unwrap_or_else(|| Plan::draw(rng, instance.settings(), self.window)),
+            _ => Plan::draw(rng, instance.settings(), self.window).with_rare_timers_released(),
         };
         plan.with_named_faults(rng, instance)
     }
@@ -224,7 +233,7 @@ impl Setup {
         let streams = [Stream::MessageDelays, Stream::TimerDelays, Stream::OverdueOrder];
         let mut queue = Queue::new(instance, streams.map(|stream| stream.of(seed)));
         if let Some(window) = self.window.filter(|_| self.scheduler != Scheduler::Latency) {
-            let Params { nodes, clients, .. } = instance.params;
+            let Settings { nodes, clients, .. } = *instance.settings();
             let extent =
                 Extent { nodes: nodes as usize, clients: clients as usize, steps: window.events };
             let mut rng = Stream::Scheduler.of(seed);
@@ -240,11 +249,11 @@ struct Simulator {
     machine: Box<dyn Machine>,
     system: System,
     queue: Queue,
-    out: Context,
+    out: StepContext,
     plan: Plan,
     faults: ChaCha8Rng,
     processes: ChaCha8Rng,
-    property_checker: PropertyChecker,
+    evaluator: Evaluator,
     digest: Digest,
     handled: u64,
     /// How many events happened since time last passed.
@@ -261,7 +270,7 @@ struct Simulator {
     overdue: Vec<u32>,
     /// The slots of the fault timers that may fire, and the named faults that are due.
     fault_timers: Vec<u32>,
-    due_faults: Vec<u8>,
+    due_faults: Vec<FaultId>,
     /// The tick of each client's last call.
     called_at: Vec<u64>,
     /// The number of events before each fault, and up to the last one that ended a call.
@@ -275,7 +284,7 @@ struct Simulator {
     hashes_each_state: bool,
     judges_state: bool,
     /// The action that is being performed, until it is in the log.
-    doing: Option<ActionKind>,
+    doing: Option<TransitionKind>,
     /// Of how many events the states are still to be audited.
     audits: u32,
     run: Run,
@@ -297,13 +306,13 @@ impl Simulator {
             system: System::new(Arc::clone(instance), &*machine),
             machine,
             queue: setup.queue(instance, seed),
-            out: Context::new(Chooser::new(Chance::Drawn(Box::new(
+            out: StepContext::new(Chooser::new(Chance::Drawn(Box::new(
                 Stream::ProtocolChoices.of(seed),
             )))),
             plan,
             faults,
             processes: Stream::Clients.of(seed),
-            property_checker: PropertyChecker::new(instance),
+            evaluator: Evaluator::new(instance),
             digest: Digest::default(),
             handled: 0,
             at_once: 0,
@@ -315,24 +324,25 @@ impl Simulator {
             overdue: Vec::new(),
             fault_timers: Vec::new(),
             due_faults: Vec::new(),
-            called_at: vec![0; instance.params.clients as usize],
+            called_at: vec![0; instance.settings().clients as usize],
             fault_events: Vec::new(),
             last_reply: None,
-            think_ticks: match is_by_latency || instance.schedule().call_interval.is_some() {
+            think_ticks: match is_by_latency || instance.settings().call_interval.is_some() {
                 true => clients::stated_think_ticks(instance),
                 false => clients::usual_think_ticks(instance),
             },
-            targets_links: instance.schedule().targets_links(),
+            targets_links: instance.settings().targets_links(),
             hashes_each_state: is_by_latency || is_audited(seed),
             judges_state: instance.properties.iter().any(|property| reads_state(property.kind)),
             doing: None,
             audits: if is_audited(seed) { STATES_AUDITED } else { 0 },
             run: Run {
-                log: Log::default(),
+                log: RunLog::default(),
                 digest: 0,
                 events: 0,
                 messages: 0,
                 violation: None,
+                finding: None,
                 undecided: None,
                 faults: BTreeMap::new(),
                 marks: BTreeSet::new(),
@@ -356,9 +366,9 @@ impl Simulator {
 
     /// The outcomes that the same seed has without faults.
     fn outcomes_without_faults(mut self) -> u64 {
-        self.system.left.rare_timers = 0;
+        self.system.set_budget(Budget::RareTimers, 0);
         // If the user's code panics, the run ends there.
-        let _ = caught(|| self.go());
+        let _ = catch(|| self.go());
         self.outcomes()
     }
 
@@ -366,16 +376,16 @@ impl Simulator {
     /// because in some protocols nothing happens without them.
     fn events_without_faults(mut self) -> u64 {
         self.is_pilot = true;
-        let _ = caught(|| self.go());
+        let _ = catch(|| self.go());
         self.run.events
     }
 
     fn run(mut self) -> Run {
         // To catch a panic once for a run is cheaper than to do so in each step.
-        if let Err(reason) = caught(|| self.go()) {
-            self.panicked(reason);
+        if let Err(panic) = catch(|| self.go()) {
+            self.panicked(panic);
         }
-        if self.is_abandoned() && self.run.violation.is_none() {
+        if self.is_abandoned() && self.run.finding.is_none() {
             self.run.undecided = Some(format!("it has more than {BOUNDED_EVENTS_MAX} events"));
             return self.run;
         }
@@ -384,15 +394,13 @@ impl Simulator {
 
     /// The user's code panicked, and the run ends there: in the middle of an action, or when the
     /// state after it was judged.
-    fn panicked(&mut self, reason: String) {
-        if let Some(did) = self.doing.take() {
-            let choices = self.out.chooser.choices.iter().map(|choice| choice.taken);
-            let torn = self.system.torn();
-            let choices = self.run.log.add(did, choices, torn);
-            did.feed((choices, torn), &*self.machine, &mut self.digest);
+    fn panicked(&mut self, panic: Finding) {
+        if let Some(kind) = self.doing.take() {
+            let event = (kind, self.system.torn());
+            self.run.log.record(event, &self.out, &*self.machine, &mut self.digest);
             self.run.events += 1;
         }
-        self.run.violation = Some(Violation::panicked(reason));
+        self.run.finding = Some(panic);
     }
 
     fn go(&mut self) {
@@ -415,7 +423,7 @@ impl Simulator {
     /// Starts the world. Its first messages may be lost like any other, and faults may come before
     /// anything else happens.
     fn start(&mut self) {
-        self.happen(ActionKind::Start);
+        self.happen(TransitionKind::Start);
         for node in NodeId::all(self.instance.nodes()) {
             if self.system.node(node).status == Status::Down {
                 self.crashed(node);
@@ -432,7 +440,7 @@ impl Simulator {
     /// replicas may still exchange messages, and a world without clients has only begun.
     fn run_on(&mut self, most: u64) {
         let goes_on = (self.keeps_log || self.is_pilot) && self.clients_done();
-        while goes_on && self.run.violation.is_none() && self.handled < most && self.next() {}
+        while goes_on && self.run.finding.is_none() && self.handled < most && self.next() {}
     }
 
     /// Whether a bounded walk has created too many events.
@@ -456,7 +464,7 @@ impl Simulator {
         self.at_once = if passed > 0 { 0 } else { self.at_once + 1 };
         self.handled += 1;
         self.pass(passed);
-        if self.run.violation.is_none() {
+        if self.run.finding.is_none() {
             self.handle(entry);
         }
         true
@@ -465,7 +473,7 @@ impl Simulator {
     /// Handles events until all clients are done and every planned fault has happened. A violation
     /// or the limit on the number of events also ends this.
     fn until_done(&mut self, most: u64) {
-        while self.run.violation.is_none() && self.handled < most {
+        while self.run.finding.is_none() && self.handled < most {
             let planned = !self.healed && !self.plan.by_step.is_empty();
             // A run without a log is asked only for the outcomes of its calls.
             let settling = self.healed && self.keeps_log && self.settles();
@@ -488,7 +496,7 @@ impl Simulator {
             let ticks = u32::try_from(ticks).expect("validated times fit");
             self.run.log.pass(ticks);
             if self.judges_state && self.machine.judges_by_clock() {
-                self.run.violation = self.property_checker.system(&*self.machine, &self.system);
+                self.run.finding = self.evaluator.system(&*self.machine, &self.system);
             }
         }
     }
@@ -512,7 +520,7 @@ impl Simulator {
                     return self.rare_timer(slot);
                 }
                 self.queue.take_timer(slot);
-                self.rare_step(node, ActionKind::Fire(node, timer));
+                self.rare_step(node, TransitionKind::Fire(node, timer));
             }
             Due::Call(client) => self.call(client.into(), entry),
             Due::Cancel(client, number) => {
@@ -524,18 +532,18 @@ impl Simulator {
             }
             Due::Heal => {
                 if self.system.partition.is_some() {
-                    self.happen(ActionKind::Heal);
+                    self.happen(TransitionKind::Heal);
                     self.queue.unpark();
                 }
             }
             Due::Restart(node) => {
                 if self.system.node(node).status == Status::Down {
-                    self.boot(node, ActionKind::Restart(node));
+                    self.boot(node, TransitionKind::Restart(node));
                 }
             }
             Due::Resume(node) => {
                 if self.system.node(node).status == Status::Paused {
-                    self.happen(ActionKind::Resume(node));
+                    self.happen(TransitionKind::Resume(node));
                     self.queue.unpark();
                 }
             }
@@ -554,8 +562,7 @@ impl Simulator {
             return;
         };
         let (from, to) = (message.from, message.to);
-        let held =
-            self.instance.params.in_flight == InFlight::Held && self.system.blocked(from, to);
+        let held = self.instance.in_flight() == InFlight::Held && self.system.blocked(from, to);
         let status = self.system.nodes[to.index()].status;
         if held || matches!(status, Status::Absent | Status::Paused) {
             return self.queue.park(entry);
@@ -565,14 +572,14 @@ impl Simulator {
             return;
         }
         if status == Status::Down {
-            return self.happen(ActionKind::Deliver(from, to, message.msg));
+            return self.happen(TransitionKind::Deliver(from, to, message.msg));
         }
         self.run.messages += 1;
-        self.step(to, ActionKind::Deliver(from, to, message.msg));
+        self.step(to, TransitionKind::Deliver(from, to, message.msg));
     }
 
-    fn boot(&mut self, node: NodeId, did: ActionKind) {
-        self.rare_step(node, did);
+    fn boot(&mut self, node: NodeId, kind: TransitionKind) {
+        self.rare_step(node, kind);
         self.queue.unpark();
     }
 }

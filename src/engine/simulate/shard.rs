@@ -14,15 +14,15 @@ use crate::world::Instance;
 
 use super::spread::Spread;
 use super::totals::{Part, Sampler, Totals, failure};
-use super::{Run, SimulateOptions, Simulated, seeds};
+use super::{Run, SimulateOptions, Simulation, seeds};
 
 /// The revision of the rules by which a seed runs and a world is searched. Increase it when a seed
 /// of an unchanged scenario gets another run, or a search another result. Shards of other revisions
 /// are stale. Shards that record no revision have revision 0.
 #[doc(hidden)]
-pub const RULES_REVISION: u32 = 2;
+pub const RULES_REVISION: u32 = 3;
 
-/// The results of a range of seeds. The fields are those of [`Simulated`].
+/// The results of a range of seeds. The fields are those of [`Simulation`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Tally {
     seeds: Range<u64>,
@@ -120,7 +120,7 @@ pub fn sum(
     options: &SimulateOptions,
     host: impl Fn(&Arc<Instance>, u64) -> Run + Sync,
     tallies: Vec<Tally>,
-) -> Result<Simulated, String> {
+) -> Result<Simulation, String> {
     let mut totals = Totals::new(options.seeds.start);
     let sampler = Sampler::new(instance, options);
     let run_again = |seed| sampler.part(seed, || host(instance, seed));
@@ -161,7 +161,7 @@ pub fn sum(
     if whole.seeds == options.seeds { Ok(whole) } else { lacks(whole.seeds.end) }
 }
 
-fn add(whole: &mut Simulated, tally: Tally) {
+fn add(whole: &mut Simulation, tally: Tally) {
     whole.seeds.end = tally.seeds.end;
     whole.events += tally.events;
     whole.messages += tally.messages;

@@ -24,10 +24,10 @@ impl TimerModel {
     /// The least and the greatest number of ticks until a timer fires, if the scenario bounds
     /// clocks.
     pub fn bounds(instance: &Instance, delay: Delay) -> Option<(u64, u64)> {
-        let drift = match instance.params.clocks {
+        let drift = match instance.settings().clocks {
             Clocks::Asynchronous => return None,
             Clocks::Perfect => 0,
-            Clocks::Bounded => u64::from(instance.ticks(instance.params.drift)),
+            Clocks::Bounded => u64::from(instance.ticks(instance.settings().drift)),
         };
         let lo = u64::from(instance.ticks(delay.lo)).saturating_sub(drift);
         Some((lo, u64::from(instance.ticks(delay.hi)) + drift))

@@ -7,12 +7,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use seedbed_support::plural::counted;
 
-use crate::world::refine::refine;
-use crate::world::{Action, Digest, Instance};
+use crate::world::refine::refined_path;
+use crate::world::{Digest, Instance, Transition};
 
 use super::run::{Run, is_audited, sample_weight};
 use super::spread::Spread;
-use super::{Failure, SimulateOptions, Simulated};
+use super::{FailedRun, SimulateOptions, Simulation};
 
 /// The result of one seed.
 pub(super) struct Part {
@@ -48,7 +48,7 @@ impl<'a> Sampler<'a> {
         let Sampler { instance, options, .. } = self;
         let mut run = run_seed();
         let refined = (seed - options.seeds.start < options.refine).then(|| {
-            let refined = refine(&run.world, &run.trace());
+            let refined = refined_path(&run.world, &run.transitions());
             refined.map(drop).map_err(|refused| refused.to_string())
         });
         let again = (options.check_determinism || is_audited(seed)).then(&run_seed);
@@ -77,7 +77,7 @@ impl<'a> Sampler<'a> {
 /// The totals of consecutive seeds.
 pub(super) struct Totals {
     /// Its `changed_by_faults` is the sum over the sample, and its `digest` is not yet set.
-    pub simulated: Simulated,
+    pub simulated: Simulation,
     pub digest: Digest,
     pub spread: Spread,
     /// Whether faults have changed an outcome in some run, within the sample or not.
@@ -87,7 +87,7 @@ pub(super) struct Totals {
 impl Totals {
     /// The totals of no seeds.
     pub fn new(first_seed: u64) -> Totals {
-        let simulated = Simulated {
+        let simulated = Simulation {
             seeds: first_seed..first_seed,
             events: 0,
             messages: 0,
@@ -129,32 +129,32 @@ impl Totals {
             None => {}
         }
         whole.nondeterministic.extend(differs.map(|event| (seed, event)));
-        if run.violation.is_some() {
+        if run.finding.is_some() {
             whole.failures.extend(failure(seed, run));
         } else {
             whole.undecided.extend(run.undecided.map(|reason| (seed, reason)));
         }
     }
 
-    pub fn finish(self) -> Simulated {
+    pub fn finish(self) -> Simulation {
         let Totals { simulated, digest, has_changed, .. } = self;
         let estimate = simulated.changed_by_faults.min(simulated.faulty).max(has_changed.into());
-        Simulated { digest: digest.finish(), changed_by_faults: estimate, ..simulated }
+        Simulation { digest: digest.finish(), changed_by_faults: estimate, ..simulated }
     }
 }
 
 /// The failure of a run, if it has a violation.
-pub(super) fn failure(seed: u64, run: Run) -> Option<Failure> {
-    let trace = run.trace();
-    Some(Failure { seed, violation: run.violation?, trace, world: run.world })
+pub(super) fn failure(seed: u64, run: Run) -> Option<FailedRun> {
+    let trace = run.transitions();
+    Some(FailedRun { seed, violation: run.finding?, trace, world: run.world })
 }
 
 /// The first event at which two runs of one seed differ.
 fn first_difference(one: &Run, other: &Run) -> Option<String> {
-    let (ours, theirs) = (one.trace(), other.trace_in(&one.world));
+    let (ours, theirs) = (one.transitions(), other.transitions_in(&one.world));
     let differs = ours.iter().zip(&theirs).enumerate().find(|(_, (a, b))| a != b);
     let longer = ours.len() != theirs.len();
-    let words = |action: &Action| one.world.words(action);
+    let words = |action: &Transition| one.world.stored_step(action);
     match differs {
         Some((n, (a, b))) => Some(format!("event {n}: `{}`, then `{}`", words(a), words(b))),
         None if longer => Some(format!("{}, then {}", counted(ours.len(), "event"), theirs.len())),

@@ -1,8 +1,8 @@
 //! The execution model: nodes, network, timers, clocks, disks, faults, clients and monitors.
 //!
 //! A *world* is a configuration of a scenario, or one global state of that configuration.
-//! [`Params`] holds its size, timing model and fault budgets, and an [`Action`] is one of its
-//! transitions. All engines share this one interpreter. `docs/semantics.md` specifies its rules,
+//! [`Settings`] holds its size, timing model, fault budgets and layers.
+//! All engines share this one interpreter. `docs/semantics.md` specifies its rules,
 //! each with the test that fails without it.
 //!
 //! The `scenario` module re-exports the types that scenarios need. The
@@ -16,8 +16,22 @@
 // intervals of ticks, and lists every enabled action. The simulator stores them in a queue ordered
 // by due tick, and takes the first.
 //
-// `World::enabled` and `World::apply` are the transition relation. `crate::check::space` defines
-// which of its transitions a search omits.
+// `World::enabled_transitions` and `World::execute` are the transition relation.
+// `crate::check::space` defines which of its transitions a search omits.
+//
+// Each folder imports only those above it in this list:
+//
+//   base        ids, intervals, partitions, digests, properties and their violations
+//   settings    `Settings`, and the table of their names, requirements and help
+//   step        transitions, inputs and effects
+//   system      instances, machines, and the interpretation of effects
+//   validation  whether settings fit a scenario
+//   state       `World`: pending events, and the enabled transitions
+//   quiescence  fair rounds, the final phase, timelocks and open calls
+//   properties  the evaluation of properties
+//   text        states and steps as text
+//
+// One call goes the other way, as the semantics do: a final call is enabled only at quiescence.
 
 mod base;
 mod properties;
@@ -32,39 +46,41 @@ mod system;
 mod text;
 mod validation;
 
-pub use base::{CALLS_RETURN, Expect, Partition, PartitionKind, Renaming};
+pub(crate) use base::DigestSet;
+pub use base::{CALLS_RETURN, Cause, Expect, Finding, Partition, PartitionKind, Renaming};
 #[doc(hidden)]
 pub use base::{
-    Digest, DigestMap, Disk, Interval, Kind, Liveness, MANY_RETRIES, Monitors, Msg, NO_DEADLOCK,
-    NO_ORDER, Numbered, Op, Property, Ret, Sort, State, Timer, Violation, WELL_FORMED, digest_of,
-    keep_copies, panics, reach_limit, repeated, stands_still, with_answers,
+    Digest, DigestMap, Disk, Interval, Kind, Limit, Liveness, Monitors, Msg, NO_DEADLOCK, NO_ORDER,
+    Numbered, Op, Property, Ret, Sort, State, Timer, WELL_FORMED, digest_of, keep_copies, panics,
+    repeated, timelock, with_answers,
 };
-pub(crate) use base::{DigestSet, KEEPS_IDENTIFIERS};
 #[doc(hidden)]
-pub use properties::{AtRest, PropertyChecker, no_time_passed};
+pub use properties::{AtQuiescence, Evaluator, no_time_passed};
 #[doc(hidden)]
-pub use quiescence::{Effort, Prospect, ROUNDS_TO_SETTLE, Restless, Time, Work};
+pub use quiescence::{Effort, Prospect, ROUNDS_TO_SETTLE, Restless, Time, Work, unanswered_calls};
 pub(crate) use quiescence::{Interpreter, NEVER_SETTLES, Point, Settling, Uncached};
-pub(crate) use settings::NamedBudgets;
-pub use settings::{BadParam, Clocks, Faults, Ignored, InFlight, Link, Links, Params, Schedule};
 #[doc(hidden)]
-pub use settings::{Budget, USUAL_CALL_INTERVAL, current_name};
+pub use settings::{
+    BUDGET_MAX, Budget, Budgets, Group, NamedBudgets, Requirement, SETTINGS, SettingRow,
+    USUAL_CALL_INTERVAL, setting_name,
+};
+pub use settings::{BadParam, Clocks, Ignored, InFlight, Link, Links, Settings};
 #[doc(hidden)]
 pub use state::{
-    Armed, Content, Departure, Draws, Fate, InFlightMessage, LinkTimes, Offer, PendingState, Topic,
-    World, goes_after, is_newest,
+    Armed, Calls, Component, Departure, Draws, Fate, Ghosts, InFlightMessage, LinkTimes, Offer,
+    PendingState, Place, Topic, World, goes_after, is_newest,
 };
 pub(crate) use state::{discard_undeliverable, stays_behind};
-pub use step::{Action, ActionKind, CrashPoint};
+pub use step::CrashPoint;
 #[doc(hidden)]
 pub use step::{
-    Choices, Context, Effect, EffectSink, Event, Input, Lane, PacketKind, Refused, Tearing,
-    record_fault, with_survivors,
+    EffectSink, Event, Input, Lane, PacketKind, Refused, StepContext, StepEffect, Tearing,
+    Transition, TransitionKind,
 };
 #[doc(hidden)]
 pub use system::{
-    Caller, Client, ClockUse, Entry, Env, FaultTimer, FinalCall, Machine, Model, Node, PageCache,
-    Part, Record, Running, Seen, System, Words, exit_index, refusal_of, resets_at_crash,
+    Caller, Client, ClockUse, Entry, FaultTimer, FinalCall, Machine, Model, Node, PageCache, Part,
+    Record, Running, Seen, StepEnv, System, Words, exit_index, refusal_of, resets_at_crash,
     second_judge,
 };
 pub use system::{FINAL_PHASE, HistoryForm, Instance, Status};
@@ -72,12 +88,16 @@ pub(crate) use system::{first_violation, many_later_times, needs_later_horizon, 
 #[doc(hidden)]
 pub use text::{NodeNames, Wording, identifiers, value};
 
+pub use crate::released::{Action, ActionKind, Faults, Params, Schedule};
 #[doc(hidden)]
-pub use self::validation::old_schedule;
+pub use crate::released::{Content, Context, Effect, Env};
 
 /// Violations of properties, and the evaluation of properties in a state.
 pub mod verify {
-    pub use super::base::{NO_DEADLOCK, Violation, WELL_FORMED, repeated, stands_still};
-    pub use super::properties::{AtRest, PropertyChecker, no_time_passed, unsettled};
-    pub use super::quiescence::{ROUNDS_TO_SETTLE, unanswered};
+    pub use super::base::{NO_DEADLOCK, WELL_FORMED, repeated};
+    pub use super::properties::{no_time_passed, unsettled};
+    pub use super::quiescence::ROUNDS_TO_SETTLE;
+    pub use crate::released::violation::{
+        AtRest, PropertyChecker, Violation, stands_still, unanswered,
+    };
 }

@@ -10,8 +10,10 @@ use seedbed_support::plural::counted;
 
 use crate::process;
 use crate::world::state::World;
-use crate::world::step::{Action, ActionKind};
+use crate::world::step::{Transition, TransitionKind};
 use crate::world::system::{ClockUse, Instance};
+
+pub use crate::released::interpreter::{Refinement, at_scale_one, refine};
 
 /// A log that does not refine the model: the first step that is not enabled, and why.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -26,16 +28,16 @@ pub struct NotRefined {
 }
 
 /// A path of the checker, and the world at its end.
-pub struct Refinement {
+pub struct RefinedPath {
     /// The actions that are transitions, with the start first.
-    pub path: Vec<Action>,
+    pub path: Vec<Transition>,
     /// The world at the end.
     pub world: World,
 }
 
-impl fmt::Debug for Refinement {
+impl fmt::Debug for RefinedPath {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{:#?}", self.world.system.instance.trace(&self.path))?;
+        writeln!(f, "{:#?}", self.world.system.instance.stored_steps(&self.path))?;
         write!(f, "{:?}", self.world)
     }
 }
@@ -44,11 +46,16 @@ impl fmt::Debug for Refinement {
 ///
 /// # Errors
 /// At the first step that is not enabled.
-pub fn refine(instance: &Arc<Instance>, log: &[Action]) -> Result<Refinement, NotRefined> {
+pub fn refined_path(
+    instance: &Arc<Instance>,
+    log: &[Transition],
+) -> Result<RefinedPath, NotRefined> {
     let short = follow(instance, log, World::ticks_left);
     if !instance.timed() || instance.machine.clock_use() == ClockUse::Unread {
         return short;
     }
+    // A node may have noticed the ticks that were left out. The shorter path is preferred only if
+    // it ends in the same world.
     let whole = follow(instance, log, World::ticks_possible)?;
     Ok(short.ok().filter(|short| short.world == whole.world).unwrap_or(whole))
 }
@@ -56,19 +63,19 @@ pub fn refine(instance: &Arc<Instance>, log: &[Action]) -> Result<Refinement, No
 /// Replays a log, with at most `ticks_kept` ticks of each action in which time passes.
 fn follow(
     instance: &Arc<Instance>,
-    log: &[Action],
+    log: &[Transition],
     ticks_kept: fn(&World) -> u32,
-) -> Result<Refinement, NotRefined> {
-    let refuse = |step: usize, action: &Action, reason: &str| NotRefined {
+) -> Result<RefinedPath, NotRefined> {
+    let refuse = |step: usize, action: &Transition, reason: &str| NotRefined {
         step,
-        action: instance.words(action),
+        action: instance.stored_step(action),
         reason: reason.to_owned(),
     };
     let Some((start, rest)) = log.split_first() else {
-        let start = ActionKind::Start.into();
+        let start = TransitionKind::Start.into();
         return Err(refuse(0, &start, "the log is empty"));
     };
-    let world = World::started(instance, &start.choices).filter(|(_, begun)| begun == start);
+    let world = World::initial_with(instance, &start.choices).filter(|(_, begun)| begun == start);
     let (mut world, _) =
         world.ok_or_else(|| refuse(0, start, "the scenario has no such initial state"))?;
     let mut path = vec![start.clone()];
@@ -86,31 +93,31 @@ fn follow(
         }
         path.push(action);
     }
-    Ok(Refinement { path, world })
+    Ok(RefinedPath { path, world })
 }
 
 /// An action with the ticks that are kept; `None` if it is a tick of which nothing is left.
 fn kept(
     world: &World,
-    action: &Action,
+    action: &Transition,
     ticks_kept: fn(&World) -> u32,
-) -> Result<Option<Action>, String> {
-    if let ActionKind::Tick(ticks) = action.did {
+) -> Result<Option<Transition>, String> {
+    if let TransitionKind::Tick(ticks) = action.kind {
         if ticks > world.ticks_allowed() {
             let allowed = counted(world.ticks_allowed(), "tick");
             return Err(format!("an event is urgent after {allowed}"));
         }
         let ticks = ticks.min(ticks_kept(world));
-        return Ok((ticks > 0).then(|| ActionKind::Tick(ticks).into()));
+        return Ok((ticks > 0).then(|| TransitionKind::Tick(ticks).into()));
     }
     Ok(Some(action.clone()))
 }
 
 /// The same log at one tick a unit. Times are rounded down, which keeps inclusive bounds.
-pub fn at_scale_one(log: &[Action], scale: u32) -> Vec<Action> {
+pub fn in_whole_units(log: &[Transition], scale: u32) -> Vec<Transition> {
     let (mut elapsed, mut floored) = (0u64, Vec::with_capacity(log.len()));
     for action in log {
-        let ActionKind::Tick(ticks) = action.did else {
+        let TransitionKind::Tick(ticks) = action.kind else {
             floored.push(action.clone());
             continue;
         };
@@ -118,7 +125,7 @@ pub fn at_scale_one(log: &[Action], scale: u32) -> Vec<Action> {
         elapsed += u64::from(ticks);
         let units = elapsed / u64::from(scale) - before;
         if let Some(units) = u32::try_from(units).ok().filter(|units| *units > 0) {
-            floored.push(ActionKind::Tick(units).into());
+            floored.push(TransitionKind::Tick(units).into());
         }
     }
     floored

@@ -10,10 +10,10 @@ use std::fmt::Write;
 
 use crate::library::Library;
 use crate::process;
-use crate::protocol::identity::{Audit, NONDETERMINISTIC, StateClasses};
+use crate::protocol::identity::{Audit, StateClasses};
 use crate::protocol::{Outputs, Surroundings};
-use crate::world::digest_of;
-use crate::world::panics::{Author, by, caught};
+use crate::world::panics::{Author, by, catch};
+use crate::world::{Cause, Finding, digest_of};
 
 use super::Adapter;
 use super::classes::{Class, ClassId, Classes, Edge, Graph, Split, outcomes};
@@ -101,10 +101,10 @@ impl<'g, L: Library> Auditor<'g, L> {
 
     /// Runs the real node along a path, and notes a difference.
     fn follow(&mut self, path: &[&'g Edge<L>]) {
-        if self.audit.paths.is_multiple_of(PATHS_BETWEEN_POLLS) && self.audit.stopped.is_none() {
-            self.audit.stopped = process::within_budget(self.bytes_max, 0).err();
+        if self.audit.paths.is_multiple_of(PATHS_BETWEEN_POLLS) && !self.audit.has_stopped() {
+            self.audit.shortage = process::check_resources(self.bytes_max, 0).err();
         }
-        if self.audit.stopped.is_some() {
+        if self.audit.has_stopped() {
             return;
         }
         self.audit.paths += 1;
@@ -117,8 +117,8 @@ impl<'g, L: Library> Auditor<'g, L> {
         if !merges(found.merge, self.classes) {
             let [.., last] = &found.test[..] else { unreachable!("a first step never differs") };
             let node = found.merge.past.node;
-            self.audit.stopped = Some(format!(
-                "{NONDETERMINISTIC}: after the same inputs, {node} has another outcome of \
+            self.audit.nondeterminism = Some(format!(
+                "after the same inputs, {node} has another outcome of \
                  {last}: {}",
                 self.last_outcome(&found.merge.past, &found.test)
             ));
@@ -134,7 +134,8 @@ impl<'g, L: Library> Auditor<'g, L> {
     fn first_difference(&mut self, path: &[&Edge<L>]) -> Option<usize> {
         let (past, later) = (&path[0].past, path[1..].iter().map(|edge| &edge.past.stimulus));
         let real = outcomes(past, later, &self.surroundings);
-        let real = real.map_err(|panic| self.audit.stopped = Some(panic)).ok()?;
+        let real =
+            real.map_err(|panic| self.audit.nondeterminism = Some(difference(panic))).ok()?;
         self.audit.steps += past.steps().len() + real.len();
         (1..path.len()).find(|step| real.get(step - 1) != Some(&path[*step].outcome))
     }
@@ -171,7 +172,7 @@ impl<'g, L: Library> Auditor<'g, L> {
             let Outputs { effects, questions } = outputs.expect("a test has a step");
             format!("the effects {effects:?}{questions}, and the view {:?}", replay.view())
         };
-        caught(|| by(Author::Node(past.node), run)).unwrap_or_else(|panic| panic)
+        catch(|| by(Author::Node(past.node), run)).unwrap_or_else(|panic| panic.reason)
     }
 }
 
@@ -192,14 +193,18 @@ impl<L: Library> StateClasses for Classes<L> {
     }
 
     fn nondeterminism(&self) -> Option<String> {
-        let panic = self.graph().nondeterminism.clone()?;
-        Some(match panic.find(NONDETERMINISTIC) {
-            Some(begin) => panic[begin..].to_owned(),
-            None => format!("{NONDETERMINISTIC}: when its inputs were repeated, {panic}"),
-        })
+        self.graph().nondeterminism.clone().map(difference)
     }
 
     fn audit(&self, walks: usize, bytes_max: Option<u64>) -> Audit {
         audit(&mut self.graph(), walks, bytes_max)
+    }
+}
+
+/// What has differed when steps were repeated that had not panicked at first.
+fn difference(panic: Finding) -> String {
+    match panic.cause {
+        Cause::Nondeterminism(difference) => difference,
+        _ => format!("when its inputs were repeated, {}", panic.reason),
     }
 }

@@ -11,8 +11,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use crate::library::{Context, Library};
 use crate::protocol::{Bugs, CallId, Effect, Layers, NodeId, Surroundings, Topology};
-use crate::world::digest_of;
-use crate::world::panics::{Author, by, caught};
+use crate::world::panics::{Author, by, catch};
+use crate::world::{Finding, digest_of};
 
 use super::Adapter;
 use super::past::{Event, Past, Replay, StimulusOf, outcome};
@@ -35,7 +35,7 @@ pub(super) struct Graph<L: Library> {
     pub boots: BTreeMap<u64, Edge<L>>,
     pub surroundings: Option<OwnedSurroundings<L>>,
     /// The panic of the first step that could not be repeated.
-    pub nondeterminism: Option<String>,
+    pub nondeterminism: Option<Finding>,
 }
 
 /// A test, and a subtree for each of its outcomes.
@@ -119,16 +119,16 @@ pub(super) fn outcomes<'s, L: Library>(
     past: &Past<L>,
     steps: impl IntoIterator<Item = &'s StimulusOf<L>>,
     surroundings: &Surroundings<'_, Adapter<L>>,
-) -> Result<Vec<u64>, String> {
+) -> Result<Vec<u64>, Finding> {
     let author = Author::Node(past.node);
-    let mut replay = caught(|| by(author, || Replay::of(past, surroundings)))?;
+    let mut replay = catch(|| by(author, || Replay::of(past, surroundings)))?;
     let mut outcomes = Vec::new();
     let run = || {
         for step in steps {
             outcomes.push(outcome(&replay.take(step), &replay.view()));
         }
     };
-    let _ = caught(|| by(author, run));
+    let _ = catch(|| by(author, run));
     Ok(outcomes)
 }
 
@@ -151,7 +151,7 @@ impl<L: Library> Classes<L> {
         // A new step is taken twice, so that nondeterminism is reported with both outcomes.
         let repeat = || _ = Replay::with_view(&past, view, &ctx.surroundings());
         if graph.nondeterminism.is_none() {
-            graph.nondeterminism = caught(|| by(Author::Node(past.node), repeat)).err();
+            graph.nondeterminism = catch(|| by(Author::Node(past.node), repeat)).err();
         }
         let pending = origin.map(|class| class.pending.clone()).unwrap_or_default().after(&past);
         let key = (past.node, view.clone(), ctx.disk().clone(), pending.clone());

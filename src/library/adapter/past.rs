@@ -3,10 +3,11 @@
 use std::fmt::{self, Debug, Display, Formatter};
 use std::sync::Arc;
 
+use crate::check::Stop;
 use crate::library::{Input, Library};
-use crate::protocol::identity::NONDETERMINISTIC;
 use crate::protocol::{CallId, Effect, NodeId, Observed, Outputs, Surroundings};
-use crate::world::digest_of;
+use crate::world::panics::abort;
+use crate::world::{Cause, digest_of};
 
 use super::Adapter;
 
@@ -181,10 +182,12 @@ impl<'a, L: Library> Replay<'a, L> {
 #[cold]
 fn differs<L: Library>(step: &Past<L>, what: &str, then: &dyn Debug, now: &dyn Debug) -> ! {
     let (node, number, stimulus) = (step.node, step.steps().len() - 1, &step.stimulus);
-    panic!(
-        "{NONDETERMINISTIC}: {node}'s step {number} since its boot, {stimulus}, first {what} \
+    let difference = format!(
+        "{node}'s step {number} since its boot, {stimulus}, first {what} \
          {then:?}, and after the same inputs {now:?}"
-    )
+    );
+    let message = Stop::NondeterministicLibrary(difference.clone()).to_string();
+    abort(Cause::Nondeterminism(difference), message)
 }
 
 impl<M: Debug, T: Debug, O: Debug, D: Debug> Display for Stimulus<M, T, O, D> {

@@ -7,7 +7,7 @@ use seedbed_engine::model::{Interning, LiveNodes, LiveState, Sent, Step, Values}
 use crate::protocol::{Circumstances, NodeId, Protocol};
 use crate::scenario::{Node, Property};
 use crate::world::panics::{Author, by};
-use crate::world::{Context, Running, System};
+use crate::world::{Running, StepContext, System};
 
 use super::Typed;
 use super::step::Outbox;
@@ -40,7 +40,7 @@ impl<P: Protocol> LiveNodes for Nodes<P> {
         &mut self,
         step: Step<'_>,
         interning: Interning,
-        ctx: &mut Context,
+        ctx: &mut StepContext,
         circumstances: Option<&mut Circumstances>,
     ) -> bool {
         let node = &mut self.states[step.me.index()];

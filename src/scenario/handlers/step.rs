@@ -27,7 +27,7 @@ impl<P: Protocol> Outbox<P> {
         typed: &Typed<P>,
         node: &mut Option<P>,
         step: Step<'_>,
-        ctx: &mut world::Context,
+        ctx: &mut world::StepContext,
         circumstances: Option<&mut Circumstances>,
     ) -> bool {
         let (Typed { scenario, definition, nodes }, values) = (typed, step.values);
@@ -40,7 +40,7 @@ impl<P: Protocol> Outbox<P> {
         }
         let disk = values.disks.get(ctx.disk.0);
         let ctx = buffer.context((step.me, *nodes), &scenario.config, disk, &mut ctx.chooser);
-        let ctx = ctx.with(&scenario.declared.bugs, definition.params.topology);
+        let ctx = ctx.with(&scenario.declared.bugs, definition.settings.topology);
         let ctx = &mut ctx.within_layers(&definition.layers, circumstances);
         ctx.retries = step.retries;
         match input(values, sent, step.input) {
@@ -64,7 +64,7 @@ impl<P: Protocol> Outbox<P> {
         &mut self,
         values: &Values,
         interning: Interning,
-        ctx: &mut world::Context,
+        ctx: &mut world::StepContext,
     ) {
         let Outbox { buffer, sent } = self;
         let ret = |ret: P::Ret| Ret(values.rets.number(ret));
@@ -72,21 +72,21 @@ impl<P: Protocol> Outbox<P> {
         for effect in buffer.effects.drain(..) {
             ctx.effects.push(match effect {
                 Effect::Send(to, msg) if interning.msgs => {
-                    world::Effect::Send(to, Msg(values.msgs.number(msg)))
+                    world::StepEffect::Send(to, Msg(values.msgs.number(msg)))
                 }
-                Effect::Send(to, msg) => world::Effect::Send(to, Msg(number_sent(sent, msg))),
+                Effect::Send(to, msg) => world::StepEffect::Send(to, Msg(number_sent(sent, msg))),
                 Effect::Save(disk) if interning.disks => {
-                    world::Effect::Save(Disk(values.disks.number(disk)))
+                    world::StepEffect::Save(Disk(values.disks.number(disk)))
                 }
                 Effect::Save(disk) => {
-                    world::Effect::Save(Disk(values.disks.fresh_number(Box::new(disk))))
+                    world::StepEffect::Save(Disk(values.disks.fresh_number(Box::new(disk))))
                 }
-                Effect::Sync => world::Effect::Sync,
-                Effect::Arm(armed, delay) => world::Effect::Arm(timer(armed), delay),
-                Effect::Disarm(armed) => world::Effect::Disarm(timer(armed)),
-                Effect::Item(call, item) => world::Effect::Item(call, ret(item)),
-                Effect::Reply(call, outcome) => world::Effect::Reply(call, outcome.map(ret)),
-                Effect::Mark(mark) => world::Effect::Mark(mark),
+                Effect::Sync => world::StepEffect::Sync,
+                Effect::Arm(armed, delay) => world::StepEffect::Arm(timer(armed), delay),
+                Effect::Disarm(armed) => world::StepEffect::Disarm(timer(armed)),
+                Effect::Item(call, item) => world::StepEffect::Item(call, ret(item)),
+                Effect::Reply(call, outcome) => world::StepEffect::Reply(call, outcome.map(ret)),
+                Effect::Mark(mark) => mark.into(),
             });
         }
     }

@@ -15,9 +15,9 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
 use stateright::Model;
 
-use crate::check::CheckOptions;
 use crate::check::bfs::{Sink, Worker as Expands};
 use crate::check::scc::components;
+use crate::check::{CheckOptions, Stop};
 use crate::process;
 
 use super::worker::{Event, Shared, Transition, Worker};
@@ -62,13 +62,15 @@ pub fn never<A: Acting, C: Sync, H: Past>(
     actors: &Actors<A, C, H>,
     property: usize,
     options: CheckOptions,
-) -> Result<Option<Discovery<ActionOf<A>>>, String> {
+) -> Result<Option<Discovery<ActionOf<A>>>, Stop> {
     // The interner is new and used by one thread, so that the result depends on no other thread.
     let shared = Shared::new(actors);
     let mut worker = Worker::new(&shared, Vec::new());
     let (region, end) = explore(&shared, &mut worker, property, options)?;
     let retrace = |stem, cycle| match retrace(&shared, &worker, stem, cycle) {
-        None => Err("an `eventually` property is decided by a path that can't be replayed".into()),
+        None => Err(Stop::Undecided(
+            "an `eventually` property is decided by a path that can't be replayed".to_owned(),
+        )),
         found => Ok(found),
     };
     if let Some(end) = end {
@@ -86,7 +88,7 @@ fn explore<A: Acting, C: Sync, H: Past>(
     worker: &mut Worker<'_, A, C, H>,
     property: usize,
     options: CheckOptions,
-) -> Result<(Region, Option<u32>), String> {
+) -> Result<(Region, Option<u32>), Stop> {
     let (model, mut region) = (shared.model(), Region::default());
     for system in model.init_states().iter().filter(|start| Model::within_boundary(model, start)) {
         let record = shared.record_of(system);
@@ -95,13 +97,13 @@ fn explore<A: Acting, C: Sync, H: Past>(
     let (mut next, mut met) = (0, 0);
     while next < region.states.len() {
         if options.states_max.is_some_and(|most| met > most) {
-            return Err(
+            return Err(Stop::Undecided(
                 "the search reached its state limit before it decided an `eventually` property"
                     .to_owned(),
-            );
+            ));
         }
         if next.is_multiple_of(PATIENCE) {
-            process::within_budget(options.bytes_max, 0)?;
+            process::check_resources(options.bytes_max, 0)?;
         }
         let mut successors = Successors::default();
         worker.expand(&region.states[next].clone(), &mut successors);

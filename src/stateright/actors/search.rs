@@ -89,7 +89,7 @@ impl<A: Acting, C: Sync, H: Past> Search<'_, A, C, H> {
                 self.commit_counts();
             }
             if unreplayable.is_some() || limit.is_some() {
-                return limit.or(unreplayable);
+                return limit.map(|stop| stop.to_string()).or(unreplayable);
             }
             if self.bfs.is_done() {
                 return None;
@@ -123,7 +123,7 @@ impl<A: Acting, C: Sync, H: Past> Search<'_, A, C, H> {
                 match eventually::never(actors, n, options) {
                     Ok(Some(found)) => drop(self.discoveries.insert(property.name, found)),
                     Ok(None) => {}
-                    Err(reason) => return Some(reason),
+                    Err(reason) => return Some(reason.to_string()),
                 }
             }
         }

@@ -9,6 +9,7 @@ use stateright::actor::{
 };
 use stateright::{Expectation, Model};
 
+use crate::check::Stop;
 use crate::check::bfs::{All, Sink, Step as Steps, Worker as Expands};
 use crate::check::state::growth::{Growth, busiest_link};
 use crate::check::state::memo::{CacheIndex, CacheSlot, NOTHING};
@@ -180,7 +181,7 @@ impl<A: Acting, C: Sync, H: Past> Expands for Worker<'_, A, C, H> {
     }
 
     /// This also judges the properties on the whole state.
-    fn audit(&mut self, record: &[u8]) -> Option<String> {
+    fn audit(&mut self, record: &[u8]) -> Option<Stop> {
         let mut remembered = All::default();
         self.expand(record, &mut remembered);
         let (model, system) = (self.shared.model(), self.system());
@@ -188,7 +189,7 @@ impl<A: Acting, C: Sync, H: Past> Expands for Worker<'_, A, C, H> {
         steps.retain(|(_, next)| Model::within_boundary(model, next));
         let steps = steps.into_iter().map(|(action, next)| (action, self.shared.record_of(&next)));
         if let Some(difference) = remembered.difference(steps, |action| format!("{action:?}")) {
-            return Some(difference);
+            return Some(Stop::Undecided(difference));
         }
         let history = self.state.parts[self.values.locals.len()] as usize;
         let mut known = model.properties.iter().zip(&self.verdicts);
@@ -196,11 +197,13 @@ impl<A: Acting, C: Sync, H: Past> Expands for Worker<'_, A, C, H> {
             let known = verdicts.get(history).copied().flatten();
             known.is_some_and(|known| known != (property.condition)(model, &system))
         });
-        differs.map(|(property, _)| format!("`{}` reads more than the history", property.name))
+        let (property, _) = differs?;
+        Some(Stop::Undecided(format!("`{}` reads more than the history", property.name)))
     }
 
-    fn disagreement(&self) -> Option<String> {
-        self.shared.names.read().expect("no thread panics with names").disagreement.clone()
+    fn disagreement(&self) -> Option<Stop> {
+        let names = self.shared.names.read().expect("no thread panics with names");
+        names.disagreement.clone().map(Stop::InconsistentTraits)
     }
 
     fn most_varied(&self) -> (String, Growth) {

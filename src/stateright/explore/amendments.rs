@@ -97,7 +97,7 @@ impl Amendments {
             Some((before, action)) => {
                 let marks = Wording::of(before).step(before, action).marks;
                 let marks = marks.iter().map(|mark| format!("mark: {mark}"));
-                let changes = step::changes_by(before, action, walk.world());
+                let changes = step::changes_of(before, action, walk.world());
                 changes.all().cloned().chain(marks).collect()
             }
         };

@@ -72,7 +72,7 @@ pub fn explore(
     listener: TcpListener,
     steps: String,
 ) -> Result<(), Unbindable> {
-    explore_named("unnamed scenario", instance, listener, &steps)
+    explore_named("unnamed scenario", &Instance::entered(instance), listener, &steps)
 }
 
 /// Serves the explorer like [`explore`], with the scenario's name on its page.
@@ -85,7 +85,7 @@ pub(crate) fn explore_named(
     // stateright binds this port itself, so it has to be free again.
     let inner = listen((Ipv4Addr::LOCALHOST, 0).into())?.local_addr().expect("it is bound");
     let amendments = Amendments::new(WorldModel::for_explorer(instance), name, steps);
-    let scenario = json!({ "name": name, "settings": instance.params.to_string() });
+    let scenario = json!({ "name": name, "settings": instance.settings().to_string() });
     let additions =
         markup::page_with_assets(include_str!("additions.html"), &[ASSETS], &[], &scenario);
     let elsewhere = Elsewhere::new();

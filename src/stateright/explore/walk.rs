@@ -4,7 +4,7 @@
 use stateright::Model;
 
 use crate::stateright::WorldModel;
-use crate::world::{Action, ActionKind, Wording, World};
+use crate::world::{Transition, TransitionKind, Wording, World};
 
 /// The indices in a path's address. `None` if it has something else.
 pub(super) fn indices(address: &str) -> Option<Vec<usize>> {
@@ -21,13 +21,13 @@ pub(super) struct Walk<'a> {
     model: &'a WorldModel,
     pub(super) indices: Vec<usize>,
     /// Each state, with the action that is taken in it.
-    pub(super) path: Vec<(World, Option<Action>)>,
+    pub(super) path: Vec<(World, Option<Transition>)>,
 }
 
 impl<'a> Walk<'a> {
     /// The paths that have only a start.
     pub(super) fn starts(model: &'a WorldModel) -> impl Iterator<Item = Walk<'a>> {
-        World::starts(&model.space.instance).enumerate().map(move |(index, (world, _))| {
+        World::initial_states(&model.space.instance).enumerate().map(move |(index, (world, _))| {
             let path = vec![(model.with_marks_taken(world), None)];
             Walk { model, indices: vec![index], path }
         })
@@ -50,15 +50,15 @@ impl<'a> Walk<'a> {
     }
 
     /// The actions that can come next, in the order of their indices.
-    pub(super) fn enabled(&self) -> Vec<Action> {
+    pub(super) fn enabled(&self) -> Vec<Transition> {
         let mut actions = Vec::new();
         self.model.actions(self.world(), &mut actions);
-        actions
+        actions.iter().map(|action| self.world().transition(action)).collect()
     }
 
     /// Takes the enabled action that has this index. `None` if the model ignores it.
-    pub(super) fn push(&mut self, index: usize, action: Action) -> Option<()> {
-        let next = self.model.next_state(self.world(), action.clone())?;
+    pub(super) fn push(&mut self, index: usize, action: Transition) -> Option<()> {
+        let next = self.model.next_state(self.world(), action.clone().into())?;
         self.path.last_mut()?.1 = Some(action);
         self.path.push((next, None));
         self.indices.push(index);
@@ -75,7 +75,7 @@ impl<'a> Walk<'a> {
     }
 
     /// The last step, with the state before it. `None` at the start.
-    pub(super) fn last_step(&self) -> Option<(&World, &Action)> {
+    pub(super) fn last_step(&self) -> Option<(&World, &Transition)> {
         let (before, action) = self.path.iter().nth_back(1)?;
         Some((before, action.as_ref()?))
     }
@@ -84,10 +84,11 @@ impl<'a> Walk<'a> {
     pub(super) fn words(&self) -> String {
         let wording = Wording::of(self.world());
         let actions = self.path.iter().rev().filter_map(|(_, action)| action.as_ref());
-        let ticks = actions.take_while(|action| matches!(action.did, ActionKind::Tick(_))).count();
+        let ticks =
+            actions.take_while(|action| matches!(action.kind, TransitionKind::Tick(_))).count();
         match self.last_step() {
-            None => wording.action(&ActionKind::Start.into()),
-            Some(_) if ticks > 0 => wording.action(&ActionKind::Tick(ticks as u32).into()),
+            None => wording.action(&TransitionKind::Start.into()),
+            Some(_) if ticks > 0 => wording.action(&TransitionKind::Tick(ticks as u32).into()),
             Some((before, action)) => wording.step(before, action).sentence,
         }
     }

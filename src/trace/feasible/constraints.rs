@@ -4,12 +4,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use seedbed_engine::released_timers;
 use seedbed_support::sorting::CompactSort;
 
-use crate::protocol::{CallId, Chooser, Delay, Mark, NodeId, Reading};
+use crate::protocol::{CallId, Delay, Mark, NodeId, Reading};
 use crate::world::{
-    Action, ActionKind, Clocks, Context, EffectSink, Env, InFlight, Instance, Msg, PacketKind,
-    Refused, Status, System, Tearing, Timer, Words, World,
+    Clocks, EffectSink, InFlight, Instance, Msg, PacketKind, Refused, Status, StepContext, StepEnv,
+    System, Tearing, Timer, Transition, TransitionKind, Words, World,
 };
 
 use super::solver::{Bound, Choice};
@@ -61,7 +62,7 @@ pub(super) struct Arrival {
     pub(super) time: usize,
     /// The last step after which it may arrive.
     pub(super) last: usize,
-    pub(super) action: Action,
+    pub(super) action: Transition,
 }
 
 /// The bounds so far, and what is still pending.
@@ -124,7 +125,7 @@ impl TimingConstraints {
     /// Updates what is enabled after a step.
     fn update_enabled(&mut self, system: &System) {
         let is_up = |node: NodeId| system.node(node).status == Status::Up;
-        let holds = system.instance.params.in_flight == InFlight::Held;
+        let holds = system.instance.settings().in_flight == InFlight::Held;
         let is_held = |from, to| holds && system.blocked(from, to);
         let step = self.step;
         let mut choices = Vec::new();
@@ -150,12 +151,12 @@ impl TimingConstraints {
     }
 
     /// Replays one step of a trace.
-    pub(super) fn act(&mut self, system: &mut System, action: &Action) -> Result<(), Refused> {
+    pub(super) fn act(&mut self, system: &mut System, action: &Transition) -> Result<(), Refused> {
         let instance = Arc::clone(&system.instance);
-        let out = &mut Context::new(Chooser::listed(action.choices.clone()));
+        let out = &mut StepContext::replaying(action);
         let tearing = action.torn.map_or(Tearing::Not, Tearing::At);
-        let env = &mut Env { machine: instance.machine(), out, pending: self };
-        system.act(action.did, tearing, env)?;
+        let env = &mut StepEnv { machine: instance.machine(), out, pending: self };
+        system.perform(action.kind, tearing, env)?;
         if instance.has_connections() {
             self.discard_undeliverable(system);
         }
@@ -198,7 +199,7 @@ impl TimingConstraints {
             messages: Vec::new(),
             timers: Vec::new(),
             pauses: Vec::new(),
-            called: vec![None; bounds.params.clients as usize],
+            called: vec![None; bounds.settings().clients as usize],
             partitioned: 0,
             set_out: BTreeMap::new(),
             times: steps,
@@ -246,7 +247,7 @@ impl TimingConstraints {
                 continue;
             };
             let (from, to, msg) = wait.what;
-            let action = Action::from(ActionKind::Deliver(from, to, msg));
+            let action = Transition::from(TransitionKind::Deliver(from, to, msg));
             let runs = if wait.able == Some(wait.born) {
                 without_effect(worlds, &wait, &action)
             } else {
@@ -275,11 +276,11 @@ impl TimingConstraints {
 fn without_effect(
     worlds: &[World],
     wait: &Wait<(NodeId, NodeId, Msg)>,
-    action: &Action,
+    action: &Transition,
 ) -> Vec<(usize, usize)> {
     let mut runs: Vec<(usize, usize)> = Vec::new();
     for (step, world) in worlds.iter().enumerate().skip(wait.born) {
-        if world.allows(action) {
+        if world.is_enabled_with_effect(action) {
             continue;
         }
         match runs.last_mut() {
@@ -328,7 +329,7 @@ impl EffectSink for TimingConstraints {
 
     /// A client gives up a call only after `patience`.
     fn given_up(&mut self, client: usize, call: CallId) {
-        let least = i64::from(self.bounds.ticks(self.bounds.params.patience));
+        let least = i64::from(self.bounds.ticks(self.bounds.settings().patience));
         if let Some(born) = self.called[client] {
             let why = format!("{call} is cancelled after at least {least}");
             let bound = Bound { later: born, earlier: self.step, most: -least, why };
@@ -353,7 +354,7 @@ impl EffectSink for TimingConstraints {
     }
 
     fn paused(&mut self, node: NodeId) {
-        let most = i64::from(self.bounds.ticks(self.bounds.params.pause));
+        let most = i64::from(self.bounds.ticks(self.bounds.settings().pause));
         let most = (most > 0).then_some(most);
         let (born, able) = (self.step, Some(self.step));
         self.pauses.push(Wait { what: node, born, begins: born, able, least: 0, most });
@@ -368,7 +369,7 @@ impl EffectSink for TimingConstraints {
 
     fn sent(&mut self, from: NodeId, to: NodeId, msg: Msg) {
         let ticks = |units| i64::from(self.bounds.ticks(units));
-        let (least, most) = match self.bounds.params.delay {
+        let (least, most) = match self.bounds.settings().delay {
             _ if from == to => (0, Some(0)),
             Some((least, most)) => (ticks(least), Some(ticks(most))),
             None => (0, None),
@@ -379,9 +380,9 @@ impl EffectSink for TimingConstraints {
 
     fn armed(&mut self, node: NodeId, timer: Timer, delay: Delay) {
         self.disarmed(node, timer);
-        let params = &self.bounds.params;
-        let drift = match params.clocks {
-            Clocks::Bounded => i64::from(self.bounds.ticks(params.drift)),
+        let settings = self.bounds.settings();
+        let drift = match settings.clocks {
+            Clocks::Bounded => i64::from(self.bounds.ticks(settings.drift)),
             _ => 0,
         };
         let ticks = |units| i64::from(self.bounds.ticks(units));
@@ -416,8 +417,10 @@ impl EffectSink for TimingConstraints {
 
     fn marked(&mut self, _: NodeId, _: Mark) {}
 
+    released_timers!();
+
     /// The times are not known yet, so only the names of the timers mean something.
-    fn show_timers(&self, node: NodeId, out: &mut Context) {
+    fn read_timers(&self, node: NodeId, out: &mut StepContext) {
         if self.bounds.has_connections() {
             let own = self.timers.iter().filter(|wait| wait.what.0 == node);
             out.timers.clear();

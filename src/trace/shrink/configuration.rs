@@ -6,11 +6,11 @@ use seedbed_support::sorting::CompactSort;
 
 use crate::protocol::NodeId;
 use crate::trace::rename::Cast;
-use crate::trace::{lenient_replay, reseed};
-use crate::world::refine::at_scale_one;
-use crate::world::{Action, ActionKind, Budget, Draws, Faults, Instance, Params};
+use crate::trace::{reseed, substitute};
+use crate::world::refine::in_whole_units;
+use crate::world::{Budget, Budgets, Draws, Settings, Transition, TransitionKind};
 
-use super::{Broken, SHORT, Search, Shrinker, Size, caller, is_call};
+use super::{FailingRun, SHORT, Search, Shrinker, Size, caller, is_call};
 
 /// The maximum number of renamings for each smaller world.
 const RENAMINGS_MAX: usize = 200;
@@ -18,30 +18,29 @@ const RENAMINGS_MAX: usize = 200;
 impl Shrinker<'_> {
     /// Reduces the scale to one tick per unit of time, and rounds times down.
     pub(super) fn scale_to_one(&mut self) {
-        let scale = self.best.params.scale;
+        let scale = self.best.settings.scale;
         if scale > 1 {
-            let floored = at_scale_one(&self.best.actions, scale);
-            self.attempt_in(&Params { scale: 1, ..self.best.params.clone() }, &floored);
+            let floored = in_whole_units(&self.best.actions, scale);
+            self.attempt_in(&self.best.settings.with(|it| it.scale = 1), &floored);
         }
     }
 
     /// Lowers the fault budgets to what the run uses, and tries fewer clients, calls, nodes and
     /// units of time.
     pub(super) fn smaller_world(&mut self) {
-        let spent =
-            Params { faults: spent(&self.best, &self.instance), ..self.best.params.clone() };
+        let spent = self.best.settings.with(|it| it.faults = spent(&self.best));
         if self.search.worlds.with(&spent).is_none() {
             // The scenario needs some budget that the run does not use.
             for budget in Budget::ALL {
                 self.lower(|n| n.faults.of(budget), *spent.faults.clone().of(budget));
             }
-        } else if spent != self.best.params {
+        } else if spent != self.best.settings {
             self.try_params(&spent);
         }
         self.lower(|n| &mut n.clients, 1);
         self.lower(|n| &mut n.calls, 1);
         self.lower(|n| &mut n.nodes, self.search.nodes_min);
-        let times: [fn(&mut Params) -> &mut u32; 6] = [
+        let times: [fn(&mut Settings) -> &mut u32; 6] = [
             |n| &mut n.drift,
             |n| &mut n.skew,
             |n| &mut n.jump,
@@ -54,14 +53,14 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Lowers one parameter as far as the run allows: tries the least value, then a binary search.
-    fn lower(&mut self, param: impl Fn(&mut Params) -> &mut u32, least: u32) {
-        let mut params = self.best.params.clone();
-        let (mut low, mut high) = (least, *param(&mut params));
+    /// Lowers one setting as far as the run allows: tries the least value, then a binary search.
+    fn lower(&mut self, param: impl Fn(&mut Settings) -> &mut u32, least: u32) {
+        let mut settings = self.best.settings.clone();
+        let (mut low, mut high) = (least, *param(&mut settings));
         while low < high && self.has_budget() {
             let middle = if low == least { low } else { low + (high - low) / 2 };
-            *param(&mut params) = middle;
-            if self.try_params(&params) {
+            *param(&mut settings) = middle;
+            if self.try_params(&settings) {
                 high = middle;
             } else {
                 low = middle + 1;
@@ -69,64 +68,69 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Tries the same run in a world with other parameters. If these allow fewer calls, it also
+    /// Tries the same run in a world with other settings. If these allow fewer calls, it also
     /// tries to keep only each client's last calls, to make all calls first, and to remove the
     /// ticks.
-    pub(super) fn try_params(&mut self, params: &Params) -> bool {
+    pub(super) fn try_params(&mut self, settings: &Settings) -> bool {
         let run = self.best.actions.clone();
-        if self.replay_in(params, &run) {
+        if self.replay_in(settings, &run) {
             return true;
         }
-        let fewer = params.calls < self.best.params.calls;
+        let fewer = settings.calls < self.best.settings.calls;
         let variants =
-            || [with_last_calls(&run, params), with_calls_first(&run), without_ticks(&run)];
-        fewer && variants().iter().any(|variant| self.replay_in(params, variant))
+            || [with_last_calls(&run, settings), with_calls_first(&run), without_ticks(&run)];
+        fewer && variants().iter().any(|variant| self.replay_in(settings, variant))
     }
 
-    /// Accepts a run in a world with other parameters, if it shows the bug and is no larger.
-    fn replay_in(&mut self, params: &Params, wanted: &[Action]) -> bool {
-        let instance = self.search.worlds.with(params);
+    /// Accepts a run in a world with other settings, if it shows the bug and is no larger.
+    fn replay_in(&mut self, settings: &Settings, wanted: &[Transition]) -> bool {
+        let instance = self.search.worlds.with(settings);
         instance.is_some_and(|instance| self.try_world(&instance, wanted, Size::le))
     }
 
     /// Accepts a trace in another world, if it is smaller.
-    fn attempt_in(&mut self, params: &Params, wanted: &[Action]) -> bool {
-        let instance = self.search.worlds.with(params);
+    fn attempt_in(&mut self, settings: &Settings, wanted: &[Transition]) -> bool {
+        let instance = self.search.worlds.with(settings);
         instance.is_some_and(|instance| self.try_world(&instance, wanted, Size::lt))
     }
 
     /// Tries the same run with fewer clients and nodes, under other names.
     pub(super) fn fewer_participants(&mut self) {
-        let params = self.best.params.clone();
+        let settings = self.best.settings.clone();
         if self.best.actions.len() > SHORT {
             return;
         }
-        let cast = Cast::of(&self.best.actions, params.clients);
-        let callers = u32::try_from(cast.callers.len()).unwrap_or(params.clients);
-        let fewest = callers.max(1).min(params.clients);
-        for clients in fewest..=params.clients {
-            for nodes in self.search.nodes_min..=params.nodes {
-                let fewer = Params { clients, nodes, ..params.clone() };
-                if fewer != params && self.try_renamings(&fewer, &cast) {
+        let cast = Cast::of(&self.best.actions, settings.clients);
+        let callers = u32::try_from(cast.callers.len()).unwrap_or(settings.clients);
+        let fewest = callers.max(1).min(settings.clients);
+        for clients in fewest..=settings.clients {
+            for nodes in self.search.nodes_min..=settings.nodes {
+                let fewer = settings.with(|it| {
+                    it.clients = clients;
+                    it.nodes = nodes;
+                });
+                if fewer != settings && self.try_renamings(&fewer, &cast) {
                     return;
                 }
             }
         }
     }
 
-    /// Tries renamings in a world with these parameters, until one makes the run smaller.
-    fn try_renamings(&mut self, params: &Params, cast: &Cast) -> bool {
-        let Some(instance) = self.search.worlds.with(params) else { return false };
-        if instance.params != *params || !self.has_budget() {
+    /// Tries renamings in a world with these settings, until one makes the run smaller.
+    fn try_renamings(&mut self, settings: &Settings, cast: &Cast) -> bool {
+        let Some(instance) = self.search.worlds.with(settings) else { return false };
+        if instance.settings().without_optional() != settings.without_optional()
+            || !self.has_budget()
+        {
             return false;
         }
-        let (world, _) = lenient_replay::start(&instance, &self.best.actions[0].choices);
-        let calls = world.offers(Draws::First).into_iter().filter_map(|offer| match offer.did() {
-            ActionKind::Call(call, node, _) => Some((call.process.0.into(), node)),
+        let (world, _) = substitute::start(&instance, &self.best.actions[0].choices);
+        let calls = world.offers(Draws::First).into_iter().filter_map(|offer| match offer.kind() {
+            TransitionKind::Call(call, node, _) => Some((call.process.0.into(), node)),
             _ => None,
         });
         let homes: BTreeMap<u32, NodeId> = calls.collect();
-        let (run, clients) = (self.best.actions.clone(), self.instance.params.clients);
+        let (run, clients) = (self.best.actions.clone(), self.instance.settings().clients);
         cast.renamings(&homes, instance.nodes(), RENAMINGS_MAX).iter().any(|names| {
             let wanted: Vec<_> =
                 run.iter().filter_map(|step| names.rename(step, clients)).collect();
@@ -148,10 +152,11 @@ impl Shrinker<'_> {
     /// if it shrinks to a smaller size; the next round then uses still smaller worlds. Returns
     /// false if there is no smaller world.
     fn try_seeds(&mut self, scale: u32, fresh: &mut reseed::Fresh) -> bool {
-        let worlds = reseed::smaller_worlds(&self.best.params, &self.size(), self.search.nodes_min);
+        let worlds =
+            reseed::smaller_worlds(&self.best.settings, &self.size(), self.search.nodes_min);
         let round = fresh.next_round();
         for world in worlds.iter().filter(|world| reseed::has_turn(world, round)) {
-            let world = Params { scale, ..world.clone() };
+            let world = world.with(|it| it.scale = scale);
             for _ in 0..reseed::SEEDS {
                 if !self.may_reseed(fresh) || self.try_seed(&world, fresh) {
                     return true;
@@ -162,13 +167,13 @@ impl Shrinker<'_> {
     }
 
     /// Runs the next seed of a world. Returns whether its run has replaced the best one.
-    fn try_seed(&mut self, world: &Params, fresh: &mut reseed::Fresh) -> bool {
+    fn try_seed(&mut self, world: &Settings, fresh: &mut reseed::Fresh) -> bool {
         self.tried += 1;
         let Search { worlds, bug, .. } = self.search;
-        let Some(run) = fresh.run(|params| worlds.with(params), world, &bug.property) else {
+        let Some(run) = fresh.run(|settings| worlds.with(settings), world, &bug.property) else {
             return false;
         };
-        let instance = worlds.with(&run.params).expect("the seed has run in this world");
+        let instance = worlds.with(&run.settings).expect("the seed has run in this world");
         let mut other = Shrinker::of(self.search, &instance, run, fresh.events_left);
         other.truncate_at_violation();
         // A run whose replay does not show the bug has no states.
@@ -190,12 +195,12 @@ impl Shrinker<'_> {
 }
 
 /// Keeps only the last calls of each client.
-fn with_last_calls(run: &[Action], params: &Params) -> Vec<Action> {
+fn with_last_calls(run: &[Transition], settings: &Settings) -> Vec<Transition> {
     let mut left: BTreeMap<u32, u32> = BTreeMap::new();
     let mut kept: Vec<_> = run.iter().rev().cloned().collect();
     kept.retain(|action| {
-        let Some(client) = caller(action, params.clients) else { return true };
-        let left = left.entry(client).or_insert(params.calls);
+        let Some(client) = caller(action, settings.clients) else { return true };
+        let left = left.entry(client).or_insert(settings.calls);
         let stays = *left > 0;
         *left = left.saturating_sub(1);
         stays
@@ -205,21 +210,22 @@ fn with_last_calls(run: &[Action], params: &Params) -> Vec<Action> {
 }
 
 /// Moves all calls to the beginning.
-fn with_calls_first(run: &[Action]) -> Vec<Action> {
+fn with_calls_first(run: &[Transition]) -> Vec<Transition> {
     let mut moved = run.to_vec();
-    moved
-        .compact_sort_by_key(|action| (!matches!(action.did, ActionKind::Start), !is_call(action)));
+    moved.compact_sort_by_key(|action| {
+        (!matches!(action.kind, TransitionKind::Start), !is_call(action))
+    });
     moved
 }
 
 /// Removes all ticks.
-fn without_ticks(run: &[Action]) -> Vec<Action> {
-    let ticks = |action: &&Action| !matches!(action.did, ActionKind::Tick(_));
+fn without_ticks(run: &[Transition]) -> Vec<Transition> {
+    let ticks = |action: &&Transition| !matches!(action.kind, TransitionKind::Tick(_));
     run.iter().filter(ticks).cloned().collect()
 }
 
 /// The faults that a run uses.
-fn spent(run: &Broken, instance: &Instance) -> Faults {
+fn spent(run: &FailingRun) -> Budgets {
     // The number of late nodes stays: `joins` also says how many nodes are absent at the start.
-    Faults { joins: run.params.faults.joins, ..Faults::spent_in(instance.machine(), &run.actions) }
+    Budgets { joins: run.settings.faults.joins, ..Budgets::spent(&run.actions) }
 }

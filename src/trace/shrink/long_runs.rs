@@ -5,7 +5,7 @@
 
 use crate::protocol::NodeId;
 use crate::trace::saved::{Frame, Name, Outline};
-use crate::world::{Action, Params};
+use crate::world::Transition;
 
 use super::{SHORT, Shrinker, caller};
 
@@ -53,9 +53,9 @@ impl Shrinker<'_> {
         }
     }
 
-    fn groups_of(&self, action: &Action) -> Vec<Group> {
+    fn groups_of(&self, action: &Transition) -> Vec<Group> {
         let mut groups = Vec::from_iter(action.node().map(Group::Node));
-        groups.extend(caller(action, self.best.params.clients).map(Group::Client));
+        groups.extend(caller(action, self.best.settings.clients).map(Group::Client));
         if let Some(Outline { frame, name, .. }) = Outline::of(action, &self.instance) {
             if matches!(frame, Frame::Deliver(..) | Frame::Fire(_)) {
                 groups.push(Group::Source(frame));
@@ -88,8 +88,8 @@ impl Shrinker<'_> {
     /// clients have to finish, so that no piece can be left out before they have fewer calls.
     pub(super) fn few_calls(&mut self) {
         let mut calls = 1;
-        while calls <= self.best.params.calls / 2 && self.has_budget() {
-            if self.try_params(&Params { calls, ..self.best.params.clone() }) {
+        while calls <= self.best.settings.calls / 2 && self.has_budget() {
+            if self.try_params(&self.best.settings.with(|it| it.calls = calls)) {
                 return;
             }
             calls *= 2;

@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 use crate::trace::substitute::{self, take_nearest};
 use crate::world::{
-    Action, CALLS_RETURN, Draws, Instance, Kind, Params, PropertyChecker, Topic, Violation,
+    CALLS_RETURN, Cause, Draws, Evaluator, Finding, Instance, Kind, Settings, Topic, Transition,
     WELL_FORMED, World,
 };
 
@@ -44,7 +44,7 @@ enum Order {
 pub(super) struct Bug<'a> {
     worlds: &'a Worlds<'a>,
     pub(super) property: String,
-    kind: String,
+    kind: Option<Cause>,
     /// Whether a call hangs even if the clients make more calls.
     hangs_for_good: bool,
     /// Whether shrinking in the original configuration has left a fault.
@@ -62,14 +62,14 @@ struct Shape {
 }
 
 impl Shape {
-    fn of(params: &Params) -> Shape {
-        Shape { nodes: params.nodes, clients: params.clients, calls: params.calls }
+    fn of(settings: &Settings) -> Shape {
+        Shape { nodes: settings.nodes, clients: settings.clients, calls: settings.calls }
     }
 }
 
 impl<'a> Bug<'a> {
     /// The bug of a run of the original world.
-    pub(super) fn of(worlds: &'a Worlds<'a>, run: &[Action], violation: &Violation) -> Bug<'a> {
+    pub(super) fn of(worlds: &'a Worlds<'a>, run: &[Transition], violation: &Finding) -> Bug<'a> {
         let mut bug = Bug {
             worlds,
             property: violation.property.clone(),
@@ -80,7 +80,7 @@ impl<'a> Bug<'a> {
         };
         if bug.property == CALLS_RETURN {
             // In doubt, more is demanded of a smaller run.
-            bug.hangs_for_good = bug.outlasts_more_calls(&worlds.original.params, run)
+            bug.hangs_for_good = bug.outlasts_more_calls(worlds.original.settings(), run)
                 == Some(true)
                 || worlds.work.is_exceeded();
         }
@@ -93,14 +93,14 @@ impl<'a> Bug<'a> {
     }
 
     /// Whether a violation is of the same property and the same kind.
-    pub(super) fn is_like(&self, violation: &Violation) -> bool {
+    pub(super) fn is_like(&self, violation: &Finding) -> bool {
         violation.property == self.property && kind(&self.worlds.original, violation) == self.kind
     }
 
     /// Whether a run with [such a violation](Self::is_like) has the other traits, too. It is false
     /// if the budget was exceeded, now or when the run was found.
-    pub(super) fn is_shown_by(&self, instance: &Arc<Instance>, run: &[Action]) -> bool {
-        let is_relieved = || self.outlasts_more_calls(&instance.params, run) == Some(false);
+    pub(super) fn is_shown_by(&self, instance: &Arc<Instance>, run: &[Transition]) -> bool {
+        let is_relieved = || self.outlasts_more_calls(instance.settings(), run) == Some(false);
         let is_other = self.has_bug_of_its_own(instance) || self.hangs_for_good && is_relieved();
         !is_other && !self.worlds.work.is_exceeded()
     }
@@ -112,26 +112,25 @@ impl<'a> Bug<'a> {
         let may_differ =
             self.property == CALLS_RETURN || self.needs_fault.get() && self.property != WELL_FORMED;
         may_differ
-            && Shape::of(&instance.params) != Shape::of(&original.params)
+            && Shape::of(instance.settings()) != Shape::of(original.settings())
             && self.fails_in_plain_run(instance)
             && !self.fails_in_plain_run(original)
     }
 
     fn fails_in_plain_run(&self, instance: &Arc<Instance>) -> bool {
-        let shape = Shape::of(&instance.params);
+        let shape = Shape::of(instance.settings());
         if let Some(known) = self.plain_runs.borrow().get(&shape) {
             return *known;
         }
-        let property_checker = PropertyChecker::new(instance);
+        let evaluator = Evaluator::new(instance);
         let (start, _) = substitute::start(instance, &[]);
         // There are many candidates, but the one run of the original may take its time.
-        let is_original = shape == Shape::of(&self.worlds.original.params);
+        let is_original = shape == Shape::of(self.worlds.original.settings());
         let all_calls = (shape.clients * shape.calls) as usize;
         let turns = TURNS_MAX + if is_original { all_calls } else { 0 };
-        let end = continued(start, Order::Sequential, turns, |world| {
-            property_checker.so_far(world).is_some()
-        });
-        let violation = property_checker.examine(&end).or_else(|| end.hanging_calls());
+        let end =
+            continued(start, Order::Sequential, turns, |world| evaluator.so_far(world).is_some());
+        let violation = evaluator.examine(&end).or_else(|| end.calls_that_hang());
         let fails = violation.is_some_and(|violation| violation.property == self.property);
         if !self.worlds.work.is_exceeded() {
             self.plain_runs.borrow_mut().insert(shape, fails);
@@ -141,14 +140,17 @@ impl<'a> Bug<'a> {
 
     /// Whether a call that is open at the end of a run hangs even if the clients go on. `None` if
     /// the scenario has no world with more calls.
-    fn outlasts_more_calls(&self, params: &Params, run: &[Action]) -> Option<bool> {
+    fn outlasts_more_calls(&self, settings: &Settings, run: &[Transition]) -> Option<bool> {
         // A workload may also end at the horizon.
-        let horizon = params.horizon.max(self.worlds.original.params.horizon);
-        let longer = Params { calls: params.calls + MORE_CALLS, horizon, ..params.clone() };
+        let horizon = settings.horizon.max(self.worlds.original.settings().horizon);
+        let longer = settings.with(|it| {
+            it.calls = settings.calls + MORE_CALLS;
+            it.horizon = horizon;
+        });
         let instance = self.worlds.with(&longer)?;
         let (mut world, _) = substitute::start(&instance, &run.first()?.choices);
         for wish in &run[1..] {
-            if let Some(taken) = take_nearest(&world, wish, params.clients) {
+            if let Some(taken) = take_nearest(&world, wish, settings.clients) {
                 world = taken.next;
             }
         }
@@ -166,22 +168,14 @@ fn is_of_quiescence(instance: &Instance, property: &str) -> bool {
 }
 
 /// What tells violations of one property apart, without the values of a particular run.
-fn kind(instance: &Instance, violation: &Violation) -> String {
-    let reason = violation.reason.as_str();
-    if is_of_quiescence(instance, &violation.property) {
-        // The quiescent state is wrong, or there is none.
-        return reason.to_owned();
-    } else if violation.property != WELL_FORMED {
-        return String::new();
-    }
-    let Some((_, panic)) = reason.split_once(" panicked") else {
-        // As in "n0 sends 7 to n9, and there is no such node".
-        return reason.rsplit(", ").next().unwrap_or_default().to_owned();
-    };
-    // One place may panic for several reasons. A message names its reason before its values.
-    let (place, message) = panic.split_once(": ").unwrap_or((panic, ""));
-    let words = message.split(' ').take_while(|word| word.chars().all(char::is_alphabetic));
-    format!("{place}: {}", Vec::from_iter(words).join(" "))
+fn kind(instance: &Instance, violation: &Finding) -> Option<Cause> {
+    // A call that hangs is one bug, whether a deadlock or a single run shows it.
+    let has_kinds =
+        violation.property == WELL_FORMED || is_of_quiescence(instance, &violation.property);
+    has_kinds.then(|| match &violation.cause {
+        Cause::Nondeterminism(_) => Cause::Nondeterminism(String::new()),
+        cause => cause.clone(),
+    })
 }
 
 /// Continues a run without faults for so many turns, until `is_over`, or until no client goes on.
@@ -214,7 +208,7 @@ fn continued(
             Order::Sequential => 0,
         };
         match (0..clients).find_map(|n| next_call(&world, (first + n) % clients)) {
-            Some(call) => world.apply(&call).expect("an enabled action can be done"),
+            Some(call) => world.execute(&call).expect("an enabled action can be done"),
             None if world.system.clients == before => break,
             None => {}
         }
@@ -223,7 +217,7 @@ fn continued(
 }
 
 /// A client's next call, with the first choices that are possible.
-fn next_call(world: &World, client: usize) -> Option<Action> {
+fn next_call(world: &World, client: usize) -> Option<Transition> {
     let offers = world.offers_about(Topic::Call(client), Draws::First);
-    world.actions_near(offers.first()?, &[]).into_iter().next()
+    world.actions_near(offers.first()?, &[], &[]).into_iter().next()
 }

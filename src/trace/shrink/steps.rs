@@ -1,6 +1,6 @@
 //! The passes that remove or simplify steps, within one configuration.
 
-use crate::world::{Action, ActionKind, PropertyChecker};
+use crate::world::{Evaluator, Transition, TransitionKind};
 
 use super::{SHORT, Shrinker, caller};
 
@@ -13,8 +13,8 @@ impl Shrinker<'_> {
 
     /// Leaves out steps of a kind: all of them, then halves, and so on, down to the given number of
     /// parts. It begins at the end, since late steps depend on early ones.
-    pub(super) fn leave_out(&mut self, kind: fn(&Action) -> bool, parts: usize) {
-        let indices = |actions: &[Action]| -> Vec<usize> {
+    pub(super) fn leave_out(&mut self, kind: fn(&Transition) -> bool, parts: usize) {
+        let indices = |actions: &[Transition]| -> Vec<usize> {
             (1..actions.len()).filter(|n| kind(&actions[*n])).collect()
         };
         let mut chunk = indices(&self.best.actions).len();
@@ -39,13 +39,13 @@ impl Shrinker<'_> {
     /// then makes its earlier calls where it made the later ones. Detours deliver the messages that
     /// these need.
     pub(super) fn leave_out_calls(&mut self) {
-        let clients = self.best.params.clients;
+        let clients = self.best.settings.clients;
         if self.best.actions.len() > SHORT {
             return;
         }
         self.detours = true;
         for client in 0..clients {
-            let calls = |run: &[Action]| -> Vec<usize> {
+            let calls = |run: &[Transition]| -> Vec<usize> {
                 (0..run.len()).filter(|n| caller(&run[*n], clients) == Some(client)).collect()
             };
             for few in (1..=calls(&self.best.actions).len()).rev() {
@@ -65,7 +65,7 @@ impl Shrinker<'_> {
     pub(super) fn leave_out_overtime(&mut self) {
         let mut wanted = self.best.actions.clone();
         for (action, before) in wanted.iter_mut().skip(1).zip(&self.states) {
-            if let ActionKind::Tick(ticks) = &mut action.did {
+            if let TransitionKind::Tick(ticks) = &mut action.kind {
                 *ticks = before.ticks_left().min(*ticks);
             }
         }
@@ -78,15 +78,19 @@ impl Shrinker<'_> {
     pub(super) fn lower_values(&mut self) {
         for n in 0..self.best.actions.len() {
             let Some(action) = self.best.actions.get(n).cloned() else { return };
-            let smaller = match action.did {
-                ActionKind::Tick(ticks) if ticks > 1 => {
-                    vec![ActionKind::Tick(1).into(), ActionKind::Tick(ticks / 2).into()]
+            let smaller = match action.kind {
+                TransitionKind::Tick(ticks) if ticks > 1 => {
+                    vec![TransitionKind::Tick(1).into(), TransitionKind::Tick(ticks / 2).into()]
                 }
-                ActionKind::Jump(node, by) if by.abs() > 1 => {
-                    vec![ActionKind::Jump(node, by.signum()).into()]
+                TransitionKind::Jump(node, by) if by.abs() > 1 => {
+                    vec![TransitionKind::Jump(node, by.signum()).into()]
                 }
-                _ if action.choices.iter().any(|choice| *choice > 0) => {
-                    vec![Action { choices: vec![0; action.choices.len()], ..action }]
+                _ if action.choices.iter().any(|choice| *choice > 0)
+                    || !action.faults.is_empty()
+                    || action.survivors > 0 =>
+                {
+                    let choices = vec![0; action.choices.len()];
+                    vec![Transition { choices, torn: action.torn, ..action.kind.into() }]
                 }
                 _ => Vec::new(),
             };
@@ -102,16 +106,16 @@ impl Shrinker<'_> {
 
     /// Gives each tick a step of its own, as in the checker's runs.
     pub(super) fn split_ticks(&mut self) {
-        let apart = |action: &Action| match action.did {
-            ActionKind::Tick(ticks) => vec![ActionKind::Tick(1).into(); ticks as usize],
+        let apart = |action: &Transition| match action.kind {
+            TransitionKind::Tick(ticks) => vec![TransitionKind::Tick(1).into(); ticks as usize],
             _ => vec![action.clone()],
         };
         let run: Vec<_> = self.best.actions.iter().flat_map(apart).collect();
-        if self.best.params.scale == 1 && run != self.best.actions {
+        if self.best.settings.scale == 1 && run != self.best.actions {
             // This last replay needs no budget.
             self.steps_left = u64::MAX;
             self.search.worlds.work.grant(u64::MAX);
-            self.property_checker = PropertyChecker::new(&self.instance);
+            self.evaluator = Evaluator::new(&self.instance);
             if let Some(candidate) = self.lenient_replay(&self.instance.clone(), &run, 0) {
                 self.accept(candidate);
             }

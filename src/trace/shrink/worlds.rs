@@ -4,11 +4,11 @@ use std::cell::RefCell;
 use std::sync::Arc;
 
 use crate::trace::metered::metered;
-use crate::world::{Instance, Params, Work};
+use crate::world::{Instance, Settings, Work};
 
 /// The worlds that shrinking has visited. Each remembers its steps, and all share one budget.
 pub(super) struct Worlds<'a> {
-    build: &'a dyn Fn(&Params) -> Arc<Instance>,
+    build: &'a dyn Fn(&Settings) -> Arc<Instance>,
     /// The world of the original run.
     pub(super) original: Arc<Instance>,
     pub(super) work: Arc<Work>,
@@ -16,7 +16,7 @@ pub(super) struct Worlds<'a> {
 }
 
 struct Visited {
-    params: Params,
+    settings: Settings,
     /// `None` if the scenario has no such world.
     instance: Option<Arc<Instance>>,
 }
@@ -24,30 +24,32 @@ struct Visited {
 impl<'a> Worlds<'a> {
     /// The worlds that `build` makes. They have the values of `instance`, since a run moves from
     /// one world to the next. There is no budget yet.
-    pub(super) fn new(instance: &Instance, build: &'a dyn Fn(&Params) -> Arc<Instance>) -> Self {
+    pub(super) fn new(instance: &Instance, build: &'a dyn Fn(&Settings) -> Arc<Instance>) -> Self {
         let work = Work::of(0);
-        let original = metered(&build(&instance.params).sharing(instance), &work);
-        let first =
-            Visited { params: instance.params.clone(), instance: Some(Arc::clone(&original)) };
+        let original = metered(&build(instance.settings()).sharing(instance), &work);
+        let first = Visited {
+            settings: instance.settings().clone(),
+            instance: Some(Arc::clone(&original)),
+        };
         Worlds { build, original, work, visited: RefCell::new(vec![first]) }
     }
 
-    /// The world with these parameters; `None` if they don't fit the scenario.
-    pub(super) fn with(&self, params: &Params) -> Option<Arc<Instance>> {
-        if let Some(known) = self.visited.borrow().iter().rfind(|it| it.params == *params) {
+    /// The world with these settings; `None` if they don't fit the scenario.
+    pub(super) fn with(&self, settings: &Settings) -> Option<Arc<Instance>> {
+        if let Some(known) = self.visited.borrow().iter().rfind(|it| it.settings == *settings) {
             return known.instance.clone();
         }
-        let instance = self.built(params);
-        let visited = Visited { params: params.clone(), instance: instance.clone() };
+        let instance = self.built(settings);
+        let visited = Visited { settings: settings.clone(), instance: instance.clone() };
         self.visited.borrow_mut().push(visited);
         instance
     }
 
-    fn built(&self, params: &Params) -> Option<Arc<Instance>> {
-        params.validate().ok()?;
-        let instance = (self.build)(params).sharing(&self.original);
+    fn built(&self, settings: &Settings) -> Option<Arc<Instance>> {
+        settings.validate().ok()?;
+        let instance = (self.build)(settings).sharing(&self.original);
         // The original itself may not fit, as the world of a log of the runtime.
-        let misfit = |instance: &Instance| instance.fits().err().map(|why| why.to_string());
+        let misfit = |instance: &Instance| instance.validate().err().map(|why| why.to_string());
         let fits = misfit(&instance).is_none_or(|why| misfit(&self.original) == Some(why));
         fits.then(|| metered(&instance, &self.work))
     }

@@ -5,8 +5,8 @@ use serde_json::{Map, Value, json};
 use crate::protocol::NodeId;
 use crate::trace::diagram::{Call, Diagram, Fate, Kind, Message, Row};
 use crate::trace::listing::Listing;
-use crate::trace::{Replayed, step};
-use crate::world::panics::caught;
+use crate::trace::{ReplayedRun, step};
+use crate::world::panics::catch;
 use crate::world::{self, Armed, Disk, Interval, Liveness, NodeNames, Wording, Words, World};
 
 use super::values::Values;
@@ -19,13 +19,13 @@ pub(crate) struct Heading<'a> {
 }
 
 /// The data of a replayed run, which `listing` describes.
-pub(crate) fn data(heading: &Heading<'_>, replayed: &Replayed, listing: &Listing) -> Value {
+pub(crate) fn data(heading: &Heading<'_>, replayed: &ReplayedRun, listing: &Listing) -> Value {
     let diagram = listing.diagram().expect("a replayed run has a diagram");
     let wording = Wording::of(&replayed.path[0].0);
     let run = Run { replayed, diagram, wording: &wording };
     let mut values = Values::new(&wording);
     let violation = replayed.violation.as_ref().map(|violation| {
-        let (property, reason) = (&violation.property, listing.reason(violation));
+        let (property, reason) = (&violation.property, listing.reason(&violation.clone().into()));
         json!({ "property": property, "reason": reason, "details": listing.reasons() })
     });
     let cycle = replayed.cycle.and_then(|stem| diagram.rows.iter().position(|row| row.step > stem));
@@ -33,7 +33,7 @@ pub(crate) fn data(heading: &Heading<'_>, replayed: &Replayed, listing: &Listing
         "scenario": heading.scenario,
         "about": heading.about,
         "origin": heading.origin,
-        "settings": run.world(0).system.instance.params.to_string(),
+        "settings": run.world(0).system.instance.settings().to_string(),
         "timed": diagram.timed,
         "violation": violation,
         "notes": Vec::from_iter(listing.change().map(|change| format!("The trace was {change}."))),
@@ -129,7 +129,7 @@ fn kind_name(kind: Kind) -> &'static str {
 }
 
 struct Run<'a> {
-    replayed: &'a Replayed,
+    replayed: &'a ReplayedRun,
     diagram: &'a Diagram,
     wording: &'a Wording<'a>,
 }
@@ -253,8 +253,8 @@ fn sort_name(kind: world::Kind) -> &'static str {
 /// first violation, so monitors and histories hold here.
 fn status(world: &World, property: usize) -> &'static str {
     let (system, machine) = (&world.system, world.system.instance.machine());
-    let holds = || caught(|| machine.holds(property, system)) == Ok(true);
-    let is_owed = || caught(|| machine.is_owed(property, system)) != Ok(false);
+    let holds = || catch(|| machine.holds(property, system)) == Ok(true);
+    let is_owed = || catch(|| machine.is_owed(property, system)) != Ok(false);
     match system.instance.properties[property].kind {
         world::Kind::EachNode | world::Kind::EachPair | world::Kind::System => {
             if holds() {

@@ -3,6 +3,8 @@
 
 use std::sync::atomic::Ordering;
 
+use crate::check::Stop;
+
 use super::Bfs;
 use super::worker::{Sink, Worker};
 
@@ -21,13 +23,13 @@ impl Bfs {
     }
 
     /// Stops, because the model is not deterministic.
-    pub fn stop_as_nondeterministic(&self, why: String) {
+    pub fn stop_as_nondeterministic(&self, why: Stop) {
         *self.audit_failure.lock().expect("no thread panics with this") = Some(why);
         self.stopped.store(true, Ordering::Relaxed);
     }
 
     /// How the model has shown itself to be nondeterministic, if it has.
-    pub fn nondeterminism(&self, worker: &impl Worker) -> Option<String> {
+    pub fn nondeterminism(&self, worker: &impl Worker) -> Option<Stop> {
         let audit_failure =
             || self.audit_failure.lock().expect("no thread panics with this").clone();
         worker.disagreement().or_else(audit_failure)

@@ -5,8 +5,9 @@
 
 use std::sync::atomic::Ordering;
 
-use seedbed_support::plural::{counted, counted_as};
+use seedbed_support::plural::counted_as;
 
+use crate::check::Stop;
 use crate::process;
 
 use super::worker::Worker;
@@ -26,51 +27,52 @@ impl Bfs {
         true
     }
 
-    fn transition_limit(&self, transitions: usize) -> Option<String> {
+    fn transition_limit(&self, transitions: usize) -> Option<Stop> {
         let most = self.options.states_max?;
-        (transitions >= most).then(|| format!("the search stopped at {}", counted(most, "state")))
+        (transitions >= most).then_some(Stop::MaxStates(most))
     }
 
     /// Stops at a limit.
-    pub fn stop_at(&self, limit: String) {
+    pub fn stop_at(&self, limit: Stop) {
         self.reached_limit.get_or_init(|| limit);
         self.stopped.store(true, Ordering::Relaxed);
     }
 
     /// The limit that is reached now, if any.
-    pub(super) fn exceeded_limit(&self) -> Option<String> {
+    pub(super) fn exceeded_limit(&self) -> Option<Stop> {
         if let Some(limit) = self.transition_limit(self.transitions.load(Ordering::Relaxed)) {
             return Some(limit);
         }
         let bytes_max = self.options.bytes_max;
-        let is_short = |bytes| process::within_budget(bytes_max, bytes).is_err();
+        let is_short = |bytes| process::check_resources(bytes_max, bytes).is_err();
         self.store.shrink_if(|bytes| !process::interrupted() && is_short(bytes));
         if let Some(failure) = self.store.failure() {
-            return Some(failure);
+            return Some(Stop::Io(failure));
         }
         if self.store.is_full() {
-            return Some("the search stopped because its state tables are full".to_owned());
+            return Some(Stop::TablesFull);
         }
-        process::within_budget(bytes_max, self.store.bytes_ahead()).err()
+        process::check_resources(bytes_max, self.store.bytes_ahead()).err().map(Stop::from)
     }
 
     /// The reason to stop after the last level, or in the middle of it, if there is one. Then
     /// nothing that was found there counts.
-    pub fn cut_short(&mut self, worker: &impl Worker, found: &mut Found) -> Option<String> {
+    pub fn cut_short(&mut self, worker: &impl Worker, found: &mut Found) -> Option<Stop> {
         let depth = self.depth();
         let mut reason = self.nondeterminism(worker);
         if reason.is_none()
             && let Some(limit) = self.reached_limit.get().cloned().or_else(|| self.exceeded_limit())
         {
             let growth = self.growth(worker);
-            reason = Some(format!("{limit}; states beyond depth {depth} are not counted{growth}"));
+            let uncounted = format!("; states beyond depth {depth} are not counted{growth}");
+            reason = Some(limit.explained("", &uncounted));
         }
         self.is_cut = reason.is_some();
         if self.is_cut {
             *found = Found::default();
             return reason;
         }
-        self.is_too_deep().then(|| format!("the search stopped at depth {depth}"))
+        self.is_too_deep().then_some(Stop::MaxDepth(depth))
     }
 
     /// What may grow for ever: the messages on a link, or else the state of a node.

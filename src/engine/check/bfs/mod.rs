@@ -19,6 +19,7 @@ mod worker;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, OnceLock};
 
+use crate::check::Stop;
 use crate::process::Progress;
 
 use super::CheckOptions;
@@ -76,9 +77,9 @@ pub struct Bfs {
     full_audit_transitions: usize,
     stopped: AtomicBool,
     /// The limit because of which it stopped. Memory may be free again afterwards.
-    reached_limit: OnceLock<String>,
+    reached_limit: OnceLock<Stop>,
     /// A difference between the cache and the interpreter, if there is one.
-    audit_failure: Mutex<Option<String>>,
+    audit_failure: Mutex<Option<Stop>>,
 }
 
 impl Bfs {
@@ -169,7 +170,7 @@ impl Bfs {
             self.store.settle();
         }
         if let Some(failure) = self.store.failure() {
-            self.stop_at(failure);
+            self.stop_at(Stop::Io(failure));
         }
     }
 

@@ -1,6 +1,7 @@
 //! What the search needs of a model: a worker that expands states, and passes their successors to a
 //! sink.
 
+use crate::check::Stop;
 use crate::check::state::growth::Growth;
 use crate::check::state::ids::ValueId;
 use crate::check::state::vector::SleepSet;
@@ -52,13 +53,13 @@ pub trait Worker: Send {
     fn flag_candidates(&mut self, decides: impl FnMut(usize));
 
     /// Expands a state again without the cache, and describes the difference.
-    fn audit(&mut self, packed: &[u8]) -> Option<String>;
+    fn audit(&mut self, packed: &[u8]) -> Option<Stop>;
 
     /// Where the `Ord`, `Hash` and `Eq` of the model's types contradict each other, if they do.
-    fn disagreement(&self) -> Option<String>;
+    fn disagreement(&self) -> Option<Stop>;
 
     /// Why the last state was not expanded as a whole, if memory ran out within it.
-    fn out_of_memory(&self) -> Option<&String> {
+    fn out_of_memory(&self) -> Option<&Stop> {
         None
     }
 

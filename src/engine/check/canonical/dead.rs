@@ -29,7 +29,7 @@ use crate::check::state::shared::Shared;
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
 use crate::protocol::NodeId;
-use crate::world::{Content, DigestMap, Fate, Msg, Part, Renaming, Sort, Status, Topic, World};
+use crate::world::{Component, DigestMap, Fate, Msg, Part, Renaming, Sort, Status, Topic, World};
 
 /// A node's part, and the id of its value.
 pub type NodeValue = (Part, ValueId);
@@ -44,10 +44,10 @@ const CRASHES: u32 = 1 << CALLS;
 
 impl Spent {
     /// What is spent according to one part.
-    fn of(content: &Content) -> Spent {
+    fn of(content: &Component) -> Spent {
         match content {
-            Content::Left(left) if left.crashes == 0 => Spent(CRASHES),
-            Content::Calls(calls) => {
+            Component::Left(left, _) if left.crashes == 0 => Spent(CRASHES),
+            Component::Calls(calls) => {
                 let each = CALLS / calls.clients.len().max(1);
                 let made = calls.clients.iter().map(|it| (1 << each.min(it.made.into())) - 1);
                 Spent(made.enumerate().fold(0, |bits, (n, made)| bits | made << (n * each)))
@@ -58,13 +58,13 @@ impl Spent {
 
     /// What must not be spent for a step to happen.
     pub fn needed_by(before: &World, after: &World) -> Spent {
-        let calls = |world: &World| Spent::of(&world.content(Part::Calls)).0;
+        let calls = |world: &World| Spent::of(&world.component(Part::Calls)).0;
         let calls = if before.system.clients == after.system.clients {
             0
         } else {
             calls(after) & !calls(before)
         };
-        Spent(if after.system.left.crashes < before.system.left.crashes {
+        Spent(if after.system.budgets().crashes < before.system.budgets().crashes {
             calls | CRASHES
         } else {
             calls
@@ -79,7 +79,7 @@ impl Spent {
 
     /// This, and the same under every renaming.
     fn images(self, shared: &Shared) -> impl Iterator<Item = Spent> {
-        let clients = shared.instance.params.clients as usize;
+        let clients = shared.instance.settings().clients as usize;
         let each = CALLS / clients.max(1);
         let image = move |by: &Renaming| {
             let moved =
@@ -191,7 +191,7 @@ impl Dead {
                 let (shows, it) =
                     (tables.shared.reductions.shows_budgets, tables.content(parts, part));
                 let has_faults =
-                    matches!(&**it, Content::Left(it) if it.losses | it.duplicates > 0);
+                    matches!(&**it, Component::Left(it, _) if it.losses | it.duplicates > 0);
                 (!shows || !has_faults).then(|| Spent::of(it))
             })
         };
@@ -277,9 +277,9 @@ fn is_ignored(tables: &mut Tables<'_>, at: NodeValue, id: MsgId) -> bool {
         Status::Paused => Topic::Resume(flight.to),
     };
     let (world, mut actions) = (tables.world(&parts, &[]), Vec::new());
-    world.actions_about(topic, &mut actions);
+    world.transitions_about(topic, &mut actions);
     let ignores = |up: World| up.fate(&flight) == Fate::InVain;
-    actions.iter().filter(|it| it.torn.is_none()).all(|it| world.after(it).is_ok_and(ignores))
+    actions.iter().filter(|it| it.torn.is_none()).all(|it| world.next_state(it).is_ok_and(ignores))
 }
 
 /// What is known about one state of a node.

@@ -6,7 +6,7 @@ pub(super) mod dead;
 pub(super) mod symmetry;
 
 use crate::protocol::NodeId;
-use crate::world::{Content, Part, Partition, World};
+use crate::world::{Component, Part, Partition, World};
 
 use super::state::ids::ValueId;
 use super::state::memo::{Memo, memoize};
@@ -94,9 +94,10 @@ impl<'a> Canonicalizer<'a> {
 #[cold]
 fn first_equal(tables: &mut Tables<'_>, parts: &[ValueId]) -> ValueId {
     let (shared, nodes) = (tables.shared, tables.shared.instance.nodes());
-    let mut content = Content::clone(tables.content(parts, Part::Partition));
-    if let Content::Partition(Some(ours), _) = &mut content {
-        let mut all = Partition::all(&shared.instance.params.partition_kinds, nodes).into_iter();
+    let mut content = Component::clone(tables.content(parts, Part::Partition));
+    if let Component::Partition(Some(ours), _) = &mut content {
+        let mut all =
+            Partition::all(&shared.instance.settings().partition_kinds, nodes).into_iter();
         *ours = all.find(|other| other.equals(*ours, nodes)).unwrap_or(*ours);
     }
     shared.interner_mut().parts[Part::Partition.index()].intern(content)

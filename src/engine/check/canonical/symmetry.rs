@@ -29,7 +29,7 @@ use std::sync::Arc;
 
 use seedbed_support::sorting::CompactSort;
 
-use crate::check::fallback::NOT_SYMMETRIC;
+use crate::check::Stop;
 use crate::check::reduce::InjectedBug;
 use crate::check::space::prompt;
 use crate::check::state::ids::{Id, LocalId, MsgId, ValueId};
@@ -40,7 +40,7 @@ use crate::check::state::tables::Tables;
 use crate::check::state::vector::{Order, SleepSet, StateVector};
 use crate::protocol::NodeId;
 use crate::world::{
-    Action, Content, InFlightMessage, Part, Renaming, Topic, Words, World, digest_of,
+    Component, InFlightMessage, Part, Renaming, Topic, Transition, Words, World, digest_of,
 };
 
 /// The image of a value under a renaming, ordered by its digest first.
@@ -252,8 +252,8 @@ impl Shared {
     pub fn images<'a>(
         &'a self,
         part: Part,
-        content: &'a Content,
-    ) -> impl Iterator<Item = (Part, Content)> + 'a {
+        content: &'a Component,
+    ) -> impl Iterator<Item = (Part, Component)> + 'a {
         let image = move |by: &Renaming| (by.part(part), content.renamed(&self.instance, by));
         self.reductions.renamings.iter().map(image)
     }
@@ -262,9 +262,9 @@ impl Shared {
     /// search gives no verdict.
     pub fn is_broken(&self, packed: &[u8]) -> bool {
         let world = self.world_of(packed);
-        let found = self.property_checker.examine(&world);
+        let found = self.evaluator.examine(&world);
         for by in &self.reductions.renamings {
-            let image = self.property_checker.examine(&world.renamed(by));
+            let image = self.evaluator.examine(&world.renamed(by));
             if image.is_some() != found.is_some() {
                 let property = image.or(found).map_or(String::new(), |broken| broken.property);
                 self.refuse(by, &format!("\"{property}\" has a different result"));
@@ -282,7 +282,7 @@ impl Shared {
     /// Notes that the scenario's claim of symmetry is wrong.
     pub fn refuse(&self, by: &Renaming, why: &str) {
         let mut interner = self.interner_mut();
-        let reason = || format!("{NOT_SYMMETRIC}: with {by}, {why}");
+        let reason = || Stop::NotSymmetric(format!("with {by}, {why}"));
         interner.refuted.get_or_insert_with(reason);
     }
 }
@@ -293,13 +293,13 @@ pub fn difference<'a>(
     renamings: &'a [Renaming],
     world: &World,
     topic: Topic,
-    steps: &[(Action, World)],
+    steps: &[(Transition, World)],
 ) -> Option<(&'a Renaming, String)> {
     let instance = &world.system.instance;
     renamings.iter().find_map(|by| {
         let twin = world.renamed(by);
         let mut actions = Vec::new();
-        twin.actions_about(by.topic(topic), &mut actions);
+        twin.transitions_about(by.topic(topic), &mut actions);
         let outcomes = actions.iter().map(|action| {
             without_reason(prompt::after(&twin, action).expect("an enabled action can be done"))
         });
@@ -312,7 +312,7 @@ pub fn difference<'a>(
             }
             place.is_none()
         });
-        let shown = |action: &Action| {
+        let shown = |action: &Transition| {
             let node = action.node().and_then(|node| world.system.state(node));
             node.map_or(String::new(), |state| {
                 format!(" in the node state {}", instance.machine.words(state))
@@ -321,10 +321,14 @@ pub fn difference<'a>(
         let why = match (lost, outcomes.is_empty()) {
             (None, true) => return None,
             (Some((action, _)), _) => {
-                format!("`{}` has a different outcome{}", instance.words(action), shown(action))
+                format!(
+                    "`{}` has a different outcome{}",
+                    instance.stored_step(action),
+                    shown(action)
+                )
             }
             (None, false) => {
-                format!("other actions are enabled: {}", instance.trace(&actions).join("; "))
+                format!("other actions are enabled: {}", instance.stored_steps(&actions).join("; "))
             }
         };
         Some((by, why))

@@ -11,7 +11,7 @@ use crate::check::state::interner::Table;
 use crate::check::state::memo::{Memo, memoize};
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::hash_of_numbers;
-use crate::world::{Content, Part, World};
+use crate::world::{Component, Part, World};
 
 /// The number of slots at first, and at most. A breadth-first search leaves old projections behind.
 const SLOTS_MIN: usize = 1 << 6;
@@ -20,7 +20,7 @@ const SLOTS_MAX: usize = 1 << 15;
 /// The distinct projections of one part's values.
 struct Projections {
     of_value: Memo<ValueId, ValueId>,
-    all: Table<Content, ValueId>,
+    all: Table<Component, ValueId>,
 }
 
 /// The results of one condition.
@@ -96,7 +96,7 @@ impl<T: Copy> ConditionCache<T> {
         for (index, loaded) in self.parts.iter_mut().enumerate() {
             if *loaded != parts[index] {
                 *loaded = parts[index];
-                world.set_content(Part::at(index), tables.content(parts, Part::at(index)));
+                world.set_component(Part::at(index), tables.content(parts, Part::at(index)));
             }
         }
         world

@@ -13,7 +13,9 @@ use std::hash::{BuildHasherDefault, Hash};
 use crate::check::scc;
 use crate::check::state::ids::{Id, MsgId, ValueId};
 use crate::check::state::interner::Interner;
-use crate::world::{ActionKind, Content, Digest, DigestMap, DigestSet, InFlightMessage, Interval};
+use crate::world::{
+    Component, Digest, DigestMap, DigestSet, InFlightMessage, Interval, TransitionKind,
+};
 
 /// A step without a fault, by the ids of all values and messages.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -34,14 +36,14 @@ impl LocalStep {
 }
 
 /// For each step, the steps that it makes urgent.
-pub type UrgentSteps = HashMap<ActionKind, HashSet<ActionKind>, BuildHasherDefault<Digest>>;
+pub type UrgentSteps = HashMap<TransitionKind, HashSet<TransitionKind>, BuildHasherDefault<Digest>>;
 
 /// Whether a step may lead at once to itself, perhaps through others. Only then can a finite world
 /// have a Zeno state, in which no time can pass any more.
 pub fn may_be_zeno(mut urgent: UrgentSteps) -> bool {
     loop {
         let before = urgent.len();
-        let leads_on: HashSet<ActionKind> = urgent.keys().copied().collect();
+        let leads_on: HashSet<TransitionKind> = urgent.keys().copied().collect();
         urgent.retain(|_, next| !next.is_disjoint(&leads_on));
         if urgent.is_empty() || urgent.len() == before {
             return !urgent.is_empty();
@@ -68,12 +70,12 @@ pub fn steps_in<'a, I: Iterator<Item = &'a LocalStep>>(
     interner: &Interner,
     time_passes: bool,
 ) -> impl Iterator<Item = &'a LocalStep> + use<'a, I> {
-    let mut values: Numbers<(u8, Content)> = Numbers(HashMap::default());
+    let mut values: Numbers<(u8, Component)> = Numbers(HashMap::default());
     let mut known: DigestMap<(u8, ValueId), ValueId> = DigestMap::default();
     let mut content = |part: u8, id: ValueId| {
         *known.entry((part, id)).or_insert_with(|| {
             let value = interner.parts[usize::from(part)].value(id);
-            values.of((part, if time_passes { value.timeless() } else { Content::clone(value) }))
+            values.of((part, if time_passes { value.timeless() } else { Component::clone(value) }))
         })
     };
     let mut messages: Numbers<InFlightMessage> = Numbers(HashMap::default());

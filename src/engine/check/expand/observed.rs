@@ -7,7 +7,7 @@ use std::hash::BuildHasherDefault;
 use crate::check::canonical::dead::{Move, Spent};
 use crate::check::state::ids::{MsgId, ValueId};
 use crate::protocol::NodeId;
-use crate::world::{Action, Digest, Part, World};
+use crate::world::{Digest, Part, Transition, World};
 
 use super::cache::Change;
 use super::cycles::{LocalSteps, UrgentSteps};
@@ -58,11 +58,11 @@ impl Observed {
     }
 
     /// Notes what a step of the interpreter shows.
-    pub fn note(&mut self, world: &World, action: &Action, next: &World) {
+    pub fn note(&mut self, world: &World, action: &Transition, next: &World) {
         self.marks.extend(next.waiting.marks.iter().map(|(_, mark)| mark.name));
-        let urgent = world.hurried(action, next);
+        let urgent = world.made_urgent(action, next);
         if !urgent.is_empty() {
-            self.urgent.entry(action.did).or_default().extend(urgent);
+            self.urgent.entry(action.kind).or_default().extend(urgent);
         }
     }
 }

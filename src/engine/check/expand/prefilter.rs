@@ -9,8 +9,8 @@ use crate::check::state::shared::Shared;
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
 use crate::protocol::NodeId;
-use crate::world::panics::caught;
-use crate::world::{Content, Kind, Part, Renaming, World};
+use crate::world::panics::catch;
+use crate::world::{Component, Kind, Part, Renaming, World};
 
 use super::conditions::ConditionCache;
 use super::pairs::Pairs;
@@ -40,7 +40,7 @@ impl Prefilter {
     }
 
     /// Whether the value of a part may violate a property by itself, under any renaming.
-    pub fn flags_part(shared: &Shared, part: Part, content: &Content) -> bool {
+    pub fn flags_part(shared: &Shared, part: Part, content: &Component) -> bool {
         let mut images = shared.images(part, content);
         may_violate(shared, part, content)
             || images.any(|(part, it)| may_violate(shared, part, &it))
@@ -98,9 +98,8 @@ impl Prefilter {
     fn flags_invariant(&mut self, tables: &mut Tables<'_>, parts: &[ValueId]) -> bool {
         let (shared, Some(systems)) = (tables.shared, &mut self.systems) else { return false };
         let is_broken = |world: &World| {
-            let broken =
-                || shared.property_checker.system(shared.instance.machine(), &world.system);
-            caught(|| broken().is_some()).unwrap_or(true)
+            let broken = || shared.evaluator.system(shared.instance.machine(), &world.system);
+            catch(|| broken().is_some()).unwrap_or(true)
         };
         let renamings = &shared.reductions.renamings;
         systems.get(tables, parts, |world| under_any_renaming(renamings, world, is_broken))
@@ -116,33 +115,31 @@ impl Prefilter {
             }
         }
         let flights = tables.flights_of(state);
-        let is_broken = |world: &World| shared.property_checker.at_rest(world).is_some();
+        let is_broken = |world: &World| shared.evaluator.at_rest(world).is_some();
         under_any_renaming(renamings, &tables.world(&state.parts, &flights), is_broken)
     }
 }
 
 /// Whether the value of a part may violate a property by itself.
-fn may_violate(shared: &Shared, part: Part, content: &Content) -> bool {
-    let Shared { property_checker, instance, .. } = shared;
+fn may_violate(shared: &Shared, part: Part, content: &Component) -> bool {
+    let Shared { evaluator, instance, .. } = shared;
     match (part, content.node(), content.calls()) {
         (Part::Node(me), Some(node), _) => {
-            node.running(me).is_some_and(|node| !property_checker.is_fine_alone(node))
+            node.running(me).is_some_and(|node| !evaluator.is_fine_alone(node))
         }
-        (_, _, Some((history, _))) => {
-            property_checker.history(instance.machine(), history).is_some()
-        }
+        (_, _, Some((history, _))) => evaluator.history(instance.machine(), history).is_some(),
         _ => content.is_broken(),
     }
 }
 
 /// Whether two nodes violate no property together.
-pub fn are_fine(shared: &Shared, nodes: [(Part, &Content); 2]) -> bool {
+pub fn are_fine(shared: &Shared, nodes: [(Part, &Component); 2]) -> bool {
     let running = nodes.map(|(part, content)| match part {
         Part::Node(me) => content.node()?.running(me),
         _ => None,
     });
     let [Some(ours), Some(theirs)] = running else { return true };
-    shared.property_checker.are_fine_together(ours, theirs)
+    shared.evaluator.are_fine_together(ours, theirs)
 }
 
 /// Whether a predicate holds for a world or one of its images.

@@ -9,7 +9,7 @@ use crate::check::state::ids::{Id, LocalId, MsgId, PairKey, StepNumber, id_at};
 use crate::check::state::shared::Shared;
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::{Patch, StateVector};
-use crate::world::{ActionKind, Part, Topic};
+use crate::world::{Part, Topic, TransitionKind};
 
 use super::cache::{Step, TransitionInfo};
 use super::copies::Copies;
@@ -178,9 +178,9 @@ impl<'a> Successors<'a> {
     }
 
     /// Passes `state` to the sink after a step that only takes messages away.
-    pub fn hand_over_after(&mut self, did: ActionKind, sink: &mut impl Sink<TransitionInfo>) {
+    pub fn hand_over_after(&mut self, kind: TransitionKind, sink: &mut impl Sink<TransitionInfo>) {
         let is_owed = self.shared.instance.liveness().next().is_some();
-        let number = if is_owed { self.shared.number_of(did) } else { StepNumber::NO_FAULT };
+        let number = if is_owed { self.shared.number_of(kind) } else { StepNumber::NO_FAULT };
         self.hand_over(TransitionInfo { number, ..TransitionInfo::default() }, sink);
     }
 }

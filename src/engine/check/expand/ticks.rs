@@ -7,7 +7,7 @@ use crate::check::state::shared::Shared;
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::{Order, StateVector};
 use crate::process::growth::Announcing;
-use crate::world::{ActionKind, DigestMap, InFlight, InFlightMessage, Part};
+use crate::world::{DigestMap, InFlight, InFlightMessage, Part, TransitionKind};
 
 /// What one tick does.
 pub struct Ticks {
@@ -31,7 +31,7 @@ impl Ticks {
     /// Starts with an empty cache; `None` if no time passes in this world.
     pub fn new(shared: &Shared) -> Option<Ticks> {
         shared.instance.timed().then(|| Ticks {
-            number: shared.interner_mut().number_of(ActionKind::Tick(1), &[]),
+            number: shared.interner_mut().number_of(TransitionKind::Tick(1), &[]),
             parts: vec![Memo::default(); shared.parts()],
             flights: Memo::default(),
             locals: vec![Memo::default(); shared.layout.nodes],
@@ -86,7 +86,8 @@ impl Ticks {
             flight.value.wait.urgent() && *self.urgent.entry(key).or_insert_with(must_arrive)
         };
         let allows = || !tables.inbox(node, local).iter().any(&mut arrives_first);
-        if partition == ValueId::FIRST || tables.shared.instance.params.in_flight != InFlight::Held
+        if partition == ValueId::FIRST
+            || tables.shared.instance.settings().in_flight != InFlight::Held
         {
             memoize(&mut self.allows[node], local, allows)
         } else {
@@ -124,6 +125,6 @@ fn later(tables: &Tables<'_>, parts: &[ValueId], part: Part) -> Option<ValueId> 
     if matches!(part, Part::Node(node) if world.ticks_allowed_at(node) == 0) {
         return None;
     }
-    world.apply(&ActionKind::Tick(1).into()).expect("a tick is never refused");
+    world.execute(&TransitionKind::Tick(1).into()).expect("a tick is never refused");
     Some(tables.shared.interner_mut().intern_part(&world, part))
 }

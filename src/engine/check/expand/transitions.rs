@@ -11,7 +11,7 @@ use crate::check::state::shared::Shared;
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
 use crate::protocol::NodeId;
-use crate::world::{Action, Content, Fate, InFlight, Part, Topic, World};
+use crate::world::{Component, Fate, InFlight, Part, Topic, Transition, World};
 
 use super::cache::{Change, Enabled, Span, TransitionCache, TransitionInfo};
 use super::deltas::{Delta, Deltas, NodeDelta, Subject};
@@ -131,7 +131,7 @@ impl Steps {
     /// The first part of [`Steps::list`]: all topics but those that have only faults.
     #[inline(always)]
     pub fn list_without_faults(&mut self, tables: &mut Tables<'_>, state: &StateVector) {
-        let (parts, params) = (&state.parts[..], &tables.shared.instance.params);
+        let (parts, settings) = (&state.parts[..], tables.shared.instance.settings());
         for node in self.enabled_sets.with_queries() {
             let (at, base) =
                 (Local { node, id: state.locals[node] }, Part::Node(NodeId(node as u8)));
@@ -148,11 +148,11 @@ impl Steps {
         }
         let calls = parts[Part::Calls.index()];
         if self.is_idle.get(calls) != Some(true) {
-            let clients = 0..params.clients as usize;
+            let clients = 0..settings.clients as usize;
             let asked = clients.filter(|n| self.ask(tables, parts, Topic::Call(*n))).count();
             memoize(&mut self.is_idle, calls, || asked == 0);
         }
-        if params.faults.partitions > 0 {
+        if settings.faults.partitions > 0 {
             self.ask(tables, parts, Topic::Heal);
         }
     }
@@ -167,15 +167,15 @@ impl Steps {
     /// Whether any budget of faults is left.
     #[inline(always)]
     fn may_fail(&mut self, tables: &mut Tables<'_>, parts: &[ValueId]) -> bool {
-        let is_left = || **tables.content(parts, Part::Left) != Content::Left(Default::default());
+        let is_left = || **tables.content(parts, Part::Left) != Component::no_budgets();
         memoize(&mut self.may_fail, parts[Part::Left.index()], is_left)
     }
 
     fn list_faults(&mut self, tables: &mut Tables<'_>, state: &StateVector) {
-        let (parts, params) = (&state.parts[..], &tables.shared.instance.params);
+        let (parts, settings) = (&state.parts[..], tables.shared.instance.settings());
         for (node, local) in state.locals.iter().enumerate() {
             self.ask(tables, parts, Topic::Faults(NodeId(node as u8)));
-            if params.faults.losses | params.faults.duplicates == 0 {
+            if settings.faults.losses | settings.faults.duplicates == 0 {
                 continue;
             }
             for n in 0..tables.inbox(node, *local).len() {
@@ -185,12 +185,12 @@ impl Steps {
                 }
             }
         }
-        if params.faults.cancels > 0 {
-            for client in 0..params.clients as usize {
+        if settings.faults.cancels > 0 {
+            for client in 0..settings.clients as usize {
                 self.ask(tables, parts, Topic::Cancel(client));
             }
         }
-        if params.faults.partitions > 0 {
+        if settings.faults.partitions > 0 {
             self.ask(tables, parts, Topic::Partition);
         }
     }
@@ -279,9 +279,10 @@ impl Steps {
         let mut world = tables.world(parts, &[]);
         world.keep_only(subject.map(|id| tables.flight(id).value));
         let mut actions = Vec::new();
-        world.actions_about(topic, &mut actions);
+        world.transitions_about(topic, &mut actions);
         if let (Topic::Arrival(_), Some(id), Some(first)) = (topic, subject, actions.first())
             && first.choices.is_empty()
+            && first.faults.is_empty()
             && world.may_stay(tables.flight(id).value.from, tables.flight(id).value.to)
         {
             tables.note_fate(parts, id, Fate::Noticed);
@@ -394,7 +395,7 @@ fn cache_key_of(tables: &Tables<'_>, parts: &[ValueId], topic: Topic) -> (CacheK
 }
 
 /// A step of the interpreter, as a change of ids. It has no deltas yet.
-fn change_of(shared: &Shared, world: &World, action: &Action, next: &World) -> Change {
+fn change_of(shared: &Shared, world: &World, action: &Transition, next: &World) -> Change {
     let mut interner = shared.interner_mut();
     let (mut parts, mut is_candidate) = (Vec::new(), false);
     for part in Part::all(shared.instance.nodes()).filter(|part| !world.agrees(next, *part)) {

@@ -8,6 +8,7 @@
 //! bottom component of the graph is, and none of its states has an irreversible step. To find out
 //! whether there is one, a search may therefore stop at the first such step. Most states have one.
 
+use crate::check::Stop;
 use crate::check::expand::cache::TransitionInfo;
 use crate::check::state::ids::ValueId;
 use crate::check::state::tables::Tables;
@@ -63,7 +64,7 @@ impl<'w, 'a, 'c> StuckStates<'w, 'a, 'c> {
     ///
     /// # Errors
     /// If the memory runs out, or the process is interrupted.
-    pub fn is_stuck(&mut self, packed: &[u8]) -> Result<bool, String> {
+    pub fn is_stuck(&mut self, packed: &[u8]) -> Result<bool, Stop> {
         let DepthFirst { worker, query, .. } = &mut self.search;
         let tables = worker.tables();
         tables.shared.layout.read(packed, &mut self.state);

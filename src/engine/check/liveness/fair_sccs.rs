@@ -10,6 +10,7 @@
 //!
 //! The obligations that a space holds back are ignored here. That only makes more components fair.
 
+use crate::check::Stop;
 use crate::check::expand::cache::TransitionInfo;
 use crate::check::expand::conditions::ConditionCache;
 use crate::check::state::ids::ValueId;
@@ -17,7 +18,7 @@ use crate::check::state::shared::Shared;
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
 use crate::check::worker::Worker;
-use crate::world::panics::caught;
+use crate::world::panics::catch;
 use crate::world::{CALLS_RETURN, Instance, Liveness, System};
 
 use super::fairness::Fairness;
@@ -95,7 +96,7 @@ struct FairOpenScc<'a, 'c> {
 impl FairOpenScc<'_, '_> {
     #[inline]
     fn label(&mut self, tables: &mut Tables<'_>, parts: &[ValueId]) -> Option<Label> {
-        self.labels.get(tables, parts, |world| caught(|| self.property.label(&world.system)).ok())
+        self.labels.get(tables, parts, |world| catch(|| self.property.label(&world.system)).ok())
     }
 }
 
@@ -158,7 +159,7 @@ impl<'w, 'a, 'c> Proof<'w, 'a, 'c> {
     ///
     /// # Errors
     /// If the memory runs out, or the process is interrupted.
-    pub fn fails_at(&mut self, packed: &[u8], is_initial: bool) -> Result<bool, String> {
+    pub fn fails_at(&mut self, packed: &[u8], is_initial: bool) -> Result<bool, Stop> {
         let DepthFirst { worker, query, .. } = &mut self.search;
         worker.tables().unpack(packed, &mut self.state);
         let Some(label) = query.label(worker.tables(), &self.state.parts) else { return Ok(true) };

@@ -12,7 +12,7 @@ use std::collections::HashMap;
 
 use crate::check::state::ids::StepNumber;
 use crate::check::state::shared::Shared;
-use crate::world::ActionKind;
+use crate::world::TransitionKind;
 
 /// The number of an obligation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -24,17 +24,17 @@ pub struct Fairness {
     /// For each step of the interner, the obligations that it discharges. Its own comes first.
     steps: Vec<Vec<Obligation>>,
     /// The action of each obligation, and the obligation of each action.
-    actions: Vec<ActionKind>,
-    obligations: HashMap<ActionKind, Obligation>,
+    actions: Vec<TransitionKind>,
+    obligations: HashMap<TransitionKind, Obligation>,
 }
 
 impl Fairness {
     /// Learns the steps that were interned since the last call.
     pub fn update(&mut self, shared: &Shared) {
         for step in &shared.interner().steps.values()[self.steps.len()..] {
-            let (did, replaced) = &**step;
-            let timers = replaced.iter().map(|(node, timer)| ActionKind::Fire(*node, *timer));
-            let actions = std::iter::once(*did).chain(timers);
+            let (kind, replaced) = &**step;
+            let timers = replaced.iter().map(|(node, timer)| TransitionKind::Fire(*node, *timer));
+            let actions = std::iter::once(*kind).chain(timers);
             let discharged = actions.map(|action| self.obligation_of(action)).collect();
             self.steps.push(discharged);
         }
@@ -45,14 +45,14 @@ impl Fairness {
         step.index().is_none_or(|index| index < self.steps.len())
     }
 
-    pub fn obligation_of(&mut self, action: ActionKind) -> Obligation {
+    pub fn obligation_of(&mut self, action: TransitionKind) -> Obligation {
         *self.obligations.entry(action).or_insert_with(|| {
             self.actions.push(action);
             Obligation(self.actions.len() as u32 - 1)
         })
     }
 
-    pub fn action(&self, obligation: Obligation) -> ActionKind {
+    pub fn action(&self, obligation: Obligation) -> TransitionKind {
         self.actions[obligation.0 as usize]
     }
 

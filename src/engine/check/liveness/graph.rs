@@ -18,7 +18,7 @@ use crate::check::state::shared::Shared;
 use crate::check::state::vector::hash_of;
 use crate::check::store::Store;
 use crate::check::worker::Worker;
-use crate::check::{CheckOptions, scc};
+use crate::check::{CheckOptions, Stop, scc};
 use crate::process;
 use crate::world::World;
 
@@ -87,14 +87,14 @@ impl<'a> Graph<'a> {
         worker: &mut Worker<'w>,
         store: &'a Store,
         options: CheckOptions,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, Stop> {
         if let Some(obstacle) = store.not_whole() {
-            return Err(format!(
+            return Err(Stop::Undecided(format!(
                 "a liveness property may be violated, and to decide that needs all states in \
                  memory, but {obstacle}"
-            ));
+            )));
         } else if store.ends().iter().any(|end| u32::try_from(*end).is_err()) {
-            return Err("there are too many states for the graph".to_owned());
+            return Err(Stop::Undecided("there are too many states for the graph".to_owned()));
         }
         let mut graph = Graph {
             shared,
@@ -106,7 +106,10 @@ impl<'a> Graph<'a> {
             fairness: Fairness::default(),
             held_back: HashMap::new(),
         };
-        process::within_budget(options.bytes_max, (2 * size_of::<u32>() * store.states()) as u64)?;
+        process::check_resources(
+            options.bytes_max,
+            (2 * size_of::<u32>() * store.states()) as u64,
+        )?;
         graph.number();
         let mut edges = Vec::new();
         for state in graph.states() {
@@ -116,11 +119,11 @@ impl<'a> Graph<'a> {
                 .push(u32::try_from(edges.len()).expect("there are fewer edges than numbers"));
             if (state as usize).is_multiple_of(CHECK_INTERVAL) {
                 let next = process::bytes_to_double::<Edge>(edges.len(), edges.capacity());
-                process::within_budget(options.bytes_max, next)?;
+                process::check_resources(options.bytes_max, next)?;
             }
         }
         let analysis = edges.len() * size_of::<State>() + graph.first.len() * BYTES_TO_ANALYSE;
-        process::within_budget(options.bytes_max, analysis as u64)?;
+        process::check_resources(options.bytes_max, analysis as u64)?;
         graph.edges = edges;
         graph.fairness.update(shared);
         if shared.space.queues == Queues::Backpressure {
@@ -133,7 +136,7 @@ impl<'a> Graph<'a> {
 
     fn note_held_back(&mut self, state: State) {
         for action in self.shared.space.held_back(&self.world_of(state)) {
-            let obligation = self.fairness.obligation_of(action.did);
+            let obligation = self.fairness.obligation_of(action.kind);
             self.held_back.entry(state).or_default().push(obligation);
         }
     }

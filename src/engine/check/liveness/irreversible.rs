@@ -15,7 +15,7 @@ use crate::check::scc;
 use crate::check::state::ids::ValueId;
 use crate::check::state::shared::Shared;
 use crate::check::worker::Worker;
-use crate::world::{Content, Digest};
+use crate::world::{Component, Digest};
 
 /// For each part and each of its values, the number of the value's component.
 pub struct LocalComponents(Vec<Vec<u32>>);
@@ -27,11 +27,11 @@ impl LocalComponents {
             return None;
         }
         // Values that differ only in their remaining times are one vertex.
-        let mut vertices: HashMap<(usize, Content), u32, BuildHasherDefault<Digest>> =
+        let mut vertices: HashMap<(usize, Component), u32, BuildHasherDefault<Digest>> =
             HashMap::default();
         let (interner, mut vertex_of) = (shared.interner(), Vec::new());
         for (part, table) in interner.parts.iter().enumerate() {
-            let vertex = |value: &Content| {
+            let vertex = |value: &Component| {
                 let new = vertices.len() as u32;
                 *vertices.entry((part, value.timeless())).or_insert(new)
             };

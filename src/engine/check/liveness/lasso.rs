@@ -8,9 +8,10 @@
 
 use std::collections::BTreeSet;
 
+use crate::check::Stop;
 use crate::check::state::shared::{MARKS_MAX, Shared};
-use crate::world::panics::caught;
-use crate::world::{Action, Liveness, Violation, WELL_FORMED, World, repeated};
+use crate::world::panics::catch;
+use crate::world::{Cause, Finding, Liveness, Transition, WELL_FORMED, World, repeated};
 
 use super::fair_sccs::Property;
 use super::fairness::Obligation;
@@ -19,21 +20,21 @@ use super::graph::{Back, Edge, FAR, Graph, State};
 /// A run that violates a liveness property.
 pub struct Lasso {
     /// The violation.
-    pub violation: Violation,
+    pub violation: Finding,
     /// Its actions, with the start first.
-    pub trace: Vec<Action>,
+    pub trace: Vec<Transition>,
     /// The number of steps before the cycle; `None` if the run ends.
     pub cycle: Option<usize>,
 }
 
 /// The first liveness property that is violated in the graph of all states; or why that can't be
 /// judged.
-pub fn broken<'a>(shared: &'a Shared, graph: &'a Graph<'a>) -> Result<Option<Lasso>, String> {
+pub fn broken<'a>(shared: &'a Shared, graph: &'a Graph<'a>) -> Result<Option<Lasso>, Stop> {
     let marks = shared.liveness_mark_count();
     if marks > MARKS_MAX {
-        return Err(format!(
+        return Err(Stop::Undecided(format!(
             "the liveness properties use {marks} marks, but the limit is {MARKS_MAX}"
-        ));
+        )));
     }
     let mut judged = Property::all(&shared.instance).map(|property| {
         let checker = LivenessChecker::new(shared, graph, property);
@@ -42,12 +43,13 @@ pub fn broken<'a>(shared: &'a Shared, graph: &'a Graph<'a>) -> Result<Option<Las
             _ => checker.lasso(),
         }
     });
-    match caught(|| judged.find_map(|lasso| lasso)) {
+    match catch(|| judged.find_map(|lasso| lasso)) {
         Ok(found) => Ok(found),
         // If no state panics again, the condition is not pure, and nothing is known.
-        Err(reason) => {
-            LivenessChecker::of_panics(shared, graph).panicking().map(Some).ok_or(reason)
-        }
+        Err(panic) => LivenessChecker::of_panics(shared, graph)
+            .panicking()
+            .map(Some)
+            .ok_or(Stop::Undecided(panic.reason)),
     }
 }
 
@@ -81,7 +83,9 @@ impl<'a> LivenessChecker<'a> {
         let labels = graph.labels(|world| property.label(&world.system));
         let mut triggered = Vec::from_iter(labels.iter().map(|label| label.triggers));
         if property.liveness == Liveness::Eventually {
-            for start in shared.space.starts().filter_map(|(world, _)| graph.state_of(&world)) {
+            for start in
+                shared.space.initial_states().filter_map(|(world, _)| graph.state_of(&world))
+            {
                 triggered[start as usize] = true;
             }
         }
@@ -115,7 +119,7 @@ impl<'a> LivenessChecker<'a> {
 
     /// A shortest path to a state in which a condition of a liveness property panics.
     fn panicking(&self) -> Option<Lasso> {
-        let violation = |world: &World| self.shared.property_checker.so_far(world);
+        let violation = |world: &World| self.shared.evaluator.so_far(world);
         let panics = |state: &State| violation(&self.graph.world_of(*state)).is_some();
         let panics = self.graph.states().filter(panics).map(|state| (0, state));
         let near = self.back.distances(panics.collect(), |_, _| true);
@@ -198,7 +202,7 @@ impl<'a> LivenessChecker<'a> {
         self.walk_cycle(&mut walk, &fair_sccs);
         self.cut_loops(begin, walk.edges.split_off(before), &mut walk.trace);
         let length = walk.trace.len() - 1 - stem;
-        let violation = Violation::new(self.name, repeated(stem, length));
+        let violation = Finding::new(self.name, Cause::NoProgress, repeated(stem, length));
         Some(Lasso { violation, trace: walk.trace, cycle: (length > 0).then_some(stem) })
     }
 
@@ -245,7 +249,7 @@ impl<'a> LivenessChecker<'a> {
 
     /// Leaves out the loops of a cycle without which it is still fair, the longest first. `edges`
     /// are its edges, and its actions are the last ones of `trace`.
-    fn cut_loops(&self, begin: State, mut edges: Vec<Edge>, trace: &mut Vec<Action>) {
+    fn cut_loops(&self, begin: State, mut edges: Vec<Edge>, trace: &mut Vec<Transition>) {
         let obligations = self.obligations(begin);
         let is_fair = |edges: &[Edge]| {
             let discharged = |obligation: Obligation| {
@@ -285,7 +289,7 @@ impl<'a> LivenessChecker<'a> {
         let mut walk = Walk::to_nearest(self, &near)?;
         walk.down(&near, |_| true);
         let reason = format!("after the last step, \"{mark}\" can't be reached without a fault");
-        let violation = Violation::new(self.name, reason);
+        let violation = Finding::new(self.name, Cause::NoProgress, reason);
         Some(Lasso { violation, trace: walk.trace, cycle: None })
     }
 }
@@ -295,14 +299,14 @@ struct Walk<'j, 'a> {
     checker: &'j LivenessChecker<'a>,
     world: World,
     state: State,
-    trace: Vec<Action>,
+    trace: Vec<Transition>,
     edges: Vec<Edge>,
 }
 
 impl<'j, 'a> Walk<'j, 'a> {
     /// Starts in the initial state with the least distance; `None` if it can't be reached from any.
     fn to_nearest(checker: &'j LivenessChecker<'a>, near: &[u32]) -> Option<Self> {
-        let starts = checker.shared.space.starts().map(|(world, action)| {
+        let starts = checker.shared.space.initial_states().map(|(world, action)| {
             let state = checker.graph.state_of(&world).expect("every start is stored");
             Walk { checker, world, state, trace: vec![action], edges: Vec::new() }
         });
@@ -313,7 +317,7 @@ impl<'j, 'a> Walk<'j, 'a> {
     /// Takes the first action, in the world's order, whose edge is accepted.
     fn step(&mut self, pick: impl Fn(State, &Edge) -> bool) -> Edge {
         let LivenessChecker { shared, graph, .. } = self.checker;
-        let found = shared.space.steps(&self.world).find_map(|(action, next)| {
+        let found = shared.space.successors(&self.world).find_map(|(action, next)| {
             let number = shared.interner_mut().step_of(&action, &next);
             // The world can lose a dead message, and the graph can't.
             let to = graph.state_of(&next)?;

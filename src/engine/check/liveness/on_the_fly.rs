@@ -7,6 +7,7 @@
 
 use std::ops::Range;
 
+use crate::check::Stop;
 use crate::check::bfs::{Sink, Worker as _};
 use crate::check::expand::cache::TransitionInfo;
 use crate::check::state::ids::{StepNumber, ValueId};
@@ -179,7 +180,7 @@ impl<'w, 'a, Q: Query> DepthFirst<'w, 'a, Q> {
     ///
     /// # Errors
     /// If the memory runs out, or the process is interrupted.
-    pub fn reaches_goal(&mut self, root: &[u8]) -> Result<bool, String> {
+    pub fn reaches_goal(&mut self, root: &[u8]) -> Result<bool, Stop> {
         self.make_room();
         let root = self.states.intern(root, || Status::Unexplored);
         if let Status::Decided { reaches_goal } = *self.states.value(root) {
@@ -211,7 +212,7 @@ impl<'w, 'a, Q: Query> DepthFirst<'w, 'a, Q> {
         }
     }
 
-    fn search(&mut self, root: usize) -> Result<bool, String> {
+    fn search(&mut self, root: usize) -> Result<bool, Stop> {
         let mut has_goal = self.visit(root)?;
         while !has_goal && let Some(frame) = self.path.last_mut() {
             let Some(edge) = frame.remaining.next() else {
@@ -233,7 +234,7 @@ impl<'w, 'a, Q: Query> DepthFirst<'w, 'a, Q> {
 
     /// Expands a state, and makes it the end of the path. Returns whether an edge leads to a goal,
     /// or to a state that is known to reach one.
-    fn visit(&mut self, state: usize) -> Result<bool, String> {
+    fn visit(&mut self, state: usize) -> Result<bool, Stop> {
         self.expand(state)?;
         let (position, first_edge) = (self.stack.len() as u32, self.edges.len() as u32);
         *self.states.value_mut(state) = Status::OnStack(position);
@@ -244,7 +245,7 @@ impl<'w, 'a, Q: Query> DepthFirst<'w, 'a, Q> {
         Ok(has_goal)
     }
 
-    fn expand(&mut self, state: usize) -> Result<(), String> {
+    fn expand(&mut self, state: usize) -> Result<(), Stop> {
         self.expansions += 1;
         if self.expansions.is_multiple_of(CHECK_INTERVAL) {
             self.check_limits()?;
@@ -255,9 +256,11 @@ impl<'w, 'a, Q: Query> DepthFirst<'w, 'a, Q> {
         self.worker.out_of_memory().map_or(Ok(()), |limit| Err(limit.clone()))
     }
 
-    fn check_limits(&mut self) -> Result<(), String> {
+    fn check_limits(&mut self) -> Result<(), Stop> {
         if self.edges.len().max(self.states.len()) > NUMBERS_MAX {
-            return Err("there are too many states for cycle detection".to_owned());
+            return Err(Stop::Undecided(
+                "there are too many states for cycle detection".to_owned(),
+            ));
         }
         let edges = bytes_to_double::<Edge>(self.edges.len(), self.edges.capacity());
         self.worker.tables().shared.within_budget(edges.max(self.states.bytes_ahead()))

@@ -10,8 +10,8 @@
 
 use std::sync::Arc;
 
-use crate::check::space::{ENDLESS_QUEUE, LONG_QUEUE, Queues, Space};
-use crate::check::{CheckOptions, Checked, CountedCopies, Verdict};
+use crate::check::space::{Queues, Space};
+use crate::check::{CheckOptions, CheckOutcome, CountedCopies, SearchResult, Stop};
 use crate::world::{Instance, Kind, Liveness, World};
 
 use super::common::{self, STATES_AHEAD, Search};
@@ -24,15 +24,14 @@ pub(super) fn decided(
     instance: &Arc<Instance>,
     options: CheckOptions,
     search: Search<'_>,
-) -> Checked {
+) -> SearchResult {
     let exact = search(&Space::new(instance).with_queues(Queues::Watched), options);
-    let Verdict::Incomplete { reason } = &exact.verdict else { return exact };
-    if reason != ENDLESS_QUEUE && reason != LONG_QUEUE {
+    let Some(stop @ (Stop::EndlessQueue | Stop::LongQueue)) = exact.verdict.stop() else {
         return exact;
-    }
+    };
     let found = with_endless_queues(instance, options, search);
     // The queues of such a world may have an end after all.
-    if reason == LONG_QUEUE && matches!(found.verdict, Verdict::Incomplete { .. }) {
+    if *stop == Stop::LongQueue && matches!(found.verdict, CheckOutcome::Incomplete { .. }) {
         return search(&Space::new(instance), options);
     }
     found
@@ -43,39 +42,39 @@ fn with_endless_queues(
     instance: &Arc<Instance>,
     options: CheckOptions,
     search: Search<'_>,
-) -> Checked {
+) -> SearchResult {
     let covering = unreduced(&Space::covering(instance), options, search);
     let candidate = match &covering.verdict {
         _ if !covering.has_standing && covering.verdict.violation().is_some() => return covering,
-        Verdict::Holds | Verdict::Vacuous { .. } => {
+        CheckOutcome::Holds | CheckOutcome::Vacuous { .. } => {
             return with_whole_runs(covering, instance, options, search);
         }
-        Verdict::Violated(violation) => Some(violation.clone()),
-        Verdict::Incomplete { .. } => None,
+        CheckOutcome::Violated(violation) => Some(violation.clone()),
+        CheckOutcome::Incomplete { .. } => None,
     };
     if !candidate.as_ref().is_some_and(|violation| violation.is_unanswered()) {
         let states_max = options.states_max.unwrap_or(usize::MAX).min(TRANSITIONS_EXACT);
         let exact =
             search(&Space::new(instance), CheckOptions { states_max: Some(states_max), ..options });
-        if !matches!(exact.verdict, Verdict::Incomplete { .. }) {
+        if !matches!(exact.verdict, CheckOutcome::Incomplete { .. }) {
             return exact;
         }
     }
     let Some(candidate) = candidate else { return covering };
     let bounded = bounded(instance, options, search);
     match bounded.verdict {
-        Verdict::Violated(_) => bounded,
+        CheckOutcome::Violated(_) => bounded,
         _ => covering.undecided(unconfirmed(&candidate.property, instance)),
     }
 }
 
 /// Adds the verdict on whole runs to that of a covering search without a violation.
 fn with_whole_runs(
-    covering: Checked,
+    covering: SearchResult,
     instance: &Arc<Instance>,
     options: CheckOptions,
     search: Search<'_>,
-) -> Checked {
+) -> SearchResult {
     let has_whole_runs = instance.wants_answers() || instance.liveness().next().is_some();
     if !covering.has_standing || !has_whole_runs {
         return covering;
@@ -85,18 +84,26 @@ fn with_whole_runs(
     for property in whole_runs.properties.iter_mut().filter(|it| it.kind == Kind::Quiescent) {
         property.kind = Kind::Events;
     }
-    let Checked { verdict, states, transitions, trace, cycle, seconds, .. } =
+    let SearchResult { verdict, states, transitions, trace, cycle, seconds, .. } =
         bounded(&Arc::new(whole_runs), options, search);
-    let liveness = Some(CountedCopies { resends: instance.params.resends, states, transitions });
-    Checked { verdict, liveness, trace, cycle, seconds: covering.seconds + seconds, ..covering }
+    let liveness =
+        Some(CountedCopies { resends: instance.settings().resends, states, transitions });
+    SearchResult {
+        verdict,
+        liveness,
+        trace,
+        cycle,
+        seconds: covering.seconds + seconds,
+        ..covering
+    }
 }
 
 /// The search with a bound on the copies. A violation in its result is a real one.
-fn bounded(instance: &Arc<Instance>, options: CheckOptions, search: Search<'_>) -> Checked {
+fn bounded(instance: &Arc<Instance>, options: CheckOptions, search: Search<'_>) -> SearchResult {
     let space = Space::new(instance).with_queues(Queues::Backpressure);
     let found = unreduced(&space, options, search);
     match &found.verdict {
-        Verdict::Violated(violation) if !is_real(&found, &space) => {
+        CheckOutcome::Violated(violation) if !is_real(&found, &space) => {
             let reason = unconfirmed(&violation.property, instance);
             found.undecided(reason)
         }
@@ -106,14 +113,14 @@ fn bounded(instance: &Arc<Instance>, options: CheckOptions, search: Search<'_>) 
 
 /// Whether the counterexample of the bounded search depends neither on a copy that it has dropped,
 /// nor on a run that it has left out.
-fn is_real(found: &Checked, bounded: &Space) -> bool {
+fn is_real(found: &SearchResult, bounded: &Space) -> bool {
     let Some(violation) = found.verdict.violation() else { return false };
     let Some((start, steps)) = found.trace.split_first() else { return false };
-    let first = World::started(&bounded.instance, &start.choices).map(|(world, _)| world);
-    let end =
-        first.and_then(|first| steps.iter().try_fold(first, |world, step| world.after(step).ok()));
+    let first = World::initial_with(&bounded.instance, &start.choices).map(|(world, _)| world);
+    let end = first
+        .and_then(|first| steps.iter().try_fold(first, |world, step| world.next_state(step).ok()));
     let Some(end) = end else { return false };
-    if Some(bounded.without_excess(end.clone())) != bounded.end_of(&found.trace) {
+    if Some(bounded.without_excess(end.clone())) != bounded.last_state(&found.trace) {
         return false;
     }
     if violation.is_unanswered() {
@@ -130,15 +137,15 @@ fn is_real(found: &Checked, bounded: &Space) -> bool {
 }
 
 /// The reductions know nothing of segments, or of timers that wait.
-fn unreduced(space: &Space, options: CheckOptions, search: Search<'_>) -> Checked {
+fn unreduced(space: &Space, options: CheckOptions, search: Search<'_>) -> SearchResult {
     common::unreduced(space, options, search, "a FIFO queue has no bound")
 }
 
-fn unconfirmed(property: &str, instance: &Instance) -> String {
-    let resends = instance.params.resends;
-    format!(
+fn unconfirmed(property: &str, instance: &Instance) -> Stop {
+    let resends = instance.settings().resends;
+    Stop::Unconfirmed(format!(
         "\"{property}\" may be violated by retransmissions on FIFO links, but no run with \
          resends={resends} confirms the violation: check again with resends={}",
         2 * resends
-    )
+    ))
 }

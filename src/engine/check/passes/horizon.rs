@@ -11,9 +11,9 @@
 use std::sync::Arc;
 
 use crate::check::space::Space;
-use crate::check::{CheckOptions, Checked, Verdict};
+use crate::check::{CheckOptions, CheckOutcome, SearchResult, Stop};
 use crate::world::{
-    Action, ActionKind, Instance, Liveness, Params, PropertyChecker, Sort, Violation, World,
+    Evaluator, Finding, Instance, Liveness, Sort, Transition, TransitionKind, World,
     needs_later_horizon,
 };
 
@@ -23,8 +23,8 @@ use super::common::STATES_AHEAD;
 pub(super) fn decided(
     instance: &Arc<Instance>,
     options: CheckOptions,
-    search: impl Fn(&Space, CheckOptions) -> Checked,
-) -> Checked {
+    search: impl Fn(&Space, CheckOptions) -> SearchResult,
+) -> SearchResult {
     let space = Space::new(instance);
     let mut first = search(&space, options);
     if confirm(&mut first, &space) {
@@ -32,28 +32,27 @@ pub(super) fn decided(
     } else if is_endless(&first, instance) {
         return undecided(first);
     }
-    let params = Params { horizon: instance.params.horizon + 1, ..instance.params.clone() };
-    let longer = Arc::new(Instance { params, ..Instance::clone(instance) });
+    let longer = Arc::new(instance.with_settings(instance.settings().with(|it| it.horizon += 1)));
     let space = Space { skips_horizon: true, ..Space::new(&longer) };
     let mut second = search(&space, options);
     second.seconds += first.seconds;
-    if second.verdict == Verdict::Holds && instance.params.horizon == 0 {
+    if second.verdict == CheckOutcome::Holds && instance.settings().horizon == 0 {
         let reason = "nodes act by their clocks, which stand still without `horizon`".to_owned();
-        second.verdict = Verdict::Vacuous { reason };
+        second.verdict = CheckOutcome::Vacuous { reason };
     }
     if confirm(&mut second, &space) { second } else { undecided(second) }
 }
 
 /// The result of a search whose counterexample is no run with running clocks.
-fn undecided(found: Checked) -> Checked {
+fn undecided(found: SearchResult) -> SearchResult {
     let property = found.verdict.violation().map_or("", |violation| &violation.property);
-    let reason = needs_later_horizon(property);
+    let reason = Stop::Unconfirmed(needs_later_horizon(property));
     found.undecided(reason)
 }
 
 /// Whether a violation is about what happens for ever after its last step, and no single state
 /// shows it.
-fn is_endless(found: &Checked, instance: &Instance) -> bool {
+fn is_endless(found: &SearchResult, instance: &Instance) -> bool {
     found.verdict.violation().is_some_and(|violation| {
         let is_liveness = instance.liveness().any(|(_, name, _)| name == violation.property);
         violation.is_unanswered() || is_liveness && !violation.is_deadlock()
@@ -62,8 +61,8 @@ fn is_endless(found: &Checked, instance: &Instance) -> bool {
 
 /// Replaces the counterexample of a search, if it has one, by its run with running clocks. Returns
 /// false if that run violates nothing.
-fn confirm(found: &mut Checked, space: &Space) -> bool {
-    let Verdict::Violated(violation) = &found.verdict else { return true };
+fn confirm(found: &mut SearchResult, space: &Space) -> bool {
+    let CheckOutcome::Violated(violation) = &found.verdict else { return true };
     let Some(run) = ConcreteRun::of(space, &found.trace) else { return false };
     if is_endless(found, &space.instance) {
         return run.is_the_path && continues_alike(space, &run, violation, found.cycle);
@@ -72,8 +71,8 @@ fn confirm(found: &mut Checked, space: &Space) -> bool {
     if run.is_the_path && end.system.overtime == 0 {
         return true;
     }
-    let Some(violation) = PropertyChecker::new(&space.instance).examine(end) else { return false };
-    found.verdict = Verdict::Violated(violation);
+    let Some(violation) = Evaluator::new(&space.instance).examine(end) else { return false };
+    found.verdict = CheckOutcome::Violated(violation);
     found.trace = run.actions;
     true
 }
@@ -83,7 +82,7 @@ fn confirm(found: &mut Checked, space: &Space) -> bool {
 fn continues_alike(
     space: &Space,
     run: &ConcreteRun,
-    violation: &Violation,
+    violation: &Finding,
     cycle: Option<usize>,
 ) -> bool {
     let is_misjudged = |(property, name, _): (usize, &str, Liveness)| {
@@ -111,7 +110,7 @@ fn continues_alike(
 /// A path of a search, taken with clocks that never stop.
 struct ConcreteRun {
     /// Its actions, with the start first.
-    actions: Vec<Action>,
+    actions: Vec<Transition>,
     /// The world after each action.
     worlds: Vec<World>,
     /// Whether it has the same actions and states as the path.
@@ -120,17 +119,17 @@ struct ConcreteRun {
 
 impl ConcreteRun {
     /// `None` if some step has no counterpart with running clocks.
-    fn of(space: &Space, path: &[Action]) -> Option<ConcreteRun> {
+    fn of(space: &Space, path: &[Transition]) -> Option<ConcreteRun> {
         let (start, steps) = path.split_first()?;
-        let mut stopped = space.end_of(&path[..1])?;
-        let (first, _) = World::started(&space.instance, &start.choices)?;
+        let mut stopped = space.last_state(&path[..1])?;
+        let (first, _) = World::initial_with(&space.instance, &start.choices)?;
         let mut run =
             ConcreteRun { actions: vec![start.clone()], worlds: vec![first], is_the_path: true };
         for step in steps {
             let world = run.worlds.last().expect("a run has a start");
             let action = counterpart(step, &stopped, world)?;
-            let next = world.after(&action).ok()?;
-            stopped = space.successor(&stopped, step).ok()?;
+            let next = world.next_state(&action).ok()?;
+            stopped = space.next_state(&stopped, step).ok()?;
             run.is_the_path &= action == *step && next == stopped;
             run.actions.push(action);
             run.worlds.push(next);
@@ -141,28 +140,34 @@ impl ConcreteRun {
 
 /// The action of `real` that corresponds to one of `stopped`. Messages, timers and operations may
 /// contain other times, so they are matched by their rank among those of the same enum variant.
-fn counterpart(step: &Action, stopped: &World, real: &World) -> Option<Action> {
-    if real.is_enabled(step) {
+fn counterpart(step: &Transition, stopped: &World, real: &World) -> Option<Transition> {
+    if real.can_take(step) {
         return Some(step.clone());
     }
     let machine = &real.system.instance.machine;
-    let is_alike = |other: &Action| {
-        use ActionKind::*;
-        let has_same_subject = match (step.did, other.did) {
+    let is_alike = |other: &Transition| {
+        use TransitionKind::*;
+        let has_same_subject = match (step.kind, other.kind) {
             (Deliver(from, to, ours), Deliver(sender, receiver, theirs))
             | (Lose(from, to, ours), Lose(sender, receiver, theirs))
             | (Duplicate(from, to, ours), Duplicate(sender, receiver, theirs)) => {
                 (from, to) == (sender, receiver) && machine.same_kind(Sort::Msg, ours.0, theirs.0)
             }
-            (Fire(_, ours), Fire(_, theirs)) | (FireRare(_, ours), FireRare(_, theirs)) => {
+            (Fire(_, ours), Fire(_, theirs))
+            | (FireRare(_, ours), FireRare(_, theirs))
+            | (FireFault(_, ours), FireFault(_, theirs))
+            | (Break(_, ours), Break(_, theirs)) => {
                 machine.same_kind(Sort::Timer, ours.0, theirs.0)
             }
             (Call(ours, ..), Call(theirs, ..)) => ours == theirs,
             _ => false,
         };
-        has_same_subject
-            && (step.node(), &step.choices, step.torn) == (other.node(), &other.choices, other.torn)
+        has_same_subject && step.node() == other.node() && step.has_details_of(other)
     };
-    let rank = stopped.enabled().into_iter().filter(is_alike).position(|other| other == *step)?;
-    real.enabled().into_iter().filter(is_alike).nth(rank)
+    let rank = stopped
+        .enabled_transitions()
+        .into_iter()
+        .filter(is_alike)
+        .position(|other| other == *step)?;
+    real.enabled_transitions().into_iter().filter(is_alike).nth(rank)
 }

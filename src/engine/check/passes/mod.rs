@@ -19,12 +19,13 @@ mod tests;
 use std::sync::Arc;
 use std::time::Instant;
 
-use crate::world::{Instance, PropertyChecker, Violation, repeated};
+use crate::check::Stop;
+use crate::world::{Evaluator, Finding, Instance, repeated};
 
 use super::reduce::Reduce;
 use super::space::repeatable::REPEATABLE_MAX;
 use super::space::{ConcreteRun, Resends, Space, prompt};
-use super::{CheckOptions, Checked, CountedCopies, Verdict};
+use super::{CheckOptions, CheckOutcome, CountedCopies, SearchResult};
 use common::Search;
 
 /// The states that may follow the end of a run, to find out whether a call is answered there.
@@ -32,11 +33,8 @@ const STATES_AHEAD: usize = 20_000;
 
 /// Why a search did not enter some states.
 #[doc(hidden)]
-pub fn too_many_repeatable() -> String {
-    format!(
-        "some states have too many repeatable messages: more than {REPEATABLE_MAX}, or many copies \
-         of messages that are sent together"
-    )
+pub fn too_many_repeatable() -> Stop {
+    Stop::TooManyRepeatable(REPEATABLE_MAX)
 }
 
 /// Runs a search, and others if it can't decide alone.
@@ -44,20 +42,20 @@ pub fn too_many_repeatable() -> String {
 pub fn decided(
     instance: &Arc<Instance>,
     options: CheckOptions,
-    search: impl Fn(&Space, CheckOptions) -> Checked,
-) -> Checked {
+    search: impl Fn(&Space, CheckOptions) -> SearchResult,
+) -> SearchResult {
     let begin = Instant::now();
     let exact = |instance: &Arc<Instance>, options| exact(instance, options, &search);
     let found = retries::decided(instance, options, &search, &exact);
-    let found = Checked { seconds: begin.elapsed().as_secs_f64(), ..found };
-    match found.verdict.violation().and_then(Violation::limit).map(str::to_owned) {
+    let found = SearchResult { seconds: begin.elapsed().as_secs_f64(), ..found };
+    match found.verdict.violation().and_then(Finding::limit).map(Stop::Limit) {
         Some(limit) => found.undecided(limit),
         None => found,
     }
 }
 
 /// Decides a world with counterexamples that are concrete runs.
-fn exact(instance: &Arc<Instance>, options: CheckOptions, search: Search<'_>) -> Checked {
+fn exact(instance: &Arc<Instance>, options: CheckOptions, search: Search<'_>) -> SearchResult {
     if instance.timed() {
         return horizon::decided(instance, options, search);
     } else if instance.has_fifo_queues() {
@@ -71,20 +69,20 @@ fn exact(instance: &Arc<Instance>, options: CheckOptions, search: Search<'_>) ->
     if found.needs_counted_copies(instance) {
         let counted = Space::for_liveness(instance);
         let second = search(&counted, options).with_resends_in_mind(&counted);
-        found = found.with_liveness(second, instance.params.resends);
+        found = found.with_liveness(second, instance.settings().resends);
     }
     found.with_arrivals(instance)
 }
 
 /// Concretizes the counterexample of a search with repeatable messages. Returns whether the
 /// concrete run confirms the violation.
-fn is_real(found: &mut Checked, space: &Space) -> bool {
-    let Verdict::Violated(violation) = &found.verdict else { return true };
+fn is_real(found: &mut SearchResult, space: &Space) -> bool {
+    let CheckOutcome::Violated(violation) = &found.verdict else { return true };
     let Some(repeatable) = space.repeatable else { return true };
     let instance = &space.instance;
     let Some(run) = ConcreteRun::of(repeatable, instance, &found.trace) else { return false };
     let is_violated = || {
-        let still = PropertyChecker::new(instance).examine(&run.end);
+        let still = Evaluator::new(instance).examine(&run.end);
         still.is_some_and(|still| still.property == violation.property)
     };
     let is_stuck = || violation.is_deadlock() && space.is_stuck(&run.end, STATES_AHEAD);
@@ -96,55 +94,64 @@ fn is_real(found: &mut Checked, space: &Space) -> bool {
 /// Decides with a search that knows what was sent together. It is not reduced, because the batches
 /// have an order of their own.
 fn decided_together(
-    first: Checked,
+    first: SearchResult,
     instance: &Arc<Instance>,
     options: CheckOptions,
-    search: impl Fn(&Space, CheckOptions) -> Checked,
-) -> Checked {
+    search: impl Fn(&Space, CheckOptions) -> SearchResult,
+) -> SearchResult {
     let together = Space::with(instance, Resends::StandTogether);
     let mut found = search(&together, CheckOptions { reduce: Reduce::None, ..options });
     let is_real = is_real(&mut found, &together);
     let reason = match &found.verdict {
-        Verdict::Incomplete { reason } => reason.clone(),
-        _ if !is_real => "no concrete run reproduces the counterexample".to_owned(),
+        CheckOutcome::Incomplete { reason } => reason.clone(),
+        _ if !is_real => {
+            Stop::Unconfirmed("no concrete run reproduces the counterexample".to_owned())
+        }
         _ => {
             let seconds = first.seconds + found.seconds;
-            return Checked { has_standing: true, reduction: first.reduction, seconds, ..found };
+            return SearchResult {
+                has_standing: true,
+                reduction: first.reduction,
+                seconds,
+                ..found
+            };
         }
     };
     let property = first.verdict.violation().map_or("", |violation| &violation.property);
-    let reason =
-        format!("\"{property}\" may be violated, but the violation is not confirmed: {reason}");
-    first.undecided(reason)
+    let doubt = format!("\"{property}\" may be violated, but the violation is not confirmed: ");
+    first.undecided(reason.explained(&doubt, ""))
 }
 
-impl Checked {
+impl SearchResult {
     /// Whether the liveness properties are still to be judged, because messages are repeatable.
     fn needs_counted_copies(&self, instance: &Instance) -> bool {
-        self.has_standing && self.verdict == Verdict::Holds && instance.liveness().next().is_some()
+        self.has_standing
+            && self.verdict == CheckOutcome::Holds
+            && instance.liveness().next().is_some()
     }
 
     /// Adds what a second search with counted copies found out about the liveness properties.
-    fn with_liveness(self, second: Checked, resends: u32) -> Checked {
+    fn with_liveness(self, second: SearchResult, resends: u32) -> SearchResult {
         let verdict = match second.verdict {
-            Verdict::Incomplete { reason } => Verdict::Incomplete {
-                reason: format!("safety holds in every state; liveness was not checked: {reason}"),
+            CheckOutcome::Incomplete { reason } => CheckOutcome::Incomplete {
+                reason: reason
+                    .explained("safety holds in every state; liveness was not checked: ", ""),
             },
             verdict => verdict,
         };
-        let Checked { states, transitions, trace, cycle, drops_resends, .. } = second;
+        let SearchResult { states, transitions, trace, cycle, drops_resends, .. } = second;
         let liveness = Some(CountedCopies { resends, states, transitions });
         let seconds = self.seconds + second.seconds;
-        Checked { verdict, liveness, trace, cycle, drops_resends, seconds, ..self }
+        SearchResult { verdict, liveness, trace, cycle, drops_resends, seconds, ..self }
     }
 
     /// Takes back a violation that is there only because the search did not keep a resend.
     fn with_resends_in_mind(self, space: &Space) -> Self {
         let instance = &space.instance;
-        let Verdict::Violated(violation) = &self.verdict else { return self };
+        let CheckOutcome::Violated(violation) = &self.verdict else { return self };
         let lost = || space.with_lost_resends(&self.trace);
         let Some(end) = self.drops_resends.then(lost).flatten() else { return self };
-        let still = PropertyChecker::new(instance).examine(&end);
+        let still = Evaluator::new(instance).examine(&end);
         if still.is_some_and(|still| still.property == violation.property) {
             return self;
         }
@@ -152,21 +159,21 @@ impl Checked {
             "\"{}\" may be violated only because the search dropped a retransmission; check again \
              with resends={}",
             violation.property,
-            instance.params.resends + 1
+            instance.settings().resends + 1
         );
-        self.undecided(reason)
+        self.undecided(Stop::Unconfirmed(reason))
     }
 
     /// This result with every arrival as a step of its own.
     pub(super) fn with_arrivals(self, instance: &Arc<Instance>) -> Self {
         let (trace, cycle) = prompt::each_arrival(instance, self.trace, self.cycle);
         let verdict = match (self.verdict, cycle) {
-            (Verdict::Violated(found), Some(begin)) if instance.params.prompt => {
+            (CheckOutcome::Violated(found), Some(begin)) if instance.settings().prompt => {
                 let reason = repeated(begin, trace.len() - 1 - begin);
-                Verdict::Violated(Violation { reason, ..found })
+                CheckOutcome::Violated(Finding { reason, ..found })
             }
             (verdict, _) => verdict,
         };
-        Checked { verdict, trace, cycle, ..self }
+        SearchResult { verdict, trace, cycle, ..self }
     }
 }

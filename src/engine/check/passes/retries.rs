@@ -14,9 +14,9 @@
 use std::sync::Arc;
 
 use crate::check::space::{Resends, Space};
-use crate::check::{CheckOptions, Checked, CountedCopies, Verdict};
+use crate::check::{CheckOptions, CheckOutcome, CountedCopies, SearchResult};
 use crate::protocol::Retries;
-use crate::world::{Instance, KEEPS_IDENTIFIERS, MANY_RETRIES, PropertyChecker, Violation};
+use crate::world::{Evaluator, Finding, Instance, Limit};
 
 use super::common::{STATES_AHEAD, Search, unreduced};
 
@@ -28,15 +28,15 @@ pub(super) fn decided(
     instance: &Arc<Instance>,
     options: CheckOptions,
     search: Search<'_>,
-    exact: &dyn Fn(&Arc<Instance>, CheckOptions) -> Checked,
-) -> Checked {
+    exact: &dyn Fn(&Arc<Instance>, CheckOptions) -> SearchResult,
+) -> SearchResult {
     let [Some(watched), Some(reused)] =
         [Retries::Watched, Retries::Reused].map(|retries| instance.with_retries(retries))
     else {
         return exact(instance, options);
     };
     let first = exact(&watched, options);
-    if !first.verdict.violation().is_some_and(|violation| is_limit(violation, MANY_RETRIES)) {
+    if first.verdict.violation().and_then(Finding::limit) != Some(Limit::ManyRetries) {
         return first;
     }
     let unreduced =
@@ -47,11 +47,12 @@ pub(super) fn decided(
     };
     let states_max = options.states_max.or(Some(TRANSITIONS_EXACT));
     let last = exact(instance, CheckOptions { states_max, ..options });
-    let Verdict::Incomplete { reason } = &last.verdict else { return last };
-    let reason = format!(
+    let CheckOutcome::Incomplete { reason } = &last.verdict else { return last };
+    let advice = format!(
         "a client retries many times, each time with a new request identifier{finding}: bound its \
-         attempts, or raise `--max-states`; {reason}"
+         attempts, or raise `--max-states`; "
     );
+    let reason = reason.clone().explained(&advice, "");
     last.undecided(reason)
 }
 
@@ -59,25 +60,26 @@ pub(super) fn decided(
 fn with_reused_identifiers(
     instance: &Arc<Instance>,
     reused: &Arc<Instance>,
-    search: &dyn Fn(&Space) -> Checked,
-) -> Result<Checked, String> {
+    search: &dyn Fn(&Space) -> SearchResult,
+) -> Result<SearchResult, String> {
     let covering = search(&Space::covering(reused));
     let has_whole_runs = reused.wants_answers() || reused.liveness().next().is_some();
     match &covering.verdict {
-        Verdict::Violated(violation) if violation.limit().is_some() => Err(finding(&covering)),
-        Verdict::Incomplete { .. } => Err(finding(&covering)),
-        Verdict::Holds if !has_whole_runs || reused.timed() => Ok(covering),
-        Verdict::Vacuous { .. } => Ok(covering),
-        Verdict::Holds | Verdict::Violated(_) => {
+        CheckOutcome::Violated(violation) if violation.limit().is_some() => Err(finding(&covering)),
+        CheckOutcome::Incomplete { .. } => Err(finding(&covering)),
+        CheckOutcome::Holds if !has_whole_runs || reused.timed() => Ok(covering),
+        CheckOutcome::Vacuous { .. } => Ok(covering),
+        CheckOutcome::Holds | CheckOutcome::Violated(_) => {
             let space = Space::with(reused, Resends::Counted);
             let bounded = search(&space);
-            if covering.verdict == Verdict::Holds && bounded.verdict == Verdict::Holds {
-                let Checked { states, transitions, .. } = bounded;
-                let counted = CountedCopies { resends: reused.params.resends, states, transitions };
-                return Ok(Checked { liveness: Some(counted), ..covering });
+            if covering.verdict == CheckOutcome::Holds && bounded.verdict == CheckOutcome::Holds {
+                let SearchResult { states, transitions, .. } = bounded;
+                let counted =
+                    CountedCopies { resends: reused.settings().resends, states, transitions };
+                return Ok(SearchResult { liveness: Some(counted), ..covering });
             }
             let finding =
-                finding(if covering.verdict == Verdict::Holds { &bounded } else { &covering });
+                finding(if covering.verdict == CheckOutcome::Holds { &bounded } else { &covering });
             with_exact_identifiers(bounded, &space, instance).ok_or(finding)
         }
     }
@@ -85,34 +87,33 @@ fn with_reused_identifiers(
 
 /// A violation in a space that reuses identifiers, as one of a run of `instance`, if it is one.
 fn with_exact_identifiers(
-    found: Checked,
+    found: SearchResult,
     space: &Space,
     instance: &Arc<Instance>,
-) -> Option<Checked> {
+) -> Option<SearchResult> {
     let candidate = found.verdict.violation().filter(|_| found.cycle.is_none())?;
     let (trace, end) = space.exact_run(&found.trace, instance)?;
     let is_stuck = || Space::new(instance).proves(|space| space.is_stuck(&end, STATES_AHEAD));
-    let violation = match PropertyChecker::new(instance).examine(&end) {
+    let violation = match Evaluator::new(instance).examine(&end) {
         Some(violation) => violation,
         None if candidate.is_unanswered() && is_stuck() => candidate.clone(),
         None => return None,
     };
-    Some(Checked { verdict: Verdict::Violated(violation), trace, ..found }.with_arrivals(instance))
+    Some(
+        SearchResult { verdict: CheckOutcome::Violated(violation), trace, ..found }
+            .with_arrivals(instance),
+    )
 }
 
 /// What a search that reuses identifiers has found, as a clause of the reason for *incomplete*.
-fn finding(found: &Checked) -> String {
+fn finding(found: &SearchResult) -> String {
     match found.verdict.violation() {
-        Some(violation) if is_limit(violation, KEEPS_IDENTIFIERS) => {
-            format!(", and {KEEPS_IDENTIFIERS}")
+        Some(violation) if violation.limit() == Some(Limit::KeepsIdentifiers) => {
+            ", and the service stores or compares request identifiers".to_owned()
         }
         Some(violation) if violation.limit().is_none() => {
             format!(", and \"{}\" may be violated", violation.property)
         }
         _ => String::new(),
     }
-}
-
-fn is_limit(violation: &Violation, limit: &str) -> bool {
-    violation.limit().is_some_and(|reached| reached.ends_with(limit))
 }

@@ -8,7 +8,7 @@ use crate::world::{Clocks, Faults, Links, Params};
 
 use crate::check::reduce::Reduce;
 use crate::check::scale::Scale;
-use crate::check::{CheckOptions, Verdict, check, check_with};
+use crate::check::{CheckOptions, CheckOutcome, model_check, model_check_with};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 enum Msg {
@@ -66,17 +66,17 @@ fn reductions_stores_and_threads_agree_with_the_full_search() {
             .always("node 0 stores nothing", |system| !system.durable(NodeId(0)))
             .in_the_end("no call is open", |system| system.nodes().all(|it| it.open.is_none()))
             .instance();
-        let full = check(&instance, CheckOptions::full());
-        assert_eq!(full.verdict, Verdict::Holds);
+        let full = model_check(&instance, CheckOptions::full());
+        assert_eq!(full.verdict, CheckOutcome::Holds);
         assert!(full.states > 100, "{} states are few", full.states);
         let order =
-            check(&instance, CheckOptions { reduce: Reduce::Order, ..CheckOptions::full() });
+            model_check(&instance, CheckOptions { reduce: Reduce::Order, ..CheckOptions::full() });
         let two_threads = CheckOptions { threads: 2, ..CheckOptions::full() };
-        let collapsed = check_with(&instance, two_threads, &Scale::default().collapsed());
+        let collapsed = model_check_with(&instance, two_threads, &Scale::default().collapsed());
         for found in [order, collapsed] {
-            assert_eq!((found.verdict, found.states), (Verdict::Holds, full.states));
+            assert_eq!((found.verdict, found.states), (CheckOutcome::Holds, full.states));
         }
-        let reduced = check(&instance, CheckOptions::default());
-        assert!(reduced.verdict == Verdict::Holds && reduced.states <= full.states);
+        let reduced = model_check(&instance, CheckOptions::default());
+        assert!(reduced.verdict == CheckOutcome::Holds && reduced.states <= full.states);
     }
 }

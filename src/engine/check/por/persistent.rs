@@ -221,7 +221,7 @@ fn what_matters(
     for id in (0..futures.messages).map(id_at::<MsgId>) {
         let flight = tables.flight(id).value;
         // What comes after a message that is there already makes no other step possible.
-        let matters = match instance.params.links {
+        let matters = match instance.settings().links {
             _ if flight.to.index() != node || inbox.contains(&id) => false,
             Links::Fifo => inbox.iter().all(|it| tables.flight(*it).value.from != flight.from),
             Links::Unordered => takes_no_ops || tables.fate(&state.parts, id) != Fate::InVain,

@@ -17,7 +17,7 @@ use crate::check::reduce::InjectedBug;
 use crate::check::state::ids::{LocalId, PartSet, ValueId};
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
-use crate::world::{Content, InFlight, Part, Topic};
+use crate::world::{Component, InFlight, Part, Topic};
 
 /// If silent arrivals lead from a state to more states, they are taken one by one.
 const SKIPPED_MAX: usize = 4_096;
@@ -33,8 +33,11 @@ pub fn is_silent(enabled: &Enabled, step: Step<'_>, lasting: PartSet) -> bool {
 /// Whether a partition may still drop what is in flight. It can tell what has arrived.
 fn may_be_dropped(tables: &mut Tables<'_>, parts: &[ValueId]) -> bool {
     let shared = tables.shared;
-    shared.instance.params.in_flight == InFlight::Dropped
-        && matches!(&**tables.content(parts, Part::Left), Content::Left(it) if it.partitions > 0)
+    shared.instance.settings().in_flight == InFlight::Dropped
+        && matches!(
+            &**tables.content(parts, Part::Left),
+            Component::Left(left, _) if left.partitions > 0
+        )
         && shared.reductions.injected_bug != InjectedBug::NoFaultComes
 }
 

@@ -10,11 +10,12 @@ use std::hash::BuildHasherDefault;
 
 use serde::{Deserialize, Serialize};
 
+use crate::check::Stop;
 use crate::check::state::ids::{Id, LocalId, MsgId, ValueId, id_at};
 use crate::check::state::locals::{LocalState, LocalStates};
 use crate::check::state::shared::Shared;
 use crate::check::state::vector::{Order, StateVector};
-use crate::world::{Content, Digest, Part, Words, digest_of};
+use crate::world::{Component, Digest, Part, Words, digest_of};
 
 /// The digests of values by their ids: a table for each part, and the last for messages.
 type Digests = Vec<Vec<u64>>;
@@ -27,9 +28,6 @@ pub struct TableDelta {
     locals: Vec<Vec<u32>>,
 }
 
-const UNKNOWN: &str = "a handler is not pure, or a `Hash` differs between processes: a step had a \
-                       different outcome in another process";
-
 const AMBIGUOUS: &str = "two different values have the same digest: processes identify values by \
                          their `Hash`, which must cover everything that `Eq` compares";
 
@@ -40,7 +38,7 @@ pub struct Dictionary {
     pub deciding: Vec<usize>,
     ids: Vec<HashMap<u64, u32, BuildHasherDefault<Digest>>>,
     /// Why ids can't be translated, if that has shown.
-    pub nondeterminism: Option<&'static str>,
+    pub nondeterminism: Option<Stop>,
 }
 
 /// The ids of one other process.
@@ -59,7 +57,7 @@ struct OwnLocal {
     value: ValueId,
 }
 
-pub fn digest(shared: &Shared, content: &Content) -> u64 {
+pub fn digest(shared: &Shared, content: &Component) -> u64 {
     content.identity(&*shared.instance.machine)
 }
 
@@ -104,7 +102,7 @@ impl Dictionary {
             }
             for (id, digest) in (0..).zip(&*digests).skip(known) {
                 if ids.insert(*digest, id).is_some() {
-                    self.nondeterminism = Some(AMBIGUOUS);
+                    self.nondeterminism = Some(Stop::InconsistentTraits(AMBIGUOUS.to_owned()));
                 }
             }
         }
@@ -152,7 +150,7 @@ impl Dictionary {
             packed_states = &packed_states[layout.read(packed_states, &mut state)..];
             match from.translate(self, shared, &mut state) {
                 Some(()) => each(self, &state, layout.write(&state, &mut scratch)),
-                None => self.nondeterminism = Some(UNKNOWN),
+                None => self.nondeterminism = Some(Stop::DiffersBetweenProcesses),
             }
         }
     }

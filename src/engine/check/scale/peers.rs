@@ -7,6 +7,7 @@
 
 use std::collections::HashSet;
 
+use crate::check::Stop;
 use crate::check::bfs::{self, Bfs, Counts, Found};
 use crate::check::expand::copies::ResendFlags;
 use crate::check::state::shared::Shared;
@@ -110,9 +111,9 @@ impl<'a> Peers<'a> {
             None => self.expand_and_save(bfs, workers, &blocks),
         };
         if let Some(why) = self.scale.failure() {
-            bfs.stop_at(why.clone());
+            bfs.stop_at(Stop::Io(why.clone()));
         }
-        if let Some(why) = self.dictionary.nondeterminism {
+        if let Some(why) = &self.dictionary.nondeterminism {
             bfs.stop_as_nondeterministic(why.to_owned());
         }
         found

@@ -5,6 +5,7 @@
 
 use std::collections::HashSet;
 
+use crate::check::Stop;
 use crate::check::bfs::{self, Bfs, Block, Sink};
 use crate::check::expand::prefilter::Prefilter;
 use crate::check::state::growth::Growth;
@@ -60,7 +61,7 @@ impl<'a> Properties<'a> {
         if self.flagged_values.is_empty() && !kinds.any(reads_several_parts) {
             return Vec::new();
         }
-        let evaluator = |worker| Evaluator {
+        let evaluator = |worker| LevelJudge {
             worker,
             flagged_values: &self.flagged_values,
             scope,
@@ -93,7 +94,7 @@ impl<'a> Properties<'a> {
 }
 
 /// A worker that evaluates the properties in each state, and finds no successors.
-struct Evaluator<'a, 'b> {
+struct LevelJudge<'a, 'b> {
     worker: &'a mut Worker<'b>,
     flagged_values: &'a HashSet<(usize, ValueId)>,
     scope: Scope,
@@ -120,9 +121,9 @@ impl Nodes {
     }
 }
 
-impl Evaluator<'_, '_> {
+impl LevelJudge<'_, '_> {
     fn is_candidate(&mut self) -> bool {
-        let Evaluator { worker, flagged_values, scope, state, nodes } = self;
+        let LevelJudge { worker, flagged_values, scope, state, nodes } = self;
         let (prefilter, tables) =
             (&mut worker.next.prefilter, &mut worker.next.canonicalizer.tables);
         let mut parts = state.parts.iter().copied().enumerate();
@@ -140,7 +141,7 @@ impl Evaluator<'_, '_> {
     }
 }
 
-impl bfs::Worker for Evaluator<'_, '_> {
+impl bfs::Worker for LevelJudge<'_, '_> {
     type Step = ();
 
     fn expand(&mut self, packed_states: &[u8], _: &mut impl Sink<()>) -> usize {
@@ -168,11 +169,11 @@ impl bfs::Worker for Evaluator<'_, '_> {
         }
     }
 
-    fn audit(&mut self, _: &[u8]) -> Option<String> {
+    fn audit(&mut self, _: &[u8]) -> Option<Stop> {
         None
     }
 
-    fn disagreement(&self) -> Option<String> {
+    fn disagreement(&self) -> Option<Stop> {
         self.worker.disagreement()
     }
 

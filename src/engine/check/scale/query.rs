@@ -13,8 +13,8 @@ use crate::protocol::{
     Attempt, CallId, Choice, Chooser, Name, NodeId, Outcome, ProcessId, Reading, Retries,
 };
 use crate::world::{
-    Caller, Context, Digest, Effect, Event, FaultTimer, FinalCall, Input, Lane, Monitors, Msg,
-    Numbered, Op, Running, State, Timer,
+    Caller, Digest, Event, FaultTimer, FinalCall, Input, Lane, Monitors, Msg, Numbered, Op,
+    Running, State, StepContext, StepEffect, Timer,
 };
 
 /// The digest of a value. As bytes it is shorter than as a number of variable length.
@@ -67,11 +67,11 @@ pub(super) struct SavedStep {
     pub choices: Vec<u32>,
 }
 
-/// The arguments of [`Machine::step`](crate::world::Machine::step).
+/// The arguments of [`Machine::handle`](crate::world::Machine::handle).
 pub(super) struct StepArguments {
     pub state: State,
     pub input: Input,
-    pub context: Context,
+    pub context: StepContext,
 }
 
 impl SavedStep {
@@ -81,9 +81,9 @@ impl SavedStep {
         node: NodeId,
         state: State,
         input: Input,
-        context: &Context,
+        context: &StepContext,
     ) -> SavedStep {
-        let Context { disk, timers, clock, effects: _, chooser: _ } = context;
+        let StepContext { disk, timers, clock, .. } = context;
         SavedStep {
             node,
             state: (input != Input::Boot).then(|| keys.key(state)),
@@ -100,12 +100,12 @@ impl SavedStep {
             Some(key) => values.value(key)?,
             None => State(self.node.0.into()),
         };
-        let context = Context {
+        let context = StepContext {
             disk: values.value(self.disk)?,
-            effects: Vec::new(),
-            chooser: Chooser::listed(self.choices.clone()),
+
             timers: self.timers.iter().map(|timer| timer.restore(values)).collect::<Option<_>>()?,
             clock: self.clock,
+            ..StepContext::new(Chooser::listed(self.choices.clone()))
         };
         Some(StepArguments { state, input: self.input.restore(values)?, context })
     }
@@ -268,23 +268,23 @@ fn answer(value: impl Hash) -> Key {
 pub(super) fn step_answer(
     keys: &mut impl Keys,
     next: State,
-    effects: &[Effect],
+    effects: &[StepEffect],
     choices: &[Choice],
 ) -> Key {
     let mut digest = Digest::default();
     for effect in effects {
         std::mem::discriminant(effect).hash(&mut digest);
         match *effect {
-            Effect::Save(disk) => keys.key(disk).hash(&mut digest),
-            Effect::Sync => (),
-            Effect::Send(to, msg) => (to, keys.key(msg)).hash(&mut digest),
-            Effect::Arm(timer, delay) => (keys.key(timer), delay).hash(&mut digest),
-            Effect::Disarm(timer) => keys.key(timer).hash(&mut digest),
-            Effect::Item(call, ret) => (call, keys.key(ret)).hash(&mut digest),
-            Effect::Reply(call, outcome) => {
+            StepEffect::Save(disk) => keys.key(disk).hash(&mut digest),
+            StepEffect::Sync | StepEffect::Exit | StepEffect::Remark(_) => (),
+            StepEffect::Send(to, msg) => (to, keys.key(msg)).hash(&mut digest),
+            StepEffect::Arm(timer, delay) => (keys.key(timer), delay).hash(&mut digest),
+            StepEffect::Disarm(timer) => keys.key(timer).hash(&mut digest),
+            StepEffect::Item(call, ret) => (call, keys.key(ret)).hash(&mut digest),
+            StepEffect::Reply(call, outcome) => {
                 (call, outcome.map(|ret| keys.key(ret))).hash(&mut digest);
             }
-            Effect::Mark(mark) => mark.hash(&mut digest),
+            StepEffect::Mark(mark) => mark.hash(&mut digest),
         }
     }
     for choice in choices {

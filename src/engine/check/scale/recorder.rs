@@ -11,17 +11,17 @@ use std::hash::BuildHasherDefault;
 use std::panic::{self, AssertUnwindSafe};
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use seedbed_checkers::verdict::Verdict;
+use seedbed_checkers::verdict::Verdict as HistoryVerdict;
 
-use crate::delegate;
 use crate::protocol::connections::Notice;
 use crate::protocol::{Attempt, Chooser, Circumstances, Layers, NodeId, Retries};
 use crate::world::second_judge::SecondJudge;
 use crate::world::{
-    Caller, ClockUse, Context, Digest, Disk, Event, FaultTimer, FinalCall, Input, Lane, Machine,
-    Model, Monitors, Msg, Numbered, Op, Record, Renaming, Running, Schedule, Sort, State, System,
+    Caller, ClockUse, Digest, Disk, Event, FaultTimer, FinalCall, Input, Lane, Machine, Model,
+    Monitors, Msg, Numbered, Op, Record, Renaming, Running, Sort, State, StepContext, System,
     Timer, Words, digest_of,
 };
+use crate::{delegate, forward_settings, released_steps};
 
 use super::query::{
     Answered, Key, Keys, PANICKED, Query, SavedCaller, SavedEvent, SavedNode, SavedStep,
@@ -107,39 +107,32 @@ fn attempt<T>(run: impl FnOnce() -> T) -> std::thread::Result<T> {
 // The default of a provided method would hide the answer of the inner model.
 #[deny(clippy::missing_trait_methods)]
 impl Machine for Recorder {
-    fn step(&self, me: NodeId, state: State, input: Input, ctx: &mut Context) -> State {
-        let mut step = SavedStep::new(&mut self.keys(), me, state, input, ctx);
-        let earlier_effects = ctx.effects.len();
-        let earlier_choices = ctx.chooser.choices.len();
-        let result = attempt(|| self.inner.step(me, state, input, ctx));
-        let effects = &ctx.effects[earlier_effects..];
-        let choices = &ctx.chooser.choices[earlier_choices..];
-        step.choices = choices.iter().map(|choice| choice.taken).collect();
-        let answer = |next: &State| step_answer(&mut self.keys(), *next, effects, choices);
-        self.record(Query::Step(step), result, answer)
-    }
+    released_steps!();
 
-    fn step_in(
+    fn handle(
         &self,
         me: NodeId,
         state: State,
         input: Input,
-        ctx: &mut Context,
-        circumstances: &mut Circumstances,
+        ctx: &mut StepContext,
+        mut circumstances: Option<&mut Circumstances>,
     ) -> State {
         let mut step = SavedStep::new(&mut self.keys(), me, state, input, ctx);
         let (earlier_effects, earlier_choices) = (ctx.effects.len(), ctx.chooser.choices.len());
-        let result = attempt(|| self.inner.step_in(me, state, input, ctx, circumstances));
+        let result =
+            attempt(|| self.inner.handle(me, state, input, ctx, circumstances.as_deref_mut()));
+        let effects = &ctx.effects[earlier_effects..];
         let choices = &ctx.chooser.choices[earlier_choices..];
         step.choices = choices.iter().map(|choice| choice.taken).collect();
+        let answer = |next: &State| step_answer(&mut self.keys(), *next, effects, choices);
+        let Some(circumstances) = circumstances else {
+            return self.record(Query::Step(step), result, answer);
+        };
         let Circumstances { lost_power, incarnation, ref injected, ref points, .. } =
             *circumstances;
         let query =
             Query::LayeredStep { step, lost_power, incarnation, injected: injected.clone() };
-        self.record(query, result, |next| {
-            let effects = &ctx.effects[earlier_effects..];
-            layered_answer(step_answer(&mut self.keys(), *next, effects, choices), points)
-        })
+        self.record(query, result, |next| layered_answer(answer(next), points))
     }
 
     fn fault_timer(&self, timer: Timer) -> Option<FaultTimer> {
@@ -217,8 +210,8 @@ impl Machine for Recorder {
         fn breaks(me: Running, system: &System) -> Option<(usize, Option<NodeId>)>;
         fn holds(property: usize, system: &System) -> bool;
         fn is_owed(property: usize, system: &System) -> bool;
-        fn judge(property: usize, history: &Record) -> Verdict;
-        fn judge_twice(property: usize, history: &Record, second: &SecondJudge) -> Verdict;
+        fn judge(property: usize, history: &Record) -> HistoryVerdict;
+        fn judge_twice(property: usize, history: &Record, second: &SecondJudge) -> HistoryVerdict;
         fn show(sort: Sort, number: u32) -> String;
         fn digest(sort: Sort, number: u32) -> u64;
         fn moved(sort: Sort, number: u32, to: &dyn Model) -> u32;
@@ -239,9 +232,7 @@ impl Model for Recorder {
         self.inner.node_roles()
     }
 
-    fn schedule(&self) -> &Schedule {
-        self.inner.schedule()
-    }
+    forward_settings!();
 
     fn final_call(&self, index: usize) -> Option<FinalCall> {
         let result = Ok(self.inner.final_call(index));

@@ -9,6 +9,7 @@ use std::cell::RefCell;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
+use crate::check::Stop;
 use crate::check::bfs::{Bfs, Block, Found};
 use crate::check::state::shared::Shared;
 use crate::check::worker::Worker;
@@ -56,7 +57,7 @@ impl<'a> SavedLevels<'a> {
         let recorder = scale.recorder.borrow().clone()?;
         // The log of a search is complete by itself, so it begins with the initial states.
         recorder.clear();
-        shared.space.starts().for_each(drop);
+        shared.space.initial_states().for_each(drop);
         Some(SavedLevels {
             scale,
             shared,
@@ -81,7 +82,7 @@ impl<'a> SavedLevels<'a> {
         blocks: &[Block],
     ) -> Option<Found> {
         if self.scale.is_refuted() {
-            bfs.stop_as_nondeterministic(REFUTED.to_owned());
+            bfs.stop_as_nondeterministic(Stop::Io(REFUTED.to_owned()));
             return Some(Found::default());
         }
         let frames = match bfs.is_too_deep() {
@@ -187,7 +188,7 @@ impl<'a> SavedLevels<'a> {
         };
         let Some(reason) = self.scale.all(stale).into_iter().flatten().next() else { return true };
         self.scale.refute(reason);
-        bfs.stop_as_nondeterministic(REFUTED.to_owned());
+        bfs.stop_as_nondeterministic(Stop::Io(REFUTED.to_owned()));
         false
     }
 
@@ -243,12 +244,13 @@ const REFUTED: &str = "the checkpoint is stale";
 /// A digest of all that decides the levels of a search, except for the answers of its protocol.
 fn space_digest(shared: &Shared) -> u64 {
     let instance = &*shared.instance;
-    let Instance { params, eager, history, properties, may_block, stopwatches, .. } = instance;
-    let Instance { has_rare, counts_rare, servers, steady, ill_formed, prefix, .. } = instance;
-    let world = (params, eager, stopwatches, has_rare, counts_rare, servers, steady, ill_formed);
+    let (settings, prefix) = (instance.settings(), &instance.guide());
+    let Instance { eager, history, properties, may_block, stopwatches, .. } = instance;
+    let Instance { has_rare, counts_rare, servers, steady, ill_formed, .. } = instance;
+    let world = (settings, eager, stopwatches, has_rare, counts_rare, servers, steady, ill_formed);
     let judged = (history, properties, may_block);
     let reductions = &shared.reductions;
     let reduced = (reductions.drops_dead, reductions.shows_budgets, reductions.merges_partitions);
-    let search = (&shared.space, reduced, reductions.injected_bug, instance.trace(prefix));
+    let search = (&shared.space, reduced, reductions.injected_bug, instance.stored_steps(prefix));
     digest_of(&format!("{world:?} {judged:?} {search:?}"))
 }

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use crate::check::Stop;
 use crate::check::bfs::{self, Sink};
 use crate::check::expand::cache::TransitionInfo;
 use crate::check::state::growth::Growth;
@@ -56,15 +57,15 @@ impl bfs::Worker for Sender<'_, '_> {
         self.worker.flag_candidates(decides);
     }
 
-    fn audit(&mut self, packed: &[u8]) -> Option<String> {
+    fn audit(&mut self, packed: &[u8]) -> Option<Stop> {
         self.worker.audit(packed)
     }
 
-    fn disagreement(&self) -> Option<String> {
+    fn disagreement(&self) -> Option<Stop> {
         self.worker.disagreement()
     }
 
-    fn out_of_memory(&self) -> Option<&String> {
+    fn out_of_memory(&self) -> Option<&Stop> {
         self.worker.out_of_memory()
     }
 

@@ -8,7 +8,7 @@ use std::hash::BuildHasherDefault;
 use std::sync::Arc;
 
 use crate::protocol::{Chooser, Circumstances, Retries};
-use crate::world::panics::caught;
+use crate::world::panics::catch;
 use crate::world::{Digest, Disk, Event, Model, Monitors, Numbered, Sort, digest_of};
 
 use super::query::{
@@ -54,7 +54,7 @@ impl Verifier {
             if !self.verified.insert(digest) {
                 continue;
             }
-            if caught(|| self.ask(&entry)).unwrap_or(Some(PANICKED)) != Some(entry.answer) {
+            if catch(|| self.ask(&entry)).unwrap_or(Some(PANICKED)) != Some(entry.answer) {
                 return Err(difference(&entry.query));
             }
             if self.is_ambiguous {
@@ -76,7 +76,7 @@ impl Verifier {
         Some(match &entry.query {
             Query::Step(step) => {
                 let StepArguments { state, input, mut context } = step.restore(self)?;
-                let next = model.step(step.node, state, input, &mut context);
+                let next = model.handle(step.node, state, input, &mut context, None);
                 step_answer(self, next, &context.effects, &context.chooser.choices)
             }
             &Query::LayeredStep { ref step, lost_power, incarnation, ref injected } => {
@@ -84,7 +84,7 @@ impl Verifier {
                 let injected = injected.clone();
                 let mut around =
                     Circumstances { lost_power, incarnation, injected, ..Default::default() };
-                let next = model.step_in(step.node, state, input, &mut context, &mut around);
+                let next = model.handle(step.node, state, input, &mut context, Some(&mut around));
                 let of_step = step_answer(self, next, &context.effects, &context.chooser.choices);
                 layered_answer(of_step, &around.points)
             }

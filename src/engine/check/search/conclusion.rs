@@ -2,39 +2,47 @@
 
 use std::collections::HashSet;
 
-use crate::check::fallback::{NO_PROOF, NOT_PURE};
-use crate::check::{CheckOptions, Verdict};
-use crate::world::{Action, Violation, World};
+use crate::check::{CheckOptions, CheckOutcome, Stop};
+use crate::world::{Finding, Transition, World};
 
 use super::Search;
 
+/// How the loop over the levels has ended.
+pub(super) enum Levels {
+    /// Every state was explored, and none violates a property by itself.
+    AllSafe,
+    /// These packed states of the last level violate a property. There is at least one.
+    Violating(HashSet<Vec<u8>>),
+    Stopped(Stop),
+}
+
 /// How a search has ended.
 pub(super) struct Conclusion {
-    pub verdict: Verdict,
+    pub verdict: CheckOutcome,
     /// The path to the violation, if there is one.
-    pub trace: Vec<Action>,
+    pub trace: Vec<Transition>,
     /// The number of steps before the cycle.
     pub cycle: Option<usize>,
 }
 
 impl Conclusion {
-    pub fn without_path(verdict: Verdict) -> Conclusion {
+    pub fn without_path(verdict: CheckOutcome) -> Conclusion {
         Conclusion { verdict, trace: Vec::new(), cycle: None }
     }
 }
 
-pub(super) fn incomplete(reason: String) -> Conclusion {
-    Conclusion::without_path(Verdict::Incomplete { reason })
+pub(super) fn incomplete(reason: Stop) -> Conclusion {
+    Conclusion::without_path(CheckOutcome::Incomplete { reason })
 }
 
 impl Search<'_> {
     /// What follows from the levels, of which the last may have violating states.
-    pub(super) fn conclusion(
-        &mut self,
-        verdict: Verdict,
-        mut goals: HashSet<Vec<u8>>,
-        options: CheckOptions,
-    ) -> Conclusion {
+    pub(super) fn conclusion(&mut self, levels: Levels, options: CheckOptions) -> Conclusion {
+        let (mut goals, stop) = match levels {
+            Levels::AllSafe => (HashSet::new(), None),
+            Levels::Violating(states) => (states, None),
+            Levels::Stopped(stop) => (HashSet::new(), Some(stop)),
+        };
         let mut level = self.bfs.depth() - 1;
         let (first, zeno) = self.first_zeno_states();
         if !zeno.is_empty() && (goals.is_empty() || first < level) {
@@ -42,18 +50,15 @@ impl Search<'_> {
         } else if first == level {
             goals.extend(zeno);
         }
-        let (checker, scale) = (&self.shared.property_checker, self.peers.scale);
-        let conclusion = match self
-            .undecided_state()
-            .map_or(verdict, |reason| Verdict::Incomplete { reason })
-        {
+        let (checker, scale) = (&self.shared.evaluator, self.peers.scale);
+        let conclusion = match self.undecided_state().or(stop) {
             _ if !goals.is_empty() => self.violated(level, goals, |world| checker.examine(world)),
-            Verdict::Holds => self.whole_runs(options),
-            verdict => Conclusion::without_path(verdict),
+            None => self.whole_runs(options),
+            Some(stop) => incomplete(stop),
         };
         let Some(why) = scale.failure() else { return conclusion };
         self.exhausted = false;
-        incomplete(format!("{why}; the last complete level is {}", self.levels))
+        incomplete(Stop::Io(format!("{why}; the last complete level is {}", self.levels)))
     }
 
     /// The violation in one of these states of one level, and a shortest path to it. There is none
@@ -62,23 +67,22 @@ impl Search<'_> {
         &mut self,
         level: usize,
         goals: HashSet<Vec<u8>>,
-        violation: impl Fn(&World) -> Option<Violation>,
+        violation: impl Fn(&World) -> Option<Finding>,
     ) -> Conclusion {
         if self.shared.reductions.proof_only.is_some() {
-            return incomplete(NO_PROOF.to_owned());
+            return incomplete(Stop::NoCounterexample);
         }
         let trace = self.shortest(level, goals);
-        let end = trace.as_ref().and_then(|trace| self.shared.space.end_of(trace));
+        let end = trace.as_ref().and_then(|trace| self.shared.space.last_state(trace));
         match (end.as_ref().and_then(violation), trace) {
             (Some(violation), Some(trace)) => {
-                Conclusion { verdict: Verdict::Violated(violation), trace, cycle: None }
+                Conclusion { verdict: CheckOutcome::Violated(violation), trace, cycle: None }
             }
             _ => {
                 let known = self.bfs.nondeterminism(&self.workers[0]);
                 let reason = known.unwrap_or_else(|| {
-                    format!(
-                        "{NOT_PURE}: the path to a violation had a different outcome when repeated"
-                    )
+                    let step = "the path to a violation had a different outcome when repeated";
+                    Stop::NotPure(step.to_owned())
                 });
                 incomplete(reason)
             }
@@ -86,13 +90,13 @@ impl Search<'_> {
     }
 
     /// The first of the shortest paths to one of these states of one level.
-    fn shortest(&mut self, level: usize, goals: HashSet<Vec<u8>>) -> Option<Vec<Action>> {
+    fn shortest(&mut self, level: usize, goals: HashSet<Vec<u8>>) -> Option<Vec<Transition>> {
         let (space, mut canonicalizer) =
             (&self.shared.space, self.workers[0].next.canonicalizer.twin());
         let steps = |world: Option<&World>| -> Vec<_> {
             match world {
-                Some(world) => space.steps(world).collect(),
-                None => space.starts().map(|(world, start)| (start, world)).collect(),
+                Some(world) => space.successors(world).collect(),
+                None => space.initial_states().map(|(world, start)| (start, world)).collect(),
             }
         };
         let union = &mut |packed_states| self.peers.union(packed_states);

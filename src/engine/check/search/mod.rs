@@ -16,6 +16,7 @@ use seedbed_support::plural::counted_as;
 use seedbed_support::sorting::CompactSort;
 use serde::{Deserialize, Serialize};
 
+use crate::check::Stop;
 use crate::process;
 use crate::world::World;
 
@@ -28,12 +29,12 @@ use super::por::persistent::{Futures, Persistent};
 use super::reduce::judges_rest;
 use super::scale::link::Scale;
 use super::scale::peers::{self, Peers};
-use super::space::{ENDLESS_QUEUE, LONG_QUEUE, Queues, Space};
+use super::space::{Queues, Space};
 use super::state::ids::id_at;
 use super::state::shared::Shared;
 use super::worker::Worker;
-use super::{CheckOptions, Checked, Verdict, passes};
-use conclusion::Conclusion;
+use super::{CheckOptions, SearchResult, passes};
+use conclusion::{Conclusion, Levels};
 
 /// A search that watches FIFO links stops at a queue with so many equal messages.
 const COPIES_WATCHED: usize = 8;
@@ -72,12 +73,12 @@ struct Search<'a> {
 ///
 /// # Panics
 /// If the options name one of stateright's searches.
-pub fn search(space: &Space, options: CheckOptions) -> Checked {
+pub fn search_space(space: &Space, options: CheckOptions) -> SearchResult {
     search_with(space, options, &Scale::default())
 }
 
 /// Runs [`search`] with more than the memory of one process.
-pub(super) fn search_with(space: &Space, options: CheckOptions, scale: &Scale) -> Checked {
+pub(super) fn search_with(space: &Space, options: CheckOptions, scale: &Scale) -> SearchResult {
     assert_eq!(options.search, super::Search::Compact, "this search belongs to stateright");
     let begin = Instant::now();
     let mut given_up = GivenUp::default();
@@ -89,19 +90,23 @@ pub(super) fn search_with(space: &Space, options: CheckOptions, scale: &Scale) -
         let reductions = &shared.reductions;
         if process::interrupted() || !given_up.grows(space, reductions, &found.verdict, has_dropped)
         {
-            break Some(Checked { verdict: given_up.verdict(found.verdict), ..found });
+            break Some(SearchResult { verdict: given_up.verdict(found.verdict), ..found });
         }
     };
     // Fingerprints can't be traced back, so an exact search finds the violation again.
-    let found =
-        found.unwrap_or_else(|| search(space, CheckOptions { fingerprints: false, ..options }));
-    Checked { seconds: begin.elapsed().as_secs_f64(), ..found }
+    let found = found
+        .unwrap_or_else(|| search_space(space, CheckOptions { fingerprints: false, ..options }));
+    SearchResult { seconds: begin.elapsed().as_secs_f64(), ..found }
 }
 
 /// The result of one search, or `None` for a violation by fingerprint; and whether it has dropped
 /// dead messages.
-fn search_once(shared: &Shared, options: CheckOptions, scale: &Scale) -> (Option<Checked>, bool) {
-    let starts: Vec<_> = shared.space.starts().map(|(world, _)| world).collect();
+fn search_once(
+    shared: &Shared,
+    options: CheckOptions,
+    scale: &Scale,
+) -> (Option<SearchResult>, bool) {
+    let starts: Vec<_> = shared.space.initial_states().map(|(world, _)| world).collect();
     let marks = starts.iter().flat_map(|world| world.waiting.marks.iter());
     let mut search = Search {
         shared,
@@ -124,15 +129,15 @@ fn search_once(shared: &Shared, options: CheckOptions, scale: &Scale) -> (Option
         locals_watched: vec![0; shared.layout.nodes],
         exhausted: false,
     };
-    let (verdict, goals) = search.run(options);
+    let levels = search.run(options);
     let has_dropped = search.proof.has_dropped;
-    if options.fingerprints && !goals.is_empty() {
+    if options.fingerprints && matches!(levels, Levels::Violating(_)) {
         return (None, has_dropped);
     }
     let depth = search.bfs.depth();
-    let Conclusion { verdict, trace, cycle } = search.conclusion(verdict, goals, options);
+    let Conclusion { verdict, trace, cycle } = search.conclusion(levels, options);
     let counts = search.counts;
-    let found = Checked {
+    let found = SearchResult {
         verdict,
         exhausted: search.exhausted,
         states: counts.states,
@@ -168,12 +173,18 @@ struct LevelSummary {
 
 impl Search<'_> {
     /// What some process could not decide about a state.
-    fn undecided_state(&self) -> Option<String> {
-        self.peers.scale.all(self.shared.property_checker.doubt()).into_iter().flatten().min()
+    fn undecided_state(&self) -> Option<Stop> {
+        self.peers
+            .scale
+            .all(self.shared.evaluator.doubt())
+            .into_iter()
+            .flatten()
+            .min()
+            .map(Stop::Undecided)
     }
 
     /// The reason to stop after the last level, or within it, in any process.
-    fn cut_short(&mut self, found: &mut Found) -> Option<String> {
+    fn cut_short(&mut self, found: &mut Found) -> Option<Stop> {
         let own = self.bfs.cut_short(&self.workers[0], found);
         let all = self.peers.scale.all((self.bfs.is_whole(), own, self.bfs.store.failure()));
         for why in all.iter().filter_map(|(.., failure)| failure.clone()) {
@@ -185,12 +196,11 @@ impl Search<'_> {
             self.bfs.cut();
             *found = Found::default();
         }
-        reason.or_else(|| self.peers.scale.failure().cloned())
+        reason.or_else(|| self.peers.scale.failure().cloned().map(Stop::Io))
     }
 
     /// Runs until there are no new states, a property is violated, or a limit stops the search.
-    /// Returns the violating states of the last level.
-    fn run(&mut self, options: CheckOptions) -> (Verdict, HashSet<Vec<u8>>) {
+    fn run(&mut self, options: CheckOptions) -> Levels {
         let (mut candidates, by_fingerprint) = (self.begin(options), options.fingerprints);
         loop {
             let mut found = self.peers.expand(&self.bfs, &mut self.workers);
@@ -206,21 +216,22 @@ impl Search<'_> {
                 self.commit_counts();
             }
             if !broken.is_empty() {
-                return (Verdict::Holds, broken);
+                return Levels::Violating(broken);
             }
             if let Some(reason) = stopped.or_else(|| self.undecided_state()) {
-                return (Verdict::Incomplete { reason }, HashSet::new());
+                return Levels::Stopped(reason);
             }
             let is_done = !self.peers.scale.all(self.bfs.is_done()).contains(&false);
             let queue = if is_done { None } else { self.endless_queue() };
-            if let Some(reason) = queue.or_else(|| self.proof_only_obstacle(is_done)) {
-                return (Verdict::Incomplete { reason: reason.to_owned() }, HashSet::new());
+            let obstacle = || Some(Stop::Undecided(self.proof_only_obstacle(is_done)?.to_owned()));
+            if let Some(reason) = queue.or_else(obstacle) {
+                return Levels::Stopped(reason);
             } else if self.renews_futures(is_done) && is_done {
                 candidates = self.begin(options);
                 continue;
             } else if is_done {
                 self.exhausted = !by_fingerprint && !self.resends.gives_up;
-                return (self.verdict_on_states(by_fingerprint), HashSet::new());
+                return self.verdict_on_states(by_fingerprint);
             }
             self.bfs.next_level();
             candidates = found.ahead;
@@ -248,12 +259,12 @@ impl Search<'_> {
     }
 
     /// Why a space that watches FIFO links stops, if some process has met a reason.
-    fn endless_queue(&mut self) -> Option<&'static str> {
+    fn endless_queue(&mut self) -> Option<Stop> {
         let (shared, scale) = (self.shared, self.peers.scale);
         if shared.space.queues != Queues::Watched {
             return None;
         } else if scale.all(shared.has_endless_queue.load(Ordering::Relaxed)).contains(&true) {
-            return Some(ENDLESS_QUEUE);
+            return Some(Stop::EndlessQueue);
         }
         let mut is_long = false;
         for (node, watched) in self.locals_watched.iter_mut().enumerate() {
@@ -261,7 +272,7 @@ impl Search<'_> {
             let mut new = std::mem::replace(watched, locals.count())..locals.count();
             is_long |= new.any(|local| locals.get(id_at(local)).has_copies(COPIES_WATCHED));
         }
-        scale.all(is_long).contains(&true).then_some(LONG_QUEUE)
+        scale.all(is_long).contains(&true).then_some(Stop::LongQueue)
     }
 
     /// Why the proof-only reduction proves nothing in this world, if the search has shown that.
@@ -321,7 +332,7 @@ impl Search<'_> {
             counts: self.bfs.counts(),
             represented: peers::represented(&self.workers),
             resends: peers::resends(&self.workers),
-            histories: self.shared.property_checker.histories(),
+            histories: self.shared.evaluator.histories(),
         };
         let summaries = self.peers.scale.all(own);
         if self.peers.scale.failure().is_some() {
@@ -349,23 +360,23 @@ impl Search<'_> {
     }
 
     /// The verdict after the last level, if no state violates a property.
-    fn verdict_on_states(&self, by_fingerprint: bool) -> Verdict {
-        let undecided = self.peers.scale.all(self.shared.property_checker.undecided());
+    fn verdict_on_states(&self, by_fingerprint: bool) -> Levels {
+        let undecided = self.peers.scale.all(self.shared.evaluator.undecided());
         let reason = match undecided.into_iter().max().unwrap_or(0) {
-            0 if self.resends.gives_up => passes::too_many_repeatable(),
+            0 if self.resends.gives_up => return Levels::Stopped(passes::too_many_repeatable()),
             0 if by_fingerprint => format!(
                 "no explored state violates a property, but states may be missing, with a \
                  probability of at most {:.1e}{}",
                 omission(self.bfs.counts().states),
                 self.unjudged()
             ),
-            0 => return Verdict::Holds,
+            0 => return Levels::AllSafe,
             n => format!(
                 "the history checkers could not decide {}",
                 counted_as(n, "history", "histories")
             ),
         };
-        Verdict::Incomplete { reason }
+        Levels::Stopped(Stop::Undecided(reason))
     }
 
     /// What a search by fingerprint does not judge, because it needs whole runs.

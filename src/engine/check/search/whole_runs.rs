@@ -7,7 +7,6 @@ use std::collections::HashSet;
 
 use crate::check::bfs::Bfs;
 use crate::check::expand::conditions::ConditionCache;
-use crate::check::fallback::NO_PROOF;
 use crate::check::liveness::answers::StuckStates;
 use crate::check::liveness::fair_sccs::{Cycle, Proof, Property};
 use crate::check::liveness::graph::Graph;
@@ -16,8 +15,8 @@ use crate::check::liveness::lasso::{self, Lasso};
 use crate::check::liveness::on_the_fly::DepthFirst;
 use crate::check::scale::link::Scale;
 use crate::check::state::shared::{MARKS_MAX, Shared};
-use crate::check::{CheckOptions, Verdict};
-use crate::world::{Liveness, verify};
+use crate::check::{CheckOptions, CheckOutcome, Stop};
+use crate::world::{Liveness, unanswered_calls};
 
 use super::conclusion::{Conclusion, incomplete};
 use super::{Search, search_once};
@@ -35,10 +34,7 @@ struct States<'s> {
 
 impl States<'_> {
     /// Whether any state passes a test, which gets the packed state and its level.
-    fn any(
-        self,
-        mut test: impl FnMut(&[u8], usize) -> Result<bool, String>,
-    ) -> Result<bool, String> {
+    fn any(self, mut test: impl FnMut(&[u8], usize) -> Result<bool, Stop>) -> Result<bool, Stop> {
         let mut own = Ok(false);
         for level in 0..self.bfs.depth() {
             own = self.any_own(level, |packed| test(packed, level));
@@ -53,8 +49,8 @@ impl States<'_> {
     fn any_own(
         self,
         level: usize,
-        mut test: impl FnMut(&[u8]) -> Result<bool, String>,
-    ) -> Result<bool, String> {
+        mut test: impl FnMut(&[u8]) -> Result<bool, Stop>,
+    ) -> Result<bool, Stop> {
         self.shared.within_budget(0)?;
         for packed_states in self.bfs.level(level) {
             for packed in self.shared.layout.each(&packed_states) {
@@ -64,11 +60,11 @@ impl States<'_> {
             }
         }
         // States that could not be read from the disk were not tested.
-        self.bfs.store.failure().map_or(Ok(false), Err)
+        self.bfs.store.failure().map(Stop::Io).map_or(Ok(false), Err)
     }
 
     /// Combines the answers of all processes. The first error counts before any answer.
-    fn in_any_process(self, own: Result<bool, String>) -> Result<bool, String> {
+    fn in_any_process(self, own: Result<bool, Stop>) -> Result<bool, Stop> {
         self.scale.all(own).into_iter().try_fold(false, |any, answer| Ok(any | answer?))
     }
 }
@@ -76,10 +72,11 @@ impl States<'_> {
 impl Search<'_> {
     /// Judges what no single state shows. If a property is violated, the conclusion has the run.
     pub(super) fn whole_runs(&mut self, options: CheckOptions) -> Conclusion {
-        self.try_whole_runs(options).unwrap_or_else(|why| incomplete(format!("{UNCHECKED}: {why}")))
+        self.try_whole_runs(options)
+            .unwrap_or_else(|why| incomplete(why.explained(&format!("{UNCHECKED}: "), "")))
     }
 
-    fn try_whole_runs(&mut self, options: CheckOptions) -> Result<Conclusion, String> {
+    fn try_whole_runs(&mut self, options: CheckOptions) -> Result<Conclusion, Stop> {
         // Where messages are repeatable, another search judges the liveness properties: here a
         // cycle could live on old copies for ever.
         let mut properties = Vec::from_iter(Property::all(&self.shared.instance));
@@ -88,7 +85,7 @@ impl Search<'_> {
         }
         let may_get_stuck = self.peers.scale.all(self.may_get_stuck()).contains(&true);
         if properties.is_empty() && !may_get_stuck {
-            return Ok(Conclusion::without_path(Verdict::Holds));
+            return Ok(Conclusion::without_path(CheckOutcome::Holds));
         }
         let components = LocalComponents::new(self.shared, &self.workers);
         let components = components.as_ref();
@@ -104,10 +101,10 @@ impl Search<'_> {
         }
         for property in properties {
             if let Some(reason) = self.vacuity(property, components)? {
-                return Ok(Conclusion::without_path(Verdict::Vacuous { reason }));
+                return Ok(Conclusion::without_path(CheckOutcome::Vacuous { reason }));
             }
         }
-        Ok(Conclusion::without_path(Verdict::Holds))
+        Ok(Conclusion::without_path(CheckOutcome::Holds))
     }
 
     /// Whether the properties can be proved without the graph of all states.
@@ -115,7 +112,7 @@ impl Search<'_> {
         &mut self,
         properties: &[Property],
         components: Option<&LocalComponents>,
-    ) -> Result<bool, String> {
+    ) -> Result<bool, Stop> {
         let states = States { shared: self.shared, bfs: &self.bfs, scale: self.peers.scale };
         for property in properties {
             if matches!(property.liveness, Liveness::AlwaysReachable(_))
@@ -137,18 +134,18 @@ impl Search<'_> {
     }
 
     /// The conclusion, unless the graph of all states shows that all liveness properties hold.
-    fn liveness_in_graph(&mut self, options: CheckOptions) -> Result<Option<Conclusion>, String> {
+    fn liveness_in_graph(&mut self, options: CheckOptions) -> Result<Option<Conclusion>, Stop> {
         let shared = self.shared;
         let graph = Graph::of(shared, &mut self.workers[0], &self.bfs.store, options)?;
         let lasso = match shared.reductions.proof_only {
             None => lasso::broken(shared, &graph),
-            Some(_) if lasso::has_violating_scc(shared, &graph) => Err(NO_PROOF.to_owned()),
+            Some(_) if lasso::has_violating_scc(shared, &graph) => Err(Stop::NoCounterexample),
             Some(_) => Ok(None),
         };
         Ok(match lasso {
             Ok(None) => None,
             Ok(Some(Lasso { violation, trace, cycle })) => {
-                Some(Conclusion { verdict: Verdict::Violated(violation), trace, cycle })
+                Some(Conclusion { verdict: CheckOutcome::Violated(violation), trace, cycle })
             }
             Err(reason) => Some(incomplete(reason)),
         })
@@ -158,7 +155,7 @@ impl Search<'_> {
     fn first_stuck_state(
         &mut self,
         components: Option<&LocalComponents>,
-    ) -> Result<Option<Conclusion>, String> {
+    ) -> Result<Option<Conclusion>, Stop> {
         let states = States { shared: self.shared, bfs: &self.bfs, scale: self.peers.scale };
         if components.is_some() {
             let mut quickly = StuckStates::new(&mut self.workers[0], components);
@@ -178,7 +175,7 @@ impl Search<'_> {
             if states.in_any_process(collected.map(|_| !stuck.is_empty()))? {
                 drop(exactly);
                 let stuck = self.peers.union(stuck);
-                return Ok(Some(self.violated(level, stuck, |end| Some(verify::unanswered(end)))));
+                return Ok(Some(self.violated(level, stuck, |end| Some(unanswered_calls(end)))));
             }
         }
         Ok(None)
@@ -189,7 +186,7 @@ impl Search<'_> {
         &mut self,
         property: Property,
         components: Option<&LocalComponents>,
-    ) -> Result<Option<String>, String> {
+    ) -> Result<Option<String>, Stop> {
         let states = States { shared: self.shared, bfs: &self.bfs, scale: self.peers.scale };
         let (worker, name) = (&mut self.workers[0], property.name);
         match property.liveness {
@@ -221,9 +218,10 @@ impl Search<'_> {
             let found =
                 search_once(self.shared, options, &Scale::default()).0.expect("it has states");
             let verdict = match found.verdict {
-                Verdict::Incomplete { reason } if !found.exhausted => {
-                    let reason = format!("{UNCHECKED}: in a single process, {reason}");
-                    Verdict::Incomplete { reason }
+                CheckOutcome::Incomplete { reason } if !found.exhausted => {
+                    let reason =
+                        reason.explained(&format!("{UNCHECKED}: in a single process, "), "");
+                    CheckOutcome::Incomplete { reason }
                 }
                 verdict => verdict,
             };
@@ -234,7 +232,7 @@ impl Search<'_> {
             (verdict, Vec::from_iter(places.into_iter().map(|it| it.0)), found.cycle)
         });
         let Some((verdict, places, cycle)) = scale.all(own).swap_remove(0) else {
-            return incomplete("process 0 did not respond".to_owned());
+            return incomplete(Stop::Io("process 0 did not respond".to_owned()));
         };
         let mut places = places.into_iter();
         let trace = space.walk(|_| places.next()).into_iter().map(|it| it.1).collect();

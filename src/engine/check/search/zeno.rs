@@ -42,7 +42,7 @@ impl Search<'_> {
             if *left == 0 {
                 break;
             }
-            let time = shared.property_checker.time(&shared.world_of(packed));
+            let time = shared.evaluator.time(&shared.world_of(packed));
             if time == Time::StandsStill {
                 zeno.insert(packed.to_vec());
             }

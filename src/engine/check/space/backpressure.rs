@@ -10,11 +10,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::world::{Action, ActionKind, InFlightMessage, Status, World};
+use crate::world::{InFlightMessage, Status, Transition, TransitionKind, World};
 
 /// Whether the link of a message delivers in every fair run.
 fn drains(world: &World, flight: &InFlightMessage) -> bool {
-    let is_held_for_ever = world.system.instance.params.lasting && world.is_held(flight);
+    let is_held_for_ever = world.system.instance.settings().lasting && world.is_held(flight);
     !is_held_for_ever && world.system.node(flight.to).status != Status::Absent
 }
 
@@ -29,15 +29,15 @@ fn copies_ahead(world: &World) -> Vec<usize> {
 }
 
 /// Removes the timers that have to wait from the actions of a state, and returns them.
-pub fn hold_back(world: &World, actions: &mut Vec<Action>, resends: usize) -> Vec<Action> {
+pub fn hold_back(world: &World, actions: &mut Vec<Transition>, resends: usize) -> Vec<Transition> {
     let flights = &world.waiting.flights;
     let mut counted = flights.iter().zip(copies_ahead(world));
     if !counted.any(|(flight, ahead)| ahead >= resends && drains(world, flight)) {
         return Vec::new();
     }
-    let sends = |action: &mut Action| {
-        matches!(action.did, ActionKind::Fire(..))
-            && world.after(action).is_ok_and(|next| next.waiting.flights.len() > flights.len())
+    let sends = |action: &mut Transition| {
+        matches!(action.kind, TransitionKind::Fire(..))
+            && world.next_state(action).is_ok_and(|next| next.waiting.flights.len() > flights.len())
     };
     actions.extract_if(.., sends).collect()
 }

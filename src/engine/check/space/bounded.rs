@@ -1,10 +1,10 @@
 //! Counted copies. A cycle of a liveness property must not live on old copies for ever. So its
 //! search keeps only so many equal ones in flight of what a node can send again and again:
-//! `resends` of the parameters, which is 1 by default. Other equal messages are all kept.
+//! `resends` of the settings, which is 1 by default. Other equal messages are all kept.
 
 use crate::protocol::NodeId;
 use crate::world::{
-    Effect, InFlightMessage, Input, Interval, Status, World, keep_copies, with_answers,
+    InFlightMessage, Input, Interval, Status, StepEffect, World, keep_copies, with_answers,
 };
 
 /// Whether more than so many of some message are in flight. Equal messages are neighbours.
@@ -49,13 +49,13 @@ fn only_sent(world: &World, from: NodeId, input: Input) -> Vec<InFlightMessage> 
     let (mut sent, mut is_armed_again) = (Vec::new(), !matches!(input, Input::Fired(_)));
     for effect in probe.effects {
         match effect {
-            Effect::Send(to, msg) => {
+            StepEffect::Send(to, msg) => {
                 sent.push(InFlightMessage { from, to, msg, wait: Interval::ANY_TIME });
             }
-            Effect::Arm(timer, _) if is_armed(timer) => {
+            StepEffect::Arm(timer, _) if is_armed(timer) => {
                 is_armed_again |= input == Input::Fired(timer);
             }
-            Effect::Mark(_) => (),
+            StepEffect::Mark(_) => (),
             _ => return Vec::new(),
         }
     }

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use crate::world::{Action, ActionKind, InFlightMessage, Instance, Interval, World};
+use crate::world::{InFlightMessage, Instance, Interval, Transition, TransitionKind, World};
 
 use super::prompt;
 use super::repeatable::{Batch, Repeatable, SearchStep, SentBy, batch, batches};
@@ -15,7 +15,7 @@ const COPIES_SENT_MAX: usize = 10_000;
 #[derive(Clone)]
 enum Step {
     /// An action.
-    Done(Action),
+    Done(Transition),
     /// A repeatable batch is in flight from here on. Its messages were sent earlier.
     Sent(Batch),
 }
@@ -26,7 +26,7 @@ struct Run(Vec<(World, Step)>);
 /// A run in which every copy that arrives was sent.
 pub struct ConcreteRun {
     /// Its actions, with the start first.
-    pub trace: Vec<Action>,
+    pub trace: Vec<Transition>,
     /// Its last world.
     pub end: World,
     /// Whether the same messages are in flight at its end as in the search.
@@ -38,17 +38,17 @@ impl ConcreteRun {
     pub fn of(
         repeatable: Repeatable,
         instance: &Arc<Instance>,
-        trace: &[Action],
+        trace: &[Transition],
     ) -> Option<ConcreteRun> {
         let (start, steps) = trace.split_first()?;
-        let (first, start) = World::started(instance, &start.choices)?;
+        let (first, start) = World::initial_with(instance, &start.choices)?;
         let mut searched = first.clone();
         repeatable.flag(&mut searched);
         let mut run = Run(Vec::new());
         for action in steps {
             let next = repeatable.successor(&searched, action).ok()?;
             let before = std::mem::replace(&mut searched, next);
-            match SearchStep::decode(action.did) {
+            match SearchStep::decode(action.kind) {
                 Some(SearchStep::DiscardOldCopies) => (),
                 Some(SearchStep::RepeatBatch(number)) => {
                     let batch = batch(&before, number);
@@ -85,13 +85,13 @@ impl Run {
     fn followed(
         &self,
         first: &World,
-    ) -> Result<(Vec<Action>, World), (usize, Option<InFlightMessage>)> {
+    ) -> Result<(Vec<Transition>, World), (usize, Option<InFlightMessage>)> {
         let (mut world, mut actions) = (first.clone(), Vec::new());
         for (n, (_, step)) in self.0.iter().enumerate() {
             let Step::Done(action) = step else { return Err((n, None)) };
             world = prompt::after(&world, action).map_err(|_| {
-                let lacks = match action.did {
-                    ActionKind::Deliver(from, to, msg) => {
+                let lacks = match action.kind {
+                    TransitionKind::Deliver(from, to, msg) => {
                         Some(InFlightMessage { from, to, msg, wait: Interval::ANY_TIME })
                     }
                     _ => None,

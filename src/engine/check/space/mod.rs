@@ -16,10 +16,10 @@
 //! shrinking and the simulator know only such runs.
 
 mod backpressure;
-pub(super) mod bounded;
+pub(crate) mod bounded;
 mod concretize;
 mod no_op;
-pub(super) mod prompt;
+pub(crate) mod prompt;
 pub(super) mod repeatable;
 mod retired;
 mod segments;
@@ -30,7 +30,7 @@ use std::sync::Arc;
 
 use crate::protocol::{NodeId, Retries};
 use crate::world::{
-    Action, Effort, Instance, Kind, Part, Property, PropertyChecker, Refused, World, keep_copies,
+    Effort, Evaluator, Instance, Kind, Part, Property, Refused, Transition, World, keep_copies,
 };
 
 use repeatable::Repeatable;
@@ -46,16 +46,9 @@ pub enum Resends {
     Stand,
     /// Resends are repeatable, and what was sent together with a copy is in flight, too.
     StandTogether,
-    /// At most `resends` copies are in flight, as the parameters say.
+    /// At most `resends` copies are in flight, as the settings say.
     Counted,
 }
-
-/// Why a search of a space with [`Queues::Watched`] has stopped.
-#[doc(hidden)]
-pub const ENDLESS_QUEUE: &str = "a node retransmits on a FIFO link";
-
-/// The other reason: many equal messages are in a queue, which a loop of several steps may cause.
-pub(crate) const LONG_QUEUE: &str = "a FIFO link has many equal messages";
 
 /// What a space does about retransmissions on the FIFO links of an asynchronous world.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -113,6 +106,7 @@ impl Space {
 
     /// The space that treats resends in this way.
     pub fn with(instance: &Arc<Instance>, resends: Resends) -> Space {
+        let instance = &Instance::entered(instance);
         let most = instance.resends_max();
         let is_repeatable = most.is_some() && resends != Resends::Counted;
         Space {
@@ -162,8 +156,8 @@ impl Space {
 
     /// What judges the states of this space.
     #[doc(hidden)]
-    pub fn property_checker(&self) -> PropertyChecker {
-        PropertyChecker::new(&self.instance).skipping_horizon(self.skips_horizon)
+    pub fn evaluator(&self) -> Evaluator {
+        Evaluator::new(&self.instance).skipping_horizon(self.skips_horizon)
     }
 
     /// The space in which only the liveness properties are judged, with counted copies. What always
@@ -186,8 +180,8 @@ impl Space {
     }
 
     /// Every initial state, with its action.
-    pub fn starts(&self) -> impl Iterator<Item = (World, Action)> {
-        World::starts(&self.instance).map(|(world, start)| (self.started(world), start))
+    pub fn initial_states(&self) -> impl Iterator<Item = (World, Transition)> {
+        World::initial_states(&self.instance).map(|(world, start)| (self.started(world), start))
     }
 
     /// The state of an initial world. A guided start may lie after the horizon.
@@ -212,7 +206,7 @@ impl Space {
     }
 
     /// The actions that a search takes in a state, in a fixed order.
-    pub fn actions(&self, state: &World) -> Vec<Action> {
+    pub fn transitions(&self, state: &World) -> Vec<Transition> {
         if self.gives_up(state) {
             return Vec::new();
         }
@@ -233,7 +227,7 @@ impl Space {
 
     /// The actions that the search holds back in a state, although they are fairness obligations.
     #[doc(hidden)]
-    pub fn held_back(&self, state: &World) -> Vec<Action> {
+    pub fn held_back(&self, state: &World) -> Vec<Transition> {
         if self.queues != Queues::Backpressure {
             return Vec::new();
         }
@@ -241,7 +235,7 @@ impl Space {
     }
 
     fn resends(&self) -> usize {
-        self.instance.params.resends as usize
+        self.instance.settings().resends as usize
     }
 
     /// Whether a search is to stop, because a node of this state retransmits on a FIFO link.
@@ -253,8 +247,8 @@ impl Space {
     /// The state after an action.
     ///
     /// # Errors
-    /// See [`World::apply`].
-    pub fn successor(&self, state: &World, action: &Action) -> Result<World, Refused> {
+    /// See [`World::execute`].
+    pub fn next_state(&self, state: &World, action: &Transition) -> Result<World, Refused> {
         let mut next = match self.repeatable {
             Some(repeatable) => repeatable.successor(state, action)?,
             None if self.queues == Queues::Segments => segments::successor(state, action)?,
@@ -290,34 +284,35 @@ impl Space {
     /// A path whose start and steps are chosen by their places, as long as there is a choice.
     pub(super) fn walk(
         &self,
-        mut choose: impl FnMut(&[Action]) -> Option<usize>,
-    ) -> Vec<(usize, Action)> {
-        let (mut worlds, mut actions): (Vec<World>, Vec<Action>) = self.starts().unzip();
+        mut choose: impl FnMut(&[Transition]) -> Option<usize>,
+    ) -> Vec<(usize, Transition)> {
+        let (mut worlds, mut actions): (Vec<World>, Vec<Transition>) =
+            self.initial_states().unzip();
         let mut path = Vec::new();
         while let Some(place) = choose(&actions).filter(|place| *place < actions.len()) {
             path.push((place, actions.swap_remove(place)));
-            (actions, worlds) = self.steps(&worlds.swap_remove(place)).unzip();
+            (actions, worlds) = self.successors(&worlds.swap_remove(place)).unzip();
         }
         path
     }
 
     /// Each action of a state, with the state after it.
-    pub fn steps(&self, state: &World) -> impl Iterator<Item = (Action, World)> {
-        self.actions(state).into_iter().map(move |action| {
-            let next = self.successor(state, &action).expect("an enabled action can be done");
+    pub fn successors(&self, state: &World) -> impl Iterator<Item = (Transition, World)> {
+        self.transitions(state).into_iter().map(move |action| {
+            let next = self.next_state(state, &action).expect("an enabled action can be done");
             (action, next)
         })
     }
 
     /// The last state of a path that has its start first; `None` if it is no path.
-    pub fn end_of(&self, path: &[Action]) -> Option<World> {
+    pub fn last_state(&self, path: &[Transition]) -> Option<World> {
         let (start, steps) = path.split_first()?;
-        let first = self.started(World::started(&self.instance, &start.choices)?.0);
-        steps.iter().try_fold(first, |state, action| self.successor(&state, action).ok())
+        let first = self.started(World::initial_with(&self.instance, &start.choices)?.0);
+        steps.iter().try_fold(first, |state, action| self.next_state(&state, action).ok())
     }
 
     /// The run of the world that a path represents; `None` if it is no path.
-    pub fn run(&self, path: &[Action]) -> Option<Vec<Action>> {
+    pub fn concrete_run(&self, path: &[Transition]) -> Option<Vec<Transition>> {
         let sent = match self.repeatable {
             Some(repeatable) => ConcreteRun::of(repeatable, &self.instance, path)?.trace,
             None => path.to_vec(),
@@ -329,16 +324,17 @@ impl Space {
     /// world; `None` if some step has no counterpart.
     pub(super) fn exact_run(
         &self,
-        path: &[Action],
+        path: &[Transition],
         exact: &Arc<Instance>,
-    ) -> Option<(Vec<Action>, World)> {
+    ) -> Option<(Vec<Transition>, World)> {
         let (start, steps) = path.split_first()?;
-        let mut state = self.end_of(&path[..1])?;
-        let (mut run, mut world) = (vec![start.clone()], World::started(exact, &start.choices)?.0);
+        let mut state = self.last_state(&path[..1])?;
+        let (mut run, mut world) =
+            (vec![start.clone()], World::initial_with(exact, &start.choices)?.0);
         for step in steps {
             let (action, next) = retired::exact_step(&state, step, &world)?;
             run.push(action);
-            (state, world) = (self.successor(&state, step).ok()?, next);
+            (state, world) = (self.next_state(&state, step).ok()?, next);
         }
         Some((run, world))
     }
@@ -367,7 +363,7 @@ impl Space {
     /// states, or if it depends on clocks that have stopped, the answer is no.
     #[doc(hidden)]
     pub fn is_stuck(&self, world: &World, states_max: usize) -> bool {
-        let makes_progress = |before: &World, action: &Action, next: &World| {
+        let makes_progress = |before: &World, action: &Transition, next: &World| {
             !before.agrees(next, Part::Calls) || before.depends_on_stopped_clocks(action)
         };
         world.system.is_called() && self.never_leads_to(world, makes_progress, states_max)
@@ -379,13 +375,13 @@ impl Space {
     pub fn never_leads_to(
         &self,
         world: &World,
-        is_wanted: impl Fn(&World, &Action, &World) -> bool,
+        is_wanted: impl Fn(&World, &Transition, &World) -> bool,
         states_max: usize,
     ) -> bool {
         let (first, mut effort) = (self.entered(world.clone()), Effort::of(states_max));
         let (mut seen, mut waiting) = (HashSet::from([first.clone()]), vec![first]);
         while let Some(state) = waiting.pop() {
-            for (action, next) in self.steps(&state).filter(|(action, _)| !action.is_fault()) {
+            for (action, next) in self.successors(&state).filter(|(action, _)| !action.is_fault()) {
                 let is_unknown = self.gives_up(&next) || next.system.has_reached_limit();
                 if is_unknown || is_wanted(&state, &action, &next) {
                     return false;
@@ -401,9 +397,9 @@ impl Space {
 
     /// The last world of a path if every message is kept, where the path ends without one: a resend
     /// that was too many, and no equal message is in flight.
-    pub(super) fn with_lost_resends(&self, path: &[Action]) -> Option<World> {
-        let kept = self.end_of(path)?.waiting.flights;
-        let real = Space { counted: None, ..self.clone() }.end_of(path)?;
+    pub(crate) fn with_lost_resends(&self, path: &[Transition]) -> Option<World> {
+        let kept = self.last_state(path)?.waiting.flights;
+        let real = Space { counted: None, ..self.clone() }.last_state(path)?;
         real.waiting.flights.iter().any(|flight| !kept.contains(flight)).then_some(real)
     }
 }

@@ -2,13 +2,13 @@
 //! end, and only at the last chance: where the receiver ignores the message by chance, or would
 //! take notice of it after the next step.
 
-use crate::world::{Action, Fate, Part, World};
+use crate::world::{Fate, Part, Transition, World};
 
 use super::prompt;
 
 /// The deliveries of which nothing comes now, but something might by chance, or would after one of
 /// these actions.
-pub fn last_chances(world: &World, actions: &[Action]) -> Vec<Action> {
+pub fn last_chances(world: &World, actions: &[Transition]) -> Vec<Transition> {
     let (mut no_ops, mut last) = (Vec::new(), Vec::new());
     for flight in world.deliverable().filter(|flight| !flight.wait.stands()) {
         match world.fate(flight) {

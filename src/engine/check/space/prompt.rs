@@ -3,10 +3,10 @@
 
 use std::sync::Arc;
 
-use crate::world::{Action, ActionKind, Instance, Refused, Status, World};
+use crate::world::{Instance, Refused, Status, Transition, TransitionKind, World};
 
 /// The world after an action. Where servers are prompt, their answers have arrived.
-pub fn after(world: &World, action: &Action) -> Result<World, Refused> {
+pub fn after(world: &World, action: &Transition) -> Result<World, Refused> {
     Ok(with_arrivals(world, action, usize::MAX)?.0)
 }
 
@@ -14,11 +14,11 @@ pub fn after(world: &World, action: &Action) -> Result<World, Refused> {
 /// its cycle.
 pub fn each_arrival(
     instance: &Arc<Instance>,
-    trace: Vec<Action>,
+    trace: Vec<Transition>,
     cycle: Option<usize>,
-) -> (Vec<Action>, Option<usize>) {
-    let start = trace.first().filter(|_| instance.params.prompt);
-    let start = start.and_then(|start| World::started(instance, &start.choices));
+) -> (Vec<Transition>, Option<usize>) {
+    let start = trace.first().filter(|_| instance.settings().prompt);
+    let start = start.and_then(|start| World::initial_with(instance, &start.choices));
     let Some((mut world, start)) = start else { return (trace, cycle) };
     let (mut all, mut begin) = (vec![start], cycle);
     for (step, action) in trace.into_iter().enumerate().skip(1) {
@@ -37,10 +37,10 @@ pub fn each_arrival(
 /// The world after an action, and the arrivals that belong to it: at most so many.
 fn with_arrivals(
     world: &World,
-    action: &Action,
+    action: &Transition,
     most: usize,
-) -> Result<(World, Vec<Action>), Refused> {
-    let (mut next, mut arrivals) = (world.after(action)?, Vec::new());
+) -> Result<(World, Vec<Transition>), Refused> {
+    let (mut next, mut arrivals) = (world.next_state(action)?, Vec::new());
     for (from, to, msg) in std::mem::take(&mut next.waiting.answers) {
         // A run ends with a violation, and who takes no inputs gets the answer later.
         let ends = next.system.broken.is_some() || arrivals.len() == most;
@@ -49,7 +49,7 @@ fn with_arrivals(
         }
         let marks = std::mem::take(&mut next.waiting.marks);
         let replaced = std::mem::take(&mut next.waiting.replaced);
-        let arrival = ActionKind::Deliver(from, to, msg).into();
+        let arrival = TransitionKind::Deliver(from, to, msg).into();
         if next.perform(&arrival)? > 0 {
             // The client draws something, so this arrival is a step of its own.
             return with_arrivals(world, action, arrivals.len());

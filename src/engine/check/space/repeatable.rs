@@ -32,8 +32,8 @@ use seedbed_support::sorting::CompactSort;
 
 use crate::protocol::NodeId;
 use crate::world::{
-    Action, ActionKind, Effect, InFlightMessage, Input, Instance, Interval, Kind, Part, Refused,
-    Status, Topic, World, keep_copies,
+    InFlightMessage, Input, Instance, Interval, Kind, Part, Refused, Status, StepEffect, Topic,
+    Transition, TransitionKind, World, keep_copies,
 };
 
 use super::prompt;
@@ -55,21 +55,21 @@ pub enum SearchStep {
 
 impl SearchStep {
     /// The step that an action encodes, in a space with repeatable messages.
-    pub fn decode(did: ActionKind) -> Option<SearchStep> {
-        match did {
-            ActionKind::Tick(0) => Some(SearchStep::DiscardOldCopies),
-            ActionKind::Tick(number) => Some(SearchStep::RepeatBatch(number)),
+    pub fn decode(kind: TransitionKind) -> Option<SearchStep> {
+        match kind {
+            TransitionKind::Tick(0) => Some(SearchStep::DiscardOldCopies),
+            TransitionKind::Tick(number) => Some(SearchStep::RepeatBatch(number)),
             _ => None,
         }
     }
 
     /// The step as an action of a trace.
-    pub fn encode(self) -> ActionKind {
+    pub fn encode(self) -> TransitionKind {
         match self {
-            SearchStep::DiscardOldCopies => ActionKind::Tick(0),
+            SearchStep::DiscardOldCopies => TransitionKind::Tick(0),
             SearchStep::RepeatBatch(number) => {
                 debug_assert!(number > 0, "batches are numbered from 1");
-                ActionKind::Tick(number)
+                TransitionKind::Tick(number)
             }
         }
     }
@@ -96,9 +96,9 @@ pub enum SentBy {
     /// It was repeatable before.
     Before,
     /// A timer sent it.
-    Timer(Action),
+    Timer(Transition),
     /// A message of an earlier batch in the list arrived.
-    Arrival(usize, Action),
+    Arrival(usize, Transition),
 }
 
 /// The rule for repeatable messages.
@@ -141,9 +141,9 @@ impl Repeatable {
     }
 
     /// The world after an action, as a search with repeatable messages keeps it.
-    pub fn successor(self, world: &World, action: &Action) -> Result<World, Refused> {
+    pub fn successor(self, world: &World, action: &Transition) -> Result<World, Refused> {
         let instance = &world.system.instance;
-        let mut next = match SearchStep::decode(action.did) {
+        let mut next = match SearchStep::decode(action.kind) {
             Some(SearchStep::DiscardOldCopies) => {
                 let none = || Refused("there are no old copies".to_owned());
                 return self.without_old_copies(world).ok_or_else(none);
@@ -251,7 +251,7 @@ impl Repeatable {
     }
 
     /// The steps that only a search takes, because of repeatable messages.
-    pub fn own_steps(self, world: &World) -> Vec<Action> {
+    pub fn own_steps(self, world: &World) -> Vec<Transition> {
         if !has_flags(world) {
             return Vec::new();
         }
@@ -264,7 +264,7 @@ impl Repeatable {
         let batches = batches.collect::<BTreeSet<u32>>().into_iter();
         let discard = self.without_old_copies(world).map(|_| SearchStep::DiscardOldCopies);
         let steps = batches.map(SearchStep::RepeatBatch).chain(discard);
-        steps.map(|step| Action::from(step.encode())).collect()
+        steps.map(|step| Transition::from(step.encode())).collect()
     }
 
     /// The world in which the old copies of repeatable messages are discarded, if that is another
@@ -305,16 +305,16 @@ pub fn repeatable_steps(
     topic: Topic,
     arrives: Option<InFlightMessage>,
     with_ignored: bool,
-) -> Vec<(Action, Batch)> {
+) -> Vec<(Transition, Batch)> {
     let instance = &world.system.instance;
     let mut bare = world.clone();
     bare.keep_only(arrives);
     let mut actions = Vec::new();
-    bare.actions_about(topic, &mut actions);
+    bare.transitions_about(topic, &mut actions);
     if with_ignored && arrives.is_some() {
         actions.extend(bare.no_op_delivery_at(0));
     }
-    let after = |action: Action| {
+    let after = |action: Transition| {
         let next = prompt::after(&bare, &action).expect("an enabled action can be done");
         world.system.seen.add(&next.system.seen);
         let mut parts = Part::all(instance.nodes());
@@ -330,8 +330,9 @@ pub fn repeatable_steps(
 /// quick answer: a *yes* may be wrong, because a monitor may take notice.
 pub fn may_repeat(world: &World, node: NodeId) -> bool {
     let repeats = |timer| {
-        let sends = |effect: &Effect| matches!(effect, Effect::Send(..));
-        let arms = |effect: &Effect| matches!(effect, Effect::Arm(armed, _) if *armed == timer);
+        let sends = |effect: &StepEffect| matches!(effect, StepEffect::Send(..));
+        let arms =
+            |effect: &StepEffect| matches!(effect, StepEffect::Arm(armed, _) if *armed == timer);
         let mut same = world.probes(node, Input::Fired(timer)).filter(|it| !it.changes_state);
         same.any(|it| it.effects.iter().any(sends) && it.effects.iter().any(arms))
     };
@@ -341,10 +342,10 @@ pub fn may_repeat(world: &World, node: NodeId) -> bool {
 }
 
 /// Whether an action needs nothing that it consumes.
-fn may_be_repeated(world: &World, action: &Action) -> bool {
-    match action.did {
-        ActionKind::Fire(..) => true,
-        ActionKind::Deliver(from, to, msg) => {
+fn may_be_repeated(world: &World, action: &Transition) -> bool {
+    match action.kind {
+        TransitionKind::Fire(..) => true,
+        TransitionKind::Deliver(from, to, msg) => {
             let mut copies = world.waiting.flights.iter();
             let first = copies.find(|flight| flight.what() == (from, to, msg));
             first.is_some_and(|flight| flight.wait.stands())

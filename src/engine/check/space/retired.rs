@@ -11,8 +11,7 @@
 use seedbed_support::sorting::CompactSort;
 
 use crate::protocol::{Attempt, NodeId};
-use crate::world::KEEPS_IDENTIFIERS;
-use crate::world::{Action, ActionKind, InFlightMessage, Interval, Msg, World};
+use crate::world::{InFlightMessage, Interval, Limit, Msg, Transition, TransitionKind, World};
 
 use super::prompt;
 
@@ -45,43 +44,46 @@ fn retire_if(world: &mut World, is_due: impl Fn(&Attempt<Msg>) -> bool) {
 }
 
 /// Ends the run in `next` if the action that leads there from `world` depends on an identifier.
-pub fn test_service(world: &World, action: &Action, next: &mut World) {
-    let ActionKind::Deliver(from, to, msg) = action.did else { return };
+pub fn test_service(world: &World, action: &Transition, next: &mut World) {
+    let TransitionKind::Deliver(from, to, msg) = action.kind else { return };
     let retry = attempt(world, (from, to, msg)).filter(|it| it.is_request && it.is_reused);
     let Some(Attempt { retired, .. }) = retry else { return };
     let after_arrival = |msg| {
         let mut alone = world.clone();
         alone.keep_only(Some(InFlightMessage { from, to, msg, wait: Interval::ANY_TIME }));
-        let arrival = Action { did: ActionKind::Deliver(from, to, msg), ..action.clone() };
-        alone.apply(&arrival).ok()?;
+        let arrival = Transition { kind: TransitionKind::Deliver(from, to, msg), ..action.clone() };
+        alone.execute(&arrival).ok()?;
         retire_if(&mut alone, |attempt| attempt.is_reused);
         Some(alone)
     };
     if after_arrival(msg) != after_arrival(retired) {
-        next.system.reach(KEEPS_IDENTIFIERS);
+        next.system.reach(Limit::KeepsIdentifiers);
     }
 }
 
 /// The action of a world with exact identifiers that corresponds to one of a search's state, and
 /// the world after it.
-pub fn exact_step(state: &World, action: &Action, exact: &World) -> Option<(Action, World)> {
-    let without_identifier = |world: &World, did: ActionKind| {
-        use ActionKind::{Deliver, Duplicate, Lose};
-        let mut did = did;
-        let (Deliver(from, to, msg) | Lose(from, to, msg) | Duplicate(from, to, msg)) = &mut did
+pub fn exact_step(
+    state: &World,
+    action: &Transition,
+    exact: &World,
+) -> Option<(Transition, World)> {
+    let without_identifier = |world: &World, kind: TransitionKind| {
+        use TransitionKind::{Deliver, Duplicate, Lose};
+        let mut kind = kind;
+        let (Deliver(from, to, msg) | Lose(from, to, msg) | Duplicate(from, to, msg)) = &mut kind
         else {
-            return (did, false);
+            return (kind, false);
         };
-        let Some(attempt) = attempt(world, (*from, *to, *msg)) else { return (did, false) };
+        let Some(attempt) = attempt(world, (*from, *to, *msg)) else { return (kind, false) };
         *msg = attempt.retired;
-        (did, attempt.is_awaited)
+        (kind, attempt.is_awaited)
     };
-    let wanted = without_identifier(state, action.did);
-    let corresponds = |other: &Action| {
-        (&other.choices, other.torn) == (&action.choices, action.torn)
-            && without_identifier(exact, other.did) == wanted
+    let wanted = without_identifier(state, action.kind);
+    let corresponds = |other: &Transition| {
+        other.has_details_of(action) && without_identifier(exact, other.kind) == wanted
     };
-    let found = exact.enabled().into_iter().find(corresponds)?;
+    let found = exact.enabled_transitions().into_iter().find(corresponds)?;
     let next = prompt::after(exact, &found).ok()?;
     Some((found, next))
 }

@@ -25,8 +25,8 @@ use seedbed_support::sorting::CompactSort;
 
 use crate::protocol::NodeId;
 use crate::world::{
-    Action, ActionKind, InFlightMessage, Instance, Interval, Msg, PacketKind, Part, Refused, Topic,
-    World,
+    InFlightMessage, Instance, Interval, Msg, PacketKind, Part, Refused, Topic, Transition,
+    TransitionKind, World,
 };
 
 use super::repeatable::{REPEATABLE_MAX, has_flags, may_repeat, repeatable_steps};
@@ -164,9 +164,11 @@ fn copy(Link { from, to, .. }: Link, msg: Msg) -> InFlightMessage {
 impl Queues {
     /// The search's own step that drops the segment at the head of a link. Without clocks no other
     /// ticks exist.
-    fn drop_head(&self, link: Link) -> ActionKind {
+    fn drop_head(&self, link: Link) -> TransitionKind {
         let earlier_lanes = self.0.range(Link { lane: 0, ..link }..link).count() as u32;
-        ActionKind::Tick(earlier_lanes << 16 | u32::from(link.from.0) << 8 | u32::from(link.to.0))
+        TransitionKind::Tick(
+            earlier_lanes << 16 | u32::from(link.from.0) << 8 | u32::from(link.to.0),
+        )
     }
 }
 
@@ -220,7 +222,7 @@ pub fn has_too_many(world: &World) -> bool {
 }
 
 /// The actions that the segments at the heads of links add to those of the world.
-pub fn actions(world: &World) -> Vec<Action> {
+pub fn actions(world: &World) -> Vec<Transition> {
     let mut actions = Vec::new();
     if !has_flags(world) {
         return actions;
@@ -230,7 +232,7 @@ pub fn actions(world: &World) -> Vec<Action> {
     for (link, messages) in queues.heads() {
         for msg in in_order(messages, &world.system.instance) {
             alone.keep_only(Some(copy(link, msg)));
-            alone.actions_about(Topic::Arrival(0), &mut actions);
+            alone.transitions_about(Topic::Arrival(0), &mut actions);
         }
         if without_head(world, link) != *world {
             actions.push(queues.drop_head(link).into());
@@ -252,17 +254,17 @@ fn without_head(world: &World, link: Link) -> World {
 }
 
 /// The state after an action.
-pub fn successor(world: &World, action: &Action) -> Result<World, Refused> {
+pub fn successor(world: &World, action: &Transition) -> Result<World, Refused> {
     let mut next = world.clone();
-    let mut may_be_repeated = matches!(action.did, ActionKind::Fire(..));
-    match action.did {
-        ActionKind::Tick(_) => {
+    let mut may_be_repeated = matches!(action.kind, TransitionKind::Fire(..));
+    match action.kind {
+        TransitionKind::Tick(_) => {
             let queues = Queues::of(world);
-            let head = queues.heads().find(|(link, _)| queues.drop_head(*link) == action.did);
+            let head = queues.heads().find(|(link, _)| queues.drop_head(*link) == action.kind);
             let (link, _) = head.ok_or_else(|| Refused("there are no old copies".to_owned()))?;
             return Ok(without_head(world, link));
         }
-        ActionKind::Deliver(from, to, msg) => {
+        TransitionKind::Deliver(from, to, msg) => {
             let head = world.waiting.lane_of(from, to, msg).start;
             let flights = &mut next.waiting.flights;
             let is_reset = world.system.instance.lane(msg).kind == PacketKind::Reset;
@@ -273,7 +275,7 @@ pub fn successor(world: &World, action: &Action) -> Result<World, Refused> {
         }
         _ => {}
     }
-    next.apply(action)?;
+    next.execute(action)?;
     let mut parts = Part::all(world.system.instance.nodes());
     if may_be_repeated && parts.all(|part| world.agrees(&next, part)) {
         // The last segments contain what it sends.

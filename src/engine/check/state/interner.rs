@@ -9,10 +9,12 @@ use std::sync::Arc;
 
 use seedbed_support::sorting::CompactSort;
 
+use crate::check::Stop;
 use crate::process::growth::Announcing;
 use crate::protocol::NodeId;
 use crate::world::{
-    Action, ActionKind, Content, DigestMap, InFlightMessage, Instance, Part, Timer, Words, World,
+    Component, DigestMap, InFlightMessage, Instance, Part, Timer, Transition, TransitionKind,
+    Words, World,
 };
 
 use super::growth::{self, Growth};
@@ -88,14 +90,14 @@ pub struct Interner {
     instance: Arc<Instance>,
     order: Order,
     /// The value of each part.
-    pub parts: Vec<Table<Content, ValueId>>,
+    pub parts: Vec<Table<Component, ValueId>>,
     /// The messages in flight.
     pub flights: Table<InFlightMessage, MsgId>,
     /// The steps without a fault, for liveness properties: the action, and the timers that it
     /// replaced.
-    pub steps: Table<(ActionKind, Vec<(NodeId, Timer)>)>,
+    pub steps: Table<(TransitionKind, Vec<(NodeId, Timer)>)>,
     /// Why the scenario's symmetry is refuted, if it is.
-    pub refuted: Option<String>,
+    pub refuted: Option<Stop>,
 }
 
 impl Interner {
@@ -118,7 +120,7 @@ impl Interner {
 
     /// Interns the value of a part, and returns its id.
     pub fn intern_part(&mut self, world: &World, part: Part) -> ValueId {
-        self.parts[part.index()].intern(world.content(part))
+        self.parts[part.index()].intern(world.component(part))
     }
 
     /// The ids of the messages in flight, in the order of an inbox.
@@ -134,20 +136,20 @@ impl Interner {
     /// The number of the step that led to this world: 0 for a fault, and 1 for any other step if
     /// there are no liveness properties. The action's choices don't matter, because fairness
     /// demands no particular choice.
-    pub fn step_of(&mut self, action: &Action, next: &World) -> StepNumber {
+    pub fn step_of(&mut self, action: &Transition, next: &World) -> StepNumber {
         if action.is_fault() {
             StepNumber::FAULT
         } else {
-            self.number_of(action.did, &next.waiting.replaced)
+            self.number_of(action.kind, &next.waiting.replaced)
         }
     }
 
     /// The number of a step without a fault that replaces these timers.
-    pub fn number_of(&mut self, did: ActionKind, replaced: &[(NodeId, Timer)]) -> StepNumber {
+    pub fn number_of(&mut self, kind: TransitionKind, replaced: &[(NodeId, Timer)]) -> StepNumber {
         if self.instance.liveness().next().is_none() {
             return StepNumber::NO_FAULT;
         }
-        StepNumber::at(self.steps.intern((did, replaced.to_vec())))
+        StepNumber::at(self.steps.intern((kind, replaced.to_vec())))
     }
 
     /// Counts all values that have an id by now.
@@ -157,7 +159,7 @@ impl Interner {
 
     /// The node with the most states.
     pub fn most_varied(&self) -> (String, Growth) {
-        let words = |content: &Content| {
+        let words = |content: &Component| {
             let state = content.node().and_then(|node| node.state);
             state.map_or("down".to_owned(), |state| self.instance.machine.words(state))
         };
@@ -173,6 +175,6 @@ impl Interner {
         let flights = flights.iter().map(|id| **self.flights.value(*id));
         let mut flights: Vec<InFlightMessage> = flights.collect();
         flights.compact_sort_by(|one, other| self.instance.order_of_flights(one, other));
-        World::assemble(&self.instance, values, flights)
+        World::from_components(&self.instance, values, flights)
     }
 }

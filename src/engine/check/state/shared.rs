@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
-use crate::check::CheckOptions;
 use crate::check::reduce::Reductions;
 use crate::check::space::{Space, repeatable};
+use crate::check::{CheckOptions, Stop};
 use crate::process;
 use crate::protocol::NodeId;
-use crate::world::{ActionKind, Instance, Kind, Links, Part, PropertyChecker, World};
+use crate::world::{Evaluator, Instance, Kind, Links, Part, TransitionKind, World};
 
 use super::ids::{MsgId, StepNumber};
 use super::interner::Interner;
@@ -30,7 +30,7 @@ pub struct Shared {
     pub instance: Arc<Instance>,
     pub reductions: Reductions,
     /// Decides whether a candidate really violates a property.
-    pub property_checker: PropertyChecker,
+    pub evaluator: Evaluator,
     interner: RwLock<Interner>,
     /// The local states of each node.
     locals: Vec<Mutex<LocalStateTable>>,
@@ -47,7 +47,7 @@ pub struct Shared {
     liveness: Vec<&'static str>,
     bytes_max: Option<u64>,
     /// The reason to stop, once the limit on memory is reached within a step.
-    pub out_of_memory: OnceLock<String>,
+    pub out_of_memory: OnceLock<Stop>,
 }
 
 impl Shared {
@@ -55,7 +55,7 @@ impl Shared {
     pub fn new(space: &Space, options: CheckOptions) -> Self {
         let instance = &space.instance;
         // Equal messages have equal remaining times if delays are unbounded.
-        let order = match instance.params.links {
+        let order = match instance.settings().links {
             Links::Unordered if instance.delay_bounds().is_none() => Order::ById,
             _ => Order::AsInTheWorld,
         };
@@ -65,7 +65,7 @@ impl Shared {
             space: space.clone(),
             instance: Arc::clone(instance),
             reductions: Reductions::new(instance, reduce, fingerprints, injected_bug),
-            property_checker: space.property_checker(),
+            evaluator: space.evaluator(),
             interner: RwLock::new(Interner::new(instance, order)),
             locals: NodeId::all(instance.nodes()).map(|_| Mutex::default()).collect(),
             layout: Layout::of(instance),
@@ -96,8 +96,8 @@ impl Shared {
     }
 
     /// The number of a step that only takes messages away.
-    pub fn number_of(&self, did: ActionKind) -> StepNumber {
-        self.interner.write().expect("no thread panics with the interner").number_of(did, &[])
+    pub fn number_of(&self, kind: TransitionKind) -> StepNumber {
+        self.interner.write().expect("no thread panics with the interner").number_of(kind, &[])
     }
 
     /// The number of parts of a state.
@@ -169,8 +169,8 @@ impl Shared {
     }
 
     /// Fails with the reason if so many more bytes would exceed the limit on memory.
-    pub fn within_budget(&self, more: u64) -> Result<(), String> {
-        process::within_budget(self.bytes_max, more)
+    pub fn within_budget(&self, more: u64) -> Result<(), Stop> {
+        process::check_resources(self.bytes_max, more).map_err(Stop::from)
     }
 
     /// Whether the limit on memory is reached, or would be with so many more bytes.

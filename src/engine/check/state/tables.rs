@@ -8,7 +8,7 @@ use super::ids::{Id, LocalId, MsgId, PairKey, PartSet, ValueId};
 use crate::check::reduce::InjectedBug;
 use crate::protocol::NodeId;
 use crate::world::{
-    Content, Digest, Fate, Faults, InFlight, InFlightMessage, Lane, Part, World,
+    Budgets, Component, Digest, Fate, InFlight, InFlightMessage, Lane, Part, World,
     discard_undeliverable, goes_after, is_newest, stays_behind,
 };
 
@@ -36,7 +36,7 @@ impl Flight {
 /// The values behind ids, and the world's answers to questions about them.
 pub struct Tables<'a> {
     pub shared: &'a Shared,
-    values: Vec<Vec<Arc<Content>>>,
+    values: Vec<Vec<Arc<Component>>>,
     flights: Vec<Flight>,
     /// For each node its local states.
     locals: Vec<LocalStates>,
@@ -75,11 +75,11 @@ impl<'a> Tables<'a> {
     }
 
     /// The value of a part.
-    pub fn content(&mut self, parts: &[ValueId], part: Part) -> &Arc<Content> {
+    pub fn content(&mut self, parts: &[ValueId], part: Part) -> &Arc<Component> {
         self.value(part, parts[part.index()])
     }
 
-    fn value(&mut self, part: Part, id: ValueId) -> &Arc<Content> {
+    fn value(&mut self, part: Part, id: ValueId) -> &Arc<Component> {
         let (known, id) = (&mut self.values[part.index()], id.index());
         if id >= known.len() {
             let interner = self.shared.interner();
@@ -231,11 +231,12 @@ impl<'a> Tables<'a> {
     /// The common parts that never change again, one bit each, if no fault is left and no partition
     /// lasts.
     pub fn lasting(&mut self, parts: &[ValueId]) -> Option<PartSet> {
-        let Content::Left(left) = &**self.content(parts, Part::Left) else { return None };
+        let Component::Left(left, named) = &**self.content(parts, Part::Left) else { return None };
         // These two only say how a crash may go.
-        let is_spent = Faults { torn: 0, lost_saves: 0, ..*left } == Faults::default();
+        let is_spent =
+            Budgets { torn: 0, lost_saves: 0, ..*left } == Budgets::default() && named.is_empty();
         let is_whole =
-            matches!(**self.content(parts, Part::Partition), Content::Partition(None, _));
+            matches!(**self.content(parts, Part::Partition), Component::Partition(None, _));
         let is_over = is_spent && is_whole
             || self.shared.reductions.injected_bug == InjectedBug::NoFaultComes;
         is_over.then_some(1 << Part::Left.index() | 1 << Part::Partition.index())
@@ -249,10 +250,10 @@ impl<'a> Tables<'a> {
     /// Whether a partition blocks a link, and does this with what is in flight there.
     pub fn is_cut(&mut self, parts: &[ValueId], from: NodeId, to: NodeId, how: InFlight) -> bool {
         let instance = &self.shared.instance;
-        let Content::Partition(Some(cut), _) = &**self.content(parts, Part::Partition) else {
+        let Component::Partition(Some(cut), _) = &**self.content(parts, Part::Partition) else {
             return false;
         };
-        instance.params.in_flight == how && instance.cuts(*cut, from, to)
+        instance.in_flight() == how && instance.cuts(*cut, from, to)
     }
 
     /// Whether the message at this place of an inbox has to wait for another one: see
@@ -268,7 +269,7 @@ impl<'a> Tables<'a> {
         }
         let (before, flight) = (&self.flight(flights[n - 1]).value, &self.flight(id).value);
         let same_link = (before.from, before.to) == (flight.from, flight.to);
-        let links = self.shared.instance.params.links;
+        let links = self.shared.instance.link_order();
         let lanes = [flights[n - 1], id].map(|it| self.flight(it).lane);
         goes_after(links, same_link, before.msg == flight.msg, before.wait.ready())
             && (before.msg == flight.msg || stays_behind(lanes))

@@ -64,7 +64,7 @@ pub struct Layout {
 
 impl Layout {
     pub fn of(instance: &Instance) -> Layout {
-        let faults = &instance.params.faults;
+        let faults = &instance.settings().faults;
         let changes = |part: &Part| match part {
             Part::Partition => faults.partitions > 0,
             Part::Left => instance.has_faults(),

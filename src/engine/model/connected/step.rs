@@ -9,7 +9,7 @@ use crate::protocol::connections::{
 use crate::protocol::notes::{self, Remark};
 use crate::protocol::{Circumstances, Delay, NodeId};
 use crate::world::panics::{Author, by};
-use crate::world::{Context, Effect, Input, Machine, Msg, State, take_remarks};
+use crate::world::{Input, Machine, Msg, State, StepContext, StepEffect, take_remarks};
 
 use super::Connected;
 use super::values::{Alarm, Host, Packet};
@@ -23,7 +23,7 @@ pub(super) fn take<M: Deref<Target: Machine>>(
     me: NodeId,
     state: State,
     input: Input,
-    ctx: &mut Context,
+    ctx: &mut StepContext,
     circumstances: &mut Circumstances,
 ) -> State {
     let host = match input {
@@ -52,9 +52,9 @@ struct Step<'a, M> {
     machine: &'a Connected<M>,
     me: NodeId,
     host: Host,
-    ctx: &'a mut Context,
+    ctx: &'a mut StepContext,
     circumstances: &'a mut Circumstances,
-    effects: Vec<Effect>,
+    effects: Vec<StepEffect>,
 }
 
 /// What arrives.
@@ -121,7 +121,7 @@ impl<M: Deref<Target: Machine>> Step<'_, M> {
     fn read(&mut self, connection: ConnectionId) -> Option<Input> {
         let socket = self.open_socket(connection).filter(|socket| socket.is_reading)?;
         if let Some(msg) = socket.unread.pop_front() {
-            if self.machine.network.settings.window.is_some() {
+            if self.machine.network.connections.window.is_some() {
                 self.send(connection, Packet::WindowUpdate(connection));
             }
             Some(Input::Recv(connection.peer(self.me), Msg(msg)))
@@ -139,11 +139,11 @@ impl<M: Deref<Target: Machine>> Step<'_, M> {
         let (network, me) = (&self.machine.network, self.me);
         let socket = self.open_socket(connection)?;
         // A blocked writer probes the window, and so does not wait for ever.
-        let must_learn = network.settings.keep_alive.is_some() || socket.is_blocked;
+        let must_learn = network.connections.keep_alive.is_some() || socket.is_blocked;
         let unacknowledged = socket.unacknowledged;
         // Without clocks, to learn later is the same as to get a later reset. A protocol that only
         // sends can tell nothing else, and its receivers can tell nothing at all.
-        let may_wait = match network.settings.is_explicit {
+        let may_wait = match network.connections.is_explicit {
             true => network.is_timed || !must_learn,
             false => network.is_timed && connection.client == me,
         };
@@ -185,31 +185,32 @@ impl<M: Deref<Target: Machine>> Step<'_, M> {
             let Alarm::Own(own) = values.alarm(*timer) else { return None };
             Some((own, *reading))
         }));
-        if network.settings.is_explicit {
+        if network.connections.is_explicit {
             self.circumstances.sockets = Some(std::mem::take(&mut self.host.table));
         }
         let (me, earlier) = (self.me, self.ctx.effects.len());
-        self.host.state = inner.step_in(me, self.host.state, input, self.ctx, self.circumstances);
+        self.host.state =
+            inner.handle(me, self.host.state, input, self.ctx, Some(self.circumstances));
         self.ctx.timers = stopwatches;
         if let Some(table) = self.circumstances.sockets.take() {
             self.host.table = table;
         }
         let effects = self.ctx.effects.split_off(earlier);
         let commands = std::mem::take(&mut self.host.table.commands);
-        let sends = effects.iter().filter(|effect| matches!(effect, Effect::Send(..))).count();
+        let sends = effects.iter().filter(|effect| matches!(effect, StepEffect::Send(..))).count();
         by(Author::Node(me), || {
-            let is_raw = network.settings.is_explicit && sends != commands.len();
+            let is_raw = network.connections.is_explicit && sends != commands.len();
             assert!(!is_raw, "a protocol with sockets sends with `write`, and not with `send`");
         });
         let mut commands = commands.into_iter();
         for effect in effects {
             match effect {
-                Effect::Send(to, msg) => match commands.next() {
+                StepEffect::Send(to, msg) => match commands.next() {
                     Some(command) => self.perform(command, msg),
                     None => self.send_message(to, msg),
                 },
-                Effect::Arm(timer, delay) => self.arm(Alarm::Own(timer), delay),
-                Effect::Disarm(timer) => self.disarm(Alarm::Own(timer)),
+                StepEffect::Arm(timer, delay) => self.arm(Alarm::Own(timer), delay),
+                StepEffect::Disarm(timer) => self.disarm(Alarm::Own(timer)),
                 effect => self.effects.push(effect),
             }
         }
@@ -239,8 +240,8 @@ impl<M: Deref<Target: Machine>> Step<'_, M> {
 
     fn breaks_now(&mut self, connection: ConnectionId) -> bool {
         let (network, layers) = (&self.machine.network, self.machine.inner.layers());
-        layers.budget(network.breaks) > 0
-            && network.schedule.connection_may_fail(connection.client, connection.server)
+        layers.is_possible(network.breaks)
+            && network.settings.connection_may_fail(connection.client, connection.server)
             && self.circumstances.fails(network.breaks)
     }
 
@@ -250,7 +251,7 @@ impl<M: Deref<Target: Machine>> Step<'_, M> {
         if to == me {
             return self
                 .effects
-                .push(Effect::Send(me, self.machine.values.msg(Packet::Local(msg))));
+                .push(StepEffect::Send(me, self.machine.values.msg(Packet::Local(msg))));
         }
         let own = table.sockets.iter_mut().find(|(id, _)| (id.client, id.server) == (me, to));
         match own {
@@ -274,7 +275,8 @@ impl<M: Deref<Target: Machine>> Step<'_, M> {
     fn socket_timers(&self) -> Vec<(Alarm, Delay)> {
         let network = &self.machine.network;
         let (least, most) = network.round_trip.unwrap_or(USUAL_ROUND_TRIP);
-        let timeout = Delay { lo: least, hi: most.max(network.settings.keep_alive.unwrap_or(0)) };
+        let timeout =
+            Delay { lo: least, hi: most.max(network.connections.keep_alive.unwrap_or(0)) };
         let timer = |(connection, socket): (&ConnectionId, &Socket)| {
             if socket.health == Health::TimingOut {
                 return Some((Alarm::Timeout(*connection), timeout));
@@ -296,15 +298,16 @@ impl<M: Deref<Target: Machine>> Step<'_, M> {
     }
 
     fn send(&mut self, connection: ConnectionId, packet: Packet<Msg>) {
-        self.effects.push(Effect::Send(connection.peer(self.me), self.machine.values.msg(packet)));
+        self.effects
+            .push(StepEffect::Send(connection.peer(self.me), self.machine.values.msg(packet)));
     }
 
     fn arm(&mut self, alarm: Alarm, delay: Delay) {
-        self.effects.push(Effect::Arm(self.machine.values.timer(alarm), delay));
+        self.effects.push(StepEffect::Arm(self.machine.values.timer(alarm), delay));
     }
 
     fn disarm(&mut self, alarm: Alarm) {
-        self.effects.push(Effect::Disarm(self.machine.values.timer(alarm)));
+        self.effects.push(StepEffect::Disarm(self.machine.values.timer(alarm)));
     }
 
     fn arm_break(&mut self, connection: ConnectionId) {
@@ -323,7 +326,7 @@ impl<M: Deref<Target: Machine>> Step<'_, M> {
 
     fn explain(&mut self, sentence: impl FnOnce() -> String) {
         if notes::is_recording() {
-            self.effects.push(Effect::Mark(notes::remark(Remark::Sentence(sentence()))));
+            self.effects.push(StepEffect::Remark(notes::remark(Remark::Sentence(sentence()))));
         }
     }
 }

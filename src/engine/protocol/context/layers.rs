@@ -2,12 +2,9 @@
 
 use crate::protocol::layers::{Circumstances, Layers};
 use crate::protocol::notes::{self, Remark};
-use crate::protocol::{Effect, Mark, NamedFault, Protocol};
+use crate::protocol::{Effect, NamedFault, Protocol};
 
 use super::Context;
-
-/// The name of the mark that ends a process. The engines take it for that, and emit no mark.
-pub(crate) const EXIT: &str = "\0exit";
 
 impl<'a, P: Protocol> Context<'a, P> {
     /// Sets the scenario's layers, and the circumstances of this step.
@@ -32,10 +29,10 @@ impl<P: Protocol> Context<'_, P> {
     /// `Scenario::fault_budget`.
     #[doc(alias("failpoint", "buggify", "inject"))]
     pub fn fails(&mut self, fault: NamedFault) -> bool {
-        let Some(index) = self.layers.fault_index(fault.name) else {
+        let Some(index) = self.layers.fault_id(fault.name) else {
             panic!("the scenario has no fault `{}`: declare it with `fault_budget`", fault.name)
         };
-        let is_possible = self.layers.budget(index) > 0 && self.layers.node_may_fail(self.me);
+        let is_possible = self.layers.is_possible(index) && self.layers.node_may_fail(self.me);
         is_possible && self.circumstances.as_mut().is_some_and(|step| step.fails(index))
     }
 
@@ -59,7 +56,7 @@ impl<P: Protocol> Context<'_, P> {
     pub fn exit(&mut self) {
         let me = self.me;
         self.explain(|| format!("{me} exits"));
-        self.put(Effect::Mark(Mark { name: EXIT, value: 0 }));
+        self.put(Effect::exit());
         if let Some(step) = self.circumstances_mut() {
             step.has_exited = true;
         }
@@ -76,7 +73,7 @@ impl<P: Protocol> Context<'_, P> {
     /// Puts a remark between the effects, if a counterexample is being explained.
     pub(crate) fn remark(&mut self, remark: impl FnOnce() -> Remark) {
         if notes::is_recording() {
-            self.put(Effect::Mark(notes::remark(remark())));
+            self.put(Effect::remark(notes::remark(remark())));
         }
     }
 

@@ -100,8 +100,8 @@ impl<'a, P: Protocol> Context<'a, P> {
             stopwatches: stopwatches.map(|(timer, it)| (timer.clone(), it.lo, it.hi)).collect(),
             layers: layers.filter(|layers| *layers != OfLayers::default()).map(Box::new),
         };
-        let is_effect = |it: &&Effect<P>| !matches!(it, Effect::Mark(it) if notes::is_remark(*it));
-        let effects = self.buffer.effects[effects..].iter().filter(is_effect);
+
+        let effects = self.buffer.effects[effects..].iter().filter(|effect| !effect.is_remark());
         let questions = self.questions_after(choices, points);
         (result, observed, Outputs { effects: effects.cloned().collect(), questions })
     }

@@ -7,7 +7,7 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::Rng;
 
 use crate::simulate::scheduler::{Policy, Step, StepKind};
-use crate::world::{EffectSink, Lane, Links, PacketKind, stays_behind};
+use crate::world::{EffectSink, Lane, PacketKind, stays_behind};
 
 use super::{Due, Entry, Queue};
 
@@ -128,19 +128,19 @@ impl Queue {
             Due::Message(slot) => {
                 let message = self.message(slot).expect("it is not stale");
                 let (from, to) = (message.from, message.to);
-                (StepKind::Deliver { from, to }, from == to || instance.params.delay.is_some())
+                (StepKind::Deliver { from, to }, from == to || instance.settings().delay.is_some())
             }
             Due::Timer(slot) => {
                 let (node, timer) = self.timer(slot).expect("it is not stale");
                 (StepKind::Timer(node), instance.timed() && !instance.machine.is_rare(timer))
             }
             Due::Call(client) => {
-                (StepKind::Client(client), instance.schedule().call_interval.is_some())
+                (StepKind::Client(client), instance.settings().call_interval.is_some())
             }
             Due::Cancel(client, _) => (StepKind::Client(client), false),
             Due::Heal | Due::Wake => (StepKind::Heal, false),
             Due::Restart(node) => (StepKind::Recover(node), false),
-            Due::Resume(node) => (StepKind::Recover(node), instance.params.pause > 0),
+            Due::Resume(node) => (StepKind::Recover(node), instance.settings().pause > 0),
         };
         enabled.events.push(Event { entry, is_urgent: has_deadline && instance.timed() });
         enabled.steps.push(Step { kind, lot: enabled.rng.next_u32() });
@@ -150,7 +150,7 @@ impl Queue {
     /// is the oldest message of its lane, unless it is a reset.
     fn first_on_link(&self, enabled: &Enabled, chosen: usize) -> usize {
         let kind = enabled.steps[chosen].kind;
-        if self.instance.params.links != Links::Fifo || !matches!(kind, StepKind::Deliver { .. }) {
+        if !self.instance.is_fifo() || !matches!(kind, StepKind::Deliver { .. }) {
             return chosen;
         }
         let lane = |index: usize| match enabled.events[index].entry.what {

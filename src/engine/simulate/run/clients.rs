@@ -6,9 +6,9 @@ use std::ops::RangeInclusive;
 use crate::protocol::{Chooser, NodeId};
 use crate::simulate::faults::{below, chance, patience_ticks};
 use crate::simulate::queue::{Due, Entry};
-use crate::world::panics::caught;
+use crate::world::panics::catch;
 use crate::world::{
-    ActionKind, Budget, Client, Digest, Instance, Machine, Status, System, USUAL_CALL_INTERVAL,
+    Budget, Client, Digest, Instance, Machine, Status, System, TransitionKind, USUAL_CALL_INTERVAL,
     Words,
 };
 
@@ -22,41 +22,41 @@ impl Simulator {
     /// Makes a client's next call, or lets it wait for its node.
     pub(super) fn call(&mut self, client: usize, entry: Entry) {
         let Some(next_node) = self.system.next_node(client) else { return };
-        let (did, node) = match self.system.workload_chooses(client) {
+        let (kind, node) = match self.system.workload_chooses(client) {
             true => self.chosen_call(client),
             false => (self.system.first_option(client), Some(next_node)),
         };
         match node.filter(|node| !self.system.takes_calls(*node)) {
-            None => self.rare_step(node.unwrap_or(next_node), did),
+            None => self.rare_step(node.unwrap_or(next_node), kind),
             // Without time, to try again would take the place of a step.
             Some(node) if self.is_paused(Some(node)) || self.queue.is_choosing() => {
                 self.queue.park(entry);
             }
-            Some(_) => self.queue.add(self.instance.params.scale.into(), entry.what),
+            Some(_) => self.queue.add(self.instance.scale().into(), entry.what),
         }
     }
 
     /// The call that the workload will choose when it is performed, with its node unless the
     /// workload is not well-formed. The random numbers are used up if the node takes no call.
-    fn chosen_call(&mut self, client: usize) -> (ActionKind, Option<NodeId>) {
+    fn chosen_call(&mut self, client: usize) -> (TransitionKind, Option<NodeId>) {
         let mut chooser = Chooser::new(self.out.chooser.chance.clone());
-        let chosen = caught(|| self.system.chosen_call(client, &*self.machine, &mut chooser));
+        let chosen = catch(|| self.system.chosen_call(client, &*self.machine, &mut chooser));
         let Ok(Ok(Some((node, op)))) = chosen else {
             return (self.system.first_option(client), None);
         };
         if !self.system.takes_calls(node) {
             self.out.chooser.chance = chooser.chance;
         }
-        (ActionKind::Call(self.system.next_call_id(client), node, op), Some(node))
+        (TransitionKind::Call(self.system.next_call_id(client), node, op), Some(node))
     }
 
     pub(super) fn cancel(&mut self, client: usize, number: u16) {
         let Some((call, node)) = self.system.clients[client].open else { return };
         let up = self.system.node(node).status == Status::Up;
-        if call.number != number || !up || self.healed || self.system.left.cancels == 0 {
+        if call.number != number || !up || self.healed || self.system.budgets().cancels == 0 {
             return;
         }
-        self.rare_step(node, ActionKind::Cancel(call));
+        self.rare_step(node, TransitionKind::Cancel(call));
     }
 
     /// Plans the next call of each client whose call ended, and the cancels of new calls.
@@ -103,20 +103,22 @@ impl Simulator {
     }
 }
 
-/// The ticks that a client waits before a call, if the schedule says nothing about it.
+/// The ticks that a client waits before a call, if the settings say nothing about it.
 pub(super) fn usual_think_ticks(instance: &Instance) -> RangeInclusive<u64> {
     0..=u64::from(instance.ticks(*USUAL_CALL_INTERVAL.end())) - 1
 }
 
 /// The ticks that a client waits before a call of the fault phase.
 pub(super) fn stated_think_ticks(instance: &Instance) -> RangeInclusive<u64> {
-    let (schedule, ticks) = (instance.schedule(), |units| u64::from(instance.ticks(units)));
-    match (&schedule.call_interval, schedule.duration) {
+    let (settings, ticks) = (instance.settings(), |units| u64::from(instance.ticks(units)));
+    match (&settings.call_interval, settings.duration) {
         (Some(units), _) => {
             let (least, end) = (ticks(*units.start()), ticks(*units.end()));
             least..=least.max(end.saturating_sub(1))
         }
-        (None, Some(units @ 1..)) => 0..=2 * ticks(units) / u64::from(instance.params.calls + 1),
+        (None, Some(units @ 1..)) => {
+            0..=2 * ticks(units) / u64::from(instance.settings().calls + 1)
+        }
         (None, _) => usual_think_ticks(instance),
     }
 }

@@ -4,8 +4,8 @@ use std::hash::Hasher;
 
 use crate::simulate::spread::Spread;
 use crate::world::{
-    AtRest, CALLS_RETURN, Instance, Prospect, System, Time, Violation, Words, no_time_passed,
-    stands_still,
+    AtQuiescence, CALLS_RETURN, Cause, Finding, Instance, Prospect, System, Time, Words,
+    no_time_passed, timelock,
 };
 
 use super::{Run, Simulator};
@@ -40,7 +40,7 @@ impl Simulator {
     /// since this tick.
     pub(super) fn wait_for_calls(&mut self, events: u64, mut since: u64) {
         let (mut waited, mut span, mut clients) = (0, events, self.system.clients.clone());
-        while self.run.violation.is_none() && !self.clients_done() && self.time() == Time::Passes {
+        while self.run.finding.is_none() && !self.clients_done() && self.time() == Time::Passes {
             // To look ahead takes long. If a call may block, it only matters for a slow one.
             if self.instance.may_block && !self.settles() && !self.queue.has_timer_since(since) {
                 return;
@@ -77,29 +77,28 @@ impl Simulator {
 
     /// Judges the properties that only the end of a run can show.
     pub(super) fn conclude(mut self) -> Run {
-        if self.run.violation.is_none() {
+        if self.run.finding.is_none() {
             match self.time() {
                 Time::Passes => {}
-                Time::StandsStill => self.run.violation = Some(stands_still()),
+                Time::StandsStill => self.run.finding = Some(timelock()),
                 Time::Undecided => self.run.undecided = Some(no_time_passed()),
             }
         }
-        if self.run.violation.is_none() {
-            self.run.violation =
-                self.property_checker.history(&*self.machine, &self.system.history);
+        if self.run.finding.is_none() {
+            self.run.finding = self.evaluator.history(&*self.machine, &self.system.history);
         }
-        if self.property_checker.undecided() > 0 {
+        if self.evaluator.undecided() > 0 {
             self.run.undecided = Some(GAVE_UP.to_owned());
         }
-        if self.run.violation.is_none() && self.keeps_log {
+        if self.run.finding.is_none() && self.keeps_log {
             self.judge_rest();
         }
-        if self.run.violation.is_none() && !self.instance.may_block && !self.clients_done() {
+        if self.run.finding.is_none() && !self.instance.may_block && !self.clients_done() {
             self.judge_calls();
         }
-        self.run.excuse_limit();
+        self.run.close();
         self.run.spread = Spread::of(&self.fault_events, self.last_reply, self.run.events);
-        if !self.hashes_each_state && self.run.violation.is_none() {
+        if !self.hashes_each_state && self.run.finding.is_none() {
             for node in self.system.running() {
                 self.digest.write_u64(self.machine.digest_of(node.state));
             }
@@ -128,7 +127,7 @@ impl Simulator {
         let waiting = waiting(&self.system);
         match self.prospect {
             Prospect::Stuck | Prospect::Repeats => {
-                self.run.violation = Some(Violation::new(CALLS_RETURN, waiting));
+                self.run.finding = Some(Finding::new(CALLS_RETURN, Cause::NoProgress, waiting));
             }
             Prospect::GoesOn | Prospect::Unclear => {
                 let reason = format!("{waiting} after {EVENTS_WAITED} more events");
@@ -145,19 +144,19 @@ impl Simulator {
         }
         let rest = self.instance.machine.keeps_states().then(|| {
             let world = self.queue.world(&*self.machine, &self.system);
-            self.property_checker.rest(&world)
+            self.evaluator.rest(&world)
         });
         match rest {
-            Some(AtRest::Holds) => {}
-            Some(AtRest::Breaks(violation)) => self.run.violation = Some(violation),
-            Some(AtRest::Unsettled(name)) => {
-                self.run.undecided = Some(self.property_checker.why_unsettled(name));
+            Some(AtQuiescence::Holds) => {}
+            Some(AtQuiescence::Breaks(violation)) => self.run.finding = Some(violation),
+            Some(AtQuiescence::Unsettled(name)) => {
+                self.run.undecided = Some(self.evaluator.why_unsettled(name));
             }
             // If no call may block, that is judged, too.
-            Some(AtRest::GoesOn) if !self.instance.may_block => {}
+            Some(AtQuiescence::GoesOn) if !self.instance.may_block => {}
             // The final phase has not begun, and the run says why.
-            Some(AtRest::GoesOn) if self.run.undecided.is_some() => {}
-            Some(AtRest::GoesOn) => {
+            Some(AtQuiescence::GoesOn) if self.run.undecided.is_some() => {}
+            Some(AtQuiescence::GoesOn) => {
                 let waiting = waiting(&self.system);
                 let reason = format!("the run ended before its clients were done: {waiting}");
                 self.run.undecided = Some(reason);

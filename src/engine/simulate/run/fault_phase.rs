@@ -1,4 +1,5 @@
-//! How long the fault phase of a run lasts: a number of events, or the time that a schedule states.
+//! How long the fault phase of a run lasts: a number of events, or the time that the settings
+//! state.
 
 use crate::protocol::NodeId;
 use crate::simulate::queue::Due;
@@ -19,13 +20,13 @@ impl Simulator {
             return self.take_chosen_steps();
         }
         self.wait_for_planned_time();
-        if self.instance.schedule().duration.is_some_and(|units| units > 0) {
+        if self.instance.settings().duration.is_some_and(|units| units > 0) {
             return;
         }
         // With a stated rate, the clients may need more events than usual.
-        if self.instance.schedule().call_interval.is_some() {
+        if self.instance.settings().call_interval.is_some() {
             let end =
-                self.queue.now + self.think_ticks.end() * u64::from(self.instance.params.calls);
+                self.queue.now + self.think_ticks.end() * u64::from(self.instance.settings().calls);
             self.go_on_while(|it| it.queue.now <= end && !it.clients_done());
         }
         self.until_done(self.handled + events_until_done(&self.instance));
@@ -38,7 +39,7 @@ impl Simulator {
         let window = self.plan.window.expect("a scheduler that chooses has a window");
         let end = window.steps_chosen();
         // Some events are no steps, such as a message that has to wait for the end of a pause.
-        while self.run.violation.is_none()
+        while self.run.finding.is_none()
             && self.run.events < end
             && self.handled < 4 * end
             && (self.next() || self.fault_while_idle())
@@ -63,7 +64,7 @@ impl Simulator {
 
     /// Goes on while a condition holds that the passing of time will end.
     fn go_on_while(&mut self, condition: impl Fn(&Self) -> bool) {
-        while self.run.violation.is_none()
+        while self.run.finding.is_none()
             && condition(self)
             && !self.stands_still()
             && self.at_once < AT_ONCE_MAX
@@ -78,15 +79,15 @@ impl Simulator {
         }
     }
 
-    /// Whether a fault is in effect whose length the schedule states.
+    /// Whether a fault is in effect whose length the settings state.
     fn has_fault_of_stated_length(&self) -> bool {
-        let schedule = self.instance.schedule();
+        let settings = self.instance.settings();
         let is_unfinished = |node| match self.system.node(node).status {
-            Status::Down => schedule.downtime.is_some() && !self.system.is_permanently_down(node),
-            Status::Paused => schedule.pause_length.is_some(),
+            Status::Down => settings.downtime.is_some() && !self.system.is_permanently_down(node),
+            Status::Paused => settings.pause_length.is_some(),
             Status::Up | Status::Absent => false,
         };
-        schedule.partition_length.is_some() && self.ends_partition()
+        settings.partition_length.is_some() && self.ends_partition()
             || NodeId::all(self.instance.nodes()).any(is_unfinished)
     }
 
@@ -100,10 +101,10 @@ impl Simulator {
         let end = window.events.max(self.run.events + events_afterwards(&self.instance));
         // A client that waits for an absent node adds no events.
         let handled_max = self.handled + 4 * (end - self.run.events);
-        while self.run.violation.is_none()
+        while self.run.finding.is_none()
             && self.run.events < end
             && self.handled < handled_max
-            && self.plan.has_faults_left(&self.system.left)
+            && self.plan.has_faults_left(&self.system.budgets())
             && (self.next() || self.fault_while_idle())
         {}
     }
@@ -112,13 +113,13 @@ impl Simulator {
     pub(super) fn outlast_partition(&mut self) {
         while self.ends_partition()
             && !self.queue.may_heal()
-            && self.run.violation.is_none()
+            && self.run.finding.is_none()
             && !self.stands_still()
             && self.next()
         {}
     }
 
     pub(super) fn ends_partition(&self) -> bool {
-        self.system.partition.is_some() && !self.instance.params.lasting
+        self.system.partition.is_some() && !self.instance.settings().lasting
     }
 }

@@ -1,6 +1,6 @@
 //! The final phase of a run: waits until the system has settled, and makes the final calls.
 
-use crate::world::{ActionKind, NEVER_SETTLES};
+use crate::world::{NEVER_SETTLES, TransitionKind};
 
 use super::{Simulator, events_afterwards, events_until_done};
 
@@ -10,7 +10,7 @@ const EVENTS_TO_SETTLE: u64 = 100_000;
 impl Simulator {
     /// Runs the final phase, if the scenario has one and all other calls have ended.
     pub(super) fn final_phase(&mut self) {
-        if self.run.violation.is_some() || !self.system.awaits_final_phase() {
+        if self.run.finding.is_some() || !self.system.awaits_final_phase() {
             return;
         }
         if !self.settle() {
@@ -18,12 +18,12 @@ impl Simulator {
             return;
         }
         let most = events_until_done(&self.instance);
-        while self.run.violation.is_none()
+        while self.run.finding.is_none()
             && !self.is_abandoned()
             && let Some(call) = self.system.next_final_call()
         {
             let (id, since) = (self.system.next_call_id(call.client), self.queue.now);
-            self.rare_step(call.node, ActionKind::Call(id, call.node, call.op));
+            self.rare_step(call.node, TransitionKind::Call(id, call.node, call.op));
             self.until_done(self.handled + most);
             self.wait_for_calls(most, since);
         }
@@ -39,9 +39,9 @@ impl Simulator {
         // To test for quiescence takes much longer than an event, so the tests become rarer. Their
         // distances vary, because a periodic system may be quiescent only at some of its steps.
         let (first, mut distance) = (self.handled, events_afterwards(&self.instance) / 8);
-        while self.run.violation.is_none() && self.handled - first < EVENTS_TO_SETTLE {
+        while self.run.finding.is_none() && self.handled - first < EVENTS_TO_SETTLE {
             let end = self.handled + distance;
-            while self.run.violation.is_none() && self.handled < end {
+            while self.run.finding.is_none() && self.handled < end {
                 if !self.next() {
                     return true;
                 }

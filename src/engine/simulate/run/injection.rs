@@ -5,7 +5,7 @@ use crate::simulate::faults::{
     Planned, below, chance, down_ticks, jump, partition_ticks, pause_ticks, pick, victim,
 };
 use crate::simulate::queue::Due;
-use crate::world::{ActionKind, Budget, Status};
+use crate::world::{Budget, Status, TransitionKind};
 
 use super::Simulator;
 use super::clients::usual_think_ticks;
@@ -33,8 +33,8 @@ impl Simulator {
 
     /// Whether a unit of a budget is left, and the plan has released it.
     pub(super) fn may_spend(&mut self, budget: Budget) -> bool {
-        let left = *self.system.left.of(budget);
-        let spent = *self.instance.params.faults.clone().of(budget) - left;
+        let left = self.system.budgets().get(budget);
+        let spent = self.instance.budgets().get(budget) - left;
         left > 0 && self.plan.releases.allow(budget, spent, self.position())
     }
 
@@ -58,7 +58,7 @@ impl Simulator {
     /// Lets one of the rare timers fire that did not when they were due. Returns whether one did.
     fn overdue_rare_timer(&mut self) -> bool {
         self.overdue.retain(|slot| self.queue.timer(*slot).is_some());
-        if self.overdue.is_empty() || self.system.left.rare_timers == 0 {
+        if self.overdue.is_empty() || self.system.budgets().rare_timers == 0 {
             return false;
         }
         let place = pick(&mut self.faults, self.overdue.len());
@@ -73,7 +73,7 @@ impl Simulator {
 
     fn fire_rare_timer(&mut self, slot: u32) {
         let (node, timer) = self.queue.take_timer(slot).expect("it was just seen");
-        self.rare_step(node, ActionKind::FireRare(node, timer));
+        self.rare_step(node, TransitionKind::FireRare(node, timer));
     }
 
     /// Lets some client cancel its open call, if its patience is over.
@@ -82,7 +82,7 @@ impl Simulator {
             return;
         }
         let client = pick(&mut self.faults, self.system.clients.len());
-        let patience = u64::from(self.instance.ticks(self.instance.params.patience));
+        let patience = u64::from(self.instance.ticks(self.instance.settings().patience));
         if let Some((call, _)) = self.system.clients[client].open
             && self.called_at[client] + patience <= self.queue.now
         {
@@ -94,7 +94,7 @@ impl Simulator {
     #[inline(always)]
     pub(super) fn network(&mut self) {
         let rates = self.plan.losses_in_1000 + self.plan.duplicates_in_1000;
-        let left = self.system.left.losses + self.system.left.duplicates;
+        let left = self.system.budgets().losses + self.system.budgets().duplicates;
         if !self.healed && rates > 0 && left > 0 {
             self.lose_and_duplicate();
         }
@@ -107,19 +107,19 @@ impl Simulator {
                 continue;
             };
             let (from, to) = (message.from, message.to);
-            if self.targets_links && !self.instance.schedule().link_may_fail(from, to) {
+            if self.targets_links && !self.instance.settings().link_may_fail(from, to) {
                 continue;
             }
             if self.may_spend(Budget::Duplicates)
                 && chance(&mut self.faults, self.plan.duplicates_in_1000)
             {
                 let msg = self.queue.duplicate(slot);
-                self.happen(ActionKind::Duplicate(from, to, msg));
+                self.happen(TransitionKind::Duplicate(from, to, msg));
             } else if self.may_spend(Budget::Losses)
                 && chance(&mut self.faults, self.plan.losses_in_1000)
             {
                 let msg = self.queue.drop_message(slot);
-                self.happen(ActionKind::Lose(from, to, msg));
+                self.happen(TransitionKind::Lose(from, to, msg));
             }
         }
         self.queue.fresh = fresh;
@@ -132,7 +132,7 @@ impl Simulator {
     }
 
     fn loses_saves(&mut self) -> bool {
-        let may = self.system.left.lost_saves > 0;
+        let may = self.system.budgets().lost_saves > 0;
         may && chance(&mut self.faults, self.plan.lost_saves_in_1000)
     }
 
@@ -164,29 +164,29 @@ impl Simulator {
         let running = matches!(status, Status::Up | Status::Paused);
         match fault {
             Planned::Crash | Planned::Pause | Planned::Jump if !self.instance.may_fail(node) => {}
-            Planned::Crash if running && self.system.left.crashes > 0 => {
+            Planned::Crash if running && self.system.budgets().crashes > 0 => {
                 let loses = self.system.is_exposed_to_power_loss(node) && self.loses_saves();
                 self.crashed(node);
-                self.happen(ActionKind::Crash(node, loses));
+                self.happen(TransitionKind::Crash(node, loses));
                 self.programs_go_on();
             }
-            Planned::Pause if status == Status::Up && self.system.left.pauses > 0 => {
-                self.happen(ActionKind::Pause(node));
+            Planned::Pause if status == Status::Up && self.system.budgets().pauses > 0 => {
+                self.happen(TransitionKind::Pause(node));
                 let ticks = pause_ticks(&mut self.faults, &self.instance);
                 self.queue.add(ticks, Due::Resume(node));
             }
             Planned::Partition
-                if self.system.partition.is_none() && self.system.left.partitions > 0 =>
+                if self.system.partition.is_none() && self.system.budgets().partitions > 0 =>
             {
                 self.partition();
             }
-            Planned::Jump if status != Status::Absent && self.system.left.jumps > 0 => {
+            Planned::Jump if status != Status::Absent && self.system.budgets().jumps > 0 => {
                 self.jump(node);
             }
             Planned::Join => {
                 let mut absent = NodeId::all(self.instance.nodes()).filter(|n| self.is_absent(*n));
-                if let Some(node) = absent.next().filter(|_| self.system.left.joins > 0) {
-                    self.boot(node, ActionKind::Join(node));
+                if let Some(node) = absent.next().filter(|_| self.system.budgets().joins > 0) {
+                    self.boot(node, TransitionKind::Join(node));
                 }
             }
             Planned::RareTimer => _ = self.overdue_rare_timer(),
@@ -209,24 +209,24 @@ impl Simulator {
             return;
         }
         let partition = partitions[pick(&mut self.faults, partitions.len())];
-        self.happen(ActionKind::Partition(partition));
+        self.happen(TransitionKind::Partition(partition));
         let ticks = partition_ticks(&mut self.faults, &self.instance);
-        if !self.instance.params.lasting {
+        if !self.instance.settings().lasting {
             self.queue.add(ticks, Due::Heal);
         }
     }
 
     fn jump(&mut self, node: NodeId) {
-        let by = jump(&mut self.faults, &self.instance.params);
+        let by = jump(&mut self.faults, self.instance.settings());
         if by != 0 {
-            self.happen(ActionKind::Jump(node, by));
+            self.happen(TransitionKind::Jump(node, by));
         }
     }
 
     /// Plans the restart of a crashed node. Messages that waited for the end of its pause are lost.
     pub(super) fn crashed(&mut self, node: NodeId) {
         self.queue.unpark();
-        if !self.instance.schedule().is_crash_stop(node) {
+        if !self.instance.settings().is_crash_stop(node) {
             let ticks = down_ticks(&mut self.faults, &self.instance);
             self.queue.add(ticks, Due::Restart(node));
         }
@@ -235,21 +235,21 @@ impl Simulator {
     /// Ends all faults, and lets the remaining nodes join. From now on, liveness properties after
     /// the last fault must be fulfilled.
     pub(super) fn heal(&mut self) {
-        if self.run.violation.is_some() {
+        if self.run.finding.is_some() {
             return;
         }
         self.healed = true;
         self.think_ticks = usual_think_ticks(&self.instance);
         if self.ends_partition() && self.queue.may_heal() {
-            self.happen(ActionKind::Heal);
+            self.happen(TransitionKind::Heal);
         }
         for node in NodeId::all(self.instance.nodes()) {
             match self.system.node(node).status {
-                Status::Paused => self.happen(ActionKind::Resume(node)),
+                Status::Paused => self.happen(TransitionKind::Resume(node)),
                 Status::Down if self.system.is_permanently_down(node) => {}
-                Status::Down => self.boot(node, ActionKind::Restart(node)),
-                Status::Absent if self.system.left.joins > 0 => {
-                    self.boot(node, ActionKind::Join(node));
+                Status::Down => self.boot(node, TransitionKind::Restart(node)),
+                Status::Absent if self.system.budgets().joins > 0 => {
+                    self.boot(node, TransitionKind::Join(node));
                 }
                 Status::Up | Status::Absent => {}
             }

@@ -3,25 +3,25 @@
 
 use crate::simulate::faults::{fault_points, pick};
 use crate::simulate::queue::Message;
-use crate::world::{ActionKind, NamedBudgets, PacketKind, Status};
+use crate::world::{NamedBudgets, PacketKind, Status, TransitionKind};
 
 use super::Simulator;
 
 impl Simulator {
     /// Tells the next step where the due faults happen.
     #[cold]
-    pub(super) fn offer_due_faults(&mut self, did: ActionKind) {
+    pub(super) fn offer_due_faults(&mut self, kind: TransitionKind) {
         // A fault timer pays first, and may take the last unit of a budget.
-        let is_fault = matches!(did, ActionKind::FireRare(..));
+        let is_fault = kind.is_fault() && kind.timer().is_some();
         if !self.healed && !is_fault {
-            self.system.injected = fault_points(&mut self.faults, &self.due_faults);
+            self.out.injected = fault_points(&mut self.faults, &self.due_faults);
         }
     }
 
     /// Counts the named faults that have happened since the budgets were `before`.
     #[cold]
     pub(super) fn count_named_faults(&mut self, before: NamedBudgets) {
-        self.system.injected.clear();
+        self.out.injected.clear();
         // The final phase empties the budgets.
         if self.healed {
             return;
@@ -51,7 +51,7 @@ impl Simulator {
     /// Fires one of the fault timers whose fault is due, if there is one.
     #[cold]
     pub(super) fn fire_fault_timer(&mut self) {
-        if self.healed || self.due_faults.is_empty() || self.run.violation.is_some() {
+        if self.healed || self.due_faults.is_empty() || self.run.finding.is_some() {
             return;
         }
         self.fault_timers.retain(|slot| self.queue.timer(*slot).is_some());
@@ -68,7 +68,7 @@ impl Simulator {
         }
         let slot = self.fault_timers.swap_remove(places[pick(&mut self.faults, places.len())]);
         let (node, timer) = self.queue.take_timer(slot).expect("it is armed");
-        self.rare_step(node, ActionKind::FireRare(node, timer));
+        self.rare_step(node, TransitionKind::of_rare_timer(&*self.machine, node, timer));
     }
 
     /// Whether a message that is due is delivered. The model has discarded it earlier if its

@@ -4,7 +4,7 @@ use std::hash::Hash;
 
 use crate::protocol::NodeId;
 use crate::simulate::faults::pick;
-use crate::world::{ActionKind, Budget, CrashPoint, Env, State, Tearing, Violation, Words};
+use crate::world::{Budget, CrashPoint, Finding, State, StepEnv, Tearing, TransitionKind, Words};
 
 use super::Simulator;
 
@@ -14,13 +14,13 @@ impl Simulator {
     ///
     /// Inlined where a message arrives: there the action is known, and most events are such.
     #[inline(always)]
-    pub(super) fn step(&mut self, node: NodeId, did: ActionKind) {
-        let torn = self.act(did);
+    pub(super) fn step(&mut self, node: NodeId, kind: TransitionKind) {
+        let torn = self.act(kind);
         // The step was torn, or has ended its process.
         if self.system.nodes[node.index()].state.is_none() {
             self.crashed(node);
         }
-        self.log(did, Some(node), torn);
+        self.log(kind, Some(node), torn);
         self.programs_go_on();
         self.network();
         if !self.healed {
@@ -30,38 +30,37 @@ impl Simulator {
 
     /// The same for all other steps.
     #[inline(never)]
-    pub(super) fn rare_step(&mut self, node: NodeId, did: ActionKind) {
-        self.step(node, did);
+    pub(super) fn rare_step(&mut self, node: NodeId, kind: TransitionKind) {
+        self.step(node, kind);
     }
 
     /// Performs an action that is not a step.
     #[inline(never)]
-    pub(super) fn happen(&mut self, did: ActionKind) {
-        self.act(did);
-        self.log(did, None, None);
+    pub(super) fn happen(&mut self, kind: TransitionKind) {
+        self.act(kind);
+        self.log(kind, None, None);
     }
 
     /// Performs an action. A planned crash may happen in the middle of it, if it is a step with
     /// effects.
     #[inline(always)]
-    fn act(&mut self, did: ActionKind) -> Option<CrashPoint> {
-        self.out.chooser.choices.clear();
+    fn act(&mut self, kind: TransitionKind) -> Option<CrashPoint> {
+        self.out.begin_transition();
         self.queue.fresh.clear();
-        self.doing = Some(did);
+        self.doing = Some(kind);
         let named_before = (!self.due_faults.is_empty()).then(|| {
-            self.offer_due_faults(did);
-            self.system.named_left
+            self.offer_due_faults(kind);
+            self.system.named_left.clone()
         });
         let due = self.tear_is_due();
         let Simulator { system, machine, out, queue, faults, .. } = self;
         let mut pick_one = |ways: usize| pick(faults, ways);
         let tearing = if due { Tearing::Pick(&mut pick_one) } else { Tearing::Not };
-        let env = &mut Env { machine: &**machine, out, pending: queue };
-        let torn = system.act(did, tearing, env).expect("only what can happen falls due");
+        let env = &mut StepEnv { machine: &**machine, out, pending: queue };
+        let torn = system.perform(kind, tearing, env).expect("only what can happen falls due");
         // A late join does not count as a fault, and neither do the lost saves of a crash.
-        if let Some(budget) = did.costs().first()
+        if let Some(budget) = kind.costs().first()
             && *budget != Budget::Joins
-            && !matches!(did, ActionKind::FireRare(_, it) if self.machine.fault_timer(it).is_some())
         {
             self.count(budget.words());
         }
@@ -76,15 +75,13 @@ impl Simulator {
     }
 
     #[inline(always)]
-    fn log(&mut self, did: ActionKind, node: Option<NodeId>, torn: Option<CrashPoint>) {
+    fn log(&mut self, kind: TransitionKind, node: Option<NodeId>, torn: Option<CrashPoint>) {
         self.run.events += 1;
         if self.keeps_log {
-            let choices = self.out.chooser.choices.iter().map(|choice| choice.taken);
-            let choices = self.run.log.add(did, choices, torn);
             // No call can change a copy, so it need not be read again after each.
             let mut digest = self.digest;
             self.queue.now.hash(&mut digest);
-            did.feed((choices, torn), &*self.machine, &mut digest);
+            self.run.log.record((kind, torn), &self.out, &*self.machine, &mut digest);
             if let Some(state) = node.and_then(|node| self.system.nodes[node.index()].state) {
                 if self.hashes_each_state {
                     self.machine.digest_of(state).hash(&mut digest);
@@ -102,10 +99,10 @@ impl Simulator {
         let judges = self.judges_state || self.system.broken.is_some();
         // Nothing is moved if there is no violation.
         if judges
-            && self.run.violation.is_none()
+            && self.run.finding.is_none()
             && let Some(violation) = self.judge(node)
         {
-            self.run.violation = Some(violation);
+            self.run.finding = Some(violation);
         }
     }
 
@@ -121,10 +118,10 @@ impl Simulator {
 
     /// The first property that is violated after an event that changed this node.
     #[inline(always)]
-    fn judge(&self, node: Option<NodeId>) -> Option<Violation> {
-        let Simulator { property_checker, system, .. } = self;
-        let judge = |node| property_checker.node(&*self.machine, system, node);
-        if let Some(violation) = property_checker.system(&*self.machine, system) {
+    fn judge(&self, node: Option<NodeId>) -> Option<Finding> {
+        let Simulator { evaluator, system, .. } = self;
+        let judge = |node| evaluator.node(&*self.machine, system, node);
+        if let Some(violation) = evaluator.system(&*self.machine, system) {
             return Some(violation);
         }
         match node {

@@ -1,29 +1,38 @@
 //! Limits of seedbed itself that a step can reach. A run ends there as it does at a panic, but the
 //! result is undecided: a limit is never a violation.
 
-use super::violation::{Violation, WELL_FORMED};
+use std::fmt;
 
-/// What the message of a limit begins with.
-pub(crate) const LIMIT: &str = "a limit of seedbed is reached: ";
+use serde::{Deserialize, Serialize};
 
-/// The limit of a search that watches for clients that retry: see `crate::check::passes::retries`.
-#[doc(hidden)]
-pub const MANY_RETRIES: &str = "a client keeps abandoning and retrying requests";
+use crate::protocol::CallId;
 
-/// The limit of a search that reuses identifiers: see `crate::check::space::retired`.
-pub(crate) const KEEPS_IDENTIFIERS: &str = "the service stores or compares request identifiers";
-
-/// Ends the running step, and its run.
-#[cold]
-#[doc(hidden)]
-pub fn reach_limit(limit: &str) -> ! {
-    panic!("{LIMIT}{limit}")
+/// A limit of seedbed that ends a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Limit {
+    /// A client has abandoned many requests, in a search that watches for that.
+    ManyRetries,
+    /// The service depends on request identifiers, in a search that reuses them.
+    KeepsIdentifiers,
+    /// A call has used up its request identifiers.
+    Requests {
+        /// The call.
+        call: CallId,
+        /// The number of its identifiers.
+        most: u32,
+    },
 }
 
-impl Violation {
-    /// The message of the limit, if a limit has ended the run, and no violation.
-    pub(crate) fn limit(&self) -> Option<&str> {
-        let begin = self.reason.find(LIMIT).filter(|_| self.property == WELL_FORMED)?;
-        Some(&self.reason[begin..])
+impl fmt::Display for Limit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a limit of seedbed is reached: ")?;
+        match self {
+            Limit::ManyRetries => f.write_str("a client keeps abandoning and retrying requests"),
+            Limit::KeepsIdentifiers => {
+                f.write_str("the service stores or compares request identifiers")
+            }
+            Limit::Requests { call, most } => write!(f, "the call {call} can make {most} requests"),
+        }
     }
 }

@@ -3,6 +3,7 @@
 
 mod copies;
 mod digest;
+mod finding;
 mod ids;
 mod interval;
 mod limit;
@@ -10,17 +11,14 @@ pub mod panics;
 mod partition;
 mod property;
 mod renaming;
-mod violation;
 
 pub use copies::{keep_copies, with_answers};
 pub(crate) use digest::DigestSet;
 pub use digest::{Digest, DigestMap, digest_of};
+pub use finding::{Cause, Finding, NO_DEADLOCK, NO_ORDER, WELL_FORMED, repeated, timelock};
 pub use ids::{Disk, Monitors, Msg, Numbered, Op, Ret, Sort, State, Timer};
 pub use interval::Interval;
-pub(crate) use limit::{KEEPS_IDENTIFIERS, LIMIT};
-pub use limit::{MANY_RETRIES, reach_limit};
+pub use limit::Limit;
 pub use partition::{Partition, PartitionKind};
 pub use property::{CALLS_RETURN, Expect, Kind, Liveness, Property};
 pub use renaming::Renaming;
-pub(crate) use violation::{AT_THE_END, DEADLOCK, NEVER_QUIESCENT, UNANSWERED};
-pub use violation::{NO_DEADLOCK, NO_ORDER, Violation, WELL_FORMED, repeated, stands_still};

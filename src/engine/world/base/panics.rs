@@ -12,6 +12,11 @@ use std::sync::Once;
 
 use crate::protocol::NodeId;
 
+use super::finding::{Cause, Finding};
+use super::limit::Limit;
+
+pub use crate::released::violation::caught;
+
 /// Whose code runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Author {
@@ -64,14 +69,14 @@ pub fn by<T>(author: Author, run: impl FnOnce() -> T) -> T {
 ///
 /// # Errors
 /// If that panics: whose code it was, where, and the message.
-pub fn caught<T>(run: impl FnOnce() -> T) -> Result<T, String> {
+pub fn catch<T>(run: impl FnOnce() -> T) -> Result<T, Finding> {
     let (mut run, mut result) = (Some(run), None);
-    catch(&mut || result = run.take().map(|run| run()))?;
+    catch_erased(&mut || result = run.take().map(|run| run()))?;
     Ok(result.expect("it has run once"))
 }
 
-/// The part of [`caught`] that is compiled only once.
-fn catch(run: &mut dyn FnMut()) -> Result<(), String> {
+/// The part of [`catch`] that is compiled only once.
+fn catch_erased(run: &mut dyn FnMut()) -> Result<(), Finding> {
     keep_quiet();
     let outer = CATCHES.replace(true);
     let result = panic::catch_unwind(AssertUnwindSafe(run));
@@ -79,10 +84,47 @@ fn catch(run: &mut dyn FnMut()) -> Result<(), String> {
     result.map_err(|payload| match RUNS.replace(Author::Testbed) {
         Author::Testbed => panic::resume_unwind(payload),
         author => {
-            let place = PLACE.take().map(|place| format!(" at {place}")).unwrap_or_default();
-            format!("{author} panicked{place}: {}", message(&*payload))
+            let place = PLACE.take();
+            let at = place.as_ref().map(|place| format!(" at {place}")).unwrap_or_default();
+            let Abort { cause, message } = match payload.downcast() {
+                Ok(abort) => *abort,
+                Err(other) => {
+                    let message = message(&*other);
+                    Abort { cause: Cause::Panic { place, headline: headline(&message) }, message }
+                }
+            };
+            Finding::ill_formed(cause, format!("{author} panicked{at}: {message}"))
         }
     })
+}
+
+/// The payload with which seedbed itself ends a step. It is private, so no panic of the user's code
+/// can be taken for it.
+struct Abort {
+    cause: Cause,
+    message: String,
+}
+
+/// Ends the running step of the user's code, and its run.
+#[cold]
+#[track_caller]
+pub fn abort(cause: Cause, message: String) -> ! {
+    if is_reported() {
+        panic::panic_any(Abort { cause, message })
+    }
+    // The standard hook prints only a payload that is text.
+    panic!("{message}")
+}
+
+/// Ends the running step, and its run, at a limit.
+#[cold]
+pub fn reach_limit(limit: Limit) -> ! {
+    abort(Cause::Limit(limit), limit.to_string())
+}
+
+/// Whether an engine would report a panic that began now.
+fn is_reported() -> bool {
+    CATCHES.get() && RUNS.get() != Author::Testbed
 }
 
 /// A panic's message in one line.
@@ -91,6 +133,12 @@ fn message(payload: &(dyn Any + Send)) -> String {
     let text = text.or_else(|| payload.downcast_ref::<&str>().copied());
     let lines = text.unwrap_or("it has no message").lines().map(str::trim);
     lines.collect::<Vec<_>>().join(", ")
+}
+
+/// The words with which a message begins. What follows differs from run to run.
+fn headline(message: &str) -> String {
+    let words = message.split(' ').take_while(|word| word.chars().all(char::is_alphabetic));
+    Vec::from_iter(words).join(" ")
 }
 
 /// Installs, once for the whole process, a hook that prints nothing where an engine reports the
@@ -102,7 +150,7 @@ fn keep_quiet() {
         INSTALLED.call_once(|| {
             let loud = panic::take_hook();
             panic::set_hook(Box::new(move |info| {
-                if CATCHES.get() && RUNS.get() != Author::Testbed {
+                if is_reported() {
                     PLACE.set(place(info));
                 } else {
                     loud(info);

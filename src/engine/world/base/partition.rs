@@ -117,7 +117,7 @@ impl Partition {
     /// Returns whether the partition blocks messages from `from` to `to`, in a world of `nodes`
     /// nodes.
     ///
-    /// A schedule may spare some of these links. A property asks
+    /// The settings may spare some of these links. A property asks
     /// [`System::blocked`](crate::world::System::blocked), which takes that into account.
     pub fn blocks(self, nodes: u8, from: NodeId, to: NodeId) -> bool {
         from != to

@@ -1,12 +1,12 @@
 //! The properties of the quiescent state: a world is run to quiescence, and judged there.
 
-use crate::world::base::panics::caught;
-use crate::world::base::{AT_THE_END, Kind, NEVER_QUIESCENT, Violation, WELL_FORMED};
+use crate::world::base::panics::catch;
+use crate::world::base::{Cause, Finding, Kind, WELL_FORMED};
 use crate::world::quiescence::{NEVER_SETTLES, Point, ROUNDS_TO_SETTLE, Restless};
 use crate::world::state::World;
 use crate::world::system::{Client, needs_later_horizon};
 
-use super::{PropertyChecker, of_kind};
+use super::{Evaluator, of_kind};
 
 /// How many worlds are remembered because they reach quiescence without a violation.
 const RESTING_MAX: usize = 50_000;
@@ -16,11 +16,11 @@ const KEPT: usize = 16;
 
 /// The result of the properties that are judged in a quiescent state.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum AtRest {
+pub enum AtQuiescence {
     /// Every such property holds.
     Holds,
     /// One is violated.
-    Breaks(Violation),
+    Breaks(Finding),
     /// The world still changed after the last round, so this property is undecided.
     Unsettled(&'static str),
     /// Some client goes on, so this is not the end, and nothing is judged.
@@ -33,23 +33,23 @@ pub fn unsettled(property: &str) -> String {
     format!("{property}: the world did not become quiescent in {ROUNDS_TO_SETTLE} rounds")
 }
 
-impl PropertyChecker {
+impl Evaluator {
     /// Runs the world to quiescence, unless a client goes on, and judges that state.
-    pub fn at_rest(&self, world: &World) -> Option<Violation> {
+    pub fn at_rest(&self, world: &World) -> Option<Finding> {
         if self.instance.has_final_phase() && self.doubt().is_none() && world.never_settles() {
             self.note_doubt(NEVER_SETTLES.to_owned());
         }
         match self.rest(world) {
-            AtRest::Holds | AtRest::GoesOn => None,
-            AtRest::Breaks(violation) => Some(violation),
-            AtRest::Unsettled(name) => {
+            AtQuiescence::Holds | AtQuiescence::GoesOn => None,
+            AtQuiescence::Breaks(violation) => Some(violation),
+            AtQuiescence::Unsettled(name) => {
                 self.note_doubt(self.why_unsettled(name));
                 None
             }
         }
     }
 
-    /// Why [`PropertyChecker::rest`] has left a property undecided.
+    /// Why [`Evaluator::rest`] has left a property undecided.
     #[doc(hidden)]
     pub fn why_unsettled(&self, property: &str) -> String {
         let stopped_clocks = needs_later_horizon(property);
@@ -59,15 +59,15 @@ impl PropertyChecker {
 
     /// Runs the world to quiescence, unless a client goes on, and judges that state. A world that
     /// changes for ever violates the first property.
-    pub fn rest(&self, world: &World) -> AtRest {
+    pub fn rest(&self, world: &World) -> AtQuiescence {
         let Some((_, first)) = of_kind(&self.instance, Kind::Quiescent).next() else {
-            return AtRest::Holds;
+            return AtQuiescence::Holds;
         };
         if self.goes_on(world) {
-            return AtRest::GoesOn;
+            return AtQuiescence::GoesOn;
         }
         match self.rest_with_stopped_clocks(world, first) {
-            AtRest::Breaks(_) if world.system.may_depend_on_time() => {
+            AtQuiescence::Breaks(_) if world.system.may_depend_on_time() => {
                 self.rest_with_running_clocks(world, first)
             }
             result => result,
@@ -82,12 +82,12 @@ impl PropertyChecker {
     }
 
     /// Lets the clocks stop later and later, until the violation is gone or does not depend on it.
-    fn rest_with_running_clocks(&self, world: &World, first: &'static str) -> AtRest {
+    fn rest_with_running_clocks(&self, world: &World, first: &'static str) -> AtQuiescence {
         let clients = &world.system.clients;
         let goes_on = |end: &World| end.system.clients != *clients;
         for attempt in world.attempts_to_settle(ROUNDS_TO_SETTLE, goes_on) {
             let result = self.judge_end(clients, attempt.end.as_ref().map_err(|why| *why), first);
-            let AtRest::Breaks(violation) = &result else { return result };
+            let AtQuiescence::Breaks(violation) = &result else { return result };
             let is_judged_by_time = |end: &World| {
                 let mut properties = of_kind(&self.instance, Kind::Quiescent);
                 properties
@@ -100,11 +100,11 @@ impl PropertyChecker {
             }
         }
         self.note_doubt(needs_later_horizon(first));
-        AtRest::Unsettled(first)
+        AtQuiescence::Unsettled(first)
     }
 
     /// Judges the quiescent state with clocks that stop at the horizon, or now if that is later.
-    fn rest_with_stopped_clocks(&self, world: &World, first: &'static str) -> AtRest {
+    fn rest_with_stopped_clocks(&self, world: &World, first: &'static str) -> AtQuiescence {
         // Worlds with another overtime are equal, and may have another future.
         let may_remember = world.system.overtime == 0 || !world.system.may_depend_on_time();
         let clients = &world.system.clients;
@@ -129,7 +129,7 @@ impl PropertyChecker {
         };
         if known.is_none() || end.system.clients != *clients {
             let result = self.judge_end(clients, Ok(&end), first);
-            if result != AtRest::Holds {
+            if result != AtQuiescence::Holds {
                 return result;
             }
         }
@@ -141,13 +141,13 @@ impl PropertyChecker {
             resting.clear();
         }
         resting.extend(path);
-        AtRest::Holds
+        AtQuiescence::Holds
     }
 
     /// Whether nothing is violated where the path to quiescence from a world with these clients has
     /// ended.
     pub(crate) fn is_fine_end(&self, clients: &[Client], end: &World) -> bool {
-        matches!(self.judge_reached_end(clients, end), AtRest::Holds | AtRest::GoesOn)
+        matches!(self.judge_reached_end(clients, end), AtQuiescence::Holds | AtQuiescence::GoesOn)
     }
 
     /// Judges where the path to quiescence from a world with these clients has ended.
@@ -156,38 +156,44 @@ impl PropertyChecker {
         clients: &[Client],
         end: Result<&World, Restless>,
         first: &'static str,
-    ) -> AtRest {
+    ) -> AtQuiescence {
         match end {
             Ok(end) => self.judge_reached_end(clients, end),
-            Err(Restless::Undecided) => AtRest::Unsettled(first),
-            Err(Restless::ForEver) => AtRest::Breaks(Violation::new(first, NEVER_QUIESCENT)),
+            Err(Restless::Undecided) => AtQuiescence::Unsettled(first),
+            Err(Restless::ForEver) => AtQuiescence::Breaks(Finding::new(
+                first,
+                Cause::NeverQuiescent,
+                "the world never comes to rest",
+            )),
         }
     }
 
-    fn judge_reached_end(&self, clients: &[Client], end: &World) -> AtRest {
+    fn judge_reached_end(&self, clients: &[Client], end: &World) -> AtQuiescence {
         if let Some((WELL_FORMED, reason)) = &end.system.broken {
             let reason = format!("on the way to the quiescent state, {reason}");
-            return AtRest::Breaks(Violation::panicked(reason));
+            return AtQuiescence::Breaks(Finding::ill_formed(end.system.cause.clone(), reason));
         }
         // It is judged after that call has returned.
         if end.system.clients != clients {
-            return AtRest::GoesOn;
+            return AtQuiescence::GoesOn;
         }
-        self.end(end).map_or(AtRest::Holds, AtRest::Breaks)
+        self.end(end).map_or(AtQuiescence::Holds, AtQuiescence::Breaks)
     }
 
     /// The first property that a quiescent state violates.
-    fn end(&self, end: &World) -> Option<Violation> {
+    fn end(&self, end: &World) -> Option<Finding> {
         let machine = &self.instance.machine;
         let mut wanted = of_kind(&self.instance, Kind::Quiescent);
-        let violated = caught(|| wanted.find(|(n, _)| !machine.holds(*n, &end.system)));
-        let reason = |property| match caught(|| machine.failure_at_end(property, &end.system)) {
-            Ok(Some(reason)) => format!("{AT_THE_END}, {reason}"),
+        let violated = catch(|| wanted.find(|(n, _)| !machine.holds(*n, &end.system)));
+        let reason = |property| match catch(|| machine.failure_at_end(property, &end.system)) {
+            Ok(Some(reason)) => format!("at the end of the run, {reason}"),
             _ => "it does not hold in the quiescent state".to_owned(),
         };
         match violated {
-            Err(reason) => Some(Violation::panicked(reason)),
-            Ok(violated) => violated.map(|(n, name)| Violation::new(name, reason(n))),
+            Err(panic) => Some(panic),
+            Ok(violated) => {
+                violated.map(|(n, name)| Finding::new(name, Cause::AtQuiescence, reason(n)))
+            }
         }
     }
 }

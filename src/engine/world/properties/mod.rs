@@ -2,20 +2,19 @@
 
 mod at_quiescence;
 
-pub use at_quiescence::{AtRest, unsettled};
+pub use at_quiescence::{AtQuiescence, unsettled};
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
-use seedbed_checkers::verdict::Verdict::{self, Violated};
+use seedbed_checkers::verdict::Verdict as HistoryVerdict;
 
 use crate::process::growth::Announcing;
 use crate::protocol::NodeId;
-use crate::world::base::panics::caught;
+use crate::world::base::panics::catch;
 use crate::world::base::{
-    CALLS_RETURN, DEADLOCK, DigestMap, Kind, Liveness, Property, Violation, WELL_FORMED,
-    stands_still,
+    CALLS_RETURN, Cause, DigestMap, Finding, Kind, Liveness, Property, WELL_FORMED, timelock,
 };
 use crate::world::quiescence::{ROUNDS_TO_SETTLE, STEPS_AT_ONCE, Time};
 use crate::world::state::World;
@@ -23,25 +22,28 @@ use crate::world::system::second_judge::SecondJudge;
 use crate::world::system::{HistoryForm, Instance, Machine, Record, Running, System};
 
 /// Judges states, and each distinct history once.
-pub struct PropertyChecker {
+pub struct Evaluator {
     instance: Arc<Instance>,
     /// What the whole system is judged by, after every step.
     of_system: Vec<(usize, &'static str)>,
-    histories: Mutex<Announcing<HashMap<Arc<Record>, Option<Violation>>>>,
+    /// The verdict on each distinct history. Its lock is held while a judge runs, so that no
+    /// history is counted twice as undecided.
+    histories: Mutex<Announcing<HashMap<Arc<Record>, Option<Finding>>>>,
     /// Worlds that reach quiescence without a violation, and after how many rounds.
     resting: Mutex<DigestMap<World, usize>>,
     undecided: AtomicU64,
-    /// What could not be decided about a state.
+    /// What could not be decided about a state. The set is ordered, so that the doubt which is
+    /// reported does not depend on the threads.
     doubts: Mutex<BTreeSet<String>>,
     /// Whether states at the horizon are left out, because their clocks may have stopped.
     skips_horizon: bool,
     second_judge: Option<SecondJudge>,
 }
 
-impl PropertyChecker {
+impl Evaluator {
     /// A checker without any histories.
     pub fn new(instance: &Arc<Instance>) -> Self {
-        PropertyChecker {
+        Evaluator {
             instance: Arc::clone(instance),
             of_system: of_kind(instance, Kind::System).collect(),
             histories: Mutex::default(),
@@ -55,14 +57,14 @@ impl PropertyChecker {
 
     /// The same checker, which finds no violation in a state at the horizon if `skips_horizon`.
     pub(crate) fn skipping_horizon(self, skips_horizon: bool) -> Self {
-        PropertyChecker { skips_horizon, ..self }
+        Evaluator { skips_horizon, ..self }
     }
 
     /// Makes a second judge confirm the verdicts on histories. A disagreement becomes a
     /// [doubt](Self::doubt).
     #[doc(hidden)]
     pub fn with_second_judge(self, judge: SecondJudge) -> Self {
-        PropertyChecker { second_judge: Some(judge), ..self }
+        Evaluator { second_judge: Some(judge), ..self }
     }
 
     fn skips(&self, world: &World) -> bool {
@@ -90,46 +92,48 @@ impl PropertyChecker {
 
     /// The first property that a monitor saw violated, or that the whole system violates.
     #[inline]
-    pub fn system(&self, machine: &dyn Machine, system: &System) -> Option<Violation> {
+    pub fn system(&self, machine: &dyn Machine, system: &System) -> Option<Finding> {
         // So it is after nearly every step of a simulation.
         let has_nothing_to_ask = system.broken.is_none() && self.of_system.is_empty();
         if has_nothing_to_ask { None } else { self.broken_by_system(machine, system) }
     }
 
-    fn broken_by_system(&self, machine: &dyn Machine, system: &System) -> Option<Violation> {
-        if let Some((name, reason)) = &system.broken {
-            return Some(Violation::new(name, reason.as_str()));
+    fn broken_by_system(&self, machine: &dyn Machine, system: &System) -> Option<Finding> {
+        if system.broken.is_some() {
+            return system.finding();
         }
         let broken = self.of_system.iter().find(|(n, _)| !machine.holds(*n, system));
-        broken.map(|(_, name)| Violation::new(name, "it does not hold in the last state"))
+        broken.map(|(_, name)| {
+            Finding::new(name, Cause::Condition, "it does not hold in the last state")
+        })
     }
 
     /// The first property that a node violates, by itself or together with another.
     #[inline(always)]
-    pub fn node(&self, machine: &dyn Machine, system: &System, me: NodeId) -> Option<Violation> {
+    pub fn node(&self, machine: &dyn Machine, system: &System, me: NodeId) -> Option<Finding> {
         let (property, other) = machine.breaks(system.node(me).running(me)?, system)?;
         Some(self.broken_by(property, me, other))
     }
 
     #[cold]
-    fn broken_by(&self, property: usize, me: NodeId, other: Option<NodeId>) -> Violation {
+    fn broken_by(&self, property: usize, me: NodeId, other: Option<NodeId>) -> Finding {
         let who =
             other.map_or(format!("{me} violates"), |other| format!("{me} and {other} violate"));
-        Violation::new(self.instance.properties[property].name, format!("{who} it"))
+        Finding::new(self.instance.properties[property].name, Cause::Condition, format!("{who} it"))
     }
 
     /// Whether a node violates no property by itself.
     pub fn is_fine_alone(&self, node: Running) -> bool {
-        caught(|| self.instance.machine.breaks_alone(node).is_none()).unwrap_or(false)
+        catch(|| self.instance.machine.breaks_alone(node).is_none()).unwrap_or(false)
     }
 
     /// Whether two nodes violate no property together.
     pub fn are_fine_together(&self, one: Running, other: Running) -> bool {
-        caught(|| self.instance.machine.breaks_together(one, other).is_none()).unwrap_or(false)
+        catch(|| self.instance.machine.breaks_together(one, other).is_none()).unwrap_or(false)
     }
 
     /// The first property that the history violates.
-    pub fn history(&self, machine: &dyn Machine, history: &Arc<Record>) -> Option<Violation> {
+    pub fn history(&self, machine: &dyn Machine, history: &Arc<Record>) -> Option<Finding> {
         if of_kind(&self.instance, Kind::History).next().is_none()
             || history.form() == HistoryForm::None
         {
@@ -144,16 +148,18 @@ impl PropertyChecker {
             Some(second) => machine.judge_twice(property, history, second),
             None => machine.judge(property, history),
         };
-        let judged = caught(|| {
+        let judged = catch(|| {
             judges.find_map(|(n, name)| match judge(n) {
-                Verdict::Holds(_) => None,
-                Verdict::Violated(core) => Some(Violation::new(name, core.explanation.join(" "))),
+                HistoryVerdict::Holds(_) => None,
+                HistoryVerdict::Violated(core) => {
+                    Some(Finding::new(name, Cause::Condition, core.explanation.join(" ")))
+                }
                 // A property that can't be judged does not hold. Nor is it the violation that a
                 // broken variant expects, so it gets a name of its own.
-                Verdict::NotApplicable(why) => {
-                    Some(Violation::new(&format!("{name} can be judged"), why))
+                HistoryVerdict::NotApplicable(why) => {
+                    Some(Finding::new(&format!("{name} can be judged"), Cause::Condition, why))
                 }
-                Verdict::Unknown(_) => {
+                HistoryVerdict::Unknown(_) => {
                     self.undecided.fetch_add(1, Ordering::Relaxed);
                     None
                 }
@@ -163,18 +169,18 @@ impl PropertyChecker {
             self.note_doubt(disagreement.clone());
             return None;
         }
-        let verdict = judged.unwrap_or_else(|reason| Some(Violation::panicked(reason)));
+        let verdict = judged.unwrap_or_else(Some);
         histories.insert(Arc::clone(history), verdict.clone());
         verdict
     }
 
     /// The first property that a state violates, in the order of the scenario.
-    pub fn examine(&self, world: &World) -> Option<Violation> {
+    pub fn examine(&self, world: &World) -> Option<Finding> {
         self.so_far(world).or_else(|| self.at_rest(world))
     }
 
     /// The first property that a state violates, whatever comes later.
-    pub fn so_far(&self, world: &World) -> Option<Violation> {
+    pub fn so_far(&self, world: &World) -> Option<Finding> {
         if self.skips(world) {
             return None;
         }
@@ -192,7 +198,7 @@ impl PropertyChecker {
             }
             broken
         };
-        caught(judge).unwrap_or_else(|reason| Some(Violation::panicked(reason)))
+        catch(judge).unwrap_or_else(Some)
     }
 
     /// Asks what liveness properties ask of this state. No single state violates one, but to ask
@@ -215,11 +221,13 @@ impl PropertyChecker {
     pub fn is_violated(&self, world: &World, property: usize) -> bool {
         let (machine, system) = (self.instance.machine(), &world.system);
         let Property { name, kind } = self.instance.properties[property];
-        let holds = caught(|| match kind {
+        let holds = catch(|| match kind {
             Kind::EachNode | Kind::EachPair | Kind::System => machine.holds(property, system),
             Kind::Events => system.broken.as_ref().is_none_or(|(broken, _)| *broken != name),
             Kind::History => {
-                let judge = || !matches!(machine.judge(property, &system.history), Violated(_));
+                let judge = || {
+                    !matches!(machine.judge(property, &system.history), HistoryVerdict::Violated(_))
+                };
                 self.history(machine, &system.history).is_none() || judge()
             }
             Kind::Quiescent => {
@@ -232,14 +240,13 @@ impl PropertyChecker {
     }
 
     /// The violation of what every scenario must do, whatever its own properties are.
-    pub fn common(&self, world: &World) -> Option<Violation> {
-        let ill_formed = world.system.broken.as_ref().filter(|(name, _)| *name == WELL_FORMED);
-        let ill_formed = ill_formed.map(|(_, reason)| Violation::panicked(reason.to_string()));
+    pub fn common(&self, world: &World) -> Option<Finding> {
+        let ill_formed = world.system.finding().filter(|it| it.property == WELL_FORMED);
         ill_formed.or_else(|| self.deadlock(world)).or_else(|| self.standstill(world))
     }
 
-    fn standstill(&self, world: &World) -> Option<Violation> {
-        (self.time(world) == Time::StandsStill).then(stands_still)
+    fn standstill(&self, world: &World) -> Option<Finding> {
+        (self.time(world) == Time::StandsStill).then(timelock)
     }
 
     /// Whether time can pass from a state.
@@ -251,9 +258,15 @@ impl PropertyChecker {
         time
     }
 
-    fn deadlock(&self, world: &World) -> Option<Violation> {
+    fn deadlock(&self, world: &World) -> Option<Finding> {
         let stuck = !self.instance.may_block && world.is_deadlock();
-        stuck.then(|| Violation::new(CALLS_RETURN, DEADLOCK))
+        stuck.then(|| {
+            Finding::new(
+                CALLS_RETURN,
+                Cause::Deadlock,
+                "a call is open, and only faults are enabled",
+            )
+        })
     }
 }
 

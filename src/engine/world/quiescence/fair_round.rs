@@ -2,7 +2,7 @@
 
 use crate::protocol::NodeId;
 use crate::world::base::Interval;
-use crate::world::step::{Action, ActionKind};
+use crate::world::step::{Transition, TransitionKind};
 use crate::world::system::Status;
 
 use super::interpreter::{Interpreter, Point};
@@ -21,10 +21,10 @@ const STEPS_PER_TICK_MAX: usize = 20_000;
 #[derive(Default)]
 pub(super) struct Scratch {
     /// The actions from which one is chosen.
-    enabled: Vec<Action>,
+    enabled: Vec<Transition>,
     /// One delivery for each message, with the number of deliveries from which it was chosen.
-    deliveries: Vec<(Action, usize)>,
-    no_op_deliveries: Vec<Action>,
+    deliveries: Vec<(Transition, usize)>,
+    no_op_deliveries: Vec<Transition>,
     due: Vec<NodeTimer>,
 }
 
@@ -141,7 +141,7 @@ impl<I: Interpreter> Settling<I> {
                     continue;
                 }
                 if self.is_idle
-                    && let ActionKind::Deliver(from, to, msg) = delivery.did
+                    && let TransitionKind::Deliver(from, to, msg) = delivery.kind
                 {
                     self.has_untried_choice |=
                         !self.no_ops.record_delivery((from, to, msg), choices);
@@ -154,8 +154,8 @@ impl<I: Interpreter> Settling<I> {
 
     /// Whether an earlier delivery has ended the connection of a chosen one, or the process that
     /// would have made its choices.
-    fn is_outdated(&self, delivery: &Action) -> bool {
-        let ActionKind::Deliver(from, to, msg) = delivery.did else { return false };
+    fn is_outdated(&self, delivery: &Transition) -> bool {
+        let TransitionKind::Deliver(from, to, msg) = delivery.kind else { return false };
         let world = &self.world;
         let is_deliverable = || world.deliverable().any(|flight| flight.what() == (from, to, msg));
         !delivery.choices.is_empty() && world.system.node(to).status == Status::Down
@@ -163,7 +163,7 @@ impl<I: Interpreter> Settling<I> {
     }
 
     /// Chooses one delivery for each message that can arrive now. The no-op deliveries come last.
-    fn choose_deliveries(&mut self, urgent_only: bool, deliveries: &mut Vec<(Action, usize)>) {
+    fn choose_deliveries(&mut self, urgent_only: bool, deliveries: &mut Vec<(Transition, usize)>) {
         let Scratch { enabled, no_op_deliveries, .. } = &mut self.scratch;
         deliveries.clear();
         for (n, flight) in self.world.waiting.flights.iter().enumerate() {
@@ -211,7 +211,7 @@ impl<I: Interpreter> Settling<I> {
         let firings = &mut self.scratch.enabled;
         firings.clear();
         self.interpreter.firings(&self.world, timer.0, firings);
-        firings.retain(|action| action.did == ActionKind::Fire(timer.0, timer.1));
+        firings.retain(|action| action.kind == TransitionKind::Fire(timer.0, timer.1));
         // The number of choices depends on the state, and an earlier step may have disarmed the
         // timer.
         let Some(last) = firings.len().checked_sub(1) else { return };
@@ -240,7 +240,7 @@ impl<I: Interpreter> Settling<I> {
         let changes_for = self.world.ticks_left().max(self.clock_ticks());
         let ticks = next.min(changes_for).min(self.world.ticks_allowed());
         if ticks > 0 {
-            self.act(ActionKind::Tick(ticks).into());
+            self.act(TransitionKind::Tick(ticks).into());
         }
         ticks
     }

@@ -3,7 +3,7 @@
 use crate::protocol::NodeId;
 use crate::world::base::{Disk, State};
 use crate::world::state::{Topic, World};
-use crate::world::step::Action;
+use crate::world::step::Transition;
 
 use super::scheduler::Scheduler;
 
@@ -22,13 +22,18 @@ pub(crate) struct Point<'a> {
 pub(crate) trait Interpreter {
     /// Adds the deliveries of the message at index `n` that have an effect. If there is none, it
     /// returns the no-op delivery, if that is enabled.
-    fn deliveries(&mut self, world: &World, n: usize, actions: &mut Vec<Action>) -> Option<Action>;
+    fn deliveries(
+        &mut self,
+        world: &World,
+        n: usize,
+        actions: &mut Vec<Transition>,
+    ) -> Option<Transition>;
 
     /// Adds the firings of a node's timers that are due.
-    fn firings(&mut self, world: &World, node: NodeId, actions: &mut Vec<Action>);
+    fn firings(&mut self, world: &World, node: NodeId, actions: &mut Vec<Transition>);
 
     /// Performs an enabled action. Returns whether it changed a node's state or disk.
-    fn apply(&mut self, world: &mut World, action: &Action) -> bool;
+    fn apply(&mut self, world: &mut World, action: &Transition) -> bool;
 
     /// Whether it is known how the run goes on from here, so that it can stop.
     fn knows_rest(&mut self, _: Point<'_>) -> bool {
@@ -44,20 +49,25 @@ pub(crate) struct Uncached {
 }
 
 impl Interpreter for Uncached {
-    fn deliveries(&mut self, world: &World, n: usize, actions: &mut Vec<Action>) -> Option<Action> {
+    fn deliveries(
+        &mut self,
+        world: &World,
+        n: usize,
+        actions: &mut Vec<Transition>,
+    ) -> Option<Transition> {
         let listed = actions.len();
-        world.actions_about(Topic::Arrival(n), actions);
+        world.transitions_about(Topic::Arrival(n), actions);
         if actions.len() == listed { world.no_op_delivery_at(n) } else { None }
     }
 
-    fn firings(&mut self, world: &World, node: NodeId, actions: &mut Vec<Action>) {
-        world.actions_about(Topic::Timers(node), actions);
+    fn firings(&mut self, world: &World, node: NodeId, actions: &mut Vec<Transition>) {
+        world.transitions_about(Topic::Timers(node), actions);
     }
 
-    fn apply(&mut self, world: &mut World, action: &Action) -> bool {
+    fn apply(&mut self, world: &mut World, action: &Transition) -> bool {
         self.before.clear();
         self.before.extend(world.system.nodes.iter().map(|node| (node.state, node.disk())));
-        world.apply(action).expect("only what is enabled is done");
+        world.execute(action).expect("only what is enabled is done");
         let after = world.system.nodes.iter().map(|node| (node.state, node.disk()));
         !after.eq(self.before.iter().copied())
     }

@@ -17,7 +17,7 @@ mod timelock;
 
 pub(crate) use final_phase::NEVER_SETTLES;
 pub(crate) use interpreter::{Interpreter, Point, Uncached};
-pub use open_calls::{Prospect, unanswered};
+pub use open_calls::{Prospect, unanswered_calls};
 pub use search_budget::{Effort, Work};
 pub use timelock::{STEPS_AT_ONCE, Time};
 
@@ -26,7 +26,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::protocol::NodeId;
 use crate::world::base::{Interval, Msg, Timer, WELL_FORMED, digest_of};
 use crate::world::state::{InFlightMessage, PendingState, World};
-use crate::world::step::{Action, ActionKind, Input};
+use crate::world::step::{Input, Transition, TransitionKind};
 use crate::world::system::Status;
 
 use fair_round::{RoundEnd, Scratch};
@@ -55,7 +55,7 @@ pub struct Attempt {
     /// The quiescent state, or the first one after a round in which a call has ended.
     pub end: Result<World, Restless>,
     /// The actions that were taken.
-    pub path: Vec<Action>,
+    pub path: Vec<Transition>,
     /// The number of actions before those that repeat for ever, if some do.
     pub cycle: Option<usize>,
     /// Whether an action would have had another result if the clocks had not stopped.
@@ -114,7 +114,7 @@ pub(crate) struct Settling<I> {
     has_untried_choice: bool,
     scratch: Scratch,
     /// The actions so far, if they are recorded.
-    path: Option<Vec<Action>>,
+    path: Option<Vec<Transition>>,
     /// The length of the lasso's stem, if the path ends in a cycle.
     cycle: Option<usize>,
     /// With more messages in flight than this, it is undecided whether quiescence is reached.
@@ -153,7 +153,7 @@ impl World {
     }
 
     /// The quiescent state with the actions that lead there, with clocks that don't stop.
-    pub fn settled(&self, rounds: usize) -> Option<(World, Vec<Action>)> {
+    pub fn path_to_quiescence(&self, rounds: usize) -> Option<(World, Vec<Transition>)> {
         let mut attempts = self.attempts_to_settle(rounds, |_| false);
         let attempt = attempts.find(|attempt| !attempt.depends_on_stopped_clocks)?;
         Some((attempt.end.ok()?, attempt.path))
@@ -171,7 +171,7 @@ impl World {
             let mut settling = Settling::new(self.clone(), Uncached::default());
             settling.path = Some(Vec::new());
             settling.overtime_max +=
-                u64::from(units) * u64::from(self.system.instance.params.scale);
+                u64::from(units) * u64::from(self.system.instance.settings().scale);
             let settled = settling.settle(rounds, |at| ends(at.world));
             let Settling { world, path, cycle, depends_on_stopped_clocks, .. } = settling;
             let path = path.unwrap_or_default();
@@ -367,7 +367,7 @@ impl<I: Interpreter> Settling<I> {
         for node in NodeId::all(self.world.system.instance.nodes()) {
             match self.world.system.node(node).status {
                 Status::Down => self.restart(node),
-                Status::Paused => self.act(ActionKind::Resume(node).into()),
+                Status::Paused => self.act(TransitionKind::Resume(node).into()),
                 Status::Up | Status::Absent => {}
             }
         }
@@ -378,7 +378,7 @@ impl<I: Interpreter> Settling<I> {
         if self.world.system.is_permanently_down(node) {
             return;
         }
-        let mut restart = Action::from(ActionKind::Restart(node));
+        let mut restart = Transition::from(TransitionKind::Restart(node));
         // Only a path has to name the choices.
         if self.path.is_some() {
             restart.choices = self.world.probe(node, Input::Boot, Vec::new(), &[]).taken;
@@ -390,15 +390,15 @@ impl<I: Interpreter> Settling<I> {
 
     fn heal(&mut self) {
         if self.world.may_heal() {
-            self.act(ActionKind::Heal.into());
+            self.act(TransitionKind::Heal.into());
         }
     }
 
     /// Performs an enabled action.
     #[inline]
-    fn act(&mut self, mut action: Action) {
+    fn act(&mut self, mut action: Transition) {
         // An earlier packet may have opened the socket about which this one makes a choice.
-        if let ActionKind::Deliver(from, to, msg) = action.did
+        if let TransitionKind::Deliver(from, to, msg) = action.kind
             && self.path.is_some()
             && self.world.system.has_layers
             && self.world.system.node(to).status == Status::Up
@@ -499,9 +499,9 @@ mod tests {
         let delay = Some((1, 2));
         let params = Params { nodes: 2, clients: 0, clocks, delay, ..Params::default() };
         let instance = Scenario::<Counter>::with_config(most).params(params).instance();
-        let mut world = World::starts(&instance).next().unwrap().0;
+        let mut world = World::initial_states(&instance).next().unwrap().0;
         world.system.left.crashes = 1;
-        world.apply(&ActionKind::Crash(NodeId(1), false).into()).unwrap();
+        world.execute(&TransitionKind::Crash(NodeId(1), false).into()).unwrap();
         let rest = world.settle(20)?;
         let system = System::<Counter>::of(&rest.system);
         Some(system.nodes().map(|node| (node.count, node.heard)).collect())

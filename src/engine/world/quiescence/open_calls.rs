@@ -1,6 +1,6 @@
 //! What becomes of clients that are not done, if nothing fails any more.
 
-use crate::world::base::{CALLS_RETURN, UNANSWERED, Violation};
+use crate::world::base::{CALLS_RETURN, Cause, Finding};
 use crate::world::state::World;
 use crate::world::system::{Instance, Status, System};
 
@@ -64,12 +64,12 @@ impl World {
     }
 
     /// The violation if calls are open and none of them returns, unless something fails again.
-    pub fn hanging_calls(&self) -> Option<Violation> {
+    pub fn calls_that_hang(&self) -> Option<Finding> {
         let open = self.system.clients.iter().filter_map(|client| client.open);
         let open: Vec<_> = open.map(|(call, node)| format!("{call} is open at {node}")).collect();
         let hangs =
             !open.is_empty() && matches!(self.prospect(), Prospect::Stuck | Prospect::Repeats);
-        hangs.then(|| Violation::new(CALLS_RETURN, open.join(", ")))
+        hangs.then(|| Finding::new(CALLS_RETURN, Cause::NoProgress, open.join(", ")))
     }
 }
 
@@ -83,9 +83,9 @@ impl Instance {
 
 /// The violation in a world from which no run without faults answers any open call.
 #[doc(hidden)]
-pub fn unanswered(world: &World) -> Violation {
+pub fn unanswered_calls(world: &World) -> Finding {
     let open = world.system.clients.iter().filter_map(|client| client.open);
     let open = open.map(|(call, _)| call.to_string()).collect::<Vec<_>>().join(" or ");
-    let reason = format!("{UNANSWERED} {open}");
-    Violation::new(CALLS_RETURN, reason)
+    let reason = format!("after the last step, no run without faults answers {open}");
+    Finding::new(CALLS_RETURN, Cause::Unanswered, reason)
 }

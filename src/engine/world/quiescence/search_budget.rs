@@ -39,7 +39,7 @@ impl Effort {
         self.states = self.states.checked_sub(1)?;
         self.pending = self.pending.checked_sub(pending)?;
         let is_checked = self.states.is_multiple_of(CHECKED_EVERY);
-        (!is_checked || process::within_budget(None, 0).is_ok()).then_some(())
+        (!is_checked || process::check_resources(None, 0).is_ok()).then_some(())
     }
 }
 

@@ -4,8 +4,8 @@ use std::collections::HashSet;
 
 use crate::protocol::NodeId;
 use crate::world::state::{Topic, World};
-use crate::world::step::Action;
-use crate::world::step::ActionKind::{self, Deliver, Fire, Tick};
+use crate::world::step::Transition;
+use crate::world::step::TransitionKind::{self, Deliver, Fire, Tick};
 
 use super::search_budget::Effort;
 
@@ -38,8 +38,8 @@ enum Pace {
 impl World {
     /// What can't wait after an action, because of it. If nothing leads to itself in this way, time
     /// never stands still.
-    pub fn hurried(&self, action: &Action, next: &World) -> Vec<ActionKind> {
-        if !self.system.instance.timed() || matches!(action.did, Tick(_)) {
+    pub fn made_urgent(&self, action: &Transition, next: &World) -> Vec<TransitionKind> {
+        if !self.system.instance.timed() || matches!(action.kind, Tick(_)) {
             return Vec::new();
         }
         let timers = |world: &World| {
@@ -47,7 +47,7 @@ impl World {
             urgent.map(|((node, timer), _)| Fire(node, timer)).collect::<Vec<_>>()
         };
         let (mut hurried, before) = (timers(next), timers(self));
-        hurried.retain(|timer| action.did == *timer || !before.contains(timer));
+        hurried.retain(|timer| action.kind == *timer || !before.contains(timer));
         let flights = next.waiting.flights.iter().filter(|flight| flight.wait.urgent());
         hurried.extend(flights.map(|flight| Deliver(flight.from, flight.to, flight.msg)));
         hurried
@@ -80,11 +80,11 @@ impl World {
         let (mut world, mut earlier, mut steps) = (self.clone(), self.clone(), 0);
         for round in 1.. {
             let mut due = world.due(pace);
-            due.dedup_by_key(|action| action.did);
+            due.dedup_by_key(|action| action.kind);
             steps += due.len().max(1);
             for (n, action) in due.iter().enumerate() {
-                if n == 0 || world.allows(action) {
-                    world.apply(action).expect("only what is enabled is done");
+                if n == 0 || world.is_enabled_with_effect(action) {
+                    world.execute(action).expect("only what is enabled is done");
                 }
             }
             if world.lets_time_pass() {
@@ -101,14 +101,14 @@ impl World {
     }
 
     /// The messages, timers and pauses whose time has come.
-    fn due(&self, pace: Pace) -> Vec<Action> {
+    fn due(&self, pace: Pace) -> Vec<Transition> {
         let mut due = Vec::new();
         for (n, flight) in self.waiting.flights.iter().enumerate() {
             if pace == Pace::Ready || flight.wait.urgent() {
-                self.actions_about(Topic::Arrival(n), &mut due);
+                self.transitions_about(Topic::Arrival(n), &mut due);
             }
         }
-        let is_due = |action: &Action| match action.did {
+        let is_due = |action: &Transition| match action.kind {
             Fire(node, timer) if pace == Pace::Urgent => {
                 let mut timers = self.waiting.armed();
                 timers.any(|(armed, wait)| armed == (node, timer) && wait.urgent())
@@ -117,9 +117,9 @@ impl World {
         };
         for node in NodeId::all(self.system.instance.nodes()) {
             let mut timers = Vec::new();
-            self.actions_about(Topic::Timers(node), &mut timers);
+            self.transitions_about(Topic::Timers(node), &mut timers);
             due.extend(timers.into_iter().filter(is_due));
-            self.actions_about(Topic::Resume(node), &mut due);
+            self.transitions_about(Topic::Resume(node), &mut due);
         }
         due.retain(|action| !action.is_fault());
         due
@@ -133,7 +133,7 @@ impl World {
             let mut steps = world.enabled_with_effect();
             steps.retain(|action| !action.is_fault());
             for action in steps {
-                let next = world.after(&action).expect("an enabled action can be done");
+                let next = world.next_state(&action).expect("an enabled action can be done");
                 if next.lets_time_pass() {
                     return Time::Passes;
                 }

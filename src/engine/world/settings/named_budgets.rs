@@ -1,64 +1,46 @@
-//! The budgets of named faults.
+//! What is left of the budgets of named faults in a state.
 
 use crate::protocol::Layers;
-use crate::protocol::named_fault::NAMED_FAULTS_MAX;
+use crate::protocol::layers::DeclaredFault;
+use crate::protocol::named_fault::FaultId;
 
-use super::faults::Faults;
+use super::Settings;
 
-/// What is left of the budgets of the named faults, by their indices.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub(crate) struct NamedBudgets([u8; NAMED_FAULTS_MAX]);
+/// The remaining budget of each named fault, by its id.
+///
+/// The list never ends in 0. So equal budgets are equal values, and a world without named faults
+/// allocates nothing.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct NamedBudgets(Vec<u32>);
 
 impl NamedBudgets {
     /// The budgets at the start of a run.
-    pub fn of(layers: &Layers) -> NamedBudgets {
-        let mut budgets = NamedBudgets::default();
-        for (left, (_, budget)) in budgets.0.iter_mut().zip(&layers.faults) {
-            *left = *budget;
-        }
-        budgets
+    pub(crate) fn of(layers: &Layers, settings: &Settings) -> NamedBudgets {
+        let budget = |declared: &DeclaredFault| settings.budget(declared.fault.name).unwrap_or(0);
+        NamedBudgets::trimmed(layers.faults.iter().map(budget).collect())
     }
 
-    pub fn is_empty(self) -> bool {
-        self == NamedBudgets::default()
+    fn trimmed(mut budgets: Vec<u32>) -> NamedBudgets {
+        while budgets.pop_if(|last| *last == 0).is_some() {}
+        NamedBudgets(budgets)
     }
 
-    pub fn left(self, fault: u8) -> u8 {
-        self.0.get(usize::from(fault)).copied().unwrap_or(0)
+    pub(crate) fn is_empty(&self) -> bool {
+        debug_assert_ne!(self.0.last(), Some(&0));
+        self.0.is_empty()
+    }
+
+    pub(crate) fn left(&self, fault: FaultId) -> u32 {
+        self.0.get(fault.index()).copied().unwrap_or(0)
     }
 
     /// The budgets after these faults, if they suffice.
-    pub fn after(mut self, faults: impl IntoIterator<Item = u8>) -> Option<NamedBudgets> {
+    pub(crate) fn after(&self, faults: impl IntoIterator<Item = FaultId>) -> Option<NamedBudgets> {
+        let mut budgets = self.0.clone();
         for fault in faults {
-            let left = self.0.get_mut(usize::from(fault))?;
+            let left = budgets.get_mut(fault.index())?;
             *left = left.checked_sub(1)?;
         }
-        Some(self)
+        Some(NamedBudgets::trimmed(budgets))
     }
-
-    /// These budgets and the others as one value, for [`Content::Left`](super::Content::Left),
-    /// which can't get a further field. A budget is at most 10,000, so the upper halves of four
-    /// fields are free. The checker only compares those fields with 0.
-    pub(crate) fn packed_with(self, others: &Faults) -> Faults {
-        let mut packed = others.clone();
-        for (field, pair) in carriers(&mut packed).into_iter().zip(self.0.as_chunks().0) {
-            *field |= u32::from(u16::from_le_bytes(*pair)) << 16;
-        }
-        packed
-    }
-
-    /// The inverse of [`NamedBudgets::packed_with`].
-    pub(crate) fn unpacked(packed: &Faults) -> (NamedBudgets, Faults) {
-        let (mut named, mut others) = (NamedBudgets::default(), packed.clone());
-        for (field, pair) in carriers(&mut others).into_iter().zip(named.0.as_chunks_mut().0) {
-            *pair = ((*field >> 16) as u16).to_le_bytes();
-            *field &= 0xffff;
-        }
-        (named, others)
-    }
-}
-
-/// The fields that carry two named budgets each. The runtime's log may have any number of `jumps`.
-fn carriers(faults: &mut Faults) -> [&mut u32; NAMED_FAULTS_MAX / 2] {
-    [&mut faults.pauses, &mut faults.cancels, &mut faults.joins, &mut faults.rare_timers]
 }

@@ -2,8 +2,8 @@
 
 use crate::protocol::{CallId, NodeId};
 use crate::world::base::Partition;
-use crate::world::settings::{Faults, Links};
-use crate::world::step::{Action, ActionKind, Input, Lane, PacketKind, with_survivors};
+use crate::world::settings::{Budgets, Links};
+use crate::world::step::{Input, Lane, PacketKind, Transition, TransitionKind};
 use crate::world::system::{Part, Status};
 
 use super::global_state::World;
@@ -39,22 +39,23 @@ pub fn is_newest<'a>(
 impl World {
     /// All enabled actions in a fixed order: steps, then the passing of time and the ends of
     /// faults, then faults, and last the deliveries without effect.
-    pub fn enabled(&self) -> Vec<Action> {
+    pub fn enabled_transitions(&self) -> Vec<Transition> {
         let mut actions = self.enabled_with_effect();
         actions.extend(self.no_op_deliveries());
         actions
     }
 
-    /// Whether [`World::enabled`] has an action. A tick may be of any length that can pass now.
-    pub fn is_enabled(&self, action: &Action) -> bool {
-        match action.did {
-            ActionKind::Tick(ticks) => ticks <= self.ticks_possible(),
-            _ => self.allows(action) || self.is_in_vain(action),
+    /// Whether [`World::enabled_transitions`] has an action. A tick may be of any length that can
+    /// pass now.
+    pub fn can_take(&self, action: &Transition) -> bool {
+        match action.kind {
+            TransitionKind::Tick(ticks) => ticks <= self.ticks_possible(),
+            _ => self.is_enabled_with_effect(action) || self.is_no_op(action),
         }
     }
 
-    /// The first part of [`World::enabled`]: all actions but the no-op deliveries.
-    pub(crate) fn enabled_with_effect(&self) -> Vec<Action> {
+    /// The first part of [`World::enabled_transitions`]: all actions but the no-op deliveries.
+    pub(crate) fn enabled_with_effect(&self) -> Vec<Transition> {
         let mut actions = Vec::new();
         self.list_all(&mut actions);
         actions
@@ -78,7 +79,7 @@ impl World {
     }
 
     /// The enabled actions about one topic, in a fixed order.
-    pub fn actions_about(&self, topic: Topic, actions: &mut Vec<Action>) {
+    pub fn transitions_about(&self, topic: Topic, actions: &mut Vec<Transition>) {
         self.list_about(topic, actions);
     }
 
@@ -89,23 +90,23 @@ impl World {
             Topic::Timers(node) => self.add_firings(node, false, actions),
             Topic::Call(client) => self.add_calls(client, actions),
             Topic::Time if self.ticks_left() > 0 && self.ticks_allowed() > 0 => {
-                actions.push(ActionKind::Tick(1).into());
+                actions.push(TransitionKind::Tick(1).into());
             }
             Topic::Time => {}
-            Topic::Heal if self.may_heal() => actions.push(ActionKind::Heal.into()),
+            Topic::Heal if self.may_heal() => actions.push(TransitionKind::Heal.into()),
             Topic::Heal => {}
             Topic::Resume(node) => {
                 self.system.seen.note(Part::Node(node));
                 let mut pauses = self.waiting.pauses.iter();
                 if pauses.any(|(paused, wait)| *paused == node && wait.ready()) {
-                    actions.push(ActionKind::Resume(node).into());
+                    actions.push(TransitionKind::Resume(node).into());
                 }
             }
             Topic::Restart(node) => {
                 if self.system.node(node).status == Status::Down
                     && !self.system.is_permanently_down(node)
                 {
-                    self.add_steps(node, ActionKind::Restart(node), Input::Boot, actions);
+                    self.add_steps(node, TransitionKind::Restart(node), Input::Boot, actions);
                 }
             }
             Topic::Link(n) => self.add_link_faults(n, actions),
@@ -117,14 +118,14 @@ impl World {
 
     /// Whether an action is enabled and is not a no-op delivery. An action of another
     /// configuration, with a node that this one does not have, is not enabled.
-    pub fn allows(&self, action: &Action) -> bool {
+    pub fn is_enabled_with_effect(&self, action: &Transition) -> bool {
         self.offers_of(action).iter().any(|offer| self.is_action_of(offer, action))
     }
 
     /// The topics of an action. There are several if equal messages are in flight.
-    pub(crate) fn topics_of(&self, did: ActionKind) -> impl Iterator<Item = Topic> {
-        use ActionKind::*;
-        let is_subject = move |flight: &InFlightMessage| match did {
+    pub(crate) fn topics_of(&self, kind: TransitionKind) -> impl Iterator<Item = Topic> {
+        use TransitionKind::*;
+        let is_subject = move |flight: &InFlightMessage| match kind {
             Deliver(from, to, msg) | Lose(from, to, msg) | Duplicate(from, to, msg) => {
                 flight.what() == (from, to, msg)
             }
@@ -132,14 +133,14 @@ impl World {
         };
         let flights =
             self.waiting.flights.iter().enumerate().filter(move |(_, flight)| is_subject(flight));
-        let messages = flights.map(move |(n, _)| match did {
+        let messages = flights.map(move |(n, _)| match kind {
             Deliver(..) => Topic::Arrival(n),
             _ => Topic::Link(n),
         });
         let client = |call: CallId| {
             self.system.clients.iter().position(|client| client.process == call.process)
         };
-        let other = match did {
+        let other = match kind {
             Start | Deliver(..) | Lose(..) | Duplicate(..) => None,
             Tick(_) => Some(Topic::Time),
             Fire(node, _) => Some(Topic::Timers(node)),
@@ -149,6 +150,7 @@ impl World {
             Heal => Some(Topic::Heal),
             Restart(node) => Some(Topic::Restart(node)),
             Resume(node) => Some(Topic::Resume(node)),
+            FireFault(node, _) | Break(node, _) => Some(Topic::Faults(node)),
             Crash(node, _) | Join(node) | Pause(node) | Jump(node, _) | FireRare(node, _) => {
                 Some(Topic::Faults(node))
             }
@@ -157,7 +159,7 @@ impl World {
     }
 
     fn partition(&self) -> Option<Partition> {
-        if self.system.instance.params.faults.partitions > 0 {
+        if self.system.instance.budgets().partitions > 0 {
             self.system.seen.note(Part::Partition);
         }
         self.system.partition
@@ -170,7 +172,7 @@ impl World {
 
     /// Whether there is a partition that does not last for ever.
     pub(crate) fn ends_partition(&self) -> bool {
-        self.partition().is_some() && !self.system.instance.params.lasting
+        self.partition().is_some() && !self.system.instance.settings().lasting
     }
 
     /// Whether an action is enabled that is not a fault.
@@ -204,19 +206,22 @@ impl World {
             return;
         }
         let InFlightMessage { from, to, msg, .. } = self.waiting.flights[n];
-        let did = ActionKind::Deliver(from, to, msg);
+        let kind = TransitionKind::Deliver(from, to, msg);
         if self.system.node(to).status != Status::Down {
-            self.add_steps(to, did, Input::Recv(from, msg), actions);
+            self.add_steps(to, kind, Input::Recv(from, msg), actions);
         } else if !self.may_stay(from, to) {
             // The crashed receiver loses the message. If it may stay, that is a no-op delivery.
-            actions.push(did.into());
+            actions.push(kind.into());
         }
     }
 
     /// Adds the firings of a node's timers that are due: of the rare timers, or of all others.
     fn add_firings(&self, node: NodeId, are_rare: bool, actions: &mut impl Listing) {
         let is_up = self.system.node(node).status == Status::Up;
-        let fires = if are_rare { ActionKind::FireRare } else { ActionKind::Fire };
+        let fires = |node, timer| match are_rare {
+            true => TransitionKind::of_rare_timer(self.system.instance.machine(), node, timer),
+            false => TransitionKind::Fire(node, timer),
+        };
         for Armed { timer, wait, .. } in self.waiting.timers_of(node) {
             if is_up
                 && wait.ready()
@@ -231,7 +236,7 @@ impl World {
     /// Adds the cancellation of client `n`'s open call, if its patience is over.
     fn add_cancels(&self, n: usize, actions: &mut impl Listing) {
         let system = &self.system;
-        if system.instance.params.faults.cancels == 0 {
+        if system.instance.budgets().cancels == 0 {
             return;
         }
         system.seen.note(Part::Calls);
@@ -241,8 +246,8 @@ impl World {
             return;
         }
         system.seen.note(Part::Left);
-        if system.left.cancels > 0 && system.node(node).status == Status::Up {
-            self.add_steps(node, ActionKind::Cancel(call), Input::Cancel(call), actions);
+        if system.budgets().cancels > 0 && system.node(node).status == Status::Up {
+            self.add_steps(node, TransitionKind::Cancel(call), Input::Cancel(call), actions);
         }
     }
 
@@ -254,7 +259,7 @@ impl World {
 
     /// Whether the message at index `n` can be delivered now.
     pub(crate) fn may_arrive(&self, n: usize) -> bool {
-        let (flights, links) = (&self.waiting.flights, self.system.instance.params.links);
+        let (flights, links) = (&self.waiting.flights, self.system.instance.link_order());
         let flight = &flights[n];
         let waits_for = |before: &InFlightMessage| {
             let same_link = (before.from, before.to) == (flight.from, flight.to);
@@ -272,7 +277,7 @@ impl World {
     /// Adds the loss and the duplication of the message at index `n`, within the budgets.
     fn add_link_faults(&self, n: usize, actions: &mut impl Listing) {
         let (flights, system) = (&self.waiting.flights, &self.system);
-        let budgets = &system.instance.params.faults;
+        let budgets = &system.instance.settings().faults;
         if budgets.losses | budgets.duplicates == 0 {
             return;
         }
@@ -283,37 +288,37 @@ impl World {
         if from == to || wait.stands() || !is_newest(&flights[n], later) {
             return;
         }
-        if !system.instance.schedule().link_may_fail(from, to) {
+        if !system.instance.settings().link_may_fail(from, to) {
             return;
         }
         system.seen.note(Part::Left);
-        if system.left.losses > 0 {
-            actions.push(ActionKind::Lose(from, to, msg).into());
+        if system.budgets().losses > 0 {
+            actions.push(TransitionKind::Lose(from, to, msg).into());
         }
-        if system.left.duplicates > 0 {
-            actions.push(ActionKind::Duplicate(from, to, msg).into());
+        if system.budgets().duplicates > 0 {
+            actions.push(TransitionKind::Duplicate(from, to, msg).into());
         }
     }
 
     /// Adds every partition that may begin now.
     fn add_partitions(&self, actions: &mut impl Listing) {
         let instance = &self.system.instance;
-        if instance.params.faults.partitions == 0 || self.partition().is_some() {
+        if instance.budgets().partitions == 0 || self.partition().is_some() {
             return;
         }
         self.system.seen.note(Part::Left);
-        if self.system.left.partitions > 0 {
-            let mut partitions = Partition::all(&instance.params.partition_kinds, instance.nodes());
+        if self.system.budgets().partitions > 0 {
+            let mut partitions =
+                Partition::all(&instance.settings().partition_kinds, instance.nodes());
             instance.retain_targeted(&mut partitions);
-            actions.extend(partitions.into_iter().map(|cut| ActionKind::Partition(cut).into()));
+            actions.extend(partitions.into_iter().map(|cut| TransitionKind::Partition(cut).into()));
         }
     }
 
     /// Adds a node's crashes, pause, late join, clock jumps and rare timers, within the budgets.
     fn add_node_faults(&self, node: NodeId, actions: &mut impl Listing) {
-        let (system, left) = (&self.system, &self.system.left);
-        let Faults { crashes, pauses, jumps, joins, rare_timers, .. } =
-            system.instance.params.faults;
+        let (system, left) = (&self.system, &self.system.budgets());
+        let Budgets { crashes, pauses, jumps, joins, rare_timers, .. } = system.instance.budgets();
         // Without these budgets, the list does not depend on the state, and no part is noted.
         if crashes | pauses | jumps | joins | rare_timers == 0 && !system.has_layers {
             return;
@@ -322,25 +327,25 @@ impl World {
         let status = system.node(node).status;
         let may_fail = system.instance.may_fail(node);
         if may_fail && matches!(status, Status::Up | Status::Paused) && left.crashes > 0 {
-            actions.push(ActionKind::Crash(node, false).into());
+            actions.push(TransitionKind::Crash(node, false).into());
             if left.lost_saves > 0 && system.is_exposed_to_power_loss(node) {
                 // A power loss is one action for each number of unsynced saves that survive it.
                 for survivors in 0..=system.survivors_max(node, &[]) {
-                    let choices = with_survivors(Vec::new(), survivors);
-                    actions.push(Action { choices, ..ActionKind::Crash(node, true).into() });
+                    actions
+                        .push(Transition { survivors, ..TransitionKind::Crash(node, true).into() });
                 }
             }
         }
         if may_fail && status == Status::Up && left.pauses > 0 {
-            actions.push(ActionKind::Pause(node).into());
+            actions.push(TransitionKind::Pause(node).into());
         }
         if status == Status::Absent && left.joins > 0 {
-            self.add_steps(node, ActionKind::Join(node), Input::Boot, actions);
+            self.add_steps(node, TransitionKind::Join(node), Input::Boot, actions);
         }
-        let jump = system.instance.params.jump.cast_signed();
+        let jump = system.instance.settings().jump.cast_signed();
         if may_fail && left.jumps > 0 && jump > 0 && status != Status::Absent {
             let jumps = (-jump..=jump).filter(|by| *by != 0);
-            actions.extend(jumps.map(|by| ActionKind::Jump(node, by).into()));
+            actions.extend(jumps.map(|by| TransitionKind::Jump(node, by).into()));
         }
         if left.rare_timers > 0 || !system.named_left.is_empty() {
             self.add_firings(node, true, actions);
@@ -348,8 +353,14 @@ impl World {
     }
 
     /// Adds the step of a node for an event.
-    fn add_steps(&self, node: NodeId, did: ActionKind, input: Input, actions: &mut impl Listing) {
-        self.add_step(NodeStep::new(did, node, input), actions);
+    fn add_steps(
+        &self,
+        node: NodeId,
+        kind: TransitionKind,
+        input: Input,
+        actions: &mut impl Listing,
+    ) {
+        self.add_step(NodeStep::new(kind, node, input), actions);
     }
 
     /// Adds a step once for each list of choices, unless the list takes it as a whole.
@@ -371,8 +382,8 @@ impl World {
     /// Adds a step with the choices of a probe, unless it is a no-op delivery. If crashes may tear
     /// steps, also adds it for each prefix of its effects.
     pub(crate) fn add_outcomes(&self, step: &NodeStep, probe: &Probe, actions: &mut impl Listing) {
-        let NodeStep { did, node, .. } = *step;
-        if let ActionKind::Deliver(from, to, _) = did
+        let NodeStep { kind, node, .. } = *step;
+        if let TransitionKind::Deliver(from, to, _) = kind
             && !probe.changes()
             && self.may_stay(from, to)
         {
@@ -382,18 +393,21 @@ impl World {
         if !probe.faults.is_empty() && !are_faults_possible() {
             return;
         }
-        let taken = || [&step.drawn[..], &probe.entries()].concat();
-        actions.push(Action { did, choices: taken(), torn: None });
+        let whole = || Transition {
+            choices: [&step.drawn[..], &probe.taken].concat(),
+            faults: probe.faults.clone(),
+            ..kind.into()
+        };
+        actions.push(whole());
         if !step.may_fail {
             return;
         }
-        for torn in self.system.tears(node, &probe.effects) {
+        for torn in self.system.crash_points(node, &probe.effects) {
             let performed = &probe.effects[..torn.kept.into()];
             let survivors_max =
                 if torn.loses_saves { self.system.survivors_max(node, performed) } else { 0 };
             for survivors in 0..=survivors_max {
-                let choices = with_survivors(taken(), survivors);
-                actions.push(Action { did, choices, torn: Some(torn) });
+                actions.push(Transition { torn: Some(torn), survivors, ..whole() });
             }
         }
     }

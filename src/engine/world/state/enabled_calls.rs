@@ -4,8 +4,8 @@
 
 use crate::protocol::{Chooser, NodeId};
 use crate::world::base::Op;
-use crate::world::base::panics::caught;
-use crate::world::step::{Action, ActionKind, Input, next_choices};
+use crate::world::base::panics::catch;
+use crate::world::step::{Input, Transition, TransitionKind, next_choices};
 
 use super::global_state::World;
 use super::offers::{Draws, Listing, NodeStep};
@@ -56,7 +56,7 @@ impl World {
 
     fn draw(&self, n: usize, listed: Vec<u32>) -> Drawn {
         let (mut chooser, machine) = (Chooser::listed(listed), self.system.instance.machine());
-        let chosen = caught(|| self.system.chosen_call(n, machine, &mut chooser));
+        let chosen = catch(|| self.system.chosen_call(n, machine, &mut chooser));
         let (taken, arities) = chooser.choices.iter().map(|it| (it.taken, it.of)).unzip();
         Drawn { taken, arities, call: chosen.ok().and_then(Result::ok).flatten() }
     }
@@ -71,7 +71,10 @@ impl World {
             }
             // This action reports that the workload is not well-formed.
             None => {
-                actions.push(Action { choices: drawn.taken, ..self.system.first_option(n).into() });
+                actions.push(Transition {
+                    choices: drawn.taken,
+                    ..self.system.first_option(n).into()
+                });
             }
         }
         true
@@ -79,13 +82,13 @@ impl World {
 
     fn call_step(&self, n: usize, node: NodeId, op: Op) -> NodeStep {
         let call = self.system.next_call_id(n);
-        NodeStep::new(ActionKind::Call(call, node, op), node, Input::Call(call, op))
+        NodeStep::new(TransitionKind::Call(call, node, op), node, Input::Call(call, op))
     }
 
     /// Adds a call. At a node that has crashed permanently, it runs no handler.
     fn add_call(&self, step: NodeStep, actions: &mut impl Listing) {
         if self.system.is_permanently_down(step.node) {
-            actions.push(Action { choices: step.drawn, ..step.did.into() });
+            actions.push(Transition { choices: step.drawn, ..step.kind.into() });
         } else {
             self.add_step(step, actions);
         }

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use seedbed_support::sorting::CompactSort;
 
 use crate::protocol::{Chooser, NodeId};
-use crate::world::base::panics::caught;
+use crate::world::base::panics::catch;
 use crate::world::base::{Interval, Timer};
 use crate::world::settings::InFlight;
-use crate::world::step::{Action, ActionKind, Context, Refused, Tearing, next_choices};
-use crate::world::system::{Env, Instance, Machine, Part, Status, System};
+use crate::world::step::{Refused, StepContext, Tearing, Transition, TransitionKind, next_choices};
+use crate::world::system::{Instance, Machine, Part, Status, StepEnv, System};
 
 use super::links::LinkTimes;
 use super::pending::{Armed, InFlightMessage, PendingState};
@@ -27,35 +27,36 @@ pub struct World {
 impl World {
     /// Starts a world with these choices. Also returns the start as an action, and for each choice
     /// the number of its values.
-    pub fn start(instance: &Arc<Instance>, choices: Vec<u32>) -> (World, Action, Vec<u32>) {
+    pub fn initial(instance: &Arc<Instance>, choices: Vec<u32>) -> (World, Transition, Vec<u32>) {
         // With a prefix, the only initial state is the state after the prefix.
-        let Some((start, steps)) = instance.prefix.split_first() else {
+        let prefix = instance.guide();
+        let Some((start, steps)) = prefix.split_first() else {
             return World::boot(instance, choices);
         };
         let (mut world, ..) = World::boot(instance, start.choices.clone());
         for step in steps {
-            world.apply(step).expect("the prefix is a run");
+            world.execute(step).expect("the prefix is a run");
         }
-        (world, ActionKind::Start.into(), Vec::new())
+        (world, TransitionKind::Start.into(), Vec::new())
     }
 
     /// Boots the nodes with these choices, and ignores the prefix. The result is as for
-    /// [`World::start`].
-    fn boot(instance: &Arc<Instance>, choices: Vec<u32>) -> (World, Action, Vec<u32>) {
-        let patience = vec![None; instance.params.clients as usize];
+    /// [`World::initial`].
+    fn boot(instance: &Arc<Instance>, choices: Vec<u32>) -> (World, Transition, Vec<u32>) {
+        let patience = vec![None; instance.settings().clients as usize];
         let mut world = World {
             system: System::new(Arc::clone(instance), instance.machine()),
             waiting: PendingState::with(instance, Vec::new(), Vec::new(), patience, Vec::new()),
         };
-        let out = &mut Context::new(Chooser::listed(choices));
+        let out = &mut StepContext::new(Chooser::listed(choices));
         let pending = &mut world.waiting;
-        let env = &mut Env { machine: instance.machine(), out, pending };
-        if let Err(reason) = caught(|| world.system.start(env)) {
-            world.system.panicked(reason);
+        let env = &mut StepEnv { machine: instance.machine(), out, pending };
+        if let Err(panic) = catch(|| world.system.start(env)) {
+            world.system.note_panic(panic);
         }
         world.discard_undeliverable();
         let arities = out.chooser.choices.iter().map(|choice| choice.of).collect();
-        let start = Action { did: ActionKind::Start, choices: out.taken(), torn: None };
+        let start = out.transition(TransitionKind::Start, None);
         if instance.has_final_phase() {
             world.approach_final_phase(&start);
         }
@@ -63,10 +64,10 @@ impl World {
     }
 
     /// The start with these choices, found without trying the others; `None` if there is none.
-    pub fn started(instance: &Arc<Instance>, choices: &[u32]) -> Option<(World, Action)> {
+    pub fn initial_with(instance: &Arc<Instance>, choices: &[u32]) -> Option<(World, Transition)> {
         let mut taken = Vec::with_capacity(choices.len());
         loop {
-            let (world, action, arities) = World::start(instance, taken.clone());
+            let (world, action, arities) = World::initial(instance, taken.clone());
             if taken.len() == arities.len() {
                 return (taken.len() == choices.len()).then_some((world, action));
             }
@@ -82,10 +83,12 @@ impl World {
 
     /// Every start of a world, with its action. The iterator is lazy, because with skewed clocks
     /// there may be very many.
-    pub fn starts(instance: &Arc<Instance>) -> impl Iterator<Item = (World, Action)> + use<'_> {
-        let mut next = Some(Vec::new());
+    pub fn initial_states(
+        instance: &Arc<Instance>,
+    ) -> impl Iterator<Item = (World, Transition)> + use<> {
+        let (instance, mut next) = (Arc::clone(instance), Some(Vec::new()));
         std::iter::from_fn(move || {
-            let (world, action, arities) = World::start(instance, next.take()?);
+            let (world, action, arities) = World::initial(&instance, next.take()?);
             next = next_choices(&action.choices, &arities);
             Some((world, action))
         })
@@ -134,7 +137,7 @@ impl World {
 
     /// Whether a partition holds a message.
     pub fn is_held(&self, flight: &InFlightMessage) -> bool {
-        self.system.instance.params.in_flight == InFlight::Held
+        self.system.instance.in_flight() == InFlight::Held
             && self.system.blocked(flight.from, flight.to)
     }
 
@@ -143,46 +146,51 @@ impl World {
     ///
     /// # Errors
     /// If there is no such message, timer, call or node.
-    pub fn apply(&mut self, action: &Action) -> Result<(), Refused> {
+    pub fn execute(&mut self, action: &Transition) -> Result<(), Refused> {
         self.perform(action).map(drop)
     }
 
-    /// Performs an action as [`World::apply`] does. Returns how many choices the action made.
-    pub(crate) fn perform(&mut self, action: &Action) -> Result<usize, Refused> {
-        if action.did == ActionKind::Start {
+    /// Performs an action as [`World::execute`] does. Returns how many choices the action made.
+    pub(crate) fn perform(&mut self, action: &Transition) -> Result<usize, Refused> {
+        if action.kind == TransitionKind::Start {
             return Err(Refused("the world has started".to_owned()));
         }
         let World { system, waiting } = self;
         let instance = Arc::clone(&system.instance);
-        let out = &mut Context::new(Chooser::listed(action.choices.clone()));
+        let out = &mut StepContext::replaying(action);
+        // This is asked first, because the first final call must still end the countdown.
         let is_before_final_phase = instance.has_final_phase() && system.final_calls_made() == 0;
         waiting.marks.clear();
         waiting.replaced.clear();
         waiting.answers.clear();
+        // Paying notes nothing, because the simulator pays in the same way and has no cache.
         if action.is_fault() {
             system.seen.note(Part::Left);
         }
         let tearing = action.torn.map_or(Tearing::Not, Tearing::At);
-        let env = &mut Env { machine: instance.machine(), out, pending: waiting };
-        match caught(|| system.act(action.did, tearing, env)) {
+        let env = &mut StepEnv { machine: instance.machine(), out, pending: waiting };
+        match catch(|| system.perform(action.kind, tearing, env)) {
             Ok(Ok(_crash_point)) => {}
             Ok(Err(refused)) => return Err(refused),
-            Err(reason) => system.panicked(reason),
+            // A panic of the user's code is a violation, so the transition has a successor.
+            Err(panic) => system.note_panic(panic),
         }
         self.discard_undeliverable();
         if is_before_final_phase {
             self.approach_final_phase(action);
         }
+        self.system.assert_invariants();
+        self.waiting.assert_invariants();
         Ok(out.chooser.choices.len())
     }
 
     /// A copy of the world, to which the action is applied.
     ///
     /// # Errors
-    /// See [`World::apply`].
-    pub fn after(&self, action: &Action) -> Result<World, Refused> {
+    /// See [`World::execute`].
+    pub fn next_state(&self, action: &Transition) -> Result<World, Refused> {
         let mut next = self.clone();
-        next.apply(action)?;
+        next.execute(action)?;
         Ok(next)
     }
 
@@ -217,7 +225,7 @@ impl World {
         (units, clocks): (u32, &[u32]),
         wait: impl Fn(NodeId, Timer) -> Interval,
     ) -> World {
-        let mut world = self.clone();
+        let (mut world, instance) = (self.clone(), &Instance::entered(instance));
         for (node, clock) in world.system.nodes.iter_mut().zip(clocks) {
             node.offset -= clock.cast_signed();
         }
@@ -230,7 +238,7 @@ impl World {
         }
         world.system.instance = Arc::clone(instance);
         world.waiting.instance = Arc::clone(instance);
-        world.system.set_time(u64::from(units) * u64::from(instance.params.scale));
+        world.system.set_time(u64::from(units) * u64::from(instance.scale()));
         world
     }
 }
@@ -240,7 +248,7 @@ impl World {
     ///
     /// The countdown to the final phase is kept as the patience of client 0, which has no open call
     /// at that time. Each fault restarts it.
-    pub(crate) fn approach_final_phase(&mut self, action: &Action) {
+    pub(crate) fn approach_final_phase(&mut self, action: &Transition) {
         let World { system, waiting } = self;
         if system.final_calls_made() > 0 {
             // As at quiescence, no old copies of repeatable messages are left.

@@ -51,6 +51,7 @@ impl LinkTimes {
         departures.retain(|it| it.ends > now);
         let first = departures.partition_point(|it| (it.from, it.to) < (from, to));
         let end = departures.partition_point(|it| (it.from, it.to) <= (from, to));
+        debug_assert!(end - first <= bandwidth as usize);
         let is_full = end - first >= bandwidth as usize;
         let sets_out = if is_full { departures.remove(first).ends } else { now };
         let departure = Departure { from, to, ends: sets_out + u64::from(instance.ticks(1)) };

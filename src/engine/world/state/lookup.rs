@@ -1,10 +1,12 @@
 //! Takes one wanted action without listing all that are enabled.
 //!
-//! [`World::enabled`] runs the handler of every pending event with every list of choices. A replay
-//! knows its next action. So it lists only the *offers*, which needs no handler, and then runs one
-//! handler with the wanted choices. Both lists come from the same guards in `enabled`.
+//! [`World::enabled_transitions`] runs the handler of every pending event with every list of
+//! choices. A replay knows its next action. So it lists only the *offers*, which needs no handler,
+//! and then runs one handler with the wanted choices. Both lists come from the same guards in
+//! `enabled`.
 
-use crate::world::step::{Action, ActionKind, Choices, Input};
+use crate::protocol::named_fault::FaultPoint;
+use crate::world::step::{Input, Transition, TransitionKind};
 use crate::world::system::Status;
 
 use super::global_state::World;
@@ -12,7 +14,7 @@ use super::offers::{Draws, Offer, Offers};
 use super::topic::Topic;
 
 impl World {
-    /// An offer for each event of [`World::enabled`].
+    /// An offer for each event of [`World::enabled_transitions`].
     #[doc(hidden)]
     pub fn offers(&self, draws: Draws<'_>) -> Vec<Offer> {
         let mut offers = Offers::new(draws);
@@ -36,63 +38,67 @@ impl World {
 
     /// The same for the event of one action. An event of another configuration, at a node that this
     /// one does not have, has none.
-    pub(crate) fn offers_of(&self, action: &Action) -> Vec<Offer> {
-        let (did, draws) = (action.did, Draws::Near(&action.choices));
+    pub(crate) fn offers_of(&self, action: &Transition) -> Vec<Offer> {
+        let (kind, draws) = (action.kind, Draws::Near(&action.choices));
         if action.node().is_some_and(|node| node.0 >= self.system.instance.nodes()) {
             return Vec::new();
         }
-        let offers = self.topics_of(did).flat_map(|topic| self.offers_about(topic, draws));
-        offers.filter(|offer| offer.did() == did).collect()
+        let offers = self.topics_of(kind).flat_map(|topic| self.offers_about(topic, draws));
+        offers.filter(|offer| offer.kind() == kind).collect()
     }
 
     /// Whether an action is one of an offer's, and is not a no-op delivery.
-    pub(crate) fn is_action_of(&self, offer: &Offer, action: &Action) -> bool {
+    pub(crate) fn is_action_of(&self, offer: &Offer, action: &Transition) -> bool {
         let step = match offer {
-            Offer::Action(offered) => return offered == action,
+            Offer::Transition(offered) => return offered == action,
             Offer::Step(step) => step,
         };
         // If a choice is out of range, missing or left over, the probe has taken another list.
-        let Choices { own, faults, .. } = step.handlers_part(&action.choices);
-        let probe = self.probe(step.node, step.input, own, &faults);
+        let own = step.handlers_part(&action.choices);
+        let probe = self.probe(step.node, step.input, own, &action.faults);
         let mut actions = Vec::new();
         self.add_outcomes(step, &probe, &mut actions);
         actions.contains(action)
     }
 
     /// The actions of an offer for one list of choices, except a no-op delivery. The list is the
-    /// longest possible prefix of `choices`, and then the first value of each further choice.
+    /// longest possible prefix of `choices`, and then the first value of each further choice. They
+    /// have the named `faults`, if the budgets allow that.
     #[doc(hidden)]
-    pub fn actions_near(&self, offer: &Offer, choices: &[u32]) -> Vec<Action> {
+    pub fn actions_near(
+        &self,
+        offer: &Offer,
+        choices: &[u32],
+        faults: &[FaultPoint],
+    ) -> Vec<Transition> {
         let step = match offer {
-            Offer::Action(offered) => return vec![offered.clone()],
+            Offer::Transition(offered) => return vec![offered.clone()],
             Offer::Step(step) => step,
         };
-        let Choices { own, mut faults, .. } = step.handlers_part(choices);
-        if !self.can_afford(step.input, &faults) {
-            faults.clear();
-        }
+        let own = step.handlers_part(choices);
+        let faults = if self.can_afford(step.input, faults) { faults } else { &[] };
         let wanted = own.len();
-        let mut probe = self.probe(step.node, step.input, own, &faults);
+        let mut probe = self.probe(step.node, step.input, own, faults);
         // A choice that is out of range ends the step early.
         if probe.taken.len() < wanted {
-            probe = self.probe(step.node, step.input, probe.taken, &faults);
+            probe = self.probe(step.node, step.input, probe.taken, faults);
         }
         let mut actions = Vec::new();
         self.add_outcomes(step, &probe, &mut actions);
         actions
     }
 
-    /// The actions of [`World::enabled`] whose events are wanted, in the same order. No handler of
-    /// another event runs.
+    /// The actions of [`World::enabled_transitions`] whose events are wanted, in the same order. No
+    /// handler of another event runs.
     #[doc(hidden)]
     pub fn enabled_where(
         &self,
         draws: Draws<'_>,
-        is_wanted: impl Fn(ActionKind) -> bool,
-    ) -> Vec<Action> {
+        is_wanted: impl Fn(TransitionKind) -> bool,
+    ) -> Vec<Transition> {
         let mut actions = self.enabled_with_effect_where(draws, &is_wanted);
         for (n, flight) in self.waiting.flights.iter().enumerate() {
-            if is_wanted(ActionKind::Deliver(flight.from, flight.to, flight.msg)) {
+            if is_wanted(TransitionKind::Deliver(flight.from, flight.to, flight.msg)) {
                 actions.extend(self.no_op_delivery_at(n));
             }
         }
@@ -104,67 +110,70 @@ impl World {
     pub fn enabled_with_effect_where(
         &self,
         draws: Draws<'_>,
-        is_wanted: impl Fn(ActionKind) -> bool,
-    ) -> Vec<Action> {
+        is_wanted: impl Fn(TransitionKind) -> bool,
+    ) -> Vec<Transition> {
         let (mut offers, mut actions) = (Offers::new(draws), Vec::new());
         self.list_all(&mut offers);
-        for offer in offers.list.into_iter().filter(|offer| is_wanted(offer.did())) {
+        for offer in offers.list.into_iter().filter(|offer| is_wanted(offer.kind())) {
             let recovers_files = matches!(&offer, Offer::Step(step) if step.input == Input::Boot)
                 && self.system.instance.layers().files.is_some();
             match (offer, draws) {
                 // A boot after a power loss may have exponentially many lists of choices.
                 (offer, Draws::Near(choices)) if recovers_files => {
-                    actions.extend(self.actions_near(&offer, choices));
+                    actions.extend(self.actions_near(&offer, choices, &[]));
                 }
-                (Offer::Action(action), _) => actions.push(action),
+                (Offer::Transition(action), _) => actions.push(action),
                 (Offer::Step(step), _) => self.add_step(step, &mut actions),
             }
         }
         actions
     }
 
-    /// The no-op delivery that [`World::enabled`] has for an event, if it has one.
+    /// The no-op delivery that [`World::enabled_transitions`] has for an event, if it has one.
     #[doc(hidden)]
-    pub fn no_op_delivery_of(&self, did: ActionKind) -> Option<Action> {
-        let ActionKind::Deliver(from, to, msg) = did else { return None };
+    pub fn no_op_delivery_of(&self, kind: TransitionKind) -> Option<Transition> {
+        let TransitionKind::Deliver(from, to, msg) = kind else { return None };
         let flight = self.deliverable().find(|flight| flight.what() == (from, to, msg))?;
         if self.may_stay(from, to) { self.no_op_delivery(flight) } else { None }
     }
 
-    /// Performs an action if it [is enabled](World::is_enabled). If it is not, the result is false,
+    /// Performs an action if it [is enabled](World::can_take). If it is not, the result is false,
     /// and the world must not be used any more.
     #[doc(hidden)]
-    pub fn take(&mut self, action: &Action) -> bool {
+    pub fn take(&mut self, action: &Transition) -> bool {
         // A whole step is enabled if its handler makes exactly the wanted choices, and to perform
         // it shows that. But a crash point depends on the effects, a named fault needs a budget,
         // and eager calls make choices of their own.
         let is_step = |offer: &Offer| match offer {
             Offer::Step(step) => action.choices.starts_with(&step.drawn),
-            Offer::Action(_) => false,
+            Offer::Transition(_) => false,
         };
         if !action.has_fault_within()
+            && action.survivors == 0
             && !self.system.instance.eager
             && self.offers_of(action).iter().any(is_step)
         {
             return self.perform(action).is_ok_and(|made| made == action.choices.len());
         }
-        self.is_enabled(action) && self.apply(action).is_ok()
+        self.can_take(action) && self.execute(action).is_ok()
     }
 
-    /// The world after an action, if [`World::enabled`] has it, or if it is a possible tick.
+    /// The world after an action, if [`World::enabled_transitions`] has it, or if it is a possible
+    /// tick.
     #[doc(hidden)]
-    pub fn after_enabled(&self, action: &Action) -> Option<World> {
+    pub fn after_enabled(&self, action: &Transition) -> Option<World> {
         let mut next = self.clone();
-        let is_enabled = action.did != ActionKind::Tick(0)
+        let is_enabled = action.kind != TransitionKind::Tick(0)
             && next.take(action)
             && !self.is_unlisted_no_op(action, &next);
         is_enabled.then_some(next)
     }
 
-    /// Whether an action that leads to `next` is a no-op delivery that [`World::enabled`] leaves
-    /// out. That lists one for each message, with the first list of choices that makes it one.
-    fn is_unlisted_no_op(&self, action: &Action, next: &World) -> bool {
-        let ActionKind::Deliver(from, to, _) = action.did else { return false };
+    /// Whether an action that leads to `next` is a no-op delivery that
+    /// [`World::enabled_transitions`] leaves out. That lists one for each message, with the first
+    /// list of choices that makes it one.
+    fn is_unlisted_no_op(&self, action: &Transition, next: &World) -> bool {
+        let TransitionKind::Deliver(from, to, _) = action.kind else { return false };
         if action.has_fault_within() || !self.may_stay(from, to) {
             return false;
         }
@@ -173,9 +182,9 @@ impl World {
         }
         let is_first = action.choices.iter().all(|choice| *choice == 0);
         let changes_state = self.system.state(to) != next.system.state(to);
-        if is_first || changes_state || self.allows(action) {
+        if is_first || changes_state || self.is_enabled_with_effect(action) {
             return false;
         }
-        self.no_op_delivery_of(action.did).as_ref() != Some(action)
+        self.no_op_delivery_of(action.kind).as_ref() != Some(action)
     }
 }

@@ -1,5 +1,6 @@
 //! The model checker's global state, and its transition relation.
 
+mod components;
 mod enabled;
 mod enabled_calls;
 mod global_state;
@@ -10,12 +11,12 @@ mod mapping;
 mod no_op;
 mod offers;
 mod overtime;
-mod parts;
 mod pending;
 mod probe;
 mod symmetry;
 mod topic;
 
+pub use components::{Calls, Component, Ghosts, Place};
 pub(crate) use enabled::stays_behind;
 pub use enabled::{goes_after, is_newest};
 pub use global_state::World;
@@ -23,6 +24,5 @@ pub(crate) use lanes::discard_undeliverable;
 pub use links::{Departure, LinkTimes};
 pub use no_op::Fate;
 pub use offers::{Draws, Offer};
-pub use parts::Content;
 pub use pending::{Armed, InFlightMessage, PendingState};
 pub use topic::Topic;

@@ -1,11 +1,11 @@
 //! No-op deliveries: the receiver ignores the message, or is down.
 //!
 //! Where a message [may stay](World::may_stay) in flight, a no-op delivery only removes the
-//! message. [`World::enabled`] lists these deliveries last, and a search may omit them.
+//! message. [`World::enabled_transitions`] lists these deliveries last, and a search may omit them.
 
 use crate::protocol::NodeId;
 use crate::world::settings::Links;
-use crate::world::step::{Action, ActionKind, Input};
+use crate::world::step::{Input, Transition, TransitionKind};
 use crate::world::system::Status;
 
 use super::global_state::World;
@@ -31,8 +31,8 @@ impl World {
     /// with ticks a node's messages to itself always have one.
     pub(crate) fn may_stay(&self, from: NodeId, to: NodeId) -> bool {
         let instance = &self.system.instance;
-        let bounded = instance.timed() && (instance.params.delay.is_some() || from == to);
-        instance.params.links == Links::Unordered && !bounded
+        let bounded = instance.timed() && (instance.settings().delay.is_some() || from == to);
+        instance.settings().links == Links::Unordered && !bounded
     }
 
     /// Classifies the delivery of a message that may stay in flight. For any other message the
@@ -71,10 +71,11 @@ impl World {
     }
 
     /// Whether an action is an enabled no-op delivery, which only removes its message.
-    pub fn is_in_vain(&self, action: &Action) -> bool {
-        let ActionKind::Deliver(from, to, msg) = action.did else { return false };
+    pub fn is_no_op(&self, action: &Transition) -> bool {
+        let TransitionKind::Deliver(from, to, msg) = action.kind else { return false };
         let is_deliverable = self.deliverable().any(|flight| flight.what() == (from, to, msg));
-        if !is_deliverable || action.has_fault_within() || !self.may_stay(from, to) {
+        let has_fault = action.has_fault_within() || action.survivors > 0;
+        if !is_deliverable || has_fault || !self.may_stay(from, to) {
             return false;
         }
         if self.system.node(to).status == Status::Down {
@@ -85,7 +86,7 @@ impl World {
     }
 
     /// The no-op delivery of the message at index `n`, if one is enabled.
-    pub(crate) fn no_op_delivery_at(&self, n: usize) -> Option<Action> {
+    pub(crate) fn no_op_delivery_at(&self, n: usize) -> Option<Transition> {
         let flight = &self.waiting.flights[n];
         if self.may_stay(flight.from, flight.to) && self.may_arrive(n) {
             self.no_op_delivery(flight)
@@ -95,20 +96,20 @@ impl World {
     }
 
     /// All enabled no-op deliveries.
-    pub(crate) fn no_op_deliveries(&self) -> impl Iterator<Item = Action> {
+    pub(crate) fn no_op_deliveries(&self) -> impl Iterator<Item = Transition> {
         let may_be_no_op = |flight: &&_| matches!(self.fate(flight), Fate::InVain | Fate::ByChance);
         self.deliverable().filter(may_be_no_op).filter_map(|flight| self.no_op_delivery(flight))
     }
 
     /// The no-op delivery of a message, with the first list of choices that makes it one.
-    pub(crate) fn no_op_delivery(&self, flight: &InFlightMessage) -> Option<Action> {
+    pub(crate) fn no_op_delivery(&self, flight: &InFlightMessage) -> Option<Transition> {
         let (from, to, msg) = flight.what();
-        let action: Action = ActionKind::Deliver(from, to, msg).into();
+        let action: Transition = TransitionKind::Deliver(from, to, msg).into();
         if self.system.node(to).status == Status::Down {
             return Some(action);
         }
         let ignored = self.probe_delivery(flight).find(|probe| !probe.changes())?;
-        Some(Action { choices: ignored.taken, ..action })
+        Some(Transition { choices: ignored.taken, ..action })
     }
 
     /// The result of a message's arrival, for each list of choices.

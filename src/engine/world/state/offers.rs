@@ -1,14 +1,14 @@
 //! Offers: what may happen in a state, as far as that is known without running a handler.
 
 use crate::protocol::NodeId;
-use crate::world::step::{Action, ActionKind, Choices, Input};
+use crate::world::step::{Input, Transition, TransitionKind};
 
 /// An event that may happen now, and that runs a handler. Its actions differ in their choices and
 /// crash points.
 #[derive(Clone)]
 #[doc(hidden)]
 pub struct NodeStep {
-    pub did: ActionKind,
+    pub kind: TransitionKind,
     pub node: NodeId,
     pub input: Input,
     /// The workload's choices for a call. They come before those of the handler.
@@ -18,15 +18,13 @@ pub struct NodeStep {
 }
 
 impl NodeStep {
-    pub fn new(did: ActionKind, node: NodeId, input: Input) -> NodeStep {
-        NodeStep { did, node, input, drawn: Vec::new(), may_fail: true }
+    pub fn new(kind: TransitionKind, node: NodeId, input: Input) -> NodeStep {
+        NodeStep { kind, node, input, drawn: Vec::new(), may_fail: true }
     }
 
     /// The handler's part of an action's choices.
-    pub(super) fn handlers_part(&self, choices: &[u32]) -> Choices {
-        let mut choices = Choices::of(choices);
-        choices.own.drain(..self.drawn.len().min(choices.own.len()));
-        choices
+    pub(super) fn handlers_part(&self, choices: &[u32]) -> Vec<u32> {
+        choices.get(self.drawn.len()..).unwrap_or_default().to_vec()
     }
 }
 
@@ -46,25 +44,25 @@ pub enum Draws<'a> {
 #[doc(hidden)]
 pub enum Offer {
     /// An action that runs no handler.
-    Action(Action),
+    Transition(Transition),
     /// A step of a node.
     Step(NodeStep),
 }
 
 impl Offer {
     /// The event.
-    pub fn did(&self) -> ActionKind {
+    pub fn kind(&self) -> TransitionKind {
         match self {
-            Offer::Action(action) => action.did,
-            Offer::Step(step) => step.did,
+            Offer::Transition(action) => action.kind,
+            Offer::Step(step) => step.kind,
         }
     }
 }
 
 /// A list of what is enabled: of actions, or of offers.
-pub(crate) trait Listing: Extend<Action> {
+pub(crate) trait Listing: Extend<Transition> {
     /// Adds an action.
-    fn push(&mut self, action: Action);
+    fn push(&mut self, action: Transition);
 
     /// Adds a step of a node, if this list holds steps. Otherwise it needs the step's actions.
     fn takes_step(&mut self, step: &NodeStep) -> bool;
@@ -73,9 +71,9 @@ pub(crate) trait Listing: Extend<Action> {
     fn draws(&self) -> Draws<'_>;
 }
 
-impl Listing for Vec<Action> {
+impl Listing for Vec<Transition> {
     #[inline]
-    fn push(&mut self, action: Action) {
+    fn push(&mut self, action: Transition) {
         Vec::push(self, action);
     }
 
@@ -101,15 +99,15 @@ impl Offers<'_> {
     }
 }
 
-impl Extend<Action> for Offers<'_> {
-    fn extend<I: IntoIterator<Item = Action>>(&mut self, actions: I) {
-        self.list.extend(actions.into_iter().map(Offer::Action));
+impl Extend<Transition> for Offers<'_> {
+    fn extend<I: IntoIterator<Item = Transition>>(&mut self, actions: I) {
+        self.list.extend(actions.into_iter().map(Offer::Transition));
     }
 }
 
 impl Listing for Offers<'_> {
-    fn push(&mut self, action: Action) {
-        self.list.push(Offer::Action(action));
+    fn push(&mut self, action: Transition) {
+        self.list.push(Offer::Transition(action));
     }
 
     fn takes_step(&mut self, step: &NodeStep) -> bool {

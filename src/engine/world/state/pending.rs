@@ -10,9 +10,10 @@ use seedbed_support::plural::counted;
 use seedbed_support::sorting::CompactSort;
 
 use crate::protocol::{CallId, Delay, Mark, NodeId, Reading};
+use crate::released_timers;
 use crate::world::base::{Interval, Msg, Timer};
 use crate::world::settings::{Clocks, Links};
-use crate::world::step::{Context, EffectSink, PacketKind, Refused};
+use crate::world::step::{EffectSink, PacketKind, Refused, StepContext};
 use crate::world::system::{Instance, Words};
 
 use super::links::LinkTimes;
@@ -58,12 +59,12 @@ pub struct PendingState {
     /// message, so that equal networks are equal values. On FIFO links they are ordered by lane,
     /// and then in the order sent.
     pub flights: Vec<InFlightMessage>,
-    /// Armed timers, by node and name.
+    /// Armed timers, sorted by node and name. Each is there once.
     pub timers: Vec<Armed>,
     /// When each client may cancel its open call. For an idle client 0, it is when the final phase
     /// may begin.
     pub patience: Vec<Option<Interval>>,
-    /// Paused nodes, and the remaining time of each pause.
+    /// Paused nodes, sorted, and the remaining time of each pause.
     pub pauses: Vec<(NodeId, Interval)>,
     /// What links remember, with times from now on.
     pub links: LinkTimes,
@@ -82,7 +83,7 @@ impl Instance {
     /// The order of messages in flight. On FIFO links, messages of one lane stay in the order sent.
     pub fn order_of_flights(&self, one: &InFlightMessage, other: &InFlightMessage) -> Ordering {
         let links = (one.from, one.to).cmp(&(other.from, other.to));
-        links.then_with(|| match self.params.links {
+        links.then_with(|| match self.settings().links {
             Links::Fifo => self.lane(one.msg).number.cmp(&self.lane(other.msg).number),
             Links::Unordered => {
                 self.compare(one.msg, other.msg).then_with(|| one.wait.cmp(&other.wait))
@@ -116,6 +117,16 @@ impl PendingState {
             answers: Vec::new(),
             is_partial: false,
         }
+    }
+
+    /// Asserts the orders that the fields state, in a build with debug assertions. The lookups
+    /// are binary searches. The order of values is the user's code, and has an audit of its own.
+    pub(super) fn assert_invariants(&self) {
+        debug_assert!(self.flights.is_sorted_by_key(|flight| (flight.from, flight.to)));
+        debug_assert!(self.timers.is_sorted_by_key(|armed| armed.node));
+        debug_assert!(self.pauses.is_sorted_by(|one, next| one.0 < next.0));
+        debug_assert!(self.links.departures.is_sorted());
+        debug_assert_eq!(self.patience.len(), self.instance.settings().clients as usize);
     }
 
     /// A node's timers.
@@ -159,7 +170,7 @@ impl PendingState {
     /// The bounds on the delay of a message, from its departure.
     fn delay_of_message(&self, from: NodeId, to: NodeId) -> Interval {
         let instance = &self.instance;
-        match instance.params.delay {
+        match instance.settings().delay {
             _ if !instance.timed() => Interval::ANY_TIME,
             // A message from a node to itself does not cross the network.
             _ if from == to => Interval::AT_ONCE,
@@ -171,10 +182,10 @@ impl PendingState {
     /// The bounds on when a timer fires, from now. Clock drift widens them on both sides.
     fn delay_of_timer(&self, timer: Timer, delay: Delay) -> Interval {
         let instance = &self.instance;
-        let drift = match instance.params.clocks {
+        let drift = match instance.settings().clocks {
             Clocks::Asynchronous => return Interval::ANY_TIME,
             Clocks::Perfect => 0,
-            Clocks::Bounded => instance.ticks(instance.params.drift),
+            Clocks::Bounded => instance.ticks(instance.settings().drift),
         };
         let lo = instance.ticks(delay.lo).saturating_sub(drift);
         // A rare timer need not fire, so it does not hold up time.
@@ -207,7 +218,7 @@ impl EffectSink for PendingState {
         let is_ready_copy =
             |n: &usize| self.flights[*n].msg == msg && self.flights[*n].wait.ready();
         let is_reset = || self.instance.lane(msg).kind == PacketKind::Reset;
-        let found = match self.instance.params.links {
+        let found = match self.instance.settings().links {
             Links::Fifo if is_reset() => self.lane_of(from, to, msg).find(is_ready_copy),
             Links::Fifo => self.lane_of(from, to, msg).take(1).find(is_ready_copy),
             // Equal messages are sorted by their intervals, so the first is the most urgent.
@@ -217,6 +228,7 @@ impl EffectSink for PendingState {
             return Err(self.refused(msg, &format!("from {from} can arrive at {to} now")));
         };
         if is_reset() {
+            // What the reset has overtaken is lost with the connection.
             self.flights.drain(self.lane_of(from, to, msg));
         } else if !self.flights[found].wait.stands() {
             // A repeatable message stays in flight.
@@ -252,7 +264,7 @@ impl EffectSink for PendingState {
     }
 
     fn paused(&mut self, node: NodeId) {
-        let longest = self.instance.ticks(self.instance.params.pause);
+        let longest = self.instance.ticks(self.instance.settings().pause);
         let hi = if self.instance.timed() && longest > 0 { longest } else { Interval::FOREVER };
         self.pauses.push((node, Interval { lo: 0, hi }));
         self.pauses.compact_sort();
@@ -292,6 +304,7 @@ impl EffectSink for PendingState {
     }
 
     fn armed(&mut self, node: NodeId, timer: Timer, delay: Delay) {
+        // Without stopwatches no step can read the length, and it would only tell states apart.
         let length = if self.instance.stopwatches { delay.hi } else { 0 };
         let armed = Armed { node, timer, wait: self.delay_of_timer(timer, delay), length };
         let is_before = |other: &Armed| {
@@ -316,9 +329,9 @@ impl EffectSink for PendingState {
     }
 
     fn called(&mut self, client: usize) {
-        let params = &self.instance.params;
-        if params.faults.cancels > 0 {
-            let lo = if self.instance.timed() { self.instance.ticks(params.patience) } else { 0 };
+        let settings = self.instance.settings();
+        if settings.faults.cancels > 0 {
+            let lo = if self.instance.timed() { self.instance.ticks(settings.patience) } else { 0 };
             self.patience[client] = Some(Interval { lo, hi: Interval::FOREVER });
         }
     }
@@ -336,8 +349,10 @@ impl EffectSink for PendingState {
         self.marks.push((node, mark));
     }
 
-    fn show_timers(&self, node: NodeId, out: &mut Context) {
-        let scale = self.instance.params.scale;
+    released_timers!();
+
+    fn read_timers(&self, node: NodeId, out: &mut StepContext) {
+        let scale = self.instance.scale();
         let reading = |wait: Interval, length: u32| Reading {
             lo: (wait.lo / scale).min(length),
             hi: (wait.hi / scale).min(length),

@@ -3,8 +3,8 @@
 use crate::protocol::named_fault::FaultPoint;
 use crate::protocol::{Chooser, NodeId};
 use crate::world::base::State;
-use crate::world::base::panics::caught;
-use crate::world::step::{Choices, Context, Effect, EffectSink, Input, next_choices};
+use crate::world::base::panics::catch;
+use crate::world::step::{EffectSink, Input, StepContext, StepEffect, next_choices};
 use crate::world::system::Part;
 
 use super::global_state::World;
@@ -17,7 +17,7 @@ pub(crate) struct Probe {
     /// The opportunities for named faults, and the faults that have happened.
     pub points: Vec<FaultPoint>,
     pub faults: Vec<FaultPoint>,
-    pub effects: Vec<Effect>,
+    pub effects: Vec<StepEffect>,
     /// Whether the node's state is another one. So it is after a boot, and after a panic.
     pub changes_state: bool,
 }
@@ -26,11 +26,6 @@ impl Probe {
     /// Whether anything comes of the step, or could with a named fault.
     pub fn changes(&self) -> bool {
         self.changes_state || !self.effects.is_empty() || !self.points.is_empty()
-    }
-
-    /// The choices and the named faults, as an action has them.
-    pub fn entries(&self) -> Vec<u32> {
-        Choices { own: self.taken.clone(), faults: self.faults.clone(), survivors: 0 }.entries()
     }
 }
 
@@ -65,9 +60,10 @@ impl World {
         faults: &[FaultPoint],
     ) -> Probe {
         let World { system, waiting } = self;
-        let mut out = Context::new(Chooser::listed(choices));
+        let mut out = StepContext::new(Chooser::listed(choices));
         if system.instance.stopwatches {
-            waiting.show_timers(me, &mut out);
+            waiting.read_timers(me, &mut out);
+            // The real step disarms a timer before its handler runs.
             out.timers.retain(|(armed, _)| input != Input::Fired(*armed));
         }
         (out.clock, out.disk) = (system.clock(me), system.node(me).disk());
@@ -76,10 +72,8 @@ impl World {
         let mut circumstances = system.circumstances(me, input);
         circumstances.injected = faults.to_vec();
         let machine = &system.instance.machine;
-        let after = caught(|| match system.has_layers {
-            false => machine.step(me, before, input, &mut out),
-            true => machine.step_in(me, before, input, &mut out, &mut circumstances),
-        });
+        let layered = system.has_layers.then_some(&mut circumstances);
+        let after = catch(|| machine.handle(me, before, input, &mut out, layered));
         Probe {
             taken: out.taken(),
             arities: out.chooser.choices.iter().map(|choice| choice.of).collect(),
@@ -96,6 +90,8 @@ impl World {
     /// budgets allow. Those without a fault come first.
     pub(crate) fn probes_with_faults(&self, me: NodeId, input: Input) -> Vec<Probe> {
         let (mut probes, mut sets) = (Vec::new(), vec![Vec::<FaultPoint>::new()]);
+        // A fault may change which opportunities come after it, so the sets can't be listed in
+        // advance. Each set is extended by one later opportunity that its own run has had.
         let mut next = 0;
         while let Some(faults) = sets.get(next).cloned() {
             next += 1;

@@ -13,9 +13,9 @@ use seedbed_support::sorting::CompactSort;
 use crate::world::base::Renaming;
 use crate::world::system::{Instance, Machine, Model, Part};
 
+use super::components::Component;
 use super::global_state::World;
 use super::mapping::Mapping;
-use super::parts::Content;
 use super::pending::InFlightMessage;
 use super::topic::Topic;
 
@@ -38,20 +38,20 @@ impl World {
     /// This world, whose numbers come from `from`, as a world of `instance`.
     #[must_use]
     pub fn moved(&self, from: &dyn Machine, instance: &Arc<Instance>) -> World {
-        self.mapped(&Mapping::moving(from, &*instance.machine), instance)
+        self.mapped(&Mapping::moving(from, &*instance.machine), &Instance::entered(instance))
     }
 
     fn mapped(&self, mapping: &Mapping<'_>, instance: &Arc<Instance>) -> World {
         let parts = || Part::all(instance.nodes());
         let part_of = |part| mapping.by.map_or(part, |by| by.part(part));
-        let mut contents: Vec<Content> = parts().map(|part| self.content(part)).collect();
+        let mut contents: Vec<Component> = parts().map(|part| self.component(part)).collect();
         for part in parts() {
-            contents[part_of(part).index()] = self.content(part).mapped(mapping, instance);
+            contents[part_of(part).index()] = self.component(part).mapped(mapping, instance);
         }
         let flights = self.waiting.flights.iter().map(|flight| mapping.flight(flight));
         let mut flights: Vec<_> = flights.collect();
         flights.compact_sort_by(|one, other| instance.order_of_flights(one, other));
-        let mut world = World::assemble(instance, contents.iter(), flights);
+        let mut world = World::from_components(instance, contents.iter(), flights);
         world.system.overtime = self.system.overtime;
         world.waiting.is_partial = self.waiting.is_partial;
         world

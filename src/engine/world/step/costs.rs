@@ -1,16 +1,16 @@
 //! Which fault budgets each step uses.
 
-use crate::world::settings::{Budget, Faults};
+use crate::world::settings::{Budget, Budgets};
 
-use super::action::{Action, ActionKind};
 use super::effect_sink::Refused;
+use super::transition::{Transition, TransitionKind};
 
 #[doc(hidden)]
-impl ActionKind {
+impl TransitionKind {
     /// The budgets from which this action takes one each.
     #[inline]
     pub fn costs(self) -> &'static [Budget] {
-        use ActionKind::*;
+        use TransitionKind::*;
         match self {
             Lose(..) => &[Budget::Losses],
             Duplicate(..) => &[Budget::Duplicates],
@@ -22,6 +22,8 @@ impl ActionKind {
             Cancel(_) => &[Budget::Cancels],
             Join(_) => &[Budget::Joins],
             FireRare(..) => &[Budget::RareTimers],
+            // Named faults have budgets of their own.
+            FireFault(..) | Break(..) => &[],
             Start | Tick(_) | Deliver(..) | Fire(..) | Call(..) | Heal | Restart(_) | Resume(_) => {
                 &[]
             }
@@ -35,7 +37,7 @@ pub(crate) fn torn_step_costs(loses_saves: bool) -> &'static [Budget] {
     if loses_saves { all } else { &all[..2] }
 }
 
-impl Faults {
+impl Budgets {
     /// Takes one from each of these budgets.
     ///
     /// # Errors
@@ -52,12 +54,12 @@ impl Faults {
         Ok(())
     }
 
-    /// What these actions cost in total. A fault timer counts as a rare timer.
-    pub fn spent(actions: &[Action]) -> Faults {
-        let mut spent = Faults::default();
+    /// What these transitions cost in total, without their named faults.
+    pub fn spent(actions: &[Transition]) -> Budgets {
+        let mut spent = Budgets::default();
         for action in actions {
             let torn = action.torn.map_or(&[][..], |torn| torn_step_costs(torn.loses_saves));
-            action.did.costs().iter().chain(torn).for_each(|budget| *spent.of(*budget) += 1);
+            action.kind.costs().iter().chain(torn).for_each(|budget| *spent.of(*budget) += 1);
         }
         spent
     }

@@ -3,8 +3,8 @@
 use crate::protocol::{CallId, Delay, Mark, NodeId};
 use crate::world::base::{Msg, Timer};
 
-use super::action::CrashPoint;
-use super::effects::Context;
+use super::effects::StepContext;
+use super::transition::CrashPoint;
 
 /// Receives whatever has to wait. The checker keeps intervals, the simulator a queue.
 pub trait EffectSink {
@@ -60,7 +60,11 @@ pub trait EffectSink {
     /// The node takes inputs again.
     fn resumed(&mut self, node: NodeId);
     /// Passes the readings of a node's stopwatches to a step.
-    fn show_timers(&self, node: NodeId, out: &mut Context);
+    fn read_timers(&self, node: NodeId, out: &mut StepContext) {
+        out.as_released(|out| self.show_timers(node, out));
+    }
+    /// The released form of [`read_timers`](Self::read_timers).
+    fn show_timers(&self, node: NodeId, out: &mut crate::released::Context);
 }
 
 /// Whether a crash happens in the middle of a step.

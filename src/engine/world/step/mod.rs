@@ -1,16 +1,14 @@
 //! The vocabulary of a step: transitions, inputs and effects.
 
-mod action;
-mod choices;
 mod costs;
 mod effect_sink;
 mod effects;
 mod lane;
+mod transition;
 
-pub use action::{Action, ActionKind, CrashPoint};
-pub(crate) use choices::next_choices;
-pub use choices::{Choices, record_fault, with_survivors};
 pub(crate) use costs::torn_step_costs;
 pub use effect_sink::{EffectSink, Refused, Tearing};
-pub use effects::{Context, Effect, Event, Input};
+pub use effects::{Event, Input, StepContext, StepEffect};
 pub use lane::{Lane, PacketKind};
+pub(crate) use transition::next_choices;
+pub use transition::{CrashPoint, Transition, TransitionKind};

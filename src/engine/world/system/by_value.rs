@@ -3,11 +3,11 @@
 use std::hash::{Hash, Hasher};
 
 use crate::world::base::digest_of;
-use crate::world::step::{Action, ActionKind, CrashPoint};
+use crate::world::step::{CrashPoint, Transition, TransitionKind};
 
 use super::machine::{Machine, Model, Words};
 
-impl ActionKind {
+impl TransitionKind {
     /// Hashes an action: this, its choices, and the crash in the middle of it. That is two words
     /// for most actions, because every event of a simulation is hashed.
     ///
@@ -19,7 +19,7 @@ impl ActionKind {
         machine: &dyn Machine,
         hasher: &mut impl Hasher,
     ) {
-        use ActionKind::*;
+        use TransitionKind::*;
         // Our own discriminants: the standard library does not guarantee that its own are stable.
         let (kind, [one, other], rest) = match self {
             Start => (0, [0; 2], 0),
@@ -38,7 +38,10 @@ impl ActionKind {
             Pause(node) => (13, [node.0, 0], 0),
             Resume(node) => (14, [node.0, 0], 0),
             Jump(node, by) => (15, [node.0, 0], by.cast_unsigned().into()),
-            FireRare(node, timer) => (16, [node.0, 0], machine.digest_of(timer)),
+            // The timer's digest tells these apart.
+            FireRare(node, timer) | FireFault(node, timer) | Break(node, timer) => {
+                (16, [node.0, 0], machine.digest_of(timer))
+            }
         };
         let has_more = !choices.is_empty() || torn.is_some();
         hasher.write_u64(u64::from_le_bytes([kind, one, other, has_more.into(), 0, 0, 0, 0]));
@@ -50,29 +53,32 @@ impl ActionKind {
 
     /// This action, translated to the ids of another machine.
     #[must_use]
-    pub fn moved(self, from: &(impl Machine + ?Sized), to: &dyn Model) -> ActionKind {
-        use ActionKind::*;
+    pub fn moved(self, from: &(impl Machine + ?Sized), to: &dyn Model) -> TransitionKind {
+        use TransitionKind::*;
         match self {
             Deliver(a, b, msg) => Deliver(a, b, from.move_to(to, msg)),
             Lose(a, b, msg) => Lose(a, b, from.move_to(to, msg)),
             Duplicate(a, b, msg) => Duplicate(a, b, from.move_to(to, msg)),
             Fire(node, timer) => Fire(node, from.move_to(to, timer)),
             FireRare(node, timer) => FireRare(node, from.move_to(to, timer)),
+            FireFault(node, timer) => FireFault(node, from.move_to(to, timer)),
+            Break(node, timer) => Break(node, from.move_to(to, timer)),
             Call(call, node, op) => Call(call, node, from.move_to(to, op)),
             _ => self,
         }
     }
 }
 
-impl Action {
+impl Transition {
     /// Feeds a hasher by value, so that the digest is the same for every machine.
     pub fn feed(&self, machine: &dyn Machine, hasher: &mut impl Hasher) {
-        self.did.feed((&self.choices, self.torn), machine, hasher);
+        // Users have recorded the digests of seeds, so the details keep their released encoding.
+        self.kind.feed((&self.released_choices(), self.torn), machine, hasher);
     }
 
     /// This action, translated to the ids of another machine.
     #[must_use]
-    pub fn moved(&self, from: &(impl Machine + ?Sized), to: &dyn Model) -> Action {
-        Action { did: self.did.moved(from, to), ..self.clone() }
+    pub fn moved(&self, from: &(impl Machine + ?Sized), to: &dyn Model) -> Transition {
+        Transition { kind: self.kind.moved(from, to), ..self.clone() }
     }
 }

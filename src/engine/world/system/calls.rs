@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use crate::protocol::{CallId, Chooser, Name, NodeId, Outcome};
-use crate::world::base::{Op, Ret};
-use crate::world::step::{ActionKind, CrashPoint, EffectSink, Event, Input, Refused, Tearing};
+use crate::world::base::{Cause, Finding, Op, Ret};
+use crate::world::step::{CrashPoint, EffectSink, Event, Input, Refused, Tearing, TransitionKind};
 
 use super::final_calls::FINAL_PHASE;
 use super::history::{HistoryForm, Record};
-use super::machine::{Caller, Env, FinalCall, Machine, Words};
+use super::machine::{Caller, FinalCall, Machine, StepEnv, Words};
 use super::read_set::Part;
 use super::{Client, Status, System};
 
@@ -48,9 +48,9 @@ impl System {
 
     /// A client's next call, if each choice of the workload is 0. It also stands for the call in an
     /// action whose choices give no well-formed call.
-    pub(crate) fn first_option(&self, client: usize) -> ActionKind {
+    pub(crate) fn first_option(&self, client: usize) -> TransitionKind {
         let (node, op) = self.clients[client].next.expect("the client has a call to make");
-        ActionKind::Call(self.next_call_id(client), node, op)
+        TransitionKind::Call(self.next_call_id(client), node, op)
     }
 
     /// Whether the workload makes choices for a client's next call.
@@ -69,21 +69,24 @@ impl System {
         client: usize,
         machine: &dyn Machine,
         chooser: &mut Chooser,
-    ) -> Result<Option<(NodeId, Op)>, String> {
+    ) -> Result<Option<(NodeId, Op)>, Finding> {
         let Client { process, made: number, last, .. } = self.clients[client];
         let id = u16::try_from(client).expect("parameters are validated");
         let call = CallId { process, number };
         let next = machine.choose_call(&Caller { client: id, process, number, last }, chooser);
+        let bad_choice = |but: &str| {
+            let reason = format!("the workload makes a choice for {call}, but {but}");
+            Finding::ill_formed(Cause::WorkloadChoice, reason)
+        };
         match next {
             Some((node, op)) if !self.has_node(node) => {
                 let op = machine.words(op);
-                Err(format!("{call} calls {op} at {node}, and there is no such node"))
+                let reason = format!("{call} calls {op} at {node}, and there is no such node");
+                Err(Finding::ill_formed(Cause::NoSuchNode, reason))
             }
             _ if chooser.choices.is_empty() => Ok(next),
-            None => Err(format!("the workload makes a choice for {call}, but returns no call")),
-            _ if self.instance.eager => {
-                Err(format!("the workload makes a choice for {call}, but the clients are eager"))
-            }
+            None => Err(bad_choice("returns no call")),
+            _ if self.instance.eager => Err(bad_choice("the clients are eager")),
             _ => Ok(next),
         }
     }
@@ -99,14 +102,14 @@ impl System {
         call: CallId,
         node: NodeId,
         op: Op,
-        env: &mut Env<'_, impl EffectSink>,
+        env: &mut StepEnv<'_, impl EffectSink>,
     ) -> Result<bool, Refused> {
         let client = self.client_of(call);
         let next = if self.workload_chooses(client) {
             match self.chosen_call(client, env.machine, &mut env.out.chooser) {
                 Ok(chosen) => chosen.filter(|(node, _)| self.takes_calls(*node)),
-                Err(reason) => {
-                    self.ill_formed(reason);
+                Err(Finding { cause, reason, .. }) => {
+                    self.ill_formed(cause, reason);
                     return Ok(false);
                 }
             }
@@ -127,7 +130,7 @@ impl System {
         &mut self,
         client: usize,
         node: NodeId,
-        env: &mut Env<'_, impl EffectSink>,
+        env: &mut StepEnv<'_, impl EffectSink>,
     ) {
         if self.final_calls_made() == 0 {
             self.seen.note(Part::Left);
@@ -167,7 +170,7 @@ impl System {
                 self.clients[client].next = next;
                 self.clients[client].chooses = !first_option.choices.is_empty();
             }
-            Err(reason) => self.ill_formed(reason),
+            Err(Finding { cause, reason, .. }) => self.ill_formed(cause, reason),
         }
     }
 
@@ -178,7 +181,7 @@ impl System {
         node: NodeId,
         op: Op,
         tearing: Tearing<'_>,
-        env: &mut Env<'_, impl EffectSink>,
+        env: &mut StepEnv<'_, impl EffectSink>,
     ) -> Option<CrashPoint> {
         self.seen.note(Part::Calls);
         let caller = &mut self.clients[client];
@@ -201,7 +204,7 @@ impl System {
     }
 
     /// Makes the calls of all idle clients, in worlds with eager calls, until there are none.
-    pub(crate) fn make_eager_calls(&mut self, env: &mut Env<'_, impl EffectSink>) {
+    pub(crate) fn make_eager_calls(&mut self, env: &mut StepEnv<'_, impl EffectSink>) {
         while self.instance.eager
             && let Some((client, (node, op))) =
                 (0..self.clients.len()).find_map(|client| Some((client, self.next_call(client)?)))
@@ -216,7 +219,7 @@ impl System {
         &mut self,
         client: usize,
         tearing: Tearing<'_>,
-        env: &mut Env<'_, impl EffectSink>,
+        env: &mut StepEnv<'_, impl EffectSink>,
     ) -> Option<CrashPoint> {
         self.seen.note(Part::Calls);
         let (call, node) = self.clients[client].open.expect("only an open call is cancelled");
@@ -242,10 +245,16 @@ impl System {
             Some(client) if client.has_made(call) => {
                 // After a cancellation or a crash, the client would be a new process.
                 if client.process == call.process {
-                    self.ill_formed(format!("{me} answers {call}, which was answered before"));
+                    self.ill_formed(
+                        Cause::SecondReply,
+                        format!("{me} answers {call}, which was answered before"),
+                    );
                 }
             }
-            _ => self.ill_formed(format!("{me} answers {call}, and there is no such call")),
+            _ => self.ill_formed(
+                Cause::NoSuchCall,
+                format!("{me} answers {call}, and there is no such call"),
+            ),
         }
         false
     }
@@ -255,7 +264,7 @@ impl System {
         &mut self,
         call: CallId,
         outcome: Outcome<Ret>,
-        env: &mut Env<'_, impl EffectSink>,
+        env: &mut StepEnv<'_, impl EffectSink>,
     ) {
         self.seen.note(Part::Calls);
         self.has_calls_to_check = true;

@@ -2,7 +2,7 @@
 
 use crate::protocol::NodeId;
 use crate::world::base::Disk;
-use crate::world::step::{CrashPoint, Effect};
+use crate::world::step::{CrashPoint, StepEffect};
 
 use super::layers::exit_index;
 use super::page_cache::PageCache;
@@ -19,7 +19,7 @@ impl System {
     /// at once, which gives fewer states. Files have a page cache of their own, within each save.
     #[inline]
     pub(crate) fn caches_saves(&self) -> bool {
-        self.instance.params.faults.lost_saves > 0
+        self.instance.budgets().lost_saves > 0
             && !(self.has_layers && self.instance.layers().files.is_some())
     }
 
@@ -58,15 +58,15 @@ impl System {
     }
 
     /// The most unsynced saves that can survive a power loss after these effects of a node.
-    pub(crate) fn survivors_max(&self, node: NodeId, effects: &[Effect]) -> u32 {
+    pub(crate) fn survivors_max(&self, node: NodeId, effects: &[StepEffect]) -> u32 {
         if !self.caches_saves() {
             return 0;
         }
         let mut cache = self.page_cache(node);
         for effect in effects {
             match effect {
-                Effect::Save(disk) => cache.save(*disk),
-                Effect::Sync => cache.sync(),
+                StepEffect::Save(disk) => cache.save(*disk),
+                StepEffect::Sync => cache.sync(),
                 _ => {}
             }
         }
@@ -74,25 +74,27 @@ impl System {
     }
 
     /// The crash points of a step with these effects, within the budgets.
-    pub fn tears(&self, node: NodeId, effects: &[Effect]) -> Vec<CrashPoint> {
-        if self.instance.params.faults.torn > 0 {
+    pub fn crash_points(&self, node: NodeId, effects: &[StepEffect]) -> Vec<CrashPoint> {
+        if self.instance.budgets().torn > 0 {
             self.seen.note(Part::Left);
         }
-        if self.left.crashes == 0 || self.left.torn == 0 || !self.instance.may_fail(node) {
+        if self.budgets().crashes == 0 || self.budgets().torn == 0 || !self.instance.may_fail(node)
+        {
             return Vec::new();
         }
         // Whether the node has unsynced saves after the first `kept` effects, and its last save.
         let (mut unsynced, mut disk) = (self.has_unsynced_saves(node), self.node(node).disk());
         let mut points = Vec::new();
+        // No crash can come after an exit, because the process is gone by then.
         let reachable = exit_index(effects).map_or(effects.len(), |exit| exit + 1);
         for (kept, effect) in (0..).zip(&effects[..reachable]) {
             points.push(CrashPoint { kept, loses_saves: false });
-            if self.left.lost_saves > 0 && (unsynced || self.layers_notice_power_loss(disk)) {
+            if self.budgets().lost_saves > 0 && (unsynced || self.layers_notice_power_loss(disk)) {
                 points.push(CrashPoint { kept, loses_saves: true });
             }
             match effect {
-                Effect::Save(saved) => (unsynced, disk) = (self.caches_saves(), *saved),
-                Effect::Sync => unsynced = false,
+                StepEffect::Save(saved) => (unsynced, disk) = (self.caches_saves(), *saved),
+                StepEffect::Sync => unsynced = false,
                 _ => {}
             }
         }

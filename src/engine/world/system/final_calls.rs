@@ -15,7 +15,7 @@ impl Instance {
     /// Whether runs end with final calls.
     #[doc(hidden)]
     pub fn has_final_phase(&self) -> bool {
-        self.machine.final_calls() > 0 && self.schedule().final_phase != Some(false)
+        self.machine.final_calls() > 0 && self.settings().final_phase != Some(false)
     }
 
     /// Whether to wait is a way to settle. Without bounds on delays, the model may let any time
@@ -26,7 +26,7 @@ impl Instance {
 
     /// After how many calm ticks the final phase may begin; `None` if it begins at quiescence.
     pub(crate) fn final_delay(&self) -> Option<u32> {
-        let units = self.schedule().final_delay.unwrap_or(0);
+        let units = self.settings().final_delay.unwrap_or(0);
         (units > 0 && self.can_delay_final_phase()).then(|| self.ticks(units))
     }
 }
@@ -63,6 +63,6 @@ impl System {
             |node| self.node(node).status == Status::Up || self.is_permanently_down(node);
         (0..self.clients.len()).all(|client| !self.unfinished(client))
             && NodeId::all(self.instance.nodes()).all(is_recovered)
-            && (self.partition.is_none() || self.instance.params.lasting)
+            && (self.partition.is_none() || self.instance.settings().lasting)
     }
 }

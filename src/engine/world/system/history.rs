@@ -52,8 +52,12 @@ pub struct Entry {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Record {
     pub(crate) form: HistoryForm,
+    /// The current epoch. One call precedes another exactly if it returns in an earlier epoch than
+    /// the other is invoked in. It stays 0 unless the form is [`HistoryForm::RealTime`].
     pub(crate) epoch: u32,
+    /// Whether a call has returned in this epoch, so that the next invocation begins a new one.
     pub(crate) returned: bool,
+    /// No list is empty, and only the last call of a process may lack its return.
     pub(crate) calls: BTreeMap<ProcessId, Vec<Entry>>,
 }
 
@@ -99,7 +103,9 @@ impl Record {
             invoked: self.epoch,
             returned: None,
         };
-        self.calls.entry(call.process).or_default().push(entry);
+        let own = self.calls.entry(call.process).or_default();
+        debug_assert!(own.last().is_none_or(|last| last.returned.is_some()));
+        own.push(entry);
     }
 
     pub(crate) fn item(&mut self, call: CallId, ret: Ret) {
@@ -117,7 +123,9 @@ impl Record {
                 entry.returned = Some(epoch);
                 self.returned = self.form == HistoryForm::RealTime;
             }
+            // The call may still take effect, so it stays pending for ever.
             Outcome::Unknown => {}
+            // The call has had no effect, so the history equals one in which it was never made.
             Outcome::Failed => {
                 let calls = self.calls.get_mut(&call.process).expect("the call was just found");
                 calls.pop();

@@ -7,7 +7,7 @@
 //! A search, and the path to quiescence, rely on equal states having equal futures. So they add no
 //! overtime: for them the clocks stop. They must not report a violation that depends on this.
 
-use crate::world::base::panics::caught;
+use crate::world::base::panics::catch;
 use crate::world::base::{Kind, Liveness};
 
 use super::System;
@@ -28,7 +28,7 @@ impl System {
     /// The same system with clocks that show so many more units.
     pub(crate) fn later_by(&self, units: u32) -> System {
         let mut later = self.clone();
-        later.overtime += u64::from(units) * u64::from(self.instance.params.scale);
+        later.overtime += u64::from(units) * u64::from(self.instance.scale());
         later
     }
 
@@ -58,13 +58,13 @@ impl System {
             _ => return None,
         };
         let is_owed = || has_condition && machine.is_owed(property, self);
-        caught(|| (machine.holds(property, self), is_owed())).ok()
+        catch(|| (machine.holds(property, self), is_owed())).ok()
     }
 
     /// Sets the ticks since the start, in a timed world.
     #[inline]
     pub(crate) fn set_time(&mut self, ticks: u64) {
-        let horizon = self.instance.ticks(self.instance.params.horizon);
+        let horizon = self.instance.ticks(self.instance.horizon());
         self.now = u32::try_from(ticks).map_or(horizon, |ticks| ticks.min(horizon));
         self.overtime = ticks - u64::from(self.now);
     }
@@ -77,7 +77,7 @@ impl System {
 
     /// The ticks that are left until the horizon.
     pub(crate) fn ticks_to_horizon(&self) -> u32 {
-        self.instance.ticks(self.instance.params.horizon) - self.now
+        self.instance.ticks(self.instance.horizon()) - self.now
     }
 
     /// Whether clocks run, and some step of this scenario has read one. Only then can it matter

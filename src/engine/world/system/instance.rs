@@ -1,4 +1,4 @@
-//! An instance of a scenario: its parameters, the names of its properties, and the protocol
+//! An instance of a scenario: its settings, the names of its properties, and the protocol
 //! behind its machine.
 
 use std::cmp::Ordering;
@@ -8,12 +8,12 @@ use std::sync::Arc;
 use seedbed_support::plural::counted;
 
 use crate::protocol::{NodeId, Retries, Topology};
+use crate::released::{Action, Params};
 use crate::world::base::{
-    AT_THE_END, CALLS_RETURN, Expect, Kind, Liveness, NEVER_QUIESCENT, Numbered, Partition,
-    PartitionKind, Property, Renaming, Violation,
+    CALLS_RETURN, Cause, Expect, Finding, Kind, Liveness, Numbered, Partition, PartitionKind,
+    Property, Renaming,
 };
-use crate::world::settings::{Clocks, Ignored, Links, Params};
-use crate::world::step::Action;
+use crate::world::settings::{Budgets, Clocks, Ignored, InFlight, Links};
 
 use super::history::HistoryForm;
 use super::machine::{Machine, Model};
@@ -24,7 +24,9 @@ use super::machine::{Machine, Model};
 #[doc(alias = "model")]
 #[derive(Clone)]
 pub struct Instance {
-    /// The settings: size, timing model, network and fault budgets.
+    /// The size, timing model, network and fault budgets.
+    // The engines read `Instance::settings`, of which this field is a copy. A program may change
+    // it, so each public entry point calls `Instance::entered`.
     pub params: Params,
     /// Whether a client makes its next call in the step in which the last one returned. This hides
     /// the real-time order. Use it only to reproduce published state counts.
@@ -98,7 +100,7 @@ impl Instance {
     /// Whether this node may crash, pause, and have a clock that jumps.
     #[doc(hidden)]
     pub fn may_fail(&self, node: NodeId) -> bool {
-        u32::from(node.0) >= self.steady && self.schedule().node_may_fail(node)
+        u32::from(node.0) >= self.steady && self.settings().node_may_fail(node)
     }
 
     /// Returns the names of the properties, in the order in which they are checked.
@@ -287,10 +289,10 @@ impl Instance {
         if !self.renamings.iter().all(keeps_links) {
             return Err("the topology is not symmetric".to_owned());
         }
-        let schedule = self.schedule();
+        let settings = self.settings();
         let keeps_targets = |by: &Renaming| {
-            let role = |node| (schedule.node_may_fail(node), schedule.is_crash_stop(node));
-            let may_fail = |from, to| schedule.link_may_fail(from, to);
+            let role = |node| (settings.node_may_fail(node), settings.is_crash_stop(node));
+            let may_fail = |from, to| settings.link_may_fail(from, to);
             NodeId::all(self.nodes()).all(|node| role(node) == role(by.node(node)))
                 && self.all_links().all(|(a, b)| may_fail(a, b) == may_fail(by.node(a), by.node(b)))
         };
@@ -301,13 +303,57 @@ impl Instance {
     }
 }
 
+// The settings that are read in every step. `Instance::settings` costs a virtual call.
+impl Instance {
+    /// The delivery order on each link.
+    #[inline]
+    pub(crate) fn link_order(&self) -> Links {
+        self.params.links
+    }
+
+    #[inline]
+    pub(crate) fn topology(&self) -> Topology {
+        self.params.topology
+    }
+
+    /// Whether each link delivers in the order of sending.
+    #[inline]
+    pub(crate) fn is_fifo(&self) -> bool {
+        self.params.links == Links::Fifo
+    }
+
+    /// What a partition does to messages in flight.
+    #[inline]
+    pub(crate) fn in_flight(&self) -> InFlight {
+        self.params.in_flight
+    }
+
+    /// The number of ticks in a time unit.
+    #[inline]
+    pub(crate) fn scale(&self) -> u32 {
+        self.params.scale
+    }
+
+    /// The latest clock value that a search explores, in time units.
+    #[inline]
+    pub(crate) fn horizon(&self) -> u32 {
+        self.params.horizon
+    }
+
+    /// The fault budgets of a whole run.
+    #[inline]
+    pub(crate) fn budgets(&self) -> Budgets {
+        Budgets::from(&self.params.faults)
+    }
+}
+
 impl fmt::Debug for Instance {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.params)?;
         if self.has_final_phase() {
             write!(f, " and {}", counted(self.machine.final_calls(), "final call"))?;
         }
-        self.schedule().stated().try_for_each(|setting| write!(f, " {setting}"))
+        self.settings().stated().iter().try_for_each(|setting| write!(f, " {setting}"))
     }
 }
 
@@ -316,11 +362,10 @@ const FORMER_DEADLOCK: &str = "no deadlock";
 
 impl Instance {
     /// The index of a violated property. A monitor that is also asked at the end is two properties
-    /// with one name, and the reason tells which of them is violated.
+    /// with one name, and the cause tells which of them is violated.
     #[doc(hidden)]
-    pub fn index_of_violated(&self, violation: &Violation) -> Option<usize> {
-        let is_at_end =
-            violation.reason.starts_with(AT_THE_END) || violation.reason == NEVER_QUIESCENT;
+    pub fn index_of_violated(&self, violation: &Finding) -> Option<usize> {
+        let is_at_end = matches!(violation.cause, Cause::AtQuiescence | Cause::NeverQuiescent);
         let named = self.properties.iter().enumerate().filter(|it| it.1.name == violation.property);
         let fitting = named.clone().find(|(_, it)| (it.kind == Kind::Quiescent) == is_at_end);
         fitting.or(named.clone().next()).map(|(index, _)| index)

@@ -1,25 +1,25 @@
 //! Steps and crashes in a scenario with layers: named faults, power losses and resets.
 
 use crate::protocol::files::POWER_LOSS;
-use crate::protocol::{Chance, Circumstances, EXIT, Mark, Name, NodeId, notes};
+use crate::protocol::named_fault::FaultId;
+use crate::protocol::{Circumstances, Mark, Name, NodeId, notes};
 use crate::world::base::{Msg, State, Timer};
-use crate::world::step::{
-    Choices, Effect, EffectSink, Event, Input, Lane, PacketKind, record_fault,
-};
+use crate::world::settings::Budgets;
+use crate::world::step::{EffectSink, Event, Input, Lane, PacketKind, StepEffect};
 
 use super::System;
 use super::instance::Instance;
-use super::machine::{Env, Machine};
+use super::machine::{Machine, StepEnv};
 use super::read_set::Part;
 
 /// The index of the effect that ends the node's process, if a step has one.
 #[doc(hidden)]
-pub fn exit_index(effects: &[Effect]) -> Option<usize> {
-    effects.iter().position(|effect| matches!(effect, Effect::Mark(mark) if mark.name == EXIT))
+pub fn exit_index(effects: &[StepEffect]) -> Option<usize> {
+    effects.iter().position(|effect| *effect == StepEffect::Exit)
 }
 
-/// Takes the marks of remarks out of a step's effects, and notes their places.
-pub(crate) fn take_remarks(effects: &mut Vec<Effect>) {
+/// Takes the remarks out of a step's effects, and notes their places.
+pub(crate) fn take_remarks(effects: &mut Vec<StepEffect>) {
     if !notes::is_recording() {
         return;
     }
@@ -27,9 +27,12 @@ pub(crate) fn take_remarks(effects: &mut Vec<Effect>) {
     effects.truncate(exit_index(effects).map_or(effects.len(), |exit| exit + 1));
     let mut kept = 0;
     effects.retain(|effect| {
-        let is_remark = matches!(effect, Effect::Mark(mark) if notes::place_remark(*mark, kept));
-        kept += usize::from(!is_remark);
-        !is_remark
+        if let StepEffect::Remark(index) = effect {
+            notes::place_remark(*index, kept);
+            return false;
+        }
+        kept += 1;
+        true
     });
 }
 
@@ -54,21 +57,16 @@ impl System {
         me: NodeId,
         state: State,
         input: Input,
-        env: &mut Env<'_, impl EffectSink>,
+        env: &mut StepEnv<'_, impl EffectSink>,
     ) -> State {
         let mut circumstances = self.circumstances(me, input);
-        let chooser = &env.out.chooser;
-        circumstances.injected = match &chooser.chance {
-            Chance::Listed(list) => {
-                Choices::of(list.get(chooser.choices.len()..).unwrap_or_default()).faults
-            }
-            Chance::Drawn(_) => std::mem::take(&mut self.injected),
-        };
+        // The faults belong to the transition's first handler, and not to the eager calls after it.
+        circumstances.injected = std::mem::take(&mut env.out.injected);
         // The log of a step that panics needs its faults, too.
-        let step = || env.machine.step_in(me, state, input, env.out, &mut circumstances);
+        let step = || env.machine.handle(me, state, input, env.out, Some(&mut circumstances));
         let after = std::panic::catch_unwind(std::panic::AssertUnwindSafe(step));
         for point in circumstances.happened() {
-            record_fault(&mut env.out.chooser, point);
+            env.out.faults.push(point);
             self.pay_named(point.fault).expect("the action's faults are within the budgets");
             self.note_named_fault(me, point.fault, env);
         }
@@ -79,8 +77,8 @@ impl System {
     pub(crate) fn note_named_fault(
         &mut self,
         me: NodeId,
-        fault: u8,
-        env: &mut Env<'_, impl EffectSink>,
+        fault: FaultId,
+        env: &mut StepEnv<'_, impl EffectSink>,
     ) {
         let name = self.instance.layers().fault(fault).name;
         self.emit(me, Mark { name, value: 0 }, env);
@@ -94,7 +92,7 @@ impl System {
         me: NodeId,
         loses_power: bool,
         interrupted: Option<Input>,
-        env: &mut Env<'_, impl EffectSink>,
+        env: &mut StepEnv<'_, impl EffectSink>,
     ) {
         let layers = self.instance.layers();
         let (has_files, has_connections) = (layers.files.is_some(), layers.connections.is_some());
@@ -104,8 +102,8 @@ impl System {
         }
         self.seen.note(Part::Left);
         // Without a crash these budgets are of no use, and would only tell equal states apart.
-        if has_files && self.left.crashes == 0 {
-            (self.left.torn, self.left.lost_saves) = (0, 0);
+        if has_files && self.budgets().crashes == 0 {
+            self.set_budgets(Budgets { torn: 0, lost_saves: 0, ..self.budgets() });
         }
         if !has_connections {
             return;
@@ -113,7 +111,7 @@ impl System {
         let node = self.node_mut(me);
         node.incarnation = node.incarnation.wrapping_add(1);
         // Each open socket has a timer, which was armed in order with the other effects.
-        env.pending.show_timers(me, env.out);
+        env.pending.read_timers(me, env.out);
         let timers = env.out.timers.drain(..).map(|(timer, _)| timer);
         for (peer, reset) in resets_at_crash(env.machine, timers, interrupted) {
             env.pending.sent(me, peer, reset);
@@ -122,7 +120,7 @@ impl System {
 
     /// Emits a mark, for monitors and as a coverage point.
     #[inline]
-    pub(super) fn emit(&mut self, me: NodeId, mark: Mark, env: &mut Env<'_, impl EffectSink>) {
+    pub(super) fn emit(&mut self, me: NodeId, mark: Mark, env: &mut StepEnv<'_, impl EffectSink>) {
         self.note_event(Event::Marked(me, mark));
         env.pending.marked(me, mark);
     }
@@ -158,6 +156,8 @@ pub fn resets_at_crash(
 ) -> Vec<(NodeId, Msg)> {
     let reset_of_timer = |timer| machine.fault_timer(timer)?.reset;
     let mut resets = Vec::from_iter(timers.filter_map(reset_of_timer));
+    // The interrupted input may belong to a connection that has no entry among the timers: a SYN
+    // has not armed it yet, and a break has consumed it.
     let unarmed = match interrupted {
         Some(Input::Recv(from, msg)) => refusal_of(machine, msg).map(|reset| (from, reset)),
         Some(Input::Fired(timer)) => reset_of_timer(timer),

@@ -12,15 +12,17 @@ use std::any::Any;
 use std::cmp::Ordering;
 use std::sync::Arc;
 
-use seedbed_checkers::verdict::Verdict;
+use seedbed_checkers::verdict::Verdict as HistoryVerdict;
 
-use crate::protocol::connections::Notice;
+use crate::protocol::connections::{ConnectionId, Notice};
+use crate::protocol::named_fault::FaultId;
 use crate::protocol::{
     Attempt, Chooser, Circumstances, Layers, NodeId, Outcome, ProcessId, Retries,
 };
+use crate::released::{Context, Schedule};
 use crate::world::base::{Disk, Monitors, Msg, Numbered, Op, Renaming, Ret, Sort, State, Timer};
-use crate::world::settings::Schedule;
-use crate::world::step::{Context, Event, Input, Lane};
+use crate::world::settings::Settings;
+use crate::world::step::{Event, Input, Lane, StepContext};
 
 use super::history::Record;
 use super::second_judge::SecondJudge;
@@ -55,9 +57,25 @@ pub enum ClockUse {
 pub trait Machine {
     /// Takes one step of a node in this state, and returns the state after it. Equal states, inputs
     /// and choices give equal states and effects.
+    /// A step has `circumstances` in a scenario with layers.
+    fn handle(
+        &self,
+        me: NodeId,
+        state: State,
+        input: Input,
+        ctx: &mut StepContext,
+        circumstances: Option<&mut Circumstances>,
+    ) -> State {
+        ctx.as_released(|ctx| match circumstances {
+            None => self.step(me, state, input, ctx),
+            Some(circumstances) => self.step_in(me, state, input, ctx, circumstances),
+        })
+    }
+
+    /// The released form of [`handle`](Self::handle) without layers.
     fn step(&self, me: NodeId, state: State, input: Input, ctx: &mut Context) -> State;
 
-    /// Takes a step in a scenario with layers.
+    /// The released form of [`handle`](Self::handle) with layers.
     fn step_in(
         &self,
         me: NodeId,
@@ -162,12 +180,17 @@ pub trait Machine {
     fn is_rare(&self, timer: Timer) -> bool;
 
     /// The verdict of a history's judge.
-    fn judge(&self, property: usize, history: &Record) -> Verdict;
+    fn judge(&self, property: usize, history: &Record) -> HistoryVerdict;
 
     /// The verdict of a history's judge. If the property is linearizability or sequential
     /// consistency, the second judge checks the history, too.
     #[doc(hidden)]
-    fn judge_twice(&self, property: usize, history: &Record, _second: &SecondJudge) -> Verdict {
+    fn judge_twice(
+        &self,
+        property: usize,
+        history: &Record,
+        _second: &SecondJudge,
+    ) -> HistoryVerdict {
         self.judge(property, history)
     }
 
@@ -215,9 +238,14 @@ pub trait Model: Machine + Send + Sync {
         Vec::new()
     }
 
-    /// The scenario's schedule.
+    /// The settings of the world.
+    fn settings(&self) -> &Settings {
+        self.schedule().settings()
+    }
+
+    /// The released view of the optional settings.
     fn schedule(&self) -> &Schedule {
-        Schedule::UNSTATED
+        Schedule::unstated()
     }
 
     /// The number of calls in the scenario's final phase.
@@ -331,17 +359,6 @@ pub trait Model: Machine + Send + Sync {
     }
 }
 
-/// Implements methods of a machine that wraps another one, by calling those of `self.inner`.
-#[doc(hidden)]
-#[macro_export]
-macro_rules! delegate {
-    ($(fn $name:ident($($argument:ident: $type:ty),*) -> $result:ty;)*) => {
-        $(fn $name(&self, $($argument: $type),*) -> $result {
-            self.inner.$name($($argument),*)
-        })*
-    };
-}
-
 /// Methods for numbers that carry their sort.
 pub trait Words: Machine {
     /// A value as text.
@@ -379,10 +396,12 @@ fn sort_of<V: Numbered>(_: V) -> Sort {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct FaultTimer {
-    /// The index of the named fault that its firing is; `None` if it never fires.
-    pub(crate) fault: Option<u8>,
+    /// The named fault that its firing is; `None` if it never fires.
+    pub(crate) fault: Option<FaultId>,
     /// If it belongs to a connection: the peer, and the reset that a crash sends there.
     pub(crate) reset: Option<(NodeId, Msg)>,
+    /// That connection. It is there exactly if `reset` is.
+    pub(crate) connection: Option<ConnectionId>,
 }
 
 /// A call of the final phase.
@@ -398,11 +417,11 @@ pub struct FinalCall {
 }
 
 /// The environment of a step: the protocol, the context, and the sink for pending events.
-pub struct Env<'a, W> {
+pub struct StepEnv<'a, W> {
     /// The protocol.
     pub machine: &'a dyn Machine,
     /// Where the step puts its effects.
-    pub out: &'a mut Context,
+    pub out: &'a mut StepContext,
     /// Receives the effects that have to wait.
     pub pending: &'a mut W,
 }

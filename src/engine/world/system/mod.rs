@@ -4,22 +4,27 @@
 //! `calls` has the clients' calls, `disks` has the unsynced saves, and `layers` has what steps and
 //! crashes do in a scenario with layers.
 //!
+//! A system has an [`Instance`], an instance has a [`Machine`], and a machine judges systems. So
+//! all three are in this folder.
+//!
 //! The model checker caches a transition under the parts of the state that it touched. So a method
 //! that reads or writes a part must note that part in [`System::seen`]. A part that can't change in
 //! this configuration need not be noted.
 
-mod act;
 mod by_value;
 mod calls;
 mod disks;
+mod faults;
 mod final_calls;
+mod forwarding;
 mod history;
 mod horizon;
 mod instance;
+mod invariants;
 mod layers;
 mod machine;
-mod named_faults;
 mod page_cache;
+mod perform;
 mod read_set;
 pub mod second_judge;
 mod steps;
@@ -32,18 +37,20 @@ pub use instance::Instance;
 pub(crate) use layers::take_remarks;
 pub use layers::{exit_index, refusal_of, resets_at_crash};
 pub(crate) use machine::first_violation;
-pub use machine::{Caller, ClockUse, Env, FaultTimer, FinalCall, Machine, Model, Words};
+pub use machine::{Caller, ClockUse, FaultTimer, FinalCall, Machine, Model, StepEnv, Words};
 pub use page_cache::PageCache;
 pub use read_set::{Part, Seen};
 
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use crate::protocol::named_fault::FaultPoint;
 use crate::protocol::{CallId, NodeId, Outcome, ProcessId};
-use crate::world::base::panics::caught;
-use crate::world::base::{Disk, Kind, LIMIT, Monitors, Op, Partition, Ret, State, WELL_FORMED};
-use crate::world::settings::{Faults, NamedBudgets, Params};
+use crate::released::Faults;
+use crate::world::base::panics::catch;
+use crate::world::base::{
+    Cause, Disk, Finding, Kind, Limit, Monitors, Op, Partition, Ret, State, WELL_FORMED,
+};
+use crate::world::settings::{NamedBudgets, Settings};
 use crate::world::step::{CrashPoint, Event};
 
 /// Whether a node is running, paused, crashed or yet to join.
@@ -65,11 +72,11 @@ pub enum Status {
 pub struct Node {
     /// Its status.
     pub status: Status,
-    /// Its state, if it is up or paused.
+    /// Its state. It has one exactly if it is up or paused.
     pub state: Option<State>,
     /// The last save that was synced.
     pub(crate) durable: Disk,
-    /// The last save, if it was not synced.
+    /// The last save, if it was not synced. It differs from `durable`.
     pub(crate) unsynced: Option<Disk>,
     /// How many units the node's clock is ahead, by skew and jumps.
     pub(crate) offset: i32,
@@ -123,7 +130,7 @@ impl Node {
 /// A client and its current process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Client {
-    /// The process.
+    /// The process. Its number modulo the number of clients is this client's index.
     pub process: ProcessId,
     /// How many calls the client has made.
     pub made: u16,
@@ -131,7 +138,7 @@ pub struct Client {
     pub open: Option<(CallId, NodeId)>,
     /// The last call that ended, and its outcome.
     pub last: Option<(Op, Outcome<Ret>)>,
-    /// The operation of the open call.
+    /// The operation of the open call. It is there exactly if `open` is.
     pub(crate) asked: Option<Op>,
     /// The next call, if no call is open. It follows from the other fields, and is computed once.
     pub(crate) next: Option<(NodeId, Op)>,
@@ -152,13 +159,13 @@ pub struct System {
     pub clients: Vec<Client>,
     /// The partition, if there is one.
     pub partition: Option<Partition>,
-    /// What is left of the fault budgets.
+    /// What is left of the fault budgets. The engines read it with [`System::budgets`].
     pub left: Faults,
     /// What is left of the budgets of the named faults. It belongs to the same part as `left`.
     pub(crate) named_left: NamedBudgets,
     /// Ticks since the start, up to the horizon. [`System::clock`] goes on after that.
     pub now: u32,
-    /// Ticks since the horizon; no part of the state.
+    /// Ticks since the horizon, and so 0 before it. It is no part of the state.
     pub(crate) overtime: u64,
     /// The calls.
     pub history: Arc<Record>,
@@ -167,6 +174,8 @@ pub struct System {
     /// The first property that a step violated by itself, and the reason: a monitor's, or that
     /// steps are well-formed.
     pub broken: Option<(&'static str, String)>,
+    /// The cause of that violation. It has its default as long as there is none.
+    pub(crate) cause: Cause,
     /// The unsynced saves that later ones have overwritten, sorted by node, and the oldest of each
     /// node first. They are not in [`Node`], which is `Copy`.
     pub(crate) overwritten: Vec<(NodeId, Disk)>,
@@ -178,12 +187,10 @@ pub struct System {
     pub(crate) new_events: Vec<Event>,
     /// Whether there are monitors.
     pub(crate) has_monitors: bool,
-    /// The crash in the middle of the step that is being performed.
+    /// The crash in the middle of the step that is being performed; `None` between transitions.
     crash_point: Option<CrashPoint>,
     /// Whether the scenario's layers affect steps.
     pub(crate) has_layers: bool,
-    /// The named faults that a simulator injects into the next step; no part of the state.
-    pub(crate) injected: Vec<FaultPoint>,
 }
 
 impl System {
@@ -199,39 +206,42 @@ impl System {
             chooses: false,
             finals_made: 0,
         };
-        let mut system = System::blank(instance);
-        let Params { nodes, clients, .. } = system.instance.params;
+        let mut system = System::blank(Instance::entered(&instance));
+        system.named_left = NamedBudgets::of(instance.layers(), instance.settings());
+        let Settings { nodes, clients, .. } = *system.instance.settings();
         system.nodes = vec![Node::ABSENT; nodes as usize];
         system.clients = (0..clients).map(client).collect();
         system.has_calls_to_check = true;
         if let Some(reason) = system.instance.ill_formed.clone() {
-            system.ill_formed(reason);
+            system.ill_formed(Cause::SOME_PANIC, reason);
         }
         // The workload is the user's code, so it may panic.
-        let planned = caught(|| {
+        let planned = catch(|| {
             for client in 0..system.clients.len() {
                 system.plan_next_call(client, machine);
             }
         });
-        if let Err(reason) = planned {
-            system.panicked(reason);
+        if let Err(panic) = planned {
+            system.note_panic(panic);
         }
         system
     }
 
     /// A system without nodes and clients. The caller adds them.
     pub(crate) fn blank(instance: Arc<Instance>) -> Self {
+        debug_assert!(instance.is_entered(), "a public function has not entered its instance");
         System {
             nodes: Vec::new(),
             clients: Vec::new(),
             partition: None,
-            left: instance.params.faults.clone(),
-            named_left: NamedBudgets::of(instance.layers()),
+            left: instance.budgets().into(),
+            named_left: NamedBudgets::default(),
             now: 0,
             overtime: 0,
             history: Arc::new(Record::new(instance.history)),
             monitors: Monitors::FRESH,
             broken: None,
+            cause: Cause::default(),
             overwritten: Vec::new(),
             seen: Seen::default(),
             has_calls_to_check: false,
@@ -239,7 +249,7 @@ impl System {
             has_monitors: instance.properties.iter().any(|property| property.kind == Kind::Events),
             crash_point: None,
             has_layers: instance.layers().affect_steps(),
-            injected: Vec::new(),
+
             instance,
         }
     }
@@ -251,19 +261,28 @@ impl System {
 
     /// Records that a step was not well-formed, unless there is an earlier violation.
     #[cold]
-    fn ill_formed(&mut self, reason: String) {
+    fn ill_formed(&mut self, cause: Cause, reason: String) {
         self.seen.note(Part::Ghosts);
-        self.broken.get_or_insert((WELL_FORMED, reason));
+        if self.broken.is_none() {
+            (self.broken, self.cause) = (Some((WELL_FORMED, reason)), cause);
+        }
+    }
+
+    /// The first violation that a step has made by itself.
+    pub fn finding(&self) -> Option<Finding> {
+        let (property, reason) = self.broken.as_ref()?;
+        Some(Finding::new(property, self.cause.clone(), reason))
     }
 
     /// Notes that the user's code panicked in the middle of an action. What the action did before
     /// stays; a node that could not boot is down.
     #[cold]
-    pub fn panicked(&mut self, reason: String) {
-        self.ill_formed(reason);
+    pub fn note_panic(&mut self, panic: Finding) {
+        self.ill_formed(panic.cause, panic.reason);
         self.new_events.clear();
         self.has_calls_to_check = false;
         self.crash_point = None;
+        // A boot sets the status before its handler runs, and gets its state only afterwards.
         for node in NodeId::all(self.instance.nodes()) {
             let Node { status, state, .. } = self.nodes[node.index()];
             if state.is_none() && matches!(status, Status::Up | Status::Paused) {
@@ -298,7 +317,7 @@ impl System {
     /// Whether a partition blocks the link between two nodes now.
     #[inline]
     pub fn blocked(&self, from: NodeId, to: NodeId) -> bool {
-        if self.instance.params.faults.partitions > 0 {
+        if self.instance.budgets().partitions > 0 {
             self.seen.note(Part::Partition);
         }
         self.partition.is_some_and(|partition| self.instance.cuts(partition, from, to))
@@ -307,21 +326,19 @@ impl System {
     /// Whether a node has crashed and never restarts.
     #[inline]
     pub(crate) fn is_permanently_down(&self, node: NodeId) -> bool {
-        self.node(node).status == Status::Down && self.instance.schedule().is_crash_stop(node)
+        self.node(node).status == Status::Down && self.instance.settings().is_crash_stop(node)
     }
 
     /// The reading of a node's clock, in units.
     #[inline]
     pub fn clock(&self, node: NodeId) -> u32 {
-        if self.instance.params.horizon > 0 {
+        if self.instance.horizon() > 0 {
             self.seen.note(Part::Now);
         }
         // Without clocks the time is always 0. That case avoids a slow division.
         let units = match self.time() {
             0 => 0,
-            ticks => {
-                u32::try_from(ticks / u64::from(self.instance.params.scale)).unwrap_or(u32::MAX)
-            }
+            ticks => u32::try_from(ticks / u64::from(self.instance.scale())).unwrap_or(u32::MAX),
         };
         units.saturating_add_signed(self.node(node).offset)
     }
@@ -372,12 +389,13 @@ impl PartialEq for System {
         self.nodes == other.nodes
             && self.clients == other.clients
             && self.partition == other.partition
-            && self.left == other.left
+            && self.budgets() == other.budgets()
             && self.named_left == other.named_left
             && self.now == other.now
             && self.history == other.history
             && self.monitors == other.monitors
             && self.broken == other.broken
+            && self.cause == other.cause
             && self.overwritten == other.overwritten
     }
 }
@@ -389,7 +407,7 @@ impl Hash for System {
         self.nodes.hash(hasher);
         self.clients.hash(hasher);
         self.partition.hash(hasher);
-        self.named_left.packed_with(&self.left).hash(hasher);
+        (self.budgets(), &self.named_left).hash(hasher);
         self.now.hash(hasher);
         self.history.hash(hasher);
         self.monitors.hash(hasher);
@@ -403,12 +421,12 @@ impl Hash for System {
 
 impl System {
     /// Ends the run in this state, because of a limit.
-    pub(crate) fn reach(&mut self, limit: &str) {
-        self.broken = Some((WELL_FORMED, format!("{LIMIT}{limit}")));
+    pub(crate) fn reach(&mut self, limit: Limit) {
+        (self.broken, self.cause) = (Some((WELL_FORMED, limit.to_string())), Cause::Limit(limit));
     }
 
     /// Whether a limit has ended the run.
     pub(crate) fn has_reached_limit(&self) -> bool {
-        self.broken.as_ref().is_some_and(|(name, why)| *name == WELL_FORMED && why.contains(LIMIT))
+        matches!(self.cause, Cause::Limit(_))
     }
 }

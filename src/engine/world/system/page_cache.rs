@@ -4,9 +4,9 @@
 //! is, so the save is still not durable after the restart. A power loss keeps any prefix of the
 //! unsynced saves. Each save replaces the whole disk, so a prefix is known by its last save.
 
-use crate::protocol::{Chance, Choice, Chooser};
+use crate::protocol::Chance;
 use crate::world::base::Disk;
-use crate::world::step::{Choices, with_survivors};
+use crate::world::step::StepContext;
 
 /// The saves of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,6 +43,7 @@ impl PageCache {
         self.overwritten.extend(self.latest);
         self.overwritten.retain(|earlier| *earlier != disk);
         self.latest = (disk != self.durable).then_some(disk);
+        debug_assert!(!self.overwritten.contains(&self.durable));
     }
 
     /// Makes the last save durable.
@@ -62,18 +63,16 @@ impl PageCache {
     }
 }
 
-/// Decides how many unsynced saves survive a power loss, and records it among the choices.
-pub(crate) fn choose_survivors(chooser: &mut Chooser, most: u32) -> u32 {
-    let survivors = match &chooser.chance {
-        _ if most == 0 => 0,
-        Chance::Listed(choices) => Choices::of(choices).survivors.min(most),
-        Chance::Drawn(_) => {
-            let drawn = chooser.choose(most + 1);
-            chooser.choices.pop();
+/// Decides how many unsynced saves survive a power loss, and records that in the context.
+pub(super) fn choose_survivors(ctx: &mut StepContext, most: u32) -> u32 {
+    ctx.survivors = match ctx.chooser.chance {
+        Chance::Drawn(_) if most > 0 => {
+            let drawn = ctx.chooser.choose(most + 1);
+            // The draw shares the protocol's random stream, but is none of its choices.
+            ctx.chooser.choices.pop();
             drawn
         }
+        _ => ctx.survivors.min(most),
     };
-    let entries = with_survivors(Vec::new(), survivors);
-    chooser.choices.extend(entries.into_iter().map(|taken| Choice { taken, of: most + 1 }));
-    survivors
+    ctx.survivors
 }

@@ -62,7 +62,9 @@ impl Part {
 /// (It is atomic only because threads share worlds.)
 #[derive(Debug, Default)]
 pub struct Seen {
+    /// One bit for each part that is no node, by its index.
     fixed: AtomicU8,
+    /// One bit for each node. The settings allow at most 64.
     nodes: AtomicU64,
 }
 
@@ -70,6 +72,8 @@ impl Seen {
     /// Adds a part.
     #[inline]
     pub fn note(&self, part: Part) {
+        // A load and a store cost far less than `fetch_or`. Whoever relies on a read set has the
+        // world to itself, so no update is lost.
         match part {
             Part::Node(node) => {
                 let seen = self.nodes.load(Ordering::Relaxed);

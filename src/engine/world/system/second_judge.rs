@@ -5,7 +5,7 @@
 
 use std::sync::OnceLock;
 
-use seedbed_checkers::verdict::Verdict;
+use seedbed_checkers::verdict::Verdict as HistoryVerdict;
 use seedbed_histories::history::History;
 use seedbed_histories::object::Object;
 
@@ -62,12 +62,12 @@ impl SecondJudge {
         object: &O,
         history: &History<O::Op, O::Ret>,
         order: Order,
-        verdict: &Verdict,
+        verdict: &HistoryVerdict,
     ) {
         let holds = match verdict {
-            Verdict::Holds(_) => true,
-            Verdict::Violated(_) => false,
-            Verdict::Unknown(_) | Verdict::NotApplicable(_) => return,
+            HistoryVerdict::Holds(_) => true,
+            HistoryVerdict::Violated(_) => false,
+            HistoryVerdict::Unknown(_) | HistoryVerdict::NotApplicable(_) => return,
         };
         let calls = history.calls();
         let is_legal = |sequence: &[usize]| {

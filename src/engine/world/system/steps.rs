@@ -1,26 +1,28 @@
 //! The steps of nodes: booting, handling an input, performing the effects, and crashing.
 
-use crate::protocol::{EXIT, NodeId, Outcome};
-use crate::world::base::State;
+use crate::protocol::{NodeId, Outcome};
+use crate::world::base::{Cause, State};
 use crate::world::settings::InFlight;
-use crate::world::step::{CrashPoint, Effect, EffectSink, Event, Input, Tearing, torn_step_costs};
+use crate::world::step::{
+    CrashPoint, EffectSink, Event, Input, StepEffect, Tearing, torn_step_costs,
+};
 
-use super::machine::{Env, Words};
+use super::machine::{StepEnv, Words};
 use super::page_cache::{PageCache, choose_survivors};
 use super::read_set::Part;
 use super::{Status, System};
 
 impl System {
     /// Chooses the clock skews, and then starts every node that does not join late, in order.
-    pub(crate) fn start(&mut self, env: &mut Env<'_, impl EffectSink>) {
-        let skew = self.instance.params.skew;
+    pub(crate) fn start(&mut self, env: &mut StepEnv<'_, impl EffectSink>) {
+        let skew = self.instance.settings().skew;
         if skew > 0 {
             for node in NodeId::all(self.instance.nodes()) {
                 self.node_mut(node).offset = env.out.chooser.choose(skew + 1).cast_signed();
             }
         }
         // The nodes with the highest ids are those that join late.
-        let present = self.instance.params.nodes.saturating_sub(self.left.joins);
+        let present = self.instance.settings().nodes.saturating_sub(self.budgets().joins);
         for node in NodeId::all(u8::try_from(present).expect("parameters are validated")) {
             self.boot(node, Tearing::Not, env);
         }
@@ -32,7 +34,7 @@ impl System {
         &mut self,
         me: NodeId,
         tearing: Tearing<'_>,
-        env: &mut Env<'_, impl EffectSink>,
+        env: &mut StepEnv<'_, impl EffectSink>,
     ) -> Option<CrashPoint> {
         self.has_calls_to_check = true;
         // The context may still have the stopwatches of another step.
@@ -49,10 +51,10 @@ impl System {
         me: NodeId,
         input: Input,
         tearing: Tearing<'_>,
-        env: &mut Env<'_, impl EffectSink>,
+        env: &mut StepEnv<'_, impl EffectSink>,
     ) -> Option<CrashPoint> {
         if self.instance.stopwatches {
-            env.pending.show_timers(me, env.out);
+            env.pending.read_timers(me, env.out);
         }
         self.run_handler(me, input, tearing, env)
     }
@@ -64,7 +66,7 @@ impl System {
         me: NodeId,
         input: Input,
         tearing: Tearing<'_>,
-        env: &mut Env<'_, impl EffectSink>,
+        env: &mut StepEnv<'_, impl EffectSink>,
     ) -> Option<CrashPoint> {
         // A step that panicked may have left effects in the context.
         env.out.effects.clear();
@@ -77,7 +79,7 @@ impl System {
             _ => node.state.expect("only a node that is up takes inputs"),
         };
         let after = match self.has_layers {
-            false => env.machine.step(me, before, input, env.out),
+            false => env.machine.handle(me, before, input, env.out, None),
             true => self.step_in_layers(me, before, input, env),
         };
         self.nodes[me.index()].state = Some(after);
@@ -92,21 +94,19 @@ impl System {
         me: NodeId,
         input: Input,
         tearing: Tearing<'_>,
-        env: &mut Env<'_, impl EffectSink>,
+        env: &mut StepEnv<'_, impl EffectSink>,
     ) -> Option<CrashPoint> {
         let torn = match tearing {
             Tearing::Not => None,
             Tearing::At(torn) => Some(torn),
             Tearing::Pick(pick) => {
-                let points = self.tears(me, &env.out.effects);
+                let points = self.crash_points(me, &env.out.effects);
                 if points.is_empty() { None } else { Some(points[pick(points.len())]) }
             }
         };
         if let Some(torn) = torn {
             self.seen.note(Part::Left);
-            self.left
-                .pay(torn_step_costs(torn.loses_saves))
-                .expect("a torn step is within the budgets");
+            self.pay(torn_step_costs(torn.loses_saves)).expect("a torn step is within the budgets");
             // If an effect panics, the log of the run still needs the crash point.
             self.crash_point = Some(torn);
         }
@@ -119,7 +119,7 @@ impl System {
         let mut exits = false;
         for n in 0..performed {
             match env.out.effects[n] {
-                Effect::Mark(mark) if mark.name == EXIT => {
+                StepEffect::Exit => {
                     exits = true;
                     break;
                 }
@@ -137,38 +137,49 @@ impl System {
     }
 
     #[inline]
-    fn perform_effect(&mut self, me: NodeId, effect: Effect, env: &mut Env<'_, impl EffectSink>) {
+    fn perform_effect(
+        &mut self,
+        me: NodeId,
+        effect: StepEffect,
+        env: &mut StepEnv<'_, impl EffectSink>,
+    ) {
         match effect {
-            Effect::Save(disk) if !self.caches_saves() => self.node_mut(me).durable = disk,
-            Effect::Save(disk) => self.change_disk(me, |cache| cache.save(disk)),
-            Effect::Sync if !self.has_unsynced_saves(me) => {}
-            Effect::Sync => self.change_disk(me, PageCache::sync),
-            Effect::Send(to, msg) if !self.has_node(to) || !self.instance.links(me, to) => {
+            StepEffect::Save(disk) if !self.caches_saves() => self.node_mut(me).durable = disk,
+            StepEffect::Save(disk) => self.change_disk(me, |cache| cache.save(disk)),
+            StepEffect::Sync if !self.has_unsynced_saves(me) => {}
+            StepEffect::Sync => self.change_disk(me, PageCache::sync),
+            StepEffect::Send(to, msg) if !self.has_node(to) || !self.instance.links(me, to) => {
                 let msg = env.machine.words(msg);
-                let what = if self.has_node(to) { "link" } else { "node" };
-                self.ill_formed(format!("{me} sends {msg} to {to}, and there is no such {what}"));
+                let (cause, what) = match self.has_node(to) {
+                    true => (Cause::NoSuchLink, "link"),
+                    false => (Cause::NoSuchNode, "node"),
+                };
+                let reason = format!("{me} sends {msg} to {to}, and there is no such {what}");
+                self.ill_formed(cause, reason);
             }
-            Effect::Send(to, msg) => {
+            StepEffect::Send(to, msg) => {
                 self.note_event(Event::Sent(me, to, msg));
                 // A partition drops the message, unless it holds messages until it heals.
-                if !self.blocked(me, to) || self.instance.params.in_flight == InFlight::Held {
+                if !self.blocked(me, to) || self.instance.in_flight() == InFlight::Held {
                     env.pending.sent(me, to, msg);
                 }
             }
-            Effect::Arm(timer, delay) => env.pending.armed(me, timer, delay),
-            Effect::Disarm(timer) => env.pending.disarmed(me, timer),
-            Effect::Item(call, ret) => {
+            StepEffect::Arm(timer, delay) => env.pending.armed(me, timer, delay),
+            StepEffect::Disarm(timer) => env.pending.disarmed(me, timer),
+            StepEffect::Item(call, ret) => {
                 if self.accepts_reply(me, call) {
                     self.update_history(|history| history.item(call, ret));
                     self.note_event(Event::Item(call, ret));
                 }
             }
-            Effect::Reply(call, outcome) => {
+            StepEffect::Reply(call, outcome) => {
                 if self.accepts_reply(me, call) {
                     self.end_call(call, outcome, env);
                 }
             }
-            Effect::Mark(mark) => self.emit(me, mark, env),
+            StepEffect::Mark(mark) => self.emit(me, mark, env),
+            StepEffect::Exit => unreachable!("the effects end at an exit"),
+            StepEffect::Remark(_) => unreachable!("the machine has taken out the remarks"),
         }
     }
 
@@ -180,14 +191,14 @@ impl System {
         me: NodeId,
         loses_saves: bool,
         interrupted: Option<Input>,
-        env: &mut Env<'_, impl EffectSink>,
+        env: &mut StepEnv<'_, impl EffectSink>,
     ) {
         let node = self.node_mut(me);
         node.status = Status::Down;
         node.state = None;
         if loses_saves {
             self.change_disk(me, |cache| {
-                cache.lose_power(choose_survivors(&mut env.out.chooser, cache.survivors_max()));
+                cache.lose_power(choose_survivors(env.out, cache.survivors_max()));
             });
         }
         if self.has_layers {

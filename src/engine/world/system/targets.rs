@@ -2,30 +2,32 @@
 
 use crate::protocol::NodeId;
 use crate::world::base::Partition;
-use crate::world::settings::{Link, Schedule};
+use crate::world::settings::{Link, Settings};
 
 use super::instance::Instance;
 
 impl Instance {
-    /// The scenario's schedule.
-    pub fn schedule(&self) -> &Schedule {
-        self.machine.schedule()
+    /// All settings of this world.
+    #[doc(hidden)]
+    #[inline]
+    pub fn settings(&self) -> &Settings {
+        self.machine.settings()
     }
 
     /// Whether a partition cuts the link from one node to another.
     pub(crate) fn cuts(&self, partition: Partition, from: NodeId, to: NodeId) -> bool {
-        partition.blocks(self.nodes(), from, to) && self.schedule().link_may_fail(from, to)
+        partition.blocks(self.nodes(), from, to) && self.settings().link_may_fail(from, to)
     }
 
     /// The directed links between different nodes.
     pub(crate) fn all_links(&self) -> impl Iterator<Item = (NodeId, NodeId)> {
-        let neighbours = |from| self.params.topology.neighbours(self.nodes(), from);
+        let neighbours = |from| self.topology().neighbours(self.nodes(), from);
         NodeId::all(self.nodes()).flat_map(move |from| neighbours(from).map(move |to| (from, to)))
     }
 
     /// Removes the partitions that would cut only exempt links.
     pub(crate) fn retain_targeted(&self, partitions: &mut Vec<Partition>) {
-        if self.schedule().targets_links() {
+        if self.settings().targets_links() {
             partitions.retain(|it| self.all_links().any(|(from, to)| self.cuts(*it, from, to)));
         }
     }

@@ -63,7 +63,7 @@ impl fmt::Debug for System {
         if let Some(partition) = self.partition {
             all.field("partition", &partition);
         }
-        all.field("faults left", &self.left).field("history", &self.history.words(machine));
+        all.field("faults left", &self.budgets()).field("history", &self.history.words(machine));
         if self.has_monitors {
             all.field("monitors", &format_args!("{}", machine.words(self.monitors)));
         }

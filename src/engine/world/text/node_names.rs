@@ -6,7 +6,7 @@
 
 use std::ops::Range;
 
-use crate::world::base::panics::{Author, by, caught};
+use crate::world::base::panics::{Author, by, catch};
 use crate::world::system::Model;
 
 /// The name of each node. By default no node has one.
@@ -18,7 +18,7 @@ impl NodeNames {
     /// The names of a scenario's nodes.
     #[doc(hidden)]
     pub fn of(machine: &dyn Model) -> NodeNames {
-        let roles = caught(|| by(Author::Scenario, || machine.node_roles()));
+        let roles = catch(|| by(Author::Scenario, || machine.node_roles()));
         NodeNames::numbered(&roles.unwrap_or_default())
     }
 

@@ -1,18 +1,23 @@
 //! The *stored* spelling of steps and histories, which trace files and JSON have.
 
-use crate::world::base::{Msg, Numbered, Sort};
-use crate::world::step::{Action, ActionKind, Choices};
-use crate::world::system::{Entry, Instance, Machine, Record, Words};
+use crate::world::base::{Msg, Numbered, Sort, Timer};
+use crate::world::step::{Transition, TransitionKind};
+use crate::world::system::{Entry, FaultTimer, Instance, Machine, Record, Words};
 
-impl ActionKind {
+impl TransitionKind {
     /// This action as text.
     pub fn words(&self, machine: &(impl Machine + ?Sized)) -> String {
-        self.sentence(&|sort, number| machine.show(sort, number))
+        let text = &|sort, number| machine.show(sort, number);
+        self.sentence(text, &|timer| machine.fault_timer(timer))
     }
 
     /// This action as a sentence, given the text of each value.
-    pub(crate) fn sentence(&self, text: &dyn Fn(Sort, u32) -> String) -> String {
-        use ActionKind::*;
+    pub(crate) fn sentence(
+        &self,
+        text: &dyn Fn(Sort, u32) -> String,
+        fault_timer: &dyn Fn(Timer) -> Option<FaultTimer>,
+    ) -> String {
+        use TransitionKind::*;
         let message = |msg: &Msg| text(Sort::Msg, msg.number());
         match self {
             Start => "start".to_owned(),
@@ -20,7 +25,11 @@ impl ActionKind {
             Deliver(from, to, msg) => format!("{to} gets {} from {from}", message(msg)),
             Lose(from, to, msg) => format!("lost: {} from {from} to {to}", message(msg)),
             Duplicate(from, to, msg) => format!("duplicated: {} from {from} to {to}", message(msg)),
-            Fire(node, timer) | FireRare(node, timer) => {
+            Break(node, entry) => {
+                let connection = fault_timer(*entry).and_then(|it| it.connection);
+                format!("connection {} breaks at {node}", connection.expect("it is a connection"))
+            }
+            Fire(node, timer) | FireRare(node, timer) | FireFault(node, timer) => {
                 format!("{node}'s timer {} fires", text(Sort::Timer, timer.number()))
             }
             Call(call, node, op) => {
@@ -39,37 +48,36 @@ impl ActionKind {
     /// What happens to a node, without its name. The text is empty for other actions.
     pub fn deed(&self) -> &'static str {
         match self {
-            ActionKind::Crash(_, false) => "crashes",
-            ActionKind::Crash(_, true) => "crashes and loses its unsynced saves",
-            ActionKind::Restart(_) => "restarts",
-            ActionKind::Join(_) => "joins",
-            ActionKind::Pause(_) => "pauses",
-            ActionKind::Resume(_) => "resumes",
+            TransitionKind::Crash(_, false) => "crashes",
+            TransitionKind::Crash(_, true) => "crashes and loses its unsynced saves",
+            TransitionKind::Restart(_) => "restarts",
+            TransitionKind::Join(_) => "joins",
+            TransitionKind::Pause(_) => "pauses",
+            TransitionKind::Resume(_) => "resumes",
             _ => "",
         }
     }
 }
 
-impl Action {
+impl Transition {
     /// This action as text. Equal texts in one state mean equal actions, so trace files hold text.
     pub fn words(&self, machine: &(impl Machine + ?Sized)) -> String {
-        let Choices { own, faults, survivors } = Choices::of(&self.choices);
-        let mut words = self.did.words(machine);
-        if !own.is_empty() {
-            let numbers = Vec::from_iter(own.iter().map(u32::to_string));
+        let mut words = self.kind.words(machine);
+        if !self.choices.is_empty() {
+            let numbers = Vec::from_iter(self.choices.iter().map(u32::to_string));
             words += &format!(", choosing {}", numbers.join(" "));
         }
-        for point in faults {
+        for point in &self.faults {
             let faults = &machine.layers().faults;
-            let name = faults.get(usize::from(point.fault)).map_or("?", |(fault, _)| fault.name);
+            let name = faults.get(point.fault.index()).map_or("?", |it| it.fault.name);
             words += &format!(", injecting {name}#{}", point.ordinal);
         }
-        words + &self.crash_words(survivors)
+        words + &self.crash_words()
     }
 
     /// The end of the action's sentence: the crash that interrupts it, and how many unsynced saves
     /// survive.
-    pub(crate) fn crash_words(&self, survivors: u32) -> String {
+    pub(crate) fn crash_words(&self) -> String {
         let mut words = String::new();
         if let Some(torn) = self.torn {
             words += &format!(", and crashes after {} of its effects", torn.kept);
@@ -77,8 +85,8 @@ impl Action {
                 words += " without its unsynced saves";
             }
         }
-        if survivors > 0 {
-            words += &format!(" except the first {survivors}");
+        if self.survivors > 0 {
+            words += &format!(" except the first {}", self.survivors);
         }
         words
     }
@@ -86,13 +94,15 @@ impl Action {
 
 impl Instance {
     /// Formats an action as it appears in a trace.
-    pub fn words(&self, action: &Action) -> String {
+    #[doc(hidden)]
+    pub fn stored_step(&self, action: &Transition) -> String {
         action.words(&*self.machine)
     }
 
     /// Formats a sequence of actions as the steps of a trace.
-    pub fn trace(&self, actions: &[Action]) -> Vec<String> {
-        actions.iter().map(|action| self.words(action)).collect()
+    #[doc(hidden)]
+    pub fn stored_steps(&self, actions: &[Transition]) -> Vec<String> {
+        actions.iter().map(|action| self.stored_step(action)).collect()
     }
 }
 

@@ -7,11 +7,11 @@
 use crate::protocol::files::POWER_LOSS;
 use crate::protocol::notes::{self, Notes, Remark};
 use crate::protocol::{Mark, Outcome};
-use crate::world::base::panics::{Author, by, caught};
+use crate::world::base::panics::{Author, by, catch};
 use crate::world::base::{Numbered, Partition, Ret, Sort, Timer};
 use crate::world::settings::Link;
 use crate::world::state::{InFlightMessage, World};
-use crate::world::step::{Action, ActionKind, Choices};
+use crate::world::step::{Transition, TransitionKind};
 use crate::world::system::{Model, Words};
 
 use super::node_names::NodeNames;
@@ -61,7 +61,7 @@ impl<'a> Wording<'a> {
     }
 
     fn numbered(&self, sort: Sort, number: u32) -> String {
-        let shown = caught(|| by(Author::Scenario, || self.machine.shown(sort, number)));
+        let shown = catch(|| by(Author::Scenario, || self.machine.shown(sort, number)));
         shown.unwrap_or_else(|_| self.machine.show(sort, number))
     }
 
@@ -120,21 +120,21 @@ impl<'a> Wording<'a> {
 
     /// An action whose state is not known. Its choices are numbers.
     #[doc(hidden)]
-    pub fn action(&self, action: &Action) -> String {
+    pub fn action(&self, action: &Transition) -> String {
         self.sentence(action, &Notes::default())
     }
 
     /// An action that is taken in a world. It is taken once more, to learn the names of its choices
     /// and its marks.
     #[doc(hidden)]
-    pub fn step(&self, before: &World, action: &Action) -> ShownStep {
+    pub fn step(&self, before: &World, action: &Transition) -> ShownStep {
         let mut after = None;
-        let notes = notes::record(|| after = before.after(action).ok());
+        let notes = notes::record(|| after = before.next_state(action).ok());
         let marks = after.iter().flat_map(|world| &world.waiting.marks);
         let marks = marks.filter(|(_, mark)| !self.is_told_by_sentence(*mark));
         let marks = marks.map(|(_, mark)| self.names.substituted(&mark_text(*mark, &notes)));
-        let sentence = match action.did {
-            ActionKind::Partition(partition) => {
+        let sentence = match action.kind {
+            TransitionKind::Partition(partition) => {
                 let partition = self.partition_in(before, partition);
                 self.names.substituted(&format!("partition: {partition}"))
             }
@@ -150,45 +150,48 @@ impl<'a> Wording<'a> {
     /// Whether a mark is that of a named fault or a power loss, which the step's sentence names.
     fn is_told_by_sentence(&self, mark: Mark) -> bool {
         let layers = self.machine.layers();
-        layers.fault_index(mark.name).is_some()
+        layers.fault_id(mark.name).is_some()
             || layers.affect_steps() && mark.name == POWER_LOSS.name
     }
 
-    fn sentence(&self, action: &Action, notes: &Notes) -> String {
-        let mut sentence = self.event(action.did);
-        let choices = Choices::of(&action.choices);
-        sentence += &chosen(&choices.own, &notes.choices);
+    fn sentence(&self, action: &Transition, notes: &Notes) -> String {
+        let mut sentence = self.event(action.kind);
+
+        sentence += &chosen(&action.choices, &notes.choices);
         let explanations = Vec::from_iter(performed(action, notes).filter_map(|it| match it {
             Remark::Sentence(sentence) => Some(sentence),
             Remark::Operation(_) => None,
         }));
         if explanations.is_empty() {
-            for point in &choices.faults {
+            for point in &action.faults {
                 let fault = self.machine.layers().fault(point.fault);
                 sentence += &format!(", with {}", fault.description);
             }
         }
-        sentence += &self.interruption(action, notes, choices.survivors);
+        sentence += &self.interruption(action, notes);
         for explanation in explanations {
             sentence += &format!("; {explanation}");
         }
         self.names.substituted(&sentence)
     }
 
-    fn event(&self, did: ActionKind) -> String {
-        let is_break = |timer| self.machine.fault_timer(timer).is_some_and(|it| it.reset.is_some());
-        match did {
-            ActionKind::FireRare(node, timer) if is_break(timer) => {
-                format!("{} breaks at {node}", self.value(timer))
-            }
-            ActionKind::Fire(node, timer) | ActionKind::FireRare(node, timer) => {
+    fn event(&self, kind: TransitionKind) -> String {
+        match kind {
+            TransitionKind::Fire(node, timer)
+            | TransitionKind::FireRare(node, timer)
+            | TransitionKind::FireFault(node, timer) => {
                 format!("{node}'s {} fires", self.timer(timer))
             }
-            ActionKind::Crash(node, true) if self.shows_power_loss() => {
+            TransitionKind::Crash(node, true) if self.shows_power_loss() => {
                 format!("{node} loses power")
             }
-            ActionKind::Partition(partition) => format!("partition: {}", self.partition(partition)),
-            did => did.sentence(&|sort, number| self.numbered(sort, number)),
+            TransitionKind::Partition(partition) => {
+                format!("partition: {}", self.partition(partition))
+            }
+            kind => {
+                let text = &|sort, number| self.numbered(sort, number);
+                kind.sentence(text, &|timer| self.machine.fault_timer(timer))
+            }
         }
     }
 
@@ -199,9 +202,10 @@ impl<'a> Wording<'a> {
     }
 
     /// The crash in the middle of a step, by the file operation next to it.
-    fn interruption(&self, action: &Action, notes: &Notes, survivors: u32) -> String {
-        let Some(torn) = action.torn.filter(|_| self.shows_power_loss() && survivors == 0) else {
-            return action.crash_words(survivors);
+    fn interruption(&self, action: &Transition, notes: &Notes) -> String {
+        let Some(torn) = action.torn.filter(|_| self.shows_power_loss() && action.survivors == 0)
+        else {
+            return action.crash_words();
         };
         let what = if torn.loses_saves { "loses power" } else { "crashes" };
         let operation_at = |effect: Option<u16>| {
@@ -219,7 +223,10 @@ impl<'a> Wording<'a> {
 }
 
 /// The remarks of a step, without those that come after its crash.
-fn performed<'n>(action: &Action, notes: &'n Notes) -> impl Iterator<Item = &'n Remark> + use<'n> {
+fn performed<'n>(
+    action: &Transition,
+    notes: &'n Notes,
+) -> impl Iterator<Item = &'n Remark> + use<'n> {
     let end = action.torn.map_or(usize::MAX, |torn| torn.kept.into());
     notes.remarks.iter().filter(move |(place, _)| *place < end).map(|(_, remark)| remark)
 }

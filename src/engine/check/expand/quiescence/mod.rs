@@ -25,7 +25,7 @@ use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
 use crate::protocol::NodeId;
 use crate::world::{
-    Action, Client, Content, Faults, Interpreter, Part, Point, ROUNDS_TO_SETTLE, Settling, World,
+    Client, Component, Interpreter, Part, Point, ROUNDS_TO_SETTLE, Settling, Transition, World,
 };
 
 use steps::CachedSteps;
@@ -85,7 +85,7 @@ impl Quiescence {
 
     /// Whether a state is known to violate no property of the end.
     pub fn is_fine(&mut self, tables: &mut Tables<'_>, state: &StateVector) -> bool {
-        let checker = &tables.shared.property_checker;
+        let checker = &tables.shared.evaluator;
         self.load_parts(tables, &state.parts);
         if checker.goes_on(&self.settling.world) {
             return true;
@@ -132,8 +132,8 @@ impl Quiescence {
         let Settling { world, interpreter: SharingRuns { steps, .. }, .. } = &mut self.settling;
         for (part, ids) in Part::all(tables.shared.instance.nodes()).zip(&mut self.ids) {
             let id = memoize(ids, parts[part.index()], || match part {
-                Part::Left => steps.intern(part, Content::Left(Faults::default())),
-                _ => steps.intern(part, Content::clone(tables.content(parts, part))),
+                Part::Left => steps.intern(part, Component::no_budgets()),
+                _ => steps.intern(part, Component::clone(tables.content(parts, part))),
             });
             steps.load(world, part, id);
         }
@@ -162,17 +162,22 @@ impl SharingRuns {
 
 impl Interpreter for SharingRuns {
     #[inline]
-    fn deliveries(&mut self, world: &World, n: usize, actions: &mut Vec<Action>) -> Option<Action> {
+    fn deliveries(
+        &mut self,
+        world: &World,
+        n: usize,
+        actions: &mut Vec<Transition>,
+    ) -> Option<Transition> {
         self.steps.deliveries(world, n, actions)
     }
 
     #[inline]
-    fn firings(&mut self, world: &World, node: NodeId, actions: &mut Vec<Action>) {
+    fn firings(&mut self, world: &World, node: NodeId, actions: &mut Vec<Transition>) {
         self.steps.firings(world, node, actions);
     }
 
     #[inline]
-    fn apply(&mut self, world: &mut World, action: &Action) -> bool {
+    fn apply(&mut self, world: &mut World, action: &Transition) -> bool {
         self.steps.apply(world, action)
     }
 

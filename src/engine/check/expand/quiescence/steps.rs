@@ -8,16 +8,16 @@ use crate::check::state::ids::ValueId;
 use crate::check::state::interner::Table;
 use crate::protocol::NodeId;
 use crate::world::{
-    Action, ActionKind, Content, DigestMap, EffectSink, InFlightMessage, Interpreter, Interval,
-    Msg, Part, Seen, Uncached, World,
+    Component, DigestMap, EffectSink, InFlightMessage, Interpreter, Interval, Msg, Part, Seen,
+    Transition, TransitionKind, Uncached, World,
 };
 
 use super::read_sets::{ReadSet, ReadSetCache};
 
 /// The enabled deliveries of a message.
 struct Deliveries {
-    with_effect: Box<[Action]>,
-    no_op: Option<Box<Action>>,
+    with_effect: Box<[Transition]>,
+    no_op: Option<Box<Transition>>,
 }
 
 /// What an action does, besides taking away the message that it delivers.
@@ -31,12 +31,12 @@ struct Effects {
 /// Takes the steps of one world, which nothing else may change but for its messages in flight.
 pub struct CachedSteps {
     /// The values of each part, and the id of the one that the world has.
-    values: Vec<Table<Content, ValueId>>,
+    values: Vec<Table<Component, ValueId>>,
     parts: Vec<ValueId>,
     /// The query of each is its subject, with the value of the part at which it happens.
     deliveries: ReadSetCache<(NodeId, NodeId, Msg, ValueId), Deliveries>,
-    firings: ReadSetCache<(NodeId, ValueId), Box<[Action]>>,
-    effects: ReadSetCache<(Action, ValueId), Effects>,
+    firings: ReadSetCache<(NodeId, ValueId), Box<[Transition]>>,
+    effects: ReadSetCache<(Transition, ValueId), Effects>,
     /// The value of a part after so many ticks.
     later: DigestMap<(Part, ValueId, u32), ValueId>,
 }
@@ -59,7 +59,7 @@ impl CachedSteps {
         &self.parts
     }
 
-    pub fn intern(&mut self, part: Part, content: Content) -> ValueId {
+    pub fn intern(&mut self, part: Part, content: Component) -> ValueId {
         self.values[part.index()].intern(content)
     }
 
@@ -68,25 +68,30 @@ impl CachedSteps {
     pub fn load(&mut self, world: &mut World, part: Part, id: ValueId) {
         if self.parts[part.index()] != id {
             self.parts[part.index()] = id;
-            world.set_content(part, self.values[part.index()].value(id));
+            world.set_component(part, self.values[part.index()].value(id));
         }
     }
 
     /// A tick changes each part by itself, and runs no code of the protocol.
-    fn pass_time(&mut self, world: &mut World, tick: &Action, ticks: u32) {
-        world.apply(tick).expect("a tick is never refused");
+    fn pass_time(&mut self, world: &mut World, tick: &Transition, ticks: u32) {
+        world.execute(tick).expect("a tick is never refused");
         for part in Part::all(world.system.instance.nodes()) {
             if !matches!(part, Part::Left | Part::Ghosts) {
                 let (id, values) = (&mut self.parts[part.index()], &mut self.values[part.index()]);
                 let later = self.later.entry((part, *id, ticks));
-                *id = *later.or_insert_with(|| values.intern(world.content(part)));
+                *id = *later.or_insert_with(|| values.intern(world.component(part)));
             }
         }
     }
 }
 
 impl Interpreter for CachedSteps {
-    fn deliveries(&mut self, world: &World, n: usize, actions: &mut Vec<Action>) -> Option<Action> {
+    fn deliveries(
+        &mut self,
+        world: &World,
+        n: usize,
+        actions: &mut Vec<Transition>,
+    ) -> Option<Transition> {
         if !world.may_arrive(n) {
             return None;
         }
@@ -102,7 +107,7 @@ impl Interpreter for CachedSteps {
         known.no_op.as_deref().cloned()
     }
 
-    fn firings(&mut self, world: &World, node: NodeId, actions: &mut Vec<Action>) {
+    fn firings(&mut self, world: &World, node: NodeId, actions: &mut Vec<Transition>) {
         let query = (node, self.parts[Part::Node(node).index()]);
         let known = self.firings.get(query, &self.parts, || {
             let (world, mut firings) = (isolated(world, None), Vec::new());
@@ -112,14 +117,14 @@ impl Interpreter for CachedSteps {
         actions.extend_from_slice(known);
     }
 
-    fn apply(&mut self, world: &mut World, action: &Action) -> bool {
+    fn apply(&mut self, world: &mut World, action: &Transition) -> bool {
         let mut delivered = None;
-        match action.did {
-            ActionKind::Tick(ticks) => {
+        match action.kind {
+            TransitionKind::Tick(ticks) => {
                 self.pass_time(world, action, ticks);
                 return false;
             }
-            ActionKind::Deliver(from, to, msg) => {
+            TransitionKind::Deliver(from, to, msg) => {
                 world.waiting.delivered(from, to, msg).expect("only what is enabled is done");
                 delivered = Some(InFlightMessage { from, to, msg, wait: Interval::AT_ONCE });
             }
@@ -135,7 +140,7 @@ impl Interpreter for CachedSteps {
             for part in Part::all(world.system.instance.nodes()) {
                 if !world.agrees(&next, part) {
                     next.system.seen.note(part);
-                    parts.push((part, values[part.index()].intern(next.content(part))));
+                    parts.push((part, values[part.index()].intern(next.component(part))));
                 }
             }
             let reads = reads(&next, base);
@@ -144,7 +149,7 @@ impl Interpreter for CachedSteps {
         });
         for &(part, id) in &effects.parts {
             parts[part.index()] = id;
-            world.set_content(part, values[part.index()].value(id));
+            world.set_component(part, values[part.index()].value(id));
         }
         for flight in &effects.sent {
             world.waiting.insert_flight(*flight);

@@ -1,13 +1,9 @@
-//! Fault budgets: how many faults of each kind may happen, and which budgets each action uses.
-
-use serde::{Deserialize, Serialize};
+//! Fault budgets: how many faults of each kind may happen.
 
 /// The fault budgets: the maximum number of faults of each kind in a run.
-#[doc(alias("fault budget", "fault injection"))]
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Faults {
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Budgets {
     /// The number of messages that may be lost.
-    #[doc(alias = "message loss")]
     pub losses: u32,
     /// The number of messages that may be duplicated.
     pub duplicates: u32,
@@ -16,10 +12,8 @@ pub struct Faults {
     /// The number of crashes.
     pub crashes: u32,
     /// The number of crashes that may happen in the middle of a step.
-    #[doc(alias = "torn write")]
     pub torn: u32,
     /// The number of crashes that may lose unsynced saves.
-    #[doc(alias("lost write", "power loss"))]
     pub lost_saves: u32,
     /// The number of pauses.
     pub pauses: u32,
@@ -30,9 +24,11 @@ pub struct Faults {
     /// The number of nodes that join late.
     pub joins: u32,
     /// The number of times that rare timers may fire.
-    #[serde(default)]
     pub rare_timers: u32,
 }
+
+/// The largest budget of any kind of fault.
+pub const BUDGET_MAX: u32 = 10_000;
 
 /// One of the budgets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,7 +57,7 @@ impl Budget {
         ]
     };
 
-    /// Its name, as a parameter.
+    /// Its name, as a setting.
     pub fn name(self) -> &'static str {
         match self {
             Budget::Losses => "losses",
@@ -90,9 +86,15 @@ impl Budget {
     }
 }
 
-#[doc(hidden)]
-impl Faults {
+impl Budgets {
+    /// The size of one budget.
+    #[inline]
+    pub fn get(mut self, budget: Budget) -> u32 {
+        *self.of(budget)
+    }
+
     /// One of the budgets.
+    #[inline]
     pub fn of(&mut self, budget: Budget) -> &mut u32 {
         match budget {
             Budget::Losses => &mut self.losses,

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use seedbed_support::sorting::CompactSort;
 
 use crate::protocol::NodeId;
-use crate::world::base::{Digest, Disk, Interval, Monitors, Partition, Renaming, Ret};
-use crate::world::settings::{Faults, NamedBudgets};
+use crate::world::base::{Cause, Digest, Disk, Interval, Monitors, Partition, Renaming, Ret};
+use crate::world::settings::{Budgets, NamedBudgets};
 use crate::world::system::{Client, Instance, Model, Node, Part, Record, System, Words};
 
 use super::global_state::World;
@@ -18,11 +18,11 @@ use super::pending::{Armed, InFlightMessage, PendingState};
 
 /// The contents of one part.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Content {
+pub enum Component {
     /// The partition, and for how many ticks it lasts at least.
     Partition(Option<Partition>, u64),
     /// The budgets of faults.
-    Left(Faults),
+    Left(Budgets, NamedBudgets),
     /// The time that node clocks show.
     Now(u32),
     /// The clients and the history.
@@ -48,12 +48,13 @@ pub struct Calls {
 pub struct Ghosts {
     monitors: Monitors,
     broken: Option<(&'static str, String)>,
+    cause: Cause,
 }
 
 /// A node, its timers and its pause, and when its messages set out.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Place {
-    node: Node,
+    pub(crate) node: Node,
     /// Its unsynced saves that later ones have overwritten.
     overwritten: Vec<Disk>,
     timers: Vec<Armed>,
@@ -69,22 +70,22 @@ impl PendingState {
 
 impl World {
     /// The contents of a part of this world.
-    pub fn content(&self, part: Part) -> Content {
+    pub fn component(&self, part: Part) -> Component {
         let World { system, waiting } = self;
         match part {
-            Part::Partition => Content::Partition(system.partition, waiting.links.heals),
-            Part::Left => Content::Left(system.named_left.packed_with(&system.left)),
-            Part::Now => Content::Now(system.now),
-            Part::Calls => Content::Calls(Calls {
+            Part::Partition => Component::Partition(system.partition, waiting.links.heals),
+            Part::Left => Component::Left(system.budgets(), system.named_left.clone()),
+            Part::Now => Component::Now(system.now),
+            Part::Calls => Component::Calls(Calls {
                 clients: system.clients.clone(),
                 patience: waiting.patience.clone(),
                 history: Arc::clone(&system.history),
             }),
             Part::Ghosts => {
                 let (monitors, broken) = (system.monitors, system.broken.clone());
-                Content::Ghosts(Ghosts { monitors, broken })
+                Component::Ghosts(Ghosts { monitors, broken, cause: system.cause.clone() })
             }
-            Part::Node(me) => Content::Node(Place {
+            Part::Node(me) => Component::Node(Place {
                 node: system.nodes[me.index()],
                 overwritten: system.overwritten_of(me).collect(),
                 timers: waiting.timers_of(me).to_vec(),
@@ -95,26 +96,27 @@ impl World {
     }
 
     /// Replaces the contents of a part.
-    pub(crate) fn set_content(&mut self, part: Part, content: &Content) {
+    pub(crate) fn set_component(&mut self, part: Part, content: &Component) {
         let World { system, waiting } = self;
         match content {
-            Content::Partition(partition, heals) => {
+            Component::Partition(partition, heals) => {
                 (system.partition, waiting.links.heals) = (*partition, *heals);
             }
-            Content::Left(left) if system.has_layers => {
-                (system.named_left, system.left) = NamedBudgets::unpacked(left);
+            Component::Left(budgets, named) => {
+                system.set_budgets(*budgets);
+                system.named_left.clone_from(named);
             }
-            Content::Left(left) => system.left.clone_from(left),
-            Content::Now(now) => system.now = *now,
-            Content::Calls(calls) => {
+            Component::Now(now) => system.now = *now,
+            Component::Calls(calls) => {
                 system.clients.clone_from(&calls.clients);
                 system.history = Arc::clone(&calls.history);
                 waiting.patience.clone_from(&calls.patience);
             }
-            Content::Ghosts(Ghosts { monitors, broken }) => {
+            Component::Ghosts(Ghosts { monitors, broken, cause }) => {
+                system.cause.clone_from(cause);
                 (system.monitors, system.broken) = (*monitors, broken.clone());
             }
-            Content::Node(place) => {
+            Component::Node(place) => {
                 let Part::Node(me) = part else { unreachable!("only a node has these contents") };
                 system.nodes[me.index()] = place.node;
                 let overwritten = place.overwritten.iter().map(|disk| (me, *disk));
@@ -136,7 +138,9 @@ impl World {
             Part::Partition => {
                 ours.partition == theirs.partition && waits.links.heals == also.links.heals
             }
-            Part::Left => ours.left == theirs.left && ours.named_left == theirs.named_left,
+            Part::Left => {
+                ours.budgets() == theirs.budgets() && ours.named_left == theirs.named_left
+            }
             Part::Now => ours.now == theirs.now,
             Part::Calls => {
                 ours.clients == theirs.clients
@@ -144,7 +148,11 @@ impl World {
                     && (Arc::ptr_eq(&ours.history, &theirs.history)
                         || ours.history == theirs.history)
             }
-            Part::Ghosts => ours.monitors == theirs.monitors && ours.broken == theirs.broken,
+            Part::Ghosts => {
+                ours.monitors == theirs.monitors
+                    && ours.broken == theirs.broken
+                    && ours.cause == theirs.cause
+            }
             Part::Node(me) => {
                 ours.nodes[me.index()] == theirs.nodes[me.index()]
                     && ours.overwritten_of(me).eq(theirs.overwritten_of(me))
@@ -160,9 +168,9 @@ impl World {
     ///
     /// # Panics
     /// If the contents are not those of a world's parts.
-    pub fn assemble<'a>(
+    pub fn from_components<'a>(
         instance: &Arc<Instance>,
-        mut contents: impl Iterator<Item = &'a Content>,
+        mut contents: impl Iterator<Item = &'a Component>,
         flights: Vec<InFlightMessage>,
     ) -> World {
         let mut system = System::blank(Arc::clone(instance));
@@ -170,7 +178,7 @@ impl World {
         let waiting = PendingState::with(instance, flights, Vec::new(), Vec::new(), Vec::new());
         let mut world = World { system, waiting };
         for part in Part::all(instance.nodes()) {
-            world.set_content(part, contents.next().expect("a world has all its parts"));
+            world.set_component(part, contents.next().expect("a world has all its parts"));
         }
         world
     }
@@ -186,6 +194,7 @@ fn replace_entries<T>(
 ) {
     let begin = list.iter().take_while(|entry| owner(entry) < node).count();
     let count = list[begin..].iter().take_while(|entry| owner(entry) == node).count();
+    // Usually the number stays the same, and then no other entry has to move.
     if count == entries.len() {
         list[begin..].iter_mut().zip(entries).for_each(|(old, new)| *old = new);
     } else {
@@ -193,31 +202,35 @@ fn replace_entries<T>(
     }
 }
 
-impl Content {
+impl Component {
+    /// The budgets when all are spent.
+    pub(crate) fn no_budgets() -> Component {
+        Component::Left(Budgets::default(), NamedBudgets::default())
+    }
+
     /// These contents after a renaming. The reason of a monitor's violation is removed, because it
     /// may contain names.
     ///
     /// # Panics
     /// If a partition depends on the order of names.
     #[must_use]
-    pub fn renamed(&self, instance: &Instance, by: &Renaming) -> Content {
+    pub fn renamed(&self, instance: &Instance, by: &Renaming) -> Component {
         let renamed = self.mapped(&Mapping::renaming(&*instance.machine, by), instance);
         renamed.without_reason().unwrap_or(renamed)
     }
 
     /// These contents after a mapping of names and numbers.
-    pub(super) fn mapped(&self, by: &Mapping<'_>, instance: &Instance) -> Content {
+    pub(super) fn mapped(&self, by: &Mapping<'_>, instance: &Instance) -> Component {
         match self {
-            Content::Partition(partition, heals) => {
-                Content::Partition(partition.map(|partition| by.partition(partition)), *heals)
+            Component::Partition(partition, heals) => {
+                Component::Partition(partition.map(|partition| by.partition(partition)), *heals)
             }
-            Content::Left(_) | Content::Now(_) => self.clone(),
-            Content::Calls(calls) => Content::Calls(calls.mapped(by)),
-            Content::Ghosts(Ghosts { monitors, broken }) => {
-                let (monitors, broken) = (by.value(*monitors), broken.clone());
-                Content::Ghosts(Ghosts { monitors, broken })
+            Component::Left(..) | Component::Now(_) => self.clone(),
+            Component::Calls(calls) => Component::Calls(calls.mapped(by)),
+            Component::Ghosts(ghosts) => {
+                Component::Ghosts(Ghosts { monitors: by.value(ghosts.monitors), ..ghosts.clone() })
             }
-            Content::Node(Place { node, overwritten, timers, pause, departures }) => {
+            Component::Node(Place { node, overwritten, timers, pause, departures }) => {
                 let mut timers: Vec<Armed> = timers.iter().map(|armed| by.armed(armed)).collect();
                 timers.compact_sort_by(|a, b| {
                     instance.order_of_timers((a.node, a.timer), (b.node, b.timer))
@@ -227,7 +240,7 @@ impl Content {
                     departures.iter().map(|it| by.departure(it)).collect();
                 departures.compact_sort();
                 let overwritten = overwritten.iter().map(|disk| by.value(*disk)).collect();
-                Content::Node(Place {
+                Component::Node(Place {
                     node: node.mapped(by),
                     overwritten,
                     timers,
@@ -241,49 +254,49 @@ impl Content {
     /// These contents without any remaining times. Only the passing of time changes those without
     /// changing anything else.
     #[must_use]
-    pub fn timeless(&self) -> Content {
+    pub fn timeless(&self) -> Component {
         let mut content = self.clone();
         match &mut content {
-            Content::Now(now) => *now = 0,
-            Content::Calls(calls) => {
+            Component::Now(now) => *now = 0,
+            Component::Calls(calls) => {
                 calls.patience.iter_mut().flatten().for_each(|wait| *wait = Interval::ANY_TIME);
             }
-            Content::Partition(_, heals) => *heals = 0,
-            Content::Node(Place { timers, pause, departures, .. }) => {
+            Component::Partition(_, heals) => *heals = 0,
+            Component::Node(Place { timers, pause, departures, .. }) => {
                 departures.clear();
                 timers.iter_mut().for_each(|armed| armed.wait = Interval::ANY_TIME);
                 pause.iter_mut().for_each(|(_, wait)| *wait = Interval::ANY_TIME);
             }
-            Content::Left(_) | Content::Ghosts(_) => {}
+            Component::Left(..) | Component::Ghosts(_) => {}
         }
         content
     }
 
     /// These contents without what is pending: only what a [`System`] has, and a property can read.
-    pub(crate) fn without_pending(&self) -> Content {
+    pub(crate) fn without_pending(&self) -> Component {
         let mut content = self.clone();
         match &mut content {
-            Content::Calls(calls) => calls.patience.clear(),
-            Content::Partition(_, heals) => *heals = 0,
-            Content::Node(place) => {
+            Component::Calls(calls) => calls.patience.clear(),
+            Component::Partition(_, heals) => *heals = 0,
+            Component::Node(place) => {
                 (place.timers, place.pause, place.departures) = (Vec::new(), None, Vec::new());
             }
-            Content::Left(_) | Content::Now(_) | Content::Ghosts(_) => {}
+            Component::Left(..) | Component::Now(_) | Component::Ghosts(_) => {}
         }
         content
     }
 
     /// The monitors without the reason of a violation; `None` for other parts.
-    pub fn without_reason(&self) -> Option<Content> {
-        let Content::Ghosts(Ghosts { monitors, broken }) = self else { return None };
+    pub fn without_reason(&self) -> Option<Component> {
+        let Component::Ghosts(Ghosts { monitors, broken, cause }) = self else { return None };
         let broken = broken.as_ref().map(|(property, _)| (*property, String::new()));
-        Some(Content::Ghosts(Ghosts { monitors: *monitors, broken }))
+        Some(Component::Ghosts(Ghosts { monitors: *monitors, broken, cause: cause.clone() }))
     }
 
     /// The node, if this is one.
     pub fn node(&self) -> Option<&Node> {
         match self {
-            Content::Node(place) => Some(&place.node),
+            Component::Node(place) => Some(&place.node),
             _ => None,
         }
     }
@@ -291,7 +304,7 @@ impl Content {
     /// The history, and whether a call is open, if these are the calls.
     pub fn calls(&self) -> Option<(&Arc<Record>, bool)> {
         match self {
-            Content::Calls(calls) => {
+            Component::Calls(calls) => {
                 let open = calls.clients.iter().any(|client| client.open.is_some());
                 Some((&calls.history, open))
             }
@@ -301,12 +314,13 @@ impl Content {
 
     /// Whether a monitor saw a violation.
     pub fn is_broken(&self) -> bool {
-        matches!(self, Content::Ghosts(ghosts) if ghosts.broken.is_some())
+        matches!(self, Component::Ghosts(ghosts) if ghosts.broken.is_some())
     }
 
     /// A digest of all that makes these contents what they are, which is the same in every process.
     pub(crate) fn identity(&self, machine: &dyn Model) -> u64 {
-        let Content::Calls(calls) = self else { return self.digest(machine) };
+        // The digest of the calls leaves out what follows from the rest, given a pure workload.
+        let Component::Calls(calls) = self else { return self.digest(machine) };
         let mut hasher = Digest::default();
         calls.feed(machine, &mut hasher);
         for Client { asked, next, .. } in &calls.clients {
@@ -321,15 +335,15 @@ impl Content {
     pub fn digest(&self, machine: &dyn Model) -> u64 {
         let mut hasher = Digest::default();
         match self {
-            Content::Partition(partition, 0) => partition.hash(&mut hasher),
-            Content::Partition(partition, heals) => (partition, heals).hash(&mut hasher),
-            Content::Left(left) => left.hash(&mut hasher),
-            Content::Now(now) => now.hash(&mut hasher),
-            Content::Calls(calls) => calls.feed(machine, &mut hasher),
-            Content::Ghosts(Ghosts { monitors, broken }) => {
-                (machine.digest_of(*monitors), broken).hash(&mut hasher);
+            Component::Partition(partition, 0) => partition.hash(&mut hasher),
+            Component::Partition(partition, heals) => (partition, heals).hash(&mut hasher),
+            Component::Left(budgets, named) => (budgets, named).hash(&mut hasher),
+            Component::Now(now) => now.hash(&mut hasher),
+            Component::Calls(calls) => calls.feed(machine, &mut hasher),
+            Component::Ghosts(Ghosts { monitors, broken, cause }) => {
+                (machine.digest_of(*monitors), broken, cause).hash(&mut hasher);
             }
-            Content::Node(Place { node, overwritten, timers, pause, departures }) => {
+            Component::Node(Place { node, overwritten, timers, pause, departures }) => {
                 let Node { status, state, durable, unsynced, offset, lost_power, incarnation } =
                     node;
                 let state = state.map(|state| machine.digest_of(state));

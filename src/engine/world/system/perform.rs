@@ -3,13 +3,13 @@
 
 use crate::protocol::{CallId, NodeId};
 use crate::world::base::{Partition, Timer};
-use crate::world::settings::{Budget, InFlight};
+use crate::world::settings::InFlight;
 use crate::world::step::{
-    ActionKind, CrashPoint, EffectSink, Input, Refused, Tearing, torn_step_costs,
+    CrashPoint, EffectSink, Input, Refused, Tearing, TransitionKind, torn_step_costs,
 };
 
 use super::layers::refusal_of;
-use super::machine::Env;
+use super::machine::StepEnv;
 use super::{Status, System};
 
 impl System {
@@ -22,16 +22,16 @@ impl System {
     ///
     /// Always inlined: where a simulator delivers a message, it knows that this is the action.
     #[inline(always)]
-    pub fn act(
+    pub fn perform(
         &mut self,
-        did: ActionKind,
+        kind: TransitionKind,
         tearing: Tearing<'_>,
-        env: &mut Env<'_, impl EffectSink>,
+        env: &mut StepEnv<'_, impl EffectSink>,
     ) -> Result<Option<CrashPoint>, Refused> {
-        use ActionKind::*;
-        self.pay_for(did, &tearing, env)?;
+        use TransitionKind::*;
+        self.pay_for(kind, &tearing, env)?;
         let mut torn = None;
-        match did {
+        match kind {
             Start => self.start(env),
             Tick(ticks) => self.pass(ticks, env),
             Deliver(from, to, msg) => {
@@ -49,7 +49,10 @@ impl System {
             }
             Lose(from, to, msg) => env.pending.lost(from, to, msg)?,
             Duplicate(from, to, msg) => env.pending.duplicated(from, to, msg)?,
-            Fire(node, timer) | FireRare(node, timer) => {
+            Fire(node, timer)
+            | FireRare(node, timer)
+            | FireFault(node, timer)
+            | Break(node, timer) => {
                 self.takes_inputs(node)?;
                 env.pending.fired(node, timer)?;
                 torn = self.step(node, Input::Fired(timer), tearing, env);
@@ -94,45 +97,46 @@ impl System {
     #[inline(always)]
     fn pay_for(
         &mut self,
-        did: ActionKind,
+        kind: TransitionKind,
         tearing: &Tearing<'_>,
-        env: &mut Env<'_, impl EffectSink>,
+        env: &mut StepEnv<'_, impl EffectSink>,
     ) -> Result<(), Refused> {
         if let Tearing::At(torn) = tearing {
-            self.left.clone().pay(torn_step_costs(torn.loses_saves))?;
+            // This pays from a copy. It refuses the transition before its handler has run.
+            self.budgets().pay(torn_step_costs(torn.loses_saves))?;
         }
-        match did {
-            ActionKind::FireRare(node, timer) => self.pay_for_timer(node, timer, env),
-            _ => self.left.pay(did.costs()),
+        match kind {
+            TransitionKind::FireFault(node, timer) | TransitionKind::Break(node, timer) => {
+                self.pay_for_timer(node, timer, env)
+            }
+            _ => self.pay(kind.costs()),
         }
     }
 
-    /// Pays for a rare timer, or for the named fault that a timer is.
+    /// Pays for the named fault that a timer is.
     fn pay_for_timer(
         &mut self,
         node: NodeId,
         timer: Timer,
-        env: &mut Env<'_, impl EffectSink>,
+        env: &mut StepEnv<'_, impl EffectSink>,
     ) -> Result<(), Refused> {
-        let Some(timer) = env.machine.fault_timer(timer) else {
-            return self.left.pay(&[Budget::RareTimers]);
-        };
         let never = || Refused(format!("this timer of {node} never fires"));
-        let fault = self.instance.fault_of(node, timer).ok_or_else(never)?;
+        let fault = env.machine.fault_timer(timer).and_then(|it| self.instance.fault_of(node, it));
+        let fault = fault.ok_or_else(never)?;
         self.pay_named(fault)?;
         self.note_named_fault(node, fault, env);
         Ok(())
     }
 
-    fn cut(&mut self, partition: Partition, env: &mut Env<'_, impl EffectSink>) {
+    fn cut(&mut self, partition: Partition, env: &mut StepEnv<'_, impl EffectSink>) {
         self.partition = Some(partition);
         env.pending.partitioned();
-        if self.instance.params.in_flight == InFlight::Dropped {
+        if self.instance.in_flight() == InFlight::Dropped {
             env.pending.cut_off(&|from, to| self.instance.cuts(partition, from, to));
         }
     }
 
-    fn pass(&mut self, ticks: u32, env: &mut Env<'_, impl EffectSink>) {
+    fn pass(&mut self, ticks: u32, env: &mut StepEnv<'_, impl EffectSink>) {
         self.set_time(self.time() + u64::from(ticks));
         env.pending.passed(ticks);
     }

@@ -1,0 +1,199 @@
+//! Trace files. `docs/counterexamples.md` describes their format.
+
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+
+use crate::world::{Finding, Settings};
+
+/// The version of the files that seedbed writes.
+const VERSION: u32 = 2;
+
+/// A saved run, usually a counterexample.
+#[doc(alias = "counterexample")]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Trace {
+    pub(crate) version: u32,
+    /// The name of the scenario.
+    pub scenario: String,
+    /// How the run was found, for people. No result depends on this text.
+    pub from: String,
+    /// The seed, if a simulation has found the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub seed: Option<u64>,
+    /// Whether the run has been shrunk.
+    #[serde(default)]
+    pub shrunk: bool,
+    /// The only property that was checked, if one was selected. The run may then pass through
+    /// states that violate other properties.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub property: Option<String>,
+    /// The violation, if there is one.
+    pub violation: Option<Finding>,
+    /// The name of a variant that satisfies the violated property when it follows the trace as far
+    /// as it can.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kept_by: Option<String>,
+    /// The settings of the world of which the trace is a path.
+    pub settings: Settings,
+    /// The scenario's own settings, if the trace is a log of the runtime. Such a trace is a path of
+    /// an asynchronous world, so `settings` lacks the configured drift, delays and budgets.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hosted: Option<Settings>,
+    /// The steps as text, beginning with the start.
+    pub trace: Vec<String>,
+    /// The length of the stem, if the trace is a lasso: the number of steps before its cycle.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cycle: Option<usize>,
+}
+
+impl Trace {
+    /// A finite run without a violation.
+    pub(crate) fn new(scenario: &str, from: &str, settings: &Settings, trace: Vec<String>) -> Self {
+        Trace {
+            version: VERSION,
+            scenario: scenario.to_owned(),
+            from: from.to_owned(),
+            seed: None,
+            shrunk: false,
+            property: None,
+            violation: None,
+            kept_by: None,
+            settings: settings.clone(),
+            hosted: None,
+            trace,
+            cycle: None,
+        }
+    }
+
+    /// Reads a trace file of any version.
+    ///
+    /// # Errors
+    /// If the file can't be read, is malformed, or has an unsupported version.
+    pub fn read(path: &Path) -> Result<Trace, BadTrace> {
+        Source::read(path)?.trace()
+    }
+
+    /// Returns whether the trace comes from a simulation and shrinking has not been tried on it.
+    pub fn is_long(&self) -> bool {
+        self.seed.is_some() && !self.shrunk
+    }
+
+    /// Writes the trace to a file, atomically.
+    ///
+    /// # Errors
+    /// If the folder or the file can't be written.
+    pub fn write(&self, path: &Path) -> std::io::Result<()> {
+        let json = serde_json::to_string_pretty(self).expect("a trace is plain data");
+        crate::process::replace_file(path, &(json + "\n"))
+    }
+}
+
+/// The text of a trace file.
+pub(crate) struct Source {
+    file: String,
+    pub text: String,
+    /// It is a supported one.
+    pub version: Option<u64>,
+}
+
+impl Source {
+    pub fn read(path: &Path) -> Result<Source, BadTrace> {
+        let file = path.display().to_string();
+        let text = std::fs::read_to_string(path);
+        let text = text.map_err(|error| BadTrace::Unreadable(file.clone(), error))?;
+        // Some editors begin a file with a byte order mark.
+        let text = text.trim_start_matches('\u{feff}').to_owned();
+        let source = Source { file, text, version: None };
+        // The version comes first: a file of another version is not malformed.
+        let value: serde_json::Value =
+            serde_json::from_str(&source.text).map_err(|error| source.malformed(&error))?;
+        match value["version"].as_u64() {
+            Some(found) if !(1..=VERSION.into()).contains(&found) => {
+                Err(BadTrace::Version { file: source.file, found })
+            }
+            // The reader of version 1 says best what such a file lacks.
+            None if value.get("params").is_some() => Ok(Source { version: Some(1), ..source }),
+            version => Ok(Source { version, ..source }),
+        }
+    }
+
+    pub fn trace(&self) -> Result<Trace, BadTrace> {
+        let trace = match self.version {
+            Some(1) => Trace::of_version_1(self)?,
+            _ => serde_json::from_str(&self.text).map_err(|error| self.malformed(&error))?,
+        };
+        for settings in trace.hosted.iter().chain([&trace.settings]) {
+            settings.validate().map_err(|reason| self.invalid(reason))?;
+        }
+        Ok(trace)
+    }
+
+    pub fn malformed(&self, error: &serde_json::Error) -> BadTrace {
+        let (file, line) = (self.file.clone(), error.line());
+        match error.classify() {
+            serde_json::error::Category::Eof => BadTrace::CutOff(file, line),
+            _ => BadTrace::Malformed { file, line, reason: format!("not a trace file: {error}") },
+        }
+    }
+
+    pub fn invalid(&self, reason: String) -> BadTrace {
+        BadTrace::Params { file: self.file.clone(), reason }
+    }
+}
+
+/// The error for a trace that can't be read or replayed.
+#[derive(Debug, thiserror::Error)]
+pub enum BadTrace {
+    /// The file can't be read.
+    #[error("{0}: {1}")]
+    Unreadable(String, std::io::Error),
+    /// The file is truncated, at the given line.
+    #[error("{0}: the trace file is truncated at line {1}")]
+    CutOff(String, usize),
+    /// The file is not a trace file.
+    #[error("{file}:{line}: {reason}")]
+    Malformed {
+        /// The path of the file.
+        file: String,
+        /// The line number, counted from 1.
+        line: usize,
+        /// What is wrong in that line.
+        reason: String,
+    },
+    /// The file has an unsupported version of the format.
+    #[error(
+        "{file}: the trace has version {found}, but this seedbed reads up to version {VERSION}"
+    )]
+    Version {
+        /// The path of the file.
+        file: String,
+        /// The version of the file.
+        found: u64,
+    },
+    /// The settings in the file are not valid.
+    #[error("{file}: the parameters are not valid: {reason}")]
+    Params {
+        /// The path of the file.
+        file: String,
+        /// Why the settings are not valid.
+        reason: String,
+    },
+    /// A step of the trace is not enabled.
+    #[error(
+        "step {step} of the trace, `{action}`, is not possible{}",
+        if *step > 1 { ", though the earlier steps are: the protocol or the scenario has changed" }
+        else { ": the protocol or the scenario has changed" }
+    )]
+    Disabled {
+        /// The step's index in the trace; the start is 0.
+        step: usize,
+        /// The text of the step.
+        action: String,
+    },
+    /// The first step, which is given, is not a start of the scenario.
+    #[error("the trace must begin with a start of this scenario; it begins with `{0}`")]
+    Start(String),
+}
