@@ -1,5 +1,6 @@
 //! Tests for the rules of this code base: pure protocols, short functions, no cyclic imports.
 
+mod facade;
 mod imports;
 mod tokens;
 
