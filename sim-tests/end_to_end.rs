@@ -9,6 +9,7 @@ mod end_monitors;
 mod fifo_retries;
 mod final_calls;
 mod final_phase;
+mod floods;
 mod hanging;
 mod heartbeats;
 pub(crate) mod horizon;

@@ -111,11 +111,12 @@ fn finished(
         report = scenario.with_walks(report, options.threads);
     }
     let file = report.counterexample();
-    if let Some(file) = &file {
-        report.in_time = scenario.feasibility_with_clocks(file);
-        options.save.as_ref().map_or(Ok(()), |path| save(path, file))?;
+    report.in_time = file.as_ref().and_then(|file| scenario.feasibility_with_clocks(file));
+    let shown = file.clone().or_else(|| report.skipping_trace());
+    if let Some((path, shown)) = options.save.as_ref().zip(shown.as_ref()) {
+        save(path, shown)?;
     }
-    export::html(options.html.as_deref(), scenario, file.as_ref())?;
+    export::html(options.html.as_deref(), scenario, shown.as_ref())?;
     if let Some(file) = file.filter(|_| options.json) {
         report.notes.extend(scenario.also_violated(&file));
     }

@@ -7,19 +7,21 @@ use seedbed_support::plural::counted;
 use crate::check::guided::check_after;
 use crate::check::reduce::Reduce;
 use crate::check::scale::Scale;
-use crate::check::{CheckOptions, CheckOutcome, Search, SearchResult, model_check_with};
+use crate::check::{
+    CheckOptions, CheckOutcome, Search, SearchEvidence, SearchResult, model_check_with,
+};
 use crate::process::peak_bytes;
 use crate::scenario::AnyScenario;
 use crate::trace;
 use crate::trace::ending::words_with_ending;
 use crate::trace::saved::with_start;
-use crate::world::{Expect, Instance, Settings};
+use crate::world::{Expect, Instance, Settings, Skip};
 
 use super::agreement::Agreement;
 use super::check_report::{Report, agreement_of_check};
 use super::vacuity::{
-    all_switched_off, beyond_horizon, clocks_in_vain, clocks_in_vain_in_runs, idle_partitions,
-    missing_faults, never_evaluated, one_schedule, switched_off, uncovered,
+    all_disabled, always_skipped, beyond_horizon, clocks_in_vain, clocks_in_vain_in_runs, disabled,
+    idle_partitions, missing_faults, one_schedule, uncovered,
 };
 use super::{Unsupported, library};
 
@@ -146,25 +148,22 @@ impl AnyScenario {
             .vacuous()
             .or_else(|| missing.first().map(|mark| uncovered(mark)))
             .or_else(|| idle.then(|| "no node and no client does anything".to_owned()))
-            .or_else(|| found.unevaluated.map(|(name, skip)| never_evaluated(name, skip)))
-            .or_else(|| all_switched_off(instance))
+            .or_else(|| always_skipped(&found.evidence))
+            .or_else(|| all_disabled(instance))
             .filter(|_| instance.expect == Expect::Holds)
             .or_else(|| found.exhausted.then(|| clocks_in_vain(instance)).flatten());
-        let verdict = match (found.verdict, reason) {
+        let verdict = match (found.verdict.clone(), reason) {
             (CheckOutcome::Holds, Some(reason)) => CheckOutcome::Vacuous { reason },
             (verdict, _) => verdict,
         };
         let notes = match verdict {
             CheckOutcome::Violated(_) => Vec::from_iter(clocks_in_vain_in_runs(instance)),
-            CheckOutcome::Holds => [beyond_horizon(instance), idle_partitions(instance)]
-                .into_iter()
-                .flatten()
-                .chain(missing_faults(instance, &found.marks))
-                .chain(switched_off(instance))
-                .chain(one_schedule(instance).filter(|_| !found.always_quiescent))
-                .collect(),
+            CheckOutcome::Holds => limits_of_pass(instance, &found),
             _ => Vec::new(),
         };
+        let skips_final_calls = verdict == CheckOutcome::Holds
+            && found.evidence.final_calls == Some(Skip::MissingFinalResult);
+        let skipping_run = skips_final_calls.then(|| steps_of(instance, &found.evidence));
 
         // A lasso has its ending.
         let unfinished = verdict.violation().filter(|_| found.cycle.is_none());
@@ -190,6 +189,8 @@ impl AnyScenario {
             liveness: found.liveness,
             drops_resends: found.drops_resends,
             marks: found.marks,
+            evidence: if holds { found.evidence.properties } else { Vec::new() },
+            skipping_run,
             missing_marks: if holds { missing } else { Vec::new() },
             settings: instance.settings().clone(),
             seconds: found.seconds,
@@ -219,4 +220,23 @@ impl AnyScenario {
             self.checked_by((&crate::stateright::search, false), (settings, &self.guide), options)?;
         Ok(report.difference(&found))
     }
+}
+
+/// The notes on what a pass does not cover.
+fn limits_of_pass(instance: &Instance, found: &SearchResult) -> Vec<String> {
+    let final_calls = found.evidence.final_calls.map(|skip| format!("in some runs {skip}"));
+    [final_calls, beyond_horizon(instance), idle_partitions(instance)]
+        .into_iter()
+        .flatten()
+        .chain(missing_faults(instance, &found.marks))
+        .chain(disabled(instance))
+        .chain(one_schedule(instance).filter(|_| !found.always_quiescent))
+        .collect()
+}
+
+/// The steps of a run to a final call without a result. There are none if the path of an
+/// abstraction is no run of the world.
+fn steps_of(instance: &Arc<Instance>, evidence: &SearchEvidence) -> Vec<String> {
+    let steps = instance.stored_steps(&evidence.skipping_run);
+    if !steps.is_empty() && trace::followed(instance, &steps).is_ok() { steps } else { Vec::new() }
 }

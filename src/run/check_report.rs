@@ -9,7 +9,7 @@ use crate::check::reduce::ReductionSummary;
 use crate::check::{CheckOutcome, CountedCopies, Search};
 use crate::trace::Trace;
 use crate::trace::feasible::Feasibility;
-use crate::world::{Expect, Finding, Settings};
+use crate::world::{Expect, FINAL_CALLS, Finding, PropertyEvidence, Settings, Unit};
 
 use super::agreement::Agreement;
 
@@ -53,6 +53,13 @@ pub struct Report {
     pub marks: BTreeSet<&'static str>,
     /// The marks that the scenario must cover, but that no run reached. They make a pass vacuous.
     pub missing_marks: Vec<&'static str>,
+    /// How often each property was evaluated and skipped, if no state violates one.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub evidence: Vec<PropertyEvidence>,
+    /// If a final call blocks or fails in some runs of a pass: the steps of a shortest such run.
+    /// They are empty if the search has found it only in an abstraction.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub skipping_run: Option<Vec<String>>,
     /// Whether the result is the one that the scenario expects.
     pub agreement: Agreement,
     /// The settings. JSON also has the released key `params`.
@@ -89,6 +96,34 @@ impl Report {
         Some(Trace { violation, property, cycle: self.cycle, ..file })
     }
 
+    /// The trace file of the [`skipping_run`](Self::skipping_run), if there is one.
+    pub fn skipping_trace(&self) -> Option<Trace> {
+        let steps = self.skipping_run.clone().filter(|steps| !steps.is_empty())?;
+        let file = Trace::new(&self.scenario, "check", &self.settings, steps);
+        Some(Trace { property: self.only_property.map(str::to_owned), ..file })
+    }
+
+    /// The counts of the properties that were skipped somewhere. Those with equal counts share one.
+    fn partly_evaluated(&self) -> Vec<String> {
+        let mut groups: Vec<(Vec<String>, String)> = Vec::new();
+        for PropertyEvidence { property, unit, counts, .. } in &self.evidence {
+            let (evaluated, total) = (counts.evaluated, counts.total());
+            let share = match unit {
+                _ if evaluated == total => continue,
+                Unit::Histories => {
+                    format!("on {evaluated} of {}", counted_as(total, "history", "histories"))
+                }
+                _ => format!("in {evaluated} of {}", counted(total, "state")),
+            };
+            let name = format!("\"{property}\"");
+            match groups.iter_mut().find(|(_, other)| *other == share) {
+                Some((names, _)) => names.push(name),
+                None => groups.push((vec![name], share)),
+            }
+        }
+        Vec::from_iter(groups.iter().map(|(names, share)| format!("{} {share}", names.join(", "))))
+    }
+
     /// Describes how this report differs from another engine's result in the same world, if both
     /// searches ended.
     pub fn difference(&self, other: &Report) -> Option<String> {
@@ -96,13 +131,18 @@ impl Report {
         // engine checks liveness properties, after it has visited every state.
         let mut reductions = self.reduction.iter().chain(&other.reduction);
         let counts_less = reductions.any(|it| it.reduce.dead());
+        let has_evidence = !self.evidence.is_empty() && !other.evidence.is_empty();
+        let is_unreduced = self.reduction.is_none() && other.reduction.is_none();
         let found = |report: &Report| {
             let Report { states, transitions, depth, marks, .. } = report;
             if report.exhausted && counts_less {
                 return format!("{} histories, {marks:?}", report.histories);
             }
             if report.exhausted {
-                return format!("{states} states, {transitions}, {depth}, {marks:?}");
+                let evaluated = (has_evidence && is_unreduced).then(|| report.partly_evaluated());
+                let evaluated = evaluated.into_iter().flatten().map(|it| format!(", {it}"));
+                let evaluated = String::from_iter(evaluated);
+                return format!("{states} states, {transitions}, {depth}, {marks:?}{evaluated}");
             }
             let property = report.verdict.violation().map(|violation| &violation.property);
             format!("{} {property:?}, {} actions", report.verdict.word(), report.trace.len())
@@ -138,7 +178,10 @@ pub(crate) fn agreement_of_check(expect: Expect, verdict: &CheckOutcome) -> Agre
 impl std::fmt::Display for Report {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let (verdict, agreement) = (self.verdict.word(), self.agreement);
-        writeln!(f, "{}: {verdict}{agreement} ({})", self.scenario, self.settings)?;
+        let skips =
+            self.skipping_run.as_ref().map(|_| format!(", some runs skip \"{FINAL_CALLS}\""));
+        let skips = skips.unwrap_or_default();
+        writeln!(f, "{}: {verdict}{skips}{agreement} ({})", self.scenario, self.settings)?;
         let violation = self.verdict.violation().map(Finding::to_string);
         if let Some(reason) = violation.or_else(|| self.verdict.reason()) {
             writeln!(f, "  {reason}")?;
@@ -148,6 +191,12 @@ impl std::fmt::Display for Report {
                 writeln!(f, "        the cycle begins here:")?;
             }
             writeln!(f, "  {n:>3}  {action}")?;
+        }
+        for (n, action) in self.skipping_run.iter().flatten().enumerate().skip(1) {
+            writeln!(f, "  {n:>3}  {action}")?;
+        }
+        if self.verdict == CheckOutcome::Holds {
+            self.partly_evaluated().iter().try_for_each(|it| writeln!(f, "  evaluated: {it}"))?;
         }
         for mark in &self.missing_marks {
             writeln!(f, "  never reached: {mark}")?;

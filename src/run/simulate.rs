@@ -12,8 +12,8 @@ use super::agreement::Agreement;
 use super::runner::Runner;
 use super::simulate_report::{Log, SeedFailure, SimulationReport, agreement_of_seeds};
 use super::vacuity::{
-    after_the_last_event, clocks_in_vain_in_runs, idle_partitions, little_happened, look_at_clocks,
-    missing_faults, switched_off, vacuous,
+    after_the_last_event, clocks_in_vain_in_runs, disabled, idle_partitions, little_happened,
+    look_at_clocks, missing_faults, one_schedule_of_seeds, vacuous,
 };
 use super::{Unsupported, fine_grained};
 
@@ -150,7 +150,8 @@ fn reported(
             let vacuous = vacuous(instance, &found);
             let mut notes = little_happened(instance, &found);
             notes.extend(found.skipped.iter().map(Skipped::to_string));
-            notes.extend(switched_off(instance));
+            notes.extend(disabled(instance));
+            notes.extend(one_schedule_of_seeds(instance));
             notes.retain(|_| vacuous.is_none());
             notes.extend(idle_partitions(instance));
             notes.extend(missing_faults(instance, &found.marks));

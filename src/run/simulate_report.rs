@@ -118,7 +118,7 @@ pub struct SimulationReport {
     pub violations: Vec<SeedFailure>,
     /// Seeds without a violation whose run was not checked in full: seed and reason.
     pub undecided: Vec<(u64, String)>,
-    /// The properties that had nothing to read in some of the runs without a violation.
+    /// The properties that were skipped in some of the runs without a violation.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub skipped: Vec<Skipped>,
     /// The scenario's liveness properties. A finite run can't violate them, so the simulator does
@@ -232,8 +232,11 @@ impl std::fmt::Display for SimulationReport {
             0 => String::new(),
             count => format!(", {count} undecided"),
         };
-        let skipped = self.skipped.iter().filter(|_| failed == 0);
-        let skipped = skipped.map(|it| format!(", {} skipped \"{}\"", it.runs, it.property));
+        let mut skipping: BTreeMap<&str, u64> = BTreeMap::new();
+        for skipped in self.skipped.iter().filter(|_| failed == 0) {
+            *skipping.entry(&skipped.property).or_default() += skipped.runs;
+        }
+        let skipped = skipping.iter().map(|(name, runs)| format!(", {runs} skipped \"{name}\""));
         let others = undecided + &String::from_iter(skipped);
         writeln!(f, "{scenario}: {failed} of {runs} failed{others}{agreement} ({settings})")?;
         for failure in self.violations.iter().take(5) {

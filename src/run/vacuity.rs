@@ -6,10 +6,12 @@ use std::sync::Arc;
 
 use seedbed_support::plural::counted;
 
+use crate::check::SearchEvidence;
 use crate::protocol::files::POWER_LOSS;
 use crate::simulate::{self, Simulation};
 use crate::world::{
-    Budget, Budgets, ClockUse, Instance, Kind, Partition, PartitionKind, Settings, Skip, refine,
+    Budget, Budgets, ClockUse, FINAL_CALLS, Instance, Kind, Partition, PartitionKind, Settings,
+    Skip, refine,
 };
 
 /// With fewer events on average, a run has only its start and one step.
@@ -20,22 +22,46 @@ pub(super) fn uncovered(mark: &str) -> String {
     format!("no run covers \"{mark}\"")
 }
 
-/// The reason for a vacuous pass in which a property had nothing to read.
-pub(super) fn never_evaluated(property: &str, skip: Skip) -> String {
-    format!("\"{property}\" is never evaluated, because {skip}")
+/// The reason for a vacuous pass in which a property was always skipped.
+fn never_evaluated(property: &str, skip: Skip) -> String {
+    match skip {
+        Skip::NoFinalResult => skip.to_string(),
+        _ => format!("\"{property}\" is never evaluated, because {skip}"),
+    }
 }
 
-/// A note for each property that the settings leave nothing to read.
-pub(super) fn switched_off(instance: &Instance) -> impl Iterator<Item = String> {
+/// That reason for a search. Another part of it finds a leads-to property that is never triggered.
+pub(super) fn always_skipped(evidence: &SearchEvidence) -> Option<String> {
+    let properties = evidence.properties.iter();
+    let skipped = properties.filter_map(|it| Some((it.property, it.counts.always_skipped()?)));
+    let mut skipped = skipped.chain(evidence.final_calls.map(|skip| (FINAL_CALLS, skip)));
+    let (property, skip) =
+        skipped.find(|(_, skip)| !matches!(skip, Skip::NotTriggered | Skip::MissingFinalResult))?;
+    Some(never_evaluated(property, skip))
+}
+
+/// That reason for seeds. They may have skipped one property for several reasons.
+fn skipped_by_all(found: &Simulation) -> Option<String> {
+    let wholly = || found.skipped.iter().filter(|it| it.reason != Skip::MissingFinalResult);
+    wholly().find_map(|first| {
+        let same = || wholly().filter(|other| other.property == first.property);
+        let is_all = same().map(|it| it.runs).sum::<u64>() >= found.seeds.end - found.seeds.start;
+        let reason = same().map(|it| it.reason).max().filter(|_| is_all)?;
+        Some(never_evaluated(&first.property, reason))
+    })
+}
+
+/// A note for each property that the settings disable.
+pub(super) fn disabled(instance: &Instance) -> impl Iterator<Item = String> {
     instance.properties.iter().filter_map(|property| {
-        let setting = instance.switches_off(property.kind)?;
+        let setting = instance.disables(property.kind)?;
         Some(format!("\"{}\" is not evaluated with {setting}", property.name))
     })
 }
 
 /// The reason for a vacuous pass in which that is so for all properties.
-pub(super) fn all_switched_off(instance: &Instance) -> Option<String> {
-    switched_off(instance).next().filter(|_| instance.properties_in_force().next().is_none())
+pub(super) fn all_disabled(instance: &Instance) -> Option<String> {
+    disabled(instance).next().filter(|_| instance.enabled_properties().next().is_none())
 }
 
 /// Names the kinds of partition of a world that cut none of its links, if it has such kinds.
@@ -121,6 +147,14 @@ pub(super) fn one_schedule(instance: &Instance) -> Option<String> {
     })
 }
 
+/// What seeds lack if a property is judged at quiescence.
+pub(super) fn one_schedule_of_seeds(instance: &Instance) -> Option<String> {
+    instance.properties.iter().any(|property| property.kind == Kind::Quiescent).then(|| {
+        "quiescence was sought on one schedule after each run; `check` tries every fair one"
+            .to_owned()
+    })
+}
+
 /// Says so if seeds have judged the quiescent state with stopped clocks, and that may matter.
 pub(super) fn after_the_last_event(instance: &Instance) -> Option<String> {
     let judges_rest = instance.properties.iter().any(|property| property.kind == Kind::Quiescent);
@@ -150,9 +184,7 @@ pub(super) fn vacuous(instance: &Instance, found: &Simulation) -> Option<String>
         return Some(reason);
     }
     let runs = found.seeds.end - found.seeds.start;
-    let never = found.skipped.iter().find(|skipped| skipped.runs == runs);
-    let never = never.map(|skipped| never_evaluated(&skipped.property, skipped.reason));
-    if let Some(reason) = never.or_else(|| all_switched_off(instance)) {
+    if let Some(reason) = skipped_by_all(found).or_else(|| all_disabled(instance)) {
         return Some(reason);
     }
     // A single seed is not expected to reach every mark or to have a fault.

@@ -13,7 +13,7 @@ use crate::world::panics::catch;
 use crate::world::refine::{RefinedPath, refined_path};
 use crate::world::{
     AtQuiescence, Budget, Budgets, CALLS_RETURN, Cause, Digest, Evaluator, Finding, Instance,
-    Prospect, System, World,
+    Prospect, RunEvidence, System, World,
 };
 
 use super::ClusterRun;
@@ -48,7 +48,6 @@ pub fn hosted(instance: &Arc<Instance>, seed: u64) -> Run {
     };
     if let Ok(refined) = refined_path(&world, &log) {
         run.outcomes = outcomes(world.machine(), &refined.world.system);
-        run.skipped = refined.world.system.skipped_by_run();
         check(&refined, &end, &mut run);
     }
     if run.finding.is_none() && !instance.may_block && !finished {
@@ -77,6 +76,8 @@ fn check(refined: &RefinedPath, end: &End, run: &mut Run) {
     let evaluator = Evaluator::new(&run.world);
     let start = World::initial_with(&run.world, &refined.path[0].choices);
     let (mut world, _) = start.expect("a refined path begins with a start");
+    let mut evidence = RunEvidence::default();
+    evidence.note_nodes(&world.system);
     run.finding = check_state(&evaluator, &world.system, None);
     for action in &refined.path[1..] {
         if run.finding.is_some() {
@@ -89,11 +90,13 @@ fn check(refined: &RefinedPath, end: &End, run: &mut Run) {
                 *run.faults.entry(mark.name).or_default() += 1;
             }
         }
+        evidence.note_nodes(&world.system);
         run.finding = check_state(&evaluator, &world.system, action.node());
     }
     if run.finding.is_none() {
         run.finding = evaluator.history(run.world.machine(), &world.system.history);
     }
+    run.skipped = evidence.skipped(&world.system, &|n| evaluator.evaluations(n));
     if evaluator.undecided() > 0 {
         run.undecided = Some(GAVE_UP.to_owned());
     }

@@ -6,19 +6,18 @@ mod step;
 
 use std::any::Any;
 use std::fmt::Debug;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use seedbed_engine::model::{
     Condition, Definition, Erased, Evaluation, Handlers, Interning, LiveNodes, NodeState, Sent,
     States, Step, Table, Values, downcast,
 };
 
-use crate::judge::Verdict;
 use crate::library::probe::Probe;
 use crate::protocol::{Checkable, Chooser, Circumstances, NodeId, Protocol, Shown, notes};
 use crate::world::panics::{Author, by};
 use crate::world::second_judge::SecondJudge;
-use crate::world::{self, Caller, Msg, Op, Ret, Sort, State, StepContext, digest_of};
+use crate::world::{self, Caller, Judged, Msg, Op, Ret, Sort, State, StepContext, digest_of};
 
 use super::monitor::Watches;
 use super::{Client, Event, Liveness, Node, Property, Record, Scenario, System};
@@ -233,11 +232,14 @@ impl<P: Protocol> Handlers for Typed<P> {
         values: &Values,
         history: &world::Record,
         second: Option<&SecondJudge>,
-    ) -> Verdict {
+    ) -> Judged {
         let Property::History(name, _, judge) = &self.scenario.properties[property] else {
             unreachable!("no other property judges histories")
         };
-        by(Author::Property(name), || judge(&Record::new(history, values, second)))
+        let (skip, mut record) = (OnceLock::new(), Record::new(history, values, second));
+        record.skip = Some(&skip);
+        let verdict = by(Author::Property(name), || judge(&record));
+        Judged::new(verdict, skip.get().copied())
     }
 
     fn shown(&self, sort: Sort, value: &dyn Any) -> Option<Shown> {

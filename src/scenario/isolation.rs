@@ -9,7 +9,7 @@ use crate::judge::search::Limits;
 use crate::judge::transactions::{self, Anomaly, Finding, History, Keys, MODELS, Model};
 use crate::judge::{BUDGET, Core, Need, Verdict};
 use crate::protocol::{CallId, Protocol};
-use crate::world::HistoryForm;
+use crate::world::{HistoryForm, Skip};
 
 use super::{Property, Record, Scenario};
 
@@ -97,7 +97,9 @@ impl<P: Protocol> Scenario<P> {
                 invoked: entry.invoked,
                 returned: entry.returned,
             });
-            judge(level, record.form(), &Vec::from_iter(calls))
+            let calls = Vec::from_iter(calls);
+            record.note_skip((!calls.iter().any(Transaction::has_read)).then_some(Skip::NoRead));
+            judge(level, record.form(), &calls)
         };
         self.property(Property::History(level.name, form, Arc::new(judge_record)))
     }
@@ -121,6 +123,14 @@ struct Transaction {
     micro_ops: Vec<MicroOp>,
     invoked: u32,
     returned: Option<u32>,
+}
+
+impl Transaction {
+    /// Whether it has committed with a read.
+    fn has_read(&self) -> bool {
+        let is_read = |op: &MicroOp| matches!(op, MicroOp::Read { .. } | MicroOp::ReadList { .. });
+        self.returned.is_some() && self.micro_ops.iter().any(is_read)
+    }
 }
 
 /// The invocation or the commit of a transaction. In one epoch, all invocations come first.

@@ -7,11 +7,11 @@ use std::sync::Arc;
 use seedbed_support::sorting::CompactSort;
 
 use crate::judge::history::{self, Call, History};
-use crate::judge::object::Object;
+use crate::judge::object::{AbstractOp, Object};
 use crate::judge::{Assumptions, BUDGET, Calls, Model, Need, Verdict, linearizable, model_named};
 use crate::protocol::{Protocol, notes};
 use crate::world::second_judge::Order;
-use crate::world::{self, CALLS_RETURN, HistoryForm, Kind, NO_ORDER};
+use crate::world::{self, CALLS_RETURN, HistoryForm, Kind, NO_ORDER, Skip};
 
 use super::monitor::Fold;
 use super::{Event, Monitor, Node, Record, System, Watch};
@@ -173,6 +173,7 @@ impl<P: Protocol> Property<P> {
                 return Verdict::NotApplicable(missing);
             }
             let (history, places) = to_history(record, &as_object, |_| None);
+            record.note_skip(without_read(&object, &history));
             let mut verdict = linearizable(&object, &history, BUDGET);
             if let Some(second) = record.second_judge {
                 second.compare(&object, &history, Order::RealTime, &verdict);
@@ -239,11 +240,15 @@ impl<P: Protocol> Property<P> {
             let (history, places) = to_history(record, &as_object, &label);
             let synchronised = history.calls().iter().any(|c| c.sync.is_some() && c.ret.is_some());
             if needs_labels && !synchronised {
+                record.note_skip(Some(Skip::NoSynchronisation));
                 return Verdict::holds("labels", "Nothing has synchronised yet.");
             }
             let untimed = record.form() != HistoryForm::RealTime;
             let given = Assumptions { untimed, ..Assumptions::default() };
-            let verdict = model.judge(&Calls::new(&object, &history, given), BUDGET);
+            let calls = Calls::new(&object, &history, given);
+            let verdict = model.judge(&calls, BUDGET);
+            let ignores_reads = || model.vacuity(&calls).map(|_| Skip::NoUndisturbedRead);
+            record.note_skip(without_read(&object, &history).or_else(ignores_reads));
             if let Some((second, order)) = record.second_judge.zip(total_order(model)) {
                 second.compare(&object, &history, order, &verdict);
             }
@@ -314,6 +319,13 @@ fn total_order(model: &Model) -> Option<Order> {
         "sequential" => Some(Order::Program),
         _ => None,
     }
+}
+
+/// The reason to skip a history in which only writes have returned.
+fn without_read<O: Object>(object: &O, history: &History<O::Op, O::Ret>) -> Option<Skip> {
+    let returned = history.calls().iter().filter(|call| call.ret.is_some());
+    let mut ops = returned.map(|call| object.abstract_op(&call.op, call.ret.as_ref()));
+    ops.all(|op| matches!(op, AbstractOp::Write(_) | AbstractOp::Put(_))).then_some(Skip::NoRead)
 }
 
 /// Converts a world's history to a history for the judges. Each epoch becomes two points in time:

@@ -2,6 +2,7 @@
 
 use std::marker::PhantomData;
 use std::ops::Deref;
+use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -9,7 +10,7 @@ use seedbed_engine::model::{Interned, States, Values, downcast};
 
 use crate::protocol::{CallId, NodeId, Outcome, Protocol};
 use crate::world::second_judge::SecondJudge;
-use crate::world::{self, HistoryForm};
+use crate::world::{self, HistoryForm, Skip};
 
 use super::Node;
 use super::monitor::Watches;
@@ -38,6 +39,8 @@ pub struct Record<'a, P: Protocol> {
     values: &'a Values,
     /// The checker that must confirm verdicts on this history.
     pub(super) second_judge: Option<&'a SecondJudge>,
+    /// Where a judge says why it has nothing to compare.
+    pub(super) skip: Option<&'a OnceLock<Skip>>,
     protocol: PhantomData<fn(P) -> P>,
 }
 
@@ -163,7 +166,14 @@ impl<'a, P: Protocol> Record<'a, P> {
         values: &'a Values,
         second_judge: Option<&'a SecondJudge>,
     ) -> Self {
-        Record { plain, values, second_judge, protocol: PhantomData }
+        Record { plain, values, second_judge, skip: None, protocol: PhantomData }
+    }
+
+    /// Notes why the judge has nothing to compare in this history, if that is so.
+    pub(super) fn note_skip(&self, skip: Option<Skip>) {
+        if let Some((noted, skip)) = self.skip.zip(skip) {
+            noted.get_or_init(|| skip);
+        }
     }
 
     /// The form in which the history is recorded.

@@ -23,14 +23,16 @@ use stateright::{Checker, HasDiscoveries, Model, Path, Property as Expectation};
 
 use crate::check::reduce::Reduce;
 use crate::check::space::Space;
-use crate::check::{CheckOptions, CheckOutcome, Checked, Search, SearchResult, Stop, passes};
+use crate::check::{
+    CheckOptions, CheckOutcome, Checked, Search, SearchEvidence, SearchResult, Stop, passes,
+};
 use crate::process::{self, Progress};
 use crate::protocol::NodeId;
 use crate::released::replay::current_path;
 use crate::trace::evidence::Evidence;
 use crate::trace::{point_of_no_return, svg};
 use crate::world::{
-    Action, Evaluator, Finding, Instance, Kind, NodeNames, Transition, Wording, World,
+    Action, Evaluations, Evaluator, Finding, Instance, Kind, NodeNames, Transition, Wording, World,
 };
 
 /// Whether a property holds in a state. stateright takes only functions without captures, so there
@@ -57,6 +59,8 @@ pub struct WorldModel {
     space: Space,
     evaluator: Evaluator,
     marks: Mutex<BTreeSet<&'static str>>,
+    /// For each property, its counts in the states so far.
+    evaluations: Mutex<Vec<Evaluations>>,
     found: Mutex<Option<Finding>>,
     latch: bool,
     latched: AtomicBool,
@@ -124,6 +128,7 @@ impl WorldModel {
             space: Space::new(instance),
             evaluator: Evaluator::new(instance),
             marks: Mutex::default(),
+            evaluations: Mutex::new(vec![Evaluations::default(); instance.properties.len()]),
             found: Mutex::default(),
             latch: true,
             latched: AtomicBool::new(false),
@@ -187,11 +192,26 @@ impl WorldModel {
         world
     }
 
+    /// The counts of each property, after a search without a violation.
+    fn evidence(&self) -> SearchEvidence {
+        let (instance, in_states) = (&self.space.instance, self.evaluations.lock());
+        let in_states = in_states.expect("nothing here panics");
+        let properties = instance.evidence(&mut |n| match instance.properties[n].kind {
+            Kind::History => self.evaluator.evaluations(n),
+            _ => in_states[n].clone(),
+        });
+        SearchEvidence { properties, ..SearchEvidence::default() }
+    }
+
     fn is_safe(&self, world: &World) -> bool {
         if self.latched.load(Ordering::Acquire) || self.stop.load(Ordering::Relaxed) {
             return true;
         }
         let Some(violation) = self.evaluator.examine(world) else {
+            let mut evaluations = self.evaluations.lock().expect("nothing here panics");
+            for (property, counts) in evaluations.iter_mut().enumerate() {
+                counts.count(world.system.skips(property), 1);
+            }
             if self.latch && self.evaluator.doubt().is_some() {
                 self.stop.store(true, Ordering::Relaxed);
             }
@@ -374,7 +394,9 @@ fn confirmed(space: &Space, found: SearchResult, options: CheckOptions) -> Searc
             return SearchResult { verdict: ours.verdict, trace: ours.trace, ..found };
         }
         CheckOutcome::Holds | CheckOutcome::Vacuous { .. } if ours.states == found.states => {
-            return SearchResult { unevaluated: ours.unevaluated, ..found };
+            let evidence =
+                SearchEvidence { properties: found.evidence.properties, ..ours.evidence };
+            return SearchResult { evidence, ..found };
         }
         CheckOutcome::Incomplete { reason } => reason,
         CheckOutcome::Violated(violation) => Stop::Undecided(format!(
@@ -440,7 +462,7 @@ fn conclude(
         liveness: None,
         drops_resends: false,
         always_quiescent: false,
-        unevaluated: None,
+        evidence: if exhausted { model.evidence() } else { SearchEvidence::default() },
         seconds: begin.elapsed().as_secs_f64(),
         marks: model.marks.lock().expect("nothing here panics").clone(),
         trace,

@@ -41,6 +41,9 @@ pub fn check_after(
     }
     let mut found = check(&Arc::new(guided));
     found.marks.extend(worlds[..=last].iter().flat_map(|it| &it.waiting.marks).map(|it| it.1.name));
+    if !found.evidence.skipping_run.is_empty() {
+        found.evidence.skipping_run.splice(..1, run[..=last].iter().cloned());
+    }
     found.depth += last;
     found.cycle = found.cycle.map(|cycle| cycle + last);
     match (&mut found.verdict, unjudged) {

@@ -81,7 +81,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::world::{Instance, Skip, Transition};
+use crate::world::{Instance, Transition};
 
 use reduce::{InjectedBug, Reduce, ReductionSummary};
 
@@ -90,7 +90,7 @@ pub use crate::released::checking::search;
 pub use crate::released::checking::{Checked, Verdict, check, check_with};
 pub use outcome::{CheckOutcome, Stop};
 #[doc(hidden)]
-pub use search::search_space;
+pub use search::{SearchEvidence, search_space};
 
 /// The model checker and the search order to use.
 #[doc(alias = "engine")]
@@ -258,8 +258,8 @@ pub struct SearchResult {
     /// Whether the liveness search dropped a retransmission because an equal message was in flight:
     /// see [`Settings::resends`](field@crate::world::Settings::resends).
     pub drops_resends: bool,
-    /// The first property that a pass has evaluated in no state, and why.
-    pub unevaluated: Option<(&'static str, Skip)>,
+    /// What a search without a violation has tested.
+    pub evidence: SearchEvidence,
     /// Whether every fair run is shown to become quiescent, and not only one from each state.
     pub always_quiescent: bool,
     /// The number of distinct histories that were checked.

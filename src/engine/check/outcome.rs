@@ -107,6 +107,18 @@ pub enum Stop {
     /// A FIFO queue is long, in a search that watches for that.
     #[error("a FIFO link has many equal messages")]
     LongQueue,
+    /// Ever more messages are in flight on a link, in a search that brings each of its states to
+    /// quiescence.
+    #[error(
+        "the messages in flight from n{from} to n{to} grow without bound, so the search has no \
+         end: bound the retransmissions and the replies to replies"
+    )]
+    UnboundedMessages {
+        /// The number of the sender.
+        from: u8,
+        /// The number of the receiver.
+        to: u8,
+    },
     /// The search has not entered the states with more repeatable messages than this.
     #[error(
         "some states have too many repeatable messages: more than {0}, or many copies of messages \

@@ -5,11 +5,11 @@ use std::any::Any;
 use std::fmt::Debug;
 use std::sync::{Arc, Mutex};
 
-use seedbed_checkers::verdict::Verdict as HistoryVerdict;
-
 use crate::protocol::{Chooser, Circumstances, NodeId, Retries, Shown};
 use crate::world::second_judge::SecondJudge;
-use crate::world::{Caller, Event, Input, Op, Record, Running, Sort, State, StepContext, System};
+use crate::world::{
+    Caller, Event, Input, Judged, Op, Record, Running, Sort, State, StepContext, System,
+};
 
 use super::table::Erased;
 use super::values::{Sent, Values};
@@ -134,7 +134,7 @@ pub trait Handlers: Any + Send + Sync {
         values: &Values,
         history: &Record,
         second: Option<&SecondJudge>,
-    ) -> HistoryVerdict;
+    ) -> Judged;
 
     /// A value as the protocol shows it to people; `None` for the monitors.
     fn shown(&self, sort: Sort, value: &dyn Any) -> Option<Shown>;

@@ -12,8 +12,8 @@ use crate::released_steps;
 use crate::world::panics::{Author, by, catch};
 use crate::world::second_judge::SecondJudge;
 use crate::world::{
-    Caller, Disk, Event, FaultTimer, Input, Kind, Lane, Machine, Model, Monitors, Msg, Op, Record,
-    Running, Sort, State, StepContext, System, Timer, many_later_times, take_remarks,
+    Caller, Disk, Event, FaultTimer, Input, Judged, Kind, Lane, Machine, Model, Monitors, Msg, Op,
+    Record, Running, Sort, State, StepContext, System, Timer, many_later_times, take_remarks,
 };
 
 use super::clock::{Clock, LATER, have_same_outline};
@@ -283,7 +283,7 @@ impl Machine for Interned {
     }
 
     fn judge(&self, property: usize, history: &Record) -> HistoryVerdict {
-        self.handlers.judge(property, &self.values, history, None)
+        self.judged(property, history, None).verdict
     }
 
     fn judge_twice(
@@ -292,7 +292,11 @@ impl Machine for Interned {
         history: &Record,
         second: &SecondJudge,
     ) -> HistoryVerdict {
-        self.handlers.judge(property, &self.values, history, Some(second))
+        self.judged(property, history, Some(second)).verdict
+    }
+
+    fn judged(&self, property: usize, history: &Record, second: Option<&SecondJudge>) -> Judged {
+        self.handlers.judge(property, &self.values, history, second)
     }
 
     fn show(&self, sort: Sort, n: u32) -> String {

@@ -10,9 +10,10 @@ use seedbed_checkers::verdict::Verdict as HistoryVerdict;
 use crate::protocol::connections::Notice;
 use crate::protocol::{Chooser, Circumstances, Layers, NodeId, Retries};
 use crate::world::panics::{Author, by};
+use crate::world::second_judge::SecondJudge;
 use crate::world::{
-    Caller, Disk, Event, FaultTimer, Input, Lane, Machine, Model, Monitors, Msg, Op, Record,
-    Running, Sort, State, StepContext, System, Timer,
+    Caller, Disk, Event, FaultTimer, Input, Judged, Lane, Machine, Model, Monitors, Msg, Op,
+    Record, Running, Sort, State, StepContext, System, Timer,
 };
 use crate::{delegate, released_steps};
 
@@ -125,6 +126,7 @@ impl Machine for Live {
         fn choose_call(caller: &Caller, chooser: &mut Chooser) -> Option<(NodeId, Op)>;
         fn is_rare(timer: Timer) -> bool;
         fn judge(property: usize, history: &Record) -> HistoryVerdict;
+        fn judged(property: usize, history: &Record, second: Option<&SecondJudge>) -> Judged;
     }
 
     // On FIFO links, equal messages have equal numbers, so these are interned.

@@ -11,8 +11,8 @@ use crate::protocol::named_fault::FaultId;
 use crate::protocol::{Chance, Chooser, NodeId};
 use crate::world::panics::catch;
 use crate::world::{
-    Budget, Digest, Evaluator, Finding, InFlight, Instance, Kind, Machine, Prospect, Settings,
-    Skip, Status, StepContext, System, Transition, TransitionKind,
+    Budget, Digest, Evaluator, Finding, InFlight, Instance, Kind, Machine, Prospect, RunEvidence,
+    Settings, Skip, Status, StepContext, System, Transition, TransitionKind,
 };
 
 use super::faults::{Plan, Window};
@@ -53,7 +53,7 @@ pub struct Run {
     pub finding: Option<Finding>,
     /// Why the run is undecided, if it is. This matters only if there is no violation.
     pub undecided: Option<String>,
-    /// The properties that had nothing to read in this run, each with the reason.
+    /// The properties that this run has skipped, each with the reason.
     #[doc(hidden)]
     pub skipped: Vec<(&'static str, Skip)>,
     /// The number of faults of each kind.
@@ -257,6 +257,7 @@ struct Simulator {
     faults: ChaCha8Rng,
     processes: ChaCha8Rng,
     evaluator: Evaluator,
+    evidence: RunEvidence,
     digest: Digest,
     handled: u64,
     /// How many events happened since time last passed.
@@ -316,6 +317,7 @@ impl Simulator {
             faults,
             processes: Stream::Clients.of(seed),
             evaluator: Evaluator::new(instance),
+            evidence: RunEvidence::default(),
             digest: Digest::default(),
             handled: 0,
             at_once: 0,
@@ -428,6 +430,7 @@ impl Simulator {
     /// anything else happens.
     fn start(&mut self) {
         self.happen(TransitionKind::Start);
+        self.evidence.note_nodes(&self.system);
         // A crash in a first boot is a choice of the start.
         if self.system.budgets().crashes < self.instance.budgets().crashes {
             self.count(Budget::Crashes.words());
@@ -589,6 +592,7 @@ impl Simulator {
 
     fn boot(&mut self, node: NodeId, kind: TransitionKind) {
         self.rare_step(node, kind);
+        self.evidence.note_nodes(&self.system);
         self.queue.unpark();
     }
 }

@@ -1,4 +1,4 @@
-//! The runs in which a property had nothing to read.
+//! The runs that skip a property.
 
 use std::fmt;
 

@@ -54,9 +54,9 @@ pub use base::{
     Numbered, Op, Property, Ret, Sort, State, Timer, WELL_FORMED, digest_of, keep_copies, panics,
     repeated, timelock, with_answers,
 };
-pub use properties::Skip;
 #[doc(hidden)]
-pub use properties::{AtQuiescence, Evaluator, no_time_passed};
+pub use properties::{AtQuiescence, Evaluator, RunEvidence, no_time_passed};
+pub use properties::{Evaluations, FINAL_CALLS, PropertyEvidence, Unit};
 #[doc(hidden)]
 pub use quiescence::{Effort, Prospect, ROUNDS_TO_SETTLE, Restless, Time, Work, unanswered_calls};
 pub(crate) use quiescence::{Interpreter, MissingFinalCalls, Point, Settling, Uncached};
@@ -78,6 +78,10 @@ pub use step::{
     EffectSink, Event, Input, Lane, PacketKind, Refused, StepContext, StepEffect, Tearing,
     Transition, TransitionKind,
 };
+pub(crate) use system::FinalResult;
+#[doc(hidden)]
+pub use system::Judged;
+pub use system::Skip;
 #[doc(hidden)]
 pub use system::{
     Caller, Client, ClockUse, Entry, FaultTimer, FinalCall, Machine, Model, Node, PageCache, Part,

@@ -12,7 +12,7 @@ use crate::run::simulate_report::Log;
 use crate::simulate::{Scheduler, bounded_walk};
 use crate::trace::Trace;
 use crate::trace::shrink::ShrinkOptions;
-use crate::world::{Ignored, Instance, Kind};
+use crate::world::{Ignored, Instance};
 
 use super::{Check, FIRST_SEARCH, Outcome, confirms};
 
@@ -138,10 +138,5 @@ fn without_ending(instance: &Instance) -> Arc<Instance> {
     if instance.has_final_phase() {
         settings.final_phase = Some(false);
     }
-    let mut unjudged = instance.with_settings(settings);
-    // Only a monitor can violate a property of events, and these have none.
-    for property in unjudged.properties.iter_mut().filter(|it| it.kind == Kind::Quiescent) {
-        property.kind = Kind::Events;
-    }
-    Arc::new(unjudged)
+    Arc::new(instance.with_settings(settings).without_quiescent_properties())
 }

@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use crate::check::space::{Queues, Space};
 use crate::check::{CheckOptions, CheckOutcome, CountedCopies, SearchResult, Stop};
-use crate::world::{Instance, Kind, Liveness, World};
+use crate::world::{Instance, Liveness, World};
 
 use super::common::{self, STATES_AHEAD, Search};
 
@@ -79,11 +79,8 @@ fn with_whole_runs(
     if !covering.has_standing || !has_whole_runs {
         return covering;
     }
-    // The quiescent states are judged already. Only a monitor can violate a property of events.
-    let mut whole_runs = Instance::clone(instance);
-    for property in whole_runs.properties.iter_mut().filter(|it| it.kind == Kind::Quiescent) {
-        property.kind = Kind::Events;
-    }
+    // The quiescent states are judged already.
+    let whole_runs = Instance::clone(instance).without_quiescent_properties();
     let SearchResult { verdict, states, transitions, trace, cycle, seconds, .. } =
         bounded(&Arc::new(whole_runs), options, search);
     let liveness =

@@ -90,7 +90,11 @@ impl Search<'_> {
     }
 
     /// The first of the shortest paths to one of these states of one level.
-    fn shortest(&mut self, level: usize, goals: HashSet<Vec<u8>>) -> Option<Vec<Transition>> {
+    pub(super) fn shortest(
+        &mut self,
+        level: usize,
+        goals: HashSet<Vec<u8>>,
+    ) -> Option<Vec<Transition>> {
         let (space, mut canonicalizer) =
             (&self.shared.space, self.workers[0].next.canonicalizer.twin());
         let steps = |world: Option<&World>| -> Vec<_> {

@@ -1,9 +1,12 @@
 //! One search: the loop over its levels, which finds the violations in each of them.
 //!
-//! After the last level come the `zeno` states and the properties of `whole_runs`. The `conclusion`
-//! has the verdict and the counterexample.
+//! After the last level come the `zeno` states, the properties of `whole_runs`, and the `evidence`
+//! of a pass. The `conclusion` has the verdict and the counterexample.
 
 mod conclusion;
+mod evidence;
+mod pile_up;
+mod states;
 mod whole_runs;
 mod zeno;
 
@@ -30,12 +33,14 @@ use super::reduce::judges_rest;
 use super::scale::link::Scale;
 use super::scale::peers::{self, Peers};
 use super::space::{Queues, Space};
-use super::state::ids::id_at;
 use super::state::shared::Shared;
 use super::worker::Worker;
 use super::{CheckOptions, CheckOutcome, SearchResult, passes};
 use conclusion::{Conclusion, Levels};
+use pile_up::Inboxes;
 use whole_runs::UNCHECKED;
+
+pub use evidence::SearchEvidence;
 
 /// A search that watches FIFO links stops at a queue with so many equal messages.
 const COPIES_WATCHED: usize = 8;
@@ -63,8 +68,7 @@ struct Search<'a> {
     represented: Counts,
     /// The initial states.
     starts: Vec<World>,
-    /// For each node, how many of its local states have been tested for a long queue.
-    locals_watched: Vec<usize>,
+    inboxes: Inboxes,
     /// Whether every state was explored.
     exhausted: bool,
 }
@@ -127,7 +131,7 @@ fn search_once(
         },
         represented: Counts::default(),
         starts,
-        locals_watched: vec![0; shared.layout.nodes],
+        inboxes: Inboxes::default(),
         exhausted: false,
     };
     let levels = search.run(options);
@@ -137,9 +141,9 @@ fn search_once(
     }
     let depth = search.bfs.depth();
     // This comes first, because the conclusion may discard the states.
-    let scanned = matches!(levels, Levels::AllSafe).then(|| search.unevaluated());
-    let (levels, unevaluated) = match scanned.unwrap_or(Ok(None)) {
-        Ok(unevaluated) => (levels, unevaluated),
+    let scanned = matches!(levels, Levels::AllSafe).then(|| search.evidence());
+    let (levels, evidence) = match scanned.transpose() {
+        Ok(evidence) => (levels, evidence),
         Err(stop) => (Levels::Stopped(stop.explained(&format!("{UNCHECKED}: "), "")), None),
     };
     let Conclusion { verdict, trace, cycle } = search.conclusion(levels, options);
@@ -161,7 +165,7 @@ fn search_once(
         liveness: None,
         drops_resends: search.resends.drops_resends,
         always_quiescent,
-        unevaluated,
+        evidence: evidence.unwrap_or_default(),
         seconds: 0.0,
         marks: search.marks,
         trace,
@@ -232,7 +236,8 @@ impl Search<'_> {
                 return Levels::Stopped(reason);
             }
             let is_done = !self.peers.scale.all(self.bfs.is_done()).contains(&false);
-            let queue = if is_done { None } else { self.endless_queue() };
+            let mut is_endless = || self.endless_queue().or_else(|| self.pile_up(by_fingerprint));
+            let queue = if is_done { None } else { is_endless() };
             let obstacle = || Some(Stop::Undecided(self.proof_only_obstacle(is_done)?.to_owned()));
             if let Some(reason) = queue.or_else(obstacle) {
                 return Levels::Stopped(reason);
@@ -276,13 +281,7 @@ impl Search<'_> {
         } else if scale.all(shared.has_endless_queue.load(Ordering::Relaxed)).contains(&true) {
             return Some(Stop::EndlessQueue);
         }
-        let mut is_long = false;
-        for (node, watched) in self.locals_watched.iter_mut().enumerate() {
-            let locals = &shared.locals(node).locals;
-            let mut new = std::mem::replace(watched, locals.count())..locals.count();
-            is_long |= new.any(|local| locals.get(id_at(local)).has_copies(COPIES_WATCHED));
-        }
-        scale.all(is_long).contains(&true).then_some(Stop::LongQueue)
+        (self.fullest_inboxes().0 >= COPIES_WATCHED).then_some(Stop::LongQueue)
     }
 
     /// Why the proof-only reduction proves nothing in this world, if the search has shown that.

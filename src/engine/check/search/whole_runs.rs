@@ -3,8 +3,6 @@
 //! Each process goes through its own states, wherever they are stored, and the searches of
 //! `liveness` compute what follows them. The processes then decide together.
 
-use std::collections::HashSet;
-
 use crate::check::bfs::Bfs;
 use crate::check::expand::conditions::ConditionCache;
 use crate::check::liveness::answers::StuckStates;
@@ -15,61 +13,17 @@ use crate::check::liveness::lasso::{self, Lasso};
 use crate::check::liveness::on_the_fly::DepthFirst;
 use crate::check::scale::link::Scale;
 use crate::check::space::Livelock;
-use crate::check::state::shared::{MARKS_MAX, Shared};
+use crate::check::state::shared::MARKS_MAX;
 use crate::check::{CheckOptions, CheckOutcome, Stop};
-use crate::world::{Liveness, Skip, unanswered_calls};
+use crate::world::{Liveness, unanswered_calls};
 
 use super::conclusion::{Conclusion, incomplete};
+use super::states::States;
 use super::{Search, search_once};
 
 /// How the reason begins if a limit ends the search here.
 pub(super) const UNCHECKED: &str =
     "safety holds in every state; liveness and deadlock were not checked";
-
-/// The stored states of all processes.
-#[derive(Clone, Copy)]
-struct States<'s> {
-    shared: &'s Shared,
-    bfs: &'s Bfs,
-    scale: &'s Scale,
-}
-
-impl States<'_> {
-    /// Whether any state passes a test, which gets the packed state and its level.
-    fn any(self, mut test: impl FnMut(&[u8], usize) -> Result<bool, Stop>) -> Result<bool, Stop> {
-        let mut own = Ok(false);
-        for level in 0..self.bfs.depth() {
-            own = self.any_own(level, |packed| test(packed, level));
-            if own != Ok(false) {
-                break;
-            }
-        }
-        self.in_any_process(own)
-    }
-
-    /// Whether any of this process's states of one level passes a test.
-    fn any_own(
-        self,
-        level: usize,
-        mut test: impl FnMut(&[u8]) -> Result<bool, Stop>,
-    ) -> Result<bool, Stop> {
-        self.shared.within_budget(0)?;
-        for packed_states in self.bfs.level(level) {
-            for packed in self.shared.layout.each(&packed_states) {
-                if test(packed)? {
-                    return Ok(true);
-                }
-            }
-        }
-        // States that could not be read from the disk were not tested.
-        self.bfs.store.failure().map(Stop::Io).map_or(Ok(false), Err)
-    }
-
-    /// Combines the answers of all processes. The first error counts before any answer.
-    fn in_any_process(self, own: Result<bool, Stop>) -> Result<bool, Stop> {
-        self.scale.all(own).into_iter().try_fold(false, |any, answer| Ok(any | answer?))
-    }
-}
 
 impl From<Lasso> for Conclusion {
     fn from(Lasso { violation, trace, cycle }: Lasso) -> Self {
@@ -116,31 +70,6 @@ impl Search<'_> {
             }
         }
         Ok(Conclusion::without_path(CheckOutcome::Holds))
-    }
-
-    /// The first property that no state gives anything to read, and why. The first such state ends
-    /// the scan, so this seldom takes long.
-    pub(super) fn unevaluated(&mut self) -> Result<Option<(&'static str, Skip)>, Stop> {
-        let shared = self.shared;
-        let states = States { shared, bfs: &self.bfs, scale: self.peers.scale };
-        let (tables, mut state) = (self.workers[0].tables(), shared.layout.vector());
-        let (start, mut kinds) = (&self.starts[0].system, Vec::new());
-        for property in shared.instance.properties_in_force() {
-            let Some(skip) = start.skips(property.kind).filter(|_| !kinds.contains(&property.kind))
-            else {
-                continue;
-            };
-            kinds.push(property.kind);
-            let mut cache = ConditionCache::new(shared.parts());
-            let is_evaluated = states.any(|packed, _| {
-                tables.unpack(packed, &mut state);
-                Ok(cache.get(tables, &state.parts, |it| it.system.skips(property.kind).is_none()))
-            })?;
-            if !is_evaluated {
-                return Ok(Some((property.name, skip)));
-            }
-        }
-        Ok(None)
     }
 
     /// The conclusion of a search that seeks only a livelock.
@@ -205,21 +134,12 @@ impl Search<'_> {
             }
         }
         let mut exactly = StuckStates::new(&mut self.workers[0], None);
-        for level in 0..self.bfs.depth() {
-            let mut stuck = HashSet::new();
-            let collected = states.any_own(level, |packed| {
-                if exactly.is_stuck(packed)? {
-                    stuck.insert(packed.to_vec());
-                }
-                Ok(false)
-            });
-            if states.in_any_process(collected.map(|_| !stuck.is_empty()))? {
-                drop(exactly);
-                let stuck = self.peers.union(stuck);
-                return Ok(Some(self.violated(level, stuck, |end| Some(unanswered_calls(end)))));
-            }
-        }
-        Ok(None)
+        let first = states.first(|packed| exactly.is_stuck(packed))?;
+        drop(exactly);
+        Ok(first.map(|(level, own)| {
+            let stuck = self.peers.union(own);
+            self.violated(level, stuck, |end| Some(unanswered_calls(end)))
+        }))
     }
 
     /// Why a property that no run violates means nothing, if no run puts it to the test.

@@ -30,7 +30,7 @@ use std::sync::Arc;
 
 use crate::protocol::{NodeId, Retries};
 use crate::world::{
-    Effort, Evaluator, Instance, Kind, Part, Property, Refused, Transition, World, keep_copies,
+    Effort, Evaluator, Instance, Kind, Part, Refused, Transition, World, keep_copies,
 };
 
 use repeatable::Repeatable;
@@ -184,23 +184,16 @@ impl Space {
     /// The space in which only the liveness properties are judged, with counted copies. What always
     /// holds was judged before, with any number of them.
     pub(super) fn for_liveness(instance: &Instance) -> Space {
-        // Only a monitor can violate a property of events, and this one has none.
-        let asked = |it: &Property| match it.kind {
-            Kind::Quiescent => Property { kind: Kind::Events, ..*it },
-            _ => *it,
-        };
-        let properties = instance.properties.iter().map(asked).collect();
-        let instance = Instance { properties, may_block: true, ..instance.clone() };
-        Space::with(&Arc::new(instance), Resends::Counted)
+        let instance = Instance { may_block: true, ..instance.clone() };
+        Space::with(&Arc::new(instance.without_quiescent_properties()), Resends::Counted)
     }
 
     /// The space in which only a livelock is sought. All properties were judged before.
     pub(super) fn for_livelock(instance: &Instance, livelock: Livelock) -> Space {
-        let mut unjudged = Instance { may_block: true, ..instance.clone() };
-        for property in &mut unjudged.properties {
-            if matches!(property.kind, Kind::Quiescent | Kind::Liveness(_)) {
-                property.kind = Kind::Events;
-            }
+        let mut unjudged =
+            Instance { may_block: true, ..instance.clone() }.without_quiescent_properties();
+        for (n, ..) in instance.liveness() {
+            unjudged.properties[n].kind = Kind::Events;
         }
         let space = Space::with(&Arc::new(unjudged), Resends::Counted);
         Space { takes_no_ops: instance.uses_up(), livelock: Some(livelock), ..space }

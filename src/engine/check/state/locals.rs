@@ -29,10 +29,11 @@ impl LocalState<'_> {
         hash_of_words(self.words())
     }
 
-    /// Whether its inbox has some message at least so many times.
-    pub fn has_copies(self, least: usize) -> bool {
-        let copies = |id: &MsgId| self.inbox.iter().filter(|other| *other == id).count();
-        self.inbox.len() >= least && self.inbox.iter().any(|id| copies(id) >= least)
+    /// The greatest number of equal messages in its inbox.
+    pub fn most_copies(self) -> usize {
+        let mut ids = Vec::from_iter(self.inbox.iter().map(|id| id.word()));
+        ids.sort_unstable();
+        ids.chunk_by(u32::eq).map(<[u32]>::len).max().unwrap_or(0)
     }
 }
 

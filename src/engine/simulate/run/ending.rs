@@ -96,7 +96,7 @@ impl Simulator {
         if self.run.finding.is_none() && !self.instance.may_block && !self.clients_done() {
             self.judge_calls();
         }
-        self.run.skipped = self.system.skipped_by_run();
+        self.run.skipped = self.evidence.skipped(&self.system, &|n| self.evaluator.evaluations(n));
         self.run.close();
         self.run.spread = Spread::of(&self.fault_events, self.last_reply, self.run.events);
         if !self.hashes_each_state && self.run.finding.is_none() {

@@ -1,6 +1,6 @@
 //! The final phase of a run: waits until the system has settled, and makes the final calls.
 
-use crate::world::{MissingFinalCalls, TransitionKind};
+use crate::world::{FinalResult, MissingFinalCalls, TransitionKind};
 
 use super::{Simulator, events_afterwards, events_until_done};
 
@@ -10,6 +10,15 @@ const EVENTS_TO_SETTLE: u64 = 100_000;
 impl Simulator {
     /// Runs the final phase, if the scenario has one and no other call can go on.
     pub(super) fn final_phase(&mut self) {
+        self.make_final_calls();
+        // The last call may be only slow.
+        if self.system.final_result() == Some(FinalResult::Open) && self.instance.may_block {
+            self.settle();
+        }
+        self.evidence.note_final_call(&self.system);
+    }
+
+    fn make_final_calls(&mut self) {
         let most = events_until_done(&self.instance);
         while self.run.finding.is_none() && !self.is_abandoned() {
             let Some(call) = self.system.next_final_call() else {
@@ -27,6 +36,7 @@ impl Simulator {
             let since = self.queue.now;
             // Otherwise a call was only slow, and its client goes on first.
             if self.system.clients == clients && self.system.next_final_call().is_some() {
+                self.evidence.note_final_call(&self.system);
                 let id = self.system.next_call_id(call.client);
                 self.rare_step(call.node, TransitionKind::Call(id, call.node, call.op));
             }

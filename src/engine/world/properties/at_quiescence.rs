@@ -2,7 +2,9 @@
 
 use crate::world::base::panics::catch;
 use crate::world::base::{Cause, Finding, Kind, WELL_FORMED};
-use crate::world::quiescence::{Point, ROUNDS_TO_SETTLE, Restless};
+use crate::world::quiescence::{
+    EXTRA_MESSAGES_MAX, EXTRA_MESSAGES_USUAL, NotQuiescent, Point, ROUNDS_TO_SETTLE, Restless,
+};
 use crate::world::state::World;
 use crate::world::system::{Client, needs_later_horizon};
 
@@ -33,6 +35,13 @@ pub fn unsettled(property: &str) -> String {
     format!("{property}: the world did not become quiescent in {ROUNDS_TO_SETTLE} rounds")
 }
 
+fn flooded(property: &str) -> String {
+    format!(
+        "{property}: the world did not become quiescent, and its messages in flight grow without \
+         bound"
+    )
+}
+
 impl Evaluator {
     /// Runs the world to quiescence, unless a client goes on, and judges that state.
     pub fn at_rest(&self, world: &World) -> Option<Finding> {
@@ -57,7 +66,19 @@ impl Evaluator {
     pub fn why_unsettled(&self, property: &str) -> String {
         let stopped_clocks = needs_later_horizon(property);
         let doubts = self.doubts.lock().expect("no thread panics with it");
-        if doubts.contains(&stopped_clocks) { stopped_clocks } else { unsettled(property) }
+        match self.flood.get() {
+            Some(flood) => flood.clone(),
+            None if doubts.contains(&stopped_clocks) => stopped_clocks,
+            None => unsettled(property),
+        }
+    }
+
+    /// By how many the messages may grow on the way to quiescence. One flood rules out a pass, and
+    /// takes a large part of a second. So the other states of its level get a low limit. A search
+    /// confirms its violations at the end of the level, all with this limit, so its result does
+    /// not depend on which thread was first.
+    pub(crate) fn extra_messages_max(&self) -> usize {
+        if self.flood.get().is_some() { EXTRA_MESSAGES_USUAL } else { EXTRA_MESSAGES_MAX }
     }
 
     /// Runs the world to quiescence, unless a client goes on, and judges that state. A world that
@@ -124,9 +145,13 @@ impl Evaluator {
             }
             known.is_some() || world.system.clients != *clients
         };
-        let (end, rounds) = match world.run_to_quiescence(ROUNDS_TO_SETTLE, ends) {
+        let settled = world.run_to_quiescence(ROUNDS_TO_SETTLE, self.extra_messages_max(), ends);
+        if matches!(settled, Err(NotQuiescent::Flooded)) {
+            self.flood.get_or_init(|| flooded(first));
+        }
+        let (end, rounds) = match settled {
             Ok(end) => end,
-            Err(why) => return self.judge_end(clients, Err(why), first),
+            Err(why) => return self.judge_end(clients, Err(why.into()), first),
         };
         if known.is_none() || end.system.clients != *clients {
             let result = self.judge_end(clients, Ok(&end), first);

@@ -4,11 +4,11 @@ mod at_quiescence;
 mod evidence;
 
 pub use at_quiescence::{AtQuiescence, unsettled};
-pub use evidence::Skip;
+pub use evidence::{Evaluations, FINAL_CALLS, PropertyEvidence, RunEvidence, Unit};
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use seedbed_checkers::verdict::Verdict as HistoryVerdict;
 
@@ -21,7 +21,7 @@ use crate::world::base::{
 use crate::world::quiescence::{ROUNDS_TO_SETTLE, STEPS_AT_ONCE, Time};
 use crate::world::state::World;
 use crate::world::system::second_judge::SecondJudge;
-use crate::world::system::{HistoryForm, Instance, Machine, Record, Running, System};
+use crate::world::system::{HistoryForm, Instance, Judged, Machine, Record, Running, Skip, System};
 
 /// Judges states, and each distinct history once.
 pub struct Evaluator {
@@ -31,12 +31,17 @@ pub struct Evaluator {
     /// The verdict on each distinct history. Its lock is held while a judge runs, so that no
     /// history is counted twice as undecided.
     histories: Mutex<Announcing<HashMap<Arc<Record>, Option<Finding>>>>,
+    /// For each property of histories, by its index, the counts of those that it allows.
+    evaluations: Mutex<BTreeMap<usize, Evaluations>>,
     /// Worlds that reach quiescence without a violation, and after how many rounds.
     resting: Mutex<DigestMap<World, usize>>,
     undecided: AtomicU64,
     /// What could not be decided about a state. The set is ordered, so that the doubt which is
     /// reported does not depend on the threads.
     doubts: Mutex<BTreeSet<String>>,
+    /// The doubt about a state from which ever more messages are in flight. It goes before the
+    /// others, because later states are judged with less effort.
+    flood: OnceLock<String>,
     /// Whether states at the horizon are left out, because their clocks may have stopped.
     skips_horizon: bool,
     second_judge: Option<SecondJudge>,
@@ -49,6 +54,8 @@ impl Evaluator {
             instance: Arc::clone(instance),
             of_system: of_kind(instance, Kind::System).collect(),
             histories: Mutex::default(),
+            evaluations: Mutex::default(),
+            flood: OnceLock::new(),
             resting: Mutex::default(),
             undecided: AtomicU64::new(0),
             doubts: Mutex::default(),
@@ -75,7 +82,8 @@ impl Evaluator {
 
     /// What could not be decided about one of the states, because a bound was reached.
     pub fn doubt(&self) -> Option<String> {
-        self.doubts.lock().expect("no thread panics with it").first().cloned()
+        let first = || self.doubts.lock().expect("no thread panics with it").first().cloned();
+        self.flood.get().cloned().or_else(first)
     }
 
     fn note_doubt(&self, reason: String) {
@@ -90,6 +98,12 @@ impl Evaluator {
     /// How many distinct histories were judged.
     pub fn histories(&self) -> usize {
         self.histories.lock().expect("no judge panics").len()
+    }
+
+    /// How many of them the property with this index has evaluated, and how many it has skipped.
+    pub fn evaluations(&self, property: usize) -> Evaluations {
+        let all = self.evaluations.lock().expect("no thread panics with it");
+        all.get(&property).cloned().unwrap_or_default()
     }
 
     /// The first property that a monitor saw violated, or that the whole system violates.
@@ -146,9 +160,15 @@ impl Evaluator {
             return known.clone();
         }
         let mut judges = of_kind(&self.instance, Kind::History);
-        let judge = |property| match &self.second_judge {
-            Some(second) => machine.judge_twice(property, history, second),
-            None => machine.judge(property, history),
+        let judge = |property| {
+            let Judged { verdict, skip } =
+                machine.judged(property, history, self.second_judge.as_ref());
+            if matches!(verdict, HistoryVerdict::Holds(_)) {
+                let skip = if history.has_result() { skip } else { Some(Skip::NoResult) };
+                let mut all = self.evaluations.lock().expect("no thread panics with it");
+                all.entry(property).or_default().count(skip, 1);
+            }
+            verdict
         };
         let judged = catch(|| {
             judges.find_map(|(n, name)| match judge(n) {

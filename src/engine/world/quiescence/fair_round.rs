@@ -8,11 +8,14 @@ use crate::world::system::Status;
 use super::interpreter::{Interpreter, Point};
 use super::scheduler::Obligation;
 use super::timelock::Time;
-use super::{NodeTimer, Restless, Settling};
+use super::{EXTRA_MESSAGES_USUAL, NodeTimer, NotQuiescent, Settling};
 
 /// The longest chain of replies to replies that is delivered before timers fire. After as many
 /// iterations of a round without a tick, only urgent events happen, so that time can pass.
 const REPLY_CHAIN_MAX: usize = 64;
+
+/// The longest such chain if its messages have all arrived before, and changed nothing.
+const ECHO_CHAIN_MAX: usize = 4;
 
 /// If a round needs more iterations than this without a tick, quiescence is undecided.
 const STEPS_PER_TICK_MAX: usize = 20_000;
@@ -37,7 +40,7 @@ pub(super) enum RoundEnd {
 
 impl<I: Interpreter> Settling<I> {
     /// Runs the fair round with this number.
-    pub(super) fn fair_round(&mut self, round: usize) -> Result<RoundEnd, Restless> {
+    pub(super) fn fair_round(&mut self, round: usize) -> Result<RoundEnd, NotQuiescent> {
         // A node may have ended its own process in the last round.
         for node in NodeId::all(self.world.system.instance.nodes()) {
             if self.world.system.node(node).status == Status::Down {
@@ -65,10 +68,10 @@ impl<I: Interpreter> Settling<I> {
                 self.restrict_to_urgent()?;
             }
             if self.scheduler.steps_in_tick > STEPS_PER_TICK_MAX || self.is_flooded() {
-                return Err(Restless::Undecided);
+                return Err(self.why_undecided());
             }
         }
-        if self.is_flooded() { Err(Restless::Undecided) } else { Ok(RoundEnd::Complete) }
+        if self.is_flooded() { Err(self.why_undecided()) } else { Ok(RoundEnd::Complete) }
     }
 
     fn begin_round(&mut self) {
@@ -109,16 +112,27 @@ impl<I: Interpreter> Settling<I> {
     }
 
     fn is_flooded(&self) -> bool {
-        self.world.waiting.flights.len() > self.flights_max || self.scans_left == 0
+        self.extra_messages() > self.extra_messages_max || self.scans_left == 0
+    }
+
+    /// By how many the messages in flight have grown since the beginning.
+    fn extra_messages(&self) -> usize {
+        self.world.waiting.flights.len().saturating_sub(self.first_in_flight)
+    }
+
+    /// Why a world is not quiescent when a limit is reached.
+    pub(super) fn why_undecided(&self) -> NotQuiescent {
+        let has_grown = self.extra_messages() > EXTRA_MESSAGES_USUAL;
+        if has_grown { NotQuiescent::Flooded } else { NotQuiescent::Undecided }
     }
 
     /// Lets only urgent events happen from now on. Fails if time can't pass even then.
-    fn restrict_to_urgent(&mut self) -> Result<(), Restless> {
+    fn restrict_to_urgent(&mut self) -> Result<(), NotQuiescent> {
         self.scheduler.urgent_only = self.world.system.instance.timed();
         match self.world.time() {
             Time::Passes => Ok(()),
-            Time::StandsStill => Err(Restless::ForEver),
-            Time::Undecided => Err(Restless::Undecided),
+            Time::StandsStill => Err(NotQuiescent::ForEver),
+            Time::Undecided => Err(NotQuiescent::Undecided),
         }
     }
 
@@ -126,10 +140,19 @@ impl<I: Interpreter> Settling<I> {
     /// them.
     fn deliver_all(&mut self, urgent_only: bool) {
         let mut deliveries = std::mem::take(&mut self.scratch.deliveries);
+        let in_flight = self.world.waiting.flights.len();
         // On a FIFO link, each iteration delivers one message.
-        for iteration in 0..REPLY_CHAIN_MAX.max(self.world.waiting.flights.len()) {
+        for iteration in 0..REPLY_CHAIN_MAX.max(in_flight) {
             self.choose_deliveries(urgent_only, &mut deliveries);
             if deliveries.is_empty() || self.is_flooded() {
+                break;
+            }
+            // Echoes that change nothing and don't die out show nothing more, and may multiply.
+            if iteration >= ECHO_CHAIN_MAX
+                && self.is_idle
+                && self.world.waiting.flights.len() >= in_flight
+                && self.world.has_only_no_op_messages(&self.no_ops)
+            {
                 break;
             }
             // The first iteration is free, or messages that only wait for a long delay would count.

@@ -12,7 +12,7 @@ use crate::world::step::Transition;
 use crate::world::system::{Client, FinalCall};
 
 use super::interpreter::{Interpreter, Point, Uncached};
-use super::{ROUNDS_TO_SETTLE, Settling};
+use super::{EXTRA_MESSAGES_MAX, NotQuiescent, ROUNDS_TO_SETTLE, Settling};
 
 /// Why a run lacks some or all of its final calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -29,6 +29,8 @@ pub(crate) enum MissingFinalCalls {
     MayBeSlow,
     #[error("final calls are not made, because a client waits for a node that does not take calls")]
     ClientWaits,
+    #[error("final calls are not made, because the messages in flight grow without bound")]
+    Flooded,
 }
 
 impl World {
@@ -87,7 +89,8 @@ impl World {
         }
         let begin = self.without_final_calls();
         let has_ended_call = |world: &World| world.system.clients != begin.system.clients;
-        match begin.come_to_rest(ROUNDS_TO_SETTLE, |world, _| has_ended_call(world)) {
+        let ends = |at: Point<'_>| has_ended_call(at.world);
+        match begin.run_to_quiescence(ROUNDS_TO_SETTLE, EXTRA_MESSAGES_MAX, ends) {
             Ok((end, _)) if has_ended_call(&end) || choosers.is_empty() => None,
             Ok((end, _)) => {
                 let can_call = |client: &usize| {
@@ -95,6 +98,7 @@ impl World {
                 };
                 (!choosers.iter().any(can_call)).then_some(MissingFinalCalls::ClientWaits)
             }
+            Err(NotQuiescent::Flooded) => Some(MissingFinalCalls::Flooded),
             Err(_) if is_called => Some(MissingFinalCalls::MayBeSlow),
             Err(_) => Some(MissingFinalCalls::NeverQuiescent),
         }

@@ -37,11 +37,17 @@ use scheduler::Scheduler;
 pub const ROUNDS_TO_SETTLE: usize = 10_000;
 
 /// If the number of messages in flight grows by more than this, quiescence is undecided.
-const EXTRA_MESSAGES_MAX: usize = 5_000;
+pub(crate) const EXTRA_MESSAGES_MAX: usize = 5_000;
+
+/// Growth by no more than this is no sign of a flood.
+pub(crate) const EXTRA_MESSAGES_USUAL: usize = 64;
 
 /// If the chains of replies look at more messages in flight than this, quiescence is undecided,
 /// too. Their work is quadratic, so a slow flood would take hours to reach the other limit.
 const MESSAGES_SCANNED_MAX: usize = 20_000_000;
+
+/// A world whose messages have grown in so many rounds in a row is unlikely to repeat itself.
+const GROWING_ROUNDS_MAX: usize = 3;
 
 /// The first round of cycle detection. Most worlds are quiescent before it, and need no copy.
 const FIRST_SNAPSHOT_ROUND: usize = 8;
@@ -70,6 +76,21 @@ pub enum Restless {
     ForEver,
     /// It still changes after the last round, and has not repeated a state.
     Undecided,
+}
+
+/// [`Restless`] with one more reason.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum NotQuiescent {
+    ForEver,
+    Undecided,
+    /// Ever more messages are in flight.
+    Flooded,
+}
+
+impl From<NotQuiescent> for Restless {
+    fn from(why: NotQuiescent) -> Restless {
+        if why == NotQuiescent::ForEver { Restless::ForEver } else { Restless::Undecided }
+    }
 }
 
 /// A timer: its node and its name.
@@ -117,8 +138,10 @@ pub(crate) struct Settling<I> {
     path: Option<Vec<Transition>>,
     /// The length of the lasso's stem, if the path ends in a cycle.
     cycle: Option<usize>,
-    /// With more messages in flight than this, it is undecided whether quiescence is reached.
-    flights_max: usize,
+    /// The number of messages in flight at the beginning.
+    first_in_flight: usize,
+    /// With more further ones than this, it is undecided whether quiescence is reached.
+    pub extra_messages_max: usize,
     /// At how many more messages in flight the chains of replies may look.
     scans_left: usize,
     /// The overtime at which the clocks stop.
@@ -175,7 +198,8 @@ impl World {
             let settled = settling.settle(rounds, |at| ends(at.world));
             let Settling { world, path, cycle, depends_on_stopped_clocks, .. } = settling;
             let path = path.unwrap_or_default();
-            Attempt { end: settled.map(|_| world), path, cycle, depends_on_stopped_clocks }
+            let end = settled.map(|_| world).map_err(Restless::from);
+            Attempt { end, path, cycle, depends_on_stopped_clocks }
         })
     }
 
@@ -190,16 +214,18 @@ impl World {
         rounds: usize,
         mut ends: impl FnMut(&World, usize) -> bool,
     ) -> Result<(World, usize), Restless> {
-        self.run_to_quiescence(rounds, |at| ends(at.world, at.round))
+        Ok(self.run_to_quiescence(rounds, EXTRA_MESSAGES_MAX, |at| ends(at.world, at.round))?)
     }
 
     /// Like [`World::come_to_rest`], but `ends` also sees the state of the scheduler.
     pub(crate) fn run_to_quiescence(
         &self,
         rounds: usize,
+        extra_messages_max: usize,
         ends: impl FnMut(Point<'_>) -> bool,
-    ) -> Result<(World, usize), Restless> {
+    ) -> Result<(World, usize), NotQuiescent> {
         let mut settling = Settling::new(self.clone(), Uncached::default());
+        settling.extra_messages_max = extra_messages_max;
         let rounds = settling.settle(rounds, ends)?;
         Ok((settling.world, rounds))
     }
@@ -236,7 +262,8 @@ impl<I: Interpreter> Settling<I> {
             scratch: Scratch::default(),
             path: None,
             cycle: None,
-            flights_max: 0,
+            first_in_flight: 0,
+            extra_messages_max: EXTRA_MESSAGES_MAX,
             scans_left: 0,
             overtime_max: world.system.overtime,
             depends_on_stopped_clocks: false,
@@ -260,7 +287,7 @@ impl<I: Interpreter> Settling<I> {
         &mut self,
         rounds: usize,
         mut ends: impl FnMut(Point<'_>) -> bool,
-    ) -> Result<usize, Restless> {
+    ) -> Result<usize, NotQuiescent> {
         self.recover();
         let mut snapshot: Option<Snapshot> = None;
         // The digests of the worlds after the rounds since a state last changed.
@@ -279,7 +306,7 @@ impl<I: Interpreter> Settling<I> {
                 && earlier.next_choice == self.scheduler.next_choice
             {
                 self.cycle = earlier.path_len;
-                return Err(Restless::ForEver);
+                return Err(NotQuiescent::ForEver);
             }
             if round >= FIRST_SNAPSHOT_ROUND && round.is_power_of_two() {
                 snapshot = Some(Snapshot {
@@ -311,7 +338,7 @@ impl<I: Interpreter> Settling<I> {
                 return Ok(round + 1);
             }
         }
-        Err(Restless::Undecided)
+        Err(self.why_undecided())
     }
 
     /// Whether everything that is pending has already happened without changing anything. A message
@@ -326,8 +353,11 @@ impl<I: Interpreter> Settling<I> {
     /// repeats itself within so many rounds without a change of state, or the interpreter knows so.
     pub fn never_changes(&mut self, rounds: usize) -> bool {
         let mut digests = BTreeSet::new();
+        let (mut in_flight, mut growing_rounds) = (self.world.waiting.flights.len(), 0);
         for _ in 0..rounds {
-            if !self.is_idle {
+            let before = std::mem::replace(&mut in_flight, self.world.waiting.flights.len());
+            growing_rounds = if in_flight > before { growing_rounds + 1 } else { 0 };
+            if !self.is_idle || growing_rounds == GROWING_ROUNDS_MAX {
                 return false;
             } else if !digests.insert(self.digest()) {
                 return true;
@@ -359,7 +389,7 @@ impl<I: Interpreter> Settling<I> {
         // At the end of a run, no old copies of repeatable messages are left.
         self.world.waiting.flights.retain(|flight| !flight.wait.stands());
         let in_flight = self.world.waiting.flights.len();
-        self.flights_max = in_flight + EXTRA_MESSAGES_MAX;
+        self.first_in_flight = in_flight;
         // What is in flight already may be one FIFO queue, and have replies.
         self.scans_left = MESSAGES_SCANNED_MAX + 4 * in_flight * in_flight;
         self.world.system.end_faults();

@@ -28,6 +28,11 @@ impl System {
         let mut next = (0..self.clients.len()).filter_map(|client| self.next_node(client));
         next.any(|node| self.node(node).status != Status::Absent)
     }
+
+    /// Whether a client has a call to make, or an open one if `calls_must_return`.
+    pub fn has_client_to_go_on(&self, calls_must_return: bool) -> bool {
+        self.may_call() || calls_must_return && self.is_called()
+    }
 }
 
 impl World {

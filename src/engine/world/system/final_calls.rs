@@ -13,6 +13,17 @@ use super::{Client, Status, System};
 /// run has it.
 pub const FINAL_PHASE: Marker<()> = Marker::new("the final phase begins");
 
+/// What has become of a final call.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum FinalResult {
+    Open,
+    Returned,
+    /// It has failed, or its outcome is unknown.
+    Missing,
+    /// Its node has crashed permanently or never joined, as the world's faults allow.
+    NoNode,
+}
+
 impl Instance {
     /// Whether runs end with final calls.
     #[doc(hidden)]
@@ -25,6 +36,17 @@ impl Instance {
     pub fn needs_quiescence(&self) -> bool {
         self.properties.iter().any(|it| it.kind == Kind::Quiescent)
             || self.has_final_phase() && self.final_delay().is_none()
+    }
+
+    /// The same instance, in which no property is judged at quiescence.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_quiescent_properties(mut self) -> Instance {
+        // Only a monitor can violate a property of events, and these have none.
+        for property in self.properties.iter_mut().filter(|it| it.kind == Kind::Quiescent) {
+            property.kind = Kind::Events;
+        }
+        self
     }
 
     /// Whether to wait is a way to settle. Without bounds on delays, the model may let any time
@@ -45,6 +67,18 @@ impl System {
     pub(crate) fn final_calls_made(&self) -> usize {
         self.seen.note(Part::Calls);
         self.clients.iter().map(|client| usize::from(client.finals_made)).sum()
+    }
+
+    /// What has become of the latest final call, if one was made.
+    pub(crate) fn final_result(&self) -> Option<FinalResult> {
+        let latest = self.final_calls_made().checked_sub(1)?;
+        let FinalCall { client, node, .. } = self.instance.machine.final_call(latest)?;
+        Some(match self.clients[client] {
+            Client { open: Some(_), .. } => FinalResult::Open,
+            Client { last: Some((_, Outcome::Ok(_))), .. } => FinalResult::Returned,
+            _ if self.is_absent(node) || self.is_permanently_down(node) => FinalResult::NoNode,
+            _ => FinalResult::Missing,
+        })
     }
 
     /// Whether the run has yet to make a final call.

@@ -39,6 +39,11 @@ macro_rules! forward_queries {
             fn is_owed(property: usize, system: &System) -> bool;
             fn is_rare(timer: Timer) -> bool;
             fn judge(property: usize, history: &Record) -> HistoryVerdict;
+            fn judged(
+                property: usize,
+                history: &Record,
+                second: Option<&SecondJudge>
+            ) -> $crate::world::Judged;
             fn judge_twice(property: usize, history: &Record, second: &SecondJudge)
                 -> HistoryVerdict;
             fn show(sort: Sort, number: u32) -> String;

@@ -86,6 +86,11 @@ impl Record {
         self.calls.values().flatten()
     }
 
+    /// Whether some call has returned a result, or an item of one.
+    pub(crate) fn has_result(&self) -> bool {
+        self.entries().any(|entry| entry.ret.is_some() || !entry.items.is_empty())
+    }
+
     pub(crate) fn called(&mut self, call: CallId, node: NodeId, op: Op) {
         if self.form == HistoryForm::None {
             return;

@@ -25,6 +25,7 @@ use crate::world::settings::Settings;
 use crate::world::step::{Event, Input, Lane, StepContext};
 
 use super::history::Record;
+use super::judged::Judged;
 use super::second_judge::SecondJudge;
 use super::{Running, System};
 
@@ -198,6 +199,16 @@ pub trait Machine {
         _second: &SecondJudge,
     ) -> HistoryVerdict {
         self.judge(property, history)
+    }
+
+    /// The same verdict, with the reason if the judge had nothing to compare.
+    #[doc(hidden)]
+    fn judged(&self, property: usize, history: &Record, second: Option<&SecondJudge>) -> Judged {
+        let verdict = match second {
+            Some(second) => self.judge_twice(property, history, second),
+            None => self.judge(property, history),
+        };
+        Judged::new(verdict, None)
     }
 
     /// A value as text.

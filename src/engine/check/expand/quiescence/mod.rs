@@ -101,6 +101,7 @@ impl Quiescence {
         // Once a call has ended, nothing is judged. The run then stops after its current round.
         self.clients.clone_from(&world.system.clients);
         let call_ended = |at: Point<'_>| at.world.system.clients != self.clients;
+        self.settling.extra_messages_max = checker.extra_messages_max();
         let settled = self.settling.settle(ROUNDS_MAX, call_ended);
         let Settling { world, interpreter: runs, .. } = &mut self.settling;
         let Ok(rounds) = settled else { return false };

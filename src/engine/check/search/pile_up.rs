@@ -1,0 +1,131 @@
+//! Ends a search whose messages grow without bound, if it brings its states to quiescence.
+//!
+//! Such a search has no end, and each state takes longer than the one before it. Many equal
+//! messages alone are no reason to stop, because a node may send them once. So the search also
+//! needs what Karp and Miller's construction for Petri nets looks for: a path that comes back to
+//! the same nodes and timers with the same messages in flight, and more.
+
+use std::collections::HashSet;
+
+use crate::check::Stop;
+use crate::check::state::ids::id_at;
+use crate::world::World;
+
+use super::Search;
+use super::states::States;
+
+/// With fewer equal messages on their way to a node, no path is examined.
+const COPIES_MIN: usize = 4;
+
+/// The work of a search is estimated by its states times the square of its longest inbox. This much
+/// takes about a second, in which it may still find a violation.
+const WORK_MIN: usize = 2_000_000;
+
+/// So many times as long takes a state if a final phase waits for quiescence, which no cache helps.
+const FINAL_PHASE_COST: usize = 10;
+
+/// How often the path must come back with more messages.
+const RETURNS_MIN: usize = 2;
+
+/// The greatest numbers of messages on their way to one node, in the local states so far.
+#[derive(Default)]
+pub(super) struct Inboxes {
+    /// For each node, how many of its local states have been looked at.
+    locals_seen: Vec<usize>,
+    longest: usize,
+    /// The greatest number of equal messages.
+    copies: usize,
+    /// The copies and the work when a path was last examined.
+    examined: (usize, usize),
+}
+
+impl Search<'_> {
+    /// The greatest number of equal messages in an inbox, and the longest inbox, in any process.
+    pub(super) fn fullest_inboxes(&mut self) -> (usize, usize) {
+        let Inboxes { locals_seen, longest, copies, .. } = &mut self.inboxes;
+        locals_seen.resize(self.shared.layout.nodes, 0);
+        for (node, seen) in locals_seen.iter_mut().enumerate() {
+            let locals = &self.shared.locals(node).locals;
+            for new in std::mem::replace(seen, locals.count())..locals.count() {
+                let local = locals.get(id_at(new));
+                *longest = local.inbox.len().max(*longest);
+                if local.inbox.len() > *copies {
+                    *copies = local.most_copies().max(*copies);
+                }
+            }
+        }
+        let all = self.peers.scale.all((*copies, *longest)).into_iter();
+        all.fold((0, 0), |most, own| (most.0.max(own.0), most.1.max(own.1)))
+    }
+
+    /// Why the search stops after this level, if its messages pile up.
+    pub(super) fn pile_up(&mut self, by_fingerprint: bool) -> Option<Stop> {
+        let has_paths = !by_fingerprint && self.shared.reductions.proof_only.is_none();
+        if !self.shared.needs_quiescence || !has_paths {
+            return None;
+        }
+        let (copies, longest) = self.fullest_inboxes();
+        let cost = if self.shared.instance.has_final_phase() { FINAL_PHASE_COST } else { 1 };
+        let work = self.counts.states.saturating_mul(longest * longest * cost);
+        // To find a path takes about as long as the search so far.
+        let (copies_before, work_before) = self.inboxes.examined;
+        if copies < COPIES_MIN.max(copies_before + 1) || work < WORK_MIN.max(2 * work_before) {
+            return None;
+        }
+        self.inboxes.examined = (copies, work);
+        let (level, space) = (self.bfs.depth() - 1, &self.shared.space);
+        let goals = self.peers.union(self.most_crowded(level).ok()?);
+        let path = self.shortest(level, goals)?;
+        let mut worlds = vec![space.last_state(&path[..1])?];
+        for step in &path[1..] {
+            worlds.push(space.next_state(worlds.last()?, step).ok()?);
+        }
+        let (before, after) = worlds.iter().enumerate().find_map(|(n, first)| {
+            let (mut last, mut returns) = (first, 0);
+            for next in &worlds[n..] {
+                if repeats_with_more(last, next) {
+                    (last, returns) = (next, returns + 1);
+                }
+            }
+            (returns >= RETURNS_MIN).then_some((first, last))
+        })?;
+        // Links are ordered by their nodes, so the same one is named on every run.
+        let on = |world: &World, link| {
+            world.waiting.flights.iter().filter(|it| (it.from, it.to) == link).count()
+        };
+        let links = after.waiting.flights.iter().map(|flight| (flight.from, flight.to));
+        let (from, to) = links.max_by_key(|link| (on(after, *link) - on(before, *link), *link))?;
+        Some(Stop::UnboundedMessages { from: from.0, to: to.0 })
+    }
+
+    /// The states of a level with the most messages in flight, in all processes.
+    fn most_crowded(&self, level: usize) -> Result<HashSet<Vec<u8>>, Stop> {
+        let states = States { shared: self.shared, bfs: &self.bfs, scale: self.peers.scale };
+        let (mut most, mut crowded) = (0, HashSet::new());
+        let scanned = states.any_own(level, |packed| {
+            let in_flight = self.shared.read(packed).1.len();
+            if in_flight > most {
+                (most, crowded) = (in_flight, HashSet::new());
+            }
+            if in_flight == most {
+                crowded.insert(packed.to_vec());
+            }
+            Ok(false)
+        });
+        states.in_any_process(scanned)?;
+        let is_greatest = self.peers.scale.all(most).into_iter().all(|other| other <= most);
+        Ok(if is_greatest { crowded } else { HashSet::new() })
+    }
+}
+
+/// Whether a later world differs from an earlier one only by further copies of its messages. A
+/// message with another remaining time is no copy: it may be one of few within a long delay.
+fn repeats_with_more(earlier: &World, later: &World) -> bool {
+    let (fewer, more) = (&earlier.waiting.flights, &later.waiting.flights);
+    let copies = |all: &[_], one| all.iter().filter(|other| *other == one).count();
+    fewer.len() < more.len()
+        && earlier.system == later.system
+        && earlier.waiting.timers == later.waiting.timers
+        && more.iter().all(|flight| fewer.contains(flight))
+        && fewer.iter().all(|flight| copies(fewer, flight) <= copies(more, flight))
+}
