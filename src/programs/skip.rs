@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
 use crate::run::{Call, Run};
 use crate::settings::Workload;
-use crate::workload::response::{Outcome, kind};
+use crate::workload::response::Outcome;
+use crate::workload::{reads, writes};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -24,6 +24,8 @@ pub enum Skip {
     NotApplicable,
     /// In all runs together. No single run is skipped for this.
     TypeNeverSucceeds,
+    /// Also in all runs together.
+    FaultNeverHappens,
 }
 
 impl Display for Skip {
@@ -37,6 +39,7 @@ impl Display for Skip {
             Skip::NoReadSucceeds => "no read succeeds",
             Skip::NotApplicable => "the history lacks what its judge needs",
             Skip::TypeNeverSucceeds => "a type of request never succeeds",
+            Skip::FaultNeverHappens => "a fault never happens",
         })
     }
 }
@@ -67,20 +70,6 @@ pub fn of(workload: Workload, run: &Run) -> Option<Skip> {
         _ if !successes().any(has_read) => Some(Skip::NoReadSucceeds),
         _ => None,
     }
-}
-
-/// The micro-operations of a transaction.
-fn steps(request: &Value) -> impl Iterator<Item = &Value> {
-    request["txn"].as_array().into_iter().flatten()
-}
-
-fn writes(request: &Value) -> bool {
-    matches!(kind(request), "broadcast" | "add" | "write" | "cas" | "send")
-        || steps(request).any(|step| step[0] != "r")
-}
-
-fn reads(request: &Value) -> bool {
-    matches!(kind(request), "read" | "poll") || steps(request).any(|step| step[0] == "r")
 }
 
 /// The calls of the final phase, if there is one.

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 
 use crate::message::Address;
+use crate::nemesis::Fault;
 use crate::run::{Event, Run};
 use crate::settings::Workload;
 use crate::time::{self, MILLISECOND, Time};
@@ -54,7 +55,8 @@ impl Histogram {
 pub struct Statistics {
     /// By the type of request.
     pub requests: BTreeMap<String, Outcomes>,
-    pub faults: u64,
+    faults: u64,
+    pub partitions: u64,
     latencies: Histogram,
     stable_latencies: Histogram,
     messages: u64,
@@ -95,6 +97,8 @@ impl Statistics {
                 step.sent.iter().filter(|message| !matches!(message.dest, Address::Client(_)));
             self.messages += sent.count() as u64;
             self.faults += u64::from(matches!(step.event, Event::FaultBegins(_)));
+            self.partitions +=
+                u64::from(matches!(step.event, Event::FaultBegins(Fault::Partition(_))));
         }
         self.steps += run.steps.len() as u64;
         self.simulated += run.steps.last().map_or(0, |step| step.time);

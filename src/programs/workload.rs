@@ -12,10 +12,14 @@ use serde_json::{Value, json};
 
 use crate::random::Random;
 use crate::settings::{Settings, Workload};
+use response::kind;
 
 /// So few values make a `cas` compare smaller, equal and greater ones.
 const REGISTER_VALUES: u64 = 5;
 const ECHO_TEXTS: u64 = 128;
+
+/// Above all values of a workload.
+const FIRST_PROBED_VALUE: usize = 1_000_000;
 
 /// What a client is asked to do.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -138,19 +142,40 @@ fn echo(number: u64) -> Value {
     json!({ "type": "echo", "echo": format!("Please echo {number}") })
 }
 
-/// A request that shows whether a node still answers. No judge sees it.
-pub fn probe(workload: Workload, round: u64) -> Operation {
-    use Workload::*;
-    Operation::Request(match workload {
-        Echo => echo(round),
-        UniqueIds => json!({ "type": "generate" }),
-        Broadcast | GSet | GCounter | PnCounter => read(),
-        LinKv if round == 1 => json!({ "type": "write", "key": 0, "value": 0 }),
-        LinKv => json!({ "type": "read", "key": 0 }),
-        Kafka if round == 1 => json!({ "type": "send", "key": "0", "msg": 0 }),
-        Kafka => json!({ "type": "poll", "offsets": { "0": 0 } }),
-        TxnRwRegister | TxnListAppend => json!({ "type": "txn", "txn": [["r", 0, null]] }),
-    })
+/// A request that shows whether a node still answers those like `request`. A write precedes it
+/// if it may have to wait for data. No judge sees them. `number` differs from probe to probe.
+pub fn probes(workload: Workload, request: &Value, number: usize) -> Vec<Value> {
+    // A node need not expect the same element or message twice.
+    let fresh = FIRST_PROBED_VALUE + number;
+    let write = json!({ "type": "write", "key": 0, "value": 0 });
+    let send = json!({ "type": "send", "key": "0", "msg": fresh });
+    let transaction = |step| json!({ "type": "txn", "txn": [step] });
+    match (kind(request), workload) {
+        ("broadcast", _) => vec![json!({ "type": "broadcast", "message": fresh })],
+        ("add", Workload::GSet) => vec![json!({ "type": "add", "element": fresh })],
+        ("read", Workload::LinKv) => vec![write, json!({ "type": "read", "key": 0 })],
+        ("cas", _) => vec![write, json!({ "type": "cas", "key": 0, "from": 0, "to": 0 })],
+        ("send", _) => vec![send],
+        ("poll", _) => vec![send, json!({ "type": "poll", "offsets": { "0": 0 } })],
+        ("txn", _) if !writes(request) => vec![transaction(json!(["r", 0, null]))],
+        ("txn", Workload::TxnListAppend) => vec![transaction(json!(["append", 0, fresh]))],
+        ("txn", _) => vec![transaction(json!(["w", 0, fresh]))],
+        _ => vec![request.clone()],
+    }
+}
+
+/// The micro-operations of a transaction.
+fn steps(request: &Value) -> impl Iterator<Item = &Value> {
+    request["txn"].as_array().into_iter().flatten()
+}
+
+pub fn writes(request: &Value) -> bool {
+    matches!(kind(request), "broadcast" | "add" | "write" | "cas" | "send")
+        || steps(request).any(|step| step[0] != "r")
+}
+
+pub fn reads(request: &Value) -> bool {
+    matches!(kind(request), "read" | "poll") || steps(request).any(|step| step[0] == "r")
 }
 
 /// The request that reads a whole set or a counter.

@@ -12,6 +12,7 @@ use crate::cluster::Test;
 use crate::host::Mode;
 use crate::listing;
 use crate::plan::Plan;
+use crate::settings::{Nemesis, name_of};
 use crate::skip::Skip;
 use crate::statistics::Statistics;
 use crate::trace::Trace;
@@ -119,19 +120,30 @@ impl Campaign {
     /// The verdict on all seeds together.
     pub fn verdict(&self) -> Verdict {
         let incomplete = |reason: &str| Verdict::Incomplete { reason: reason.to_owned() };
-        let mut requests = self.statistics.requests.iter();
         match self.shown.as_ref().map(|trace| &trace.verdict) {
             Some(verdict @ (Verdict::Violated(_) | Verdict::Incomplete { .. })) => verdict.clone(),
             _ if self.difference.is_some() => incomplete("the program is nondeterministic"),
             _ if process::interrupted() => incomplete("interrupted"),
             Some(vacuous) if self.evaluated == 0 => vacuous.clone(),
-            _ => match requests.find(|(_, outcomes)| outcomes.ok == 0) {
-                Some((kind, _)) => Verdict::Vacuous {
-                    reason: format!("no `{kind}` succeeds"),
-                    kind: Skip::TypeNeverSucceeds,
-                },
-                None => Verdict::Holds,
-            },
+            _ => self.missing_request().or_else(|| self.missing_fault()).unwrap_or(Verdict::Holds),
         }
+    }
+
+    fn missing_request(&self) -> Option<Verdict> {
+        let (kind, _) = self.statistics.requests.iter().find(|(_, outcomes)| outcomes.ok == 0)?;
+        let reason = format!("no `{kind}` succeeds");
+        Some(Verdict::Vacuous { reason, kind: Skip::TypeNeverSucceeds })
+    }
+
+    /// A pass says nothing about a fault of the network that the nodes are too few to have.
+    fn missing_fault(&self) -> Option<Verdict> {
+        let settings = &self.shown.as_ref()?.settings;
+        let fault = settings.nemesis.iter().find(|fault| match fault {
+            Nemesis::Partition => self.statistics.partitions == 0,
+            Nemesis::Loss | Nemesis::Duplication => settings.node_count == 1,
+            _ => false,
+        })?;
+        let reason = format!("no {} happens, because it needs more nodes", name_of(fault));
+        Some(Verdict::Vacuous { reason, kind: Skip::FaultNeverHappens })
     }
 }

@@ -29,7 +29,7 @@ pub fn status(verdict: &Verdict) -> u8 {
     }
 }
 
-/// The fields `verdict`, `reason` and `violation` of a report.
+/// The fields `verdict`, `reason`, `kind` and `violation` of a report.
 pub fn verdict_json(verdict: &Verdict) -> Value {
     let (word, reason) = match verdict {
         Verdict::Holds => ("holds", None),
@@ -40,7 +40,8 @@ pub fn verdict_json(verdict: &Verdict) -> Value {
     let violation = verdict.violation().map(|violation| {
         json!({ "property": violation.property, "reason": violation.reasons.join(" ") })
     });
-    json!({ "verdict": word, "reason": reason, "violation": violation })
+    let kind = if let Verdict::Vacuous { kind, .. } = verdict { Some(kind) } else { None };
+    json!({ "verdict": word, "reason": reason, "kind": kind, "violation": violation })
 }
 
 pub fn print_heading(heading: &str, verdict: &Verdict) {

@@ -79,10 +79,6 @@ fn notes(test: Test<'_>, campaign: &Campaign) -> Vec<String> {
         let runs = counted(*runs, "run");
         notes.push(format!("no verdict for {runs}, first for seed {first_seed}: {kind}"));
     }
-    let lacks_faults = campaign.statistics.faults == 0 && !test.settings.nemesis.is_empty();
-    if lacks_faults && campaign.verdict() == Verdict::Holds {
-        notes.push("no fault happened: such a partition needs more nodes".to_owned());
-    }
     notes
 }
 
@@ -157,7 +153,9 @@ impl Report<'_> {
                 "the check is skipped in this run of seed {seed}: {reason}"
             )]);
         }
-        if full || trace.verdict != Verdict::Holds && (is_violated || !process::interrupted()) {
+        let is_vacuous = matches!(self.campaign.verdict(), Verdict::Vacuous { .. });
+        let is_of_interest = is_vacuous || trace.verdict != Verdict::Holds;
+        if full || is_of_interest && (is_violated || !process::interrupted()) {
             let selection = Selection { full, ..Selection::default() };
             output::print_lines(&listing::steps(&trace.run, &selection));
         }

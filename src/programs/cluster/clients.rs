@@ -28,6 +28,8 @@ pub struct Client {
     open: Option<usize>,
     backlog: VecDeque<Operation>,
     last_msg_id: u64,
+    /// The indices of all its calls. Their `msg_id`s count from 1.
+    calls: Vec<usize>,
     /// How often the client has become a new process.
     restarts: usize,
     consumer: Consumer,
@@ -87,6 +89,7 @@ impl Cluster<'_> {
         let request = caller.request(operation);
         let call = self.run.calls.len();
         caller.open = Some(call);
+        caller.calls.push(call);
         caller.last_msg_id += 1;
         let mut body = request.clone();
         body["msg_id"] = caller.last_msg_id.into();
@@ -103,7 +106,7 @@ impl Cluster<'_> {
             self.end_call(call, Outcome::Failed, None);
             return Ok(());
         }
-        self.nodes[node].silent_since.get_or_insert(call);
+        self.await_answer(node, call);
         self.schedule(self.now + self.settings.client_timeout(), Pending::Timeout { call });
         let message = Message { src: Address::Client(client), dest, body: body.to_string() };
         if self.is_paused(node) {
@@ -115,7 +118,10 @@ impl Cluster<'_> {
 
     /// Ends the call that a response is for, unless that call has timed out.
     pub(super) fn take_response(&mut self, node: usize, to: RequestId, id: MessageId) -> Progress {
-        self.nodes[self.plan.homes[to.client]].silent_since = None;
+        let number = to.msg_id.checked_sub(1).and_then(|number| usize::try_from(number).ok());
+        if let Some(&call) = number.and_then(|number| self.clients[to.client].calls.get(number)) {
+            self.note_answer(self.plan.homes[to.client], call);
+        }
         let caller = &self.clients[to.client];
         let Some(call) = caller.open.filter(|_| caller.last_msg_id == to.msg_id) else {
             return Ok(());

@@ -61,8 +61,11 @@ pub struct Node {
     inbox: Vec<Input>,
     received: usize,
     pub answered: BTreeSet<RequestId>,
-    /// The first call that was made at the node since its clients last got a response.
-    pub silent_since: Option<usize>,
+    /// For each type of request, the first call since the node last answered one of that type. The
+    /// calls are in ascending order.
+    pub unanswered: Vec<usize>,
+    /// The last step in which a client of the node got a response.
+    pub last_response: Option<usize>,
     /// A system call that the supervisor has just refused.
     pub unsupported_call: Option<&'static str>,
 }

@@ -80,7 +80,7 @@ impl Node<'_> {
             self.merge(&body["updates"]);
         } else {
             eprintln!("<b>{kind}</b> at {:?}", self.started.elapsed());
-            if self.ignores(kind) {
+            if self.ignores(kind, body) {
                 return;
             }
             let mut response = self.respond(src, kind, body);
@@ -94,13 +94,14 @@ impl Node<'_> {
     }
 
     /// Whether a request gets no response.
-    fn ignores(&self, kind: &str) -> bool {
+    fn ignores(&self, kind: &str, body: &Value) -> bool {
         let seconds = self.started.elapsed().as_secs();
         match self.bug {
             "gets-stuck" => self.id() == "n0" && seconds >= 1,
             "dozes" => (1..15).contains(&seconds),
             "starts-once" => kind == "init" && std::fs::create_dir("started").is_err(),
-            _ => false,
+            "ignores-late-adds" => kind == "add" && (1..15).contains(&seconds),
+            bug => seconds >= 1 && bug.strip_prefix("hangs-on-") == Some(type_of(kind, body)),
         }
     }
 
@@ -249,6 +250,15 @@ impl Node<'_> {
                 return response;
             }
         }
+    }
+}
+
+/// The type of a request, where a transaction is a `query` or an `update`.
+fn type_of<'a>(kind: &'a str, body: &Value) -> &'a str {
+    match body["txn"].as_array() {
+        Some(steps) if steps.iter().all(|step| step[0] == "r") => "query",
+        Some(_) => "update",
+        None => kind,
     }
 }
 

@@ -14,10 +14,13 @@ const OTHER_STORES: [&str; 3] = ["lin-kv", "txn-rw-register", "txn-list-append"]
 pub fn all() -> Vec<Trial> {
     trials![
         a_node_that_stops_answering_fails_each_workload,
+        a_node_that_stops_answering_one_type_of_request_fails,
         a_stuck_node_among_others_is_shrunk_and_replayed,
         a_node_that_answers_again_passes,
         a_node_must_answer_init_after_its_last_restart,
         each_way_to_skip_a_check_is_vacuous,
+        a_fault_that_never_happens_is_vacuous,
+        a_run_that_its_judge_finds_lacking_is_vacuous,
         a_skip_in_some_runs_is_in_the_first_line_and_is_saved,
     ]
 }
@@ -32,6 +35,27 @@ fn a_node_that_stops_answering_fails_each_workload() {
     // These faults excuse single requests, but no silence after their end.
     let options = format!("{options} --nemesis pause --nemesis-interval 0.1");
     folder.expect(&test_of("echo", &options, "gets-stuck"), 1, "n0 answers no request from step");
+}
+
+fn a_node_that_stops_answering_one_type_of_request_fails() {
+    let folder = Folder::new();
+    let options = "--node-count 1 --concurrency 20 --time-limit 2 --rate 20 --repeat 1 --seeds 0 \
+                   --max-steps 0";
+    for (workload, kind, named) in [
+        ("broadcast", "broadcast", "`broadcast`"),
+        ("g-set", "add", "`add`"),
+        ("g-counter", "read", "`read`"),
+        ("lin-kv", "cas", "`cas`"),
+        ("kafka", "send", "`send`"),
+        ("kafka", "poll", "`poll`"),
+        ("txn-list-append", "update", "`txn` that writes"),
+        ("txn-rw-register", "query", "`txn` that only reads"),
+    ] {
+        let test = test_of(workload, options, &format!("hangs-on-{kind}"));
+        folder.expect(&test, 1, &format!("n0 answers no {named} from step"));
+    }
+    let test = test_of("g-set", &format!("{options} --full"), "ignores-late-adds");
+    folder.expect(&test, 0, "silent nodes are probed");
 }
 
 fn a_stuck_node_among_others_is_shrunk_and_replayed() {
@@ -79,7 +103,41 @@ fn each_way_to_skip_a_check_is_vacuous() {
     expect("unique-ids", "refuses-all-but-one", "one-id-only");
     folder.expect(&test_of("echo", "--node-count 1 --rate 0 --seeds 0", "none"), 3, "no request");
     let options = format!("{TINY} --seeds 0");
-    folder.expect(&test_of("lin-kv", &options, "refuses-cas"), 3, "no `cas` succeeds");
+    let printed =
+        folder.expect(&test_of("lin-kv", &options, "refuses-cas"), 3, "no `cas` succeeds");
+    assert!(printed.contains("calls cas"), "{printed}");
+}
+
+fn a_fault_that_never_happens_is_vacuous() {
+    let folder = Folder::new();
+    for (nodes, faults, status, text) in [
+        (1, "partition", 3, "no partition happens"),
+        (1, "pause,partition --json", 3, r#""kind":"fault-never-happens""#),
+        (2, "partition --partition-kinds bridge", 3, "no partition happens"),
+        (1, "loss", 3, "no loss happens"),
+        (1, "duplication", 3, "no duplication happens"),
+        (2, "partition,loss,duplication", 0, "no violation"),
+    ] {
+        let options =
+            format!("--nodes {nodes} --time-limit 1 --repeat 1 --seeds 0 --nemesis {faults}");
+        folder.expect(&test_of("echo", &options, "none"), status, text);
+    }
+}
+
+/// Only a run that is cut short, as in shrinking, gets past the workload's own rules.
+fn a_run_that_its_judge_finds_lacking_is_vacuous() {
+    let folder = Folder::new();
+    let options = format!("{TINY} --seeds 0 --save run.json");
+    folder.expect(&test_of("g-counter", &options, "none"), 0, "no violation");
+    let mut trace = folder.json("run.json");
+    let call = |time, body| json!({ "time": time, "client": 0, "operation": { "request": body } });
+    let (read, add) = (json!({ "type": "read" }), json!({ "type": "add", "delta": 1 }));
+    trace["plan"]["calls"] = json!([call(0, read), call(100_000, add)]);
+    trace["plan"]["cut"] = json!({ "n0": 3 });
+    // The recorded steps of an incomplete run are not compared with the new ones.
+    trace["verdict"] = json!({ "incomplete": { "reason": "" } });
+    folder.write("run.json", &trace.to_string());
+    folder.expect("replay run.json --confirm-command --json", 3, r#""kind":"not-applicable""#);
 }
 
 fn a_skip_in_some_runs_is_in_the_first_line_and_is_saved() {
