@@ -88,6 +88,27 @@ fn a_closed_pipe_ends_quietly() {
 }
 
 #[test]
+fn the_first_line_of_a_history_that_holds_says_what_is_skipped() {
+    let folder = temporary();
+    let file = folder.path().join("history.txt").display().to_string();
+    let history = "0 :invoke :write [1 5]\n0 :ok :write [1 5]\n0 :invoke :write [2 5]\n\
+                   0 :ok :write [2 5]\n0 :invoke :read [1 nil]\n0 :ok :read [1 5]\n";
+    std::fs::write(&file, history).expect("a file");
+    let judged = |option: &str| {
+        let output = seedbed(&["judge", &file, "--object", "register", option]);
+        assert_eq!(output.status.code(), Some(0));
+        String::from_utf8(output.stdout).expect("it is text")
+    };
+    assert!(judged("--model=all").contains("1 process; the check is skipped for 1 of 2 keys\n"));
+    let report: serde_json::Value = serde_json::from_str(&judged("--json")).expect("it is JSON");
+    let keys = serde_json::json!({ "kind": "unread-key", "evaluated": 1, "skipped": 1 });
+    assert_eq!(report["coverage"][0]["counts"][1], keys);
+    for map in ["{1 5, 1 6}", r#"{"1":5,"1":6}"#] {
+        refused(&["judge", &file, "--object", "register", "--initial", map], &["each key once"]);
+    }
+}
+
+#[test]
 fn a_port_in_use_is_refused() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
     let address = taken.local_addr().expect("it is bound").to_string();

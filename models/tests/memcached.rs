@@ -248,7 +248,8 @@ fn a_recorded_history_may_lose_items_and_not_bring_them_back() {
     let folder = temporary();
     let file = folder.path().join("history.jsonl");
     for (status, calls) in [
-        (0, json!([["set", 30, "STORED"], ["get", null, null], ["add", [7, 60], "STORED"]])),
+        (3, json!([["set", 30, "STORED"], ["get", null, null], ["add", [7, 60], "STORED"]])),
+        (0, json!([["set", 30, "STORED"], ["add", [7, 60], "STORED"], ["get", null, 7]])),
         (1, json!([["set", 30, "STORED"], ["get", null, null], ["get", null, 30]])),
         (0, json!([["set", 10, "STORED"], ["decr", 1, 9], ["get", null, "9"]])),
         (1, json!([["set", 10, "STORED"], ["incr", 1, 11], ["incr", 1, 11]])),

@@ -6,6 +6,7 @@
 
 mod anomaly;
 pub mod calls;
+pub mod coverage;
 mod interleave;
 #[doc(hidden)]
 pub mod invariant;

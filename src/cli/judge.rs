@@ -4,7 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use seedbed_support::limit::resident_bytes;
+use serde_json::json;
 
+use crate::judge::coverage::{Count, Coverage};
+use crate::judge::history::edn::Form;
 use crate::judge::history::import::Reading;
 use crate::judge::memory::Assumptions;
 use crate::judge::recorded::{Initial, Options, Request, UNLIMITED, default_model, format_named};
@@ -27,7 +30,7 @@ pub fn judge(options: &Judge) -> Status {
     let mut request = Request::new(&options.files, &models);
     request.options = Options {
         reading: Reading { format, keys, nil_reads, initial: None },
-        initial: options.initial.as_deref().map(Initial::parse),
+        initial: options.initial.as_deref().map(initial).transpose()?,
         budget: budget.unwrap_or(UNLIMITED),
         time: (time > 0).then(|| Duration::from_secs(time)),
         assumptions: Assumptions { untimed, guards: options.guard.iter().cloned().collect() },
@@ -41,18 +44,53 @@ pub fn judge(options: &Judge) -> Status {
     request.transactions = transaction_options(options)?;
     request.rename.clone_from(&options.rename);
     request.skip.clone_from(&options.skip);
-    let judgement = request.clone().judge(&options.object)?;
+    let (judgement, coverage) = request.clone().judge_with_coverage(&options.object)?;
     let status = request.exit_status(&judgement);
     if options.json {
-        print(&[judgement], true, |_| status);
+        let mut report = json!(judgement);
+        report["coverage"] = json!(coverage);
+        verbatim!("{report}");
         return Ok(status);
     }
     let text = if options.full { judgement.in_full().to_string() } else { judgement.to_string() };
+    let text = if status == 0 { with_skips(&text, &coverage) } else { text };
     say!("{}", print::coloured(text.trim_end(), status));
     if judgement.profile.is_some() && !options.full {
         say!("`--full` shows every model, and `judge --help` defines them");
     }
     Ok(status)
+}
+
+/// A pass whose first line says what was skipped, and whose last lines say why.
+fn with_skips(report: &str, coverage: &[Coverage]) -> String {
+    let mut skips: Vec<Count> = Vec::new();
+    for count in coverage.iter().flat_map(|model| &model.counts).filter(|count| count.skipped > 0) {
+        // Models may skip different numbers of keys.
+        match skips.iter_mut().find(|other| other.kind == count.kind) {
+            Some(other) if other.skipped < count.skipped => *other = *count,
+            Some(_) => (),
+            None => skips.push(*count),
+        }
+    }
+    let Some((heading, rest)) = report.split_once('\n').filter(|_| !skips.is_empty()) else {
+        return report.to_owned();
+    };
+    let shares = Vec::from_iter(skips.iter().map(Count::to_string)).join(", ");
+    let reasons =
+        skips.iter().map(|count| format!("Skipped for {count}: {}.\n", count.kind.reason()));
+    format!("{heading}; the check is skipped for {shares}\n{rest}{}", String::from_iter(reasons))
+}
+
+/// Parses `--initial`. A faulty map would else be taken for a string.
+fn initial(text: &str) -> Result<Initial, UsageError> {
+    let initial = Initial::parse(text);
+    let is_bare_word = initial == Initial::Known(Form::String(text.to_owned()));
+    if is_bare_word && text.starts_with('{') && text.ends_with('}') {
+        return Err(UsageError(format!(
+            "`--initial {text}` is not a valid map: give each key once, with one value"
+        )));
+    }
+    Ok(initial)
 }
 
 fn transaction_options(options: &Judge) -> Result<transactions::Options, UsageError> {

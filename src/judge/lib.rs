@@ -21,6 +21,7 @@
 //! | [`transactions`] | isolation levels and their anomalies |
 //! | [`recorded`] | checking of history files, with time and memory limits |
 //! | [`verdict`], [`judgement`] | the result for one model, and for all models of a file |
+//! | [`coverage`] | how much of a history a model was evaluated on |
 //! | [`report`] | SVG drawings, HTML timelines and summaries |
 //! | [`workload`] | random operations for testing a database |
 
@@ -29,7 +30,8 @@ pub mod workload;
 
 #[doc(inline)]
 pub use seedbed_checkers::{
-    calls, judgement, linearizable, model, report, staleness, transactions, verdict, witness,
+    calls, coverage, judgement, linearizable, model, report, staleness, transactions, verdict,
+    witness,
 };
 #[doc(hidden)]
 pub use seedbed_checkers::{memory, reason, search, subject};

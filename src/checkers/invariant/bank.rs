@@ -11,6 +11,7 @@ use seedbed_histories::object::checked_bank::{CheckedBank, Op, Ret};
 use super::definition::{Check, Checked, Invariant};
 use super::final_reads::FinalReads;
 use super::findings::{Example, Findings};
+use crate::coverage::Coverage;
 use crate::verdict::{Vacuous, Verdict};
 
 pub static INVARIANT: Invariant = Invariant {
@@ -34,10 +35,12 @@ type Read<'a> = (usize, &'a Balances<Value>);
 fn check_final_reads(
     history: &History<Op, Ret>,
     findings: &mut Findings,
+    coverage: &mut Coverage,
 ) -> Result<String, String> {
     let calls = history.calls();
     let mut finals = FinalReads::of(history, is_transfer);
     finals.calls.retain(|read| calls[*read].line.is_some());
+    finals.count(coverage);
     let [first, _, ..] = finals.calls[..] else {
         return Err("there are no two final reads that show whether the bank converges".to_owned());
     };
@@ -111,7 +114,12 @@ fn check_reads(
 }
 
 /// Checks the history of a bank.
-pub fn judge(bank: CheckedBank, history: &History<Op, Ret>, check: Check) -> Checked {
+pub fn judge(
+    bank: CheckedBank,
+    history: &History<Op, Ret>,
+    check: Check,
+    coverage: &mut Coverage,
+) -> Checked {
     let calls = history.calls();
     let mut findings = Findings::default();
     let mut reads = Vec::new();
@@ -134,7 +142,8 @@ pub fn judge(bank: CheckedBank, history: &History<Op, Ret>, check: Check) -> Che
     if let Some(reference) = reference {
         check_reads(calls, &reads, reference, &mut findings);
     }
-    let finals = (check == Check::Eventual).then(|| check_final_reads(history, &mut findings));
+    let finals =
+        (check == Check::Eventual).then(|| check_final_reads(history, &mut findings, coverage));
     if findings.is_empty() {
         if reads.iter().all(|(read, _)| calls[*read].line.is_none()) {
             return Err(Vacuous::NoRead);

@@ -13,6 +13,7 @@ use seedbed_support::plural::counted;
 use super::definition::{Check, Checked, Invariant};
 use super::final_reads::FinalReads;
 use super::findings::{Example, Findings};
+use crate::coverage::Coverage;
 use crate::verdict::{Vacuous, Verdict};
 
 pub static INVARIANT: Invariant = Invariant {
@@ -144,7 +145,12 @@ fn check_agreement(
 }
 
 /// Checks the history of a counter.
-pub fn judge(counter: SummingCounter, history: &History<Op, Option<i64>>, check: Check) -> Checked {
+pub fn judge(
+    counter: SummingCounter,
+    history: &History<Op, Option<i64>>,
+    check: Check,
+    coverage: &mut Coverage,
+) -> Checked {
     let calls = history.calls();
     if calls.iter().all(|call| call.ret.flatten().is_none()) {
         return Err(Vacuous::NoRead);
@@ -155,6 +161,7 @@ pub fn judge(counter: SummingCounter, history: &History<Op, Option<i64>>, check:
         return Ok(findings.verdict(within_bounds, Vec::new()));
     }
     let finals = FinalReads::of(history, |op| op.plain != counter::Op::Read);
+    finals.count(coverage);
     let sums = finals.calls.iter().filter_map(|read| calls[*read].ret.flatten());
     let Some((least, most)) = sums.clone().min().zip(sums.max()) else {
         if findings.is_empty() {

@@ -8,6 +8,8 @@ use std::collections::BTreeMap;
 use seedbed_histories::history::{Call, History, SystemEvent};
 use seedbed_support::plural::counted;
 
+use crate::coverage::{Coverage, Skip};
+
 /// The final reads that returned a result.
 pub struct FinalReads {
     /// The calls, in the order of their invocations.
@@ -45,6 +47,10 @@ impl FinalReads {
         let is_answered = |index: &usize| calls[*index].ret.is_some() && is_final(&calls[*index]);
         let calls = Vec::from_iter((first..calls.len()).filter(is_answered));
         FinalReads { unanswered: all - calls.len(), calls, are_marked, first }
+    }
+
+    pub fn count(&self, coverage: &mut Coverage) {
+        coverage.add(Skip::UnansweredFinalRead, self.calls.len(), self.unanswered);
     }
 
     /// Tells the user which reads count as final.

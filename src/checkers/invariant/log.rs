@@ -16,6 +16,7 @@ use seedbed_support::plural::counted;
 use super::definition::{Check, Checked, Invariant};
 use super::final_reads::FinalReads;
 use super::findings::listed;
+use crate::coverage::{Coverage, Skip};
 use crate::verdict::{Vacuous, Verdict};
 use messages::Logs;
 use report::{LogHistory, Report};
@@ -31,7 +32,12 @@ pub static INVARIANT: Invariant = Invariant {
 };
 
 /// Checks the history of some logs. Unless it `is_timed`, only the calls of a session are ordered.
-pub fn judge(history: &LogHistory, check: Check, is_timed: bool) -> Checked {
+pub fn judge(
+    history: &LogHistory,
+    check: Check,
+    is_timed: bool,
+    coverage: &mut Coverage,
+) -> Checked {
     let calls = history.calls();
     let mut report = Report::new(history);
     let mut logs = Logs::of(is_timed, &mut report);
@@ -65,6 +71,7 @@ pub fn judge(history: &LogHistory, check: Check, is_timed: bool) -> Checked {
         _ if !logs.has_polled_messages => return Err(Vacuous::NoMessage),
         _ => (),
     }
+    coverage.add(Skip::UnpolledMessage, logs.delivered, unseen.len());
     let offsets = counted(offsets, "offset");
     let success = format!("The sends and polls agree on {offsets} and their order.");
     Ok(findings.verdict(success, Vec::from_iter(remark)))

@@ -17,6 +17,7 @@ use seedbed_support::sorting::CompactSort;
 use super::definition::{Check, Checked, Invariant};
 use super::final_reads::FinalReads;
 use super::findings::{Example, Findings, listed};
+use crate::coverage::{Coverage, Skip};
 use crate::verdict::{Vacuous, Verdict};
 
 pub static INVARIANT: Invariant = Invariant {
@@ -304,7 +305,11 @@ impl Visibility<'_> {
 }
 
 /// Checks the history of a set.
-pub fn judge(history: &History<Op<Value>, Ret<Value>>, check: Check) -> Checked {
+pub fn judge(
+    history: &History<Op<Value>, Ret<Value>>,
+    check: Check,
+    coverage: &mut Coverage,
+) -> Checked {
     let calls = history.calls();
     let mut all = Elements::of(calls);
     let sightings = all.sightings(&mut (0..calls.len()));
@@ -341,6 +346,9 @@ pub fn judge(history: &History<Op<Value>, Ret<Value>>, check: Check) -> Checked 
         let why = "no final read shows whether the set converges on all its elements";
         return Ok(Verdict::NotApplicable(why.to_owned()));
     }
+    let unread = visibility.never_read.len();
+    coverage.add(Skip::UnreadElement, sightings.len() - unread, unread);
+    finals.iter().for_each(|finals| finals.count(coverage));
     let stable = counted(visibility.stable, "element");
     let unit = if history.clock().is_some() { "the unit of the timestamps" } else { "events" };
     let mut remarks = visibility.remarks(unit);

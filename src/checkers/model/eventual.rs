@@ -52,15 +52,18 @@ fn late_reads(memory: &Memory, arrived: &[bool], key: usize) -> Vec<usize> {
     }
 }
 
-/// Whether the model constrains some read.
-pub(super) fn has_late_reads(memory: &Memory) -> bool {
+/// For each key whether the model constrains some read of it.
+pub(super) fn keys_with_late_reads(memory: &Memory) -> Vec<bool> {
     let arrived = arrived(memory);
     let mut is_settled = vec![true; memory.keys.len()];
     for write in memory.writes().filter(|write| !arrived[*write]) {
         is_settled[memory.accesses[write].key] = false;
     }
-    let mut reads = memory.reads().map(|read| &memory.accesses[read]);
-    reads.any(|read| Some(read.invoked) > memory.quiet && is_settled[read.key])
+    let mut is_read = vec![false; memory.keys.len()];
+    for read in memory.reads().map(|read| &memory.accesses[read]) {
+        is_read[read.key] |= Some(read.invoked) > memory.quiet && is_settled[read.key];
+    }
+    is_read
 }
 
 /// One view per key, in which all writes precede the reads after quiescence, and one view of

@@ -103,11 +103,18 @@ impl Model {
     pub fn vacuity(&self, calls: &Calls<'_>) -> Option<Vacuous> {
         let Judge::Memory(weak) = &self.judge else { return None };
         let memory = calls.memory().ok()?;
-        if self.needs.contains(&Need::Quiescence) && !eventual::has_late_reads(memory) {
+        if self.keys_with_final_reads(calls).is_some_and(|keys| !keys.contains(&true)) {
             return Some(Vacuous::NoFinalRead);
         }
         let ignored = weak.ignores?(memory);
         memory.reads().all(|read| ignored[read]).then_some(Vacuous::NoUndisturbedRead)
+    }
+
+    /// For each key whether it has a final read, if the model constrains only those.
+    #[doc(hidden)]
+    pub fn keys_with_final_reads(&self, calls: &Calls<'_>) -> Option<Vec<bool>> {
+        let memory = self.needs.contains(&Need::Quiescence).then(|| calls.memory())?.ok()?;
+        Some(eventual::keys_with_late_reads(memory))
     }
 
     /// All models that this model implies, directly or transitively.

@@ -13,6 +13,7 @@ use super::judge::Judge;
 use super::models::{ALIASES, Model, model_named, models};
 use super::notes;
 use crate::anomaly::Anomaly;
+use crate::coverage::{Coverage, Skip};
 use crate::judgement::{CoreCall, Judgement, Meaning, ModelResult, Order};
 use crate::reason::{DEPENDENCIES, Edge};
 use crate::report::profile::Profile;
@@ -127,6 +128,21 @@ impl History {
         judgement.profile = (found.len() > 1).then(|| Profile::among(&found, &implies, &|_| false));
         judgement.notes.extend(notes::on_names_of_levels(&violations));
         violations
+    }
+
+    /// What the levels that hold were evaluated on.
+    #[doc(hidden)]
+    pub fn coverage(&self, judgement: &Judgement) -> Vec<Coverage> {
+        let mut is_read = vec![false; self.keys.values.len()];
+        for step in self.with(Outcome::Ok).flat_map(|transaction| self.steps_of(transaction)) {
+            is_read[step.key() as usize] |= !matches!(step, Step::Write(..));
+        }
+        let mut all = Coverage::new("");
+        let [known, unknown] = [Outcome::Ok, Outcome::Unknown].map(|it| self.with(it).count());
+        all.add(Skip::UnknownResult, known, unknown);
+        all.add_each(Skip::UnreadKey, &is_read);
+        let holding = judgement.models.iter().filter(|it| matches!(it.verdict, Verdict::Holds(_)));
+        holding.map(|result| Coverage { model: result.model, ..all.clone() }).collect()
     }
 
     fn has_committed_reads(&self) -> bool {

@@ -350,12 +350,16 @@ pub fn read_one(line: usize, text: &str) -> Result<Edn<'_>, Fault> {
     }
     // The parser reports no position if the text ends where a value may begin.
     let is_end = |error: &Error| error.code == Code::UnexpectedEOF && error.ptr.is_none();
+    let is_blank = |rest: &str| read(rest).is_err_and(|error| is_end(&error));
+    // This comes first, because the parser refuses a set with two numbers that it rounds to one.
+    let marked = with_marked_fractions(text);
+    if let Some(Ok((exact, rest))) = marked.as_deref().map(read)
+        && is_blank(rest)
+    {
+        return Ok(unmarked(&exact));
+    }
     match read(text) {
-        Ok((value, rest)) if read(rest).is_err_and(|error| is_end(&error)) => {
-            let marked = with_marked_fractions(text);
-            let exact = marked.as_deref().and_then(|marked| read(marked).ok());
-            Ok(exact.map_or(value, |(exact, _)| unmarked(&exact)))
-        }
+        Ok((value, rest)) if is_blank(rest) => Ok(value),
         Ok(_) => Err(faulty(line, "more than one value where one is expected")),
         Err(error) if is_end(&error) => Err(faulty(line, "a value is missing")),
         Err(error) => {

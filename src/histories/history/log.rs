@@ -9,7 +9,7 @@ use super::event::{EncodedCall, Event, Kind, Value};
 use super::import::{Import, NilReads};
 use super::log_fields::{REBALANCE, SEEK};
 use super::vocabulary::{mismatch, number, unknown_function};
-use crate::object::log::{Atom, Batch, Log, Op, Step};
+use crate::object::log::{Atom, AtomRef, Batch, Log, Op, Step};
 
 const INVOKED: &str = "a list of steps, each [:send key message] or [:poll]";
 const RETURNED: &str = "the steps of the invocation, each [:send key [offset message]] or \
@@ -115,17 +115,19 @@ fn listed(keys: &[Atom]) -> Form {
 
 fn encoded_step(step: &Step, has_result: bool) -> Form {
     let keyword = |name: &str| Form::Keyword(name.to_owned());
-    let pair = |offset, message| Form::Vector(vec![Form::Integer(offset), as_form(message)]);
+    let pair = |offset, message: AtomRef<'_>| {
+        Form::Vector(vec![Form::Integer(offset), Form::from(&message.value())])
+    };
     Form::Vector(match step {
         Step::Send { key, offset: Some(offset), message } if has_result => {
-            vec![keyword("send"), as_form(key), pair(*offset, message)]
+            vec![keyword("send"), as_form(key), pair(*offset, message.into())]
         }
         Step::Send { key, message, .. } => vec![keyword("send"), as_form(key), as_form(message)],
         Step::Poll(_) if !has_result => vec![keyword("poll")],
         Step::Poll(batches) => {
             let mut logs = Vec::new();
             for Batch { key, records } in batches {
-                let pairs = records.iter().map(|(offset, message)| pair(*offset, message));
+                let pairs = records.iter().map(|(offset, message)| pair(offset, message));
                 logs.push((as_form(key), Form::Vector(pairs.collect())));
             }
             vec![keyword("poll"), Form::map(logs)]

@@ -517,6 +517,10 @@ fn says_closed(value: &Form) -> bool {
 
 /// The response `false` means that the channel was full (for a send) or empty (for a receive).
 impl Import for Channel<Value> {
+    fn has_evidence(&self, calls: &[Call<Self::Op, Self::Ret>]) -> bool {
+        calls.iter().any(|call| !matches!(call.ret, None | Some(channel::Ret::Done)))
+    }
+
     fn op(event: &Event) -> Result<Self::Op, String> {
         match (event.function.as_str(), &event.value) {
             ("send", Form::Nil | Form::Boolean(false)) => {

@@ -61,13 +61,85 @@ impl Debug for Atom {
     }
 }
 
+/// An [`Atom`] that need not be stored as one.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+#[doc(hidden)]
+pub enum AtomRef<'a> {
+    Number(i64),
+    /// Never a number.
+    Other(&'a Atom),
+}
+
+impl<'a> From<&'a Atom> for AtomRef<'a> {
+    fn from(atom: &'a Atom) -> Self {
+        if let Atom::Number(number) = atom { Self::Number(*number) } else { Self::Other(atom) }
+    }
+}
+
+impl AtomRef<'_> {
+    pub fn value(self) -> Value {
+        match self {
+            AtomRef::Number(number) => Value::Number(number),
+            AtomRef::Other(atom) => atom.value(),
+        }
+    }
+}
+
+impl Debug for AtomRef<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.value().fmt(f)
+    }
+}
+
+/// So many small records need no allocation.
+const FEW: usize = 2;
+
+/// Offsets with their messages. Each message is polled several times, so these take most of the
+/// memory of a history. Both are usually small numbers.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[doc(hidden)]
+pub enum Records {
+    Few { length: u8, records: [(u32, u32); FEW] },
+    Small(Box<[(u32, u32)]>),
+    Other(Box<[(i64, Atom)]>),
+}
+
+impl From<Vec<(i64, Atom)>> for Records {
+    fn from(all: Vec<(i64, Atom)>) -> Records {
+        let small = |(offset, message): &(i64, Atom)| {
+            let Atom::Number(message) = message else { return None };
+            u32::try_from(*offset).ok().zip(u32::try_from(*message).ok())
+        };
+        if all.iter().any(|record| small(record).is_none()) {
+            return Records::Other(all.into());
+        }
+        if all.len() > FEW {
+            return Records::Small(all.iter().map(|it| small(it).unwrap_or_default()).collect());
+        }
+        let records = std::array::from_fn(|at| all.get(at).and_then(small).unwrap_or_default());
+        Records::Few { length: all.len() as u8, records }
+    }
+}
+
+impl Records {
+    pub fn iter(&self) -> impl Iterator<Item = (i64, AtomRef<'_>)> {
+        let (small, other): (&[_], &[_]) = match self {
+            Records::Few { length, records } => (&records[..usize::from(*length)], &[]),
+            Records::Small(records) => (records, &[]),
+            Records::Other(records) => (&[], records),
+        };
+        let small = small.iter().map(|&(offset, it)| (offset.into(), AtomRef::Number(it.into())));
+        small.chain(other.iter().map(|(offset, message)| (*offset, message.into())))
+    }
+}
+
 /// What a poll has returned for one key.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[doc(hidden)]
 pub struct Batch {
     pub key: Atom,
     /// The offsets with their messages, in the order in which they were returned.
-    pub records: Box<[(i64, Atom)]>,
+    pub records: Records,
 }
 
 /// A part of a call, with its result as far as that is known.

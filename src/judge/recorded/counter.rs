@@ -6,6 +6,7 @@ use seedbed_checkers::invariant::definition::Check;
 
 use super::request::JudgeError;
 use super::task::{OwnChecks, Task};
+use crate::coverage::Coverage;
 use crate::history::History;
 use crate::history::checked_accounts::keep_only_sums;
 use crate::history::import::{Answered, Recorded};
@@ -31,7 +32,8 @@ impl Task<'_> {
             let which = if counter == SummingCounter::AfterTheAdd { "after" } else { "before" };
             notes.push(format!("The result of an add is interpreted as the sum {which} the add."));
         }
-        let judge = &|history: &_, check| judge(counter, history, check);
+        let judge =
+            &|history: &_, check, coverage: &mut _| judge(counter, history, check, coverage);
         let own = OwnChecks { invariant: &INVARIANT, judge };
         self.judge_recorded((recorded, notes), &|_, _| vec![counter], &first, Some(own))
     }
@@ -57,7 +59,10 @@ impl Task<'_> {
     fn fit(&self, counter: SummingCounter, history: &History<Op, Option<i64>>) -> Fit {
         let steps = STEPS_PER_CALL * history.calls().len() as u64 + FURTHER_STEPS;
         let effort = Effort { until: self.until, ..Effort::steps(steps) };
-        let violates = |check| matches!(judge(counter, history, check), Ok(Verdict::Violated(_)));
+        let violates = |check| {
+            let checked = judge(counter, history, check, &mut Coverage::new(INVARIANT.name));
+            matches!(checked, Ok(Verdict::Violated(_)))
+        };
         match linearizable::judge(&Typed::new(&counter, history.calls()), effort) {
             Verdict::Holds(_) => Fit::Holds,
             Verdict::Violated(_) if !violates(Check::Invariant) => Fit::WithinBounds,

@@ -6,6 +6,7 @@ use seedbed_checkers::invariant::{bank, counter, ids, log, queue, set};
 
 use super::request::JudgeError;
 use super::task::{OwnChecks, Task};
+use crate::coverage::Coverage;
 use crate::history::checked_accounts::keep_only_sums;
 use crate::history::ids::IdGenerator;
 use crate::history::import::{Format, Import, Recorded, read};
@@ -45,26 +46,28 @@ impl Task<'_> {
     /// Judges calls on a bank.
     pub fn judge_bank(&self) -> Result<Judgement, JudgeError> {
         let object = CheckedBank { allows_negative_balances: self.request.negative_balances };
-        let judge = &|history: &_, check| bank::judge(object, history, check);
+        let judge =
+            &|history: &_, check, coverage: &mut _| bank::judge(object, history, check, coverage);
         self.judge_with_checks(&object, OwnChecks { invariant: &bank::INVARIANT, judge })
     }
 
     /// Judges calls on a generator of ids.
     pub fn judge_ids(&self) -> Result<Judgement, JudgeError> {
-        let judge = &|history: &_, _| ids::judge(history);
+        let judge = &|history: &_, _, _: &mut _| ids::judge(history);
         self.judge_with_checks(&IdGenerator, OwnChecks { invariant: &ids::INVARIANT, judge })
     }
 
     /// Judges calls on logs with offsets.
     pub fn judge_log(&self) -> Result<Judgement, JudgeError> {
         let is_timed = !self.request.options.assumptions.untimed;
-        let judge = &|history: &_, check| log::judge(history, check, is_timed);
+        let judge =
+            &|history: &_, check, coverage: &mut _| log::judge(history, check, is_timed, coverage);
         self.judge_with_checks(&Log, OwnChecks { invariant: &log::INVARIANT, judge })
     }
 
     /// Judges calls on an unordered queue.
     pub fn judge_unordered_queue(&self) -> Result<Judgement, JudgeError> {
-        let judge = &|history: &_, _| queue::judge(history);
+        let judge = &|history: &_, _, _: &mut _| queue::judge(history);
         let own = OwnChecks { invariant: &queue::INVARIANT, judge };
         self.judge_with_checks(&UnorderedQueue::<Value>::default(), own)
     }
@@ -98,14 +101,14 @@ impl Task<'_> {
         drop(recorded.history);
         let own = OwnChecks::<Set<Value>> {
             invariant,
-            judge: &|history, check| {
+            judge: &|history, check, coverage| {
                 let whole = converted(history, |call| {
                     Some(call.with(
                         whole_set::Op::One(call.op.clone()),
                         call.ret.map(whole_set::Ret::One),
                     ))
                 });
-                set::judge(&whole.expect("every call is converted"), check)
+                set::judge(&whole.expect("every call is converted"), check, coverage)
             },
         };
         let first = self.first_calls(&Set::default())?;
@@ -123,23 +126,24 @@ pub fn own_verdicts(object: &str, edn: &str) -> Option<[Verdict; 2]> {
         read::<O>(edn.as_bytes(), Format::JepsenEdn).ok()
     }
     let checks = [Check::Invariant, Check::Eventual];
+    let coverage = &mut Coverage::new("");
     let checked = match object {
         "set" => parsed::<WholeSet<Value>>(edn)
-            .map(|history| checks.map(|check| set::judge(&history, check))),
+            .map(|history| checks.map(|check| set::judge(&history, check, coverage))),
         "counter" => parsed::<SummingCounter>(edn).map(|mut history| {
             keep_only_sums(&mut history);
-            checks.map(|check| counter::judge(SummingCounter::AfterTheAdd, &history, check))
+            checks
+                .map(|check| counter::judge(SummingCounter::AfterTheAdd, &history, check, coverage))
         }),
         "bank" => parsed::<CheckedBank>(edn).map(|history| {
             let object = CheckedBank { allows_negative_balances: false };
-            checks.map(|check| bank::judge(object, &history, check))
+            checks.map(|check| bank::judge(object, &history, check, coverage))
         }),
         "unique-ids" => {
             parsed::<IdGenerator>(edn).map(|history| checks.map(|_| ids::judge(&history)))
         }
-        "kafka" => {
-            parsed::<Log>(edn).map(|history| checks.map(|check| log::judge(&history, check, true)))
-        }
+        "kafka" => parsed::<Log>(edn)
+            .map(|history| checks.map(|check| log::judge(&history, check, true, coverage))),
         _ => None,
     };
     Some(checked?.map(|checked| checked.unwrap_or_else(Vacuous::verdict)))

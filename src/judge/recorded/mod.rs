@@ -4,6 +4,7 @@
 //! limits and user-defined objects.
 
 mod counter;
+mod coverage;
 mod hints;
 mod initial;
 mod invariants;
@@ -18,6 +19,7 @@ mod watch;
 
 use std::path::Path;
 
+use crate::coverage::Coverage;
 use crate::history::import::{Format, Import, Reading};
 
 pub use crate::judgement::{CoreCall, Judgement, MeasureResult, ModelResult};
@@ -56,12 +58,20 @@ impl Request {
     /// Checks the history against the built-in object with this name.
     #[doc(alias = "check")]
     pub fn judge(self, object: &str) -> Result<Judgement, JudgeError> {
+        self.judge_with_coverage(object).map(|(judgement, _)| judgement)
+    }
+
+    /// Like [`Request::judge`], and also counts what each model that holds was evaluated on.
+    pub fn judge_with_coverage(
+        self,
+        object: &str,
+    ) -> Result<(Judgement, Vec<Coverage>), JudgeError> {
         let (judge, number) = objects::named(object)?;
         watch::watched(self, object, move |task| judge(task, number))
     }
 
     /// Checks the history against a user-defined object. `docs/objects.md` has an example.
     pub fn judge_as<O: Import>(self, name: &str, object: O) -> Result<Judgement, JudgeError> {
-        watch::watched(self, name, move |task| task.judge(&object))
+        watch::watched(self, name, move |task| task.judge(&object)).map(|(judgement, _)| judgement)
     }
 }

@@ -12,6 +12,7 @@ use seedbed_support::supervision::{self, NO_MEMORY};
 
 use super::selection::{Method, Selected};
 use crate::calls::Calls;
+use crate::coverage::{Coverage, Skip};
 use crate::judgement::{CoreCall, Judgement, MOST_LINES, MeasureResult, ModelResult, Order};
 use crate::model::Model;
 use crate::report::profile::Profile;
@@ -30,9 +31,15 @@ pub(super) struct Part<'a> {
     pub calls: Vec<Calls<'a>>,
     /// Whether some response could be wrong.
     pub has_evidence: bool,
+    /// Whether the response of one call could be wrong.
+    pub is_evidence: Box<dyn Fn(usize) -> bool + 'a>,
+    /// The number of calls whose result is unknown.
+    pub unknown_results: usize,
     /// The object's own checks of these calls, if it has any.
-    pub own: Option<Box<dyn Fn(Check) -> Checked + 'a>>,
+    pub own: Option<OwnCheck<'a>>,
 }
+
+type OwnCheck<'a> = Box<dyn Fn(Check, &mut Coverage) -> Checked + 'a>;
 
 impl Part<'_> {
     pub fn has_returns(&self) -> bool {
@@ -117,6 +124,7 @@ pub(super) fn result<'a, 'b>(
     selected: &Selected,
     budget: u64,
     until: Option<Instant>,
+    coverage: &mut Coverage,
 ) -> (ModelResult, &'b Calls<'a>, Option<Order>) {
     let started = Instant::now();
     let model = selected.meaning.model;
@@ -135,7 +143,11 @@ pub(super) fn result<'a, 'b>(
                 (vacuity.map_or(Ok(verdict), Err), calls)
             }
             Method::Own(check) => {
-                (part.own.as_ref().expect("the object has checks")(*check), &part.calls[0])
+                let checked = part.own.as_ref().expect("the object has checks")(*check, coverage);
+                if part.key.is_some() {
+                    coverage.add_each(Skip::UnreadKey, &[checked.is_ok()]);
+                }
+                (checked, &part.calls[0])
             }
             Method::Inapplicable(why) => (Ok(Verdict::NotApplicable(why.clone())), &part.calls[0]),
         };

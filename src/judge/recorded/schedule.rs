@@ -12,9 +12,11 @@ use seedbed_support::limit;
 use seedbed_support::sorting::CompactSort;
 use seedbed_support::supervision;
 
+use super::coverage;
 use super::results::{Part, result, vacuity};
 use super::selection::{Method, Selected};
 use crate::calls::Calls;
+use crate::coverage::Coverage;
 use crate::judgement::Judgement;
 use crate::memory::Source;
 use crate::model::{Model, Need, model_named};
@@ -49,6 +51,8 @@ pub(super) struct Plan<'a, 'b> {
 pub(super) struct Schedule<'a, 'b> {
     plan: Plan<'a, 'b>,
     pub judgement: Judgement,
+    /// For each model what the object's own check has counted.
+    counted: Vec<Coverage>,
     /// For each violated model the calls that its core refers to.
     violated: BTreeMap<&'static str, &'b Calls<'a>>,
     /// Whether linearizability decides the open models; `None` before its short try.
@@ -102,6 +106,7 @@ impl<'a, 'b> Schedule<'a, 'b> {
             }
         }
         Schedule {
+            counted: plan.models.iter().map(|model| Coverage::new(model.meaning.model)).collect(),
             plan,
             judgement,
             violated: BTreeMap::new(),
@@ -163,6 +168,19 @@ impl<'a, 'b> Schedule<'a, 'b> {
         Some((core, self.violated[result.model]))
     }
 
+    /// What the models that hold were evaluated on.
+    pub fn coverage(&self) -> Vec<Coverage> {
+        let mut all = Vec::new();
+        for (index, result) in self.judgement.models.iter().enumerate() {
+            if matches!(result.verdict, Verdict::Holds(_)) {
+                let mut counted = self.counted[index].clone();
+                coverage::complete(&mut counted, &self.plan.models[index].method, self.plan.parts);
+                all.push(counted);
+            }
+        }
+        all
+    }
+
     fn short(&self, budget: u64) -> u64 {
         budget.min(STEPS_PER_CALL * self.judgement.operations as u64 + FURTHER_STEPS)
     }
@@ -197,7 +215,8 @@ impl<'a, 'b> Schedule<'a, 'b> {
     fn check(&mut self, index: usize, budget: u64) {
         let Plan { parts, models, until, hints, publish, .. } = self.plan;
         publish(&self.judgement);
-        let (mut result, calls, order) = result(parts, &models[index], budget, until);
+        let (mut result, calls, order) =
+            result(parts, &models[index], budget, until, &mut self.counted[index]);
         if let Verdict::Violated(core) = &result.verdict {
             supervision::announce_violation(|| core.explanation.join(" "));
             if self.violated.is_empty() {

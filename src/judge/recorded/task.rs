@@ -13,6 +13,7 @@ use seedbed_support::limit;
 use seedbed_support::plural::counted_as;
 
 use crate::calls::Calls;
+use crate::coverage::Coverage;
 use crate::history::edn::{Form, emit_str};
 use crate::history::export::to_jepsen_edn_with_keys;
 use crate::history::files::Files;
@@ -42,11 +43,12 @@ pub(super) struct Task<'a> {
     pub name: &'a str,
     pub until: Option<Instant>,
     pub known: &'a Mutex<Option<Judgement>>,
+    pub coverage: &'a Mutex<Vec<Coverage>>,
 }
 
 /// Runs one of an object's own checks on the history of a key.
 type OwnJudge<'a, O> =
-    &'a dyn Fn(&History<<O as Object>::Op, <O as Object>::Ret>, Check) -> Checked;
+    &'a dyn Fn(&History<<O as Object>::Op, <O as Object>::Ret>, Check, &mut Coverage) -> Checked;
 
 /// The checks that an object has besides the general models.
 pub(super) struct OwnChecks<'a, O: Object> {
@@ -186,11 +188,29 @@ impl Task<'_> {
             let calls = |object| {
                 self.limited(Calls::recorded(object, history, options.assumptions.clone()))
             };
+            let (object, all) = (&objects[0], history.calls());
+            // The calls for `--initial` prove nothing, but others may be compared with them.
+            let (primer, recorded) = all.split_at(first.len());
             Part {
                 key: key.as_ref().map(emit_str),
                 calls: objects.iter().map(calls).collect(),
-                has_evidence: objects[0].has_evidence(history.calls()),
-                own: own.as_ref().map(|own| Box::new(|check| (own.judge)(history, check)) as _),
+                has_evidence: object.has_evidence(if object.has_evidence(primer) {
+                    recorded
+                } else {
+                    all
+                }),
+                is_evidence: Box::new(move |call| {
+                    call >= first.len() && object.has_evidence(&all[call..=call])
+                }),
+                unknown_results: all
+                    .iter()
+                    .filter(|call| {
+                        call.returned.is_none() || call.ret.is_none() && object.reads(&call.op)
+                    })
+                    .count(),
+                own: own.as_ref().map(|own| {
+                    Box::new(|check, coverage: &mut _| (own.judge)(history, check, coverage)) as _
+                }),
             }
         });
         self.judge_parts(&part.collect::<Vec<_>>(), &chosen, read, &edn)
@@ -252,6 +272,7 @@ impl Task<'_> {
             }
             judgement.profile = (models.len() > 1).then(|| profile(judgement));
         }
+        self.publish_coverage(schedule.coverage());
         Ok(schedule.judgement)
     }
 
@@ -316,6 +337,10 @@ impl Task<'_> {
     pub fn helpful(&self, hint: Option<Hint>) -> Option<String> {
         let has_initial = self.request.options.initial.is_some();
         hint.filter(|hint| !(has_initial && hint.suggests_initial())).map(|hint| hint.to_string())
+    }
+
+    pub fn publish_coverage(&self, coverage: Vec<Coverage>) {
+        *self.coverage.lock().expect("nobody panics with the lock") = coverage;
     }
 
     /// Shares what is known so far with whoever waits for it.

@@ -36,6 +36,7 @@ impl Task<'_> {
             judgement.notes.extend(self.helpful(hints::of_transactions(&history, keys)));
         }
         self.publish(&judgement);
+        self.publish_coverage(history.coverage(&judgement));
         history.write(&options.outputs, &judgement, &violations)?;
         transactions::report::count_anomalies(judge, &mut judgement);
         Ok(judgement)

@@ -17,6 +17,7 @@ use seedbed_support::supervision::{self, NO_MEMORY, Supervision};
 use super::request::{JudgeError, Request, UNLIMITED};
 use super::results::profile;
 use super::task::Task;
+use crate::coverage::Coverage;
 use crate::history::files::{Files, ImportError, standard_input};
 use crate::history::operations::Operations;
 use crate::judgement::{Judgement, ModelResult};
@@ -48,7 +49,7 @@ pub(super) fn watched(
     request: Request,
     name: &str,
     judge: impl FnOnce(&Task<'_>) -> Judged + Send + 'static,
-) -> Judged {
+) -> Result<(Judgement, Vec<Coverage>), JudgeError> {
     let mut watcher =
         Watcher { request: &request, supervision: Supervision::new(request.bytes_max), full: None };
     if request.files.iter().any(|file| file == Path::new("-")) {
@@ -60,11 +61,16 @@ pub(super) fn watched(
     let until = request.options.time.map(|time| Instant::now() + time);
     let known = Arc::new(Mutex::new(None));
     let (own, name, shared) = (request.clone(), name.to_owned(), Arc::clone(&known));
+    let coverage = Arc::new(Mutex::new(Vec::new()));
+    let counted = Arc::clone(&coverage);
     let finished = watcher.run(until, move || {
         let files = Files::open(&own.files, own.options.reading.format, own.fields.clone())?;
         let files =
             files.with(Operations { renamed: own.rename.clone(), skipped: own.skip.clone() });
-        whole(&Task { request: &own, files, name: &name, until, known: &shared }, judge)
+        whole(
+            &Task { request: &own, files, name: &name, until, known: &shared, coverage: &counted },
+            judge,
+        )
     });
     let judgement = match finished {
         Some(judged) => judged?,
@@ -73,7 +79,8 @@ pub(super) fn watched(
             watcher.abandoned(known.ok_or_else(|| unread(&request, watcher.full.as_deref()))?)
         }
     };
-    Ok(watcher.advised(judgement, until))
+    let coverage = coverage.lock().expect("nobody panics with the lock").clone();
+    Ok((watcher.advised(judgement, until), coverage))
 }
 
 /// A search that has used up only the steps of its turn, and not the whole budget, lacked the time

@@ -80,7 +80,7 @@ fn memcached_keeps_an_item_that_would_get_too_large() {
         for (lengths, found, expected) in [
             ([600, 600], "\"OLD\"", ": holds"),
             ([964, 1], "\"OLD\"", ": holds"),
-            ([600, 600], "nil", ": holds"),
+            ([600, 600], "nil", "could be wrong"),
             ([600, 600], "\"OLDMORE\"", ": violated"),
             ([600, 600], "\"MOREOLD\"", ": violated"),
             ([400, 400], "\"OLD\"", ": violated"),

@@ -181,7 +181,7 @@ fn memcached_has_the_commands_and_errors_of_real_servers() {
         ("0 gets -> [7 1]; 0 gats 9 -> [8 1]", "violated"),
         ("0 flush_all 0 -> :ok; 0 get -> 1", "violated"),
         ("0 flush_all 9 -> :ok; 0 get -> 1; 0 get -> nil", ": holds"),
-        ("0 set 2 -> TOO_LARGE; 0 get -> nil", ": holds"),
+        ("0 get -> 1; 0 set 2 -> TOO_LARGE; 0 get -> nil", ": holds"),
         ("0 set 2 -> TOO_LARGE; 0 get -> 1", "violated"),
         ("0 set 2 -> TOO_LARGE; 0 get -> 2", "violated"),
         ("0 replace 2 -> TOO_LARGE; 0 get -> 1", ": holds"),

@@ -31,6 +31,15 @@ fn a_general_model_needs_a_result_that_could_be_wrong() {
         ("stack", ["0 push 1", "0 pop -> 1"]),
         ("priority-queue", ["0 insert 1", "0 delete-min -> 1"]),
         ("channel:2", ["0 send 1", "0 receive -> 1"]),
+        ("channel:2", ["0 send 1; 0 close", "0 receive -> 1"]),
+        (
+            "memcached",
+            [
+                "0 set [:k 1] -> [:k :stored]; 0 get [:k nil]",
+                "0 set [:k 1] -> [:k :stored]; 0 get [:k nil] -> [:k 1]",
+            ],
+        ),
+        ("memcached", ["0 add [:k 1] -> [:k :stored]", "0 add [:k 2] -> [:k :not-stored]"]),
         ("set", ["0 add 1", "0 contains 1 -> true"]),
         ("set", ["0 add 1; 1 read -> ?nil", "0 read -> [1]"]),
         ("counter", ["0 add 1", "0 read -> 1"]),
@@ -46,6 +55,95 @@ fn a_general_model_needs_a_result_that_could_be_wrong() {
     assert_needs("mutex", "linearizable", ["0 acquire -> ?nil", "1 release"], "no call returned.");
     let keys = Recording::of(&edn("0 write [1 1]; 0 write [2 1]; 0 read [1 nil] -> [1 1]"));
     keys.assert_says("register", &["holds for 1 of the 2 keys"]);
+}
+
+#[test]
+fn the_initial_state_is_no_evidence() {
+    for (object, initial, call) in [
+        ("mutex", "held", "0 release"),
+        ("semaphore:2", "1", "0 acquire"),
+        ("bank", "{0 5, 1 5}", "0 read -> [5 5]"),
+    ] {
+        let says = |calls: &str, text| {
+            Recording::of(&edn(calls)).initial(initial).assert_says(object, &[text])
+        };
+        says(&format!("{} -> ?nil", call.split(" -> ").next().unwrap()), "not applicable");
+        says(call, ": holds");
+    }
+}
+
+/// What the model skips in a history for which it holds.
+fn skipped(object: &str, model: &str, text: &str) -> String {
+    let recording = Recording::of(text).models(model);
+    let (judgement, coverage) = recording.request.clone().judge_with_coverage(object).unwrap();
+    assert_eq!(judgement.exit_status(), 0, "{judgement}");
+    let skips = coverage.last().unwrap().counts.iter().filter(|count| count.skipped > 0);
+    Vec::from_iter(skips.map(|count| count.to_string())).join(", ")
+}
+
+#[test]
+fn a_model_that_holds_counts_what_it_skips() {
+    let keys = "0 write [1 1]; 0 write [2 1]; 0 read [1 nil] -> [1 1]";
+    let early = format!("{keys}; 0 read [2 nil] -> [2 1]; {QUIET}; 0 read [1 nil] -> [1 1]");
+    let bank = format!("{TRANSFER}; 0 read -> [3 7]; 1 read -> [3 7]; 2 read -> !nil");
+    let log = format!("{SEND}; {POLL}; 0 send [[:send 2 5]] -> [[:send 2 [0 5]]]");
+    let lists = "0 txn [[:append 1 1] [:append 2 1]]; 0 txn [[:r 1 nil]] -> [[:r 1 [1]]]";
+    let sets = "0 add [1 1]; 0 add [2 1]; 0 read [1 nil] -> [1 [1]]";
+    for (object, model, calls, expected) in [
+        ("register", "linearizable", "0 write 1; 0 read -> 1", ""),
+        ("register", "linearizable", "0 write 1 -> ?1; 1 read -> 1; 1 read", "2 of 3 results"),
+        ("register", "linearizable,causal", keys, "1 of 2 keys"),
+        ("register", "linearizable", &early, ""),
+        ("register", "linearizable,eventual", &early, "1 of 2 keys"),
+        ("set", "linearizable", "0 add 1; 0 add 2; 0 contains 1 -> true", "1 of 2 elements"),
+        ("set", "set-full", "0 add 1; 0 read -> [1]; 0 add 2", "1 of 2 elements"),
+        ("set", "eventual", sets, "1 of 2 keys"),
+        ("set", "eventual", "0 add 1; 0 read -> [1]; 1 read -> !nil", "1 of 2 final reads"),
+        ("counter", "eventual", "0 add 1; 0 read -> 1; 1 read -> !nil", "1 of 2 final reads"),
+        ("bank", "eventual", &bank, "1 of 3 final reads"),
+        ("kafka", "log-offsets", &log, "1 of 2 messages"),
+        ("list-append", "serializable", lists, "1 of 2 keys"),
+    ] {
+        assert_eq!(skipped(object, model, &edn(calls)), expected, "{object}, {model}: {calls}");
+    }
+    let of_key = |key: &str, calls: &str| edn(calls).replace('{', &format!("{{:key {key} "));
+    let both = of_key("1", "0 put 1; 0 get -> 1") + &of_key("2", "0 put 1");
+    assert_eq!(skipped("kv", "linearizable", &both), "1 of 2 keys");
+    let late = both + &of_key("2", "0 get -> 1") + &edn(QUIET) + &of_key("1", "0 get -> 1");
+    assert_eq!(skipped("kv", "linearizable", &late), "");
+    assert_eq!(skipped("kv", "eventual", &late), "1 of 2 keys");
+}
+
+#[test]
+fn a_poll_keeps_records_of_any_size_and_number() {
+    for (first, suffix) in [(0_i64, ""), (u32::MAX.into(), ""), (-1, ""), (0, ".5")] {
+        for count in 1..=3 {
+            let records =
+                Vec::from_iter((first..first + count).map(|n| (n, format!("{n}{suffix}"))));
+            let send = |(at, it): &(i64, String)| {
+                format!("0 send [[:send 1 {it}]] -> [[:send 1 [{at} {it}]]];")
+            };
+            let sends = String::from_iter(records.iter().map(send));
+            let says = |polled: &[(i64, String)], text| {
+                let polled =
+                    String::from_iter(polled.iter().map(|(at, it)| format!("[{at} {it}]")));
+                let calls = format!("{sends} 1 poll [[:poll]] -> [[:poll {{1 [{polled}]}}]]");
+                Recording::of(&edn(&calls)).models("eventual").assert_says("kafka", &[text]);
+            };
+            says(&records, ": holds");
+            says(&records[1..], ": violated");
+        }
+    }
+}
+
+#[test]
+fn a_set_may_have_fractions_that_round_to_the_same_double() {
+    let [one, other] = ["1.00000000000000001", "1.00000000000000002"];
+    for (read, expected) in [(format!("{one} {other}"), ": holds"), (one.to_owned(), ": violated")]
+    {
+        let calls = format!("0 add {one}; 0 add {other}; 0 read -> #{{{read}}}");
+        Recording::of(&edn(&calls)).assert_says("set", &[expected]);
+    }
 }
 
 #[test]

@@ -89,7 +89,7 @@ impl Client {
             let known = &logs.partitions[key as usize].offsets;
             let is_moved = moved.contains(&batch.key);
             let mut last = reached.get(&key).or_else(|| self.polled.get(&key)).copied();
-            for &(offset, _) in &batch.records {
+            for (offset, _) in batch.records.iter() {
                 let next = Position { offset, call };
                 if let Some(last) = last.replace(next).filter(|_| !is_moved) {
                     check_successor(&batch.key, known, [last, next], report);

@@ -13,8 +13,9 @@ struct Facts {
     /// The number of its sends that did not fail, and the call of the first.
     sends: u32,
     sender: u32,
-    /// The last of its polls that is kept. Most others only repeat it.
-    last_poll: Option<(i64, Source)>,
+    /// The last of its polls that is kept, and its offset. Most others only repeat it.
+    last_poll: Option<Source>,
+    last_offset: i64,
     /// Whether a poll with an `ok` has returned it.
     is_delivered: bool,
 }
@@ -38,6 +39,8 @@ pub struct Logs<'a> {
     /// For each call that did not fail, whether it is known to have committed.
     pub has_committed: Vec<bool>,
     pub has_polled_messages: bool,
+    /// The number of messages that a poll with an `ok` has returned.
+    pub delivered: usize,
 }
 
 /// The messages of all keys, numbered in order of appearance.
@@ -57,7 +60,9 @@ impl<'a> Messages<'a> {
 /// The messages that an operation sends, with their offsets.
 pub fn sends(op: &Op) -> impl Iterator<Item = (Message<'_>, Option<i64>)> {
     op.steps().iter().filter_map(|step| match step {
-        Step::Send { key, offset, message } => Some((Message { key, value: message }, *offset)),
+        Step::Send { key, offset, message } => {
+            Some((Message { key, value: message.into() }, *offset))
+        }
         _ => None,
     })
 }
@@ -74,10 +79,13 @@ impl<'a> Logs<'a> {
             dependencies: Vec::new(),
             has_committed: calls.iter().map(|call| call.returned.is_some()).collect(),
             has_polled_messages: false,
+            delivered: 0,
         };
+        let mut sent = Vec::new();
         for (index, call) in (0..).zip(calls) {
             for (message, _) in sends(&call.op) {
-                let (_, facts) = messages.entry(message);
+                let (id, facts) = messages.entry(message);
+                sent.push(id);
                 facts.sender = if facts.sends == 0 { index } else { facts.sender };
                 facts.sends += 1;
             }
@@ -87,21 +95,26 @@ impl<'a> Logs<'a> {
                 logs.add_batch(index, batch, &mut messages, is_timed, report);
             }
         }
-        for facts in messages.facts.iter().filter(|facts| facts.is_delivered && facts.sends == 1) {
+        // The hash table is freed before the sends take their memory.
+        let Messages { ids, facts } = messages;
+        logs.messages = { ids }.values;
+        logs.delivered = facts.iter().filter(|facts| facts.is_delivered).count();
+        for facts in facts.iter().filter(|facts| facts.is_delivered && facts.sends == 1) {
             logs.has_committed[facts.sender as usize] = true;
         }
+        let mut sent = sent.into_iter();
         for (index, call) in (0..).zip(calls) {
-            let source = match call.returned {
-                Some(_) => Source::AcknowledgedSend,
-                None if logs.has_committed[index as usize] => Source::CommittedSend,
-                None => continue,
-            };
-            for (message, offset) in sends(&call.op) {
-                let (id, &mut Facts { sends, .. }) = messages.entry(message);
+            for ((message, offset), id) in sends(&call.op).zip(&mut sent) {
+                let source = match call.returned {
+                    Some(_) => Source::AcknowledgedSend,
+                    None if logs.has_committed[index as usize] => Source::CommittedSend,
+                    None => continue,
+                };
+                let sends = facts[id as usize].sends;
                 logs.add(message.key, Sighting { id, sends, offset, call: index, source });
             }
         }
-        Logs { messages: messages.ids.values, ..logs }
+        logs
     }
 
     fn add(&mut self, key: &'a Atom, sighting: Sighting) {
@@ -120,17 +133,18 @@ impl<'a> Logs<'a> {
     ) {
         let (poll, outcome) = report.call(reader);
         let source = if outcome == Outcome::Ok { Source::Poll } else { Source::UnfinishedPoll };
-        for (offset, value) in &batch.records {
+        for (offset, value) in batch.records.iter() {
             self.has_polled_messages = true;
             let message = Message { key: &batch.key, value };
             let (id, facts) = messages.entry(message);
-            let Facts { sends, sender: writer, last_poll, .. } = *facts;
+            let Facts { sends, sender: writer, last_poll, last_offset, .. } = *facts;
             facts.is_delivered |= source == Source::Poll;
-            if !last_poll.is_some_and(|(at, by)| at == *offset && by <= source) {
-                facts.last_poll = Some((*offset, source));
+            if !last_poll.is_some_and(|by| last_offset == offset && by <= source) {
+                facts.last_poll = Some(source);
+                facts.last_offset = offset;
                 self.add(
                     message.key,
-                    Sighting { id, sends, offset: Some(*offset), call: reader, source },
+                    Sighting { id, sends, offset: Some(offset), call: reader, source },
                 );
             }
             if sends == 0 {

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use seedbed_histories::history::{Call, History, Outcome};
-use seedbed_histories::object::log::{Atom, Op};
+use seedbed_histories::object::log::{Atom, AtomRef, Op};
 
 use crate::invariant::findings::{Example, Findings};
 
@@ -13,7 +13,7 @@ pub type LogHistory = History<Op, ()>;
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Message<'a> {
     pub key: &'a Atom,
-    pub value: &'a Atom,
+    pub value: AtomRef<'a>,
 }
 
 impl fmt::Display for Message<'_> {
