@@ -5,6 +5,7 @@
 #![allow(deprecated, reason = "these tests also cover the released `CheckReport::file`")]
 
 mod async_programs;
+mod endings;
 mod equal_texts;
 mod features;
 mod foca;

@@ -36,6 +36,8 @@ impl Hash for Shared {
 enum Place {
     OpaqueDisk,
     PlainDisk,
+    /// As `OpaqueDisk`, and again after each call.
+    DiskAtEachCall,
     Message,
 }
 
@@ -60,7 +62,7 @@ impl Library for Node {
         let storage = Shared::default();
         let copy = if ctx.config.copies_deeply { Shared::default() } else { storage.clone() };
         match ctx.config.place {
-            Place::OpaqueDisk => ctx.save((Some(Opaque::new(copy)), None)),
+            Place::OpaqueDisk | Place::DiskAtEachCall => ctx.save((Some(Opaque::new(copy)), None)),
             Place::PlainDisk => ctx.save((None, Some(copy))),
             Place::Message => ctx.send(ctx.me, Opaque::new(copy)),
         }
@@ -75,6 +77,11 @@ impl Library for Node {
         self.calls += 1;
         if self.calls == ctx.config.writes_at {
             self.storage.0.store(1, Relaxed);
+        }
+        if let Place::DiskAtEachCall = ctx.config.place {
+            let deep = || Shared(Arc::new(self.storage.0.load(Relaxed).into()));
+            let copy = if ctx.config.copies_deeply { deep() } else { self.storage.clone() };
+            ctx.save((Some(Opaque::new(copy)), None));
         }
         ctx.reply(call, ());
     }
@@ -95,6 +102,7 @@ fn failure_of_seed(scenario: &AnyScenario) -> Option<String> {
 fn a_value_that_changes_later_is_named_and_a_deep_copy_is_not() {
     let cases = [
         (Place::OpaqueDisk, 1, "after n0 saved it: it was Shared(0), and is Shared(1)"),
+        (Place::DiskAtEachCall, 1, "after n0 saved it: it was Shared(0), and is Shared(1)"),
         (Place::PlainDisk, 1, "after n0 saved it: it is now (None, Some(Shared(1)))"),
         (Place::Message, 0, "before n0 got it: it was Shared(0), and is Shared(1)"),
     ];

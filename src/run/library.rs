@@ -1,6 +1,7 @@
 //! Model-checks a library: by its inputs, or with merged states, an audit and refinement.
 
 mod cross_check;
+mod settled;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -321,7 +322,13 @@ impl Check<'_> {
             return true;
         }
         let Some(file) = report.counterexample() else { return false };
-        let is_real = confirms(&self.instance, &file);
+        let mut is_real = confirms(&self.instance, &file);
+        if !is_real
+            && let Some(longer) = settled::with_pending_inputs(&self.instance, &file)
+            && confirms(&self.instance, &longer)
+        {
+            (is_real, report.trace) = (true, longer.trace);
+        }
         if is_real {
             let note = "the search has merged states by their views, and unmerged nodes confirm \
                         this run; a shorter one may exist";

@@ -26,21 +26,23 @@ pub(super) fn examine_input<L: Library>(node: NodeId, event: &EventOf<L>) {
     }
 }
 
-/// Ends the run if the disk that a node has saved last, or has booted from, has changed.
+/// Ends the run if the disk that a node had before its last step, or has saved in it, has changed.
+/// The former counts even if the step has replaced it, because a crash may bring it back.
 pub(super) fn examine_disk<L: Library>(past: &Past<L>) {
     let interval = STEPS_BETWEEN_EXAMINATIONS;
     if past.number > interval && !past.number.is_multiple_of(interval) {
         return;
     }
-    let earlier = past.earlier_disk.upgrade().filter(|_| past.disk_digest.is_none());
-    let latest = earlier.as_deref().unwrap_or(past);
-    let (disk, digest) = latest.disk().zip(latest.disk_digest).expect("a boot has a disk");
+    let earlier = past.earlier_disk.upgrade();
     let since = || format!("{} saved it", past.node);
-    if let Some(change) = change_in(disk) {
-        report(&since(), &change);
-    }
-    if digest_of(disk) != digest {
-        report_without_earlier_text(&since(), disk);
+    for step in earlier.as_deref().into_iter().chain([past]) {
+        let Some((disk, digest)) = step.disk().zip(step.disk_digest) else { continue };
+        if let Some(change) = change_in(disk) {
+            report(&since(), &change);
+        }
+        if digest_of(disk) != digest {
+            report_without_earlier_text(&since(), disk);
+        }
     }
 }
 

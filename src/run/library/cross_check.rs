@@ -3,6 +3,8 @@
 
 use std::sync::Arc;
 
+use seedbed_support::plural::counted;
+
 use crate::check::{CheckOptions, CheckOutcome, Stop, model_check};
 use crate::library::Identity;
 use crate::library::probe::{Coverage, Mode};
@@ -28,6 +30,29 @@ const SHRINKING: ShrinkOptions = ShrinkOptions { steps_max: 20_000, states_max: 
 
 const ONLY_A_SAMPLE: &str = "the world is large, so only a sample of its steps was tested for \
     nondeterminism, and for different values with the same text";
+
+/// The results of the walks that cross-check a pass.
+#[derive(Default)]
+struct Walks {
+    count: usize,
+    /// The reason of each one that has no verdict.
+    undecided: Vec<String>,
+    /// The seed that has failed, with its trace. It is the last one.
+    failure: Option<(u64, Trace)>,
+}
+
+impl Walks {
+    /// The note about the walks without a verdict, if there are any.
+    fn note(&self) -> Option<String> {
+        let reason = self.undecided.first()?;
+        Some(format!(
+            "the cross-check on live nodes has no verdict in {} of {}, in the first because \
+             {reason}",
+            self.undecided.len(),
+            counted(self.count, "random walk")
+        ))
+    }
+}
 
 impl Check<'_> {
     /// The report of the last search, unless repeated steps or seeds contradict it.
@@ -62,11 +87,12 @@ impl Check<'_> {
             it.ignored = Ignored::UsedUp;
         });
         let instance = self.probed(Mode::Live).instantiate(&settings);
-        let failure = self.first_failure(&instance);
+        let walks = self.walks(&instance);
         if process::interrupted() {
             return Ok(self.incomplete(report, Shortage::Interrupted.into()));
         }
-        let Some((seed, file)) = failure else { return Ok(report) };
+        report.notes.extend(walks.note());
+        let Some((seed, file)) = walks.failure else { return Ok(report) };
         let violation = file.violation.clone().expect("the seed has failed");
         if !confirms(&self.scenario.instantiate(&settings), &file) {
             let reason = format!(
@@ -89,27 +115,31 @@ impl Check<'_> {
         self.violated(report, &file)
     }
 
-    /// The first seed that fails, with its trace.
-    fn first_failure(&self, instance: &Arc<Instance>) -> Option<(u64, Trace)> {
+    /// Makes walks until one fails.
+    fn walks(&self, instance: &Arc<Instance>) -> Walks {
         // To live nodes each input is a change, so with any heartbeat or echo they are never
         // quiescent. A walk could take minutes to give up.
         let instance = &without_ending(instance);
-        let mut events = 0;
+        let (mut walks, mut events) = (Walks::default(), 0);
         for seed in 0..SEEDS {
-            let run = bounded_walk(instance, seed);
-            if run.finding.as_ref().is_some_and(|finding| finding.limit().is_none()) {
+            let mut run = bounded_walk(instance, seed);
+            run.close();
+            walks.count += 1;
+            if run.finding.is_some() {
                 let mut log = Log::new(Arc::clone(&run.world), run.transitions());
                 log.scheduler = Scheduler::Walk;
                 log.property = self.scenario.property;
                 let file = log.file(&self.scenario.name, seed);
-                return Some((seed, Trace { violation: run.finding, ..file }));
+                walks.failure = Some((seed, Trace { violation: run.finding, ..file }));
+                break;
             }
+            walks.undecided.extend(run.undecided);
             events += run.events;
             if events >= EVENTS_MAX {
                 break;
             }
         }
-        None
+        walks
     }
 
     /// The report with the run of a seed as its counterexample.
