@@ -93,8 +93,7 @@ pub fn outcomes(scripts: &[Script], settings: Settings, states_max: usize) -> Op
     let empty = State { settings, processes: vec![None; scripts.len()], ends: BTreeMap::new() };
     let mut stack = vec![empty];
     for node in NodeId::all(scripts.len() as u8) {
-        let boot = |state: State| state.run(node, None, &scripts[node.index()], usize::MAX).0;
-        stack = stack.into_iter().map(boot).map(|host| host.state).collect();
+        stack = stack.into_iter().flat_map(|state| state.first_boots(node, scripts)).collect();
     }
     let mut visited = HashSet::<State>::from_iter(stack.clone());
     let mut outcomes = Outcomes::default();
@@ -117,6 +116,19 @@ pub fn outcomes(scripts: &[Script], settings: Settings, states_max: usize) -> Op
 impl State {
     fn end(&mut self, id: EndId) -> &mut End {
         self.ends.get_mut(&id).expect("the connection exists")
+    }
+
+    /// Rule 37: a first boot may be torn, since it saves.
+    fn first_boots(self, node: NodeId, scripts: &[Script]) -> Vec<State> {
+        let boot = |kept| self.clone().run(node, None, &scripts[node.index()], kept);
+        let mut steps = Steps { scripts, next: Vec::new(), is_any_required: false };
+        if self.settings.is_torn {
+            for (torn, _) in (0..).map(boot).take_while(|(_, is_complete)| !is_complete) {
+                steps.add_crash(&torn.state, node);
+            }
+        }
+        steps.next.push(boot(usize::MAX).0.state);
+        steps.next
     }
 
     /// Sends something to the other end.

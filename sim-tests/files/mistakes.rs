@@ -198,3 +198,14 @@ fn a_node_must_not_exit_in_every_boot() {
         }
     }
 }
+
+#[test]
+fn a_node_that_exits_in_more_boots_than_are_tried_is_no_pass() {
+    let boot: Boot = |ctx| counts_boots(ctx, 200) < 200;
+    let world = Scenario::<Exits>::with_config(boot).nodes(1).clients(0).large(|it| it);
+    let checked = world.check();
+    assert!(checked.to_string().contains("incomplete"), "{checked}");
+    for report in [checked.to_string(), world.simulate(0..3).to_string()] {
+        assert!(report.contains("n0 exits in each of 1000 boots"), "{report}");
+    }
+}

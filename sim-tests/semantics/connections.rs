@@ -7,7 +7,7 @@ use seedbed::connections::BREAKS;
 use seedbed::prelude::*;
 use seedbed::scenario::Link;
 use seedbed::simulate::{Campaign, Scheduler};
-use seedbed::world::Clocks;
+use seedbed::world::{Clocks, World};
 
 use crate::connections::script::Do::{Close, Connect, Exit, Send, SetReading, Write};
 use crate::connections::script::Seen::{
@@ -15,7 +15,7 @@ use crate::connections::script::Seen::{
 };
 use crate::connections::script::{Do, On, Script, Seen};
 use crate::connections::scripted::{Peer, Recorded, Scripted, Sender, peers, senders};
-use crate::toys::{N0, N1};
+use crate::toys::{N0, N1, go, words};
 
 /// The logs with which a node can end a run.
 #[track_caller]
@@ -108,6 +108,25 @@ fn a_close_with_unread_data_resets_the_connection() {
     };
     assert_eq!(orders(world(true)), [[2]]);
     assert_eq!(orders(world(false)), [&[][..], &[2]]);
+}
+
+/// Traces of earlier releases count the effects of a close without its reset.
+#[test]
+fn the_reset_of_a_close_shifts_no_crash_of_a_stored_trace() {
+    let accepts = on(On::Accepted, &[SetReading(0, false)]);
+    let server = [accepts, on(On::Timer, &[Close(0), Connect(N1), Write(1, 2)])].concat();
+    let client = on(On::Start, &[Connect(N0), Write(0, 1)]);
+    let instance = peers([server, client]).crashes(1).torn(1).instance();
+    let mut world = World::started(&instance, &[]).expect("it starts").0;
+    while let Some(arrival) = words(&world).into_iter().find(|it| it.starts_with("n0 gets")) {
+        world = go(&world, &[&arrival]);
+    }
+    let packets_after = |kept: u32| {
+        let step = format!("n0's timer () fires, and crashes after {kept} of its effects");
+        go(&world, &[&step]).waiting.flights.len()
+    };
+    // The FIN and a reset; then the new connection's SYN and reset, too.
+    assert_eq!([1, 2, 3, 4].map(packets_after), [2, 2, 2, 4]);
 }
 
 #[test]

@@ -2,13 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use seedbed::check::CheckOptions;
 use seedbed::protocol::{Context, Input, NodeId, Outcome, ProcessId};
-use seedbed::scenario::Scenario;
-use seedbed::simulate;
+use seedbed::scenario::{AnyScenario, Scenario};
+use seedbed::simulate::{self, Campaign};
 use seedbed::world::refine::refine;
 use seedbed::world::{Action, ActionKind, Params, World};
 
-use crate::toys::{N0, N1, Toy, can, go, idle, listen, log_of, quiet, start, toys, typed, words};
+use crate::toys::{
+    Boot, N0, N1, Toy, can, go, idle, listen, log_of, quiet, start, toys, typed, words,
+};
 
 /// Records the contents of the disk.
 fn reads_disk(toy: &mut Toy, disk: u8, ctx: &mut Context<Toy>) {
@@ -174,10 +177,155 @@ fn a_boot_can_be_torn_too() {
         ctx.save(disk + 1);
         ctx.send(N1, disk);
     };
-    let down = go(&start(toys(crashing(2, 1, 0), saves, listen)), &["n0 crashes"]);
+    let instance = toys(crashing(2, 1, 0), saves, listen).instance();
+    let down = go(&World::started(&instance, &[]).expect("it starts").0, &["n0 crashes"]);
     let torn = go(&down, &["n0 restarts, and crashes after 1 of its effects"]);
     assert_eq!(*typed(&torn).durable(N0), 2);
     assert_eq!(torn.waiting.flights.len(), 2, "only the first boots of both sent");
+}
+
+/// For each start in which `n0` crashes: the number of its messages, and its durable save.
+fn torn_starts(scenario: Scenario<Toy>) -> Vec<(usize, u8)> {
+    let instance = scenario.schedule(|it| it.faulty_nodes([N0])).instance();
+    let worlds = World::starts(&instance).map(|(world, _)| world);
+    let remains = |world: World| {
+        let sent = world.waiting.flights.iter().filter(|flight| flight.from == N0).count();
+        (sent, *typed(&world).durable(N0))
+    };
+    worlds.filter(|world| world.system.state(N0).is_none()).map(remains).collect()
+}
+
+fn sends_twice(_: &mut Toy, _: u8, ctx: &mut Context<Toy>) {
+    (0..2).for_each(|msg| ctx.send(N1, msg));
+}
+
+/// Announces two numbers, each after its save, and syncs nothing.
+fn announces(_: &mut Toy, disk: u8, ctx: &mut Context<Toy>) {
+    for number in [disk + 1, disk + 2] {
+        ctx.save(number);
+        ctx.send(N1, number);
+    }
+    ctx.sync();
+}
+
+#[test]
+fn a_first_boot_is_torn_where_that_leaves_something_new() {
+    let starts = |params, boot: Boot| torn_starts(toys(params, boot, listen));
+    assert_eq!(starts(crashing(1, 0, 0), announces), []);
+    assert_eq!(starts(crashing(1, 1, 0), announces), [(0, 1), (1, 1), (1, 2)]);
+    assert_eq!(starts(crashing(1, 1, 1), announces)[3..], [(1, 0), (2, 0), (2, 1)]);
+    let syncs: Boot = |_, _, ctx| {
+        ctx.save(1);
+        ctx.sync();
+        ctx.arm(1, 1);
+    };
+    assert_eq!(starts(crashing(1, 1, 1), syncs), []);
+    assert_eq!(starts(crashing(2, 1, 1), syncs), [(0, 0)], "a power loss may follow");
+}
+
+#[test]
+fn a_first_boot_without_a_save_is_torn_unless_a_restart_repeats_it() {
+    let world = || toys(crashing(1, 1, 0), sends_twice, listen);
+    assert_eq!(torn_starts(world()), []);
+    assert_eq!(torn_starts(world().schedule(|it| it.crash_stop([N0]))), [(0, 0), (1, 0)]);
+    let chooses: Boot = |toy, disk, ctx| {
+        if toy.me == N0 && ctx.choose(2) == 1 {
+            sends_twice(toy, disk, ctx);
+        }
+    };
+    assert_eq!(torn_starts(toys(crashing(1, 1, 0), chooses, listen)), [(1, 0)]);
+}
+
+/// Both engines find that `n1` gets a message twice, and each seed refines the model.
+#[track_caller]
+fn assert_repeats_a_message(scenario: Scenario<Toy>, repeats: bool) {
+    let scenario = scenario.schedule(|it| it.faulty_nodes([N0])).large(|world| world);
+    let scenario = scenario.each_node("no message comes twice", |toy| {
+        BTreeSet::from_iter(&toy.log).len() == toy.log.len()
+    });
+    let scenario = AnyScenario::from(scenario);
+    let checked = scenario.check(&scenario.small, CheckOptions::default()).expect("it fits");
+    assert_eq!(checked.verdict.violation().is_some(), repeats, "{checked}");
+    let seeds = scenario
+        .campaign(&Campaign::of_seeds(0..300).refine().keep_going().jobs(1))
+        .expect("it fits");
+    assert!(seeds.unrefined.is_empty(), "{seeds}");
+    assert_eq!(!seeds.violations.is_empty(), repeats, "{seeds}");
+}
+
+#[test]
+fn a_first_boot_that_sends_before_it_saves_is_found() {
+    // Only the first boot is wrong, so no torn restart shows the mistake.
+    let boot: Boot = |toy, disk, ctx| {
+        if toy.me == N0 && disk == 0 {
+            ctx.send(N1, 1);
+            ctx.save(1);
+        }
+    };
+    let world = toys(quiet(2).crashes(1), boot, listen);
+    assert_repeats_a_message(world.clone(), false);
+    assert_repeats_a_message(world.torn(1), true);
+    let saves_first: Boot = |toy, disk, ctx| {
+        if toy.me == N0 {
+            announces(toy, disk, ctx);
+        }
+    };
+    let world = toys(quiet(2).crashes(1).torn(1), saves_first, listen);
+    assert_repeats_a_message(world.clone(), false);
+    assert_repeats_a_message(world.lost_saves(1), true);
+}
+
+#[test]
+fn the_choices_of_eager_calls_follow_those_of_torn_first_boots() {
+    let chooses = |toy: &mut Toy, input: Input<Toy>, ctx: &mut Context<Toy>| {
+        if let Input::Call(..) = input {
+            toy.log.push(ctx.choose(2));
+        }
+    };
+    let scenario = toys(crashing(1, 1, 0), announces, chooses).eager();
+    let instance = scenario.schedule(|it| it.faulty_nodes([N0])).instance();
+    let starts = Vec::from_iter(World::starts(&instance).map(|(_, start)| start));
+    let choices = ["0 0", "0 1", "1", "2", "3"].map(|it| format!("start, choosing {it}"));
+    assert_eq!(instance.trace(&starts), choices);
+    for seed in 0..100 {
+        let run = simulate::run(&instance, seed);
+        refine(&run.world, &run.trace()).expect("the log refines the model");
+    }
+}
+
+/// The first boot of `n0` arms a timer, which saves twice, tells `n1`, and exits. Each boot syncs.
+fn exiting(params: Params) -> Scenario<Toy> {
+    let boot: Boot = |toy, disk, ctx| {
+        ctx.sync();
+        if toy.me == N0 && disk < 2 {
+            ctx.arm(1, 1);
+        }
+    };
+    toys(params, boot, |toy, input, ctx| {
+        let Input::Fired(_) = input else { return listen(toy, input, ctx) };
+        (1..=2).for_each(|disk| ctx.save(disk));
+        ctx.send(N1, 2);
+        ctx.exit();
+    })
+}
+
+#[test]
+fn a_node_that_has_exited_with_unsynced_saves_may_lose_power() {
+    let down = go(&start(exiting(quiet(2).crashes(2).lost_saves(2))), &["n0's timer 1 fires"]);
+    let losses = |world: &World| {
+        Vec::from_iter(words(world).into_iter().filter(|it| it.starts_with("n0 crashes and loses")))
+    };
+    let lost = Vec::from_iter(losses(&down).iter().map(|loss| go(&down, &[loss])));
+    assert_eq!(Vec::from_iter(lost.iter().map(|world| *typed(world).durable(N0))), [0, 1]);
+    assert!(lost.iter().all(|world| losses(world).is_empty()));
+    assert_repeats_a_message(exiting(quiet(2).crashes(1)), false);
+    assert_repeats_a_message(exiting(quiet(2).crashes(1).lost_saves(1)), true);
+}
+
+#[test]
+fn without_files_no_power_loss_follows_a_crash_that_could_have_been_one() {
+    let down = go(&start(toys(crashing(2, 0, 1), reads_disk, saves)), &[CALL, "n0 crashes"]);
+    assert!(!can(&down, "n0 crashes and loses its unsynced saves"));
 }
 
 #[test]

@@ -265,6 +265,17 @@ fn a_full_disk_fails_a_write_into_a_hole() {
     assert_eq!(reports, ["ok, ok, NoSpace, a=[1 ?]", "ok, ok, ok, a=[1 2]"]);
 }
 
+/// Traces of earlier releases count only the writes that extend a file.
+#[test]
+fn a_write_into_a_hole_shifts_no_full_disk_of_a_stored_trace() {
+    let commands = [Truncate("a", 2), Overwrite("a", 1, 2), Append("a", 3)];
+    let world = started(&calls(&[&commands]).fault_budget(FULL_DISKS, 1));
+    for (ordinal, expected) in [(0, "ok, ok, NoSpace"), (10_000, "ok, NoSpace, ok")] {
+        let step = format!("p0#0 calls 0 at n0, choosing 0, injecting full_disks#{ordinal}");
+        assert_eq!(report(&go(&world, &[&step]), N0), Some(expected));
+    }
+}
+
 #[test]
 fn a_full_disk_fails_no_write_over_an_intact_record() {
     let commands = [Overwrite("a", 0, 2), Create("b"), Append("a", 3), Read("a")];

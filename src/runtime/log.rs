@@ -10,8 +10,9 @@ use crate::protocol::named_fault::FaultId;
 use crate::protocol::{Choice, NodeId};
 use crate::simulate::faults::Releases;
 use crate::world::{
-    Budget, Budgets, CrashPoint, Disk, Input, Instance, Model, Msg, PageCache, StepContext, Timer,
-    Transition, TransitionKind, exit_index, refusal_of, resets_at_crash,
+    Budget, Budgets, CrashPoint, Disk, Input, Instance, Model, Msg, PageCache, StepContext,
+    StepEffect, Timer, Transition, TransitionKind, exit_index, refusal_of, resets_at_crash,
+    resets_of_closes,
 };
 
 use super::platform::time::Instant;
@@ -72,6 +73,8 @@ struct Progress {
     up: bool,
     /// The step that is being performed.
     step: Option<Step>,
+    /// The effects of its last step that a crash could tear, if it has connections.
+    effects: Vec<StepEffect>,
     /// The messages that its machine has, but that it has not handled yet. Only the network on
     /// madsim tells of them.
     waiting: Vec<(NodeId, Msg)>,
@@ -256,6 +259,9 @@ impl Log {
         let step = Step::new(entries.actions.len(), out);
         let tears_after = self.tears_after(&mut entries, node, step.effects);
         entries.nodes[node.index()].step = Some(Step { tears_after, ..step });
+        if self.machine.layers().connections.is_some() {
+            entries.nodes[node.index()].effects.clone_from(&out.effects);
+        }
         self.push(&mut entries, out.transition(kind, None));
     }
 
@@ -447,6 +453,7 @@ impl Log {
         progress.listens = false;
         let timers = std::mem::take(&mut progress.timers).into_keys();
         let waiting = std::mem::take(&mut progress.waiting);
+        let effects = std::mem::take(&mut progress.effects);
         if std::mem::take(&mut progress.up) {
             let step = progress.step.take().filter(|step| step.performed < step.effects);
             if step.is_some_and(|step| step.tears_after.is_none() && step.exits_after.is_some()) {
@@ -459,7 +466,10 @@ impl Log {
                 TransitionKind::Break(_, timer) => Some(Input::Fired(timer)),
                 _ => None,
             });
-            for (peer, reset) in resets_at_crash(&*self.machine, timers, interrupted) {
+            let performed = step.map_or(usize::MAX, |step| step.performed).min(effects.len());
+            let mut resets = resets_of_closes(&*self.machine, &effects, performed);
+            resets.extend(resets_at_crash(&*self.machine, timers, interrupted));
+            for (peer, reset) in resets {
                 entries.send_reset(node, peer, reset);
             }
         }

@@ -69,7 +69,8 @@ pub fn all_replicas_have_acknowledged_calls(system: &System<'_, MasterSlave>) ->
     let is_saved = |call: CallId, node: NodeId| match system.durable(node) {
         Disk::Replica(copy) => copy.log.iter().any(|entry| entry.call == call),
         Disk::Monitor(_) => true,
-        Disk::Empty => false,
+        // The monitor may have crashed in its first boot.
+        Disk::Empty => node == MONITOR,
     };
     let mut acknowledged = system.history.entries().filter(|entry| entry.ret.is_some());
     acknowledged.all(|it| {

@@ -145,6 +145,10 @@ pub trait Hardware {
     fn write_order(&self) -> WriteOrder;
     /// Whether a fault happens here.
     fn fails(&mut self, fault: NamedFault) -> bool;
+    /// The same at a write into a hole.
+    fn fails_at_hole(&mut self, fault: NamedFault) -> bool {
+        self.fails(fault)
+    }
     /// Chooses one of `n` outcomes.
     fn choose(&mut self, n: u32) -> u32;
     /// Says what has happened to this node, in a sentence that follows its name.

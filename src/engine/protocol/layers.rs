@@ -7,7 +7,7 @@ use super::NodeId;
 use super::connections::SocketTable;
 use super::files::{RealFiles, RecordCodec, WriteOrder};
 use super::identity::StateClasses;
-use super::named_fault::{FaultId, FaultPoint, NamedFault};
+use super::named_fault::{ANY_SERIES, FaultId, FaultPoint, NamedFault, SECOND_SERIES};
 
 /// The layers of a scenario, and their settings.
 #[doc(hidden)]
@@ -149,9 +149,20 @@ impl Circumstances {
 
     /// Notes an opportunity for a fault, and returns whether the fault happens.
     pub(crate) fn fails(&mut self, fault: FaultId) -> bool {
-        let earlier = self.points.iter().filter(|point| point.fault == fault).count();
-        let ordinal = u16::try_from(earlier).expect("a step has few opportunities for faults");
-        let point = FaultPoint { fault, ordinal };
+        self.fails_in_series(fault, 0)
+    }
+
+    /// The same in the series of opportunities whose ordinals begin with `first`.
+    pub(crate) fn fails_in_series(&mut self, fault: FaultId, first: u16) -> bool {
+        let earlier = self.points.iter().filter(|point| point.fault == fault);
+        let planned = usize::from(ANY_SERIES) + earlier.clone().count();
+        let in_series = earlier.filter(|it| (first..first + SECOND_SERIES).contains(&it.ordinal));
+        let point = FaultPoint { fault, ordinal: first + in_series.count() as u16 };
+        let is_planned =
+            |it: &&mut FaultPoint| it.fault == fault && usize::from(it.ordinal) == planned;
+        if let Some(injected) = self.injected.iter_mut().find(is_planned) {
+            *injected = point;
+        }
         self.points.push(point);
         self.injected.contains(&point)
     }

@@ -56,6 +56,15 @@ impl FaultId {
 #[doc(hidden)]
 pub struct FaultPoint {
     pub fault: FaultId,
-    /// How many opportunities for the same fault the step had before this one.
+    /// How many opportunities for the same fault the step had before this one, plus
+    /// `SECOND_SERIES` if it is of that series. Each series is counted by itself.
     pub ordinal: u16,
 }
+
+/// The first ordinal of the opportunities that earlier releases did not have. Stored traces name
+/// the others by their ordinals, so these must not shift.
+pub(crate) const SECOND_SERIES: u16 = 10_000;
+
+/// Added to the ordinal of a planned fault, which counts the opportunities of both series. A seed
+/// does not know which ones its next step has.
+pub(crate) const ANY_SERIES: u16 = 30_000;

@@ -46,6 +46,7 @@ pub(crate) struct TornBoot {
     pub node: NodeId,
     pub kept: u16,
     pub loses_saves: bool,
+    pub survivors: u32,
     pub remarks: Vec<(usize, Remark)>,
 }
 

@@ -14,7 +14,7 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::Rng;
 
 use crate::protocol::NodeId;
-use crate::protocol::named_fault::{FaultId, FaultPoint};
+use crate::protocol::named_fault::{ANY_SERIES, FaultId, FaultPoint};
 use crate::world::{Budget, Budgets, Instance, NamedBudgets, Settings};
 
 /// A fault that is planned for a step.
@@ -303,7 +303,7 @@ pub fn fault_points(rng: &mut ChaCha8Rng, due: &[FaultId]) -> Vec<FaultPoint> {
     let mut points: Vec<FaultPoint> = Vec::new();
     for &fault in due {
         let earlier = points.iter().rfind(|point| point.fault == fault);
-        let first = earlier.map_or(0, |point| point.ordinal + 1);
+        let first = earlier.map_or(ANY_SERIES, |point| point.ordinal + 1);
         points.push(FaultPoint { fault, ordinal: first + rng.next_u32().trailing_zeros() as u16 });
     }
     points

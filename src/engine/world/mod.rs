@@ -86,7 +86,7 @@ pub use system::Skip;
 pub use system::{
     Caller, Client, ClockUse, Entry, FaultTimer, FinalCall, Machine, Model, Node, PageCache, Part,
     Record, Running, Seen, StepEnv, System, Words, exit_index, refusal_of, resets_at_crash,
-    second_judge,
+    resets_of_closes, second_judge,
 };
 pub use system::{FINAL_PHASE, HistoryForm, Instance, Status};
 pub(crate) use system::{first_violation, many_later_times, needs_later_horizon, take_remarks};

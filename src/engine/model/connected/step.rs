@@ -9,7 +9,7 @@ use crate::protocol::connections::{
 use crate::protocol::notes::{self, Remark};
 use crate::protocol::{Circumstances, Delay, NodeId};
 use crate::world::panics::{Author, by};
-use crate::world::{Input, Machine, Msg, State, StepContext, StepEffect, take_remarks};
+use crate::world::{Input, Machine, Msg, State, StepContext, StepEffect, exit_index, take_remarks};
 
 use super::Connected;
 use super::values::{Alarm, Host, Packet};
@@ -33,7 +33,8 @@ pub(super) fn take<M: Deref<Target: Machine>>(
         }
         _ => machine.values.host(state).clone(),
     };
-    let mut step = Step { machine, me, host, ctx, circumstances, effects: Vec::new() };
+    let mut step =
+        Step { machine, me, host, ctx, circumstances, effects: Vec::new(), aborted: Vec::new() };
     let mut armed = step.socket_timers();
     if let Input::Fired(timer) = input {
         armed.retain(|(alarm, _)| *alarm != machine.values.alarm(timer));
@@ -42,6 +43,7 @@ pub(super) fn take<M: Deref<Target: Machine>>(
         step.run_protocol(input);
     }
     step.update_socket_timers(&armed);
+    step.send_aborts();
     let Step { host, effects, .. } = step;
     ctx.effects.extend(effects);
     take_remarks(&mut ctx.effects);
@@ -55,6 +57,8 @@ struct Step<'a, M> {
     ctx: &'a mut StepContext,
     circumstances: &'a mut Circumstances,
     effects: Vec<StepEffect>,
+    /// The connections that the step has closed with unread data.
+    aborted: Vec<ConnectionId>,
 }
 
 /// What arrives.
@@ -269,8 +273,19 @@ impl<M: Deref<Target: Machine>> Step<'_, M> {
         match has_unread {
             // On real sockets the rest is up to the kernel.
             _ if self.circumstances.is_deployed => {}
-            true => self.send(connection, Packet::Abort(connection)),
+            true if exit_index(&self.effects).is_none() => self.aborted.push(connection),
+            true => {}
             false => _ = self.host.table.sockets.insert(connection, Socket::new(Health::Closed)),
+        }
+    }
+
+    /// Makes the resets of closes the last effects before an exit. Stored traces count the effects
+    /// before a crash, and have none of these. A crash still sends them: see `resets_of_closes`.
+    fn send_aborts(&mut self) {
+        for connection in std::mem::take(&mut self.aborted) {
+            let abort = self.machine.values.msg(Packet::Abort(connection));
+            let end = exit_index(&self.effects).unwrap_or(self.effects.len());
+            self.effects.insert(end, StepEffect::Send(connection.peer(self.me), abort));
         }
     }
 

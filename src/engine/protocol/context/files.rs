@@ -4,6 +4,7 @@ use crate::protocol::files::{
     CORRUPTIONS, Corrupt, FileDisk, FileError, FileSystem, Files, Hardware, Operation,
     REPLACED_DISKS, RealFiles, RecordCodec, WriteOrder,
 };
+use crate::protocol::named_fault::SECOND_SERIES;
 use crate::protocol::notes::Remark;
 use crate::protocol::{NamedFault, Protocol, Value};
 
@@ -19,6 +20,10 @@ impl<P: Protocol> Hardware for Simulated<'_, '_, P> {
 
     fn fails(&mut self, fault: NamedFault) -> bool {
         self.0.fails(fault)
+    }
+
+    fn fails_at_hole(&mut self, fault: NamedFault) -> bool {
+        self.0.fails_in_series(fault, SECOND_SERIES)
     }
 
     fn choose(&mut self, n: u32) -> u32 {

@@ -29,11 +29,17 @@ impl<P: Protocol> Context<'_, P> {
     /// `Scenario::fault_budget`.
     #[doc(alias("failpoint", "buggify", "inject"))]
     pub fn fails(&mut self, fault: NamedFault) -> bool {
+        self.fails_in_series(fault, 0)
+    }
+
+    /// The same in the series of opportunities whose ordinals begin with `first`.
+    pub(crate) fn fails_in_series(&mut self, fault: NamedFault, first: u16) -> bool {
         let Some(index) = self.layers.fault_id(fault.name) else {
             panic!("the scenario has no fault `{}`: declare it with `fault_budget`", fault.name)
         };
         let is_possible = self.layers.is_possible(index) && self.layers.node_may_fail(self.me);
-        is_possible && self.circumstances.as_mut().is_some_and(|step| step.fails(index))
+        is_possible
+            && self.circumstances.as_mut().is_some_and(|step| step.fails_in_series(index, first))
     }
 
     /// In a boot, whether the crash before it was a power loss.

@@ -173,9 +173,13 @@ impl<R: Value> Files<R> {
         let inode = self.inode(name)?;
         let records = self.cache.records(inode);
         let index = index.unwrap_or(records.len());
-        // A corrupt record may be a hole, which has no block yet.
-        let has_block = records.get(index).is_some_and(Result::is_ok);
-        if has_block || !hardware.fails(FULL_DISKS) {
+        let is_full = match records.get(index) {
+            None => hardware.fails(FULL_DISKS),
+            // A corrupt record may be a hole, which has no block yet.
+            Some(Err(Corrupt)) => hardware.fails_at_hole(FULL_DISKS),
+            Some(Ok(_)) => false,
+        };
+        if !is_full {
             self.change(inode, Change::Write { index, record: Ok(record) });
             return Ok(());
         }

@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::protocol::CallId;
+use crate::protocol::{CallId, NodeId};
 
 /// A limit of seedbed that ends a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -23,6 +23,13 @@ pub enum Limit {
         /// The number of its identifiers.
         most: u32,
     },
+    /// A node exits in each of the boots that were tried, and further ones are possible.
+    Boots {
+        /// The node.
+        node: NodeId,
+        /// The number of boots that were tried.
+        most: u32,
+    },
 }
 
 impl fmt::Display for Limit {
@@ -34,6 +41,9 @@ impl fmt::Display for Limit {
                 f.write_str("the service stores or compares request identifiers")
             }
             Limit::Requests { call, most } => write!(f, "the call {call} can make {most} requests"),
+            Limit::Boots { node, most } => {
+                write!(f, "{node} exits in each of {most} boots, and may never start again")
+            }
         }
     }
 }

@@ -9,7 +9,7 @@ use seedbed_support::sorting::CompactSort;
 use crate::protocol::NodeId;
 use crate::world::base::{Cause, Digest, Disk, Interval, Monitors, Partition, Renaming, Ret};
 use crate::world::settings::{Budgets, NamedBudgets};
-use crate::world::system::{Client, Instance, Model, Node, Part, Record, System, Words};
+use crate::world::system::{Client, Instance, Model, Node, Part, Record, Shutdown, System, Words};
 
 use super::global_state::World;
 use super::links::Departure;
@@ -344,14 +344,13 @@ impl Component {
                 (machine.digest_of(*monitors), broken, cause).hash(&mut hasher);
             }
             Component::Node(Place { node, overwritten, timers, pause, departures }) => {
-                let Node { status, state, durable, unsynced, offset, lost_power, incarnation } =
-                    node;
+                let Node { status, state, durable, unsynced, offset, shutdown, incarnation } = node;
                 let state = state.map(|state| machine.digest_of(state));
                 let unsynced = unsynced.map(|disk| machine.digest_of(disk));
                 (status, state, machine.digest_of(*durable), unsynced, offset).hash(&mut hasher);
                 // Checkpoints have the digests of worlds without layers.
-                if *lost_power || *incarnation > 0 {
-                    (lost_power, incarnation).hash(&mut hasher);
+                if *shutdown != Shutdown::Other || *incarnation > 0 {
+                    (shutdown, incarnation).hash(&mut hasher);
                 }
                 overwritten.iter().for_each(|disk| machine.digest_of(*disk).hash(&mut hasher));
                 for Armed { node, timer, wait, length } in timers {

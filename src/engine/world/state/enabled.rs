@@ -337,7 +337,9 @@ impl World {
             }
         }
         if may_fail && system.may_lose_power_while_down(node) {
-            actions.push(TransitionKind::Crash(node, true).into());
+            let loss =
+                |survivors| Transition { survivors, ..TransitionKind::Crash(node, true).into() };
+            actions.extend((0..=system.survivors_max(node, &[])).map(loss));
         }
         if may_fail && status == Status::Up && left.pauses > 0 {
             actions.push(TransitionKind::Pause(node).into());

@@ -2,12 +2,12 @@
 
 use crate::protocol::NodeId;
 use crate::world::base::Disk;
-use crate::world::step::{CrashPoint, StepEffect};
+use crate::world::step::{CrashPoint, StepContext, StepEffect};
 
 use super::layers::exit_index;
-use super::page_cache::PageCache;
+use super::page_cache::{PageCache, choose_survivors};
 use super::read_set::Part;
-use super::{Node, Status, System};
+use super::{Node, Shutdown, Status, System};
 
 impl System {
     /// Whether a crash would lose saves.
@@ -32,13 +32,33 @@ impl System {
 
     /// Whether a node is down, and a power loss within the budgets would matter to its next boot.
     pub(crate) fn may_lose_power_while_down(&self, node: NodeId) -> bool {
-        let (Node { status, lost_power, .. }, left) = (*self.node(node), self.budgets());
+        let (Node { status, shutdown, .. }, left) = (*self.node(node), self.budgets());
+        let is_new = match shutdown {
+            Shutdown::PowerLoss => false,
+            Shutdown::Exit => true,
+            // Without files the crash itself could have been the power loss, at a lower cost.
+            Shutdown::Other => self.instance.layers().files.is_some(),
+        };
         status == Status::Down
-            && !lost_power
+            && is_new
             && left.crashes.min(left.lost_saves) > 0
-            && self.instance.layers().files.is_some()
             && !self.is_permanently_down(node)
             && self.is_exposed_to_power_loss(node)
+    }
+
+    /// Remembers that a node has exited, if only that exposes it to a power loss while it is down.
+    #[cold]
+    pub(super) fn note_exit(&mut self, me: NodeId) {
+        if self.caches_saves() && self.instance.may_fail(me) && self.is_exposed_to_power_loss(me) {
+            self.node_mut(me).shutdown = Shutdown::Exit;
+        }
+    }
+
+    /// Loses a node's unsynced saves, except for the survivors of the step's context.
+    pub(super) fn lose_unsynced_saves(&mut self, me: NodeId, ctx: &mut StepContext) {
+        self.change_disk(me, |cache| {
+            cache.lose_power(choose_survivors(ctx, cache.survivors_max()))
+        });
     }
 
     fn layers_notice_power_loss(&self, disk: Disk) -> bool {

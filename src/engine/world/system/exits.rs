@@ -5,7 +5,7 @@
 
 use crate::protocol::{Chooser, NodeId, notes};
 use crate::world::base::panics::catch;
-use crate::world::base::{Cause, Disk, State};
+use crate::world::base::{Cause, Disk, Limit, State};
 use crate::world::step::{Input, StepContext, StepEffect, next_choices};
 
 use super::System;
@@ -13,23 +13,39 @@ use super::horizon::LATER_BY;
 use super::layers::exit_index;
 use super::machine::{Machine, Words};
 
-/// After so many boots that all exit, and still leave new disks, the question stays open.
-const BOOTS_MAX: usize = 1_000;
+/// After so many boots that all exit, with further disks or choices to try, the run is undecided.
+const BOOTS_MAX: u32 = 1_000;
+
+/// What becomes of a node that has exited in a boot.
+enum Future {
+    MayStart,
+    NeverStarts,
+    Unknown,
+}
 
 impl System {
     /// Records a violation if a node that has just exited in a boot will do so in every later one.
     #[cold]
     pub(super) fn judge_exit_in_boot(&mut self, me: NodeId, machine: &dyn Machine) {
-        // A boot that panics is a violation of its own, when it happens.
-        let always_exits = || catch(|| self.always_exits(me, machine)) == Ok(true);
-        if !self.is_permanently_down(me) && notes::unrecorded(always_exits) {
-            let reason = format!("{me} exits in every boot from now on, even without faults");
-            self.ill_formed(Cause::NeverStarts, reason);
+        if self.is_permanently_down(me) {
+            return;
+        }
+        match notes::unrecorded(|| catch(|| self.try_boots(me, machine))) {
+            // A boot that panics is a violation of its own, when it happens.
+            Ok(Future::MayStart) | Err(_) => {}
+            Ok(Future::NeverStarts) => {
+                let reason = format!("{me} exits in every boot from now on, even without faults");
+                self.ill_formed(Cause::NeverStarts, reason);
+            }
+            Ok(Future::Unknown) => {
+                let limit = Limit::Boots { node: me, most: BOOTS_MAX };
+                self.ill_formed(Cause::Limit(limit), limit.to_string());
+            }
         }
     }
 
-    /// Whether all boots exit, with any choices, at later times, and from any disk that they leave.
-    fn always_exits(&self, me: NodeId, machine: &dyn Machine) -> bool {
+    /// Tries the boots with any choices, at later times, and from any disk that they leave.
+    fn try_boots(&self, me: NodeId, machine: &dyn Machine) -> Future {
         let mut open = vec![self.node(me).disk()];
         let (mut seen, mut boots) = (vec![machine.digest_of(open[0])], 0);
         while let Some(disk) = open.pop() {
@@ -40,7 +56,10 @@ impl System {
                     (out.disk, out.clock) = (disk, self.clock(me).saturating_add(later));
                     boots += 1;
                     let left = self.disk_after_exit(me, machine, &mut out);
-                    let Some(left) = left.filter(|_| boots <= BOOTS_MAX) else { return false };
+                    let Some(left) = left else { return Future::MayStart };
+                    if boots > BOOTS_MAX {
+                        return Future::Unknown;
+                    }
                     let digest = machine.digest_of(left);
                     if !seen.contains(&digest) {
                         seen.push(digest);
@@ -51,7 +70,7 @@ impl System {
                 }
             }
         }
-        true
+        Future::NeverStarts
     }
 
     /// Tries a boot. Returns the disk that it leaves, if it exits.

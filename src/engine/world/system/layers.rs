@@ -7,10 +7,10 @@ use crate::world::base::{Msg, State, Timer};
 use crate::world::settings::Budgets;
 use crate::world::step::{EffectSink, Event, Input, Lane, PacketKind, StepEffect};
 
-use super::System;
 use super::instance::Instance;
 use super::machine::{Machine, StepEnv};
 use super::read_set::Part;
+use super::{Shutdown, System};
 
 /// The index of the effect that ends the node's process, if a step has one.
 #[doc(hidden)]
@@ -44,7 +44,7 @@ impl System {
         }
         let node = self.node(me);
         Circumstances {
-            lost_power: node.lost_power,
+            lost_power: node.shutdown == Shutdown::PowerLoss,
             incarnation: node.incarnation,
             ..Circumstances::default()
         }
@@ -95,13 +95,11 @@ impl System {
         mut closed_ends: Vec<(NodeId, Msg)>,
         env: &mut StepEnv<'_, impl EffectSink>,
     ) {
-        let layers = self.instance.layers();
-        let (has_files, has_connections) = (layers.files.is_some(), layers.connections.is_some());
-        if loses_power && (has_files || layers.reports_power_loss) {
+        if loses_power {
             self.note_power_loss(me, env);
         }
         self.drop_useless_budgets();
-        if !has_connections {
+        if !self.instance.has_connections() {
             return;
         }
         let node = self.node_mut(me);
@@ -132,10 +130,13 @@ impl System {
             .any(|(peer, reset)| (peer, lane(reset)) == (from, lane(msg)))
     }
 
-    /// Leaves a power loss to the node's next boot, and emits its mark.
+    /// Leaves a power loss to the node's next boot and emits its mark, if the layers need to know.
     pub(super) fn note_power_loss(&mut self, me: NodeId, env: &mut StepEnv<'_, impl EffectSink>) {
-        self.node_mut(me).lost_power = true;
-        self.emit(me, POWER_LOSS.mark(()), env);
+        let layers = self.instance.layers();
+        if layers.files.is_some() || layers.reports_power_loss {
+            self.node_mut(me).shutdown = Shutdown::PowerLoss;
+            self.emit(me, POWER_LOSS.mark(()), env);
+        }
     }
 
     /// Without a crash these budgets are of no use, and would only tell equal states apart.
@@ -177,6 +178,26 @@ impl Instance {
 #[doc(hidden)]
 pub fn refusal_of(machine: &dyn Machine, msg: Msg) -> Option<Msg> {
     machine.refusal(msg).filter(|_| machine.lane(msg).kind == PacketKind::Syn)
+}
+
+/// The resets of the closes with unread data among the `performed` effects of a torn step. They are
+/// the step's last effects, but belong to their closes.
+#[doc(hidden)]
+pub fn resets_of_closes(
+    machine: &dyn Machine,
+    effects: &[StepEffect],
+    performed: usize,
+) -> Vec<(NodeId, Msg)> {
+    let packet = |effect: &StepEffect, kind: PacketKind| match *effect {
+        StepEffect::Send(to, msg) if machine.lane(msg).kind == kind => Some((to, msg)),
+        _ => None,
+    };
+    let lane = |(peer, msg): (NodeId, Msg)| (peer, machine.lane(msg).number);
+    // A close is its FIN and one more effect. A crash between the two resets the open socket.
+    let closes = effects[..performed.saturating_sub(1)].iter();
+    let closed = Vec::from_iter(closes.filter_map(|it| packet(it, PacketKind::Fin)).map(lane));
+    let resets = effects[performed..].iter().filter_map(|it| packet(it, PacketKind::Reset));
+    resets.filter(|reset| closed.contains(&lane(*reset))).collect()
 }
 
 /// The resets that a crash sends, each with its receiver. `timers` are the node's armed timers, and

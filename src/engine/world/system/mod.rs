@@ -40,7 +40,7 @@ pub(crate) use horizon::{LATER_BY, many_later_times, needs_later_horizon};
 pub use instance::Instance;
 pub use judged::{Judged, Skip};
 pub(crate) use layers::take_remarks;
-pub use layers::{exit_index, refusal_of, resets_at_crash};
+pub use layers::{exit_index, refusal_of, resets_at_crash, resets_of_closes};
 pub(crate) use machine::first_violation;
 pub use machine::{Caller, ClockUse, FaultTimer, FinalCall, Machine, Model, StepEnv, Words};
 pub use page_cache::PageCache;
@@ -72,6 +72,18 @@ pub enum Status {
     Paused,
 }
 
+/// How a node went down, as far as anything depends on that. Digests have it as one byte.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[repr(u8)]
+pub(crate) enum Shutdown {
+    /// The node runs, or nothing depends on it.
+    Other,
+    /// It has lost power, and the scenario's layers need to know.
+    PowerLoss,
+    /// It has exited in a world without files, and a power loss would change its next boot.
+    Exit,
+}
+
 /// A node and its disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Node {
@@ -85,8 +97,8 @@ pub struct Node {
     pub(crate) unsynced: Option<Disk>,
     /// How many units the node's clock is ahead, by skew and jumps.
     pub(crate) offset: i32,
-    /// Whether it has lost power and not booted since, if the scenario's layers need to know.
-    pub(crate) lost_power: bool,
+    /// How it went down, until its next boot.
+    pub(crate) shutdown: Shutdown,
     /// How often it has crashed, if it has connections.
     pub(crate) incarnation: u16,
 }
@@ -110,7 +122,7 @@ impl Node {
         durable: Disk::EMPTY,
         unsynced: None,
         offset: 0,
-        lost_power: false,
+        shutdown: Shutdown::Other,
         incarnation: 0,
     };
 

@@ -1,6 +1,6 @@
 //! The steps of nodes: booting, handling an input, performing the effects, and crashing.
 
-use crate::protocol::{NodeId, Outcome};
+use crate::protocol::{Chance, NodeId, Outcome};
 use crate::world::base::{Cause, State};
 use crate::world::settings::InFlight;
 use crate::world::step::{
@@ -8,10 +8,11 @@ use crate::world::step::{
 };
 
 use super::first_boots::FirstBoot;
+use super::layers::resets_of_closes;
 use super::machine::{StepEnv, Words};
-use super::page_cache::{PageCache, choose_survivors};
+use super::page_cache::PageCache;
 use super::read_set::Part;
-use super::{Status, System};
+use super::{Shutdown, Status, System};
 
 impl System {
     /// Chooses the clock skews, and then starts every node that does not join late, in order.
@@ -32,26 +33,45 @@ impl System {
         // The nodes with the highest ids are those that join late.
         let present = self.instance.settings().nodes.saturating_sub(self.budgets().joins);
         let present = NodeId::all(u8::try_from(present).expect("parameters are validated"));
-        if !self.may_tear_first_boots() {
+        if self.budgets().torn == 0 {
             for node in present {
                 self.boot(node, Tearing::Not, env);
             }
             return self.make_eager_calls(env);
         }
-        // All handlers run first, so that the crashes are the last choices.
+        // All handlers run first, so that their choices come before those of the crashes.
         let mut boots = Vec::new();
         for node in present {
+            let earlier = env.out.chooser.choices.len();
             self.node_mut(node).status = Status::Up;
             self.handle(node, Input::Boot, env);
-            boots.push(FirstBoot::new(node, std::mem::take(&mut env.out.effects)));
+            let has_choices = env.out.chooser.choices.len() > earlier;
+            boots.push(FirstBoot::new(node, std::mem::take(&mut env.out.effects), has_choices));
         }
-        *omitted = self.choose_crashes(&mut boots, tearing, &mut env.out.chooser);
-        for FirstBoot { node, effects, torn, .. } in boots {
-            self.note_event(Event::Booted(node));
-            env.out.effects = effects;
-            self.perform_effects(node, Input::Boot, torn.map_or(Tearing::Not, Tearing::At), env);
+        let zeros = self.choose_crashes(&mut boots, tearing, &mut env.out.chooser);
+        *omitted = zeros.iter().map(|choice| choice.of).collect();
+        for boot in boots {
+            self.perform_first_boot(boot, env);
         }
+        // The zeros are recorded after all if choices of eager calls follow them.
+        let (recorded, unrecorded) = (env.out.chooser.choices.len(), std::mem::take(omitted));
+        env.out.chooser.choices.extend(zeros);
         self.make_eager_calls(env);
+        if env.out.chooser.choices.len() == recorded + unrecorded.len() {
+            env.out.chooser.choices.truncate(recorded);
+            *omitted = unrecorded;
+        }
+    }
+
+    fn perform_first_boot(&mut self, boot: FirstBoot, env: &mut StepEnv<'_, impl EffectSink>) {
+        self.note_event(Event::Booted(boot.node));
+        env.out.effects = boot.effects;
+        let tearing = boot.crash.map_or(Tearing::Not, |crash| Tearing::At(crash.point));
+        // The choice of the crash includes its survivors, so a seed must not draw them.
+        let chance = std::mem::replace(&mut env.out.chooser.chance, Chance::Listed(Vec::new()));
+        env.out.survivors = boot.crash.map_or(0, |crash| crash.survivors);
+        self.perform_effects(boot.node, Input::Boot, tearing, env);
+        (env.out.chooser.chance, env.out.survivors) = (chance, 0);
     }
 
     /// Starts a node: at the beginning, after a crash, or when it joins.
@@ -64,7 +84,11 @@ impl System {
         self.has_calls_to_check = true;
         // The context may still have the stopwatches of another step.
         env.out.timers.clear();
-        self.node_mut(me).status = Status::Up;
+        let node = self.node_mut(me);
+        node.status = Status::Up;
+        if node.shutdown == Shutdown::Exit {
+            node.shutdown = Shutdown::Other;
+        }
         self.note_event(Event::Booted(me));
         self.run_handler(me, Input::Boot, tearing, env)
     }
@@ -145,7 +169,7 @@ impl System {
         let performed = torn.map_or(emitted, |torn| emitted.min(torn.kept.into()));
         // A boot that has no effect yet leaves its power loss to the next one.
         if self.has_layers && input == Input::Boot && torn.is_none_or(|torn| torn.kept > 0) {
-            self.node_mut(me).lost_power = false;
+            self.node_mut(me).shutdown = Shutdown::Other;
         }
         let mut exits = false;
         for n in 0..performed {
@@ -157,6 +181,11 @@ impl System {
                 effect => self.perform_effect(me, effect, env),
             }
         }
+        if torn.is_some() && self.has_layers {
+            for (peer, reset) in resets_of_closes(env.machine, &env.out.effects, performed) {
+                env.pending.sent(me, peer, reset);
+            }
+        }
         env.out.effects.clear();
         if torn.is_none() && !exits {
             self.update_monitors(me, env.machine);
@@ -164,6 +193,9 @@ impl System {
         }
         self.crash(me, torn.is_some_and(|torn| torn.loses_saves), Some(input), env);
         self.crash_point = None;
+        if exits {
+            self.note_exit(me);
+        }
         if exits && input == Input::Boot {
             self.judge_exit_in_boot(me, env.machine);
         }
@@ -227,6 +259,8 @@ impl System {
         if !loses_saves || self.node(me).status != Status::Down {
             return self.crash(me, loses_saves, None, env);
         }
+        self.node_mut(me).shutdown = Shutdown::Other;
+        self.lose_unsynced_saves(me, env.out);
         self.note_power_loss(me, env);
         self.drop_useless_budgets();
         self.update_monitors(me, env.machine);
@@ -247,9 +281,7 @@ impl System {
         node.status = Status::Down;
         node.state = None;
         if loses_saves {
-            self.change_disk(me, |cache| {
-                cache.lose_power(choose_survivors(env.out, cache.survivors_max()));
-            });
+            self.lose_unsynced_saves(me, env.out);
         }
         if self.has_layers {
             self.crash_in_layers(me, loses_saves, interrupted, closed_ends, env);

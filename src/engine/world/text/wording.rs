@@ -134,8 +134,9 @@ impl<'a> Wording<'a> {
         let (_, start) = World::initial_states(instance).find(|(world, _)| world == first)?;
         let notes = notes::record(|| _ = World::initial(instance, start.choices.clone()));
         let mut crashes = Vec::new();
-        for TornBoot { node, kept, loses_saves, remarks } in notes.torn_boots {
-            let boot = Transition { torn: Some(CrashPoint { kept, loses_saves }), ..start.clone() };
+        for TornBoot { node, kept, loses_saves, survivors, remarks } in notes.torn_boots {
+            let torn = Some(CrashPoint { kept, loses_saves });
+            let boot = Transition { torn, survivors, ..start.clone() };
             let crash = self.interruption(&boot, &Notes { remarks, ..Notes::default() });
             crashes.push(format!("{node} boots{crash}"));
         }
