@@ -32,7 +32,11 @@ pub enum AtQuiescence {
 /// Why a property of the end is undecided.
 #[doc(hidden)]
 pub fn unsettled(property: &str) -> String {
-    format!("{property}: the world did not become quiescent in {ROUNDS_TO_SETTLE} rounds")
+    unsettled_after(property, ROUNDS_TO_SETTLE)
+}
+
+fn unsettled_after(property: &str, rounds: usize) -> String {
+    format!("{property}: the world did not become quiescent in {rounds} rounds")
 }
 
 fn flooded(property: &str) -> String {
@@ -69,7 +73,7 @@ impl Evaluator {
         match self.flood.get() {
             Some(flood) => flood.clone(),
             None if doubts.contains(&stopped_clocks) => stopped_clocks,
-            None => unsettled(property),
+            None => unsettled_after(property, self.instance.rounds_to_settle()),
         }
     }
 
@@ -138,7 +142,7 @@ impl Evaluator {
             if may_remember && scheduler.is_as_new() && (is_kept || is_long) {
                 let resting = self.resting.lock().expect("no thread panics with it");
                 let more = resting.get(world).copied();
-                known = more.filter(|more| round + more <= ROUNDS_TO_SETTLE);
+                known = more.filter(|more| round + more <= self.instance.rounds_to_settle());
                 if known.is_none() && is_kept {
                     path.push((world.clone(), round));
                 }

@@ -27,7 +27,7 @@ use crate::protocol::NodeId;
 use crate::world::base::{Interval, Msg, Timer, WELL_FORMED, digest_of};
 use crate::world::state::{InFlightMessage, PendingState, World};
 use crate::world::step::{Input, Transition, TransitionKind};
-use crate::world::system::Status;
+use crate::world::system::{Instance, Status};
 
 use fair_round::{RoundEnd, Scratch};
 use scheduler::Scheduler;
@@ -35,6 +35,9 @@ use scheduler::Scheduler;
 /// If a world still changes after this many fair rounds, it is undecided whether it ever stops.
 #[doc(hidden)]
 pub const ROUNDS_TO_SETTLE: usize = 10_000;
+
+/// The same for a library. Its nodes are rebuilt from all their inputs, so the work is quadratic.
+const LIBRARY_ROUNDS_TO_SETTLE: usize = 500;
 
 /// If the number of messages in flight grows by more than this, quiescence is undecided.
 pub(crate) const EXTRA_MESSAGES_MAX: usize = 5_000;
@@ -148,6 +151,13 @@ pub(crate) struct Settling<I> {
     overtime_max: u64,
     /// Whether an action of `path` would have had another result at a later time.
     depends_on_stopped_clocks: bool,
+}
+
+impl Instance {
+    /// After how many fair rounds it is undecided whether a world becomes quiescent.
+    pub(crate) fn rounds_to_settle(&self) -> usize {
+        if self.layers().is_library { LIBRARY_ROUNDS_TO_SETTLE } else { ROUNDS_TO_SETTLE }
+    }
 }
 
 impl World {
@@ -292,7 +302,7 @@ impl<I: Interpreter> Settling<I> {
         let mut snapshot: Option<Snapshot> = None;
         // The digests of the worlds after the rounds since a state last changed.
         let mut unchanged = BTreeSet::new();
-        for round in 0..rounds {
+        for round in 0..rounds.min(self.world.system.instance.rounds_to_settle()) {
             let point =
                 Point { world: &self.world, scheduler: &self.scheduler, round, is_idle: false };
             if self.no_ops.is_empty() && ends(point) {

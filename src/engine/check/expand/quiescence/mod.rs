@@ -24,9 +24,7 @@ use crate::check::state::memo::{Memo, memoize};
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
 use crate::protocol::NodeId;
-use crate::world::{
-    Client, Component, Interpreter, Part, Point, ROUNDS_TO_SETTLE, Settling, Transition, World,
-};
+use crate::world::{Client, Component, Interpreter, Part, Point, Settling, Transition, World};
 
 use steps::CachedSteps;
 
@@ -37,9 +35,9 @@ const RESULT_BYTES_MAX: u64 = 1 << 22;
 /// For so many rounds a quiescent world runs on, to show that it repeats itself.
 const ROUNDS_TO_REPEAT: usize = 64;
 
-/// A run with more rounds is left to the property checker. It is a few less than its own limit,
-/// because a shared result may be off by the rounds that it takes to notice a fixed point.
-const ROUNDS_MAX: usize = ROUNDS_TO_SETTLE - 16;
+/// A run that comes within so many rounds of their limit is left to the property checker, because a
+/// shared result may be off by the rounds that it takes to notice a fixed point.
+const ROUNDS_SPARED: usize = 16;
 
 /// Decides for one thread which states reach quiescence without a violation.
 pub struct Quiescence {
@@ -102,11 +100,12 @@ impl Quiescence {
         self.clients.clone_from(&world.system.clients);
         let call_ended = |at: Point<'_>| at.world.system.clients != self.clients;
         self.settling.extra_messages_max = checker.extra_messages_max();
-        let settled = self.settling.settle(ROUNDS_MAX, call_ended);
+        let rounds_max = tables.shared.instance.rounds_to_settle() - ROUNDS_SPARED;
+        let settled = self.settling.settle(rounds_max, call_ended);
         let Settling { world, interpreter: runs, .. } = &mut self.settling;
         let Ok(rounds) = settled else { return false };
         let rounds = rounds + runs.remaining.unwrap_or(0);
-        let is_fine = rounds <= ROUNDS_MAX
+        let is_fine = rounds <= rounds_max
             && (runs.remaining.is_some() || checker.is_fine_end(&runs.clients, world));
         if is_fine {
             self.share(rounds);
