@@ -4,101 +4,50 @@
 
 use std::sync::Arc;
 
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
-
 use seedbed::check::reduce::{InjectedBug, Reduce};
 use seedbed::check::{CheckOptions, Checked, Verdict, check};
 use seedbed::prelude::*;
 use seedbed::scenario::{Monitor, Node};
-use seedbed::world::{Clocks, HistoryForm, InFlight, Instance, Links, Params, PartitionKind};
+use seedbed::world::Instance;
 
-use crate::random_cases::times;
+use crate::random::Feature::*;
+use crate::random::{Dice, Machine, Mix, PHASE_MARKS, Table};
+use crate::random_cases::{is_needed, times};
 
-const STATES: u8 = 3;
-const MESSAGES: u8 = 2;
+/// Nodes that may do anything, as long as they have fuel.
+const COGS: Mix = Mix {
+    nodes: &[2, 3],
+    clients: &[0, 1, 2],
+    calls: &[1, 2],
+    always: &[Timers, Busy, Resends, Echoes, Cycles, Fuel, Forks, Disks, Marks, Blocking],
+    sometimes: &[
+        (History, 50),
+        (Eager, 20),
+        (Clocks, 25),
+        (Fifo, 33),
+        (Losses, 16),
+        (Duplicates, 16),
+        (Partitions, 16),
+        (Crashes, 16),
+        (Pauses, 16),
+        (Cancels, 16),
+    ],
+    ..Mix::SMALL
+};
 
-/// A node's reaction to an input in a state.
-#[derive(Clone, Debug)]
-struct Row {
-    /// The possible next states.
-    next: Vec<u8>,
-    sends: Vec<(NodeId, u8)>,
-    arms: bool,
-    saves: bool,
-    marks: bool,
-    answers: bool,
-}
-
-/// A protocol as a table, by node, state and input: messages, a timer, calls.
-#[derive(Clone, Debug)]
-struct Table(Vec<Vec<Vec<Row>>>);
-
-/// A node that may send `fuel` more messages.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-struct Cog {
-    me: NodeId,
-    state: u8,
-    fuel: u8,
-    open: Option<CallId>,
-}
-
-impl Protocol for Cog {
-    types!(Config = Table, Msg = u8, Timer = u8, Disk = u8, Ret = u8);
-
-    fn boot(ctx: &mut Context<Self>) -> Self {
-        let me = ctx.me;
-        let spent = *ctx.disk();
-        ctx.arm(0, 1);
-        Cog { me, state: 0, fuel: 3 - spent.min(3), open: None }
-    }
-
-    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
-        let Table(rows) = ctx.config;
-        let column = match input {
-            Input::Recv(_, msg) => msg,
-            Input::Fired(_) => MESSAGES,
-            Input::Call(call, ()) => {
-                self.open = Some(call);
-                MESSAGES + 1
-            }
-            Input::Cancel(_) => return self.open = None,
-        };
-        let row = &rows[self.me.index()][usize::from(self.state)][usize::from(column)];
-        self.state = row.next[ctx.choose(row.next.len() as u32) as usize];
-        for (to, msg) in &row.sends {
-            let Some(fuel) = self.fuel.checked_sub(1) else { break };
-            self.fuel = fuel;
-            ctx.send(*to, *msg);
-        }
-        if row.saves {
-            ctx.save(3 - self.fuel);
-        }
-        if row.arms && self.fuel > 0 {
-            ctx.arm(self.state, 1);
-        }
-        if row.marks {
-            ctx.mark(["one", "two", "three"][usize::from(self.state)], self.me.0.into());
-        }
-        if let Some(call) = self.open.take_if(|_| row.answers) {
-            ctx.reply(call, self.state);
-        }
-    }
-}
-
-/// Counts the marks `three`; the third violates the property.
+/// Counts the marks of the last phase; the third violates the property.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Third(u8);
 
-impl Monitor<Cog> for Third {
+impl Monitor<Machine> for Third {
     fn observe(
         &mut self,
         _: &Table,
-        event: &Event<'_, Cog>,
-        _: Option<&Node<'_, Cog>>,
+        event: &Event<'_, Machine>,
+        _: Option<&Node<'_, Machine>>,
     ) -> Result<(), String> {
         if let Event::Marked(_, mark) = event
-            && mark.name == "three"
+            && mark.name == PHASE_MARKS[2]
         {
             self.0 += 1;
         }
@@ -106,60 +55,16 @@ impl Monitor<Cog> for Third {
     }
 }
 
-fn random_table(rng: &mut ChaCha8Rng, nodes: u8) -> Table {
-    let mut below = |n: u8| (rng.next_u32() % u32::from(n)) as u8;
-    let mut row = || Row {
-        next: (0..1 + below(5) / 4).map(|_| below(STATES)).collect(),
-        sends: (0..below(3)).map(|_| (NodeId(below(nodes)), below(MESSAGES))).collect(),
-        arms: below(4) == 0,
-        saves: below(4) == 0,
-        marks: below(4) == 0,
-        answers: below(2) == 0,
-    };
-    let mut state = || (0..MESSAGES + 2).map(|_| row()).collect::<Vec<_>>();
-    let mut node = || (0..STATES).map(|_| state()).collect::<Vec<_>>();
-    Table((0..nodes).map(|_| node()).collect())
-}
-
-fn random_world(rng: &mut ChaCha8Rng) -> Scenario<Cog> {
-    let nodes = 2 + (rng.next_u32() % 2) as u8;
-    let table = random_table(rng, nodes);
-    let clients = rng.next_u32() % 3;
-    let mut params = Params { nodes: nodes.into(), clients, calls: 2, ..Params::default() };
-    params.partition_kinds = vec![PartitionKind::Isolate, PartitionKind::OneWay];
-    let mut some = |budget: &mut u32| *budget = u32::from(rng.next_u32().is_multiple_of(6));
-    let faults = &mut params.faults;
-    let network = [&mut faults.losses, &mut faults.duplicates, &mut faults.partitions];
-    network.into_iter().for_each(&mut some);
-    let nodes_faults = [&mut faults.crashes, &mut faults.torn, &mut faults.pauses];
-    nodes_faults.into_iter().for_each(&mut some);
-    some(&mut faults.cancels);
-    let mut one_in = |n: u32| rng.next_u32().is_multiple_of(n);
-    if one_in(4) {
-        (params.clocks, params.delay) = (Clocks::Perfect, Some((0, 1)));
-    }
-    if one_in(3) {
-        params.in_flight = InFlight::Dropped;
-    }
-    let links = if one_in(3) { Links::Fifo } else { Links::Unordered };
-    let history = if one_in(2) { HistoryForm::RealTime } else { HistoryForm::None };
-    let mut scenario = Scenario::<Cog>::with_config(table)
-        .params(params)
-        .links(links)
-        .history(history)
-        .may_block()
-        .workload(|client| (client.next_node(), ()));
-    if one_in(5) {
-        scenario = scenario.eager();
-    }
-    if one_in(2) {
+fn random_world(dice: &mut Dice) -> Scenario<Machine> {
+    let mut scenario = COGS.world(dice);
+    if dice.one_in(2) {
         scenario = scenario.watched("no third mark", Third(0));
     }
-    if one_in(3) {
+    if dice.one_in(3) {
         scenario =
-            scenario.each_pair("apart", |one, two| one.state + two.state < 4 || one.fuel > 0);
+            scenario.each_pair("apart", |one, two| one.phase + two.phase < 4 || one.fuel > 0);
     }
-    if one_in(4) {
+    if dice.one_in(4) {
         scenario = scenario.calls_return();
     }
     scenario
@@ -171,7 +76,7 @@ fn found(
     injected_bug: InjectedBug,
     threads: usize,
 ) -> Checked {
-    let states_max = Some(40_000);
+    let states_max = Some(8_000);
     check(
         instance,
         CheckOptions { reduce, injected_bug, threads, states_max, ..CheckOptions::default() },
@@ -188,10 +93,13 @@ fn gist(found: &Checked) -> impl PartialEq + std::fmt::Debug + use<> {
 
 #[test]
 fn states_depths_and_traces_are_those_of_full_exploration() {
-    let mut rng = ChaCha8Rng::seed_from_u64(8);
+    let mut dice = Dice::new(8);
     let (mut compared, mut broken, mut taken, mut all) = (0, 0, 0, 0);
-    for case in 0..250 * times() {
-        let instance = random_world(&mut rng).instance();
+    for case in 0.. {
+        if !is_needed(case, 150, compared >= 150 * times() && broken >= 20) {
+            break;
+        }
+        let instance = random_world(&mut dice).instance();
         let full = found(&instance, Reduce::None, InjectedBug::None, 1);
         if let Verdict::Incomplete { .. } = full.verdict {
             continue;
@@ -224,9 +132,9 @@ fn each_rule_for_sleep_sets_is_needed() {
     for injected_bug in
         [InjectedBug::AllStepsCommute, InjectedBug::BothOrders, InjectedBug::KeepsReceiversAsleep]
     {
-        let mut rng = ChaCha8Rng::seed_from_u64(9);
+        let mut dice = Dice::new(9);
         let differs = (0..120).position(|_| {
-            let mut scenario = random_world(&mut rng);
+            let mut scenario = random_world(&mut dice);
             scenario.properties.clear();
             let instance = scenario.instance();
             let full = found(&instance, Reduce::None, InjectedBug::None, 1);

@@ -2,12 +2,11 @@
 //! actions that ends with the same nodes, clients and monitors. (Sleep sets are in
 //! `sleep_sets`.)
 
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
-
 use seedbed::check::space::{Resends, Space};
 use seedbed::world::refine::refine;
 use seedbed::world::{Action, ActionKind, ClockUse, World};
+
+use crate::random::Dice;
 
 /// A path of a space with its last state, and the run for which it stands with its last world.
 struct Walk {
@@ -18,7 +17,7 @@ struct Walk {
     has_used_up: bool,
 }
 
-fn walk(space: &Space, rng: &mut ChaCha8Rng) -> Walk {
+fn walk(space: &Space, dice: &mut Dice) -> Walk {
     let (mut state, start) = space.starts().next().expect("a world starts");
     let (mut path, mut has_used_up) = (vec![start], false);
     for _ in 0..30 {
@@ -32,7 +31,10 @@ fn walk(space: &Space, rng: &mut ChaCha8Rng) -> Walk {
         if has_stopped && may_read {
             actions.retain(|action| !matches!(action.did, ActionKind::Tick(_)));
         }
-        let Some(n) = (rng.next_u32() as usize).checked_rem(actions.len()) else { break };
+        if actions.is_empty() {
+            break;
+        }
+        let n = dice.place(actions.len());
         has_used_up |= state.is_in_vain(&actions[n]);
         state = space.successor(&state, &actions[n]).expect("it is enabled");
         path.push(actions.swap_remove(n));
@@ -46,14 +48,14 @@ fn walk(space: &Space, rng: &mut ChaCha8Rng) -> Walk {
 /// Walks through the small world of each model, and through random ones.
 /// Some walks must show the interesting case.
 fn refines(resends: Resends, is_prompt: bool, is_interesting: impl Fn(&Walk) -> bool) {
-    let (mut rng, mut interesting) = (ChaCha8Rng::seed_from_u64(44), 0);
+    let (mut dice, mut interesting) = (Dice::new(44), 0);
     let models = models::scenarios().into_iter().filter(|it| it.checkable());
     let random: Vec<_> =
-        (0..100).map(|_| super::dead_messages::random_instance(&mut rng)).collect();
+        (0..100).map(|_| super::dead_messages::random_instance(&mut dice)).collect();
     for instance in models.map(|it| it.instance(&it.small)).chain(random) {
         let space = Space::with(&instance, resends);
         if space.instance.params.prompt == is_prompt {
-            interesting += (0..6).filter(|_| is_interesting(&walk(&space, &mut rng))).count();
+            interesting += (0..6).filter(|_| is_interesting(&walk(&space, &mut dice))).count();
         }
     }
     assert!(interesting >= 5, "only {interesting} walks show it");

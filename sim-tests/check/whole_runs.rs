@@ -4,123 +4,35 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
-
 use seedbed::check::space::Space;
 use seedbed::check::{CheckOptions, Checked, Verdict, check, check_with, search};
 use seedbed::prelude::*;
 use seedbed::world::verify::PropertyChecker;
-use seedbed::world::{ActionKind, Clocks, InFlight, Links, Part, World};
+use seedbed::world::{self, ActionKind, Part, World};
 
 use super::scale::on;
-use crate::random_cases::times;
-
-const STATES: u8 = 4;
-const MESSAGES: u8 = 2;
-
-/// The inputs: each message, the timer, and a call.
-const INPUTS: u8 = MESSAGES + 2;
+use crate::random::Feature::*;
+use crate::random::{Dice, Instruction, Machine, Mix, Role, Trigger, sum, table_of};
+use crate::random_cases::is_needed;
 
 /// Larger worlds are left out.
 const WORLDS_MAX: usize = 400;
 
-/// A reaction to an input in a state.
-#[derive(Clone, Debug)]
-struct Rule {
-    /// The next states, of which one is chosen.
-    next: Vec<u8>,
-    sends: Option<u8>,
-    arms: Option<u32>,
-    answers: bool,
-}
+/// Timers that keep firing, and calls that wait for them.
+const CYCLING: Mix = Mix {
+    phases: 4,
+    always: &[Timers, Busy, Resends, Cycles, Forks, LateAnswers],
+    sometimes: &[(Symmetric, 50), (Clocks, 75), (Fifo, 40), (Faults, 60)],
+    ..Mix::SMALL
+};
 
-/// A node that follows a table of rules, by state and input. `None` ignores the input.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-struct Automaton {
-    state: u8,
-    open: Option<CallId>,
-}
+/// Most of these come to rest.
+const ENDING: Mix =
+    Mix { clients: &[0, 1], always: &[Timers, Busy, Resends, Forks, Blocking], ..CYCLING };
 
-impl Protocol for Automaton {
-    types!(Config = Vec<Option<Rule>>, Msg = u8);
-
-    fn boot(ctx: &mut Context<Self>) -> Self {
-        ctx.arm((), 1 + u32::from(ctx.me.0));
-        Automaton { state: 0, open: None }
-    }
-
-    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
-        let column = match input {
-            Recv(_, msg) => msg,
-            Fired(()) => MESSAGES,
-            Call(call, ()) | Cancel(call) => {
-                self.open = Some(call);
-                MESSAGES + 1
-            }
-        };
-        let Some(rule) = &ctx.config[usize::from(self.state * INPUTS + column)] else { return };
-        self.state = match rule.next[..] {
-            [only] => only,
-            _ => rule.next[ctx.choose(2) as usize],
-        };
-        if let Some(msg) = rule.sends {
-            ctx.broadcast(ctx.others(), msg);
-        }
-        if let Some(delay) = rule.arms {
-            ctx.arm((), delay);
-        }
-        if let Some(call) = self.open.take_if(|_| rule.answers) {
-            ctx.reply(call, ());
-        }
-    }
-}
-
-fn below(rng: &mut ChaCha8Rng, n: u8) -> u8 {
-    (rng.next_u32() % u32::from(n)) as u8
-}
-
-/// With a chance of one in `falls`, a rule may lead to a lower state.
-fn random_rule(rng: &mut ChaCha8Rng, state: u8, column: u8, falls: u8) -> Rule {
-    let lowest = if below(rng, falls) == 0 { 0 } else { state };
-    let choices = 1 + u8::from(below(rng, 8) == 0);
-    let next = Vec::from_iter((0..choices).map(|_| lowest + below(rng, STATES - lowest)));
-    // An answer has a higher number than its message, so that no exchange is endless.
-    let first_sent = if column < MESSAGES { column + 1 } else { 0 };
-    let sends = (first_sent < MESSAGES && below(rng, 2) == 0)
-        .then(|| first_sent + below(rng, MESSAGES - first_sent));
-    let arms = below(rng, 6) < if column == MESSAGES { 5 } else { 1 };
-    let arms = arms.then(|| 1 + u32::from(below(rng, 2)));
-    Rule { next, sends, arms, answers: below(rng, 3) == 0 }
-}
-
-/// A world of two nodes and one client, without properties.
-fn random_world(rng: &mut ChaCha8Rng, falls: u8) -> Scenario<Automaton> {
-    let mut table = Vec::new();
-    for (state, column) in (0..STATES * INPUTS).map(|n| (n / INPUTS, n % INPUTS)) {
-        let is_ignored = column < MESSAGES && below(rng, 4) == 0;
-        table.push((!is_ignored).then(|| random_rule(rng, state, column, falls)));
-    }
-    let mut params = Params { nodes: 2, clients: 1, calls: 1, ..Params::default() };
-    if below(rng, 4) > 0 {
-        params.clocks = Clocks::Perfect;
-        params.delay = Some([(0, 0), (0, 1), (1, 1)][usize::from(below(rng, 3))]);
-        params.links = [Links::Unordered, Links::Fifo][usize::from(below(rng, 2))];
-    }
-    let faults = &mut params.faults;
-    match below(rng, 6) {
-        0 => faults.losses = 1,
-        1 => faults.crashes = 1,
-        2 => (faults.pauses, params.pause) = (1, 1),
-        3 => (faults.partitions, params.in_flight) = (1, InFlight::Dropped),
-        _ => {}
-    }
-    Scenario::<Automaton>::with_config(table).params(params).workload(|_| (NodeId(0), ()))
-}
-
-fn sum(system: &System<'_, Automaton>) -> u8 {
-    system.nodes().map(|node| node.state).sum()
-}
+/// Nodes without clients, to which the test gives clocks.
+const RESTLESS: Mix =
+    Mix { clients: &[0], sometimes: &[(Symmetric, 70), (Fifo, 40), (Faults, 40)], ..CYCLING };
 
 struct Edge {
     to: usize,
@@ -224,15 +136,27 @@ impl Graph {
 }
 
 /// The graph of a scenario and the result of its search, unless either has no end.
-fn both(scenario: &Scenario<Automaton>) -> Option<(Graph, Checked)> {
+fn both(scenario: &Scenario<Machine>) -> Option<(Graph, Checked)> {
+    both_if(scenario, |_| true)
+}
+
+/// The same, if the result is of interest.
+fn both_if(
+    scenario: &Scenario<Machine>,
+    is_wanted: fn(&Checked) -> bool,
+) -> Option<(Graph, Checked)> {
     let space = Space::new(&scenario.instance());
-    let graph = Graph::of(&space)?;
-    let found = search(&space, CheckOptions::full());
+    // The search is the quicker way to learn that a world is too large.
+    let states_max = Some(8 * WORLDS_MAX);
+    let found = search(&space, CheckOptions { states_max, ..CheckOptions::full() });
     if let Verdict::Incomplete { reason } = &found.verdict {
         assert!(!reason.contains("not pure"), "{reason}");
         return None;
     }
-    Some((graph, found))
+    if found.states > WORLDS_MAX || !is_wanted(&found) {
+        return None;
+    }
+    Some((Graph::of(&space)?, found))
 }
 
 /// The number of steps to the violation, if there is one.
@@ -242,9 +166,12 @@ fn steps(found: &Checked) -> Option<usize> {
 
 #[test]
 fn the_first_call_that_can_not_be_answered_is_found() {
-    let (mut rng, mut holds, mut in_cycles) = (ChaCha8Rng::seed_from_u64(1), 0, 0);
-    for case in 0..200 * times() {
-        let Some((graph, found)) = both(&random_world(&mut rng, 2)) else { continue };
+    let (mut dice, mut holds, mut in_cycles) = (Dice::new(1), 0, 0);
+    for case in 0.. {
+        if !is_needed(case, 100, holds > 20 && in_cycles > 20) {
+            break;
+        }
+        let Some((graph, found)) = both(&CYCLING.world(&mut dice)) else { continue };
         let deadlock = graph.first(|world| graph.worlds[world].is_deadlock());
         let stuck = graph.first(|world| graph.is_stuck(world));
         assert_eq!(steps(&found), deadlock.or(stuck), "case {case}");
@@ -256,16 +183,19 @@ fn the_first_call_that_can_not_be_answered_is_found() {
 
 #[test]
 fn liveness_holds_unless_a_fair_run_avoids_the_goal() {
-    let (mut rng, mut verdicts) = (ChaCha8Rng::seed_from_u64(2), HashMap::new());
-    for case in 0..200 * times() {
-        let (trigger, goal) = (below(&mut rng, 4), 3 + below(&mut rng, 4));
-        let scenario = random_world(&mut rng, 3).may_block();
+    let (mut dice, mut verdicts) = (Dice::new(2), HashMap::<_, u32>::new());
+    for case in 0.. {
+        if !is_needed(case, 100, verdicts.values().filter(|count| **count > 5).count() == 3) {
+            break;
+        }
+        let (trigger, goal) = (dice.below(4), 3 + dice.below(4));
+        let scenario = if case % 2 == 0 { CYCLING } else { ENDING }.world(&mut dice).may_block();
         let scenario = scenario.leads_to(
             "it gets there",
             move |it| sum(it) == trigger,
             move |it| sum(it) >= goal,
         );
-        let Some((graph, found)) = both(&scenario).filter(|(_, it)| !it.has_standing) else {
+        let Some((graph, found)) = both_if(&scenario, |it| !it.has_standing) else {
             continue;
         };
         let sums = graph.worlds.iter().map(|world| sum(&System::of(&world.system)));
@@ -283,9 +213,9 @@ fn liveness_holds_unless_a_fair_run_avoids_the_goal() {
 }
 
 /// A world with a property of the end.
-fn random_ending(rng: &mut ChaCha8Rng) -> Scenario<Automaton> {
-    let bad = 2 + below(rng, 5);
-    let scenario = random_world(rng, 12).may_block().clients(u32::from(below(rng, 2)));
+fn random_ending(dice: &mut Dice) -> Scenario<Machine> {
+    let bad = 2 + dice.below(5);
+    let scenario = if dice.one_in(2) { CYCLING } else { ENDING }.world(dice).may_block();
     scenario.in_the_end("it ends well", move |system| sum(system) != bad)
 }
 
@@ -299,9 +229,12 @@ fn first_bad_ending(graph: &Graph) -> Option<usize> {
 
 #[test]
 fn shared_runs_to_quiescence_end_as_separate_ones_do() {
-    let (mut rng, mut holds, mut later) = (ChaCha8Rng::seed_from_u64(3), 0, 0);
-    for case in 0..300 * times() {
-        let Some((graph, found)) = both(&random_ending(&mut rng)) else { continue };
+    let (mut dice, mut holds, mut later) = (Dice::new(3), 0, 0);
+    for case in 0.. {
+        if !is_needed(case, 150, holds > 20 && later > 20) {
+            break;
+        }
+        let Some((graph, found)) = both(&random_ending(&mut dice)) else { continue };
         let first = first_bad_ending(&graph);
         assert_eq!(steps(&found), first, "case {case}");
         holds += u32::from(first.is_none());
@@ -312,13 +245,16 @@ fn shared_runs_to_quiescence_end_as_separate_ones_do() {
 
 #[test]
 fn a_livelock_is_found_exactly_if_a_fair_cycle_changes_a_node() {
-    let (mut rng, mut verdicts) = (ChaCha8Rng::seed_from_u64(5), [0; 2]);
-    for case in 0..400 * times() {
+    let (mut dice, mut verdicts) = (Dice::new(5), [0; 2]);
+    for case in 0.. {
+        if !is_needed(case, 150, verdicts.iter().all(|count| *count >= 3)) {
+            break;
+        }
         // With a wide range of delays, the schedule decides more.
-        let scenario = random_world(&mut rng, 2).clocks(Clocks::Perfect).delay(0..=2).clients(0);
+        let scenario = RESTLESS.world(&mut dice).clocks(world::Clocks::Perfect).delay(0..=2);
         let scenario = scenario.in_the_end("it ends", |_| true);
         let is_open = |found: &Checked| found.verdict == Verdict::Holds && !found.has_standing;
-        let Some((graph, _)) = both(&scenario).filter(|(_, it)| is_open(it)) else { continue };
+        let Some((graph, _)) = both_if(&scenario, is_open) else { continue };
         let open = Vec::from_iter(graph.worlds.iter().map(|world| !world.system.may_call()));
         let states = |world: &World| Vec::from_iter(world.system.nodes.iter().map(|it| it.state));
         let expected = graph.has_fair_run_with(&open, &open, |a, b| states(a) != states(b));
@@ -336,19 +272,41 @@ fn a_livelock_is_found_exactly_if_a_fair_cycle_changes_a_node() {
 /// Here two runs reach the same world while different choices have their turn, and end differently.
 #[test]
 fn runs_to_quiescence_are_shared_only_with_the_same_next_choices() {
-    let mut rng = ChaCha8Rng::seed_from_u64(3);
-    let scenario = (0..=1_801).map(|_| random_ending(&mut rng)).last().expect("there is one");
+    use Instruction::*;
+    use Trigger::{Boot, Message, Timer};
+    let tell = |message| Tell(Role::Others, message);
+    let mut table = table_of(
+        0..2,
+        &[
+            (0, Boot, &[Arm(0, 1)]),
+            (0, Message(0), &[tell(1)]),
+            (0, Message(1), &[Fork(2, 1)]),
+            (0, Timer(0), &[Enter(1), tell(1), Arm(0, 1)]),
+            (1, Message(0), &[Enter(3), tell(1), Arm(0, 1)]),
+            (1, Timer(0), &[Arm(0, 2)]),
+            (2, Message(1), &[Fork(2, 3)]),
+            (2, Timer(0), &[tell(0)]),
+            (3, Timer(0), &[Enter(1), tell(0)]),
+        ],
+    );
+    table.extend(table_of(1..2, &[(0, Boot, &[Arm(0, 2)])]));
+    let world = Scenario::<Machine>::with_config(table).nodes(2).clients(0).crashes(1).may_block();
+    let world = world.clocks(world::Clocks::Perfect).delay(1..=1).fifo();
+    let scenario = world.in_the_end("it ends well", |system| sum(system) != 3);
     let (graph, found) = both(&scenario).expect("it is small");
     assert_eq!([steps(&found), first_bad_ending(&graph)], [Some(4); 2]);
 }
 
 #[test]
 fn processes_decide_whole_runs_as_one_does() {
-    let (mut rng, mut verdicts) = (ChaCha8Rng::seed_from_u64(4), BTreeSet::new());
+    let (mut dice, mut verdicts) = (Dice::new(4), BTreeSet::new());
     let options = CheckOptions { states_max: Some(3_000), ..CheckOptions::default() };
     let gist = |found: Checked| (found.verdict, found.trace.len(), found.cycle, found.states);
-    for case in 0..60 * times() {
-        let scenario = random_world(&mut rng, 2);
+    for case in 0.. {
+        if !is_needed(case, 30, verdicts.len() == 6) {
+            break;
+        }
+        let scenario = CYCLING.world(&mut dice);
         let scenario = match case % 3 {
             0 => scenario,
             1 => scenario.calls_return(),

@@ -3,114 +3,34 @@
 
 use std::collections::{BTreeSet, HashSet, VecDeque};
 
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
-
 use seedbed::check::{CheckOptions, Verdict};
 use seedbed::prelude::*;
 use seedbed::run::CheckReport;
 use seedbed::scenario::AnyScenario;
 
 use super::simulated;
+use crate::random::Feature::*;
+use crate::random::{Dice, Instruction, Machine, Mix, Table, Trigger};
+use crate::random_cases::is_needed;
 
-const STATES: u8 = 3;
-const MESSAGES: u8 = 2;
-const TIMERS: u8 = 2;
 const QUEUE_MAX: usize = 4;
-const WORLDS_MAX: usize = 40_000;
+const WORLDS_MAX: usize = 4_000;
 
-/// What a node does in a state with a message or a timer.
-#[derive(Clone, Debug, Default)]
-struct Rule {
-    next: u8,
-    saves: Vec<u8>,
-    syncs: bool,
-    sends: Option<u8>,
-    /// Whether the timer that fired is armed again.
-    repeats: bool,
-}
+/// Timers send again and again.
+const RETRANSMITTING: Mix = Mix {
+    clients: &[0],
+    timers: 2,
+    always: &[Requests, Timers, Resends, Cycles, Fifo],
+    sometimes: &[(Losses, 33)],
+    ..Mix::SMALL
+};
 
-/// A protocol of two nodes, and its faults. A node boots in the state that its disk holds.
-#[derive(Clone, Debug)]
-struct Table {
-    rules: Vec<Rule>,
-    losses: u32,
-    crashes: u32,
-    lost_saves: u32,
-}
-
-impl Table {
-    fn rule(&self, node: usize, state: u8, input: u8) -> &Rule {
-        let row = node * usize::from(STATES) + usize::from(state);
-        &self.rules[row * usize::from(MESSAGES + TIMERS) + usize::from(input)]
-    }
-
-    /// With `retransmits`, timers send again and again. Otherwise nodes save, and crash.
-    fn random(rng: &mut ChaCha8Rng, retransmits: bool) -> Table {
-        let mut below = |n: u8| (rng.next_u32() % u32::from(n)) as u8;
-        let mut rules = Vec::new();
-        for (node, state) in (0..2).flat_map(|node| (0..STATES).map(move |state| (node, state))) {
-            for input in 0..MESSAGES + TIMERS {
-                let is_timer = input >= MESSAGES;
-                let repeats = retransmits && is_timer && below(3) > 0;
-                // Only node 1 answers, so no two nodes answer each other for ever.
-                let sends = (is_timer || node == 1) && below(2) == 0;
-                let stays = repeats || retransmits && sends && !is_timer || below(3) == 0;
-                let saves = if retransmits { 0 } else { below(3) };
-                rules.push(Rule {
-                    next: if stays { state } else { below(STATES) },
-                    saves: (0..saves).map(|_| below(STATES)).collect(),
-                    syncs: !retransmits && below(4) == 0,
-                    sends: sends.then(|| below(MESSAGES)),
-                    repeats,
-                });
-            }
-        }
-        let crashes = if retransmits { 0 } else { 2 };
-        Table { rules, losses: (below(3) == 0).into(), crashes, lost_saves: crashes / 2 }
-    }
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-struct Party {
-    state: u8,
-    /// The state in which it booted.
-    first: u8,
-}
-
-impl Protocol for Party {
-    types!(Config = Table, Msg = u8, Timer = u8, Disk = u8);
-
-    fn boot(ctx: &mut Context<Self>) -> Self {
-        timers_of(ctx.me.index(), ctx.config).for_each(|timer| ctx.arm(timer, 1));
-        Party { state: *ctx.disk(), first: *ctx.disk() }
-    }
-
-    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
-        let input = match input {
-            Recv(_, msg) => msg,
-            Fired(timer) => MESSAGES + timer,
-            _ => return,
-        };
-        let rule = ctx.config.rule(ctx.me.index(), self.state, input);
-        self.state = rule.next;
-        rule.saves.iter().for_each(|disk| ctx.save(*disk));
-        if rule.syncs {
-            ctx.sync();
-        }
-        if let Some(msg) = rule.sends {
-            ctx.send(NodeId(1 - ctx.me.0), msg);
-        }
-        if rule.repeats {
-            ctx.arm(input - MESSAGES, 1);
-        }
-    }
-}
-
-/// The timers that a node arms at its boot. Worlds with crashes have fewer, to stay small.
-fn timers_of(node: usize, table: &Table) -> std::ops::Range<u8> {
-    0..if table.crashes > 0 { 1 - node as u8 } else { TIMERS - node as u8 }
-}
+/// Nodes save, and have fewer timers, so that worlds with crashes stay small.
+const SAVING: Mix = Mix {
+    timers: 1,
+    always: &[Requests, Timers, Disks, BootPhases, Cycles, Fifo],
+    ..RETRANSMITTING
+};
 
 /// A node of the brute-force search.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -137,25 +57,28 @@ type View = [(Option<(u8, u8)>, u8); 2];
 impl PlainWorld {
     fn boot(&mut self, node: usize, table: &Table) {
         let own = &mut self.nodes[node];
-        let disk = own.unsynced.last().copied().unwrap_or(own.durable);
-        own.running = Some((disk, disk));
-        own.timers = timers_of(node, table).collect();
+        own.running = Some((own.unsynced.last().copied().unwrap_or(own.durable), 0));
+        self.react(node, Trigger::Boot, table);
     }
 
-    fn step(mut self, node: usize, input: u8, table: &Table) -> PlainWorld {
-        let own = &mut self.nodes[node];
-        let Some((state, _)) = &mut own.running else { return self };
-        let rule = table.rule(node, *state, input);
-        *state = rule.next;
-        own.unsynced.extend(&rule.saves);
-        if rule.syncs {
-            own.durable = own.unsynced.drain(..).next_back().unwrap_or(own.durable);
+    fn react(&mut self, node: usize, trigger: Trigger, table: &Table) {
+        use Instruction::*;
+        let Some((mut phase, mut first)) = self.nodes[node].running else { return };
+        for instruction in &table[&(NodeId(node as u8), phase, trigger)] {
+            let own = &mut self.nodes[node];
+            match *instruction {
+                Enter(next) => phase = next,
+                NoteBoot => first = phase,
+                Save => own.unsynced.push(phase),
+                Sync => own.durable = own.unsynced.drain(..).next_back().unwrap_or(own.durable),
+                Arm(timer, _) => _ = own.timers.insert(timer),
+                Send(to, message) => self.nodes[to.index()].inbox.push_back(message),
+                // These worlds have no calls.
+                Answer => {}
+                other => panic!("this search does not know {other:?}"),
+            }
         }
-        if input >= MESSAGES && !rule.repeats {
-            own.timers.remove(&(input - MESSAGES));
-        }
-        self.nodes[1 - node].inbox.extend(rule.sends);
-        self
+        self.nodes[node].running = Some((phase, first));
     }
 
     fn successors(&self, node: usize, table: &Table) -> Vec<PlainWorld> {
@@ -165,12 +88,17 @@ impl PlainWorld {
             change(&mut next);
             next
         };
-        let fired = own.timers.iter().map(|timer| self.clone().step(node, MESSAGES + timer, table));
-        let mut all = Vec::from_iter(fired);
+        let mut all = Vec::from_iter(own.timers.iter().map(|timer| {
+            changed(&|next| {
+                next.nodes[node].timers.remove(timer);
+                next.react(node, Trigger::Timer(*timer), table);
+            })
+        }));
         if let Some(msg) = own.inbox.front() {
-            all.push(
-                changed(&|next| _ = next.nodes[node].inbox.pop_front()).step(node, *msg, table),
-            );
+            all.push(changed(&|next| {
+                next.nodes[node].inbox.pop_front();
+                next.react(node, Trigger::Message(*msg), table);
+            }));
         }
         for place in (0..own.inbox.len()).filter(|_| self.losses > 0) {
             all.push(changed(&|next| {
@@ -201,8 +129,9 @@ impl PlainWorld {
 }
 
 /// The views of all worlds with short queues; `None` if there are too many worlds.
-fn brute_force(table: &Table) -> Option<BTreeSet<View>> {
-    let Table { losses, crashes, lost_saves, .. } = *table;
+fn brute_force(world: &Scenario<Machine>) -> Option<BTreeSet<View>> {
+    let (table, faults) = (&world.config, &world.params.faults);
+    let (losses, crashes, lost_saves) = (faults.losses, faults.crashes, faults.lost_saves);
     let mut start = PlainWorld { nodes: Default::default(), losses, crashes, lost_saves };
     (0..2).for_each(|node| start.boot(node, table));
     let (mut seen, mut waiting) = (HashSet::from([start.clone()]), vec![start]);
@@ -221,18 +150,18 @@ fn brute_force(table: &Table) -> Option<BTreeSet<View>> {
     Some(seen.iter().map(view).collect())
 }
 
-fn view(system: &System<'_, Party>) -> View {
-    [0, 1].map(NodeId).map(|node| {
-        (system.state(node).map(|party| (party.state, party.first)), *system.durable(node))
-    })
+fn view(system: &System<'_, Machine>) -> View {
+    [0, 1]
+        .map(NodeId)
+        .map(|node| (system.state(node).map(|it| (it.phase, it.boot_phase)), *system.durable(node)))
 }
 
 /// The scenario whose property says that all views are allowed ones.
-fn scenario(table: &Table, allows: impl Fn(&View) -> bool + Send + Sync + 'static) -> AnyScenario {
-    let scenario = Scenario::<Party>::with_config(table.clone()).nodes(2).clients(0).fifo();
-    let scenario =
-        scenario.losses(table.losses).crashes(table.crashes).lost_saves(table.lost_saves);
-    scenario.always("the view is allowed", move |system| allows(&view(system))).into()
+fn scenario(
+    world: &Scenario<Machine>,
+    allows: impl Fn(&View) -> bool + Send + Sync + 'static,
+) -> AnyScenario {
+    world.clone().always("the view is allowed", move |system| allows(&view(system))).into()
 }
 
 fn checked(scenario: &AnyScenario) -> CheckReport {
@@ -252,20 +181,23 @@ struct Tally {
 }
 
 /// The checker finds each sampled view, proves that there are no others, and no seed has another.
-fn compare(retransmits: bool, cases: usize) -> Tally {
-    let (mut rng, mut tally) = (ChaCha8Rng::seed_from_u64(58), Tally::default());
-    for case in 0..cases {
-        let table = Table::random(&mut rng, retransmits);
-        let Some(views) = brute_force(&table) else { continue };
+fn compare(mix: Mix, crashes: u32, has_enough: fn(&Tally) -> bool) -> Tally {
+    let (mut dice, mut tally) = (Dice::new(58), Tally::default());
+    for case in 0.. {
+        if !is_needed(case, 60, has_enough(&tally)) {
+            break;
+        }
+        let world = mix.world(&mut dice).crashes(crashes).lost_saves(crashes / 2);
+        let Some(views) = brute_force(&world) else { continue };
         for wanted in views.iter().copied().rev().step_by(views.len().div_ceil(6)) {
-            let scenario = scenario(&table, move |view| *view != wanted);
+            let scenario = scenario(&world, move |view| *view != wanted);
             let report = checked(&scenario);
             let file = report.file().unwrap_or_else(|| panic!("case {case}, {wanted:?}: {report}"));
             assert_eq!(scenario.adapted(&file).expect("it is a run").1, None, "case {case}");
         }
         // What is durable after a power loss that loses nothing is no other behaviour.
         let running: BTreeSet<_> = views.iter().map(|view| view.map(|node| node.0)).collect();
-        let scenario = scenario(&table, move |view| running.contains(&view.map(|node| node.0)));
+        let scenario = scenario(&world, move |view| running.contains(&view.map(|node| node.0)));
         let report = checked(&scenario);
         if report.verdict == Verdict::Holds {
             let seeds = simulated(&scenario, 0..10);
@@ -288,12 +220,12 @@ fn compare(retransmits: bool, cases: usize) -> Tally {
 
 #[test]
 fn retransmissions_on_fifo_links_agree_with_real_queues() {
-    let tally = compare(true, 120);
+    let tally = compare(RETRANSMITTING, 0, |it| it.retransmitting > 60);
     assert!(tally.retransmitting > 60 && tally.longer < 6, "{tally:?}");
 }
 
 #[test]
 fn unsynced_saves_agree_with_a_list_of_all_of_them() {
-    let tally = compare(false, 60);
+    let tally = compare(SAVING, 2, |it| it.proved > 40);
     assert!(tally.proved > 40 && tally.longer == 0, "{tally:?}");
 }

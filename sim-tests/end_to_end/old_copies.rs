@@ -4,12 +4,12 @@
 
 use std::collections::HashMap;
 
-use rand_chacha::ChaCha8Rng;
-use rand_chacha::rand_core::{Rng, SeedableRng};
-
 use seedbed::check::{CheckOptions, Verdict};
 use seedbed::prelude::*;
 use seedbed::scenario::AnyScenario;
+
+use crate::random::Feature::*;
+use crate::random::{Dice, Instruction, Machine, Mix, Table, Trigger};
 
 const NODES: usize = 3;
 const STATES: u8 = 3;
@@ -25,105 +25,27 @@ const WORLDS_MAX: usize = 5_000;
 
 const CASES: usize = 100;
 
-/// What a node does in a state with an input.
-#[derive(Clone, Debug, Default)]
-struct Rule {
-    next: u8,
-    sends: Vec<(u8, u8)>,
-    /// Arms the timer, or disarms it.
-    arms: Option<bool>,
-    answers: bool,
+const REQUESTS: Mix = Mix {
+    nodes: &[NODES as u8],
+    phases: STATES,
+    messages: MESSAGES,
+    always: &[Requests, Timers, Resends, Cycles, HomeCalls],
+    ..Mix::SMALL
+};
+
+/// Node 0 sends a message again and again until it is called, and then perhaps another one. The
+/// others listen, and in some phases they answer.
+fn random_world(dice: &mut Dice) -> Scenario<Machine> {
+    let resends = |world: &Scenario<Machine>| {
+        let reaction = &world.config[&(NodeId(0), 0, Trigger::Timer(0))];
+        matches!(reaction[0], Instruction::Send(..)) && reaction.contains(&Instruction::Arm(0, 1))
+    };
+    let world = std::iter::repeat_with(|| REQUESTS.world(dice)).find(resends);
+    world.expect("it has no end").crashes(dice.one_in(6).into())
 }
 
-#[derive(Clone, Debug)]
-struct Table {
-    rules: Vec<Rule>,
-    armed: [bool; NODES],
-    crashes: u8,
-}
-
-impl Table {
-    fn rule(&self, node: usize, state: u8, input: u8) -> &Rule {
-        &self.rules[(node * usize::from(STATES) + usize::from(state)) * 4 + usize::from(input)]
-    }
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-struct Party {
-    state: u8,
-    open: Option<CallId>,
-}
-
-impl Protocol for Party {
-    types!(Config = Table, Msg = u8);
-
-    fn boot(ctx: &mut Context<Self>) -> Self {
-        if ctx.config.armed[ctx.me.index()] {
-            ctx.arm((), 1);
-        }
-        Party { state: 0, open: None }
-    }
-
-    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
-        let input = match input {
-            Recv(_, msg) => msg,
-            Fired(()) => FIRED,
-            Call(call, ()) => {
-                self.open = Some(call);
-                CALLED
-            }
-            Cancel(_) => return,
-        };
-        let rule = ctx.config.rule(ctx.me.index(), self.state, input).clone();
-        self.state = rule.next;
-        rule.sends.iter().for_each(|(to, msg)| ctx.send(NodeId(*to), *msg));
-        match rule.arms {
-            Some(true) => ctx.arm((), 1),
-            Some(false) => ctx.disarm(()),
-            None => {}
-        }
-        if let Some(call) = self.open.take_if(|_| rule.answers) {
-            ctx.reply(call, ());
-        }
-    }
-}
-
-/// Node 0 sends message 0 again and again until it is called, and then perhaps message 1. The
-/// others listen, and in some tables they answer.
-fn random_table(rng: &mut ChaCha8Rng) -> Table {
-    let mut below = |n: u8| (rng.next_u32() % u32::from(n)) as u8;
-    let receivers =
-        |which: u8| -> Vec<u8> { [vec![1], vec![2], vec![1, 2]][usize::from(which)].clone() };
-    let (first, then) = (receivers(below(3)), receivers(below(3)));
-    let (answers, is_told) = (below(3) == 0, below(4) > 0);
-    let mut rules = Vec::new();
-    for node in 0..NODES as u8 {
-        for state in 0..STATES {
-            for input in 0..=CALLED {
-                let still = Rule { next: state, ..Rule::default() };
-                let to_all = |to: &[u8], msg| to.iter().map(|to| (*to, msg)).collect();
-                rules.push(match input {
-                    FIRED if node == 0 => {
-                        Rule { sends: to_all(&first, 0), arms: Some(true), ..still }
-                    }
-                    CALLED => {
-                        let sends = if is_told { to_all(&then, 1) } else { Vec::new() };
-                        Rule { next: 1, sends, arms: Some(false), answers: !answers }
-                    }
-                    _ if node == 0 => Rule { answers: below(2) == 0, ..still },
-                    _ => {
-                        // An answer that came with a change could be in flight any number of times.
-                        let again = answers && below(3) == 0;
-                        let sends = if again { vec![(0, below(MESSAGES))] } else { Vec::new() };
-                        let next = if again { state } else { below(STATES) };
-                        Rule { next, sends, arms: None, answers: false }
-                    }
-                });
-            }
-        }
-    }
-    Table { rules, armed: [true, false, false], crashes: u8::from(below(6) == 0) }
-}
+/// Only node 0 arms its timer at its boot.
+const ARMED: [bool; NODES] = [true, false, false];
 
 /// A world of the plain search.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -131,7 +53,7 @@ struct Plain {
     states: [u8; NODES],
     armed: [bool; NODES],
     is_up: [bool; NODES],
-    crashes: u8,
+    crashes: u32,
     has_called: bool,
     is_open: bool,
     copies: [[u8; MESSAGES as usize]; NODES],
@@ -145,12 +67,12 @@ struct Graph {
     is_cut: bool,
 }
 
-fn plain_search(table: &Table) -> Option<Graph> {
+fn plain_search(table: &Table, crashes: u32) -> Option<Graph> {
     let start = Plain {
         states: [0; NODES],
-        armed: table.armed,
+        armed: ARMED,
         is_up: [true; NODES],
-        crashes: table.crashes,
+        crashes,
         has_called: false,
         is_open: false,
         copies: [[0; MESSAGES as usize]; NODES],
@@ -162,7 +84,7 @@ fn plain_search(table: &Table) -> Option<Graph> {
         let mut after = Vec::new();
         for node in 0..NODES {
             inputs(table, &world, node, &mut after, &mut graph.is_cut);
-            failures(table, &world, node, &mut after);
+            failures(&world, node, &mut after);
         }
         let edges = after.into_iter().map(|(world, is_step)| {
             let place = known.entry(world).or_insert_with_key(|world| {
@@ -202,13 +124,25 @@ fn inputs(
             _ => continue,
         }
         if world.is_up[node] {
-            let rule = table.rule(node, world.states[node], input);
-            next.states[node] = rule.next;
-            next.armed[node] = rule.arms.unwrap_or(next.armed[node]);
-            next.is_open &= node != 0 || !rule.answers;
+            let trigger = match input {
+                FIRED => Trigger::Timer(0),
+                CALLED => Trigger::Call,
+                msg => Trigger::Message(msg),
+            };
+            let mut sends = Vec::new();
+            for instruction in &table[&(NodeId(node as u8), world.states[node], trigger)] {
+                match *instruction {
+                    Instruction::Enter(state) => next.states[node] = state,
+                    Instruction::Arm(..) => next.armed[node] = true,
+                    Instruction::Disarm(_) => next.armed[node] = false,
+                    Instruction::Answer => next.is_open &= node != 0,
+                    Instruction::Send(to, msg) => sends.push((to.0, msg)),
+                    other => panic!("this search does not know {other:?}"),
+                }
+            }
             let changes = next != *world;
             let mut is_full = false;
-            for (to, msg) in &rule.sends {
+            for (to, msg) in &sends {
                 let copies = &mut next.copies[usize::from(*to)][usize::from(*msg)];
                 is_full |= *copies == COPIES;
                 *copies = COPIES.min(*copies + 1);
@@ -224,11 +158,11 @@ fn inputs(
 }
 
 /// The worlds after a crash and after a restart.
-fn failures(table: &Table, world: &Plain, node: usize, after: &mut Vec<(Plain, bool)>) {
+fn failures(world: &Plain, node: usize, after: &mut Vec<(Plain, bool)>) {
     let mut next = world.clone();
     next.states[node] = 0;
     if !world.is_up[node] {
-        (next.is_up[node], next.armed[node]) = (true, table.armed[node]);
+        (next.is_up[node], next.armed[node]) = (true, ARMED[node]);
         after.push((next, true));
     } else if world.crashes > 0 {
         (next.is_up[node], next.armed[node], next.crashes) = (false, false, 0);
@@ -292,7 +226,7 @@ struct Tally {
 
 impl Tally {
     /// Compares what the plain search found with the checker.
-    fn compare(&mut self, scenario: Scenario<Party>, is_violated: bool, what: &str) {
+    fn compare(&mut self, scenario: Scenario<Machine>, is_violated: bool, what: &str) {
         let options = CheckOptions { states_max: Some(10_000), ..CheckOptions::default() };
         let scenario: AnyScenario = scenario.into();
         let found = scenario.check(&scenario.small, options).expect("it can be checked");
@@ -315,16 +249,16 @@ impl Tally {
 
 #[test]
 fn what_needs_old_copies_never_holds() {
-    let mut rng = ChaCha8Rng::seed_from_u64(43);
+    let mut dice = Dice::new(43);
     let mut tally = Tally::default();
     for case in 0..CASES {
-        let table = random_table(&mut rng);
-        let Some(plain) = plain_search(&table) else { continue };
-        let states = [0; NODES].map(|_| (rng.next_u32() % u32::from(STATES)) as u8);
-        let world = Scenario::<Party>::with_config(table.clone()).named("parties").nodes(3);
-        let world = world.clients(1).crashes(table.crashes.into()).workload(|_| (NodeId(0), ()));
-        let differs = move |system: &System<Party>| {
-            let now: Vec<u8> = system.nodes().map(|node| node.state).collect();
+        let world = random_world(&mut dice);
+        let Some(plain) = plain_search(&world.config, world.params.faults.crashes) else {
+            continue;
+        };
+        let states = [0; NODES].map(|_| dice.below(STATES));
+        let differs = move |system: &System<Machine>| {
+            let now: Vec<u8> = system.nodes().map(|node| node.phase).collect();
             now != states
         };
         let (is_possible, rests) = plain.shows(states);

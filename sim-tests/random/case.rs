@@ -7,12 +7,19 @@ use seedbed::library::Adapter;
 use seedbed::prelude::*;
 use seedbed::protocol::Checkable;
 use seedbed::scenario::AnyScenario;
-use seedbed::world::World;
+use seedbed::world::{HistoryForm, World};
 
 use super::automaton::{ALARM, Node, Op, READ, Tabular};
 use super::features::Feature::{self, *};
 use super::features::{Dice, Features};
-use super::table::{HORIZON, NODES, PHASES, Table, random_table};
+use super::table::{HORIZON, Size, Table, random_table};
+
+const NODES: u8 = 2;
+const PHASES: u8 = 3;
+
+/// The size of the cases on which all engines are compared. Their settings may add calls.
+const SMALL: Size =
+    Size { nodes: NODES, clients: 1, calls: 1, phases: PHASES, messages: 2, timers: 2 };
 
 pub const INVARIANT: &str = "the phases are allowed";
 pub const MONITOR: &str = "no mark is forbidden";
@@ -45,6 +52,7 @@ pub fn has_progressed(phases: Phases) -> bool {
 #[derive(Clone)]
 pub struct Case {
     pub features: Features,
+    pub size: Size,
     pub table: Table,
     /// As after `--set`.
     pub settings: Vec<&'static str>,
@@ -60,21 +68,35 @@ impl Case {
     pub fn random(dice: &mut Dice, given: &[Feature]) -> Case {
         let draw = || {
             let features = dice.features(given);
-            Case {
-                table: random_table(dice, &features),
-                settings: random_settings(dice, &features),
-                forbidden: Forbidden {
-                    always: [Some(1 + dice.below(2 * PHASES)), Some(dice.below(PHASES))],
-                    in_the_end: dice.below(2 * PHASES),
-                    read: dice.below(3 * PHASES),
-                },
-                callees: [NodeId(dice.one_in(4).into()), NodeId(dice.below(NODES))],
-                guide: Vec::new(),
-                features,
-            }
+            let table = random_table(dice, &features, SMALL);
+            // Only a second call is made within another action.
+            let is_eager = features.contains(&Eager);
+            let calls: &[_] =
+                if is_eager { &["calls=2"] } else { &["calls=1", "calls=1", "calls=2"] };
+            let calls = if dice.one_in(5) { "clients=2" } else { dice.pick(calls) };
+            let mut case = Case::around(dice, features, SMALL, table);
+            case.settings.insert(0, calls);
+            case
         };
         let mut cases = std::iter::repeat_with(draw).take(100);
         cases.find(|case| case.scenario().is_some()).expect("most settings are accepted")
+    }
+
+    /// Draws all of a case but its protocol.
+    pub fn around(dice: &mut Dice, features: Features, size: Size, table: Table) -> Case {
+        Case {
+            settings: random_settings(dice, &features),
+            forbidden: Forbidden {
+                always: [Some(1 + dice.below(2 * PHASES)), Some(dice.below(PHASES))],
+                in_the_end: dice.below(2 * PHASES),
+                read: dice.below(3 * PHASES),
+            },
+            callees: [NodeId(dice.one_in(4).into()), NodeId(dice.below(size.nodes))],
+            guide: Vec::new(),
+            features,
+            size,
+            table,
+        }
     }
 
     pub fn has(&self, feature: Feature) -> bool {
@@ -99,36 +121,38 @@ impl Case {
 
     /// The same, optionally with the property that every call returns in every fair run.
     pub fn scenario_with(&self, calls_return: bool) -> Option<AnyScenario> {
-        let mut settings = Vec::from_iter(self.settings.iter().map(|it| (*it).to_owned()));
-        settings.extend(self.has(Library).then(|| "identity=complete-view".to_owned()));
-        settings.extend(self.has(Horizon).then(|| format!("horizon={HORIZON}")));
-        settings.extend(self.has(Prompt).then(|| "prompt=true".to_owned()));
         let scenario: AnyScenario = match (self.has(Library), self.has(Files)) {
             (false, false) => self.typed::<Node<u8>>(calls_return).into(),
             (false, true) => self.typed::<Node<Files<u8>>>(calls_return).files().into(),
             (true, false) => self.typed::<Adapter<Node<u8>>>(calls_return).into(),
             (true, true) => self.typed::<Adapter<Node<Files<u8>>>>(calls_return).files().into(),
         };
+        self.with_settings(&scenario)
+    }
+
+    /// A scenario with the settings of this case in both worlds; `None` if seedbed refuses them.
+    pub fn with_settings(&self, scenario: &AnyScenario) -> Option<AnyScenario> {
+        let mut settings = Vec::from_iter(self.settings.iter().map(|it| (*it).to_owned()));
+        settings.extend(self.has(Library).then(|| "identity=complete-view".to_owned()));
+        settings.extend(self.has(Horizon).then(|| format!("horizon={HORIZON}")));
+        settings.extend(self.has(Prompt).then(|| "prompt=true".to_owned()));
         let mut scenario = scenario.with_schedule(&settings).ok()?;
         scenario.small = scenario.with_settings(&scenario.small, &settings).ok()?;
         scenario.large = scenario.small.clone();
         Some(scenario)
     }
 
-    fn typed<P: Tabular + Checkable>(&self, calls_return: bool) -> Scenario<P> {
-        let (forbidden, callees, draws) = (self.forbidden, self.callees, self.has(DrawnCalls));
+    /// The protocol with its clients, but without the settings and the properties of the case.
+    pub fn bare<P: Tabular + Checkable>(&self) -> Scenario<P> {
+        let (Size { nodes, clients, calls, .. }, callees) = (self.size, self.callees);
+        let draws = self.has(DrawnCalls);
         let mut scenario = Scenario::<P>::with_config(self.table.clone())
             .named("random")
             .begins_with(self.guide.clone())
-            .small(|world| world.nodes(NODES.into()).clients(1).calls(1))
+            .small(|world| world.nodes(nodes.into()).clients(clients.into()).calls(calls.into()))
             .workload(move |client| {
-                let drawn = draws.then(|| NodeId(client.choose(NODES.into()) as u8));
+                let drawn = draws.then(|| NodeId(client.choose(nodes.into()) as u8));
                 (drawn.unwrap_or(callees[usize::from(client.id)]), Op::Work)
-            })
-            .always(INVARIANT, move |system| phases(system) != forbidden.always)
-            .monitor(MONITOR, (), move |(), event| match event {
-                Event::Marked(_, mark) if is_forbidden(*mark, forbidden) => Err(mark.name.into()),
-                _ => Ok(()),
             });
         for feature in &self.features {
             scenario = match feature {
@@ -137,12 +161,28 @@ impl Case {
                 Blocking => scenario.may_block(),
                 Prompt => scenario.servers(1),
                 FinalPhase => scenario.final_calls(|_| [Op::Final]),
-                InTheEnd => {
-                    scenario.in_the_end(ENDS_WELL, move |it| !forbidden.ends_badly(phases(it)))
-                }
-                Eventually => scenario.eventually(PROGRESS, |it| has_progressed(phases(it))),
+                HomeCalls => scenario.workload(|client| (client.node(), Op::Work)),
+                History => scenario.history(HistoryForm::RealTime),
                 _ => scenario,
             };
+        }
+        scenario
+    }
+
+    fn typed<P: Tabular + Checkable>(&self, calls_return: bool) -> Scenario<P> {
+        let forbidden = self.forbidden;
+        let mut scenario = self
+            .bare::<P>()
+            .always(INVARIANT, move |system| phases(system) != forbidden.always)
+            .monitor(MONITOR, (), move |(), event| match event {
+                Event::Marked(_, mark) if is_forbidden(*mark, forbidden) => Err(mark.name.into()),
+                _ => Ok(()),
+            });
+        if self.has(InTheEnd) {
+            scenario = scenario.in_the_end(ENDS_WELL, move |it| !forbidden.ends_badly(phases(it)));
+        }
+        if self.has(Eventually) {
+            scenario = scenario.eventually(PROGRESS, |it| has_progressed(phases(it)));
         }
         if calls_return { scenario.calls_return() } else { scenario }
     }
@@ -195,9 +235,7 @@ fn is_forbidden(mark: Mark, forbidden: Forbidden) -> bool {
 
 fn random_settings(dice: &mut Dice, features: &Features) -> Vec<&'static str> {
     let has = |feature| features.contains(&feature);
-    // Only a second call is made within another action.
-    let sizes: &[&str] = if has(Eager) { &["calls=2"] } else { &["calls=1", "calls=1", "calls=2"] };
-    let mut all = vec![if dice.one_in(5) { "clients=2" } else { dice.pick(sizes) }];
+    let mut all = Vec::new();
     if has(Clocks) {
         let drifts = dice.one_in(if has(Stopwatches) { 2 } else { 6 });
         all.extend(if drifts { &["clocks=bounded", "drift=1"][..] } else { &["clocks=perfect"] });
@@ -211,6 +249,23 @@ fn random_settings(dice: &mut Dice, features: &Features) -> Vec<&'static str> {
     all.extend(has(LateJoins).then_some("joins=1"));
     if has(Faults) {
         all.extend(dice.pick(&faults(features)));
+    }
+    all.extend(has(Deferred).then_some("ignored=deferred"));
+    all.extend(has(Losses).then_some("losses=1"));
+    all.extend(has(Duplicates).then_some("duplicates=1"));
+    all.extend(has(Cancels).then_some("cancels=1"));
+    if has(Partitions) {
+        let kinds = ["partition_kinds=[split,isolate]", "partition_kinds=[isolate,one-way]"];
+        let in_flight = dice.pick(&["in_flight=held", "in_flight=dropped"]);
+        all.extend(["partitions=1", dice.pick(&kinds), in_flight]);
+    }
+    if has(Crashes) {
+        all.push("crashes=1");
+        all.extend(dice.one_in(4).then_some("torn=1"));
+    }
+    if has(Pauses) {
+        all.push("pauses=1");
+        all.extend((has(Clocks) && dice.one_in(2)).then_some("pause=1"));
     }
     all
 }

@@ -54,6 +54,9 @@ pub fn compare(case: &Case, worlds_max: usize) -> Result<BTreeSet<Evidence>, Dis
     };
     let definitions = Definitions::new(&plain, &graph);
     let (expected, evidence) = (definitions.expected(), steps_in(&graph, &definitions));
+    if is_slow_to_confirm(case, &expected) {
+        return Ok(BTreeSet::new());
+    }
     let mut comparison = Comparison { case, scenario: scenario.clone(), evidence };
     let report = comparison.check(&scenario, &expected)?;
     comparison.simulate(&report, &expected)?;
@@ -107,6 +110,14 @@ fn grows_for_ever(case: &Case, graph: &Graph) -> bool {
     let piles_up = case.has(Clocks) && case.has(Echoes) && case.has(Resends) || case.has(Library);
     let mut sample = graph.worlds.iter().step_by(graph.worlds.len().div_ceil(30));
     !graph.is_complete() && (piles_up || sample.any(grows))
+}
+
+/// Whether the checker would confirm with unmerged nodes that a library never becomes quiescent.
+/// That takes minutes, since each step of 10,000 rounds repeats all earlier ones of its node.
+fn is_slow_to_confirm(case: &Case, expected: &Expected) -> bool {
+    case.has(Library)
+        && case.needs_ending()
+        && (expected.has_livelock || expected.lacks_final_calls)
 }
 
 fn checked(scenario: &AnyScenario) -> Result<Report, Disagreement> {

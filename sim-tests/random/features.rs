@@ -41,13 +41,49 @@ pub enum Feature {
     Prompt,
     /// A second check begins with some given steps.
     Guide,
+
+    // Only a `Mix` turns the following switches on.
+    /// Every boot arms a timer.
+    Busy,
+    /// Nodes ignore about half of the messages.
+    Ignores,
+    /// Most reactions enter the next phase and send, so that long chains of messages end.
+    Climbs,
+    /// Most calls wait for a later step.
+    LateAnswers,
+    /// A choice decides the next phase.
+    Forks,
+    /// A node may send or arm a timer in only a few of its steps.
+    Fuel,
+    Marks,
+    /// Node 0 sends requests, and the others answer. What is repeated changes nothing.
+    Requests,
+    /// A node remembers the phase in which it booted.
+    BootPhases,
+    /// All nodes have the same reactions, and name each other only by their roles.
+    Symmetric,
+    /// Nodes remember other nodes, and name them in messages and results.
+    Names,
+    /// Each client calls its home node.
+    HomeCalls,
+    /// The history is a part of the state, and results tell the state of their node.
+    History,
+    /// Ignored messages are delivered again.
+    Deferred,
+    // Unlike with `Faults`, a world may have several of these.
+    Losses,
+    Duplicates,
+    Partitions,
+    Crashes,
+    Pauses,
+    Cancels,
 }
 
 pub type Features = BTreeSet<Feature>;
 
 use Feature::*;
 
-/// Each feature, its chance in percent, and the features that it brings along.
+/// Each feature of the test of all engines, its chance in percent, and the features that it brings along.
 pub const SWITCHES: [(Feature, u8, &[Feature]); 25] = [
     (Timers, 40, &[]),
     (Resends, 20, &[Timers]),
@@ -92,7 +128,12 @@ impl Dice {
     }
 
     pub fn pick<T: Clone>(&mut self, options: &[T]) -> T {
-        options[self.0.next_u32() as usize % options.len()].clone()
+        options[self.place(options.len())].clone()
+    }
+
+    /// An index into a list of this length.
+    pub fn place(&mut self, length: usize) -> usize {
+        self.0.next_u32() as usize % length
     }
 
     /// Turns the given switches on, and each other one by its own chance.

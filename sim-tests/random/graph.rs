@@ -1,8 +1,9 @@
 //! The graph of a world, from the interpreter alone: no cache, no reduction and no abstraction.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
 
-use seedbed::world::{Transition, TransitionKind, World};
+use seedbed::world::{Instance, Transition, TransitionKind, World};
 
 /// A world with more messages in flight is not expanded, because their number may have no bound.
 const MESSAGES_MAX: usize = 4;
@@ -117,6 +118,21 @@ impl Graph {
         };
         components(&next).into_iter().filter(is_fair).collect()
     }
+}
+
+/// All worlds of an instance; `None` if they are too many, or if messages pile up.
+pub fn reachable(instance: &Arc<Instance>, worlds_max: usize) -> Option<Vec<World>> {
+    let mut open: Vec<_> = World::starts(instance).map(|(world, _)| world).collect();
+    let (mut seen, mut all) = (HashSet::<_>::from_iter(open.clone()), Vec::new());
+    while let Some(world) = open.pop() {
+        let next = world.enabled().into_iter().map(|it| world.after(&it).expect("it is enabled"));
+        open.extend(next.filter(|next| seen.insert(next.clone())));
+        if seen.len() > worlds_max || world.waiting.flights.len() > 12 {
+            return None;
+        }
+        all.push(world);
+    }
+    Some(all)
 }
 
 /// The strongly connected components, by Kosaraju's algorithm.

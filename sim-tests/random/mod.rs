@@ -1,6 +1,8 @@
 //! Random protocols with all features in combination. On each one, the verdict of the model checker
 //! is that of a plain search by the definitions, no seed violates what the checker proves, each
 //! simulated run refines the model, and each counterexample replays and shrinks.
+//!
+//! Tests with other oracles draw their protocols from the same generator, through a [`Mix`].
 
 mod automaton;
 mod case;
@@ -9,6 +11,7 @@ mod definitions;
 mod evidence;
 mod features;
 mod graph;
+mod mix;
 mod table;
 
 use std::collections::BTreeSet;
@@ -19,8 +22,14 @@ use crate::random_cases::times;
 use case::{Case, ENDS_WELL, INVARIANT, MONITOR, PROGRESS};
 use comparison::{Disagreement, compare};
 use evidence::Evidence;
-use features::Feature::{self, *};
-use features::{Dice, Features, SWITCHES};
+use features::Feature::*;
+use features::{Features, SWITCHES};
+
+pub use automaton::{Machine, Op, PHASE_MARKS};
+pub use features::{Dice, Feature};
+pub use graph::reachable;
+pub use mix::{Mix, sum};
+pub use table::{Instruction, Role, Table, Trigger, table_of};
 
 const CASES: usize = 120;
 
