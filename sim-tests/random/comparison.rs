@@ -112,12 +112,10 @@ fn grows_for_ever(case: &Case, graph: &Graph) -> bool {
     !graph.is_complete() && (piles_up || sample.any(grows))
 }
 
-/// Whether the checker would confirm with unmerged nodes that a library never becomes quiescent.
+/// Whether the checker may bring a library with endless runs to quiescence with unmerged nodes.
 /// That takes minutes, since each step of 10,000 rounds repeats all earlier ones of its node.
 fn is_slow_to_confirm(case: &Case, expected: &Expected) -> bool {
-    case.has(Library)
-        && case.needs_ending()
-        && (expected.has_livelock || expected.lacks_final_calls)
+    case.has(Library) && case.needs_ending() && !expected.runs_end
 }
 
 fn checked(scenario: &AnyScenario) -> Result<Report, Disagreement> {
@@ -199,10 +197,7 @@ impl Comparison<'_> {
         let is_proved = proof.verdict == CheckOutcome::Holds;
         // A run that never ends takes very many events, and there is no proof for it to refute.
         let may_end = expected.is_complete && !expected.has_livelock;
-        // Nor does a library become quiescent as long as it has inputs.
-        if !is_proved && !may_end
-            || self.case.has(Library) && self.case.needs_ending() && !expected.runs_end
-        {
+        if !is_proved && !may_end {
             return Ok(());
         }
         let seeds = if is_proved { SEEDS } else { SEEDS / 2 };

@@ -83,7 +83,7 @@ pub type Features = BTreeSet<Feature>;
 
 use Feature::*;
 
-/// Each feature of the test of all engines, its chance in percent, and the features that it brings along.
+/// Each feature of the test of all engines, its chance in percent, and what it brings along.
 pub const SWITCHES: [(Feature, u8, &[Feature]); 25] = [
     (Timers, 40, &[]),
     (Resends, 20, &[Timers]),
