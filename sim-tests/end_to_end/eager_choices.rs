@@ -127,3 +127,30 @@ fn a_given_run_is_followed_without_listing_the_choices_of_eager_calls() {
     let shrunk = scenario.shrink(&file, options).unwrap();
     assert_eq!(shrunk.best().violation, file.violation);
 }
+
+/// It keeps the choice of a call, and never answers.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Silent(Option<u32>);
+
+impl Protocol for Silent {
+    types!();
+
+    fn boot(_: &mut Context<Self>) -> Self {
+        Silent(None)
+    }
+
+    fn step(&mut self, _: Input<Self>, ctx: &mut Context<Self>) {
+        self.0 = Some(ctx.choose(2));
+    }
+}
+
+#[test]
+fn shrinking_keeps_no_start_that_violates_another_property() {
+    let scenario = Scenario::<Silent>::new().nodes(1).clients(1).calls(1).eager();
+    let scenario = scenario.workload(|_| (NodeId(0), ()));
+    let scenario = AnyScenario::from(scenario.each_node("not zero", |node| node.0 != Some(0)));
+    let mut file = super::checked(&scenario).file().expect("it is violated");
+    (file.trace, file.violation) = (vec!["start, choosing 1".to_owned()], None);
+    let shrunk = scenario.shrink(&file, ShrinkOptions::default()).expect("its call hangs");
+    assert_eq!(shrunk.best().trace, file.trace);
+}

@@ -8,7 +8,7 @@ use seedbed::scenario::AnyScenario;
 use seedbed::simulate::{Campaign, Scheduler};
 use seedbed::trace::shrink::ShrinkOptions;
 use seedbed::trace::{Trace, TraceFile};
-use seedbed::world::{CALLS_RETURN, Cause, Restless, Transition, World};
+use seedbed::world::{CALLS_RETURN, Cause, Transition, World};
 
 use super::case::{Case, ENDS_WELL, has_progressed};
 use super::definitions::{Definitions, Expected};
@@ -21,9 +21,6 @@ const STATES_MAX: usize = 1_500;
 const STEPS_MAX: usize = 100;
 const SEEDS: u64 = 12;
 const GUIDE_STEPS: usize = 3;
-
-/// A world that has neither come to rest nor repeated itself after so many rounds keeps growing.
-const ROUNDS_MAX: usize = 20;
 
 /// The rule that two engines break together, and their results.
 pub struct Disagreement {
@@ -48,15 +45,9 @@ pub fn compare(case: &Case, worlds_max: usize) -> Result<BTreeSet<Evidence>, Dis
     };
     let instance = twin.instance(&twin.small);
     let starts = World::initial_states(&instance).map(|(world, _)| world).collect();
-    let graph = Graph::explore(starts, worlds_max);
-    let Some(graph) = graph.filter(|it| !(case.needs_ending() && grows_for_ever(case, it))) else {
-        return Ok(BTreeSet::new());
-    };
+    let Some(graph) = Graph::explore(starts, worlds_max) else { return Ok(BTreeSet::new()) };
     let definitions = Definitions::new(&plain, &graph);
     let (expected, evidence) = (definitions.expected(), steps_in(&graph, &definitions));
-    if is_slow_to_confirm(case, &expected) {
-        return Ok(BTreeSet::new());
-    }
     let mut comparison = Comparison { case, scenario: scenario.clone(), evidence };
     let report = comparison.check(&scenario, &expected)?;
     comparison.simulate(&report, &expected)?;
@@ -97,25 +88,6 @@ fn random_beginning(
         world = edge.to;
     }
     (run, graph.worlds[world].clone())
-}
-
-/// Whether messages or incarnations pile up on the way to quiescence from some of the worlds. The
-/// checker takes seconds for each such state, so these cases are left out.
-fn grows_for_ever(case: &Case, graph: &Graph) -> bool {
-    let grows = |world: &World| {
-        world.come_to_rest(ROUNDS_MAX, |_, _| false).is_err_and(|why| why == Restless::Undecided)
-    };
-    // With clocks, no search merges the copies of an echo, and they pile up with each resend. So do
-    // the inputs of a library.
-    let piles_up = case.has(Clocks) && case.has(Echoes) && case.has(Resends) || case.has(Library);
-    let mut sample = graph.worlds.iter().step_by(graph.worlds.len().div_ceil(30));
-    !graph.is_complete() && (piles_up || sample.any(grows))
-}
-
-/// Whether the checker may bring a library with endless runs to quiescence with unmerged nodes.
-/// That takes minutes, since each step of 10,000 rounds repeats all earlier ones of its node.
-fn is_slow_to_confirm(case: &Case, expected: &Expected) -> bool {
-    case.has(Library) && case.needs_ending() && !expected.runs_end
 }
 
 fn checked(scenario: &AnyScenario) -> Result<Report, Disagreement> {
@@ -197,7 +169,10 @@ impl Comparison<'_> {
         let is_proved = proof.verdict == CheckOutcome::Holds;
         // A run that never ends takes very many events, and there is no proof for it to refute.
         let may_end = expected.is_complete && !expected.has_livelock;
-        if !is_proved && !may_end {
+        // Nor does a library become quiescent as long as it has inputs.
+        let never_settles =
+            self.case.has(Library) && self.case.needs_ending() && !expected.runs_end;
+        if !is_proved && !may_end || never_settles {
             return Ok(());
         }
         let seeds = if is_proved { SEEDS } else { SEEDS / 2 };

@@ -403,13 +403,15 @@ impl<'a> Shrinker<'a> {
         }
         self.tried += 1;
         let (mut actions, mut states) = (wanted[..shared].to_vec(), Vec::new());
+        let mut violation = None;
         if shared == 0 {
             let (world, start) = substitute::start(instance, &wanted.first()?.choices);
+            violation = self.evaluator.so_far(&world);
             states.push(world);
             actions.push(start);
         }
-        let mut violation = None;
-        'wishes: for wish in &wanted[actions.len()..] {
+        let wishes = if violation.is_some() { &[] } else { &wanted[actions.len()..] };
+        'wishes: for wish in wishes {
             self.steps_left = self.steps_left.checked_sub(1)?;
             let world = states.last().unwrap_or_else(|| &self.states[shared - 1]);
             let clients = self.instance.settings().clients;
