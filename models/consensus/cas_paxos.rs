@@ -20,8 +20,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use models_parts::recovery;
-use models_parts::{settings, switches};
+use models_parts::{recovery, settings, switches, worlds};
 use seedbed::judge::object::{CasRegister, Object, cas_register};
 use seedbed::prelude::*;
 use seedbed::scenario::{InFlight, Interchange, PartitionKind, Renaming};
@@ -340,7 +339,7 @@ pub fn scenarios() -> Vec<Scenario<CasPaxos>> {
 }
 
 fn all_faults() -> Scenario<CasPaxos> {
-    two_phases()
+    worlds::linearizable_only_with_reads(two_phases(), |world| world.clients > 1)
         .variant("all-faults")
         .about("Under every kind of fault, the register is linearizable.")
         .with(|config| config.timeout = Some(20))

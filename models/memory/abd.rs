@@ -359,7 +359,7 @@ fn all_faults(lossy: &Scenario<Abd>) -> Scenario<Abd> {
         .variant("all-faults")
         .about("Several writers share five replicas under all faults together.")
         .with(|config| config.single_writer = false)
-        .small(|world| world.nodes(2).partitions(0))
+        .small(|world| world.nodes(2).calls(3).partitions(0))
         .large(|world| world.calls(4))
         .covers([SAME_NUMBER.name])
 }

@@ -320,7 +320,7 @@ impl Turns {
 /// client makes one write fewer than the previous client, but at least one. The search begins when
 /// three processors have asked for the page, and the first has received it.
 fn contended() -> Scenario<LeasedPage> {
-    base()
+    worlds::linearizable_only_with_reads(base(), |_| false)
         .variant("leased-contended")
         .about("Guided: the home serves waiting processors in turn, so none of them starves.")
         .small(|world| world.nodes(4).clients(3).partitions(0))

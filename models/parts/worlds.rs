@@ -8,7 +8,7 @@
 
 use seedbed::holds;
 use seedbed::prelude::*;
-use seedbed::scenario::{Clocks, InFlight, Partition, PartitionKind};
+use seedbed::scenario::{Clocks, HistoryForm, InFlight, Partition, PartitionKind};
 
 /// Gives a world perfect clocks and messages without delay.
 pub fn timed(world: Params) -> Params {
@@ -40,6 +40,20 @@ pub fn loses(world: &Params) -> bool {
 /// A timeout for a response: slightly more than the longest round trip.
 pub fn timeout(world: &Params) -> u32 {
     world.delay.map_or(5, |(_, longest)| 2 * longest + 1) + world.drift
+}
+
+/// Checks linearizability only in the worlds whose clients read. In the others, it would hold
+/// whatever the protocol does. They still record the history, which invariants may need.
+pub fn linearizable_only_with_reads<P: Protocol>(
+    scenario: Scenario<P>,
+    has_reads: fn(&Params) -> bool,
+) -> Scenario<P> {
+    scenario.history(HistoryForm::RealTime).adapt(move |mut scenario| {
+        if !has_reads(&scenario.params) {
+            scenario.properties.retain(|property| property.name() != "linearizable");
+        }
+        scenario
+    })
 }
 
 pub const SERVED: &str = "who is connected is served";

@@ -265,7 +265,7 @@ pub fn scenarios() -> Vec<Scenario<Member>> {
     let twice = crashes
         .variant("crashes-twice")
         .about("The leader crashes before a sync, restarts, and then loses power.")
-        .small(|world| world.calls(1).crashes(2).torn(1));
+        .small(|world| world.crashes(2).torn(1));
     vec![
         any.clone()
             .gives(&["sequential"], Kv, as_access)

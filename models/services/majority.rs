@@ -153,7 +153,7 @@ pub fn scenarios() -> Vec<Scenario<Node<Replica>>> {
             Some((*op.get::<Op>(), ret))
         })
         .deployable();
-    let all = register
+    let all = worlds::linearizable_only_with_reads(register.clone(), |world| world.clients > 1)
         .variant("all-faults")
         .about("The register stays linearizable under all faults together.")
         .small(|world| worlds::timed(world).prompt(false).clients(1).duplicates(1))

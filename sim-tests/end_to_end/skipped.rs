@@ -6,6 +6,7 @@ use seedbed::check::{CheckOptions, Search};
 use seedbed::judge::object::Register;
 use seedbed::judge::object::register::{Op, Ret};
 use seedbed::prelude::*;
+use seedbed::protocol::ProcessId;
 use seedbed::run::{Agreement, Report, Runner, SimulationReport};
 use seedbed::scenario::{AnyScenario, MicroOp, Property};
 use seedbed::simulate::SimulateOptions;
@@ -19,7 +20,8 @@ enum Service {
     Fails,
     FailsByChance,
     Blocks,
-    BlocksWrites,
+    /// The first write returns only after a read.
+    WritesSlowly,
     /// A read may block.
     BlocksByChance,
     /// Nodes from this one on exit in their boot.
@@ -44,7 +46,11 @@ impl Protocol for Store {
         let service = *ctx.config;
         match service {
             Service::Blocks => {}
-            Service::BlocksWrites if op != Op::Read => {}
+            Service::WritesSlowly if op != Op::Read => {}
+            Service::WritesSlowly => {
+                ctx.reply(call, Ret::Value(0));
+                ctx.reply(CallId { process: ProcessId(0), number: 0 }, Ret::Done);
+            }
             Service::BlocksByChance if op == Op::Read && ctx.choose(2) == 0 => {}
             Service::Fails => ctx.fail(call),
             Service::FailsByChance if ctx.choose(2) == 0 => ctx.fail(call),
@@ -171,8 +177,8 @@ fn a_model_that_constrains_none_of_the_reads_is_no_pass() {
     let reason = "\"release-sc\" is never evaluated, because no synchronisation returns";
     assert_vacuous_everywhere(store(Service::Answers).property(unlabelled), reason);
 
-    // The write is made first, and never returns.
-    let overlapping = store(Service::BlocksWrites)
+    // Both calls are made at the start. The crash gives the search a step.
+    let overlapping = store(Service::WritesSlowly)
         .clients(2)
         .calls(1)
         .eager()

@@ -61,7 +61,7 @@ fn base(name: &'static str) -> Scenario<Paxos> {
 fn all_faults() -> Scenario<Paxos> {
     base("paxos/all-faults")
         .about("Under every kind of fault, proposers propose only safe values.")
-        .small(|world| world.crashes(1).torn(1).lost_saves(1))
+        .small(|world| world.calls(2).crashes(1).torn(1).lost_saves(1))
         .large(|world| world.nodes(9).clients(4).calls(2).losses(60).duplicates(40).pauses(2))
         // Timeouts are often shorter than a ballot, so responses arrive after a retry.
         .large(|world| worlds::timed(world).delay(0..=4))
@@ -79,7 +79,7 @@ fn all_faults() -> Scenario<Paxos> {
 fn answers() -> Scenario<Paxos> {
     base("paxos/answers")
         .about("Despite lost messages, one write succeeds, the others fail, and reads return.")
-        .small(|world| worlds::timed(world).losses(1))
+        .small(|world| worlds::timed(world).calls(2).losses(1))
         .fifo()
         .large(|world| world.nodes(8).clients(3).calls(2).delay(0..=1).losses(6))
         .configure(|config, world| {

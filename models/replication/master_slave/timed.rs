@@ -43,7 +43,8 @@ pub fn scenarios() -> Vec<Scenario<Reliable<MasterSlave>>> {
         .small(|world| world.partitions(0).in_flight(InFlight::Held).pauses(1))
         .in_the_end(COMPLETE, failovers_complete);
     let is_served = |reached: &[NodeId], _| reached.contains(&MONITOR) && reached.len() > 2;
-    let lasting = worlds::lasting(lossy.variant("lasting").calls(1), is_served)
+    let lasting = worlds::linearizable_only_with_reads(lossy.variant("lasting"), |it| it.calls > 1);
+    let lasting = worlds::lasting(lasting.calls(1), is_served)
         .nodes(4)
         .partition_kinds([PartitionKind::Isolate])
         .about("In a permanent partition, a node that reaches the monitor and a replica answers.");

@@ -4,7 +4,7 @@
 //! for logs that are prefixes of each other, and for failovers that complete. The semi-synchronous
 //! scenarios add linearizability and the survival of acknowledged writes.
 
-use models_parts::recovery;
+use models_parts::{recovery, worlds};
 use seedbed::judge::object::Register;
 use seedbed::prelude::*;
 use seedbed::scenario::{Client, HistoryForm, PartitionKind};
@@ -51,7 +51,7 @@ fn two_clients(semi_sync: &Scenario<MasterSlave>) -> Scenario<MasterSlave> {
 /// One master with four slaves, which are interchangeable. A message takes one unit of time, and a
 /// node may pause while the monitor replaces the master.
 fn four_slaves(semi_sync: &Scenario<MasterSlave>) -> Scenario<MasterSlave> {
-    semi_sync
+    worlds::linearizable_only_with_reads(semi_sync.clone(), has_reads)
         .variant("four-slaves")
         .about("Semi-synchronous replication with four slaves, and nodes that pause.")
         .with(|config| config.promotes = Promotes::AnyMostAdvanced)
@@ -67,7 +67,7 @@ fn four_slaves(semi_sync: &Scenario<MasterSlave>) -> Scenario<MasterSlave> {
 /// The monitor replaces the master again and again, so logs and responses of several epochs meet. A
 /// client goes from one node to the next, and also calls the monitor.
 fn failovers(semi_sync: &Scenario<MasterSlave>) -> Scenario<MasterSlave> {
-    semi_sync
+    worlds::linearizable_only_with_reads(semi_sync.clone(), |_| false)
         .variant("failovers")
         .about("One failover follows another, and no acknowledged write is lost.")
         .small(|world| world.nodes(3).cancels(0).joins(0))
@@ -86,7 +86,7 @@ fn unreachable(semi_sync: &Scenario<MasterSlave>) -> Scenario<MasterSlave> {
     unreachable.properties.retain(|property| property.name() != AGREE);
     unreachable
         .about("A failover completes although one replica never responds.")
-        .small(|world| world.calls(1).cancels(0).joins(0).partitions(1).lasting(true))
+        .small(|world| world.cancels(0).joins(0).partitions(1).lasting(true))
         .large(|world| world.joins(0).partitions(1).partition_kinds([PartitionKind::Isolate]))
         .may_block()
         .covers([LEADS.name])
@@ -111,6 +111,11 @@ fn write_or_read(client: &Client<'_, MasterSlave>) -> Op {
         0 => Op::Write(100 * (client.id + 1) + client.number),
         _ => Op::Read,
     }
+}
+
+/// Whether some client of [`write_or_read`] reads.
+fn has_reads(world: &Params) -> bool {
+    world.clients > 1 || world.calls > 1
 }
 
 /// The properties of every mode. A client goes from one initial replica to the next.
