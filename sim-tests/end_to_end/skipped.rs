@@ -157,8 +157,8 @@ fn a_history_without_a_read_is_no_pass() {
     };
     let (object, reads) = (Register::<u8>::default(), store(Service::Answers));
     let writes = reads.clone().workload(|_| (NodeId(0), Op::Write(1)));
-    assert_vacuous_everywhere(writes.clone().linearizable(object.clone()), &reason("linearizable"));
-    assert_vacuous_everywhere(writes.consistent("pram", object.clone()), &reason("pram"));
+    assert_vacuous_everywhere(writes.clone().linearizable(object), &reason("linearizable"));
+    assert_vacuous_everywhere(writes.consistent("pram", object), &reason("pram"));
     let left_out = reads.clone().linearizable_as(object, |_, _| None);
     assert_vacuous_everywhere(left_out, &reason("linearizable"));
     let transactions = |micro_op: MicroOp| {
@@ -172,7 +172,7 @@ fn a_history_without_a_read_is_no_pass() {
 
 #[test]
 fn a_model_that_constrains_none_of_the_reads_is_no_pass() {
-    let same = |op: &Op<u8>, ret: Option<&Ret<u8>>| Some((op.clone(), ret.cloned()));
+    let same = |op: &Op<u8>, ret: Option<&Ret<u8>>| Some((*op, ret.copied()));
     let unlabelled = Property::labelled("release-sc", Register::<u8>::default(), same, |_| None);
     let reason = "\"release-sc\" is never evaluated, because no synchronisation returns";
     assert_vacuous_everywhere(store(Service::Answers).property(unlabelled), reason);

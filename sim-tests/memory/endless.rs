@@ -15,6 +15,8 @@ enum Habit {
     Arm,
     /// It passes every message on to all other nodes.
     Gossip,
+    /// The same, and it counts the messages.
+    Rumours,
     /// It sends 3,000 messages, one at a time, to a node that may never join.
     Pile,
 }
@@ -46,6 +48,10 @@ impl Protocol for Endless {
                 self.count |= u64::from(matches!(input, Fired(_)));
                 ctx.broadcast(ctx.others(), 0);
             }
+            (Habit::Rumours, _) => {
+                self.count += 1;
+                ctx.broadcast(ctx.others(), 0);
+            }
             (Habit::Pile, Fired(_)) if ctx.me == NodeId(0) && self.count < 3_000 => {
                 self.count += 1;
                 ctx.send(NodeId(1), self.count as u32);
@@ -61,10 +67,8 @@ pub fn main() -> ExitCode {
     let world = |(name, habit)| Scenario::<Endless>::with_config(habit).named(name).clients(0);
     let mut scenarios = Vec::from(worlds.map(|it| world(it).nodes(2)));
     let gossip = world(("gossip", Habit::Gossip));
-    let both_fired =
-        gossip.clone().each_pair("one source", |one, other| one.count + other.count < 2);
-    scenarios.push(both_fired);
-    scenarios.push(gossip.named("rumours").in_the_end("anything", |_| true));
+    scenarios.push(gossip.each_pair("one source", |one, other| one.count + other.count < 2));
+    scenarios.push(world(("rumours", Habit::Rumours)).in_the_end("anything", |_| true));
     scenarios.push(world(("pairs", Habit::Count)).each_pair("anything", |_, _| true));
     scenarios.push(world(("pile", Habit::Pile)).nodes(2).joins(1).in_the_end("anything", |_| true));
     seedbed::main(scenarios)

@@ -42,7 +42,8 @@ pub(super) fn always_skipped(evidence: &SearchEvidence) -> Option<String> {
 
 /// That reason for seeds. They may have skipped one property for several reasons.
 fn skipped_by_all(found: &Simulation) -> Option<String> {
-    let wholly = || found.skipped.iter().filter(|it| it.reason != Skip::MissingFinalResult);
+    let wholly =
+        || found.skipped.iter().filter(|it| !matches!(it.reason, Skip::MissingFinalResult));
     wholly().find_map(|first| {
         let same = || wholly().filter(|other| other.property == first.property);
         let is_all = same().map(|it| it.runs).sum::<u64>() >= found.seeds.end - found.seeds.start;
@@ -150,7 +151,7 @@ pub(super) fn one_schedule(instance: &Instance) -> Option<String> {
 /// What seeds lack if a property is judged at quiescence.
 pub(super) fn one_schedule_of_seeds(instance: &Instance) -> Option<String> {
     instance.properties.iter().any(|property| property.kind == Kind::Quiescent).then(|| {
-        "quiescence was sought on one schedule after each run; `check` tries every fair one"
+        "quiescence was sought on one schedule after each run; another fair run may never reach it"
             .to_owned()
     })
 }

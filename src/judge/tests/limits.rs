@@ -26,7 +26,7 @@ fn in_own_process(name: &str, test: impl FnOnce()) {
     let output = Command::new("sh")
         .args(["-c", "ulimit -v 4194304 && exec \"$0\" \"$@\""])
         .arg(std::env::current_exe().unwrap())
-        .args(["--exact", &format!("limits::{name}")])
+        .args(["--include-ignored", "--exact", &format!("limits::{name}")])
         .env(INNER, "1")
         .output()
         .unwrap();
@@ -127,8 +127,9 @@ fn long_cycle(processes: usize) -> String {
 }
 
 #[test]
-fn a_violation_is_shown_if_its_explanation_does_not_fit() {
-    in_own_process("a_violation_is_shown_if_its_explanation_does_not_fit", || {
+#[ignore = "nightly"]
+fn nightly_a_violation_is_shown_if_its_explanation_does_not_fit() {
+    in_own_process("nightly_a_violation_is_shown_if_its_explanation_does_not_fit", || {
         let judgement = judged(&long_cycle(400), "register", "weak-causal");
         assert_eq!(verdicts(&judgement), ["violated"]);
     });
