@@ -37,6 +37,10 @@ use repeatable::Repeatable;
 
 pub(super) use concretize::ConcreteRun;
 
+/// The longest path that is followed in a library's world to see where it leads. Each input makes
+/// a new state there, and a node is rebuilt from all its inputs, so the work is quadratic.
+const LIBRARY_DEPTH_MAX: usize = 500;
+
 /// How a search treats what a node can send again and again without any other change, such as a
 /// retry, a heartbeat, or the answer to one. With every copy, a world would have no end.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -410,8 +414,11 @@ impl Space {
         states_max: usize,
     ) -> bool {
         let (first, mut effort) = (self.entered(world.clone()), Effort::of(states_max));
-        let (mut seen, mut waiting) = (HashSet::from([first.clone()]), vec![first]);
-        while let Some(state) = waiting.pop() {
+        let (mut seen, mut waiting) = (HashSet::from([first.clone()]), vec![(first, 0)]);
+        while let Some((state, depth)) = waiting.pop() {
+            if depth > LIBRARY_DEPTH_MAX && self.instance.layers().is_library {
+                return false;
+            }
             for (action, next) in self.successors(&state).filter(|(action, _)| !action.is_fault()) {
                 let is_unknown = self.gives_up(&next) || next.system.has_reached_limit();
                 if is_unknown || is_wanted(&state, &action, &next) {
@@ -419,7 +426,7 @@ impl Space {
                 }
                 if seen.insert(next.clone()) {
                     let Some(()) = effort.keep(&next) else { return false };
-                    waiting.push(next);
+                    waiting.push((next, depth + 1));
                 }
             }
         }
