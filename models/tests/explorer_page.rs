@@ -240,7 +240,7 @@ fn discovers(browser: &mut Browser) -> Result<(), String> {
     sees_screen(browser, name)?;
     browser.click("one('button')")?;
     browser.waits_for("a discovery", &judged("Counterexample found", "grant order", 1));
-    browser.sees("progress in words", "one('[title^=\"Recent path: step 0, start\"]')")?;
+    browser.waits_for("progress in words", "one('[title^=\"Recent path: step 0, start\"]')");
     browser.click("one('nav li a')")?;
     browser.waits_for("the discovered path", "one('.picture .broken')");
     let steps = browser.value("path().map(words)");
