@@ -36,11 +36,12 @@ pub fn merge(
         (Job::Simulate(job), parts) => {
             let (until_failure, save, shard) = (false, save.map(Some), None);
             let (html, property) = (None, None);
+            let sampling = Sampling { scheduler: job.scheduler_of_shard, size: None };
             let options = Simulate {
                 job,
                 budget: None,
                 keep_going: false,
-                sampling: Sampling::default(),
+                sampling,
                 jobs,
                 until_failure,
                 save,

@@ -12,7 +12,7 @@ use crate::simulate::spread::Spread;
 use crate::simulate::{Campaign, Scheduler, SimulateOptions, WorldSize};
 use crate::trace::Trace;
 
-use super::args::{Sampling, Shard, Simulate};
+use super::args::{Sampling, Seeds, Shard, Simulate};
 use super::campaign::{SavedFailure, TimeShares};
 use super::shards::{self, Job, Results};
 use super::{
@@ -47,7 +47,13 @@ pub fn simulate(catalogue: &[AnyScenario], options: &Simulate) -> Status {
     let scenarios = chosen(catalogue, std::slice::from_ref(&job.scenario))?;
     let place = (shard, options.out.as_deref(), options.json);
     let work = || shard_results(&scenarios, options, shard);
-    shards::write(catalogue, place, Job::Simulate(job.clone()), work)
+    let scheduler_of_shard = options.sampling.scheduler.filter(|it| *it != Scheduler::default());
+    shards::write(
+        catalogue,
+        place,
+        Job::Simulate(Seeds { scheduler_of_shard, ..job.clone() }),
+        work,
+    )
 }
 
 /// Runs the seeds of one shard. `None` after Ctrl-C.
@@ -58,11 +64,17 @@ pub fn shard_results(
 ) -> Result<Option<Results>, UsageError> {
     let job = &options.job;
     let own = SimulateOptions { seeds: shard.seeds(&job.seeds), ..how(options) };
-    let mut results = Results::default();
+    let (campaign, mut results) = (campaign_of(options, None), Results::default());
     for scenario in scenarios {
-        let (settings, _) = scenario.simulated_with(&job.set)?;
-        let (instance, how, host) = scenario.hosted_by(&settings, job.runner, &own)?;
-        let Some(tally) = Tally::of(&instance, &how, host) else { return Ok(None) };
+        let (sizes, _) = scenario.sizes_with(&job.set, campaign.scheduler)?;
+        let tally = if campaign.is_plain() {
+            let (instance, how, host) = scenario.hosted_by(&sizes.large, job.runner, &own)?;
+            Tally::of(&instance, &how, host)
+        } else {
+            let worlds = scenario.campaign_worlds(&sizes, &campaign)?;
+            Tally::of(worlds.large(), &own, |_, seed| worlds.run(seed))
+        };
+        let Some(tally) = tally else { return Ok(None) };
         results.tallies.push(if options.no_time { tally.without_time() } else { tally });
     }
     Ok(Some(results))
@@ -73,11 +85,17 @@ pub fn merged(catalogue: &[AnyScenario], options: &Simulate, shards: Vec<Vec<Tal
     let (runner, mut shards) =
         (options.job.runner, Vec::from_iter(shards.into_iter().map(Vec::into_iter)));
     let one = |scenario: &AnyScenario, sizes: &Sizes| {
-        let (instance, how, host) = scenario.hosted_by(&sizes.large, runner, &how(options))?;
         let tallies: Vec<Tally> = shards.iter_mut().filter_map(Iterator::next).collect();
+        let refused = |why| UsageError(format!("{}: {why}", scenario.name));
+        let campaign = campaign_of(options, None);
+        if !campaign.is_plain() {
+            let worlds = scenario.campaign_worlds(sizes, &campaign)?;
+            let found = sum(worlds.large(), &campaign.options, |_, seed| worlds.run(seed), tallies);
+            return Ok(scenario.campaign_report(&worlds, &campaign, found.map_err(refused)?));
+        }
+        let (instance, how, host) = scenario.hosted_by(&sizes.large, runner, &how(options))?;
         let spread: Spread = tallies.iter().map(Tally::spread).sum();
-        let found = sum(&instance, &how, host, tallies);
-        let found = found.map_err(|why| UsageError(format!("{}: {why}", scenario.name)))?;
+        let found = sum(&instance, &how, host, tallies).map_err(refused)?;
         let mut report = scenario.report_of(&instance, runner, found);
         report.notes.extend(spread.note());
         Ok(report)

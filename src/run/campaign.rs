@@ -8,7 +8,9 @@ use seedbed_support::plural::counted;
 
 use crate::scenario::AnyScenario;
 use crate::simulate::campaign::{Size, medium};
-use crate::simulate::{self, Campaign, Effort, FINDINGS_MAX, Scheduler, WorldSize};
+use crate::simulate::{
+    self, Campaign, Effort, FINDINGS_MAX, Run, Scheduler, Simulation, WorldSize,
+};
 use crate::world::{Instance, Settings};
 
 use super::runner::Runner;
@@ -54,6 +56,16 @@ impl Worlds {
         }
     }
 
+    /// The world that a report names.
+    pub fn large(&self) -> &Arc<Instance> {
+        &self.by_size[Size::Large as usize].for_latency
+    }
+
+    pub fn run(&self, seed: u64) -> Run {
+        let (instance, scheduler) = self.of_seed(seed);
+        simulate::run_scheduled(instance, seed, scheduler)
+    }
+
     /// Says how many of these seeds each scheduler and each world has had.
     fn coverage(&self, seeds: &Range<u64>) -> Vec<String> {
         let period = (Scheduler::MIXED.len() * Size::TURNS.len()) as u64;
@@ -97,16 +109,32 @@ impl AnyScenario {
         sizes: &Sizes,
         campaign: &Campaign,
     ) -> Result<SimulationReport, Unsupported> {
-        let worlds = self.worlds(sizes, campaign)?;
-        let large = &worlds.by_size[Size::Large as usize].for_latency;
-        if campaign.options.refine > 0 {
-            self.searchable(Arc::clone(large))?;
-        }
+        let worlds = self.campaign_worlds(sizes, campaign)?;
         let effort = Effort { budget: campaign.budget, ..Effort::default() };
-        let (found, _) = simulate::simulate_seeds(large, &campaign.options, effort, |seed| {
-            let (instance, scheduler) = worlds.of_seed(seed);
-            simulate::run_scheduled(instance, seed, scheduler)
-        });
+        let run = |seed| worlds.run(seed);
+        let (found, _) = simulate::simulate_seeds(worlds.large(), &campaign.options, effort, run);
+        Ok(self.campaign_report(&worlds, campaign, found))
+    }
+
+    /// The worlds of a campaign, if the scenario supports its options.
+    pub(crate) fn campaign_worlds(
+        &self,
+        sizes: &Sizes,
+        campaign: &Campaign,
+    ) -> Result<Worlds, Unsupported> {
+        let worlds = self.worlds(sizes, campaign)?;
+        if campaign.options.refine > 0 {
+            self.searchable(Arc::clone(worlds.large()))?;
+        }
+        Ok(worlds)
+    }
+
+    pub(crate) fn campaign_report(
+        &self,
+        worlds: &Worlds,
+        campaign: &Campaign,
+        found: Simulation,
+    ) -> SimulationReport {
         let mut notes = worlds.coverage(&found.seeds);
         if !found.marks.is_empty() {
             let marks = Vec::from_iter(found.marks.iter().copied());
@@ -124,12 +152,12 @@ impl AnyScenario {
                 format!("seed {seed} ran the {size} world with the scheduler {scheduler}"),
             );
         }
-        let mut report = self.report_of(large, Runner::Fast, found);
+        let mut report = self.report_of(worlds.large(), Runner::Fast, found);
         for failure in &mut report.violations {
             failure.log.scheduler = campaign.scheduler.of_seed(failure.seed);
         }
         report.notes.extend(notes);
-        Ok(report)
+        report
     }
 
     /// The worlds of a campaign.

@@ -49,7 +49,7 @@ pub struct Simulate {
     /// `JOB_COMPLETION_INDEX` or `SLURM_ARRAY_TASK_ID`
     #[arg(long, value_name = "I/N", value_parser = Shard::parse)]
     #[arg(conflicts_with_all = ["until_failure", "save", "html", "property"])]
-    #[arg(conflicts_with_all = ["budget", "scheduler", "size"])]
+    #[arg(conflicts_with_all = ["budget", "size"])]
     pub shard: Option<Shard>,
     /// The folder for the shard's file; by default the current one
     #[arg(long, requires = "shard")]
@@ -112,6 +112,10 @@ pub struct Seeds {
     /// Changes a setting, as in `--set crashes=2`; `--help` lists all
     #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,
+    /// In the file of a shard, the scheduler of its command, unless that is the default.
+    #[arg(skip)]
+    #[serde(default, rename = "scheduler", skip_serializing_if = "Option::is_none")]
+    pub scheduler_of_shard: Option<Scheduler>,
 }
 
 #[derive(Debug, clap::Args)]
