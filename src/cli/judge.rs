@@ -16,7 +16,7 @@ use crate::judge::transactions;
 use crate::process::check_resources;
 
 use super::args::Judge;
-use super::{Status, UsageError, print};
+use super::{Status, UsageError, long_values, print};
 
 /// Judges a history against the chosen models, and writes the requested files.
 pub fn judge(options: &Judge) -> Status {
@@ -49,10 +49,16 @@ pub fn judge(options: &Judge) -> Status {
     if options.json {
         let mut report = json!(judgement);
         report["coverage"] = json!(coverage);
+        if !options.full {
+            long_values::in_json(&mut report);
+        }
         verbatim!("{report}");
         return Ok(status);
     }
-    let text = if options.full { judgement.in_full().to_string() } else { judgement.to_string() };
+    let text = match options.full {
+        true => judgement.in_full().to_string(),
+        false => long_values::in_text(&judgement.to_string()),
+    };
     let text = if status == 0 { with_skips(&text, &coverage) } else { text };
     say!("{}", print::coloured(text.trim_end(), status));
     if judgement.profile.is_some() && !options.full {

@@ -11,6 +11,7 @@ mod args;
 mod bar;
 mod campaign;
 mod check;
+mod collisions;
 mod completions;
 mod cover;
 mod export;
@@ -20,6 +21,7 @@ mod focus;
 mod judge;
 mod layout;
 mod list;
+mod long_values;
 mod merge;
 mod models;
 mod names;
@@ -148,7 +150,7 @@ fn run_over(
         clap::ColorChoice::Never => anstream::ColorChoice::Never,
     }
     .write_global();
-    let status = match (extension.run)(&matches) {
+    let run = || match (extension.run)(&matches) {
         Some(status) => status.map_err(UsageError),
         None => {
             let args = Args::from_arg_matches(&matches).unwrap_or_else(|wrong| wrong.exit());
@@ -162,7 +164,7 @@ fn run_over(
             dispatch(args, catalogue, problems, tested, extension)
         }
     };
-    match status {
+    match collisions::check(&matches).map_err(UsageError).and_then(|()| run()) {
         Ok(status) => ExitCode::from(status),
         Err(UsageError(message)) => {
             warn!("seedbed: {message}");

@@ -11,11 +11,12 @@ use crate::check::{
     CheckOptions, CheckOutcome, Search, SearchEvidence, SearchResult, model_check_with,
 };
 use crate::process::peak_bytes;
+use crate::protocol::NamedFault;
 use crate::scenario::AnyScenario;
 use crate::trace;
 use crate::trace::ending::words_with_ending;
 use crate::trace::saved::with_start;
-use crate::world::{Expect, Instance, Settings, Skip};
+use crate::world::{Budget, Expect, Instance, Settings, Skip};
 
 use super::agreement::Agreement;
 use super::check_report::{Report, agreement_of_check};
@@ -158,7 +159,11 @@ impl AnyScenario {
         };
         let notes = match verdict {
             CheckOutcome::Violated(_) => Vec::from_iter(clocks_in_vain_in_runs(instance)),
-            CheckOutcome::Holds => limits_of_pass(instance, &found),
+            CheckOutcome::Holds => {
+                let mut notes = limits_of_pass(instance, &found);
+                notes.extend(self.faults_of_seeds_only(instance));
+                notes
+            }
             _ => Vec::new(),
         };
         let skips_final_calls = verdict == CheckOutcome::Holds
@@ -200,6 +205,21 @@ impl AnyScenario {
             in_time: None,
             notes,
         }
+    }
+
+    /// Names the faults of the large world for which a checked world has no budget.
+    fn faults_of_seeds_only(&self, checked: &Instance) -> Option<String> {
+        let (small, large) = (checked.settings().faults, self.large_settings().faults);
+        let is_missing = |it: &Budget| *it != Budget::Joins && small.get(*it) == 0;
+        let budgets = Budget::ALL.into_iter().filter(|it| is_missing(it) && large.get(*it) > 0);
+        let mut missing = Vec::from_iter(budgets.map(Budget::words));
+        let layers = checked.layers();
+        if !layers.faults.is_empty() {
+            let large = self.with_large_budgets().instantiate(&self.large_settings());
+            let is_missing = |it: &NamedFault| !layers.possible_faults().any(|other| other == *it);
+            missing.extend(large.layers().possible_faults().filter(is_missing).map(|it| it.name));
+        }
+        (!missing.is_empty()).then(|| format!("only `simulate` injects {}", missing.join(", ")))
     }
 
     /// Cross-checks a report against stateright's search with the same settings, and describes

@@ -90,7 +90,7 @@ pub struct Judge {
     #[arg(long, value_name = "SECONDS", default_value = "10")]
     pub timeout: u32,
     /// Prints the result for every model, not only for the strongest that hold and the weakest that
-    /// are violated
+    /// are violated; and long values in full
     #[arg(long)]
     pub full: bool,
     /// Prints one JSON object

@@ -1,0 +1,58 @@
+//! Shortens the long values in a judge's report. A history may have values of any size, and a report
+//! repeats each of them several times.
+
+use serde_json::Value;
+
+use crate::world::digest_of;
+
+/// A line of at most so many bytes stays as it is.
+const LINE_MAX: usize = 2_000;
+
+/// In a longer line, a string of more bytes than this is shortened.
+const STRING_MAX: usize = 120;
+
+/// Shortens each long line of a text.
+pub fn in_text(text: &str) -> String {
+    let shortened = |line: &str| match line.len() {
+        ..=LINE_MAX => line.to_owned(),
+        _ => without_middle(&with_short_strings(line), LINE_MAX),
+    };
+    Vec::from_iter(text.split('\n').map(shortened)).join("\n")
+}
+
+/// Does the same in each string of a JSON value.
+pub fn in_json(value: &mut Value) {
+    match value {
+        Value::String(text) if text.len() > LINE_MAX => *text = in_text(text),
+        Value::Array(all) => all.iter_mut().for_each(in_json),
+        Value::Object(all) => all.values_mut().for_each(in_json),
+        _ => {}
+    }
+}
+
+/// Shortens what stands between quotation marks, so that the sentence around it remains.
+fn with_short_strings(line: &str) -> String {
+    let (mut shortened, mut begin) = (String::new(), 0);
+    let (mut is_inside, mut is_escaped) = (false, false);
+    for (place, byte) in line.bytes().enumerate() {
+        if byte == b'"' && !is_escaped {
+            let most = if is_inside { STRING_MAX } else { usize::MAX };
+            shortened += &without_middle(&line[begin..place], most);
+            shortened.push('"');
+            (begin, is_inside) = (place + 1, !is_inside);
+        }
+        is_escaped = byte == b'\\' && !is_escaped;
+    }
+    shortened + &line[begin..]
+}
+
+/// Keeps a third of `most` bytes at each end of a text that has more. The digest tells texts apart
+/// that differ only in the middle.
+fn without_middle(text: &str, most: usize) -> String {
+    if text.len() <= most {
+        return text.to_owned();
+    }
+    let begin = &text[..text.floor_char_boundary(most / 3)];
+    let end = &text[text.ceil_char_boundary(text.len() - most / 3)..];
+    format!("{begin}... ({} bytes, digest {:08x}) ...{end}", text.len(), digest_of(&text) >> 32)
+}
