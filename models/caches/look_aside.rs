@@ -15,8 +15,8 @@
 //! start over. With one writer, a read returns no value older than the last completed write. Remote
 //! markers need a single writer: as the paper says, one writer may delete the marker of another.
 //!
-//! Tolerates: reordering, delays, partitions, pauses. Readers may also crash. Only a deletion is
-//! retransmitted, so the loss of any other request blocks its call.
+//! Tolerates: reordering, delays, partitions, pauses, crashes. Only readers may crash. Only a
+//! deletion is retransmitted, so the loss of any other request blocks its call.
 
 mod scenarios;
 

@@ -256,6 +256,7 @@ fn calls_that_return() -> Vec<Scenario<Node>> {
     let reused = barrier(2)
         .variant("reused")
         .about("The same two clients enter and leave repeatedly, and no call blocks forever.")
+        .needs("two clients, so that each has a partner in every round", |_, it| it.clients == 2)
         .calls(4)
         .large(|world| world.calls(16))
         .calls_return();

@@ -16,6 +16,7 @@
 //!
 //! Tolerates: reordering, delays, partitions, pauses. A partition only delays messages.
 
+use models_parts::worlds;
 use seedbed::client::{AnyValue, last};
 use seedbed::prelude::*;
 use seedbed::scenario::Client;
@@ -39,6 +40,9 @@ pub fn scenarios() -> Vec<Scenario<Node>> {
         .small(|world| world.nodes(4).clients(3).calls(2))
         .large(|world| world.calls(12))
         .workload(|client| Some((client.node(), AnyValue::new(next(client)?))))
+        .needs("`calls` of at least 2, so that a leader resigns", |_, it| {
+            it.calls >= 2 || it.clients <= 2
+        })
         .calls_return()
         .covers([FINDS_NO_KEY, WITHDRAWS]);
     let again = keeps_key(world())
@@ -83,6 +87,6 @@ fn next(client: &Client<'_, Node>) -> Option<Op> {
         None if client.id == 0 => Some(Op::DeleteAll),
         Some((Op::DeleteAll, _) | (Op::Campaign, Outcome::Ok(Err(_)))) => None,
         Some((Op::Campaign, _)) => Some(Op::Resign),
-        _ => Some(Op::Campaign),
+        _ => worlds::can_finish_round(client, 2).then_some(Op::Campaign),
     }
 }

@@ -311,6 +311,9 @@ fn handed_over() -> Scenario<Node> {
     scenario(Mutex::default())
         .named("etcd-over-raft/handed-over")
         .about("Without faults the holder's lease expires, and every Lock returns.")
+        .needs("a single member: without clocks, no client leaves a follower", |_, it| {
+            it.nodes <= it.clients + 1
+        })
         .small(|world| world.nodes(3).calls(1))
         .rare_timers(1)
         // Heartbeats never become quiescent, so the large configuration has no clocks either.

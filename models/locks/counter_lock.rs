@@ -307,6 +307,7 @@ fn is_binary(store: &Node<'_, CounterLock>) -> bool {
 fn no_faults(base: &Scenario<CounterLock>) -> Scenario<CounterLock> {
     scripted(base.variant("no-faults"), |_| vec![((), Outcome::Ok(true))])
         .about("Without faults, the store accepts every write, which releases the lock.")
+        .needs("a node for each client, besides the store", |_, it| it.clients < it.nodes)
         .each_node(RELEASES, |store| {
             let CounterLock { counter, token, written, .. } = store.state();
             holds!(

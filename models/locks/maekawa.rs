@@ -271,6 +271,7 @@ pub fn scenarios() -> Vec<Scenario<Maekawa>> {
     let alone = inquiries
         .variant("alone")
         .about("Without contention, each voter costs a request, a vote and a release.")
+        .needs("a single client, which meets no contention", |_, it| it.clients <= 1)
         .small(|world| world.nodes(7).clients(1))
         .large(|world| world.clients(1).calls(2))
         .covers([]);

@@ -18,6 +18,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::worlds;
 use models_parts::{settings, switches};
 use seedbed::prelude::*;
 use seedbed::{Shown, show};
@@ -196,8 +197,9 @@ pub fn scenarios() -> Vec<Scenario<SharedSession>> {
         .large(|world| world.nodes(3).clients(6).calls(10))
         .workload(|client| {
             let op = if client.number.is_multiple_of(2) { Op::Acquire } else { Op::Release };
-            (client.node(), op)
+            worlds::can_finish_round(client, 2).then_some((client.node(), op))
         })
+        .needs(worlds::WHOLE_ROUND, |_, it| it.calls >= 2 || it.clients <= 1)
         .monitor(RELEASED, (), |(), event| match event {
             Event::Ended(call, Outcome::Ok(false)) => Err(format!("{call} releases nothing")),
             _ => Ok(()),

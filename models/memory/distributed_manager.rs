@@ -289,6 +289,9 @@ fn accesses() -> Scenario<Processor> {
 /// The scenarios. Each node has one client, except in `dynamic-all-faults`.
 pub fn scenarios() -> Vec<Scenario<Processor>> {
     let dynamic = accesses().monitor(NONE_FAILS, (), none_fails);
+    let with_own_nodes = |scenario: &Scenario<Processor>| {
+        scenario.clone().needs("at most one client for each node", |_, it| it.clients <= it.nodes)
+    };
     let writers = base()
         .variant("dynamic-writers")
         .about("All nodes write one page concurrently, and each request needs at most n - 1 hops.")
@@ -303,8 +306,7 @@ pub fn scenarios() -> Vec<Scenario<Processor>> {
         .fifo()
         .covers([INVALIDATES.name]);
     vec![
-        dynamic
-            .clone()
+        with_own_nodes(&dynamic)
             .gives(&["linearizable"], Kv, as_access)
             .costs(
                 "Read",
@@ -332,8 +334,7 @@ pub fn scenarios() -> Vec<Scenario<Processor>> {
         writers
             .breaks(Bug::PassesOn, SHORT)
             .about("A node that waits for the page forwards requests, so they travel in a cycle."),
-        fixed
-            .clone()
+        with_own_nodes(&fixed)
             .gives(&["linearizable"], Kv, as_access)
             .costs("Read", (4, 3), "2 messages to find the owner (Li and Hudak), plus 2")
             .costs("Write", (9, 5), "2 messages to find the owner, the page, and 2 for each copy"),

@@ -284,25 +284,34 @@ fn base() -> Scenario<Reliable<EagerRelease>> {
 }
 
 /// Node 1 writes under a lock, and the higher nodes read under it. The manager only holds a copy.
-fn lossy() -> Scenario<Reliable<EagerRelease>> {
+fn contended() -> Scenario<Reliable<EagerRelease>> {
     base()
         .variant("lossy")
         .about("A partition drops an update, and the release blocks until it is retransmitted.")
         .small(|world| worlds::cut(world).nodes(3).clients(3).calls(3).pause(1))
         .large(|world| worlds::rough(world).calls(12))
         .fifo()
-        .workload(|client| {
-            let access = if client.id == 1 { Op::Write(0, client.unique()) } else { Op::Read(0) };
-            let op = match client.last {
-                Some((op, Outcome::Unknown)) => *op,
-                Some((Op::Acquire(_), _)) => access,
-                Some((Op::Read(_) | Op::Write(..), _)) => Op::Release(0),
-                _ => Op::Acquire(0),
-            };
-            (client.id > 0).then_some((client.node(), op))
-        })
+        .workload(one_writer)
         .property(release::race_free())
         .covers([reliable::SENDS_AGAIN.name])
+}
+
+fn one_writer(client: &Client<'_, Reliable<EagerRelease>>) -> Option<(NodeId, Op)> {
+    let access = if client.id == 1 { Op::Write(0, client.unique()) } else { Op::Read(0) };
+    let op = match client.last {
+        Some((op, Outcome::Unknown)) => *op,
+        Some((Op::Acquire(_), _)) => access,
+        Some((Op::Read(_) | Op::Write(..), _)) => Op::Release(0),
+        _ => Op::Acquire(0),
+    };
+    (client.id > 0).then_some((client.node(), op))
+}
+
+/// The same where no call may block, so that a client begins only a round that it can finish.
+fn lossy() -> Scenario<Reliable<EagerRelease>> {
+    contended()
+        .workload(|client| one_writer(client).filter(|_| worlds::can_finish_round(client, 3)))
+        .needs(worlds::WHOLE_ROUND, |_, it| it.calls >= 3 || it.clients <= 2)
 }
 
 fn racy_reads() -> Scenario<Reliable<EagerRelease>> {
@@ -312,7 +321,7 @@ fn racy_reads() -> Scenario<Reliable<EagerRelease>> {
             "With racing reads, sequential consistency is lost, but a release reaches all nodes.",
         )
         .calls(8)
-        .workload(release::racy)
+        .workload(release::in_rounds(4, release::racy))
         .property(Property::labelled("release-sc", Kv, release::as_called, release::label))
         .gives_labelled(
             &["processor", "weak-ordering"],
@@ -331,7 +340,7 @@ fn racy_writes() -> Scenario<Reliable<EagerRelease>> {
         .variant("racy-writes")
         .about("With racing writes, the copies may diverge permanently.")
         .calls(12)
-        .workload(release::wild)
+        .workload(release::in_rounds(4, release::wild))
         .property(Property::labelled("lazy-release", Kv, release::as_called, release::label))
         .gives_labelled(&["pram", "lazy-release"], Kv, release::as_called, Some(release::label))
 }
@@ -346,8 +355,10 @@ fn two_locks() -> Scenario<Reliable<EagerRelease>> {
             let lock = Lock::from(client.id == 1);
             let access = if client.id < 2 { Op::Write(0, client.unique()) } else { Op::Read(0) };
             let round = [Op::Acquire(lock), access, Op::Release(lock)];
-            (client.node(), round[usize::from(client.number % 3)])
+            let call = (client.node(), round[usize::from(client.number % 3)]);
+            worlds::can_finish_round(client, 3).then_some(call)
         })
+        .needs(worlds::WHOLE_ROUND, |_, it| it.calls >= 3 || it.clients <= 2)
         .property(Property::labelled("lazy-release", Kv, release::as_called, release::label))
         .covers([RACES.name])
 }
@@ -362,8 +373,10 @@ fn unlocked_writes() -> Scenario<Reliable<EagerRelease>> {
         .workload(|client| {
             let round =
                 [Op::Write(0, client.unique()), Op::Acquire(0), Op::Read(0), Op::Release(0)];
-            (client.node(), round[usize::from(client.number % 4)])
+            let call = (client.node(), round[usize::from(client.number % 4)]);
+            worlds::can_finish_round(client, 4).then_some(call)
         })
+        .needs(worlds::WHOLE_ROUND, |_, it| !(2..4).contains(&it.calls) || it.clients <= 1)
         .property(Property::labelled("lazy-release", Kv, release::as_called, release::label))
         .covers([RACES.name])
 }
@@ -376,17 +389,22 @@ fn all_faults() -> Scenario<Reliable<EagerRelease>> {
         .small(|world| world.calls(5).cancels(1))
         .large(|world| worlds::crashing(worlds::rough(world)).calls(17).cancels(2))
         .workload(recovering)
+        .needs("`calls` of at least 3 + 2 (`crashes` + `cancels`), to finish a round", |_, it| {
+            it.calls >= longest_round(it)
+        })
         .property(release::race_free())
         .covers([WAITS.name])
+}
+
+/// A critical section takes three calls, and each unknown outcome at most two more.
+fn longest_round(world: &Params) -> u32 {
+    3 + 2 * (world.faults.crashes + world.faults.cancels)
 }
 
 /// A data-race-free workload that recovers from unknown outcomes. A client repeats such a call, but
 /// it first tries to undo an acquire by a release, which fails while the acquire is pending.
 fn recovering(client: &Client<'_, Reliable<EagerRelease>>) -> Option<(NodeId, Op)> {
-    // A critical section takes three calls, and each unknown outcome at most two more.
-    let faults = &client.params.faults;
-    let longest = 3 + 2 * (faults.crashes + faults.cancels);
-    let can_finish = u32::from(client.number) + longest <= client.params.calls;
+    let can_finish = u32::from(client.number) + longest_round(client.params) <= client.params.calls;
     let writes = (client.id + client.number / 6).is_multiple_of(2);
     let op = match client.last {
         Some((Op::Acquire(lock), Outcome::Unknown)) => Op::Release(*lock),
@@ -396,7 +414,8 @@ fn recovering(client: &Client<'_, Reliable<EagerRelease>>) -> Option<(NodeId, Op
         Some((Op::Acquire(var), _)) => Op::Read(*var),
         Some((Op::Read(var) | Op::Write(var, _), _)) => Op::Release(*var),
         Some((Op::Release(lock), _)) => can_finish.then_some(Op::Acquire(1 - lock))?,
-        _ => can_finish.then_some(Op::Acquire(0))?,
+        None => Op::Acquire(0),
+        Some(_) => can_finish.then_some(Op::Acquire(0))?,
     };
     Some((client.node(), op))
 }
@@ -406,7 +425,7 @@ pub fn scenarios() -> Vec<Scenario<Reliable<EagerRelease>>> {
         .about(
             "A release pushes diffs to all copies: race-free programs are sequentially consistent.",
         )
-        .workload(release::locked)
+        .workload(release::in_rounds(3, release::locked))
         .property(release::race_free())
         .covers([MERGES.name, WAITS.name]);
     let barriers = munin
@@ -417,6 +436,7 @@ pub fn scenarios() -> Vec<Scenario<Reliable<EagerRelease>>> {
         .large(|world| world.calls(12))
         .unaffected(["bridge", "ring"], "barriers decide what each read returns")
         .covers([MERGES.name]);
+    let munin = munin.needs(worlds::WHOLE_ROUND, |_, it| it.calls >= 3 || it.clients <= 2);
     let paused = lossy()
         .variant("paused")
         .about("A node that holds a copy pauses, and the release waits for its acknowledgement.")
@@ -443,7 +463,7 @@ pub fn scenarios() -> Vec<Scenario<Reliable<EagerRelease>>> {
             .breaks(Bug::Hasty, RACE_FREE)
             .named("eager-release/hasty-paused")
             .about("A release times out on a paused node, which gets the lock before the update."),
-        lossy()
+        contended()
             .variant("crashes")
             .about("Nodes crash, and recover their pages, twins and locks from disk.")
             .small(|world| world.partitions(0).crashes(1))

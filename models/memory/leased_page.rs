@@ -343,7 +343,9 @@ fn contended() -> Scenario<LeasedPage> {
 
 /// The scenarios.
 pub fn scenarios() -> Vec<Scenario<LeasedPage>> {
-    let leased = base().monitor(NONE_FAILS, (), none_fails);
+    let leased = base()
+        .monitor(NONE_FAILS, (), none_fails)
+        .needs("at most one client for each node but the home", |_, it| it.clients < it.nodes);
     let paused = leased
         .variant("leased-paused")
         .about("An owner pauses beyond its lease, and detects the expiry before it reads.")

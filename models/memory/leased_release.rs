@@ -341,7 +341,10 @@ fn uncontended() -> Scenario<LeasedRelease> {
         })
         .configure(|config, _| config.lease = 3 * config.timeout)
         .schedule(|schedule| schedule.call_interval(0..=4))
-        .adapt(|scenario| if scenario.params.calls <= 6 { scenario.eager() } else { scenario })
+        .adapt(|scenario| {
+            let is_small = scenario.params.calls <= 6 || scenario.params.longest_delay() == 0;
+            if is_small { scenario.eager() } else { scenario }
+        })
         .monitor(SUCCEEDS, (), |(), event| match event {
             Event::Ended(call, Outcome::Failed) => Err(format!("{call} fails")),
             _ => Ok(()),

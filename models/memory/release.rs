@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use models_parts::worlds;
 use seedbed::judge::Verdict;
 use seedbed::judge::history::{Sync, SyncKind};
 use seedbed::judge::object::Kv;
@@ -132,6 +133,14 @@ pub(super) fn locked_and_phased<P: Memory>(client: &Client<'_, P>) -> (NodeId, O
         Op::Read(other),
     ];
     (client.node(), round[usize::from(client.number % 6)])
+}
+
+/// Restricts a workload to the rounds of `length` calls that a client can finish.
+pub(super) fn in_rounds<P: Memory>(
+    length: u32,
+    workload: fn(&Client<'_, P>) -> (NodeId, Op),
+) -> impl Fn(&Client<'_, P>) -> Option<(NodeId, Op)> + Send + std::marker::Sync + 'static {
+    move |client| worlds::can_finish_round(client, length).then(|| workload(client))
 }
 
 /// Requires one client per node. Otherwise a barrier would open too early, or never.

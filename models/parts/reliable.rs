@@ -6,7 +6,11 @@
 //! Messages are therefore delivered exactly once and in order. If nodes may crash, it persists the
 //! whole node before any effect of a step. Strom and Yemini call this pessimistic recovery
 //! (*Optimistic Recovery in Distributed Systems*, TOCS 1985, <https://doi.org/10.1145/3959.3962>).
-//! `P` thus needs no disk, but must not rely on its timers if nodes may crash.
+//! `P` thus needs no disk.
+//!
+//! A restart arms the node's timers again, each for its full delay. Timers need not be
+//! serializable, so the file of a deployed node has none. Such a node gets the timers that `P`'s
+//! boot arms, given what `P` has last saved.
 //!
 //! One timer serves all links of a node, and restarts whenever one of them makes progress. A lost
 //! message is thus retransmitted only once the node's other traffic has paused for one timeout.
@@ -16,12 +20,13 @@
 //! because retransmissions would otherwise accumulate without bound.
 
 use std::fmt::{self, Debug, Formatter};
+use std::hash::{Hash, Hasher};
 use std::ops::{Deref, DerefMut};
 
 use serde::{Deserialize, Serialize};
 
 use seedbed::prelude::*;
-use seedbed::protocol::{Checkable, Effect, Layer};
+use seedbed::protocol::{Checkable, Delay, Effect, Layer};
 use seedbed::scenario::{Clocks, InFlight, Links};
 use seedbed::{Shown, show};
 
@@ -72,10 +77,13 @@ struct Link<M> {
 }
 
 /// A node of `P` with the state of its links. It dereferences to `P`.
-#[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reliable<P: Protocol, M = <P as Protocol>::Msg> {
     node: P,
     links: Vec<Link<M>>,
+    /// The armed timers of `P`; `None` if no node may crash, or if this was read from a file.
+    #[serde(skip, default = "Option::default")]
+    timers: Option<Vec<(P::Timer, Delay)>>,
 }
 
 impl<P: Checkable> Protocol for Reliable<P> {
@@ -89,16 +97,17 @@ impl<P: Checkable> Protocol for Reliable<P> {
     );
 
     fn boot(ctx: &mut Context<Self>) -> Self {
-        if let Some(saved) = ctx.disk().0.clone() {
+        if let Some(mut saved) = ctx.disk().0.clone() {
             recovery::sync_at_boot(ctx);
             ctx.mark(RECOVERS, ctx.me);
-            saved.finish(Vec::new(), true, ctx);
+            let timers = saved.restore_timers(ctx);
+            saved.finish(timers, true, ctx);
             return saved;
         }
         let (node, effects) = ctx.within(&Self::LAYER, P::boot);
         let link = Link { acked: 0, unacked: Vec::new(), taken: 0 };
         let links = vec![link; ctx.config.timeout.map_or(0, |_| ctx.nodes().len())];
-        let mut first = Reliable { node, links };
+        let mut first = Reliable { node, links, timers: ctx.config.saves.then(Vec::new) };
         let effects = first.wrap(effects);
         first.finish(effects, true, ctx);
         first
@@ -109,7 +118,10 @@ impl<P: Checkable> Protocol for Reliable<P> {
         let effects = match input {
             Call(call, op) => self.run(Call(call, op), ctx),
             Cancel(call) => self.run(Cancel(call), ctx),
-            Fired(Timer::Own(timer)) => self.run(Fired(timer), ctx),
+            Fired(Timer::Own(timer)) => {
+                self.record(&timer, None);
+                self.run(Fired(timer), ctx)
+            }
             Recv(from, Packet::Plain(msg)) => self.run(Recv(from, msg), ctx),
             Recv(from, Packet::Data(number, _)) if number < self.links[from.index()].taken => {
                 ctx.mark(COMES_TWICE, from);
@@ -167,7 +179,7 @@ impl<P: Checkable> Protocol for Reliable<P> {
         P::show_ret(ret)
     }
 
-    /// The disk of `P` is never written, so only the saved node is shown.
+    /// The disk of `P` serves only to restore timers, so only the saved node is shown.
     fn show_disk((saved, _): &Self::Disk) -> Shown {
         saved.as_ref().map_or_else(|| show!("empty"), Self::show_state)
     }
@@ -188,7 +200,7 @@ impl<P: Checkable> Protocol for Reliable<P> {
 impl<P: Checkable> Reliable<P> {
     const LAYER: Layer<Self, P> = Layer {
         config: |config| &config.protocol,
-        disk: |(_, empty)| empty,
+        disk: |(_, own)| own,
         timer: |timer| if let Timer::Own(own) = timer { Some(own) } else { None },
     };
 
@@ -203,6 +215,30 @@ impl<P: Checkable> Reliable<P> {
         self.wrap(effects)
     }
 
+    /// Records that a timer of `P` is armed with this delay, or that it is no longer armed.
+    fn record(&mut self, timer: &P::Timer, delay: Option<Delay>) {
+        if let Some(timers) = &mut self.timers {
+            timers.retain(|(armed, _)| armed != timer);
+            timers.extend(delay.map(|delay| (timer.clone(), delay)));
+        }
+    }
+
+    /// The effects that arm the timers of `P` after a restart.
+    fn restore_timers(&mut self, ctx: &mut Context<Self>) -> Vec<Effect<Self>> {
+        let mut effects = match self.timers.replace(Vec::new()) {
+            Some(timers) => timers.into_iter().map(|(it, delay)| Effect::Arm(it, delay)).collect(),
+            None => ctx.within(&Self::LAYER, P::boot).1,
+        };
+        effects.retain(|effect| matches!(effect, Effect::Arm(..) | Effect::Disarm(_)));
+        self.wrap(effects)
+    }
+
+    /// Whether a disk has this node. One that was read from a file can't have its timers.
+    fn is_saved_as(&self, saved: &Self) -> bool {
+        (&saved.node, &saved.links) == (&self.node, &self.links)
+            && (saved.timers.is_none() || saved.timers == self.timers)
+    }
+
     fn wrap(&mut self, effects: Vec<Effect<P>>) -> Vec<Effect<Self>> {
         let wrap = |effect| {
             Some(match effect {
@@ -213,21 +249,33 @@ impl<P: Checkable> Reliable<P> {
                     }
                     None => Effect::Send(to, Packet::Plain(msg)),
                 },
-                Effect::Arm(timer, delay) => Effect::Arm(Timer::Own(timer), delay),
-                Effect::Disarm(timer) => Effect::Disarm(Timer::Own(timer)),
+                Effect::Arm(timer, delay) => {
+                    self.record(&timer, Some(delay));
+                    Effect::Arm(Timer::Own(timer), delay)
+                }
+                Effect::Disarm(timer) => {
+                    self.record(&timer, None);
+                    Effect::Disarm(Timer::Own(timer))
+                }
                 Effect::Item(call, ret) => Effect::Item(call, ret),
                 Effect::Reply(call, outcome) => Effect::Reply(call, outcome),
                 Effect::Mark(mark) => Effect::Mark(mark),
-                Effect::Save(_) | Effect::Sync => return None,
+                // `finish` saves it together with the node.
+                Effect::Save(own) => Effect::Save((None, own)),
+                Effect::Sync => return None,
             })
         };
         effects.into_iter().filter_map(wrap).collect()
     }
 
     /// Ends a step: first the disk, then what others can see.
-    fn finish(&self, effects: Vec<Effect<Self>>, sets_timer: bool, ctx: &mut Context<Self>) {
-        if ctx.config.saves && ctx.disk().0.as_ref() != Some(self) {
-            ctx.save((Some(self.clone()), P::Disk::default()));
+    fn finish(&self, mut effects: Vec<Effect<Self>>, sets_timer: bool, ctx: &mut Context<Self>) {
+        let (saved, own) = ctx.disk();
+        let written = effects.extract_if(.., |effect| matches!(effect, Effect::Save(_))).last();
+        let written = if let Some(Effect::Save((_, new))) = &written { new } else { own };
+        let is_saved = || written == own && saved.as_ref().is_some_and(|it| self.is_saved_as(it));
+        if ctx.config.saves && !is_saved() {
+            ctx.save((Some(self.clone()), written.clone()));
             ctx.sync();
         }
         effects.into_iter().for_each(|effect| ctx.put(effect));
@@ -334,6 +382,14 @@ impl<P: Protocol> Deref for Reliable<P> {
 
     fn deref(&self) -> &P {
         &self.node
+    }
+}
+
+/// Without an armed timer, only the node and its links count, as in the digests of recorded seeds.
+impl<P: Protocol + Hash, M: Hash> Hash for Reliable<P, M> {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        (&self.node, &self.links).hash(hasher);
+        self.timers.iter().flatten().for_each(|timer| timer.hash(hasher));
     }
 }
 

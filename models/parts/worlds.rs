@@ -8,7 +8,7 @@
 
 use seedbed::holds;
 use seedbed::prelude::*;
-use seedbed::scenario::{Clocks, HistoryForm, InFlight, Partition, PartitionKind};
+use seedbed::scenario::{Client, Clocks, HistoryForm, InFlight, Partition, PartitionKind};
 
 /// Gives a world perfect clocks and messages without delay.
 pub fn timed(world: Params) -> Params {
@@ -41,6 +41,17 @@ pub fn loses(world: &Params) -> bool {
 pub fn timeout(world: &Params) -> u32 {
     world.delay.map_or(5, |(_, longest)| 2 * longest + 1) + world.drift
 }
+
+/// Whether a client's next call is in a round of `length` calls that the client can finish. A
+/// client that ran out of calls while it holds a lock would block the others forever.
+///
+/// The first round always begins. If clients contend in it, the scenario needs [`WHOLE_ROUND`].
+pub fn can_finish_round<P: Protocol>(client: &Client<'_, P>, length: u32) -> bool {
+    let round = u32::from(client.number) / length;
+    round == 0 || (round + 1) * length <= client.params.calls
+}
+
+pub const WHOLE_ROUND: &str = "enough `calls` for a client to release a lock that another awaits";
 
 /// Checks linearizability only in the worlds whose clients read. In the others, it would hold
 /// whatever the protocol does. They still record the history, which invariants may need.

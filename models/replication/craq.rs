@@ -13,10 +13,30 @@
 //! Tolerates: delays, duplication, partitions, pauses, crashes, torn steps, lost saves, cancels.
 
 use seedbed::prelude::*;
+use seedbed::scenario::Property;
 
 use super::chain::{self, ACCEPTS, ASKS, Bug, OVERTAKEN, Replica};
 
 const ANSWERED: &str = "a running replica answers";
+
+/// Monitors don't see cancels, so each cancel of the budget excuses one call without a result.
+fn excuse_cancels(mut scenario: Scenario<Replica>) -> Scenario<Replica> {
+    let cancels = scenario.params.faults.cancels;
+    for property in scenario.properties.iter_mut().filter(|it| cancels > 0 && it.name() == ANSWERED)
+    {
+        *property = Property::<Replica>::monitor(ANSWERED, cancels, |excuses, event, node| {
+            if let (Event::Ended(call, Outcome::Unknown), Some(node)) = (event, node) {
+                *excuses = excuses.checked_sub(1).ok_or_else(|| no_result(node.id, *call))?;
+            }
+            Ok(())
+        });
+    }
+    scenario
+}
+
+fn no_result(node: NodeId, call: CallId) -> String {
+    format!("{node} is running, but ends {call} without a result")
+}
 
 pub fn scenarios() -> Vec<Scenario<Replica>> {
     let craq = chain::base(true)
@@ -24,11 +44,10 @@ pub fn scenarios() -> Vec<Scenario<Replica>> {
         .about("A replica with a dirty version asks the tail which version is committed.")
         .workload(|client| chain::call(client, 2))
         .monitor_nodes(ANSWERED, (), |(), event, node| match (event, node) {
-            (Event::Ended(call, Outcome::Unknown), Some(node)) => {
-                Err(format!("{} is running, but ends {call} without a result", node.id))
-            }
+            (Event::Ended(call, Outcome::Unknown), Some(node)) => Err(no_result(node.id, *call)),
             _ => Ok(()),
         })
+        .adapt(excuse_cancels)
         .property(chain::accepts_calls(true))
         .covers([ASKS.name, OVERTAKEN.name]);
     vec![

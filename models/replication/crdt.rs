@@ -11,8 +11,8 @@
 //! run. The replicas therefore converge. An update changes the value at its own replica as it would
 //! change a sequential object, and returns the new value.
 //!
-//! Tolerates: reordering, delays, duplication, partitions, pauses. `membership/counter.rs` adds
-//! message loss and crashes.
+//! Tolerates: reordering, delays, duplication, partitions, pauses. It handles neither message loss
+//! nor crashes, unlike the protocol of `membership/counter.rs`.
 
 mod words;
 

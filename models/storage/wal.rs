@@ -314,6 +314,7 @@ fn correct() -> Scenario<Store> {
     Scenario::<Store>::with_config(Config { log_records_max: 2, reuses_log: false })
         .named("wal/correct")
         .about("No crash, power loss, failed fsync or full disk loses an acknowledged update.")
+        .needs("one node: the store is not replicated", |_, it| it.nodes == 1)
         .deployable_on_files()
         .fifo()
         .small(|world| world.nodes(1).clients(1).calls(3).crashes(1).torn(1).lost_saves(1))

@@ -37,7 +37,12 @@ fn nightly_more_seeds_with_many_crashes_break_only_a_boot_that_does_not_sync() {
 fn assert_only_an_unsynced_boot_fails(seeds: u64) {
     let catalogue = models::scenarios();
     let fails = |scenario: &AnyScenario, seeds| {
-        let params = with(scenario, &scenario.large, ["crashes=12", "torn=12", "lost_saves=12"]);
+        let mut large = scenario.large.clone();
+        if scenario.name == "eager-release/all-faults" {
+            // Its clients keep two calls in reserve for each crash.
+            large.calls += 2 * 12;
+        }
+        let params = with(scenario, &large, ["crashes=12", "torn=12", "lost_saves=12"]);
         let report = scenario.simulate(&params, Runner::Fast, &until_failure(seeds));
         report.expect("it can be simulated").violations.first().map(|failure| failure.seed)
     };

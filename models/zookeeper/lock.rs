@@ -14,9 +14,9 @@
 //! unless all holders are readers. No client waits forever. A client whose session has expired may
 //! still believe that it holds the lock.
 //!
-//! Tolerates: reordering, delays, partitions, pauses. Connections may also be lost, and sessions
-//! may expire. The store has no heartbeats by which it would notice a crash, so the expiry of a
-//! session stands for the crash of its client.
+//! Tolerates: reordering, delays, partitions, pauses. No single message is lost, but a connection
+//! may be as a whole, and a session may expire. The store has no heartbeats by which it would
+//! notice a crash, so the expiry of a session stands for the crash of its client.
 
 use std::ops::ControlFlow::{self, Break, Continue};
 
@@ -219,7 +219,15 @@ fn lock(name: &str, (permits, readers): (usize, u16), losses: u8) -> Scenario<No
         .large(|world| world.clients(3).calls(6).pauses(2))
         .workload(move |it| {
             let round = [Op::Acquire(it.id < readers), Op::Work, Op::Release];
-            (it.node(), AnyValue::new(round[usize::from(it.number % 3)]))
+            // A client must not stop while it holds a lock that another one awaits.
+            let is_last = u32::from(it.number) + 1 == it.params.calls;
+            let op = match round[usize::from(it.number % 3)] {
+                op if !is_last || it.params.clients <= readers.into() => op,
+                Op::Work | Op::Release => Op::Release,
+                op if it.number == 0 && usize::from(it.id) < permits.max(readers.into()) => op,
+                Op::Acquire(_) => return None,
+            };
+            Some((it.node(), AnyValue::new(op)))
         })
         .always(FEW, are_few)
         .monitor(CLEAN, (), |(), event| match event {

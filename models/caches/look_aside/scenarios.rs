@@ -147,6 +147,7 @@ fn fills() -> Vec<Scenario<Node>> {
     let crashes = readers("crashes")
         .about("A client crashes while it fills the key, and its token expires.")
         .crashes(1)
+        .large(|world| world.partitions(2).pauses(2))
         .in_the_end(FREED, has_no_token)
         .covers([EXPIRES.name]);
     vec![

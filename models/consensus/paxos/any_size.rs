@@ -102,6 +102,7 @@ fn answers() -> Scenario<Paxos> {
 fn one_client() -> Scenario<Paxos> {
     base("paxos/one-client")
         .about("Without faults or a rival, a write and a read return without a retry.")
+        .needs("a single client, which meets no contention", |_, it| it.clients <= 1)
         .fifo()
         .small(|world| worlds::timed(world).delay(1..=1).nodes(3).clients(1).calls(2))
         .large(|world| world.nodes(6))

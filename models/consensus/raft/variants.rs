@@ -363,6 +363,9 @@ fn progress() -> Vec<Variant> {
 fn single() -> Vec<Variant> {
     let single = properties::durable(map(base("single"), Reads::Index))
         .about("A single server answers a call only after the entry is durable.")
+        .needs("one node, or a `delay` from which timeouts follow", |_, it| {
+            it.nodes == 1 || it.delay.is_some()
+        })
         .small(|world| world.nodes(1).calls(2).crashes(1).torn(1).lost_saves(1))
         .clocks(Clocks::Perfect)
         .large(|world| world.losses(0).crashes(4).torn(3).lost_saves(2));

@@ -53,6 +53,7 @@ fn three_clients() -> Scenario<Node> {
     barrier_for_three()
         .variant("three-clients")
         .about("Three clients enter and leave together, and every call succeeds.")
+        .needs("three clients, which the barrier is for", |_, it| it.clients as usize == COUNT)
         .calls(2)
         .large(|world| world.calls(8))
         .property(succeeds::<DoubleBarrier, _>(true, &[]))

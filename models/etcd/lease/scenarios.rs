@@ -78,6 +78,9 @@ fn sessions() -> Scenario<EtcdLease> {
     let first_term = Leadership { term: 0, leader: leader(0), renewed: BTreeSet::new() };
     Scenario::<EtcdLease>::with_config(Config::correct())
         .nodes_min(4)
+        .needs("a node for each client, besides the three servers", |_, it| {
+            it.clients + 3 <= it.nodes
+        })
         .servers(3)
         .fifo()
         .small(|world| world.nodes(4).clients(1).clocks(Clocks::Perfect).delay(0..=0))

@@ -68,6 +68,7 @@ pub fn scenarios() -> Vec<Scenario<Node>> {
     let timely = transactions
         .variant("timely-transactions")
         .about("If no message is late, each transaction commits, in the next epoch.")
+        .needs("a single client: a producer has one transaction at a time", |_, it| it.clients <= 1)
         .clocks(Clocks::Perfect)
         .delay(1..=1)
         .fault_budget(BREAKS, 0)

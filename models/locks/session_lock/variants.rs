@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 
+use models_parts::worlds;
 use seedbed::holds;
 use seedbed::prelude::*;
 use seedbed::world::{Clocks, InFlight, PartitionKind};
@@ -45,8 +46,9 @@ pub fn scenarios() -> Vec<Scenario<SessionLock>> {
         .large(|world| world.partitions(0))
         .workload(|client| {
             let op = if client.number % 4 < 2 { Op::Acquire } else { Op::Release };
-            (client.node(), op)
+            worlds::can_finish_round(client, 4).then_some((client.node(), op))
         })
+        .needs(worlds::WHOLE_ROUND, |_, it| it.calls >= 4 || it.clients <= 1)
         .covers([]);
     let mut scenarios = vec![
         deadline.clone(),

@@ -249,7 +249,8 @@ pub fn scenarios() -> Vec<Scenario<WithBarriers>> {
             world.clients.is_multiple_of(2)
         })
         .configure(|config, world| config.intervals_max = world.calls as usize / 4)
-        .workload(release::locked_and_phased);
+        .needs(models_parts::worlds::WHOLE_ROUND, |_, world| world.calls >= 4)
+        .workload(release::in_rounds(6, release::locked_and_phased));
     vec![
         barriers.clone(),
         barriers
@@ -265,7 +266,7 @@ pub fn scenarios() -> Vec<Scenario<WithBarriers>> {
             .variant("racy-reads")
             .about("With racing reads, a release reaches only the nodes that acquire its lock.")
             .calls(12)
-            .workload(release::racy)
+            .workload(release::in_rounds(4, release::racy))
             .property(Property::labelled("lazy-release", Kv, release::as_called, release::label))
             .gives_labelled(
                 &["processor", "causal", "causal-convergence", "lazy-release"],
@@ -281,7 +282,7 @@ pub fn scenarios() -> Vec<Scenario<WithBarriers>> {
             .variant("racy-writes")
             .about("With racing writes, the copies may diverge permanently.")
             .calls(12)
-            .workload(release::wild)
+            .workload(release::in_rounds(4, release::wild))
             .property(Property::labelled("lazy-release", Kv, release::as_called, release::label))
             .gives_labelled(
                 &["causal", "lazy-release"],

@@ -75,8 +75,10 @@ fn racy_cancels() -> Scenario<Reliable<LazyRelease>> {
             let var = (client.number / 4 % u16::from(client.config.vars)) as Var;
             let write = Op::Write(var, client.unique());
             let section = [Op::Acquire(var), write, Op::Read(var), Op::Release(var)];
-            (client.node(), section[usize::from(client.number % 4)])
+            let call = (client.node(), section[usize::from(client.number % 4)]);
+            worlds::can_finish_round(client, 4).then_some(call)
         })
+        .needs(worlds::WHOLE_ROUND, |_, it| it.calls >= 4 || it.clients <= 1)
         .property(lazily_released())
         .monitor_nodes(IN_DIFF, Writes::default(), Writes::are_in_diffs)
         .covers([VALID_AGAIN.name])
@@ -191,8 +193,9 @@ fn correct<N: Runs<LazyRelease>>() -> Scenario<N> {
                 1 => Op::Read(var),
                 _ => Op::Release(lock),
             };
-            (client.node(), op)
+            worlds::can_finish_round(client, 3).then_some((client.node(), op))
         })
+        .needs(worlds::WHOLE_ROUND, |_, it| it.calls >= 3 || it.clients <= 2)
         .property(lazily_released())
         .consistent_as(SEQUENTIAL, Kv, as_access)
         .covers([STILL_HERE.name, PASSED_ON.name, VALID_AGAIN.name, WAITS.name, MERGED.name])

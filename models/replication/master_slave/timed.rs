@@ -11,7 +11,7 @@ use models_parts::reliable::{self, Reliable};
 use models_parts::worlds;
 use seedbed::judge::object::Register;
 use seedbed::prelude::*;
-use seedbed::scenario::{InFlight, PartitionKind};
+use seedbed::scenario::{InFlight, Links, PartitionKind};
 
 use super::properties::{as_register, failovers_complete};
 use super::variants::COMPLETE;
@@ -60,6 +60,7 @@ pub fn scenarios() -> Vec<Scenario<Reliable<MasterSlave>>> {
         .may_block()
         .in_the_end(COMPLETE, failovers_complete)
         .covers([]);
+    let all_faults = all_faults(&lossy);
     vec![
         lossy.clone(),
         lossy
@@ -78,5 +79,17 @@ pub fn scenarios() -> Vec<Scenario<Reliable<MasterSlave>>> {
             .violates(worlds::SERVED)
             .about("The master waits for all slaves, so one partitioned slave blocks every call."),
         one_way,
+        all_faults,
     ]
+}
+
+/// Every fault together. In the small world a node crashes, and only a restored timer of the
+/// monitor begins the failover.
+fn all_faults(lossy: &Scenario<Reliable<MasterSlave>>) -> Scenario<Reliable<MasterSlave>> {
+    worlds::linearizable_only_with_reads(lossy.variant("all-faults"), |it| it.calls > 1)
+        .about("A failover completes although messages are lost and the monitor restarts.")
+        .small(|world| world.calls(1).partitions(0).in_flight(InFlight::Held).crashes(1))
+        .large(|world| worlds::crashing(world).links(Links::Unordered).cancels(2))
+        .in_the_end(COMPLETE, failovers_complete)
+        .covers([reliable::RECOVERS.name])
 }

@@ -38,10 +38,60 @@ fn faults(world: &Params, named: &[NamedFault]) -> String {
     if present.is_empty() { NO_FAULTS.to_owned() } else { present.join(", ") }
 }
 
+/// The words by which a sentence names a fault, after the fault's name in a list.
+const WORDS: [&[&str]; 10] = [
+    &["reordering", "reorder", "reorders", "reordered"],
+    &["loss", "losses", "lose", "loses", "lost"],
+    &["duplication", "duplicate", "duplicates", "duplicated"],
+    &["partitions", "partition", "partitioned"],
+    &["pauses", "pause", "paused"],
+    &["crashes", "crash", "crashed"],
+    &["cancels", "cancel", "cancelled"],
+    &["skew"],
+    &["drift", "drifts"],
+    &["jumps", "jump"],
+];
+
+/// The words by which a sentence excludes or limits a fault.
+const LIMITS: [&str; 8] = ["no", "not", "never", "neither", "nothing", "only", "can't", "without"];
+
+/// The header of a file, with one line for each paragraph.
+fn header(code: &str) -> String {
+    let lines = code.lines().map_while(|line| line.strip_prefix("//!"));
+    lines.map(|line| if line.is_empty() { "\n" } else { line }).collect()
+}
+
 /// The list after `Tolerates:` in the header of a file.
 fn claim(code: &str) -> Option<String> {
-    let header: String = code.lines().map_while(|line| line.strip_prefix("//!")).collect();
-    Some(header.split_once(" Tolerates: ")?.1.split_once('.')?.0.to_owned())
+    Some(header(code).split_once(" Tolerates: ")?.1.split_once('.')?.0.to_owned())
+}
+
+/// The first sentence of a header that adds a fault to the list. In the list's paragraph, that is
+/// any sentence that names another fault and does not limit it. Elsewhere it says "adds" or
+/// "tolerates".
+fn addition(code: &str) -> Option<String> {
+    let (header, claim) = (header(code), claim(code)?);
+    let unlisted = WORDS.iter().filter(|words| !claim.split(", ").any(|it| it == words[0]));
+    let unlisted = Vec::from_iter(unlisted.flat_map(|words| words.iter().copied()));
+    header.lines().find_map(|paragraph| {
+        let adds = |sentence: &&str| {
+            let text = sentence.to_lowercase().replace("lost saves", "").replace("power loss", "");
+            let words = Vec::from_iter(text.split(|c: char| !c.is_alphabetic() && c != '\''));
+            let has = |any: &[&str]| words.iter().any(|word| any.contains(word));
+            let claims = paragraph.contains(" Tolerates: ")
+                || has(&["add", "adds", "tolerate", "tolerates", "tolerated"]);
+            claims && has(&unlisted) && !has(&LIMITS)
+        };
+        paragraph.split(". ").find(adds).map(str::to_owned)
+    })
+}
+
+fn additions_are_seen() {
+    let adds = |rest: &str| addition(&format!("//! Tolerates: delays, crashes.{rest}")).is_some();
+    assert!(adds(" The timed scenarios add message loss."));
+    assert!(adds(" Only clients crash.\n//! Readers may also pause."));
+    assert!(adds("\n//!\n//! It also tolerates partitions."));
+    assert!(!adds(" Clients crash. No message may be lost."));
 }
 
 pub fn each_claim_has_its_world(all: &[Recorded]) {
@@ -56,7 +106,9 @@ pub fn each_claim_has_its_world(all: &[Recorded]) {
             faults(&scenario.fitted(&scenario.large).expect("it fits"), &scenario.named_faults())
         }));
         let source = file.with_extension("rs");
-        let claim = claim(&read(&source));
+        let code = read(&source);
+        let claim = claim(&code);
+        wrong.extend(addition(&code).map(|it| format!("{} adds: {it}", source.display())));
         if !claim.as_ref().is_some_and(|claim| tested.contains(claim)) {
             wrong.push(format!("{} claims {claim:?}, and has {tested:?}", source.display()));
         }
@@ -66,6 +118,7 @@ pub fn each_claim_has_its_world(all: &[Recorded]) {
         "no large world has the faults after `Tolerates:`\n{}",
         wrong.join("\n")
     );
+    additions_are_seen();
     let header =
         "//! A lock.\n//!\n//! Tolerates: reordering,\n//! delays, loss. It needs FIFO links.";
     assert_eq!(claim(header), Some(faults(&Params::default().losses(1), &[])));

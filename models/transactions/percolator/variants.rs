@@ -137,6 +137,7 @@ fn isolation() -> Vec<Scenario<Percolator>> {
 fn progress() -> Vec<Scenario<Percolator>> {
     let mut alone = without_timeouts("percolator/one-client", &[WRITE_BOTH])
         .about("Without contention and faults, no transaction aborts.")
+        .needs("a single client, which meets no contention", |_, it| it.clients <= 1)
         .nodes(2 + TABLET_SERVERS)
         .clients(1)
         .calls(2)

@@ -1,0 +1,78 @@
+//! A correct protocol is never blamed for its workload: with one more call, client or node, or with
+//! a fault that its header claims, a correct scenario holds or is refused.
+
+use seedbed::check::CheckOptions;
+use seedbed::run::Runner;
+use seedbed::scenario::{AnyScenario, Expect, Params, named};
+
+use crate::common::until_failure;
+
+/// The world with a setting, or the reason why the scenario refuses it.
+fn world(scenario: &AnyScenario, base: &Params, setting: &str) -> Result<Params, String> {
+    let world = scenario.with_settings(base, &[setting.to_owned()]);
+    let fitting = world.and_then(|world| scenario.fitted(&world).map(|_| world));
+    fitting.map_err(|refusal| refusal.to_string())
+}
+
+/// Simulates each correct scenario with one more call, client and node, for these numbers of seeds.
+fn assert_none_is_blamed(seeds: [u64; 3]) {
+    let (mut blamed, mut simulated) = (Vec::new(), [0; 3]);
+    for scenario in models::scenarios().iter().filter(|it| it.expect(&it.large) == Expect::Holds) {
+        let Params { calls, clients, nodes, .. } = scenario.large;
+        let sizes = [("calls", calls), ("clients", clients), ("nodes", nodes)];
+        for (kind, (name, size)) in sizes.into_iter().enumerate() {
+            let setting = format!("{name}={}", size + 1);
+            let Ok(world) = world(scenario, &scenario.large, &setting) else { continue };
+            let report = scenario.simulate(&world, Runner::Fast, &until_failure(0..seeds[kind]));
+            simulated[kind] += 1;
+            if !report.expect("it can be simulated").violations.is_empty() {
+                blamed.push(format!("simulate {} --set {setting}", scenario.name));
+            }
+        }
+    }
+    assert!(blamed.is_empty(), "{blamed:#?}");
+    assert!(simulated.iter().all(|count| *count > 200), "too many are refused: {simulated:?}");
+}
+
+#[test]
+fn one_more_call_client_or_node_breaks_no_correct_scenario() {
+    assert_none_is_blamed([2, 1, 1]);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_more_seeds_with_one_more_call_client_or_node_break_no_correct_scenario() {
+    assert_none_is_blamed([4; 3]);
+}
+
+#[test]
+fn small_worlds_hold_with_a_claimed_fault_or_an_unfinished_round() {
+    let catalogue = models::scenarios();
+    for (name, setting) in [
+        ("master-slave/one-way", "crashes=1"),
+        ("zookeeper-lock/mutex", "calls=2"),
+        ("lazy-release/lossy", "calls=4"),
+        ("lazy-release/uncontended", "calls=7"),
+        ("craq/apportioned", "cancels=1"),
+    ] {
+        let scenario = named(&catalogue, name).expect("it is in the catalogue");
+        let world = world(scenario, &scenario.small, setting).expect("it is not refused");
+        let report = scenario.check(&world, CheckOptions::default()).expect("it is checkable");
+        assert_eq!(report.verdict.word(), "holds", "{report}");
+    }
+}
+
+#[test]
+fn a_refusal_names_its_rule() {
+    let catalogue = models::scenarios();
+    for (name, setting, rule) in [
+        ("wal/correct", "nodes=2", "one node"),
+        ("etcd-over-raft/handed-over", "nodes=6", "a single member"),
+        ("eager-release/all-faults", "cancels=2", "at least 3 + 2 (`crashes` + `cancels`)"),
+        ("lazy-release/correct", "calls=2", "to release a lock"),
+    ] {
+        let scenario = named(&catalogue, name).expect("it is in the catalogue");
+        let refusal = world(scenario, &scenario.small, setting).expect_err("it is refused");
+        assert!(refusal.contains(rule), "{refusal}");
+    }
+}
