@@ -51,7 +51,6 @@ fn small_worlds_hold_with_a_claimed_fault_or_an_unfinished_round() {
     for (name, setting) in [
         ("master-slave/one-way", "crashes=1"),
         ("zookeeper-lock/mutex", "calls=2"),
-        ("lazy-release/lossy", "calls=4"),
         ("lazy-release/uncontended", "calls=7"),
         ("craq/apportioned", "cancels=1"),
     ] {
@@ -69,6 +68,7 @@ fn a_refusal_names_its_rule() {
         ("wal/correct", "nodes=2", "one node"),
         ("etcd-over-raft/handed-over", "nodes=6", "a single member"),
         ("eager-release/all-faults", "cancels=2", "at least 3 + 2 (`crashes` + `cancels`)"),
+        ("lazy-release/lossy", "calls=4", "a lock changes hands"),
         ("lazy-release/correct", "calls=2", "to release a lock"),
     ] {
         let scenario = named(&catalogue, name).expect("it is in the catalogue");

@@ -40,6 +40,9 @@ pub fn all() -> Vec<Scenario<Reliable<LazyRelease>>> {
         .small(|world| worlds::cut(world).nodes(2).clients(2).pause(1))
         .fifo()
         .large(|world| worlds::rough(world).calls(12))
+        .needs("6 `calls` or a third client, so that a lock changes hands", |_, world| {
+            world.calls >= 6 || world.clients > 2
+        })
         .covers([reliable::SENDS_AGAIN.name, ON_DEMAND.name]);
     let all_faults = all[0]
         .variant("all-faults")
