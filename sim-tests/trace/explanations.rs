@@ -71,11 +71,11 @@ fn steps_outside_the_causal_past_are_greyed() {
 }
 
 #[test]
-fn clients_in_the_reason_belong_to_the_causal_past() {
+fn the_words_of_a_reason_make_no_step_matter() {
     let found = replayed(&instance(3), &["start", UNRELATED, BAD[0], BAD[1]]);
-    for (reason, matters) in [("process 2's call", true), ("p2 0 -> 0", true), ("p0#0", false)] {
+    for reason in ["process 2's call", "p2 0 -> 0", "p0#0"] {
         let violation = Violation::new("hears nothing", reason);
-        assert_eq!(diagram(&found.path, Some(&violation)).rows[1].matters, matters, "{reason}");
+        assert!(!diagram(&found.path, Some(&violation)).rows[1].matters, "{reason}");
     }
 }
 

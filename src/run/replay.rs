@@ -138,6 +138,7 @@ impl AnyScenario {
             point_of_no_return::diagram_with_point(&replayed.path, violation, &evaluator, most);
         let listing =
             Listing::of_path(&replayed.path, violation, diagram, no_return, replayed.cycle);
+        let listing = listing.with_boots(&replayed.path[0].0, &replayed.start);
         let listing = listing.of_saved(run.change, steps.saturating_sub(replayed.path.len()));
         Ok((replayed, listing))
     }

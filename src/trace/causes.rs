@@ -14,24 +14,31 @@ const LAST_TOLD: usize = 2;
 const FAR: usize = 6;
 
 impl Diagram {
-    /// Marks the rows that matter for a violation with this reason. If `of_states`, it lies in the
-    /// states of nodes.
-    pub(super) fn find_what_matters(&mut self, reason: &str, of_states: bool) {
+    /// The steps outside the causal past of the violation and of the `cited` steps. If `of_states`,
+    /// the violation lies in the states of nodes.
+    pub(super) fn steps_outside_past(&self, cited: &[usize], of_states: bool) -> Vec<usize> {
         let last = self.rows.len() - 1;
         let mut wanted = vec![last];
         wanted.extend((0..=last).filter(|row| self.is_fault(*row)));
         wanted.extend(self.decisive());
-        if self.contradicting.is_empty() {
-            wanted.extend(self.named_in(reason));
-        }
+        wanted.extend(self.rows_of(cited));
         // If no single node decides it, their states do so together.
         if of_states && self.deciding.is_empty() {
             wanted.extend((0..self.nodes).filter_map(|node| self.last_row_of(node)));
         }
-        for (row, matters) in self.past(wanted).into_iter().enumerate() {
-            let everywhere = matches!(self.rows[row].kind, Kind::Start | Kind::Time);
-            self.rows[row].matters = matters || everywhere;
-        }
+        let outside = self.rows.iter().zip(self.past(wanted)).filter(|(_, is_past)| !is_past);
+        let outside = outside.filter(|(row, _)| !matches!(row.kind, Kind::Start | Kind::Time));
+        outside.map(|(row, _)| row.step).collect()
+    }
+
+    /// The rows of some steps, and those that made the calls which end there.
+    pub(super) fn rows_of(&self, steps: &[usize]) -> Vec<usize> {
+        let row = |step: &usize| self.rows.partition_point(|row| row.step < *step);
+        let mut rows = Vec::from_iter(steps.iter().map(row));
+        let ends_there = |call: &&Call| call.end.as_ref().is_some_and(|end| rows.contains(&end.0));
+        let calls = Vec::from_iter(self.calls.iter().filter(ends_there).map(|call| call.from));
+        rows.extend(calls);
+        rows
     }
 
     /// The rows with what decides the violation: states, contradictory calls, changes of a monitor.
@@ -52,31 +59,9 @@ impl Diagram {
         self.rows.iter().rposition(|row| row.node == Some(node))
     }
 
-    /// The last rows of the nodes that a reason names, and the calls of its clients.
-    fn named_in(&self, reason: &str) -> Vec<usize> {
-        let mut named = Vec::new();
-        let words = reason.split(|c: char| !c.is_alphanumeric() && c != '#');
-        let mut before = "";
-        for word in words.filter(|word| !word.is_empty()) {
-            if let Some(node) = word.strip_prefix('n').and_then(|n| n.parse::<usize>().ok()) {
-                named.extend(self.last_row_of(node));
-            }
-            // As in `p1#0`, and as in `process 1`.
-            let short = word.strip_prefix('p').and_then(|rest| rest.split('#').next());
-            let process = if before == "process" { Some(word) } else { short };
-            before = word;
-            if let Some(process) = process.and_then(|p| p.parse::<usize>().ok()) {
-                let client = process % self.clients.max(1);
-                let calls = self.calls.iter().filter(|call| call.client == client);
-                let rows = calls.flat_map(|call| [Some(call.from), call.end.as_ref().map(|e| e.0)]);
-                named.extend(rows.flatten());
-            }
-        }
-        named
-    }
-
-    /// In how many steps each row leads to what decides the violation; `None` if it does not.
-    pub(super) fn distances(&self) -> Vec<Option<usize>> {
+    /// In how many steps each row leads to what decides the violation, or to a `cited` row; `None`
+    /// if it does not.
+    pub(super) fn distances(&self, cited: &[usize]) -> Vec<Option<usize>> {
         let last = self.rows.len() - 1;
         let told = self.monitored.len().saturating_sub(LAST_TOLD);
         let told: Vec<usize> = self.monitored[..told].iter().map(|(row, _)| *row).collect();
@@ -85,6 +70,7 @@ impl Diagram {
         let mut next = self.decisive();
         next.retain(|row| !told.contains(row));
         next.push(last);
+        next.extend(cited);
         for distance in 0.. {
             // Several rows may lead here at this distance: it counts once.
             next.retain(|row| {

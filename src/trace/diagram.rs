@@ -12,10 +12,14 @@ use crate::world::{
     TransitionKind, Wording, World,
 };
 
-use super::explanation::{Explanation, explain};
-use super::unsent;
+use super::ending::is_judged_at_rest;
+use super::explanation::{Explanation, cited_steps, explain};
+use super::{needless, unsent};
 
 pub use crate::released::explaining::diagram;
+
+/// The most characters of one text that a picture shows beside a row.
+pub(super) const TEXT_MAX: usize = 1_000;
 
 /// A run, ready to be drawn. Its texts are those that the protocol shows to people.
 #[derive(Clone, Debug, Default)]
@@ -71,7 +75,8 @@ pub struct Row {
     pub kind: Kind,
     /// The marks that it set.
     pub marks: Vec<String>,
-    /// Whether it is in the causal past of the violation; true for all rows if there is none.
+    /// Whether the violation may need it: the run without all other rows still violates the
+    /// property. True for all rows if there is no violation.
     pub matters: bool,
 }
 
@@ -188,7 +193,14 @@ pub(crate) fn diagram_of(
         let explained = explain(path, violation);
         let of_states = explained.of_states;
         drawn.explain(explained, &wording);
-        drawn.find_what_matters(&violation.reason, of_states);
+        // Each step has brought the run closer to quiescence.
+        if !is_judged_at_rest(&first.system.instance, violation) {
+            let proposed = drawn.steps_outside_past(&cited_steps(path, violation), of_states);
+            let needless = needless::confirmed(path, violation, &proposed);
+            for row in &mut drawn.rows {
+                row.matters = needless.binary_search(&row.step).is_err();
+            }
+        }
     }
     drawn
 }

@@ -6,9 +6,9 @@
 //! - A property with a monitor: the steps that changed its monitor decide it.
 
 use crate::judge::Verdict as HistoryVerdict;
-use crate::protocol::{CallId, NodeId};
+use crate::protocol::{CallId, NodeId, notes};
 use crate::world::panics::catch;
-use crate::world::{Finding, InFlightMessage, Kind, Transition, TransitionKind, World};
+use crate::world::{Finding, InFlightMessage, Kind, System, Transition, TransitionKind, World};
 
 use super::step;
 
@@ -83,6 +83,53 @@ pub(crate) fn nodes_that_decide(path: &Run, violation: &Finding) -> Vec<(NodeId,
     }
     let nodes = NodeId::all(instance.nodes()).filter(|node| catch(|| decides(*node)) == Ok(true));
     nodes.map(|node| (node, since(path, node))).collect()
+}
+
+/// The steps that produced what a violated invariant has read: in the history, in the clients' last
+/// results, or in a node with its disk. With that part as it was before such a step, the invariant
+/// would hold, or would report other values.
+pub(super) fn cited_steps(path: &Run, violation: &Finding) -> Vec<usize> {
+    let Some((World { system, .. }, _)) = path.last() else { return Vec::new() };
+    let instance = &system.instance;
+    let is_of_system =
+        |it: &usize| matches!(instance.properties[*it].kind, Kind::System | Kind::Quiescent);
+    let Some(property) = instance.index_of_violated(violation).filter(is_of_system) else {
+        return Vec::new();
+    };
+    let report = |system: &System| {
+        let mut holds = None;
+        let notes =
+            notes::record(|| holds = catch(|| instance.machine().holds(property, system)).ok());
+        (holds, notes.failures)
+    };
+    let reported = report(system);
+    if reported.0 != Some(false) {
+        return Vec::new();
+    }
+    let origin = |put_back: &dyn Fn(&mut System, &System)| {
+        let is_same = |step: usize| {
+            let mut mixed = system.clone();
+            put_back(&mut mixed, &path[step].0.system);
+            report(&mixed) == reported
+        };
+        if is_same(0) {
+            return None;
+        }
+        let (mut other, mut same) = (0, path.len() - 1);
+        while same - other > 1 {
+            let middle = other.midpoint(same);
+            if is_same(middle) { same = middle } else { other = middle }
+        }
+        Some(same)
+    };
+    let mut steps = vec![
+        origin(&|mixed, old| mixed.history.clone_from(&old.history)),
+        origin(&|mixed, old| mixed.clients.clone_from(&old.clients)),
+    ];
+    for node in 0..system.nodes.len() {
+        steps.push(origin(&|mixed, old| mixed.nodes[node] = old.nodes[node]));
+    }
+    steps.into_iter().flatten().collect()
 }
 
 /// The last step that changed a node's state.

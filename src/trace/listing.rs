@@ -1,8 +1,8 @@
 //! The text listing of a counterexample: why the property is violated, and each step with its
 //! changes.
 //!
-//! By default, the listing of a long run omits the steps on which the violation does not depend. A
-//! [`Selection`] chooses other steps.
+//! By default, the listing of a long run has the steps that lead most directly to the violation,
+//! and counts the rest. A [`Selection`] chooses other steps.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -15,13 +15,14 @@ use crate::judge::report::markup::shortened;
 use crate::protocol::NodeId;
 use crate::world::verify::Violation;
 use crate::world::{
-    CALLS_RETURN, Fate, Finding, InFlightMessage, Instance, Kind, NodeNames, Property, Transition,
-    TransitionKind, Wording, World,
+    CALLS_RETURN, Fate, FileRow, FileRowKind, Finding, InFlightMessage, Instance, Kind, NodeNames,
+    Property, Transition, TransitionKind, Wording, World,
 };
 
 use super::adapted::Change;
 use super::diagram::{self, Call, Diagram, Row};
 use super::evidence::{Evidence, NODES_MAX};
+use super::explanation::cited_steps;
 use super::step::{self, Changes};
 
 pub use crate::released::explaining::counted;
@@ -37,6 +38,9 @@ const STEPS_MAX: usize = 24;
 
 /// The most lines that these steps and their changes may take.
 const LINES_MAX: usize = 48;
+
+/// The most faults that are listed in preference to steps that are nearer to the violation.
+const FAULTS_MAX: usize = 3;
 
 /// The maximum number of messages that are listed because they would end the violation.
 const UNDONE_MAX: usize = 2;
@@ -87,6 +91,10 @@ pub struct Listing {
     also_violated: Vec<&'static str>,
     /// What each row of the diagram changed.
     changes: Vec<Changes>,
+    /// The file operations of each row.
+    files: Vec<Vec<FileRow>>,
+    /// The rows that produced what the violated invariant has read.
+    cited: Vec<usize>,
     /// The states that decide the violation, or the marks that its monitor saw.
     reasons: Vec<String>,
     /// The step from which on the violation was inevitable.
@@ -108,10 +116,14 @@ impl Listing {
         no_return: Option<usize>,
         cycle: Option<usize>,
     ) -> Listing {
+        let mut files = vec![Vec::new()];
         let changes = diagram.rows.windows(2).map(|rows| {
             let (before, after) = (&path[rows[0].step].0, &path[rows[1].step].0);
             let action = path[rows[1].step - 1].1.as_ref().expect("each step has an action");
-            step::changes_of(before, action, after)
+            files.push(FileRow::of_step(before, action));
+            let mut changes = step::changes(before, after);
+            changes.results.extend(step::remarks(before, action, after));
+            changes
         });
         let start = path.first().map(|(world, _)| step::start(world)).unwrap_or_default();
         let mut changes: Vec<Changes> = std::iter::once(start).chain(changes).collect();
@@ -121,8 +133,9 @@ impl Listing {
         }
         let names = path.first().map(|(world, _)| Wording::of(world).names).unwrap_or_default();
         let mut listing =
-            Listing { diagram, names, changes, no_return, cycle, ..Listing::default() };
+            Listing { diagram, names, changes, files, no_return, cycle, ..Listing::default() };
         if let (Some(violation), Some((last, _))) = (violation, path.last()) {
+            listing.cited = listing.diagram.rows_of(&cited_steps(path, violation));
             let evidence = Evidence::of(path, violation);
             listing.reasons = listing.explained(last, violation, &evidence);
             listing.reasons.extend(evidence.also_violated());
@@ -145,6 +158,18 @@ impl Listing {
         }
         let changes = vec![Changes::default(); diagram.rows.len()];
         Listing { diagram, names: wording.names, changes, ..Listing::default() }
+    }
+
+    /// The same list with the file operations of the boots, for a path with this start.
+    #[must_use]
+    pub(crate) fn with_boots(mut self, first: &World, start: &Transition) -> Listing {
+        self.files[0] = step::files_at_start(first, start);
+        self
+    }
+
+    /// The file operations of a row of the diagram.
+    pub(super) fn files(&self, row: usize) -> &[FileRow] {
+        self.files.get(row).map_or(&[], Vec::as_slice)
     }
 
     /// The same list of a saved run that had to be adapted, and of which so many steps came after
@@ -334,8 +359,8 @@ impl Listing {
         text
     }
 
-    /// Of too many rows, keeps those with what decides the violation, and then those that lead to
-    /// them in the fewest steps. Rows that changed nothing come last.
+    /// Of too many rows, keeps those with what decides the violation, a few faults, and then the
+    /// rows that lead to them in the fewest steps. Rows that changed nothing come last.
     fn keep_most_important(&self, rows: &mut Vec<usize>) {
         if rows.len() <= STEPS_MAX {
             return;
@@ -346,12 +371,14 @@ impl Listing {
             rows.drain(..left_out);
             return;
         }
-        let distances = self.diagram.distances();
+        let distances = self.diagram.distances(&self.cited);
+        let faults = self.nearest_faults(&distances);
         rows.compact_sort_by_key(|row| {
             let is_fault = self.diagram.rows[*row].kind == diagram::Kind::Fault;
             let is_idle = self.changes[*row].results.is_empty() && !is_fault;
             (
                 distances[*row] != Some(0),
+                !faults.contains(row),
                 is_idle,
                 distances[*row].unwrap_or(usize::MAX),
                 Reverse(*row),
@@ -361,10 +388,32 @@ impl Listing {
         let mut lines = 0;
         rows.retain(|row| {
             let is_first = lines == 0;
-            lines += 2 + self.changes[*row].results.len();
+            lines += 2 + self.changes[*row].results.len() + self.files_in_brief(*row).len();
             is_first || lines <= LINES_MAX
         });
         rows.compact_sort();
+    }
+
+    /// The last faults, first those of the nodes at which the violation is decided.
+    fn nearest_faults(&self, distances: &[Option<usize>]) -> Vec<usize> {
+        let rows = &self.diagram.rows;
+        let deciding = (0..rows.len()).filter(|row| distances[*row] == Some(0));
+        let nodes = Vec::from_iter(deciding.filter_map(|row| rows[row].node));
+        let is_fault = |row: &usize| rows[*row].kind == diagram::Kind::Fault;
+        let faults =
+            (0..rows.len()).rev().filter(|row| is_fault(row) && distances[*row] != Some(0));
+        let (near, far): (Vec<_>, Vec<_>) =
+            faults.partition(|row| rows[*row].node.is_some_and(|node| nodes.contains(&node)));
+        near.into_iter().chain(far).take(FAULTS_MAX).collect()
+    }
+
+    /// The file operations that a row has performed, on one line. Those of a start have one each.
+    fn files_in_brief(&self, row: usize) -> Vec<String> {
+        let is_performed =
+            |it: &&FileRow| matches!(it.kind, FileRowKind::Done | FileRowKind::Failed);
+        let texts =
+            Vec::from_iter(self.files(row).iter().filter(is_performed).map(|it| it.text.clone()));
+        if row == 0 || texts.is_empty() { texts } else { vec![texts.join(", ")] }
     }
 
     fn is_short(&self) -> bool {
@@ -395,7 +444,8 @@ impl Listing {
         // The start is listed if there is something to say about it.
         let has_crash = self.diagram.rows.first().is_some_and(|start| start.torn);
         let has_results = self.changes.first().is_some_and(|it| !it.results.is_empty());
-        let first = usize::from(!has_crash && !has_results);
+        let has_files = selection.full && !self.files(0).is_empty();
+        let first = usize::from(!has_crash && !has_results && !has_files);
         (first..self.diagram.rows.len()).filter(chosen).collect()
     }
 
@@ -426,7 +476,15 @@ impl Listing {
             0 => String::new(),
             faults => format!(", with {}", counted(faults, "fault")),
         };
-        let _ = writeln!(text, "      ({}{faults})", counted(skipped.len(), "other step"));
+        // Only a step that the violation does not need is an "other step".
+        let needed = skipped.iter().filter(|row| row.matters && self.violation.is_some()).count();
+        let leading = counted(needed, "contributing step") + &faults;
+        let steps = match (needed, skipped.len() - needed) {
+            (0, others) => counted(others, "other step") + &faults,
+            (_, 0) => leading,
+            (_, others) => format!("{leading}, and {}", counted(others, "other step")),
+        };
+        let _ = writeln!(text, "      ({steps})");
     }
 
     /// The kinds of message that a step sends, and that no later step mentions.
@@ -450,10 +508,14 @@ impl Listing {
         let begin = format!("{step:>4}  {time}");
         if full {
             let _ = writeln!(text, "{begin}{words}");
-            changes.all().for_each(|change| *text += &format!("        {change}\n"));
+            let files = self.files(row).iter().map(|it| &it.text);
+            for change in changes.results.iter().chain(files).chain(&changes.others) {
+                let _ = writeln!(text, "        {change}");
+            }
             return;
         }
         let mut results = changes.results.clone();
+        results.extend(self.files_in_brief(row));
         if self.is_short() {
             let marks = self.diagram.rows[row].marks_line();
             results.extend(marks.filter(|marks| !changes.results.contains(marks)));

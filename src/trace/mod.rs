@@ -28,6 +28,7 @@ pub mod listing;
 #[doc(hidden)]
 pub mod liveness;
 mod metered;
+mod needless;
 #[doc(hidden)]
 pub mod point_of_no_return;
 mod rename;

@@ -6,7 +6,7 @@ use std::fmt::Write;
 use crate::protocol::{CallId, NodeId};
 use crate::world::value::{Value, difference, parse};
 use crate::world::{
-    Client, InFlightMessage, Kind, Monitors, NodeNames, Numbered, Status, Transition,
+    Client, FileRow, InFlightMessage, Kind, Monitors, NodeNames, Numbered, Status, Transition,
     TransitionKind, Wording, Words, World,
 };
 
@@ -52,7 +52,21 @@ pub fn start(world: &World) -> Changes {
 pub(crate) fn changes_of(before: &World, action: &Transition, after: &World) -> Changes {
     let mut changes = changes(before, after);
     changes.results.extend(remarks(before, action, after));
+    changes.results.extend(FileRow::of_step(before, action).into_iter().map(|row| row.text));
     changes
+}
+
+/// The file operations of all first boots, each with the name of its node.
+pub(super) fn files_at_start(first: &World, start: &Transition) -> Vec<FileRow> {
+    let names = Wording::of(first).names;
+    let mut all = Vec::new();
+    for (node, rows) in FileRow::of_boots(&first.system.instance, start) {
+        for mut row in rows {
+            row.text = format!("{}: {}", names.name(node.index()), row.text);
+            all.push(row);
+        }
+    }
+    all
 }
 
 /// The differences between the worlds before and after a step.
@@ -70,8 +84,8 @@ pub fn changes(before: &World, after: &World) -> Changes {
     changes.named(&wording.names)
 }
 
-/// What no state shows about a step: what a partition or a crash took away, its file operations,
-/// and that a timer is rare.
+/// What no state shows about a step: what a partition or a crash took away, and that a timer is
+/// rare.
 pub(super) fn remarks(before: &World, action: &Transition, after: &World) -> Vec<String> {
     let wording = Wording::of(before);
     let mut remarks = Vec::new();
@@ -97,10 +111,7 @@ pub(super) fn remarks(before: &World, action: &Transition, after: &World) -> Vec
         }
         note("lost with its connection", missing(&wording, &left, &after.waiting.flights));
     }
-    if instance.layers().files.is_some() {
-        let operations = wording.step(before, action).operations.join(", ");
-        remarks.extend((!operations.is_empty()).then_some(operations));
-    } else {
+    if instance.layers().files.is_none() {
         note("never saved", unsent.save.map(|disk| wording.value(disk)).into_iter().collect());
     }
     match action.kind {

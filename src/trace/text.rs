@@ -1,13 +1,14 @@
 //! The space-time diagram for terminals: a column for each client and node, a line for each step,
 //! and its description at the right.
 
+use crate::judge::report::markup::shortened;
 use crate::world::{NodeNames, Status};
 
-use super::diagram::{Diagram, Fate};
+use super::diagram::{Diagram, Fate, TEXT_MAX};
 
 const LANE: usize = 6;
 
-/// Draws a diagram. Steps outside the causal past of the violation are in brackets.
+/// Draws a diagram. Steps that the violation does not need are in brackets.
 pub fn draw(diagram: &Diagram) -> String {
     draw_named(diagram, &NodeNames::default())
 }
@@ -29,7 +30,8 @@ pub(crate) fn draw_named(diagram: &Diagram, names: &NodeNames) -> String {
         let time = if diagram.timed { format!("{:>6}", row.time) } else { String::new() };
         let lanes: String = line(diagram, n).into_iter().collect();
         let marks: String = row.marks.iter().map(|mark| format!(" [{mark}]")).collect();
-        let words = if row.matters { row.words.clone() } else { format!("({})", row.words) };
+        let words = shortened(&row.words, TEXT_MAX);
+        let words = if row.matters { words } else { format!("({words})") };
         text += &format!("{:>4}{time}  {lanes}  {words}{marks}\n", row.step);
         if diagram.no_return == Some(n) {
             text += &format!("{}-- point of no return --\n", " ".repeat(6));

@@ -56,7 +56,8 @@ fn parse(scenario: &AnyScenario, text: &str) -> Option<Found> {
 }
 
 /// Each variant's shortest run violates its property, and none of the correct version. Its listing
-/// is in the protocol's words, its picture fits on a screen, and `reports` has the page of one.
+/// is in the protocol's words, its picture fits on a screen and has no grey step, and `reports`
+/// has the page of one.
 pub fn shortest_runs_break_no_correct_version(all: &[Recorded]) {
     let (catalogue, folder) = (scenarios(), temporary());
     let mut refused = Vec::new();
@@ -89,7 +90,10 @@ pub fn shortest_runs_break_no_correct_version(all: &[Recorded]) {
         file.write(&path).expect("it can be written");
         let error = replay_file(&catalogue, &path).err();
         refused.extend(error.map(|error| format!("{scenario:?}: {}", error.reason)));
-        let picture = svg::draw(run.diagram().expect("its states are kept"), svg::Scale::Step);
+        let diagram = run.diagram().expect("its states are kept");
+        let grey = diagram.rows.iter().find(|row| !row.matters);
+        refused.extend(grey.map(|row| format!("{scenario:?}: step {} is grey", row.step)));
+        let picture = svg::draw(diagram, svg::Scale::Step);
         let width = picture.split("width='").nth(1).and_then(|rest| rest.split('\'').next());
         let width: usize = width.expect("it has a width").parse().expect("in pixels");
         refused.extend((width > 1_200).then(|| format!("{scenario:?}: {width} pixels")));

@@ -7,6 +7,7 @@
 use std::cell::{Cell, RefCell};
 use std::fmt;
 
+use super::files::FileError;
 use super::{Mark, NodeId};
 
 /// The notes of one evaluation.
@@ -25,6 +26,8 @@ pub struct Notes {
     pub monitors: Vec<(usize, String)>,
     /// The remarks of steps, each with the number of its step's effects before it.
     pub(crate) remarks: Vec<(usize, Remark)>,
+    /// The remarks of each boot at the start of a run.
+    pub(crate) boots: Vec<(NodeId, Vec<(usize, Remark)>)>,
     /// The boots at the start of a run that a crash has interrupted.
     pub(crate) torn_boots: Vec<TornBoot>,
     /// Whether a judge has explained a violation by nothing but a list of calls.
@@ -32,12 +35,14 @@ pub struct Notes {
 }
 
 /// What a step says about the effects that follow.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum Remark {
     /// A sentence about a fault or its consequences.
     Sentence(String),
     /// A file operation, as a noun phrase.
     Operation(String),
+    /// The error of the last file operation. It has no place of its own.
+    Failure(FileError),
 }
 
 /// A crash after so many effects of a node's first boot, with the remarks of that boot.
@@ -51,7 +56,7 @@ pub(crate) struct TornBoot {
 }
 
 /// The place of a remark whose effects are never performed.
-const UNPLACED: usize = usize::MAX;
+pub(crate) const UNPLACED: usize = usize::MAX;
 
 thread_local! {
     static IS_RECORDING: Cell<bool> = const { Cell::new(false) };
@@ -129,12 +134,23 @@ pub(crate) fn place_remark(index: usize, effects: usize) {
     NOTES.with_borrow_mut(|notes| notes.remarks[index].0 = effects);
 }
 
-/// Takes the remarks so far, where one action has the steps of several nodes.
-pub(crate) fn take_remarks() -> Vec<(usize, Remark)> {
-    match is_recording() {
-        true => NOTES.with_borrow_mut(|notes| std::mem::take(&mut notes.remarks)),
-        false => Vec::new(),
+/// Notes that the last file operation has failed.
+#[cold]
+pub(crate) fn failed_operation(error: FileError) {
+    if is_recording() {
+        remark(Remark::Failure(error));
     }
+}
+
+/// Takes the remarks so far as those of a node's first boot: a start has the boots of all nodes.
+pub(crate) fn take_boot(node: NodeId) -> Vec<(usize, Remark)> {
+    if !is_recording() {
+        return Vec::new();
+    }
+    NOTES.with_borrow_mut(|notes| {
+        notes.boots.push((node, notes.remarks.clone()));
+        std::mem::take(&mut notes.remarks)
+    })
 }
 
 /// Notes a crash in a first boot.

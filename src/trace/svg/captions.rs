@@ -1,6 +1,7 @@
 //! The text beside each row of a diagram: the step's sentence, and notes on what else it did.
 
-use crate::trace::diagram::{Call, Diagram, Fate, Kind, Message};
+use crate::judge::report::markup::shortened;
+use crate::trace::diagram::{Call, Diagram, Fate, Kind, Message, TEXT_MAX};
 use crate::world::NodeNames;
 
 /// If a step loses more messages, its caption counts them. Their arrows have their texts.
@@ -41,6 +42,9 @@ pub(super) fn captions(diagram: &Diagram, names: &NodeNames) -> Vec<Vec<Phrase>>
             texts.filter(|text| *text != row.words).for_each(|text| note(n, "fault", text));
         }
         row.marks.iter().for_each(|mark| note(n, "soft", format!("mark: {mark}")));
+    }
+    for phrase in captions.iter_mut().flatten() {
+        phrase.text = shortened(&phrase.text, TEXT_MAX);
     }
     captions
 }

@@ -7,7 +7,9 @@ use crate::trace::diagram::{Call, Diagram, Fate, Kind, Message, Row};
 use crate::trace::listing::Listing;
 use crate::trace::{ReplayedRun, step};
 use crate::world::panics::catch;
-use crate::world::{self, Armed, Disk, Interval, Liveness, NodeNames, Wording, Words, World};
+use crate::world::{
+    self, Armed, Disk, FileRow, FileRowKind, Interval, Liveness, NodeNames, Wording, Words, World,
+};
 
 use super::values::Values;
 
@@ -43,6 +45,9 @@ pub(crate) fn data(heading: &Heading<'_>, replayed: &ReplayedRun, listing: &List
     // `json!` would copy these long lists.
     add_diagram(&mut data, diagram, &wording.names);
     data["steps"] = run.steps(&mut values);
+    for row in (0..diagram.rows.len()).filter(|row| !listing.files(*row).is_empty()) {
+        data["steps"][row]["files"] = listing.files(row).iter().map(file_row).collect();
+    }
     data["partitions"] = diagram.partitions.iter().map(|it| run.partition(it)).collect();
     data["properties"] = run.properties(listing.also_violated());
     data["values"] = json!(values.entries);
@@ -114,6 +119,16 @@ fn call(call: &Call, contradicts: bool) -> Value {
         "invoked": call.from, "ended": ended, "result": result,
     });
     with_optional(object, [("contradicts", json!(contradicts))])
+}
+
+fn file_row(row: &FileRow) -> Value {
+    let kind = match row.kind {
+        FileRowKind::Failed => "failed",
+        FileRowKind::Crash => "crash",
+        FileRowKind::NotReached => "not-reached",
+        _ => "done",
+    };
+    json!({ "text": row.text, "kind": kind })
 }
 
 fn kind_name(kind: Kind) -> &'static str {

@@ -67,6 +67,7 @@ class TvInspector {
     return tvHtml("div", "summary", [
       tvHtml("h2", "", [title]),
       tvSentence(run, step),
+      ...tvFileRows(run.trace.steps[step]),
       ...(lines.length > 3 ? [this.trees.disclosure("remarks", all, false, () => lines)] : lines),
       tvNoteList(notes),
     ]);

@@ -4,6 +4,30 @@
 
 /** A row lists at most this many links or messages. The panel of the step lists all. */
 const tvMostListed = 6;
+/** A row shows at most this many characters of a sentence or a note. The panel shows all. */
+const tvLongestSentence = 240;
+/** The same for a remark. */
+const tvLongestRemark = 120;
+
+/**
+ * Leaves out the middle of a long text. Its end often names a node or a fault.
+ * @param {string} text
+ * @param {number} most
+ */
+function tvWithoutMiddle(text, most) {
+  if (text.length <= most) return text;
+  const letters = [...text];
+  if (letters.length <= most) return text;
+  return `${letters.slice(0, most / 2).join("")} … ${letters.slice(3 - most / 2).join("")}`;
+}
+
+/**
+ * One line for each file operation of a step, and one for the crash between them.
+ * @param {Step} step
+ */
+function tvFileRows({ files = [] }) {
+  return files.map(({ text, kind }) => tvHtml("div", `file file-${kind}`, [text]));
+}
 
 /**
  * Says who is cut from whom.
@@ -93,19 +117,20 @@ function tvNoteList(notes) {
  * @param {TvRun} run
  * @param {StepIndex} index
  */
-function tvSentence(run, index) {
-  const { text, node, kind } = run.trace.steps[index];
+function tvSentence(run, index, most = Infinity) {
+  const { text: whole, node, kind } = run.trace.steps[index];
+  const text = tvWithoutMiddle(whole, most);
   const timers = node !== null && index > 0 ? run.nodeAfter(node, index - 1).timers : [];
   const subjects = [
     ...run.endedAt[index].filter((it) => it.sent < index).map((it) => it.text),
     ...run.invokedAt[index].map((call) => call.op),
     ...timers.map((timer) => timer.text),
   ];
-  const subject = subjects.find((it) => text.includes(` ${it}`)) ?? "";
+  const subject = subjects.find((it) => whole.includes(` ${it}`)) ?? "";
   const name = subject.split(/ ?[({[]/)[0];
   const sentence = tvHtml("div", `sentence kind-${kind}`);
-  const at = text.indexOf(` ${subject}`) + 1;
-  if (name) {
+  const at = whole.indexOf(` ${subject}`) + 1;
+  if (name && text.startsWith(name, at)) {
     sentence.append(text.slice(0, at), tvHtml("strong", "", [name]), text.slice(at + name.length));
   } else {
     sentence.append(text);
@@ -129,14 +154,16 @@ function tvRowLabel(view, { first, last, count }) {
   }
   const { kind, time } = run.trace.steps[first];
   const remarks = tvRemarks(run, first);
-  const sentence = tvSentence(run, first);
+  const sentence = tvSentence(run, first, tvLongestSentence);
   if (kind === "time") sentence.append(` (time ${time})`);
-  const listed = remarks.slice(0, 2);
+  const listed = remarks.slice(0, 2).map((remark) => tvWithoutMiddle(remark, tvLongestRemark));
   if (remarks.length > listed.length) {
     listed.push(`and ${tvCount(remarks.length - listed.length, "more remark")}`);
   }
   const lines = listed.map((remark) => tvHtml("div", "remark", [remark]));
-  return [sentence, ...lines, tvNoteList(tvNotes(run, first))];
+  const notes = tvNotes(run, first);
+  for (const note of notes) note.text = tvWithoutMiddle(note.text, tvLongestSentence);
+  return [sentence, ...tvFileRows(run.trace.steps[first]), ...lines, tvNoteList(notes)];
 }
 
 /**

@@ -96,8 +96,8 @@ class TvView {
   mentions(index, phrase) {
     if (this.searchTexts[index] === undefined) {
       const notes = tvNotes(this.run, index).map((note) => note.text);
-      const { text, remarks = [] } = this.run.trace.steps[index];
-      const texts = [text, ...remarks, ...notes];
+      const { text, remarks = [], files = [] } = this.run.trace.steps[index];
+      const texts = [text, ...remarks, ...files.map((it) => it.text), ...notes];
       this.searchTexts[index] = texts.join("\n").toLowerCase();
     }
     return this.searchTexts[index].includes(phrase);

@@ -54,9 +54,11 @@ interface Step {
   marks?: string[];
   /** What no state shows, such as `never saved: 1`. */
   remarks?: string[];
+  /** The file operations in their order, and the crash between them. The start has each boot's. */
+  files?: { text: string; kind: "done" | "failed" | "crash" | "not-reached" }[];
   /** The earlier steps on which this one depends directly. */
   causes: StepIndex[];
-  /** Whether the step is in the causal past of the violation. */
+  /** The run without all the steps for which this is false still violates the property. */
   matters: boolean;
   /** Whether the step produced a state, a call or a mark that decides the violation. */
   decisive?: true;

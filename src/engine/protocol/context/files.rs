@@ -5,7 +5,7 @@ use crate::protocol::files::{
     REPLACED_DISKS, RealFiles, RecordCodec, WriteOrder,
 };
 use crate::protocol::named_fault::SECOND_SERIES;
-use crate::protocol::notes::Remark;
+use crate::protocol::notes::{self, Remark};
 use crate::protocol::{NamedFault, Protocol, Value};
 
 use super::Context;
@@ -117,6 +117,7 @@ fn perform<R: Value, P: Protocol<Disk = Files<R>>>(
     }
     ctx.remark(|| Remark::Operation(operation.to_string()));
     change(ctx, |files, hardware| files.perform(operation, hardware))
+        .inspect_err(|error| notes::failed_operation(*error))
 }
 
 /// Changes the simulated files, and saves them if they differ.

@@ -39,7 +39,7 @@ struct Remains {
 
 impl FirstBoot {
     pub fn new(node: NodeId, effects: Vec<StepEffect>, has_choices: bool) -> FirstBoot {
-        FirstBoot { node, effects, crash: None, has_choices, remarks: notes::take_remarks() }
+        FirstBoot { node, effects, crash: None, has_choices, remarks: notes::take_boot(node) }
     }
 }
 

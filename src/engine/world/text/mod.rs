@@ -1,10 +1,12 @@
 //! States and steps as text.
 
 mod debug;
+mod file_operations;
 mod node_names;
 mod stored;
 pub mod value;
 mod wording;
 
+pub use file_operations::{FileRow, FileRowKind};
 pub use node_names::{NodeNames, identifiers};
 pub use wording::Wording;

@@ -161,7 +161,7 @@ impl<'a> Wording<'a> {
         };
         let operations = performed(action, &notes).filter_map(|remark| match remark {
             Remark::Operation(operation) => Some(operation.clone()),
-            Remark::Sentence(_) => None,
+            Remark::Sentence(_) | Remark::Failure(_) => None,
         });
         ShownStep { sentence, marks: marks.collect(), operations: operations.collect() }
     }
@@ -179,7 +179,7 @@ impl<'a> Wording<'a> {
         sentence += &chosen(&action.choices, &notes.choices);
         let explanations = Vec::from_iter(performed(action, notes).filter_map(|it| match it {
             Remark::Sentence(sentence) => Some(sentence),
-            Remark::Operation(_) => None,
+            Remark::Operation(_) | Remark::Failure(_) => None,
         }));
         if explanations.is_empty() {
             for point in &action.faults {
