@@ -15,7 +15,7 @@ fn printed(args: &[&str]) -> String {
     String::from_utf8(output.stdout).expect("it is text")
 }
 
-/// The tests of the recorded verdicts show that no shortest run has a grey step.
+/// The tests of the recorded verdicts do the same for the shortest runs.
 #[test]
 fn a_violation_stays_without_the_grey_steps() {
     let mut with_grey = 0;

@@ -6,7 +6,7 @@ use seedbed::protocol::{Context, Input};
 use seedbed::trace::diagram::{Diagram, Fate, diagram};
 use seedbed::trace::explanation::deciding_nodes;
 use seedbed::trace::point_of_no_return::{STATES_MAX, drawn as explained, point_of_no_return};
-use seedbed::trace::{Replayed, replay, svg};
+use seedbed::trace::{Replayed, replay, svg, text};
 use seedbed::world::verify::{PropertyChecker, Violation};
 use seedbed::world::{Faults, Instance, Params};
 
@@ -112,6 +112,18 @@ fn the_drawing_wraps_long_texts_and_escapes_them() {
     assert!(lines.iter().all(|line| line.len() <= 110), "{lines:#?}");
     for word in ["step", "mark", "reason"] {
         assert!(lines.join(" ").contains(&long(word)), "{lines:#?}");
+    }
+}
+
+#[test]
+fn the_drawings_shorten_a_text_that_would_fill_them() {
+    let mut diagram = drawn(&["start", BAD[0], BAD[1]]);
+    diagram.rows[1].words = "entry ".repeat(10_000);
+    for picture in [svg::draw(&diagram, svg::Scale::Step), text::draw(&diagram)] {
+        // A tooltip has the whole text.
+        let shown = picture.split('<').filter(|element| !element.starts_with("title>"));
+        assert!(shown.flat_map(|element| element.matches("entry")).count() < 200);
+        assert!(picture.contains('…'));
     }
 }
 

@@ -7,7 +7,8 @@ use seedbed::report::known_bugs::correct_version;
 use seedbed::report::regressions::replay_file;
 use seedbed::scenario::AnyScenario;
 use seedbed::testing::script::scenario_files;
-use seedbed::trace::{TraceFile, VERSION, svg};
+use seedbed::trace::diagram::Diagram;
+use seedbed::trace::{TraceFile, VERSION, replay, svg};
 use seedbed::world::World;
 use seedbed::world::verify::Violation;
 
@@ -55,9 +56,23 @@ fn parse(scenario: &AnyScenario, text: &str) -> Option<Found> {
     Some(Found::Violates { property, steps, cycle })
 }
 
+/// A shortest run needs all its steps. In a prompt world, though, the search takes a request and
+/// its response as one step, so the run may do without a response.
+fn wrongly_grey(scenario: &AnyScenario, file: &TraceFile, diagram: &Diagram) -> Option<String> {
+    let grey = Vec::from_iter(diagram.rows.iter().filter(|row| !row.matters).map(|row| row.step));
+    let first = grey.first()?;
+    let mut steps = file.trace.clone();
+    for step in grey.iter().rev() {
+        steps.remove(*step);
+    }
+    let found = replay(&scenario.instance(&file.params), &steps).ok().and_then(|it| it.violation);
+    let stays = found.map(|it| it.property) == file.violation.clone().map(|it| it.property);
+    (!file.params.prompt || !stays).then(|| format!("{scenario:?}: step {first} is grey"))
+}
+
 /// Each variant's shortest run violates its property, and none of the correct version. Its listing
-/// is in the protocol's words, its picture fits on a screen and has no grey step, and `reports`
-/// has the page of one.
+/// is in the protocol's words, its picture fits on a screen and has no wrongly grey step, and
+/// `reports` has the page of one.
 pub fn shortest_runs_break_no_correct_version(all: &[Recorded]) {
     let (catalogue, folder) = (scenarios(), temporary());
     let mut refused = Vec::new();
@@ -91,8 +106,7 @@ pub fn shortest_runs_break_no_correct_version(all: &[Recorded]) {
         let error = replay_file(&catalogue, &path).err();
         refused.extend(error.map(|error| format!("{scenario:?}: {}", error.reason)));
         let diagram = run.diagram().expect("its states are kept");
-        let grey = diagram.rows.iter().find(|row| !row.matters);
-        refused.extend(grey.map(|row| format!("{scenario:?}: step {} is grey", row.step)));
+        refused.extend(wrongly_grey(scenario, &file, diagram));
         let picture = svg::draw(diagram, svg::Scale::Step);
         let width = picture.split("width='").nth(1).and_then(|rest| rest.split('\'').next());
         let width: usize = width.expect("it has a width").parse().expect("in pixels");

@@ -7,7 +7,6 @@
 use std::cell::{Cell, RefCell};
 use std::fmt;
 
-use super::files::FileError;
 use super::{Mark, NodeId};
 
 /// The notes of one evaluation.
@@ -42,7 +41,7 @@ pub(crate) enum Remark {
     /// A file operation, as a noun phrase.
     Operation(String),
     /// The error of the last file operation. It has no place of its own.
-    Failure(FileError),
+    Failure(String),
 }
 
 /// A crash after so many effects of a node's first boot, with the remarks of that boot.
@@ -136,9 +135,9 @@ pub(crate) fn place_remark(index: usize, effects: usize) {
 
 /// Notes that the last file operation has failed.
 #[cold]
-pub(crate) fn failed_operation(error: FileError) {
+pub(crate) fn failed_operation(error: &dyn fmt::Display) {
     if is_recording() {
-        remark(Remark::Failure(error));
+        remark(Remark::Failure(error.to_string()));
     }
 }
 

@@ -117,7 +117,7 @@ fn perform<R: Value, P: Protocol<Disk = Files<R>>>(
     }
     ctx.remark(|| Remark::Operation(operation.to_string()));
     change(ctx, |files, hardware| files.perform(operation, hardware))
-        .inspect_err(|error| notes::failed_operation(*error))
+        .inspect_err(|error| notes::failed_operation(error))
 }
 
 /// Changes the simulated files, and saves them if they differ.
