@@ -120,8 +120,6 @@ fn no_code_tests_the_text_of_a_reason() {
         let file = path.strip_prefix(crate::root()).expect("sources are in the repository");
         let is_exempt =
             file.iter().any(|part| ["released", "tests", "tests.rs"].iter().any(|it| part == *it));
-        // A user's property gives nothing but a text. A diagram highlights the nodes that it names.
-        let is_exempt = is_exempt || file.ends_with("trace/causes.rs");
         let found = inspections(&text);
         assert!(is_exempt || found.is_empty(), "{} has {found:?}", file.display());
     }
