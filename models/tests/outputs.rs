@@ -96,8 +96,8 @@ fn a_judge_shortens_long_values_and_tells_them_apart() {
 #[test]
 fn a_pass_names_the_faults_that_only_seeds_have() {
     let text = |line| String::from_utf8(run(temporary().path(), line).stdout).unwrap();
-    let note = "  only `simulate` injects losses, duplicates, partitions, crashes, torn steps, lost \
-                saves, pauses, cancelled calls";
+    let note = "  only `simulate` injects losses, duplicates, partitions, crashes, torn steps, \
+                lost saves, pauses, cancelled calls";
     let (plain, with_crash) = ("check abd/all-faults", "check abd/all-faults --set crashes=1");
     assert!(text(plain).contains(note), "{}", text(plain));
     assert!(text(with_crash).contains(&note.replace(" crashes,", "")), "{}", text(with_crash));

@@ -1,5 +1,5 @@
-//! Shortens the long values in a judge's report. A history may have values of any size, and a report
-//! repeats each of them several times.
+//! Shortens the long values in a judge's report. A history may have values of any size, and a
+//! report repeats each of them several times.
 
 use serde_json::Value;
 

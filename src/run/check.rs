@@ -159,11 +159,7 @@ impl AnyScenario {
         };
         let notes = match verdict {
             CheckOutcome::Violated(_) => Vec::from_iter(clocks_in_vain_in_runs(instance)),
-            CheckOutcome::Holds => {
-                let mut notes = limits_of_pass(instance, &found);
-                notes.extend(self.faults_of_seeds_only(instance));
-                notes
-            }
+            CheckOutcome::Holds => limits_of_pass(self, instance, &found),
             _ => Vec::new(),
         };
         let skips_final_calls = verdict == CheckOutcome::Holds
@@ -243,7 +239,11 @@ impl AnyScenario {
 }
 
 /// The notes on what a pass does not cover.
-fn limits_of_pass(instance: &Instance, found: &SearchResult) -> Vec<String> {
+fn limits_of_pass(
+    scenario: &AnyScenario,
+    instance: &Instance,
+    found: &SearchResult,
+) -> Vec<String> {
     let final_calls = found.evidence.final_calls.map(|skip| format!("in some runs {skip}"));
     [final_calls, beyond_horizon(instance), idle_partitions(instance)]
         .into_iter()
@@ -251,6 +251,7 @@ fn limits_of_pass(instance: &Instance, found: &SearchResult) -> Vec<String> {
         .chain(missing_faults(instance, &found.marks))
         .chain(disabled(instance))
         .chain(one_schedule(instance).filter(|_| !found.always_quiescent))
+        .chain(scenario.faults_of_seeds_only(instance))
         .collect()
 }
 
