@@ -56,7 +56,7 @@ impl<'a> Host<'a> {
     pub fn new(program: &'a Program, mode: Mode, nodes: usize) -> io::Result<Host<'a>> {
         let (writer, written) = sync_channel(UNREAD_MAX);
         let slots = (0..nodes).map(|_| Slot::default()).collect();
-        let folders = TempDir::with_prefix("seedbed-")?;
+        let folders = crate::scratch::folder()?;
         Ok(Host { written, slots, folders, writer, program, mode, began: Instant::now() })
     }
 

@@ -35,6 +35,7 @@ mod plan;
 mod program;
 mod random;
 mod run;
+mod scratch;
 mod services;
 mod settings;
 mod shrink;

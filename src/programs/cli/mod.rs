@@ -3,6 +3,7 @@
 mod campaign;
 mod options;
 mod output;
+mod signals;
 mod test;
 mod traces;
 

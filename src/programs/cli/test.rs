@@ -10,6 +10,7 @@ use serde_json::json;
 use super::campaign::{Campaign, Skipped};
 use super::options::TestOptions;
 use super::output::{self, Files};
+use super::signals;
 use crate::cluster::Test;
 use crate::host::Mode;
 use crate::listing::{self, Selection};
@@ -26,7 +27,7 @@ pub fn test(options: &TestOptions) -> Result<u8, String> {
     output::may_save(options.save.as_ref(), options.html.as_ref())?;
     let program = Program::find(options.command(), options.memory)?;
     let test = Test { program: &program, settings: &options.settings, mode: mode(options)? };
-    process::watch_for_interrupts();
+    signals::watch();
     let campaign = Campaign::run(test, options)?;
     let notes = notes(test, &campaign);
     let mut report = Report { test, options, campaign, notes, shrinking: None, files: None };

@@ -12,6 +12,7 @@ use serde_json::json;
 
 use super::options::Permission;
 use super::output::{self, Files, NO_VERDICT};
+use super::signals;
 use crate::cluster::Test;
 use crate::host::Mode;
 use crate::listing::{self, Selection};
@@ -50,7 +51,7 @@ pub fn run(command: &str, options: &ArgMatches) -> Option<Result<u8, String>> {
         let option = name.replace('_', "-");
         return Some(Err(format!("`--{option}` does not apply to the trace of a program")));
     }
-    process::watch_for_interrupts();
+    signals::watch();
     Some(trace.and_then(|trace| match command {
         "replay" => replay(trace, options),
         "shrink" => shrink(&trace, path, options),
