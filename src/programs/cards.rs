@@ -7,6 +7,7 @@ use crate::listing;
 use crate::message::{Address, excerpt};
 use crate::run::{Event, Run, Step};
 use crate::services::Services;
+use crate::trace::Trace;
 
 /// A name and its text.
 type Field = [String; 2];
@@ -14,10 +15,11 @@ type Field = [String; 2];
 /// The most characters of either.
 const LENGTH_MAX: usize = 1_000;
 
-/// For each step, the fields that it sets at its node or service.
-pub fn fields(run: &Run, seed: u64) -> Vec<Vec<Field>> {
+/// For each step, the fields that it sets at its node or service. `logged` has the lines of
+/// standard error that each step shows.
+pub fn fields(Trace { run, plan, settings, .. }: &Trace, logged: &[Vec<&str>]) -> Vec<Vec<Field>> {
     // A trace has no states. But those of the services follow from the seed and their requests.
-    let mut services = Services::new(seed);
+    let mut services = Services::new(plan.seed, settings.rules);
     let mut shown = BTreeMap::new();
     let mut all = Vec::new();
     for (index, step) in run.steps.iter().enumerate() {
@@ -29,7 +31,7 @@ pub fn fields(run: &Run, seed: u64) -> Vec<Vec<Field>> {
                 };
                 Vec::from_iter(services.entry(service, run.message(id)).filter(is_new))
             }
-            (Some(Address::Node(_)), _) => of_node(run, index, step),
+            (Some(Address::Node(_)), _) => of_node(run, index, step, &logged[index]),
             _ => Vec::new(),
         };
         let short = |field: Field| field.map(|text| excerpt(&text, LENGTH_MAX));
@@ -38,7 +40,7 @@ pub fn fields(run: &Run, seed: u64) -> Vec<Vec<Field>> {
     all
 }
 
-fn of_node(run: &Run, index: usize, step: &Step) -> Vec<Field> {
+fn of_node(run: &Run, index: usize, step: &Step, logged: &[&str]) -> Vec<Field> {
     let received = match step.event {
         Event::Deliver(id) => {
             let message = run.message(id);
@@ -56,7 +58,7 @@ fn of_node(run: &Run, index: usize, step: &Step) -> Vec<Field> {
         ("last received", received),
         ("last sent", last_sent(false)),
         ("last response", last_sent(true)),
-        ("last stderr", step.stderr.lines().next_back().map(str::to_owned)),
+        ("last stderr", logged.last().map(|line| (*line).to_owned())),
     ];
     fields.into_iter().filter_map(|(name, text)| Some([name.to_owned(), text?])).collect()
 }

@@ -4,6 +4,7 @@
 //! faults come and go. When the last call has ended, the nodes get some time to recover, and the
 //! clients make their final reads. At last, the nodes that have fallen silent are probed.
 
+mod chains;
 mod clients;
 mod nodes;
 mod output;
@@ -23,6 +24,7 @@ use crate::settings::Settings;
 use crate::time::{MILLISECOND, SECOND, Time};
 use crate::workload::consumer::Offsets;
 
+use chains::Chains;
 use clients::Client;
 use nodes::Node;
 
@@ -143,6 +145,7 @@ struct Cluster<'a> {
     queue: BTreeMap<Due, Pending>,
     scheduled: u64,
     in_flight: usize,
+    chains: Chains,
     /// The highest offset that a `send` has returned in each log.
     log_ends: Offsets,
     steps_taken: BTreeMap<Address, usize>,
@@ -161,7 +164,7 @@ impl Test<'_> {
             plan,
             host: host.map_err(|error| format!("the nodes' folders can't be created: {error}"))?,
             network: Network::new(self.settings, plan),
-            services: Services::new(plan.seed),
+            services: Services::new(plan.seed, self.settings.rules),
             nodes: (0..plan.nodes).map(|_| Node::default()).collect(),
             clients: plan.homes.iter().map(|_| Client::default()).collect(),
             faults: Vec::new(),
@@ -170,6 +173,7 @@ impl Test<'_> {
             queue: BTreeMap::new(),
             scheduled: 0,
             in_flight: 0,
+            chains: Chains::default(),
             log_ends: Offsets::new(),
             steps_taken: BTreeMap::new(),
             recorded_bytes: 0,

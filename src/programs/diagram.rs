@@ -1,6 +1,7 @@
 //! A trace as the space-time diagram from which pages and pictures are made.
 //!
-//! Row 0 is the start, so the step with the index `i` has the row `i + 1`. A tick is a millisecond.
+//! Row 0 is the start, so the step with the index `i` has the row `i + 1`. A diagram's own column
+//! of times has ticks, so it is left out, and each row's words end with its time in seconds.
 //!
 //! No step is grey: only a run of the program could show that the violation stays without it.
 //! Shrinking makes such runs, and removes those steps from the trace.
@@ -17,9 +18,9 @@ use crate::nemesis::Fault;
 use crate::program::quoted;
 use crate::run::{Event, MessageId, Run, Step};
 use crate::settings::name_of;
-use crate::time::MILLISECOND;
+use crate::time::{self, MILLISECOND};
 use crate::trace::Trace;
-use crate::{cards, headline, listing};
+use crate::{cards, folding, headline, listing};
 
 /// The lane of each node, and of each service that is used.
 struct Lanes(Vec<Address>);
@@ -45,7 +46,8 @@ pub fn of(trace: &Trace) -> ExternalRun {
     let lanes = Lanes::of(trace);
     let mut drawn = ExternalRun::default();
     drawn.title = name_of(&trace.settings.workload);
-    drawn.about = format!("A run of {}. Times are milliseconds.", quoted(&trace.command));
+    let logged = Vec::from_iter((0..run.steps.len()).map(|index| folding::own_lines(run, index)));
+    drawn.about = about(trace, &logged);
     drawn.settings = trace.settings.to_string();
     drawn.origin.clone_from(&trace.from);
     let name = |lane: &Address| {
@@ -53,13 +55,12 @@ pub fn of(trace: &Trace) -> ExternalRun {
     };
     drawn.names = lanes.0.iter().map(name).collect();
     drawn.remarks.push(Vec::new());
-    drawn.remarks.extend(run.steps.iter().map(listing::stderr));
+    drawn.remarks.extend(logged.iter().map(|lines| listing::stderr(lines)));
     drawn.fields.push(Vec::new());
-    drawn.fields.extend(cards::fields(run, plan.seed));
+    drawn.fields.extend(cards::fields(trace, &logged));
     let diagram = &mut drawn.diagram;
     diagram.clients = run.calls.iter().map(|call| call.client + 1).max().unwrap_or(0);
     diagram.nodes = lanes.0.len();
-    diagram.timed = true;
     diagram.rows.push(start());
     diagram.rows.extend((1..).zip(&run.steps).map(|(number, step)| row(run, &lanes, number, step)));
     diagram.messages = messages(run, &lanes);
@@ -82,6 +83,15 @@ pub fn of(trace: &Trace) -> ExternalRun {
     }
     add_faults(&mut drawn, trace);
     drawn
+}
+
+fn about(Trace { command, run, .. }: &Trace, logged: &[Vec<&str>]) -> String {
+    let about = format!("A run of {}.", quoted(command));
+    let steps = run.steps.iter().zip(logged);
+    match steps.map(|(step, shown)| step.stderr.lines().count() - shown.len()).sum() {
+        0 => about,
+        lines => format!("{about} Folded: {}, which replay --full lists.", listing::folded(lines)),
+    }
 }
 
 fn start() -> Row {
@@ -111,9 +121,9 @@ fn row(run: &Run, lanes: &Lanes, number: usize, step: &Step) -> Row {
         Event::FaultBegins(fault) => (Kind::Fault, fault.node()),
         Event::FaultEnds(fault) => (Kind::Recovery, fault.node()),
     };
-    let words = shown(listing::sentence(run, step));
-    let label =
-        if matches!(kind, Kind::Call | Kind::Arrival) { String::new() } else { words.clone() };
+    let sentence = shown(listing::sentence(run, step));
+    let words = format!("{sentence} ({})", time::shown(step.time));
+    let label = if matches!(kind, Kind::Call | Kind::Arrival) { String::new() } else { sentence };
     Row { step: number, time: step.time / MILLISECOND, words, label, node, kind, ..start() }
 }
 

@@ -10,20 +10,23 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `time`, `random` | microseconds, and random streams |
-//! | `message`, `services` | Maelstrom's protocol, and its services |
+//! | `time`, `random`, `scratch` | microseconds, random streams, and temporary folders |
+//! | `message` | Maelstrom's protocol |
 //! | `topology`, `settings` | the options of a test |
+//! | `services` | Maelstrom's services |
 //! | `workload`, `nemesis`, `plan` | what a seed draws |
 //! | `program`, `host` | the command, and its processes in virtual or real time |
 //! | `run`, `network`, `cluster` | the record of a run, and the event loop that makes it |
-//! | `history`, `skip`, `verdict`, `statistics` | what a run shows |
-//! | `trace`, `shrink`, `listing`, `headline`, `cards`, `diagram` | counterexamples |
+//! | `history`, `skip`, `findings`, `verdict`, `statistics` | what a run shows |
+//! | `trace`, `shrink`, `folding`, `listing`, `headline`, `cards`, `diagram` | counterexamples |
 //! | `cli` | the commands |
 
 mod cards;
 mod cli;
 mod cluster;
 mod diagram;
+mod findings;
+mod folding;
 mod headline;
 mod history;
 mod host;

@@ -9,8 +9,8 @@ use serde_json::value::RawValue;
 use crate::message::{Address, Names, excerpt};
 use crate::nemesis::Fault;
 use crate::run::{Call, Event, MessageId, Run, Step, Violation};
-use crate::time;
 use crate::workload::response::Outcome;
+use crate::{folding, time};
 
 /// Unless a listing is full, it has at most this many of the last steps, lines of each kind in a
 /// step, and characters in a line.
@@ -45,9 +45,10 @@ pub fn result(run: &Run, call: &Call) -> String {
 
 /// A call with its result, as a violation lists it.
 pub fn call(run: &Run, call: &Call) -> String {
-    let steps = match (call.invoked + 1, call.last_step() + 1) {
-        (first, last) if first == last => format!("step {first}"),
-        (first, last) => format!("step {first} to {last}"),
+    let step = |index: usize| format!("{} ({})", index + 1, time::shown(run.steps[index].time));
+    let steps = match (call.invoked, call.last_step()) {
+        (first, last) if first == last => format!("step {}", step(first)),
+        (first, last) => format!("step {} to {}", step(first), step(last)),
     };
     format!("{} in {steps}: {} -> {}", call.name(), request(call), result(run, call))
 }
@@ -77,8 +78,8 @@ fn fault(fault: Fault, begins: bool, names: &Names) -> String {
         (Fault::Crash { .. }, true) => format!("{node} crashes"),
         (Fault::Crash { .. }, false) => format!("{node} restarts"),
         (Fault::ClockOffset { milliseconds, .. }, _) => {
-            let jump = i64::from(milliseconds) * if begins { 1 } else { -1 };
-            format!("{node}'s clock jumps by {jump:+} ms")
+            let jump = f64::from(milliseconds) / if begins { 1e3 } else { -1e3 };
+            format!("{node}'s clock jumps by {jump:+.3} s")
         }
     }
 }
@@ -119,8 +120,13 @@ pub fn sent(run: &Run, step: usize) -> Vec<String> {
     lines.collect()
 }
 
-pub fn stderr(step: &Step) -> Vec<String> {
-    step.stderr.lines().map(|line| format!("stderr: {line}")).collect()
+pub fn stderr(lines: &[&str]) -> Vec<String> {
+    lines.iter().map(|line| format!("stderr: {line}")).collect()
+}
+
+/// What stands for the folded lines of standard error.
+pub fn folded(lines: usize) -> String {
+    format!("{} of routine logging", counted(lines, "line"))
 }
 
 /// The steps to list. Their numbers begin at 1.
@@ -133,7 +139,7 @@ pub struct Selection {
 }
 
 /// Lists the selected steps. Of too many, it has the last ones, every fault, and the calls that the
-/// violation cites.
+/// violation cites. Unless it is full, routine logging is folded.
 pub fn steps(run: &Run, violation: Option<&Violation>, selection: &Selection) -> Vec<String> {
     let limit = |most: usize| if selection.full { usize::MAX } else { most };
     let numbers = selection.from.unwrap_or(1)..=selection.to.unwrap_or(usize::MAX);
@@ -145,7 +151,7 @@ pub fn steps(run: &Run, violation: Option<&Violation>, selection: &Selection) ->
         if selection.from.is_some() { 0 } else { selected.len().saturating_sub(limit(STEPS_MAX)) };
     let calls = violation.iter().flat_map(|it| &it.calls).map(|call| &run.calls[*call]);
     let cited = BTreeSet::from_iter(calls.flat_map(|call| [call.invoked, call.last_step()]));
-    let (mut lines, mut omitted) = (Vec::new(), 0);
+    let (mut lines, mut omitted, mut routine) = (Vec::new(), 0, 0);
     for (place, &(index, step)) in selected.iter().enumerate() {
         let is_fault = matches!(step.event, Event::FaultBegins(_) | Event::FaultEnds(_));
         if place < earlier && !is_fault && !cited.contains(&index) {
@@ -159,13 +165,21 @@ pub fn steps(run: &Run, violation: Option<&Violation>, selection: &Selection) ->
         let seconds = time::in_seconds(step.time);
         lines.push(format!("{:>4} {seconds:>8.3} s  {}", index + 1, sentence(run, step)));
         let most = limit(if index + 1 == run.steps.len() { LINES_OF_LAST_STEP } else { LINES_MAX });
-        for mut details in [sent(run, index), stderr(step)] {
+        let logged = match selection.full {
+            true => step.stderr.lines().collect(),
+            false => folding::own_lines(run, index),
+        };
+        routine += step.stderr.lines().count() - logged.len();
+        for mut details in [sent(run, index), stderr(&logged)] {
             if details.len() > most {
                 let rest = details.split_off(most - 1);
                 details.push(format!("… {}", counted(rest.len(), "more line")));
             }
             lines.extend(details.iter().map(|detail| format!("{:19}{detail}", "")));
         }
+    }
+    if routine > 0 {
+        lines.push(format!("      … {}, which `--full` lists", folded(routine)));
     }
     lines.iter().map(|line| excerpt(line, limit(COLUMNS_MAX))).collect()
 }
@@ -180,7 +194,7 @@ pub fn difference(first: &Run, second: &Run) -> Option<Vec<String>> {
             lines.push(format!("at {} s, {}", time::in_seconds(step.time), sentence(run, step)));
             let sent = step.sent.iter();
             lines.extend(sent.map(|sent| format!("to {}: {}", run.names.of(sent.dest), sent.body)));
-            lines.extend(stderr(step));
+            lines.extend(stderr(&Vec::from_iter(step.stderr.lines())));
         }
         lines
     });

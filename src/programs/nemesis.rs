@@ -2,6 +2,8 @@
 //!
 //! Each kind of fault alternates between being absent and present, independently of the other
 //! kinds. The first of each kind begins in the first half of the run, so no seed is without it.
+//!
+//! A crash or a pause of several nodes is one fault for each, so shrinking drops them one by one.
 
 use clap::ValueEnum;
 use seedbed::protocol::NodeId;
@@ -10,15 +12,19 @@ use seedbed_support::sorting::CompactSort;
 use serde::{Deserialize, Serialize};
 
 use crate::random::Random;
-use crate::settings::{Nemesis, Settings, name_of};
+use crate::settings::{Nemesis, PartitionShape, Settings, Target, name_of};
 use crate::time::{self, Time};
 
 const SKEW_MAX_MILLISECONDS: u64 = 1_000;
 const JUMP_MAX_MILLISECONDS: u64 = 10_000;
 
 /// The kinds of partition that Maelstrom makes.
-const USUAL_PARTITIONS: &[PartitionKind] =
-    &[PartitionKind::Isolate, PartitionKind::Split, PartitionKind::Ring];
+const USUAL_PARTITIONS: &[PartitionShape] = &[
+    PartitionShape::Isolate,
+    PartitionShape::Split,
+    PartitionShape::Ring,
+    PartitionShape::MinorityThird,
+];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -97,8 +103,9 @@ pub fn faults(settings: &Settings, seed: u64, duration: Time) -> Vec<PlannedFaul
         let mut begin = random.below(interval.min(duration / 2));
         while begin < duration {
             let end = duration.min(begin + 1 + random.below(2 * interval));
-            let fault = draw(kind, settings, random);
-            faults.extend(fault.map(|fault| PlannedFault { begin, end: Some(end), fault }));
+            for fault in draw(kind, settings, random) {
+                faults.push(PlannedFault { begin, end: Some(end), fault });
+            }
             begin = end + 1 + random.below(2 * interval);
         }
     }
@@ -106,18 +113,41 @@ pub fn faults(settings: &Settings, seed: u64, duration: Time) -> Vec<PlannedFaul
     faults
 }
 
-fn draw(kind: Nemesis, settings: &Settings, random: &mut Random) -> Option<Fault> {
+/// The faults of one occurrence of a kind.
+fn draw(kind: Nemesis, settings: &Settings, random: &mut Random) -> Vec<Fault> {
     let node = random.index(settings.node_count);
-    Some(match kind {
-        Nemesis::Partition => Fault::Partition(partition(settings, random)?),
-        Nemesis::Loss => Fault::Loss,
-        Nemesis::Duplication => Fault::Duplication,
-        Nemesis::Pause => Fault::Pause { node },
-        Nemesis::Crash => Fault::Crash { node },
+    let mut at_targets = |fault: fn(usize) -> Fault| {
+        let hit = targets(settings, random);
+        (0..settings.node_count).filter(|node| hit >> node & 1 == 1).map(fault).collect()
+    };
+    match kind {
+        Nemesis::Partition => Vec::from_iter(partition(settings, random).map(Fault::Partition)),
+        Nemesis::Loss => vec![Fault::Loss],
+        Nemesis::Duplication => vec![Fault::Duplication],
+        Nemesis::Pause => at_targets(|node| Fault::Pause { node }),
+        Nemesis::Crash => at_targets(|node| Fault::Crash { node }),
         Nemesis::ClockSkew | Nemesis::ClockJump => {
-            clock_offset(node, JUMP_MAX_MILLISECONDS, random)
+            vec![clock_offset(node, JUMP_MAX_MILLISECONDS, random)]
         }
-    })
+    }
+}
+
+/// The nodes that a crash or a pause hits, as a bit set.
+fn targets(settings: &Settings, random: &mut Random) -> u64 {
+    let asked = &settings.nemesis_targets[..];
+    let targets = if asked.is_empty() { Target::value_variants() } else { asked };
+    let sizes = targets.iter().map(|target| target.size(settings.node_count));
+    let sizes = Vec::from_iter(sizes.filter(|size| *size > 0));
+    subset(sizes[random.index(sizes.len())], settings.node_count, random)
+}
+
+/// So many of the nodes, as a bit set.
+fn subset(size: usize, nodes: usize, random: &mut Random) -> u64 {
+    let mut chosen = 0_u64;
+    while (chosen.count_ones() as usize) < size {
+        chosen |= 1 << random.index(nodes);
+    }
+    chosen
 }
 
 fn clock_offset(node: usize, most: u64, random: &mut Random) -> Fault {
@@ -136,20 +166,23 @@ pub fn needs_more_nodes(settings: &Settings, kind: Nemesis) -> bool {
 
 /// A partition, unless there are too few nodes for any.
 fn partition(settings: &Settings, random: &mut Random) -> Option<Partition> {
-    let nodes = settings.node_count;
     let asked = &settings.partition_kinds[..];
-    let kinds = if asked.is_empty() { USUAL_PARTITIONS } else { asked };
-    let mut one_of_kind = |kind: &PartitionKind| {
-        if *kind == PartitionKind::Split {
-            let mut side = 0_u64;
-            while (side.count_ones() as usize) < nodes / 2 {
-                side |= 1 << random.index(nodes);
-            }
-            return (side != 0).then_some(Partition::Split(side));
-        }
-        let all = Partition::all(&[*kind], nodes as u8);
-        all.get(random.index(all.len())).copied()
-    };
-    let candidates = Vec::from_iter(kinds.iter().filter_map(&mut one_of_kind));
+    let shapes = if asked.is_empty() { USUAL_PARTITIONS } else { asked };
+    let candidates = shapes.iter().filter_map(|shape| shaped(*shape, settings.node_count, random));
+    let candidates = Vec::from_iter(candidates);
     candidates.get(random.index(candidates.len())).copied()
+}
+
+fn shaped(shape: PartitionShape, nodes: usize, random: &mut Random) -> Option<Partition> {
+    let mut split = |size| (size > 0).then(|| Partition::Split(subset(size, nodes, random)));
+    let kind = match shape {
+        PartitionShape::Split => return split(nodes / 2),
+        PartitionShape::MinorityThird => return split(Target::MinorityThird.size(nodes)),
+        PartitionShape::Isolate => PartitionKind::Isolate,
+        PartitionShape::Ring => PartitionKind::Ring,
+        PartitionShape::Bridge => PartitionKind::Bridge,
+        PartitionShape::OneWay => PartitionKind::OneWay,
+    };
+    let all = Partition::all(&[kind], nodes as u8);
+    all.get(random.index(all.len())).copied()
 }

@@ -8,6 +8,7 @@ use crate::message::{
     Address, Fields, KEY_DOES_NOT_EXIST, Message, NOT_SUPPORTED, PRECONDITION_FAILED, Service,
 };
 use crate::random::Random;
+use crate::settings::Rules;
 
 /// A read of `seq-kv` misses at most this many writes.
 const STALENESS_MAX: usize = 31;
@@ -30,6 +31,10 @@ fn error(code: i64, text: &str) -> Effect {
     Effect { response, written: None }
 }
 
+fn missing_key() -> Effect {
+    error(KEY_DOES_NOT_EXIST, "key does not exist")
+}
+
 fn apply(request: &Fields<'_>, current: Option<&String>) -> Effect {
     let kind = request.kind();
     let holds = |field| current.is_some_and(|old| canonical(old) == canonical(request.text(field)));
@@ -48,7 +53,7 @@ fn apply(request: &Fields<'_>, current: Option<&String>) -> Effect {
             error(PRECONDITION_FAILED, &text)
         }
         ("cas", None) if request.get("create_if_not_exists") == Some(true) => write("to"),
-        ("read" | "cas", None) => error(KEY_DOES_NOT_EXIST, "key does not exist"),
+        ("read" | "cas", None) => missing_key(),
         _ => error(NOT_SUPPORTED, "the requests are read, write and cas"),
     }
 }
@@ -96,13 +101,17 @@ struct Timestamped {
 struct LastWriteWins(BTreeMap<String, [Option<Timestamped>; 2]>);
 
 impl LastWriteWins {
-    fn serve(&mut self, request: &Fields<'_>, random: &mut Random) -> String {
+    fn serve(&mut self, request: &Fields<'_>, rules: Rules, random: &mut Random) -> String {
         let replicas = self.0.entry(canonical(request.text("key"))).or_default();
         if random.one_in(4) {
             let latest = replicas.iter().flatten().max().cloned();
             replicas.fill(latest);
         }
         let replica = &mut replicas[random.index(2)];
+        // Maelstrom's `lww-kv` ignores `create_if_not_exists`.
+        if replica.is_none() && request.kind() == "cas" && rules == Rules::Current {
+            return missing_key().response;
+        }
         let effect = apply(request, replica.as_ref().map(|held| &held.value));
         if let Some(value) = effect.written {
             let timestamp = replica.as_ref().map_or(0, |held| held.timestamp + 1);
@@ -117,13 +126,15 @@ pub struct Services {
     seq_kv: OrderedStore,
     lww_kv: LastWriteWins,
     timestamps: u64,
+    rules: Rules,
     random: Random,
 }
 
 impl Services {
-    pub fn new(seed: u64) -> Services {
+    pub fn new(seed: u64, rules: Rules) -> Services {
         let (lin_kv, seq_kv, lww_kv) = Default::default();
-        Services { lin_kv, seq_kv, lww_kv, timestamps: 0, random: Random::new(seed, "services") }
+        let random = Random::new(seed, "services");
+        Services { lin_kv, seq_kv, lww_kv, timestamps: 0, rules, random }
     }
 
     pub fn respond(&mut self, service: Service, message: &Message) -> Message {
@@ -134,7 +145,7 @@ impl Services {
                 let revision = self.seq_kv.stale_revision(sender, &mut self.random);
                 self.seq_kv.serve(sender, request, revision)
             }
-            Service::LwwKv => self.lww_kv.serve(request, &mut self.random),
+            Service::LwwKv => self.lww_kv.serve(request, self.rules, &mut self.random),
             Service::LinTso if request.kind() == "ts" => {
                 self.timestamps += 1;
                 format!(r#""type":"ts_ok","ts":{}"#, self.timestamps - 1)
@@ -179,7 +190,8 @@ mod tests {
 
     /// Whether the judges find that 40 random requests satisfy a consistency model.
     fn satisfies(service: Service, model: &str, seed: u64) -> bool {
-        let (mut services, mut random) = (Services::new(seed), Random::new(seed, "test"));
+        let mut services = Services::new(seed, Rules::Current);
+        let mut random = Random::new(seed, "test");
         let mut history = String::new();
         for value in 0..40 {
             let (process, key) = (random.index(3), random.index(2));

@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 
 use clap::ValueEnum;
 use seedbed::judge::transactions::{MODELS, model_named};
-use seedbed::scenario::PartitionKind;
+use seedbed_support::plural::counted;
 use seedbed_support::spelling::hint;
 use serde::{Deserialize, Serialize};
 
@@ -56,6 +56,52 @@ pub enum Nemesis {
     ClockJump,
 }
 
+/// The shape of a partition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum PartitionShape {
+    Isolate,
+    Split,
+    Ring,
+    MinorityThird,
+    Bridge,
+    OneWay,
+}
+
+/// The nodes that a crash or a pause hits together.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Target {
+    One,
+    MinorityThird,
+    Minority,
+    Majority,
+    All,
+}
+
+impl Target {
+    /// How many of so many nodes it has. A minority may be empty.
+    pub fn size(self, nodes: usize) -> usize {
+        match self {
+            Target::One => 1,
+            Target::MinorityThird => (nodes - 1) / 3,
+            Target::Minority => (nodes - 1) / 2,
+            Target::Majority => nodes / 2 + 1,
+            Target::All => nodes,
+        }
+    }
+}
+
+/// The rules of a run. A trace keeps those under which it was recorded.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Rules {
+    /// `lww-kv` knows `create_if_not_exists`, and a node may send to itself without end.
+    #[default]
+    Lenient,
+    Current,
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Distribution {
@@ -76,7 +122,7 @@ pub struct Settings {
     /// The requests that clients make, and what must hold
     #[arg(short, long, value_enum, default_value = "lin-kv")]
     pub workload: Workload,
-    /// The number of nodes
+    /// The number of nodes, which are then named n0, n1 and so on
     #[arg(long, value_name = "N", default_value = "5")]
     pub node_count: usize,
     #[arg(skip)]
@@ -103,9 +149,13 @@ pub struct Settings {
     /// The mean duration of a fault, and the mean time between two of one kind
     #[arg(long, value_name = "SECONDS", default_value = "10")]
     pub nemesis_interval: f64,
-    /// The kinds of partition: isolate, split, ring, bridge, one-way [default: the first three]
-    #[arg(long, value_name = "KINDS", value_delimiter = ',', value_parser = partition_kind)]
-    pub partition_kinds: Vec<PartitionKind>,
+    /// The nodes that a crash or a pause hits together [default: any of these]
+    #[arg(long, value_enum, value_name = "TARGETS", value_delimiter = ',')]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub nemesis_targets: Vec<Target>,
+    /// The kinds of partition [default: the first four]
+    #[arg(long, value_enum, value_name = "KINDS", value_delimiter = ',')]
+    pub partition_kinds: Vec<PartitionShape>,
     /// The topology that `broadcast` suggests to the nodes
     #[arg(long, value_enum, default_value = "grid")]
     pub topology: Topology,
@@ -125,6 +175,9 @@ pub struct Settings {
     /// The number of writes after which a new key replaces a key
     #[arg(long, value_name = "N", default_value = "16")]
     pub max_writes_per_key: NonZeroU16,
+    #[arg(skip = Rules::Current)]
+    #[serde(default)]
+    pub rules: Rules,
 }
 
 fn concurrency(text: &str) -> Result<Concurrency, &'static str> {
@@ -137,10 +190,6 @@ fn concurrency(text: &str) -> Result<Concurrency, &'static str> {
 
 fn availability(text: &str) -> Result<f64, &'static str> {
     if text == "total" { Ok(1.0) } else { text.parse().map_err(|_| "write a number, or `total`") }
-}
-
-fn partition_kind(text: &str) -> Result<PartitionKind, serde_json::Error> {
-    serde_json::from_value(text.into())
 }
 
 /// The name of a value on the command line.
@@ -172,6 +221,7 @@ impl Settings {
         if !self.partition_kinds.is_empty() && !self.nemesis.contains(&Nemesis::Partition) {
             return Err("`--partition-kinds` has no effect without `--nemesis partition`".into());
         }
+        self.validate_targets()?;
         match self.consistency_models.iter().find(|name| model_named(name.trim()).is_none()) {
             Some(name) => {
                 let hint = hint(name, "models", MODELS.map(|model| model.name));
@@ -179,6 +229,26 @@ impl Settings {
             }
             None => Ok(()),
         }
+    }
+
+    fn validate_targets(&self) -> Result<(), String> {
+        if !self.nemesis_targets.is_empty() && !self.stops_nodes() {
+            let reason = "`--nemesis-targets` has no effect without `--nemesis crash` or `pause`";
+            return Err(reason.into());
+        }
+        match self.nemesis_targets.iter().find(|target| target.size(self.node_count) == 0) {
+            Some(target) => Err(format!(
+                "`--nemesis-targets {}` hits no node: it needs more than {}",
+                name_of(target),
+                counted(self.node_count, "node")
+            )),
+            None => Ok(()),
+        }
+    }
+
+    /// Whether nodes crash or pause.
+    pub fn stops_nodes(&self) -> bool {
+        self.nemesis.contains(&Nemesis::Crash) || self.nemesis.contains(&Nemesis::Pause)
     }
 
     pub fn clients(&self) -> usize {
@@ -209,6 +279,10 @@ impl Display for Settings {
         write!(f, "time-limit={time_limit} rate={rate} latency={latency}")?;
         if !self.nemesis.is_empty() {
             write!(f, " nemesis={}", Vec::from_iter(self.nemesis.iter().map(name_of)).join(","))?;
+        }
+        if !self.nemesis_targets.is_empty() {
+            let targets = Vec::from_iter(self.nemesis_targets.iter().map(name_of));
+            write!(f, " nemesis-targets={}", targets.join(","))?;
         }
         Ok(())
     }

@@ -13,6 +13,11 @@ pub fn from_seconds(seconds: f64) -> Time {
     (seconds * SECOND as f64) as Time
 }
 
+/// A time as reports show it, such as `1.250 s`.
+pub fn shown(time: Time) -> String {
+    format!("{:.3} s", in_seconds(time))
+}
+
 pub fn in_seconds(time: Time) -> f64 {
     time as f64 / SECOND as f64
 }

@@ -7,9 +7,10 @@ use serde::{Deserialize, Serialize};
 use crate::cluster::{Stop, WELL_FORMED};
 use crate::history::{self, History};
 use crate::run::{Call, Run, Violation};
-use crate::settings::{Nemesis, Settings, Workload};
+use crate::settings::{Settings, Workload};
 use crate::skip::{self, Skip};
 use crate::workload::response::Outcome;
+use crate::{findings, scratch};
 
 pub const AVAILABILITY: &str = "availability";
 
@@ -92,11 +93,9 @@ fn of_calls(settings: &Settings, run: &Run) -> Result<Verdict, String> {
 }
 
 fn of_echoes(settings: &Settings, run: &Run) -> Verdict {
-    let may_be_silent =
-        [Nemesis::Pause, Nemesis::Crash].iter().any(|kind| settings.nemesis.contains(kind));
     let is_wrong = |call: &Call| match run.response(call) {
         Some(response) => response.fields().get("echo").as_ref() != Some(&call.request["echo"]),
-        None => !may_be_silent,
+        None => !settings.stops_nodes(),
     };
     let Some(call) = run.workload_calls().iter().position(is_wrong) else {
         return Verdict::Holds;
@@ -129,9 +128,10 @@ fn unavailability(settings: &Settings, run: &Run) -> Option<Violation> {
 fn of_history(judges: &Judges<'_>, workload: Workload, run: &Run) -> Result<Verdict, String> {
     let history = history::of(workload, run);
     let unwritable = |error| format!("a temporary file can't be written: {error}");
-    let file = tempfile::NamedTempFile::with_suffix(".jsonl").map_err(unwritable)?;
+    let folder = scratch::folder().map_err(unwritable)?;
+    let file = folder.path().join("history.jsonl");
     std::fs::write(&file, &history.text).map_err(unwritable)?;
-    let mut request = Request::new([file.path()], &judges.models);
+    let mut request = Request::new([file.as_path()], &judges.models);
     if workload == Workload::LinKv {
         request.options.reading.nil_reads = Some(NilReads::Value);
     }
@@ -190,7 +190,7 @@ fn of_model(
                 Vec::from_iter(result.core.iter().filter_map(|call| call_on(history, call.line?)));
             Verdict::Violated(Violation {
                 property: result.model.to_owned(),
-                reasons: reasons(workload, core, calls.iter().map(|call| &run.calls[*call])),
+                reasons: reasons(workload, run, &calls, core),
                 calls,
                 is_irrevocable: !workload.has_final_phase(),
                 anomaly: anomaly.map(str::to_owned),
@@ -206,21 +206,23 @@ fn of_model(
     }
 }
 
-/// The judge's explanation, in terms of a run's calls and not of the lines of its history.
-fn reasons<'a>(
-    workload: Workload,
-    core: &judge::Core,
-    calls: impl Iterator<Item = &'a Call>,
-) -> Vec<String> {
+/// The explanation in the workload's words. The judge's own is about the objects and the lines of a
+/// history, except for transactions.
+fn reasons(workload: Workload, run: &Run, calls: &[usize], core: &judge::Core) -> Vec<String> {
+    let findings = findings::of(workload, run, calls);
+    if !findings.is_empty() {
+        return findings.into_iter().flat_map(|finding| finding.sentences).collect();
+    }
     let mut reasons = core.explanation.clone();
     match workload {
         Workload::LinKv => {
             reasons = vec!["No order of these calls respects real time and explains them.".into()];
         }
         Workload::TxnRwRegister | Workload::TxnListAppend => {
-            let names =
-                (1..).zip(calls).map(|(number, call)| format!("T{number} is {}", call.name()));
-            reasons.push(Vec::from_iter(names).join(", ") + ".");
+            let name = |(number, call): (usize, &usize)| {
+                format!("T{number} is {}", run.calls[*call].name())
+            };
+            reasons.push(Vec::from_iter((1..).zip(calls).map(name)).join(", ") + ".");
         }
         _ => {}
     }

@@ -7,6 +7,7 @@ mod signals;
 mod test;
 mod traces;
 
+use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 use seedbed::cli::extension::Extension;
 
@@ -33,8 +34,10 @@ fn augment(command: Command) -> Command {
 fn run(matches: &ArgMatches) -> Option<Result<u8, String>> {
     match matches.subcommand()? {
         ("test", options) => {
+            let has_node_count =
+                options.value_source("node_count") == Some(ValueSource::CommandLine);
             let options = TestOptions::from_arg_matches(options).expect("they were parsed");
-            Some(test::test(&options.with_nodes()))
+            Some(test::test(&options.with_nodes(has_node_count)))
         }
         (name, options) => traces::run(name, options),
     }

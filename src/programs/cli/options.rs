@@ -15,6 +15,9 @@ use crate::settings::Settings;
 /// Without `--seeds` and `--for`, a test ends after this many seeds at the latest.
 const DEFAULT_SEEDS: Range<u64> = 0..100;
 
+/// Jepsen's default. Maelstrom counts from 0 only with `--node-count`.
+const DEFAULT_NODES: &str = "n1,n2,n3,n4,n5";
+
 #[derive(clap::Args)]
 pub struct TestOptions {
     /// The program of a node, and its arguments. Write `--` before it if it has options
@@ -25,7 +28,7 @@ pub struct TestOptions {
     bin: Option<String>,
     #[command(flatten)]
     pub settings: Settings,
-    /// The names of the nodes, such as n1,n2,n3, or their number [default: n0, n1 and so on]
+    /// The names of the nodes, such as n1,n2,n3, or their number [default: n1 to n5]
     #[arg(long, value_name = "NAMES", conflicts_with = "node_count")]
     nodes: Option<String>,
     /// One seed, or a range such as 0..100, which excludes its end [default: 0..100, but for no
@@ -72,9 +75,12 @@ pub struct TestOptions {
 }
 
 impl TestOptions {
-    /// Makes `--nodes` a part of the settings.
-    pub fn with_nodes(mut self) -> TestOptions {
-        let Some(nodes) = self.nodes.take() else { return self };
+    /// Makes `--nodes` a part of the settings. Its default applies only without `--node-count`.
+    pub fn with_nodes(mut self, has_node_count: bool) -> TestOptions {
+        if has_node_count {
+            return self;
+        }
+        let nodes = self.nodes.as_deref().unwrap_or(DEFAULT_NODES);
         if let Ok(count) = nodes.parse() {
             self.settings.node_count = count;
         } else {

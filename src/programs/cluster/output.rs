@@ -2,11 +2,12 @@
 
 use seedbed_supervisor::{Failure, Output};
 
+use super::chains::CHAINED_MAX;
 use super::nodes::RequestId;
 use super::{ANSWERS_ONCE, Cluster, Pending, Progress, STAYS_UP, Stop, WELL_FORMED, WITHIN_LIMITS};
 use crate::message::{Address, Message, excerpt};
 use crate::run::MessageId;
-use crate::settings::Nemesis;
+use crate::settings::{Nemesis, Rules};
 use crate::time::NANOSECONDS;
 
 const IN_FLIGHT_MAX: usize = 100_000;
@@ -34,6 +35,7 @@ impl Cluster<'_> {
         let step = self.current_step();
         self.recorded_bytes += output.stderr.len();
         self.run.steps[step].stderr += &output.stderr;
+        let first_sent = self.run.steps[step].sent.len();
         for line in &output.stdout {
             let message = self.parse(line).map_err(|why| {
                 let deed = format!("writes `{}`, but {}", excerpt(line, 200), excerpt(&why, 200));
@@ -46,6 +48,12 @@ impl Cluster<'_> {
         }
         if self.in_flight > IN_FLIGHT_MAX {
             let deed = format!("floods the network: over {IN_FLIGHT_MAX} messages are in flight");
+            return Err(self.violation(WITHIN_LIMITS, node, &deed));
+        }
+        if self.settings.rules == Rules::Current && self.chains.are_endless(&self.run, first_sent) {
+            let deed = format!(
+                "sends to itself without end: over {CHAINED_MAX} messages, each caused by another"
+            );
             return Err(self.violation(WITHIN_LIMITS, node, &deed));
         }
         if self.recorded_bytes > RECORDED_MEGABYTES_MAX << 20 {

@@ -1,9 +1,10 @@
 //! Bad options and misbehaving programs end with a message, and leave no process behind.
 
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use libtest_mimic::Trial;
+use serde_json::Value;
 
 use crate::common::{Folder, test_of};
 
@@ -12,7 +13,9 @@ pub fn all() -> Vec<Trial> {
         bad_options_are_refused_by_name,
         a_misbehaving_program_is_named_with_its_step,
         a_limit_of_the_supervisor_is_no_violation,
+        a_node_that_sends_to_itself_without_end_is_reported,
         no_process_outlives_an_interrupted_or_killed_test,
+        sigterm_leaves_no_folder_of_a_node_that_computes,
     ]
 }
 
@@ -34,6 +37,8 @@ fn bad_options_are_refused_by_name() {
         ("--availability 2 true", "`--availability` must be"),
         ("--consistency-models serialisable true", "no model `serialisable`"),
         ("--partition-kinds ring true", "has no effect"),
+        ("--nemesis loss --nemesis-targets one true", "has no effect"),
+        ("--nodes 2 --nemesis crash --nemesis-targets one,minority true", "minority` hits no node"),
         ("--real-time --nemesis pause true", "not possible in real time"),
         ("--save run.html true", "must end in .json"),
     ] {
@@ -83,19 +88,57 @@ fn a_limit_of_the_supervisor_is_no_violation() {
     folder.expect(&test, 3, "n0 exits with status 101, after the unsupported system call");
 }
 
-fn no_process_outlives_an_interrupted_or_killed_test() {
-    let eventually = |condition: &dyn Fn() -> bool| {
-        (0..6_000).inspect(|_| std::thread::sleep(Duration::from_millis(10))).any(|_| condition())
+fn a_node_that_sends_to_itself_without_end_is_reported() {
+    let folder = Folder::new();
+    let test = |options: &str, rounds: &str| {
+        let options = format!("--node-count 1 --seeds 0 --repeat 1 {options}");
+        test_of("unique-ids", &options, &format!("sends-to-itself-{rounds}"))
     };
+    folder.expect(&test("--rate 100", "forever"), 1, "n0 sends to itself without end");
+    // All these chains together are longer than the limit.
+    let report = folder.expect(&test("--time-limit 10 --json", "130"), 0, "holds");
+    let report: Value = serde_json::from_str(&report).unwrap();
+    assert!(report["statistics"]["messages"].as_u64() > Some(4_600), "{report}");
+}
+
+fn eventually(condition: &dyn Fn() -> bool) -> bool {
+    (0..6_000).inspect(|_| std::thread::sleep(Duration::from_millis(10))).any(|_| condition())
+}
+
+/// Sends a signal, and returns the exit status.
+fn end_by(signal: &str, mut test: Child) -> Option<i32> {
+    let kill = format!("kill -{signal} {}", test.id());
+    assert!(Command::new("sh").args(["-c", &kill]).status().unwrap().success());
+    test.wait().unwrap().code()
+}
+
+fn has_temporary_folder(folder: &Folder) -> bool {
+    let mut entries = std::fs::read_dir(folder.path("")).unwrap().flatten();
+    entries.any(|entry| entry.file_name().to_string_lossy().starts_with("seedbed-"))
+}
+
+/// The step outlasts the time that a run gets to end.
+fn sigterm_leaves_no_folder_of_a_node_that_computes() {
+    let folder = Folder::new();
+    folder.write("started", "");
+    folder.write("node.sh", "echo yes >\"$1\"; : >file; while :; do :; done");
+    let mut command = folder.command("test -w echo --node-count 1 --seeds 0 sh node.sh started");
+    let test = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+    let has_started = eventually(&|| !folder.read("started").is_empty());
+    let had_folder = has_temporary_folder(&folder);
+    assert_eq!(end_by("TERM", test), Some(3));
+    assert!(has_started && had_folder && !has_temporary_folder(&folder));
+}
+
+fn no_process_outlives_an_interrupted_or_killed_test() {
     for options in ["--for 1h", "--real-time"] {
-        for (signal, status) in [("INT", Some(3)), ("KILL", None)] {
+        for (signal, status) in [("INT", Some(3)), ("TERM", Some(3)), ("KILL", None)] {
             let folder = Folder::new();
             let mut command = folder.command(&test_of("g-set", options, "none"));
-            let mut test = command.stdout(Stdio::null()).spawn().unwrap();
+            let test = command.stdout(Stdio::null()).spawn().unwrap();
             let has_started = eventually(&|| nodes_in(&folder) >= 5);
-            let kill = format!("kill -{signal} {}", test.id());
-            assert!(Command::new("sh").args(["-c", &kill]).status().unwrap().success());
-            assert_eq!(test.wait().unwrap().code(), status);
+            assert_eq!(end_by(signal, test), status);
+            assert!(signal == "KILL" || !has_temporary_folder(&folder), "{options}, {signal}");
             assert!(has_started && eventually(&|| nodes_in(&folder) == 0), "{options}, {signal}");
         }
     }

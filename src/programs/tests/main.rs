@@ -12,6 +12,8 @@ macro_rules! trials {
 
 mod bad_input;
 mod common;
+mod faults;
+mod findings;
 mod languages;
 mod node;
 mod pages;
@@ -34,6 +36,8 @@ fn main() -> ExitCode {
     }
     let modules = [
         bad_input::all,
+        faults::all,
+        findings::all,
         languages::all,
         pages::all,
         refinement::all,

@@ -31,8 +31,11 @@ struct Node<'a> {
 }
 
 pub fn main(workload: &str, bug: &str) {
+    if let Some(rounds) = bug.strip_prefix("sends-to-itself-") {
+        return send_to_itself(rounds.parse().unwrap_or(u64::MAX));
+    }
     let _listener = (bug == "must-listen").then(|| TcpListener::bind("127.0.0.1:0").unwrap());
-    let saved = std::fs::read(FILE).ok().filter(|_| bug != "forgetful");
+    let saved = std::fs::read(FILE).ok().filter(|_| !["forgetful", "diskless"].contains(&bug));
     let updates = saved.map(|bytes| serde_json::from_slice(&bytes).unwrap()).unwrap_or_default();
     let state = Mutex::new(State { updates, ..State::default() });
     let (started, booted) = (Instant::now(), UNIX_EPOCH.elapsed().unwrap().as_nanos());
@@ -46,6 +49,24 @@ pub fn main(workload: &str, bug: &str) {
         }
         std::process::exit(0);
     });
+}
+
+/// A node of `unique-ids` without threads. Each request starts a chain of so many messages.
+fn send_to_itself(rounds: u64) {
+    for line in std::io::stdin().lines() {
+        let message: Value = serde_json::from_str(&line.unwrap()).unwrap();
+        let (own, body) = (&message["dest"], &message["body"]);
+        let send = |dest, body| println!("{}", json!({ "src": own, "dest": dest, "body": body }));
+        let (kind, id) = (body["type"].as_str().unwrap(), &body["msg_id"]);
+        if kind != "again" {
+            let response = json!({ "type": format!("{kind}_ok"), "in_reply_to": id, "id": id });
+            send(&message["src"], response);
+        }
+        let round = body["round"].as_u64().unwrap_or(0);
+        if kind != "init" && round < rounds {
+            send(own, json!({ "type": "again", "round": round + 1 }));
+        }
+    }
 }
 
 impl Node<'_> {
@@ -78,6 +99,9 @@ impl Node<'_> {
             self.state.lock().unwrap().waiting.remove(&msg_id).unwrap().send(body.clone()).unwrap();
         } else if kind == "gossip" {
             self.merge(&body["updates"]);
+        } else if kind == "recover" {
+            let updates = self.state.lock().unwrap().updates.clone();
+            self.send(src, &json!({ "type": "gossip", "updates": updates }));
         } else {
             eprintln!("<b>{kind}</b> at {:?}", self.started.elapsed());
             if self.ignores(kind, body) {
@@ -107,11 +131,17 @@ impl Node<'_> {
 
     fn respond(&self, src: &Value, kind: &str, body: &Value) -> Value {
         match (kind, self.bug) {
+            // It survives crashes as long as one node stays up.
+            ("init", "diskless") => {
+                self.send_to_peers(&json!({ "type": "recover" }));
+                json!({})
+            }
             ("init" | "topology" | "commit_offsets", _) => json!({}),
             ("list_committed_offsets", _) => json!({ "offsets": {} }),
             _ if let Some(wrong) = self.respond_wrongly(kind, body) => wrong,
             ("echo", _) => json!({ "echo": body["echo"] }),
             ("generate", _) => json!({ "id": self.ask("lin-tso", json!({ "type": "ts" }))["ts"] }),
+            ("send" | "poll", bug) if bug.starts_with("log-") => self.misuse_log(kind, body),
             (_, "seq-kv" | "lww-kv") => self.ask(self.bug, body.clone()),
             _ if self.workload == "lin-kv" => self.ask("lin-kv", body.clone()),
             ("broadcast" | "add", _) => {
@@ -192,6 +222,30 @@ impl Node<'_> {
         })
     }
 
+    /// For the bugs of a log at one node.
+    fn misuse_log(&self, kind: &str, body: &Value) -> Value {
+        let mut request = body.clone();
+        for (_, offset) in request["offsets"].as_object_mut().into_iter().flatten() {
+            *offset = match (self.bug, offset.as_u64().unwrap()) {
+                // The final polls work, so that they end.
+                (_, asked) if self.started.elapsed().as_secs() > 9 => asked,
+                ("log-rewinds", _) => 0,
+                ("log-skips", asked @ 1..) => asked + 1,
+                (_, asked) => asked,
+            }
+            .into();
+        }
+        let database = &mut self.state.lock().unwrap().database;
+        if (kind, self.bug) == ("send", "log-appends-twice") {
+            execute(database, &request);
+        }
+        let mut response = execute(database, &request);
+        if (kind, self.bug) == ("send", "log-counts-down") {
+            response["offset"] = (100 - response["offset"].as_i64().unwrap()).into();
+        }
+        response
+    }
+
     /// For the bugs that name what they refuse.
     fn refuses(&self, kind: &str, body: &Value) -> bool {
         let reads = body["txn"].as_array().into_iter().flatten().map(|step| step[0] == "r");
@@ -218,9 +272,13 @@ impl Node<'_> {
     }
 
     fn gossip(&self, updates: &Value) {
+        self.send_to_peers(&json!({ "type": "gossip", "updates": updates }));
+    }
+
+    fn send_to_peers(&self, body: &Value) {
         let nodes = self.init.wait()["node_ids"].as_array().unwrap();
         for peer in nodes.iter().filter(|node| *node != self.id()) {
-            self.send(peer, &json!({ "type": "gossip", "updates": updates }));
+            self.send(peer, body);
         }
     }
 

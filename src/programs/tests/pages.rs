@@ -10,6 +10,7 @@ pub fn all() -> Vec<Trial> {
         a_heading_says_what_went_wrong,
         the_card_of_a_service_has_what_its_responses_show,
         a_long_run_hides_no_fault_and_no_cited_call,
+        routine_logging_is_folded,
     ]
 }
 
@@ -18,9 +19,12 @@ fn page(workload: &str, options: &str, bug: &str, status: i32) -> (Value, String
     let folder = Folder::new();
     let options = format!("{options} --max-steps 0 --repeat 1 --html page.html");
     let printed = folder.expect(&test_of(workload, &options, bug), status, "page.html");
-    let page = folder.read("page.html");
+    (data_of(&folder.read("page.html")), printed)
+}
+
+fn data_of(page: &str) -> Value {
     let data = page.split("id=\"data\">").nth(1).and_then(|rest| rest.split("</script>").next());
-    (serde_json::from_str(data.unwrap()).unwrap(), printed)
+    serde_json::from_str(data.unwrap()).unwrap()
 }
 
 fn list(value: &Value) -> &[Value] {
@@ -29,6 +33,7 @@ fn list(value: &Value) -> &[Value] {
 
 fn a_heading_says_what_went_wrong() {
     let alone = "--node-count 1 --time-limit 2 --rate 10 --seeds 0..3";
+    let one_log = &format!("{alone} --key-count 1");
     let several = &format!("{SMALL} --seeds 0..3");
     let cut = &format!("{several} --nemesis partition");
     let copies = &format!("{several} --nemesis duplication");
@@ -50,7 +55,7 @@ fn a_heading_says_what_went_wrong() {
         ("lin-kv", several, "seq-kv", "A read returned a stale value"),
         ("lin-kv", alone, "never-compares", "A compare-and-set succeeded on a"),
         ("kafka", several, "local", "Two messages got the same offset"),
-        ("kafka", alone, "invents", "A poll returned a message that nobody had sent"),
+        ("kafka", one_log, "invents", "A poll returned a message that nobody had sent"),
         ("kafka", alone, "polls-nothing", "A sent message was lost"),
         ("txn-list-append", several, "local", "Two reads of a list disagree about its order"),
     ] {
@@ -100,4 +105,58 @@ fn a_long_run_hides_no_fault_and_no_cited_call() {
     for number in numbers {
         assert!(printed.contains(&format!("\n{number:>4} ")), "no step {number}: {printed}");
     }
+}
+
+/// How libraries in Go, Rust, Ruby, Python and JavaScript log a request and its response.
+const ROUTINE: &str = r#"2023/11/14 22:13:20 Received {c0 n0 {"msg_id":1,"type":"generate"}}
+[2023-11-14T22:13:20.1Z INFO  node::runtime] Sent {"dest":"c0","body":{"type":"error","code":11}}
+Received {:id=>77, :src=>"c0", :dest=>"n0", :body=>{:msg_id=>1, :type=>"generate"}}
+2023-11-14 22:13:20.005591 Sent
+{'body': {'code': 11,
+          'type': 'error'},
+ 'dest': 'c0'}
+Sending {
+  body: { type: 'error', code: 11, in_reply_to: 1 }
+}
+"#;
+
+const OWN: [&str; 7] = [
+    r#"dropping {"msg_id":1,"type":"generate"}"#,
+    r#"Received {"msg_id":1,"type":"generate"} twice"#,
+    r#"Sent {"type":"error","code":12}"#,
+    "Exception while handling",
+    r#"{"msg_id":1,"type":"generate"}"#,
+    "    at handle (node.js:12)",
+    "Sent",
+];
+
+fn routine_logging_is_folded() {
+    const NODE: &str = r#"
+        reply() { echo '{"src":"n0","dest":"'$1'","body":{"in_reply_to":1,'$2'}}'; }
+        read -r init; echo "Got $init" >&2; echo Node n0 initialized >&2
+        reply c1 '"type":"init_ok"'
+        read -r request; cat "$1" >&2; reply c0 '"type":"error","code":11'; exit 1"#;
+    let folder = Folder::new();
+    folder.write("node.sh", NODE);
+    folder.write("log", &format!("{ROUTINE}{}\n{ROUTINE}", OWN.join("\n")));
+    let test = "test -w unique-ids --node-count 1 --seeds 0 --max-steps 0 --save run.json";
+    let printed =
+        folder.expect(&format!("{test} sh node.sh log"), 1, "22 lines of routine logging");
+    let logged = |listing: &str| {
+        Vec::from_iter(
+            listing.lines().filter_map(|line| Some(line.split_once("stderr: ")?.1.to_owned())),
+        )
+    };
+    assert_eq!(logged(&printed), OWN);
+    let full = folder.expect("replay run.json --full", 3, "Node n0 initialized");
+    assert_eq!(logged(&full).len(), 22 + OWN.len());
+
+    let page = data_of(&folder.read("run.html"));
+    let remarks = list(&page["steps"]).iter().flat_map(|step| list(&step["remarks"]));
+    assert_eq!(logged(&Vec::from_iter(remarks.filter_map(Value::as_str)).join("\n")), OWN);
+    let last = &page["steps"][2];
+    assert!(list(&last["updates"][0]["fields"]).contains(&json!(["last stderr", "Sent"])));
+    let seconds = folder.json("run.json")["run"]["steps"][1]["time"].as_f64().unwrap() / 1e6;
+    assert_eq!(last["text"], format!("c0#1 calls generate at n0 ({seconds:.3} s)"));
+    assert_eq!(page["timed"], false, "the page has no ticks");
 }

@@ -114,6 +114,7 @@ fn a_fault_that_never_happens_is_vacuous() {
         (1, "partition", 3, "no partition happens"),
         (1, "pause,partition --json", 3, r#""kind":"fault-never-happens""#),
         (2, "partition --partition-kinds bridge", 3, "because it needs more nodes"),
+        (3, "partition --partition-kinds minority-third", 3, "because it needs more nodes"),
         (1, "loss", 3, "no loss happens"),
         (1, "duplication", 3, "no duplication happens"),
         (2, "partition,loss,duplication", 0, "no violation"),

@@ -134,8 +134,9 @@ fn values_are_drawn_as_in_maelstrom() {
     let folder = Folder::new();
     let options = "--node-count 1 --time-limit 2 --rate 40 --seeds 0..3 --max-steps 0 --repeat 1";
     folder.expect(&test_of("lin-kv", options, "compares-loosely"), 1, "violates \"linearizable\"");
-    for workload in ["broadcast", "g-set"] {
-        folder.expect(&test_of(workload, options, "drops-zero"), 1, "elements (1): 0.");
+    for (workload, lost) in [("broadcast", "The message 0 is"), ("g-set", "The element 0 is")] {
+        let printed = folder.expect(&test_of(workload, options, "drops-zero"), 1, lost);
+        assert!(!printed.contains("are missing"), "{printed}");
     }
     let options = "--node-count 1 --time-limit 1 --rate 20 --seeds 0 --repeat 1 --full";
     let sends = folder.expect(&test_of("kafka", options, "none"), 0, "no violation");
