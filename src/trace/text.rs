@@ -13,13 +13,19 @@ pub fn draw(diagram: &Diagram) -> String {
     draw_named(diagram, &NodeNames::default())
 }
 
-/// Draws a diagram, after a line that says which name belongs to which of its narrow columns.
+/// Draws a diagram, after a line that says which name belongs to which of its narrow columns. If
+/// a name is the identifier of another node, that would mislead, so the columns have the names.
 pub(crate) fn draw_named(diagram: &Diagram, names: &NodeNames) -> String {
     let legend = Vec::from_iter((0..diagram.nodes).map(|n| format!("n{n} = {}", names.name(n))));
-    let legend = if names.is_empty() { String::new() } else { legend.join(", ") + "\n" };
+    let is_misleading = |node: usize| {
+        (0..diagram.nodes).any(|other| other != node && names.name(node) == format!("n{other}"))
+    };
+    let shows_names = names.is_empty() || (0..diagram.nodes).any(is_misleading);
+    let legend = if shows_names { String::new() } else { legend.join(", ") + "\n" };
     let lanes = diagram.clients + diagram.nodes;
     let names = (0..lanes).map(|lane| match lane.checked_sub(diagram.clients) {
         None => format!("p{lane}"),
+        Some(node) if shows_names => names.name(node),
         Some(node) => format!("n{node}"),
     });
     let names: String = names.map(|name| format!("{name:^LANE$}")).collect();

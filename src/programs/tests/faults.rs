@@ -60,12 +60,15 @@ fn replicas_in_memory_survive_only_while_one_is_up() {
 fn nodes_count_from_one_unless_their_number_is_given() {
     let folder = Folder::new();
     for (options, first) in [("", 1), ("--node-count 5", 0)] {
-        let options = format!("{options} --time-limit 0.1 --seeds 0 --repeat 1 --full");
+        let options =
+            format!("{options} --time-limit 0.1 --seeds 0 --repeat 1 --full --save run.json");
         let printed = folder.expect(&test_of("echo", &options, "none"), 0, "node-count=5");
         for number in 0..=5 {
             let starts = printed.contains(&format!("n{number} starts"));
             assert_eq!(starts, (first..first + 5).contains(&number), "{printed}");
         }
+        let last_columns = format!("n{}    n{}\n", first + 3, first + 4);
+        assert!(folder.expect("export run.json --to text", 0, &last_columns).starts_with("step"));
     }
 }
 
