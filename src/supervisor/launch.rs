@@ -5,6 +5,21 @@ use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+/// The rules by which threads switch and time passes. A seed repeats only under the same rules.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Rules {
+    /// After one in four emulated system calls, the next thread is drawn anew. Each reading of a
+    /// clock takes a microsecond.
+    #[default]
+    V1,
+    /// A thread runs until it waits, polls, starts a thread, is preempted, or has made 200 system
+    /// calls. The commonest calls need no stop, so this is faster. Successive readings of a clock
+    /// take 1, 2 and up to 10 µs, which soon ends a loop that measures its own speed. Of sleeps of
+    /// at most 100 µs in a row, every twelfth lasts 10 ms, or until there is input or output.
+    V2,
+}
+
 /// A program, its surroundings and its limits.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -24,6 +39,10 @@ pub struct Launch {
     pub memory_max: u64,
     /// The CPU time that one step may take. The default is 5 s.
     pub cpu_max: Duration,
+    /// How many processors the program sees, from 1 to 64. It runs on one. The default is 1.
+    pub processors: u8,
+    /// The default is [`Rules::V1`].
+    pub rules: Rules,
 }
 
 impl Launch {
@@ -37,6 +56,8 @@ impl Launch {
             seed: 0,
             memory_max: 1_000_000_000,
             cpu_max: Duration::from_secs(5),
+            processors: 1,
+            rules: Rules::default(),
         }
     }
 

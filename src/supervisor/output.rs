@@ -4,6 +4,8 @@ use std::fmt;
 use std::process::ExitStatus;
 use std::time::Duration;
 
+use crate::preemption::Switch;
+
 /// How much a program may write in one step, to stdout and stderr together.
 const BYTES_MAX: usize = 32_000_000;
 const LINES_MAX: usize = 100_000;
@@ -23,6 +25,8 @@ pub struct Output {
     /// A system call that the supervisor has refused, if the program has done little since and
     /// written nothing to stdout. If it gives up now, that may be the reason.
     pub unsupported_call: Option<&'static str>,
+    /// The first 100 preemptions and spins of its threads, in their order.
+    pub switches: Vec<Switch>,
 }
 
 /// Why a program has ended. Its text completes a sentence that begins with the program's name.
@@ -98,7 +102,7 @@ impl fmt::Display for Failure {
             Self::LineLimit(lines) => write!(f, "writes more than {lines} lines in one step"),
             Self::MemoryLimit(bytes) => write!(f, "uses more than {} of memory", size(*bytes)),
             Self::Blocked => f.write_str(
-                "waits for something that is not simulated, such as a file lock or a named pipe",
+                "waits for something that is not simulated, such as a semaphore of System V",
             ),
             Self::Unsupervised(reason) => write!(f, "cannot be supervised: {reason}"),
         }
@@ -120,7 +124,7 @@ fn size(bytes: u64) -> String {
     }
 }
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Stream {
     Stdout,
     Stderr,

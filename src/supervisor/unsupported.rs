@@ -1,18 +1,52 @@
 //! The supervisor on platforms where it cannot run.
 
 use std::io;
+use std::sync::mpsc::Receiver;
 
-use crate::{Launch, Output};
+use crate::{Launch, Output, Preemption, Site};
 
-#[derive(Debug)]
-pub(crate) enum Supervisor {}
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Watch(());
 
-impl Supervisor {
-    pub fn spawn(_: &Launch) -> io::Result<Self> {
+impl Watch {
+    pub fn until_received<T>(&self, receiver: &Receiver<T>) -> Option<T> {
+        receiver.recv().ok()
+    }
+}
+
+pub(crate) enum Tracer {}
+
+impl Tracer {
+    pub fn new(_: Watch) -> io::Result<Self> {
         Err(io::Error::new(io::ErrorKind::Unsupported, "the supervisor needs Linux on x86-64"))
     }
 
-    pub fn step(&mut self, _now: u64, _clock_offset: i64, _line: Option<&str>) -> Output {
+    pub fn spawn(&self, _: &Launch) -> io::Result<Supervisor> {
         match *self {}
+    }
+}
+
+pub(crate) enum Supervisor {}
+
+impl Supervisor {
+    pub fn queue(&mut self, _line: &str) {}
+
+    pub fn set_clock_offset(&mut self, _offset: i64) {}
+
+    pub fn preempt(&mut self, _: Preemption) {}
+
+    pub fn step(&mut self, _now: u64, _: Option<&mut Coverage>) -> Output {
+        match *self {}
+    }
+}
+
+#[derive(Default)]
+pub(crate) struct Coverage {
+    pub has_begun: bool,
+}
+
+impl Coverage {
+    pub fn sites(&self) -> Vec<Site> {
+        Vec::new()
     }
 }

@@ -1,4 +1,4 @@
-//! Keeps the caller, the tracer and the program on one processor.
+//! Keeps a tracer and its programs on one processor.
 //!
 //! Only one of them runs at a time, and waking another processor costs much more than a context
 //! switch. This affects only speed, so errors are ignored.
@@ -9,16 +9,12 @@ use std::time::{Duration, Instant};
 use nix::sched::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity};
 use nix::unistd::Pid;
 
-pub(super) const THIS_THREAD: Pid = Pid::from_raw(0);
-/// So often the caller stays free for a step, so that Linux can move it to an idle processor.
+const THIS_THREAD: Pid = Pid::from_raw(0);
+/// So often the tracer stays free for a step, so that Linux can move it to an idle processor.
 const BALANCE_INTERVAL: Duration = Duration::from_millis(50);
 
-thread_local! {
-    static LAST_FREE: Cell<Instant> = Cell::new(Instant::now());
-}
-
 /// The processor to which a thread was last bound.
-#[derive(Default)]
+#[derive(Clone, Copy, Default)]
 pub(super) struct Placement(Option<usize>);
 
 impl Placement {
@@ -30,29 +26,30 @@ impl Placement {
     }
 }
 
-/// Binds the calling thread to its current processor, until this is dropped.
-pub(super) struct Pinned {
-    pub cpu: usize,
-    before: Option<CpuSet>,
+/// The placement of a tracer thread.
+pub(super) struct Affinity {
+    allowed: Option<CpuSet>,
+    placement: Cell<Placement>,
+    last_free: Cell<Instant>,
 }
 
-impl Pinned {
-    pub fn here() -> Self {
-        let cpu = sched_getcpu().unwrap_or(0);
-        if LAST_FREE.get().elapsed() > BALANCE_INTERVAL {
-            LAST_FREE.set(Instant::now());
-            return Self { cpu, before: None };
-        }
-        let before = sched_getaffinity(THIS_THREAD).ok();
-        if before.is_some() {
-            Placement::default().move_to(THIS_THREAD, cpu);
-        }
-        Self { cpu, before }
+impl Affinity {
+    pub fn new() -> Self {
+        let allowed = sched_getaffinity(THIS_THREAD).ok();
+        Self { allowed, placement: Cell::default(), last_free: Cell::new(Instant::now()) }
     }
-}
 
-impl Drop for Pinned {
-    fn drop(&mut self) {
-        let _ = self.before.map(|set| sched_setaffinity(THIS_THREAD, &set));
+    /// The tracer's processor, to which it is bound unless this is a step for balancing.
+    pub fn processor_of_step(&self) -> usize {
+        let cpu = sched_getcpu().unwrap_or(0);
+        let mut placement = self.placement.take();
+        if self.last_free.get().elapsed() > BALANCE_INTERVAL {
+            self.last_free.set(Instant::now());
+            let _ = self.allowed.map(|set| sched_setaffinity(THIS_THREAD, &set));
+        } else {
+            placement.move_to(THIS_THREAD, cpu);
+            self.placement.set(placement);
+        }
+        cpu
     }
 }

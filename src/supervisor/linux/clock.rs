@@ -1,16 +1,13 @@
 //! The virtual clock, in memory that the program's vDSO shares. Times are nanoseconds.
 
 use std::fs::File;
-use std::io::{self, Write};
-use std::os::fd::AsRawFd;
-use std::os::unix::fs::FileExt;
-use std::sync::atomic::Ordering::Relaxed;
+use std::rc::Rc;
 
 use nix::libc;
-use nix::sys::memfd::{MFdFlags, memfd_create};
-use nix::unistd::gettid;
 
-use super::sys::{PAGE, SharedWords, TICK, UPTIME, VDSO};
+use super::shared::{Shared, read_word};
+use super::sys::{READS_MAX, TICK, UPTIME, Word};
+use crate::Rules;
 
 pub(super) const NANOSECOND: i64 = 1;
 pub(super) const MICROSECOND: i64 = 1000;
@@ -19,14 +16,6 @@ pub(super) const SECOND: i64 = 1_000_000_000;
 /// Deadlines from here on, after 73 years, never come. Sums of a few such times don't overflow.
 pub(super) const FOREVER: i64 = i64::MAX / 4;
 const EPOCH: i64 = 1_700_000_000 * SECOND;
-
-/// The shared word with the time since the run began.
-const NOW: usize = 0;
-/// The shared word with what the wall clock shows at time 0.
-const WALL_ZERO: usize = 1;
-/// The shared word that counts readings down to a system call, so that a spinning thread stops.
-const READS_LEFT: usize = 2;
-const READS_MAX: i64 = 100;
 
 #[derive(Clone, Copy)]
 pub(super) enum Deadline {
@@ -37,37 +26,31 @@ pub(super) enum Deadline {
     Wall(i64),
 }
 
-pub(super) struct Clock {
-    /// The vDSO's page, and then that of the words.
-    file: File,
-    words: SharedWords,
-    /// The part of the time that passed while the program waited.
-    idle: i64,
-}
+pub(super) struct Clock(Rc<Shared>);
 
 /// The shared words at some moment, as another thread than the tracer sees them.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Snapshot {
     now: i64,
     reads_left: i64,
+    tick_max: i64,
 }
 
 impl Snapshot {
-    /// Reads the file at [`Clock::path`].
+    /// Reads the file at [`Shared::path`].
     pub fn take(path: &str) -> Option<Self> {
         let file = File::open(path).ok()?;
-        let word = |index: usize| {
-            let mut bytes = [0; size_of::<i64>()];
-            file.read_exact_at(&mut bytes, (PAGE + index * size_of::<i64>()) as u64).ok()?;
-            Some(i64::from_le_bytes(bytes))
-        };
-        Some(Self { now: word(NOW)?, reads_left: word(READS_LEFT)? })
+        Some(Self {
+            now: read_word(&file, Word::Now)?,
+            reads_left: read_word(&file, Word::ReadsLeft)?,
+            tick_max: read_word(&file, Word::TickMax)?,
+        })
     }
 
     /// Whether the program has read the clock since an earlier snapshot, but only a few times.
     pub fn has_few_reads_since(self, earlier: Self) -> bool {
         self.reads_left != earlier.reads_left
-            && self.now.saturating_sub(earlier.now) < READS_MAX * TICK
+            && self.now.saturating_sub(earlier.now) < self.tick_max.saturating_mul(READS_MAX)
     }
 }
 
@@ -81,44 +64,41 @@ fn is_cpu_time(clock: i32) -> bool {
 }
 
 impl Clock {
-    pub fn new() -> io::Result<Self> {
-        let mut file = File::from(memfd_create("vdso", MFdFlags::MFD_CLOEXEC)?);
-        file.write_all(&VDSO)?;
-        file.write_all(&[0; PAGE])?;
-        Ok(Self { words: SharedWords::map(&file, PAGE)?, file, idle: 0 })
-    }
-
-    /// Where a tracee can open the vDSO.
-    pub fn path(&self) -> String {
-        format!("/proc/{}/fd/{}", gettid(), self.file.as_raw_fd())
+    pub fn new(shared: Rc<Shared>, rules: Rules) -> Self {
+        shared.set(Word::TickMax, if rules == Rules::V1 { TICK } else { 10 * TICK });
+        Self(shared)
     }
 
     pub fn now(&self) -> i64 {
-        self.words.get()[NOW].load(Relaxed).clamp(0, FOREVER)
+        self.0.get(Word::Now).clamp(0, FOREVER)
+    }
+
+    fn idle(&self) -> i64 {
+        self.0.get(Word::Idle).clamp(0, FOREVER)
     }
 
     fn wall_zero(&self) -> i64 {
-        self.words.get()[WALL_ZERO].load(Relaxed).clamp(0, 2 * FOREVER)
+        self.0.get(Word::WallZero).clamp(0, 2 * FOREVER)
     }
 
     pub fn set_offset(&self, offset: i64) {
-        self.words.get()[WALL_ZERO].store(EPOCH + offset.clamp(-EPOCH, FOREVER), Relaxed);
+        self.0.set(Word::WallZero, EPOCH + offset.clamp(-EPOCH, FOREVER));
     }
 
-    pub fn advance_to(&mut self, time: i64) {
+    pub fn advance_to(&self, time: i64) {
         let time = time.clamp(self.now(), FOREVER);
-        self.idle += time - self.now();
-        self.words.get()[NOW].store(time, Relaxed);
+        self.0.set(Word::Idle, self.idle() + time - self.now());
+        self.0.set(Word::Now, time);
     }
 
     pub fn tick(&self) {
-        self.words.get()[NOW].store(self.now() + TICK, Relaxed);
-        self.words.get()[READS_LEFT].store(READS_MAX, Relaxed);
+        self.0.set(Word::Now, self.now() + TICK);
+        self.0.set(Word::ReadsLeft, READS_MAX);
     }
 
     pub fn read(&self, clock: i32) -> i64 {
         if is_cpu_time(clock) {
-            return self.now() - self.idle;
+            return self.now() - self.idle();
         }
         self.now() + if is_wall(clock) { self.wall_zero() } else { UPTIME }
     }

@@ -1,18 +1,22 @@
 //! Prepares a process after `exec`, by making system calls in its name.
 
+use std::collections::BTreeMap;
 use std::io;
 
 use nix::errno::Errno;
 use nix::libc::{self, user_regs_struct};
 use nix::sys::ptrace;
-use seccompiler::{BpfProgram, SeccompAction, SeccompFilter, TargetArch};
+use seccompiler::{BpfProgram, SeccompAction, SeccompFilter, SeccompRule, TargetArch};
 
-use super::clock::Clock;
+use super::shared::Shared;
 use super::sys::PAGE;
 use super::tracee::{Tracee, checked, with_arguments};
+use crate::Rules;
 
 const SYSCALL_INSTRUCTION: i64 = 0x050f;
 const CODE_SEGMENT_64_BITS: u64 = 0x33;
+/// A free address from which jumps reach an executable that is not position-independent.
+const LOW_ADDRESS: u64 = 0x10_0000;
 
 fn inject(tracee: Tracee, number: i64, arguments: &[u64]) -> nix::Result<u64> {
     let saved = ptrace::getregs(tracee.0)?;
@@ -39,8 +43,10 @@ fn scratch(tracee: Tracee) -> nix::Result<u64> {
 /// Makes the process and its descendants stop at these system calls, and at `rdtsc`.
 ///
 /// Before `exec` this would be too early: a process could not report that its program is missing.
-pub(super) fn install_traps(tracee: Tracee, calls: impl Iterator<Item = i64>) -> io::Result<()> {
-    let rules = calls.map(|number| (number, Vec::new())).collect();
+pub(super) fn install_traps(
+    tracee: Tracee,
+    rules: BTreeMap<i64, Vec<SeccompRule>>,
+) -> io::Result<()> {
     let filter = SeccompFilter::new(
         rules,
         SeccompAction::Allow,
@@ -64,15 +70,32 @@ pub(super) fn install_traps(tracee: Tracee, calls: impl Iterator<Item = i64>) ->
 }
 
 /// Replaces the vDSO and the random bytes that Linux gives to a new program.
-pub(super) fn prepare_image(tracee: Tracee, clock: &Clock, random: &[u8]) -> nix::Result<()> {
-    let (path, path_address) = (clock.path() + "\0", scratch(tracee)?);
+///
+/// Returns the addresses at which the process has the shim.
+pub(super) fn prepare_image(
+    tracee: Tracee,
+    shared: &Shared,
+    rules: Rules,
+    random: &[u8],
+) -> nix::Result<Vec<u64>> {
+    let (path, path_address) = (shared.path() + "\0", scratch(tracee)?);
     tracee.write(path_address, path.as_bytes())?;
     let file = inject(tracee, libc::SYS_open, &[path_address, libc::O_RDWR as u64])?;
     // The path has a real id, which must not show up in uninitialised variables.
     tracee.write(path_address, &[0; 64])?;
     let access = (libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC) as u64;
-    let mapping = [0, 2 * PAGE as u64, access, libc::MAP_SHARED as u64, file, 0];
-    let vdso = inject(tracee, libc::SYS_mmap, &mapping)?;
+    // The size decides the addresses of later mappings, on which runs depend.
+    let size = if rules == Rules::V1 { 2 * PAGE } else { Shared::SIZE } as u64;
+    let map = |address: u64, flags: i32| {
+        let flags = (libc::MAP_SHARED | flags) as u64;
+        inject(tracee, libc::SYS_mmap, &[address, size, access, flags, file, 0])
+    };
+    let vdso = map(0, 0)?;
+    let mut shims = Vec::new();
+    if rules != Rules::V1 {
+        shims.push(vdso);
+        shims.extend(map(LOW_ADDRESS, libc::MAP_FIXED_NOREPLACE));
+    }
     inject(tracee, libc::SYS_close, &[file])?;
 
     // The stack has a count, the arguments, a null, the environment, a null, and then pairs.
@@ -90,5 +113,5 @@ pub(super) fn prepare_image(tracee: Tracee, clock: &Clock, random: &[u8]) -> nix
             _ => {}
         }
     }
-    Ok(())
+    Ok(shims)
 }

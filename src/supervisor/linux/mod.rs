@@ -1,100 +1,100 @@
 //! The supervisor on Linux.
 //!
-//! Each program has a tracer thread, which runs its [`Kernel`]. That thread waits only for its own
-//! children, and has its own table of file descriptors, so programs cannot affect each other.
-//! During a step, the caller's thread is the [`Watchdog`].
+//! A tracer thread runs the [`Kernel`] of each of its programs. It waits only for its own children,
+//! and has its own table of file descriptors, so the programs of different tracers cannot affect
+//! each other. Another thread keeps [`Watch`] over the step that is being taken.
 
 mod affinity;
+mod breakpoints;
 mod clock;
+mod coverage;
+mod instruction;
 mod kernel;
 mod loader;
+mod mappings;
+mod shared;
+mod shim;
+mod spin;
+mod symbols;
 mod sys;
 mod tracee;
 mod watchdog;
 
 use std::io;
+use std::rc::Rc;
 use std::sync::Arc;
-use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
-use std::thread::{self, JoinHandle};
 
-use crate::{Failure, Launch, Output};
-use affinity::Pinned;
+use nix::sys::resource::{Resource, getrlimit, setrlimit};
+
+use crate::{Failure, Launch, Output, Preemption};
+use affinity::Affinity;
+pub(crate) use coverage::Coverage;
 use kernel::{Kernel, Step};
-use watchdog::{Watchdog, Watched};
+pub(crate) use watchdog::Watch;
+use watchdog::Watchdog;
 
-#[derive(Debug)]
+#[derive(Clone)]
+pub(crate) struct Tracer {
+    watch: Watch,
+    affinity: Rc<Affinity>,
+}
+
+impl Tracer {
+    /// Makes the calling thread a tracer. It must be new.
+    pub fn new(watch: Watch) -> io::Result<Self> {
+        sys::unshare_descriptors().map_err(kernel::refused("close_range"))?;
+        // Each program takes a dozen descriptors or more, and the usual soft limit is 1,024.
+        let (_, hard) = getrlimit(Resource::RLIMIT_NOFILE)?;
+        let _ = setrlimit(Resource::RLIMIT_NOFILE, hard, hard);
+        Ok(Self { watch, affinity: Rc::new(Affinity::new()) })
+    }
+
+    pub fn spawn(&self, launch: &Launch) -> io::Result<Supervisor> {
+        let kernel = Kernel::start(launch)?;
+        let watchdog = Arc::new(Watchdog::new(launch, kernel.watched()));
+        Ok(Supervisor { tracer: self.clone(), kernel: Ok(kernel), watchdog, clock_offset: 0 })
+    }
+}
+
 pub(crate) struct Supervisor {
-    /// `None` ends the tracer.
-    steps: Sender<Option<Step>>,
-    outputs: Receiver<Output>,
-    tracer: Option<JoinHandle<()>>,
-    watchdog: Watchdog,
-    failure: Option<Failure>,
+    tracer: Tracer,
+    /// A failure ends the program's processes.
+    kernel: Result<Kernel, Failure>,
+    watchdog: Arc<Watchdog>,
+    clock_offset: i64,
 }
 
 impl Supervisor {
-    pub fn spawn(launch: &Launch) -> io::Result<Self> {
-        let (steps, step_receiver) = mpsc::channel();
-        let (output_sender, outputs) = mpsc::channel();
-        let (start_sender, started) = mpsc::channel();
-        let tracer_launch = launch.clone();
-        let trace = move || match Kernel::start(&tracer_launch) {
-            Err(error) => drop(start_sender.send(Err(error))),
-            Ok(mut kernel) => {
-                let _ = start_sender.send(Ok(kernel.watched()));
-                while let Ok(Some(step)) = step_receiver.recv()
-                    && output_sender.send(kernel.step(step)).is_ok()
-                {}
-            }
-        };
-        let tracer = Some(thread::Builder::new().name("tracer".into()).spawn(trace)?);
-        let watched: Arc<Watched> = started.recv().map_err(io::Error::other)??;
-        Ok(Self { steps, outputs, tracer, watchdog: Watchdog::new(launch, watched), failure: None })
+    pub fn queue(&mut self, line: &str) {
+        if let Ok(kernel) = &mut self.kernel {
+            kernel.queue(line);
+        }
     }
 
-    pub fn step(&mut self, now: u64, clock_offset: i64, line: Option<&str>) -> Output {
-        if self.failure.is_some() {
-            return Output { failure: self.failure.clone(), ..Output::default() };
+    pub fn set_clock_offset(&mut self, offset: i64) {
+        self.clock_offset = offset;
+    }
+
+    pub fn preempt(&mut self, preemption: Preemption) {
+        if let Ok(kernel) = &mut self.kernel {
+            kernel.order_preemption(preemption);
         }
-        let pinned = Pinned::here();
-        let step = Step { now, clock_offset, line: line.map(str::to_owned), cpu: pinned.cpu };
-        self.watchdog.begin_step();
-        let _ = self.steps.send(Some(step));
-        let mut exceeded = None;
-        let mut output = loop {
-            match self.outputs.recv_timeout(watchdog::INTERVAL) {
-                Ok(output) => break output,
-                Err(RecvTimeoutError::Timeout) => {
-                    exceeded = exceeded.or_else(|| self.watchdog.check());
-                    if exceeded.is_some() {
-                        self.watchdog.kill();
-                    }
-                }
-                Err(RecvTimeoutError::Disconnected) => panic!("the tracer thread has panicked"),
-            }
+    }
+
+    pub fn step(&mut self, now: u64, coverage: Option<&mut Coverage>) -> Output {
+        let kernel = match &mut self.kernel {
+            Ok(kernel) => kernel,
+            Err(failure) => return Output { failure: Some(failure.clone()), ..Output::default() },
         };
-        output.failure = match exceeded.or(output.failure) {
-            // A thread that has written a request may spin until another one reads the response.
-            Some(Failure::CpuLimit(_)) => self.watchdog.overtime(!output.stdout.is_empty()),
-            Some(limit) if limit.is_resource_limit() => Some(limit),
-            other => self.watchdog.overtime(true).or(other).or_else(|| self.watchdog.end_step()),
-        };
-        if output.failure.is_some() {
+        let cpu = self.tracer.affinity.processor_of_step();
+        self.tracer.watch.begin_step(&self.watchdog);
+        let mut output = kernel.step(Step { now, clock_offset: self.clock_offset, cpu }, coverage);
+        self.tracer.watch.end_step();
+        output.failure = self.watchdog.failure_of_step(&output);
+        if let Some(failure) = &output.failure {
             output.wake = None;
-            self.failure.clone_from(&output.failure);
-            self.stop();
+            self.kernel = Err(failure.clone());
         }
         output
-    }
-
-    fn stop(&mut self) {
-        let _ = self.steps.send(None);
-        let _ = self.tracer.take().map(JoinHandle::join);
-    }
-}
-
-impl Drop for Supervisor {
-    fn drop(&mut self) {
-        self.stop();
     }
 }

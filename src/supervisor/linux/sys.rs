@@ -21,7 +21,76 @@ pub(super) const UPTIME: i64 = 1_000_000_000_000;
 /// The nanoseconds that a system call or a reading of a clock takes.
 pub(super) const TICK: i64 = 1000;
 
-std::arch::global_asm!(include_str!("vdso.s"), UPTIME = const UPTIME, TICK = const TICK);
+/// After so many readings of a clock, the vDSO makes a system call, so that a polling thread stops.
+pub(super) const READS_MAX: i64 = 100;
+/// Waits up to so many nanoseconds end within a step. Go runs a handler only after a few of them.
+pub(super) const BRIEF_WAIT: i64 = 100_000;
+/// Where the shim begins in the page of code.
+pub(super) const SHIM_OFFSET: usize = 1024;
+pub(super) const WAITERS_MAX: usize = 48;
+pub(super) const WORDS: usize = 4 * PAGE / size_of::<i64>();
+pub(super) const LOG_WORDS: usize = WORDS - Word::Log as usize;
+
+/// The words that follow the page of code, by their index. Times are nanoseconds.
+#[derive(Clone, Copy)]
+pub(super) enum Word {
+    /// The time since the run began.
+    Now,
+    /// What the wall clock shows at time 0.
+    WallZero,
+    /// The readings of a clock that remain before a system call.
+    ReadsLeft,
+    /// The most that a reading takes.
+    TickMax,
+    /// The part of the time that passed while the program waited.
+    Idle,
+    /// The calls that the shim may still serve.
+    CallsLeft,
+    /// The set of descriptors whose writes it serves.
+    Streams,
+    SleepsLeft,
+    /// The time before which a sleep must end.
+    Horizon,
+    /// The length of `Waiters`, or -1 if they don't fit.
+    WaiterCount,
+    /// The number of bytes in `Log`.
+    LogEnd,
+    /// Two registers of the running thread. The shim must not use its stack.
+    Saved,
+    /// The addresses of the futexes for which threads wait.
+    Waiters = 16,
+    Log = 16 + WAITERS_MAX as isize,
+}
+
+impl Word {
+    pub const fn offset(self) -> usize {
+        self as usize * size_of::<i64>()
+    }
+}
+
+std::arch::global_asm!(
+    include_str!("vdso.s"),
+    UPTIME = const UPTIME,
+    TICK = const TICK,
+    READS_MAX = const READS_MAX,
+    BRIEF_WAIT = const BRIEF_WAIT,
+    SHIM_OFFSET = const SHIM_OFFSET,
+    LOG_SIZE = const LOG_WORDS * size_of::<i64>(),
+    NOW = const Word::Now.offset(),
+    WALL_ZERO = const Word::WallZero.offset(),
+    READS_LEFT = const Word::ReadsLeft.offset(),
+    TICK_MAX = const Word::TickMax.offset(),
+    IDLE = const Word::Idle.offset(),
+    CALLS_LEFT = const Word::CallsLeft.offset(),
+    STREAMS = const Word::Streams.offset(),
+    SLEEPS_LEFT = const Word::SleepsLeft.offset(),
+    HORIZON = const Word::Horizon.offset(),
+    WAITER_COUNT = const Word::WaiterCount.offset(),
+    LOG_END = const Word::LogEnd.offset(),
+    SAVED = const Word::Saved.offset(),
+    WAITERS = const Word::Waiters.offset(),
+    LOG = const Word::Log.offset(),
+);
 
 // SAFETY: `vdso.s` defines this symbol as one page of read-only data.
 unsafe extern "C" {
@@ -67,12 +136,29 @@ pub(super) fn unshare_descriptors() -> Result<()> {
     .map(drop)
 }
 
-/// Waits until a tracee of this thread stops or ends. Returns it and its wait status.
-pub(super) fn wait() -> Result<(Pid, i32)> {
+/// Waits until a tracee of this thread in a process group stops or ends. Returns it and its wait
+/// status. Linux looks at all tracees for this, so it takes longer than [`wait_for`].
+pub(super) fn wait_in(group: Pid) -> Result<(Pid, i32)> {
+    wait(-group.as_raw(), libc::__WNOTHREAD)
+}
+
+/// Waits until one tracee stops or ends, and returns its wait status.
+///
+/// The end of a process's first thread is reported only when the others have been waited for.
+pub(super) fn wait_for(thread: Pid) -> Result<i32> {
+    wait(thread.as_raw(), libc::__WNOTHREAD).map(|(_, status)| status)
+}
+
+/// Releases a tracee that has ended. Any thread of the host may do so.
+pub(super) fn release(zombie: Pid) {
+    let _ = wait(zombie.as_raw(), libc::WNOHANG);
+}
+
+fn wait(selector: i32, options: i32) -> Result<(Pid, i32)> {
     let mut status = 0;
     loop {
         // SAFETY: `status` is valid for writing.
-        let pid = unsafe { libc::waitpid(-1, &mut status, libc::__WALL | libc::__WNOTHREAD) };
+        let pid = unsafe { libc::waitpid(selector, &mut status, libc::__WALL | options) };
         match Errno::result(pid) {
             Err(Errno::EINTR) => {}
             result => return result.map(|pid| (Pid::from_raw(pid), status)),
@@ -106,21 +192,22 @@ pub(super) fn set_signal_info(thread: Pid, info: [u64; 16]) -> Result<()> {
     ptrace::setsiginfo(thread, &unsafe { std::mem::transmute::<[u64; 16], libc::siginfo_t>(info) })
 }
 
-/// The first words of a page of a file, which other processes map too.
+/// The words at an offset in a file, which other processes map too.
 pub(super) struct SharedWords(*mut libc::c_void);
 
 impl SharedWords {
     pub fn map(file: &File, offset: usize) -> Result<Self> {
         let (anywhere, access) = (std::ptr::null_mut(), libc::PROT_READ | libc::PROT_WRITE);
+        let size = size_of::<[i64; WORDS]>();
         // SAFETY: a mapping at an address that the kernel chooses overlaps nothing.
         Errno::result(unsafe {
-            libc::mmap(anywhere, PAGE, access, libc::MAP_SHARED, file.as_raw_fd(), offset as i64)
+            libc::mmap(anywhere, size, access, libc::MAP_SHARED, file.as_raw_fd(), offset as i64)
         })
         .map(Self)
     }
 
-    pub fn get(&self) -> &[AtomicI64; 3] {
-        // SAFETY: the page is aligned and mapped while `self` lives. Atomics may change any time.
+    pub fn get(&self) -> &[AtomicI64; WORDS] {
+        // SAFETY: the words are aligned and mapped while `self` lives. Atomics may always change.
         unsafe { &*self.0.cast() }
     }
 }
@@ -128,6 +215,6 @@ impl SharedWords {
 impl Drop for SharedWords {
     fn drop(&mut self) {
         // SAFETY: this is the mapping of `map`, and no reference to it outlives `self`.
-        unsafe { libc::munmap(self.0, PAGE) };
+        unsafe { libc::munmap(self.0, size_of::<[i64; WORDS]>()) };
     }
 }

@@ -11,6 +11,8 @@ use nix::{Result, unistd::Pid};
 use super::clock::SECOND;
 use super::sys;
 
+const SYSCALL_SIZE: u64 = 2;
+
 /// A thread, by its real id.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) struct Tracee(pub Pid);
@@ -30,6 +32,19 @@ impl Tracee {
 
     pub fn read_int(self, address: u64) -> Result<i32> {
         Ok(i32::from_le_bytes(self.read(address, 4)?.as_chunks().0[0]))
+    }
+
+    /// Reads a path, without its terminating zero.
+    pub fn read_path(self, address: u64) -> Result<Vec<u8>> {
+        let mut path = Vec::new();
+        while !path.contains(&0) && path.len() < libc::PATH_MAX as usize {
+            // No piece crosses the end of a page, after which memory may end.
+            const PIECE: usize = 256;
+            let next = address.wrapping_add(path.len() as u64);
+            path.extend(self.read(next, PIECE - next as usize % PIECE)?);
+        }
+        path.truncate(path.iter().position(|byte| *byte == 0).ok_or(Errno::ENAMETOOLONG)?);
+        Ok(path)
     }
 
     /// Reads seconds and a fraction in `unit`s, as nanoseconds, unless the address is null.
@@ -66,20 +81,54 @@ impl Tracee {
         self.write_words(address, [time / SECOND, time % SECOND / unit].map(i64::cast_unsigned))
     }
 
+    /// Overwrites up to eight bytes of code, which the process itself may not write.
+    pub fn write_code(self, address: u64, bytes: &[u8]) -> Result<()> {
+        let address = address as ptrace::AddressType;
+        let mut word = ptrace::read(self.0, address)?.to_le_bytes();
+        word[..bytes.len()].copy_from_slice(bytes);
+        ptrace::write(self.0, address, i64::from_le_bytes(word))
+    }
+
+    /// Waits for its next stop, and returns the wait status.
+    fn next_stop(self) -> Result<i32> {
+        // It does not end meanwhile, unless the program is killed from outside.
+        sys::wait_for(self.0).ok().filter(|status| libc::WIFSTOPPED(*status)).ok_or(Errno::ESRCH)
+    }
+
     /// Runs to the next entry into a system call or exit from one, and returns `rax`.
     pub fn run_to_call_boundary(self) -> Result<i64> {
-        ptrace::syscall(self.0, None)?;
         loop {
-            match sys::wait()? {
-                // Nothing ends meanwhile, unless the program is killed from outside.
-                (_, status) if !libc::WIFSTOPPED(status) => return Err(Errno::ESRCH),
-                (thread, _) if thread != self.0 => {}
-                (_, status) if libc::WSTOPSIG(status) == libc::SIGTRAP | 0x80 => {
-                    return Ok(ptrace::getregs(self.0)?.rax as i64);
-                }
-                _ => ptrace::syscall(self.0, None)?,
+            ptrace::syscall(self.0, None)?;
+            if libc::WSTOPSIG(self.next_stop()?) == libc::SIGTRAP | 0x80 {
+                return Ok(ptrace::getregs(self.0)?.rax as i64);
             }
         }
+    }
+
+    /// Executes one instruction. Returns the wait status if it stops for another reason.
+    pub fn step(self) -> Result<Option<i32>> {
+        loop {
+            ptrace::step(self.0, None)?;
+            let status = self.next_stop()?;
+            match status >> 8 {
+                // The watchdog has sent it just before the last stop.
+                libc::SIGSTOP => {}
+                libc::SIGTRAP if !self.is_signal_from_kernel()? => return Ok(None),
+                _ => return Ok(Some(status)),
+            }
+        }
+    }
+
+    /// Whether the signal for which it has stopped comes from `int3` or a forbidden instruction.
+    pub fn is_signal_from_kernel(self) -> Result<bool> {
+        Ok(ptrace::getsiginfo(self.0)?.si_code == libc::SI_KERNEL)
+    }
+
+    /// Makes a thread execute the system call again at which it has stopped with these registers.
+    pub fn rewind_call(self, registers: user_regs_struct) -> Result<()> {
+        let user_regs_struct { orig_rax: rax, rip, .. } = registers;
+        let rip = rip - SYSCALL_SIZE;
+        ptrace::setregs(self.0, user_regs_struct { orig_rax: u64::MAX, rax, rip, ..registers })
     }
 }
 

@@ -1,5 +1,5 @@
-# A vDSO that reads the virtual clock without a stop: an ELF shared object of one page.
-# The page after it has the words that clock.rs describes. To the host, all this is only data.
+# The code that runs inside a program: a vDSO that reads the virtual clock, as an ELF shared object
+# of one page, and the shim of shim.rs. The words of sys.rs follow it. To the host, this is only data.
 .pushsection .rodata.seedbed_supervisor_vdso, "a"
 .balign 16
 .globl seedbed_supervisor_vdso
@@ -56,7 +56,7 @@ seedbed_supervisor_vdso:
     lea r8, [rip + .Lwords]
     cmp edi, 7
     ja .Lsystem_call
-    mov rax, [r8 + 8]                           # WALL_ZERO
+    mov rax, [r8 + {WALL_ZERO}]
     mov ecx, 0b00100001                         # REALTIME, REALTIME_COARSE
     bt ecx, edi
     jc .Lread
@@ -65,10 +65,15 @@ seedbed_supervisor_vdso:
     bt ecx, edi
     jnc .Lsystem_call
 .Lread:
-    dec qword ptr [r8 + 16]                     # READS_LEFT
+    dec qword ptr [r8 + {READS_LEFT}]
     js .Lsystem_call
-    add qword ptr [r8], {TICK}                  # NOW
-    add rax, [r8]
+    mov ecx, {READS_MAX}                        # The nth reading since a call takes n ticks,
+    sub rcx, [r8 + {READS_LEFT}]
+    imul rcx, rcx, {TICK}
+    cmp rcx, [r8 + {TICK_MAX}]                  # up to a maximum.
+    cmova rcx, [r8 + {TICK_MAX}]
+    add [r8 + {NOW}], rcx
+    add rax, [r8 + {NOW}]
     xor edx, edx
     mov ecx, 1000000000
     div rcx
@@ -80,6 +85,105 @@ seedbed_supervisor_vdso:
     mov eax, 228
     syscall
     ret
+
+# The shim. The registers are those of a system call, and r11 is the address of its instruction.
+# Like that instruction, it changes only rax, rcx and r11, besides the status flags.
+.org .Lelf + {SHIM_OFFSET}
+    cmp qword ptr [rip + .Lwords + {CALLS_LEFT}], 0
+    jle .Ldecline
+    cmp rax, 1
+    je .Lwrite
+    cmp rax, 202
+    je .Lfutex
+    cmp rax, 35
+    je .Lnanosleep
+.Ldecline:
+    jmp r11
+
+# write(edi, rsi, rdx) logs the descriptor, the length and the bytes.
+.Lwrite:
+    cmp edi, 2
+    ja .Ldecline
+    mov ecx, [rip + .Lwords + {STREAMS}]
+    bt ecx, edi
+    jnc .Ldecline
+    mov ecx, {LOG_SIZE} - 16
+    sub rcx, [rip + .Lwords + {LOG_END}]
+    jb .Ldecline
+    cmp rdx, rcx
+    ja .Ldecline
+    mov [rip + .Lwords + {SAVED}], rdi
+    mov [rip + .Lwords + {SAVED} + 8], rsi
+    lea rax, [rip + .Lwords + {LOG}]
+    add rax, [rip + .Lwords + {LOG_END}]
+    mov edi, edi
+    mov [rax], rdi
+    mov [rax + 8], rdx
+    lea rdi, [rax + 16]
+    mov rcx, rdx
+    rep movsb
+    lea rcx, [rdx + 16 + 7]
+    and rcx, -8
+    add [rip + .Lwords + {LOG_END}], rcx
+    mov rdi, [rip + .Lwords + {SAVED}]
+    mov rsi, [rip + .Lwords + {SAVED} + 8]
+    mov rax, rdx
+    jmp .Lmay_wake
+
+# futex(rdi, FUTEX_WAKE_PRIVATE, 1) strikes out a waiter, and logs 0 and the address.
+.Lfutex:
+    cmp esi, 129
+    jne .Ldecline
+    cmp edx, 1
+    jne .Ldecline
+    cmp qword ptr [rip + .Lwords + {LOG_END}], {LOG_SIZE} - 16
+    ja .Ldecline
+    mov rcx, [rip + .Lwords + {WAITER_COUNT}]
+    test rcx, rcx
+    js .Ldecline
+    lea rax, [rip + .Lwords + {WAITERS}]
+.Lnext_waiter:
+    dec rcx
+    js .Lreturn_zero
+    cmp rdi, [rax + 8 * rcx]
+    jne .Lnext_waiter
+    mov qword ptr [rax + 8 * rcx], -1
+    lea rax, [rip + .Lwords + {LOG}]
+    add rax, [rip + .Lwords + {LOG_END}]
+    mov qword ptr [rax], 0
+    mov [rax + 8], rdi
+    add qword ptr [rip + .Lwords + {LOG_END}], 16
+    mov eax, 1
+.Lmay_wake:                                     # Another thread may be ready now, so no time passes.
+    mov qword ptr [rip + .Lwords + {HORIZON}], 0
+    jmp .Lreturn
+
+# nanosleep(rdi) moves the clock, if the sleep is brief and ends before the horizon.
+.Lnanosleep:
+    cmp qword ptr [rip + .Lwords + {SLEEPS_LEFT}], 0
+    jle .Ldecline
+    cmp qword ptr [rdi], 0
+    jne .Ldecline
+    mov rcx, [rdi + 8]
+    dec rcx
+    cmp rcx, {BRIEF_WAIT}
+    jae .Ldecline
+    add rcx, [rip + .Lwords + {NOW}]
+    cmp rcx, [rip + .Lwords + {HORIZON}]
+    jge .Ldecline
+    mov rcx, [rdi + 8]
+    add [rip + .Lwords + {NOW}], rcx
+    add [rip + .Lwords + {IDLE}], rcx
+    dec qword ptr [rip + .Lwords + {SLEEPS_LEFT}]
+.Lreturn_zero:
+    xor eax, eax
+.Lreturn:
+    dec qword ptr [rip + .Lwords + {CALLS_LEFT}]
+    add qword ptr [rip + .Lwords + {NOW}], {TICK}
+    mov qword ptr [rip + .Lwords + {READS_LEFT}], {READS_MAX}
+    add r11, 2
+    jmp r11
+.org .Lelf + 2048                               # The tracer writes the stubs here.
 .org .Lelf + 4096
 .Lwords:
 .popsection

@@ -1,42 +1,106 @@
-//! Limits the CPU time of a step and the memory of a program.
+//! Limits the CPU time of a step and the memory of a program, and interrupts possible spins.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicBool, AtomicI32, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
+use nix::libc;
 use nix::sys::signal::{Signal, kill};
 use nix::time::{ClockId, clock_getcpuclockid};
 use nix::unistd::{Pid, gettid};
 
 use super::clock::Snapshot;
+use super::sys;
 use super::tracee::ProcFile;
-use crate::{Failure, Launch};
+use crate::{Failure, Launch, Output, Switch};
 
 /// The time between two checks of a long step.
-pub(super) const INTERVAL: Duration = Duration::from_millis(20);
+const INTERVAL: Duration = Duration::from_millis(10);
+/// Once a program has spun, its running thread is looked at so often.
+const SPIN_INTERVAL: Duration = Duration::from_micros(400);
 /// Memory is also checked whenever steps have taken so long in total.
 const MEMORY_INTERVAL: Duration = Duration::from_millis(5);
 /// A step that exceeds its CPU time gets at least this much more, with preemption.
 const OVERTIME_MIN: Duration = Duration::from_millis(200);
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// The watchdog of the program that a tracer is running, if it is running one.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Watch(Arc<Mutex<Option<Arc<Watchdog>>>>);
+
+impl Watch {
+    pub(super) fn begin_step(&self, watchdog: &Arc<Watchdog>) {
+        *lock(&watchdog.step) = Step::new();
+        *lock(&self.0) = Some(Arc::clone(watchdog));
+    }
+
+    pub(super) fn end_step(&self) {
+        *lock(&self.0) = None;
+    }
+
+    /// Checks the tracer's steps until a value comes, or the sender is gone.
+    pub fn until_received<T>(&self, receiver: &Receiver<T>) -> Option<T> {
+        let mut checked = Instant::now();
+        let mut interval = INTERVAL;
+        loop {
+            match receiver.recv_timeout(interval) {
+                Err(RecvTimeoutError::Timeout) => {}
+                result => return result.ok(),
+            }
+            let Some(watchdog) = &*lock(&self.0) else { continue };
+            if checked.elapsed() >= INTERVAL {
+                checked = Instant::now();
+                watchdog.check();
+            }
+            watchdog.watched.interrupt();
+            interval =
+                if watchdog.watched.has_spun.load(Relaxed) { SPIN_INTERVAL } else { INTERVAL };
+        }
+    }
+}
+
+/// A thread between its resumption and its next stop.
+#[derive(Debug)]
+struct Running {
+    process: Pid,
+    thread: Pid,
+    /// Whether it was running at the last check already.
+    was_seen: bool,
+    is_interrupted: bool,
+}
 
 /// What a tracer shares with its watchdog, in real ids.
 #[derive(Debug)]
 pub(super) struct Watched {
     tracer: Pid,
     processes: Mutex<BTreeSet<Pid>>,
-    running: AtomicI32,
+    running: Mutex<Option<Running>>,
     pub clock_path: OnceLock<String>,
     /// Whether the step has exceeded its CPU time, so that its threads are preempted.
     is_overtime: AtomicBool,
     /// Whether a preempted thread was not the only one that could run.
     is_contended: AtomicBool,
+    has_spun: AtomicBool,
 }
 
 impl Watched {
     pub fn of_this_thread() -> Self {
-        let (processes, running, clock_path, is_overtime, is_contended) = Default::default();
-        Self { tracer: gettid(), processes, running, clock_path, is_overtime, is_contended }
+        let (processes, running, clock_path, is_overtime, is_contended, has_spun) =
+            Default::default();
+        Self {
+            tracer: gettid(),
+            processes,
+            running,
+            clock_path,
+            is_overtime,
+            is_contended,
+            has_spun,
+        }
     }
 
     pub fn is_overtime(&self) -> bool {
@@ -51,21 +115,43 @@ impl Watched {
         self.is_contended.store(true, Relaxed);
     }
 
-    /// Stops the running thread, which its tracer sees.
-    fn preempt(&self) {
-        self.is_overtime.store(true, Relaxed);
-        // To `kill`, 0 is the caller's own group.
-        if let running @ 1.. = self.running.load(Relaxed) {
-            let _ = kill(Pid::from_raw(running), Signal::SIGSTOP);
+    pub fn set_spun(&self) {
+        self.has_spun.store(true, Relaxed);
+    }
+
+    /// Stops the running thread, if it has run since the last check or the step is in overtime.
+    fn interrupt(&self) {
+        let Some(running) = &mut *lock(&self.running) else { return };
+        let is_due = std::mem::replace(&mut running.was_seen, true) || self.is_overtime();
+        if is_due && !running.is_interrupted && state_of(running.thread).as_deref() == Some("R") {
+            let sent = sys::send_signal(running.process, Some(running.thread), libc::SIGSTOP);
+            running.is_interrupted = sent.is_ok();
         }
     }
 
     pub fn processes(&self) -> MutexGuard<'_, BTreeSet<Pid>> {
-        self.processes.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.processes)
     }
 
-    pub fn set_running(&self, thread: Pid) {
-        self.running.store(thread.as_raw(), Relaxed);
+    pub fn begin_running(&self, process: Pid, thread: Pid) {
+        let running = Running { process, thread, was_seen: false, is_interrupted: false };
+        *lock(&self.running) = Some(running);
+    }
+
+    /// Returns whether the thread was sent `SIGSTOP`, for which it may not have stopped yet.
+    pub fn end_running(&self) -> bool {
+        lock(&self.running).take().is_some_and(|running| running.is_interrupted)
+    }
+
+    /// Releases the threads of killed processes. The tracer may be waiting for the first of them.
+    fn release_zombies(&self) {
+        let is_zombie = |thread: &Pid| state_of(*thread).as_deref() == Some("Z");
+        for process in self.processes().iter().filter(|process| is_zombie(process)) {
+            let tasks = std::fs::read_dir(format!("/proc/{process}/task")).into_iter().flatten();
+            let ids = tasks.filter_map(|task| task.ok()?.file_name().to_str()?.parse().ok());
+            let others = ids.map(Pid::from_raw).filter(|thread| thread != process);
+            others.filter(is_zombie).for_each(sys::release);
+        }
     }
 
     pub fn kill(&self) {
@@ -86,8 +172,34 @@ impl Watched {
     }
 
     fn is_asleep(&self) -> bool {
-        let status = ProcFile::read(Pid::from_raw(self.running.load(Relaxed)), "status");
-        status.field("State") == Some("S")
+        let running = lock(&self.running).as_ref().map(|running| running.thread);
+        running.and_then(state_of).as_deref() == Some("S")
+    }
+}
+
+/// The letter by which Linux says whether a thread runs, sleeps or has ended.
+fn state_of(thread: Pid) -> Option<String> {
+    ProcFile::read(thread, "status").field("State").map(str::to_owned)
+}
+
+/// What is known about the current step.
+#[derive(Debug)]
+struct Step {
+    began: Instant,
+    /// The readings at the last check. Counting begins with the first check.
+    cpu_times: Option<BTreeMap<ClockId, Duration>>,
+    computed: Duration,
+    blocked: Duration,
+    /// The program's clock when the step had used an eighth of its CPU time.
+    early_clock: Option<Snapshot>,
+    /// The limit for which the program is killed.
+    exceeded: Option<Failure>,
+}
+
+impl Step {
+    fn new() -> Self {
+        let (cpu_times, computed, blocked, early_clock, exceeded) = Default::default();
+        Self { began: Instant::now(), cpu_times, computed, blocked, early_clock, exceeded }
     }
 }
 
@@ -96,14 +208,8 @@ pub(super) struct Watchdog {
     watched: Arc<Watched>,
     cpu_max: Duration,
     memory_max: u64,
-    step_began: Instant,
-    since_memory_check: Duration,
-    /// The readings at the last check of this step. Counting begins with its first check.
-    cpu_times: Option<BTreeMap<ClockId, Duration>>,
-    computed: Duration,
-    blocked: Duration,
-    /// The program's clock when this step had used an eighth of its CPU time.
-    early_clock: Option<Snapshot>,
+    step: Mutex<Step>,
+    since_memory_check: Mutex<Duration>,
 }
 
 impl Watchdog {
@@ -112,45 +218,47 @@ impl Watchdog {
             watched,
             cpu_max: launch.cpu_max,
             memory_max: launch.memory_max,
-            step_began: Instant::now(),
-            since_memory_check: Duration::ZERO,
-            cpu_times: None,
-            computed: Duration::ZERO,
-            blocked: Duration::ZERO,
-            early_clock: None,
+            step: Mutex::new(Step::new()),
+            since_memory_check: Mutex::default(),
         }
     }
 
-    pub fn begin_step(&mut self) {
-        self.step_began = Instant::now();
-        self.cpu_times = None;
-        self.computed = Duration::ZERO;
-        self.blocked = Duration::ZERO;
-        self.early_clock = None;
+    fn check(&self) {
+        let mut step = lock(&self.step);
+        if step.began.elapsed() < INTERVAL / 2 {
+            return;
+        }
+        if step.exceeded.is_none() {
+            step.exceeded = self.exceeded_limit(&mut step);
+        }
+        if step.exceeded.is_some() {
+            self.watched.kill();
+        }
+        self.watched.release_zombies();
     }
 
-    pub fn check(&mut self) -> Option<Failure> {
+    fn exceeded_limit(&self, step: &mut Step) -> Option<Failure> {
         let times = self.watched.cpu_times();
-        if let Some(before) = &self.cpu_times {
+        if let Some(before) = &step.cpu_times {
             for (clock, time) in &times {
-                self.computed += time.saturating_sub(*before.get(clock).unwrap_or(&Duration::ZERO));
+                step.computed += time.saturating_sub(*before.get(clock).unwrap_or(&Duration::ZERO));
             }
             let is_blocked = *before == times && self.watched.is_asleep();
-            self.blocked = if is_blocked { self.blocked + INTERVAL } else { Duration::ZERO };
+            step.blocked = if is_blocked { step.blocked + INTERVAL } else { Duration::ZERO };
         }
-        self.cpu_times = Some(times);
-        if self.computed > self.cpu_max / 8 {
-            self.early_clock = self.early_clock.or_else(|| self.watched.clock());
+        step.cpu_times = Some(times);
+        if step.computed > self.cpu_max / 8 {
+            step.early_clock = step.early_clock.or_else(|| self.watched.clock());
         }
-        if self.computed > self.cpu_max {
-            if !self.watched.is_overtime() && self.measures_speed() {
+        if step.computed > self.cpu_max {
+            if !self.watched.is_overtime() && self.measures_speed(step) {
                 return Some(Failure::FrozenClock(self.cpu_max));
             }
-            self.watched.preempt();
+            self.watched.is_overtime.store(true, Relaxed);
         }
-        if self.computed > self.cpu_max + (self.cpu_max / 4).max(OVERTIME_MIN) {
+        if step.computed > self.cpu_max + (self.cpu_max / 4).max(OVERTIME_MIN) {
             Some(Failure::CpuLimit(self.cpu_max))
-        } else if self.blocked > self.cpu_max {
+        } else if step.blocked > self.cpu_max {
             Some(Failure::Blocked)
         } else {
             self.check_memory()
@@ -159,29 +267,43 @@ impl Watchdog {
 
     /// A loop that doubles its work until the clock shows a difference still reads the clock late
     /// in the step, but rarely. An endless loop reads it all the time, or never.
-    fn measures_speed(&self) -> bool {
-        let snapshots = self.watched.clock().zip(self.early_clock);
+    fn measures_speed(&self, step: &Step) -> bool {
+        let snapshots = self.watched.clock().zip(step.early_clock);
         snapshots.is_some_and(|(late, early)| late.has_few_reads_since(early))
     }
 
     /// The failure of a step that has exceeded its CPU time, if this one has.
-    pub fn overtime(&self, has_progressed: bool) -> Option<Failure> {
+    fn overtime(&self, has_progressed: bool) -> Option<Failure> {
         let is_spin = has_progressed && self.watched.is_contended();
         let failure = if is_spin { Failure::Spinning } else { Failure::CpuLimit };
         self.watched.is_overtime().then(|| failure(self.cpu_max))
     }
 
-    pub fn end_step(&mut self) -> Option<Failure> {
-        self.since_memory_check += self.step_began.elapsed();
-        if self.since_memory_check > MEMORY_INTERVAL { self.check_memory() } else { None }
+    /// Why the step that has just given this output ends the program, if it does.
+    pub fn failure_of_step(&self, output: &Output) -> Option<Failure> {
+        let step = lock(&self.step);
+        let has_spins = output.switches.iter().any(|it| matches!(it, Switch::Spins { .. }));
+        match step.exceeded.as_ref().or(output.failure.as_ref()).cloned() {
+            // The time has gone into noticing them.
+            Some(Failure::CpuLimit(_)) if has_spins => Some(Failure::Spinning(self.cpu_max)),
+            // A thread that has written a request may spin until another one reads the response.
+            Some(Failure::CpuLimit(_)) => self.overtime(!output.stdout.is_empty()),
+            Some(limit) if limit.is_resource_limit() => Some(limit),
+            other => self.overtime(true).or(other).or_else(|| self.sample_memory(&step)),
+        }
     }
 
-    pub fn kill(&self) {
-        self.watched.kill();
+    fn sample_memory(&self, step: &Step) -> Option<Failure> {
+        let mut since_check = lock(&self.since_memory_check);
+        *since_check += step.began.elapsed();
+        if *since_check <= MEMORY_INTERVAL {
+            return None;
+        }
+        *since_check = Duration::ZERO;
+        self.check_memory()
     }
 
-    fn check_memory(&mut self) -> Option<Failure> {
-        self.since_memory_check = Duration::ZERO;
+    fn check_memory(&self) -> Option<Failure> {
         let kibibytes = |process: &Pid| ProcFile::read(*process, "status").number("VmRSS", 10);
         let resident = 1024 * self.watched.processes().iter().filter_map(kibibytes).sum::<u64>();
         (resident > self.memory_max).then_some(Failure::MemoryLimit(self.memory_max))

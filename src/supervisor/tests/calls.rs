@@ -19,14 +19,15 @@ use nix::sys::time::{TimeSpec, TimeVal};
 use nix::sys::timerfd::{ClockId, Expiration, TimerFd, TimerFlags, TimerSetTimeFlags};
 use nix::unistd::alarm;
 use rustix::thread::futex::{self, Flags, WakeOp, WakeOpCmp};
+use seedbed_supervisor::Rules;
 
-use crate::common::{guest, lines, run};
+use crate::common::{check, guest, lines, run, shell, under_all_rules};
 
 const SECOND: Duration = Duration::from_secs(1);
 
 #[test]
 fn polls_time_out_and_see_a_timerfd() {
-    run(&guest(|| {
+    check(&guest(|| {
         let began = Instant::now();
         let timer = TimerFd::new(ClockId::CLOCK_MONOTONIC, TimerFlags::empty()).unwrap();
         timer.set(Expiration::Interval(TimeSpec::new(3, 0)), TimerSetTimeFlags::empty()).unwrap();
@@ -53,7 +54,7 @@ fn polls_time_out_and_see_a_timerfd() {
 fn futexes_time_out_requeue_and_operate() {
     static FROM: AtomicU32 = AtomicU32::new(0);
     static TO: AtomicU32 = AtomicU32::new(0);
-    run(&guest(|| {
+    check(&guest(|| {
         let (from, to, flags) = (&FROM, &TO, Flags::PRIVATE);
         let waiters = [(); 3].map(|()| thread::spawn(move || futex::wait(from, flags, 0, None)));
         thread::park_timeout(SECOND);
@@ -68,7 +69,7 @@ fn futexes_time_out_requeue_and_operate() {
 
 #[test]
 fn alarms_and_signals_reach_threads() {
-    run(&guest(|| {
+    check(&guest(|| {
         let set = Signal::SIGALRM | Signal::SIGUSR1;
         set.thread_block().unwrap();
         let waiter = thread::spawn(move || set.wait());
@@ -113,4 +114,43 @@ fn sockets_stay_within_the_program() {
     launch.folder = folder.path().into();
     launch.environment.push(("LISTENER".into(), listener.local_addr().unwrap().to_string()));
     run(&launch);
+}
+
+#[test]
+fn a_program_sees_the_processors_that_it_is_given() {
+    let mut launch = shell("nproc");
+    assert_eq!(lines(&launch), ["1"]);
+    launch.processors = 3;
+    assert_eq!(lines(&launch), ["3"]);
+}
+
+/// By the second rules, most of these writes go through the shim.
+#[test]
+fn writes_keep_their_order_and_follow_their_descriptor() {
+    let script = r#"
+        count() { line=; for i in $(seq 300); do line=$line$i; echo $line; done; }
+        count; count >&2; count | tail -n 1; count >/dev/null
+        for i in $(seq 20); do echo out; echo error >&2; done; count >&2
+        echo $(seq 9000); exec >&-; echo closed 2>/dev/null || echo refused >&2"#;
+    let written = under_all_rules(&shell(script)).map(|launch| {
+        let outputs = run(&launch);
+        let stdout =
+            outputs.iter().flat_map(|output| &output.stdout).map(|line| line.clone() + "\n");
+        [stdout.collect(), outputs.iter().map(|output| &*output.stderr).collect::<String>()]
+    });
+    let real = Command::new("sh").args(["-c", script]).output().unwrap();
+    let real = [real.stdout, real.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
+    assert!(real[1].ends_with("300\nrefused\n") && written == [real.clone(), real]);
+}
+
+#[test]
+fn a_loop_that_measures_its_speed_for_10_microseconds_needs_few_rounds() {
+    let mut launch = guest(|| {
+        thread::sleep(SECOND);
+        let began = Instant::now();
+        println!("{}", (1..).find(|_| began.elapsed() >= Duration::from_micros(10)).unwrap());
+    });
+    assert_eq!(lines(&launch).last().unwrap(), "10");
+    launch.rules = Rules::V2;
+    assert_eq!(lines(&launch).last().unwrap(), "4");
 }

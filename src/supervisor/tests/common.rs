@@ -1,6 +1,6 @@
 //! Programs for tests, and how they are run.
 
-use seedbed_supervisor::{Failure, Launch, Output, Process};
+use seedbed_supervisor::{Failure, Launch, Output, Process, Rules};
 
 pub const MS: u64 = 1_000_000;
 
@@ -33,6 +33,20 @@ pub fn run(launch: &Launch) -> Vec<Output> {
     }
     assert_eq!(outputs.last().unwrap().failure, Some(Failure::Exited(0)), "{outputs:?}");
     outputs
+}
+
+/// The program under each set of rules.
+pub fn under_all_rules(launch: &Launch) -> [Launch; 2] {
+    [Rules::V1, Rules::V2].map(|rules| {
+        let mut launch = launch.clone();
+        launch.rules = rules;
+        launch
+    })
+}
+
+/// Runs a program that asserts what it sees, under each set of rules.
+pub fn check(launch: &Launch) {
+    under_all_rules(launch).iter().for_each(|launch| drop(run(launch)));
 }
 
 pub fn lines(launch: &Launch) -> Vec<String> {

@@ -6,6 +6,8 @@ use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::sync::mpsc::{self, Receiver};
 use std::time::{Duration, Instant};
 
+use nix::fcntl::{AT_FDCWD, OpenHow, openat2};
+use nix::sys::stat::Mode;
 use nix::unistd::{Pid, getpgid, getpgrp};
 use seedbed_supervisor::{Failure, Launch, Output, Process, RealProcess};
 
@@ -57,18 +59,27 @@ fn exits_and_floods_are_reported() {
 
 #[test]
 fn endless_steps_are_ended() {
-    let folder = tempfile::tempdir().unwrap();
-    for (script, text) in [
-        ("while :; do :; done", "computes for more than 0.2 s without waiting"),
-        ("while :; do (:); done", "computes for more than 0.2 s without waiting"),
-        ("mkfifo pipe; cat pipe", "waits for something that is not simulated"),
-    ] {
+    for script in ["while :; do :; done", "while :; do (:); done"] {
         let mut launch = shell(script);
-        (launch.folder, launch.cpu_max) = (folder.path().into(), Duration::from_millis(200));
+        launch.cpu_max = Duration::from_millis(200);
         let failure = Process::spawn(&launch).unwrap().step(0, None).failure.unwrap();
-        assert!(failure.to_string().starts_with(text), "{script} {failure}");
-        assert_eq!(failure.is_supervisor_limit(), failure == Failure::Blocked);
+        assert_eq!(failure.to_string(), "computes for more than 0.2 s without waiting", "{script}");
+        assert!(!failure.is_supervisor_limit());
     }
+}
+
+#[test]
+fn blocking_in_a_call_that_is_not_emulated_is_a_limit_of_the_supervisor() {
+    let mut launch = guest(|| {
+        std::io::stdin().lines().next();
+        nix::unistd::mkfifo("pipe", Mode::S_IRWXU).unwrap();
+        openat2(AT_FDCWD, "pipe", OpenHow::new()).unwrap();
+    });
+    let folder = tempfile::tempdir().unwrap();
+    launch.folder = folder.path().into();
+    let failure = failure_after_line(launch);
+    assert!(failure.to_string().starts_with("waits for something that is not simulated"));
+    assert!(failure.is_supervisor_limit());
 }
 
 /// The failure of a program's second step, in which it gets a line.
@@ -81,19 +92,17 @@ fn failure_after_line(mut launch: Launch) -> Failure {
 
 static FLAG: AtomicBool = AtomicBool::new(false);
 
-/// Waits for a line, and then spins until the flag is set.
+/// Waits for a line, and then spins until the flag is set. It counts, so no state recurs.
 fn spin_beside(other_thread: fn(), before_spin: fn()) {
     std::io::stdin().lines().next();
     std::thread::spawn(other_thread);
     before_spin();
-    while !FLAG.load(SeqCst) {
-        std::hint::black_box(());
-    }
+    std::hint::black_box((0_u64..).find(|_| FLAG.load(SeqCst)));
     std::thread::sleep(Duration::from_secs(99));
 }
 
 #[test]
-fn a_spin_that_another_thread_would_end_is_a_limit_of_the_supervisor() {
+fn a_counting_spin_that_another_thread_would_end_is_a_limit_of_the_supervisor() {
     let failure = failure_after_line(guest(|| {
         let set_later = || {
             std::thread::sleep(Duration::from_millis(10));
@@ -106,7 +115,7 @@ fn a_spin_that_another_thread_would_end_is_a_limit_of_the_supervisor() {
 }
 
 #[test]
-fn a_spin_for_a_response_is_a_limit_of_the_supervisor() {
+fn a_counting_spin_for_a_response_is_a_limit_of_the_supervisor() {
     let failure = failure_after_line(guest(|| {
         let read = || FLAG.store(std::io::stdin().lines().next().is_some(), SeqCst);
         spin_beside(read, || println!("request"));

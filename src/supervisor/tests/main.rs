@@ -4,4 +4,7 @@
 mod calls;
 mod common;
 mod failures;
+mod locks;
+mod preemptions;
+mod spins;
 mod steps;

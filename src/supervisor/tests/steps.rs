@@ -7,7 +7,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use seedbed_supervisor::{Process, availability};
 
-use crate::common::{MS, guest, lines, run, shell};
+use crate::common::{MS, guest, lines, run, shell, under_all_rules};
 
 #[test]
 fn long_lines_are_queued_and_pass_through_pipes() {
@@ -77,15 +77,17 @@ fn an_offset_moves_only_the_wall_clock() {
 
 #[test]
 fn busy_polling_backs_off() {
-    let outputs = run(&guest(|| {
+    let launch = guest(|| {
         let began = Instant::now();
         while began.elapsed().as_secs() < 5 {}
         while began.elapsed().as_secs() < 10 {
             thread::yield_now();
             thread::sleep(Duration::from_millis(1));
         }
-    }));
-    assert!((200..320).contains(&outputs.len()), "{} steps", outputs.len());
+    });
+    for steps in under_all_rules(&launch).map(|launch| run(&launch).len()) {
+        assert!((200..320).contains(&steps), "{steps} steps");
+    }
 }
 
 #[test]
@@ -98,6 +100,8 @@ fn scripts_fork_wait_and_take_signals() {
         ("trap 'echo caught; exit 0' USR1; (sleep 1; kill -USR1 $$) & read _", "caught"),
         (&format!("kill -0 {} || echo unseen", std::process::id()), "unseen"),
     ] {
-        assert_eq!(lines(&shell(script)), [expected], "{script}");
+        for launch in under_all_rules(&shell(script)) {
+            assert_eq!(lines(&launch), [expected], "{script}");
+        }
     }
 }

@@ -1,8 +1,11 @@
 //! The system calls that are trapped, and their handlers. Linux runs all others unobserved.
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
+use std::collections::BTreeMap;
+
 use nix::errno::Errno;
 use nix::libc::*;
+use seccompiler::{SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompRule};
 
 use super::Kernel;
 use super::thread::{Action, Call};
@@ -35,12 +38,46 @@ impl Refusal {
     }
 }
 
-pub(super) fn trapped() -> impl Iterator<Item = i64> {
-    (0..512).filter(|number| handler(*number).is_some())
+/// The calls that stop a thread. Where a call has rules, one of them must match its arguments.
+pub(super) fn trapped() -> BTreeMap<i64, Vec<SeccompRule>> {
+    let rule = |argument, comparison, value: i32| {
+        SeccompCondition::new(argument, SeccompCmpArgLen::Dword, comparison, value as u64)
+            .and_then(|condition| SeccompRule::new(vec![condition]))
+            .expect("a call has this argument")
+    };
+    let never_waits = (O_NONBLOCK | O_RDWR | O_DIRECTORY | O_PATH) as u64;
+    let rules = |number| match number {
+        SYS_open => vec![rule(1, SeccompCmpOp::MaskedEq(never_waits), 0)],
+        SYS_openat => vec![rule(2, SeccompCmpOp::MaskedEq(never_waits), 0)],
+        SYS_fcntl => [F_SETLK, F_SETLKW, F_OFD_SETLK, F_OFD_SETLKW]
+            .map(|command| rule(1, SeccompCmpOp::Eq, command))
+            .into(),
+        _ => Vec::new(),
+    };
+    let numbers = (0..512).filter(|number| handler(*number).is_some());
+    numbers.map(|number| (number, rules(number))).collect()
 }
 
 pub(super) fn handler(number: i64) -> Option<Handler> {
-    waiting(number).or_else(|| tasks(number)).or_else(|| machine(number))
+    waiting(number)
+        .or_else(|| tasks(number))
+        .or_else(|| machine(number))
+        .or_else(|| bookkeeping(number))
+}
+
+/// Whether a call takes no time and causes no switch unless it waits, as if it were not trapped.
+pub(super) fn is_unobserved(number: i64) -> bool {
+    bookkeeping(number).is_some()
+}
+
+fn bookkeeping(number: i64) -> Option<Handler> {
+    Some(match number {
+        SYS_close | SYS_close_range | SYS_dup2 | SYS_dup3 => Kernel::close,
+        SYS_exit_group | SYS_execve | SYS_execveat => Kernel::end_image,
+        SYS_open | SYS_openat => Kernel::open,
+        SYS_flock | SYS_fcntl => Kernel::lock,
+        _ => return None,
+    })
 }
 
 fn waiting(number: i64) -> Option<Handler> {

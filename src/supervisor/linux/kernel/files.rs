@@ -1,19 +1,18 @@
 //! Reading and writing: the standard streams, pipes, pairs of sockets and random devices.
-//!
-//! The tracer inspects a program's file through a short-lived copy of its descriptor.
 
 use std::collections::VecDeque;
 use std::io::Write;
-use std::os::fd::{AsFd, OwnedFd};
 use std::process::{Child, ChildStdin};
+use std::rc::Rc;
 
 use nix::errno::Errno;
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
-use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
-use nix::sys::stat::{FileStat, fstat, makedev};
+use nix::poll::PollFlags;
+use nix::sys::stat::makedev;
 use nix::{Result, libc};
 
 use super::Kernel;
+use super::descriptors::File;
 use super::thread::{Action, Call, Event};
 use crate::output::{Capture, Stream};
 
@@ -21,6 +20,7 @@ use crate::output::{Capture, Stream};
 const CHUNK: usize = 1 << 16;
 /// The most bytes that Linux transfers in one call.
 const TRANSFER_MAX: u64 = 0x7fff_f000;
+const ZERO_DEVICE: u64 = makedev(1, 5);
 const RANDOM_DEVICES: [u64; 2] = [makedev(1, 8), makedev(1, 9)];
 
 pub(super) struct Streams {
@@ -28,7 +28,7 @@ pub(super) struct Streams {
     /// The input for which the pipe has no room yet.
     queued: VecDeque<u8>,
     /// These pipes stay empty: what is written to them is taken from the program's memory.
-    outputs: [(Stream, FileStat, OwnedFd); 2],
+    outputs: [(Stream, File); 2],
     pub capture: Capture,
 }
 
@@ -44,8 +44,8 @@ impl Streams {
         fcntl(&stderr, FcntlArg::F_SETPIPE_SZ(1))?;
         fcntl(&stdin, FcntlArg::F_SETPIPE_SZ(8192))?;
         let outputs = [
-            (Stream::Stdout, fstat(&stdout)?, stdout.into()),
-            (Stream::Stderr, fstat(&stderr)?, stderr.into()),
+            (Stream::Stdout, File::new(stdout.into())?),
+            (Stream::Stderr, File::new(stderr.into())?),
         ];
         Ok(Self { stdin, queued: VecDeque::new(), outputs, capture: Capture::default() })
     }
@@ -64,21 +64,12 @@ impl Streams {
         }
     }
 
-    fn find(&self, file: &FileStat) -> Option<Stream> {
-        let is_same = |pipe: &FileStat| (pipe.st_dev, pipe.st_ino) == (file.st_dev, file.st_ino);
-        self.outputs.iter().find(|(_, pipe, _)| is_same(pipe)).map(|(stream, ..)| *stream)
+    /// The stream that is this file.
+    pub fn find(&self, file: &File) -> Option<Stream> {
+        let identity = |file: &File| (file.status.st_dev, file.status.st_ino);
+        let output = self.outputs.iter().find(|(_, pipe)| identity(pipe) == identity(file));
+        output.map(|(stream, _)| *stream)
     }
-}
-
-/// Those of the `wanted` events that a file has, and its errors.
-pub(super) fn events(file: &OwnedFd, wanted: PollFlags) -> PollFlags {
-    let mut polled = [PollFd::new(file.as_fd(), wanted)];
-    while poll(&mut polled, PollTimeout::ZERO) == Err(Errno::EINTR) {}
-    polled[0].revents().unwrap_or(wanted)
-}
-
-fn flags(file: &OwnedFd) -> Result<OFlag> {
-    fcntl(file, FcntlArg::F_GETFL).map(OFlag::from_bits_retain)
 }
 
 /// The addresses and lengths of a call's buffers, in chunks, without what it has written already.
@@ -103,7 +94,7 @@ fn chunks(call: &Call) -> Result<impl Iterator<Item = (u64, usize)> + use<>> {
 }
 
 /// Writes the rest of a call's buffers to a file that does not block.
-fn write_rest(call: &mut Call, file: &OwnedFd) -> Result<()> {
+fn write_rest(call: &mut Call, file: &File) -> Result<()> {
     let mut chunks = chunks(call)?.peekable();
     while chunks.peek().is_some() {
         // Small buffers go together, since they may be one atomic write or one datagram.
@@ -111,7 +102,7 @@ fn write_rest(call: &mut Call, file: &OwnedFd) -> Result<()> {
         while let Some((address, length)) = chunks.next_if(|_| bytes.len() < 4 * CHUNK) {
             bytes.extend(call.tracee.read(address, length)?);
         }
-        let written = nix::unistd::write(file, &bytes)?;
+        let written = nix::unistd::write(&file.fd, &bytes)?;
         call.written += written;
         if written < bytes.len() {
             return Err(Errno::EAGAIN);
@@ -126,16 +117,36 @@ fn wait_for_file(call: &Call, wanted: PollFlags) -> Action {
 
 impl Kernel {
     /// The file of a call's first argument.
-    pub(super) fn file(&self, call: &Call) -> Result<OwnedFd> {
-        self.processes[&call.process].file(call.arguments()[0] as i32)
+    pub(super) fn file(&self, call: &Call) -> Result<Rc<File>> {
+        self.processes[&call.process].descriptors.get(call.arguments()[0] as i32)
     }
 
     pub(super) fn file_events(&self, call: &Call, fd: i32, wanted: PollFlags) -> PollFlags {
-        match self.processes[&call.process].file(fd) {
-            Ok(file) => events(&file, wanted),
+        match self.processes[&call.process].descriptors.get(fd) {
+            Ok(file) => file.events(wanted),
             Err(_) if fd < 0 => PollFlags::empty(),
             Err(_) => PollFlags::POLLNVAL,
         }
+    }
+
+    /// Prepares for `close`, `close_range`, `dup2` or `dup3`.
+    pub(super) fn close(&mut self, call: &mut Call) -> Result<Action> {
+        let [first, second, ..] = call.arguments().map(|argument| argument as u32);
+        let closed = match call.number() {
+            libc::SYS_close => first..=first,
+            libc::SYS_close_range => first..=second,
+            _ => second..=second,
+        };
+        // Processes may share their table.
+        for process in self.processes.values_mut() {
+            process.descriptors.forget(&closed);
+        }
+        self.releases += 1;
+        // These are copied again whenever a thread is resumed, so they must have changed by then.
+        if closed.contains(&1) || closed.contains(&2) {
+            return call.execute(call.number(), &[]).map(Action::Executed);
+        }
+        Ok(Action::Pass)
     }
 
     pub(super) fn read(&mut self, call: &mut Call) -> Result<Action> {
@@ -145,8 +156,8 @@ impl Kernel {
             (libc::SYS_recvfrom, [_, _, _, options, ..]) => (false, options as i32),
             (_, [_, _, length, ..]) => (length == 0, 0),
         };
-        if !is_empty && events(&file, PollFlags::POLLIN).is_empty() {
-            let flags = flags(&file)?;
+        if !is_empty && file.events(PollFlags::POLLIN).is_empty() {
+            let flags = file.flags()?;
             return if flags.contains(OFlag::O_WRONLY) {
                 Err(Errno::EBADF)
             } else if flags.contains(OFlag::O_NONBLOCK) || options & libc::MSG_DONTWAIT != 0 {
@@ -155,7 +166,11 @@ impl Kernel {
                 Ok(wait_for_file(call, PollFlags::POLLIN))
             };
         }
-        if !RANDOM_DEVICES.contains(&fstat(&file)?.st_rdev) {
+        if file.status.st_rdev == ZERO_DEVICE {
+            // The watchdog's signal would cut a long read short, and it sends none meanwhile.
+            return call.execute(call.number(), &[]).map(Action::Executed);
+        }
+        if !RANDOM_DEVICES.contains(&file.status.st_rdev) {
             return Ok(Action::Pass);
         }
         let mut total = 0;
@@ -168,17 +183,16 @@ impl Kernel {
 
     pub(super) fn write(&mut self, call: &mut Call) -> Result<Action> {
         let file = self.file(call)?;
-        let status = fstat(&file)?;
-        if let Some(stream) = self.streams.find(&status) {
+        if let Some(stream) = self.streams.find(&file) {
             return self.capture(call, stream);
         }
-        if !matches!(status.st_mode & libc::S_IFMT, libc::S_IFIFO | libc::S_IFSOCK) {
+        if !matches!(file.status.st_mode & libc::S_IFMT, libc::S_IFIFO | libc::S_IFSOCK) {
             return Ok(Action::Pass);
         }
-        let flags = flags(&file)?;
-        fcntl(&file, FcntlArg::F_SETFL(flags | OFlag::O_NONBLOCK))?;
+        let flags = file.flags()?;
+        file.set_flags(flags | OFlag::O_NONBLOCK)?;
         let result = write_rest(call, &file);
-        fcntl(&file, FcntlArg::F_SETFL(flags))?;
+        file.set_flags(flags)?;
         match result {
             Err(Errno::EAGAIN) if !flags.contains(OFlag::O_NONBLOCK) => {
                 Ok(wait_for_file(call, PollFlags::POLLOUT))
@@ -192,21 +206,25 @@ impl Kernel {
     }
 
     fn capture(&mut self, call: &Call, stream: Stream) -> Result<Action> {
-        if let Stream::Stdout = stream {
-            self.note_activity();
-            self.refusal = None;
-        }
         let mut total = 0;
         for (address, length) in chunks(call)? {
-            if let Err(flood) =
-                self.streams.capture.push(stream, &call.tracee.read(address, length)?)
-            {
-                self.failure = Some(flood);
+            self.capture_bytes(stream, &call.tracee.read(address, length)?);
+            if self.failure.is_some() {
                 break;
             }
             total += length as i64;
         }
         Ok(Action::Return(total))
+    }
+
+    pub(super) fn capture_bytes(&mut self, stream: Stream, bytes: &[u8]) {
+        if stream == Stream::Stdout {
+            self.note_activity();
+            self.refusal = None;
+        }
+        if let Err(flood) = self.streams.capture.push(stream, bytes) {
+            self.failure.get_or_insert(flood);
+        }
     }
 
     /// Sends as much as fits. Even one of a pair of sockets could send to any address.
@@ -220,10 +238,10 @@ impl Kernel {
             return Err(Errno::EACCES);
         }
         let file = self.file(call)?;
-        if *options & libc::MSG_DONTWAIT as u64 != 0 || flags(&file)?.contains(OFlag::O_NONBLOCK) {
+        if *options & libc::MSG_DONTWAIT as u64 != 0 || file.flags()?.contains(OFlag::O_NONBLOCK) {
             return Ok(Action::Pass);
         }
-        if events(&file, PollFlags::POLLOUT).is_empty() {
+        if file.events(PollFlags::POLLOUT).is_empty() {
             return Ok(wait_for_file(call, PollFlags::POLLOUT));
         }
         *options |= libc::MSG_DONTWAIT as u64;

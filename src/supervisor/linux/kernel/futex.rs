@@ -17,21 +17,23 @@ impl Kernel {
         let woken = match command {
             libc::FUTEX_WAIT => return self.futex_wait(call, false, ANY_BIT),
             libc::FUTEX_WAIT_BITSET => return self.futex_wait(call, true, operand as u32),
-            libc::FUTEX_WAKE => self.futex_wake(call, address, ANY_BIT, count)?,
-            libc::FUTEX_WAKE_BITSET => self.futex_wake(call, address, operand as u32, count)?,
+            libc::FUTEX_WAKE => self.futex_wake(call.process, address, ANY_BIT, count)?,
+            libc::FUTEX_WAKE_BITSET => {
+                self.futex_wake(call.process, address, operand as u32, count)?
+            }
             libc::FUTEX_CMP_REQUEUE if call.tracee.read_int(address)? != operand as i32 => {
                 return Err(Errno::EAGAIN);
             }
             libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE => {
-                self.futex_wake(call, address, ANY_BIT, count)?
+                self.futex_wake(call.process, address, ANY_BIT, count)?
                     + self.futex_requeue(call, address, second, second_count)?
             }
             libc::FUTEX_WAKE_OP => {
                 let (value, holds) = wake_operation(operand as i32, call.tracee.read_int(second)?)?;
                 call.tracee.write_int(second, value)?;
                 let second_count = if holds { second_count } else { 0 };
-                self.futex_wake(call, address, ANY_BIT, count)?
-                    + self.futex_wake(call, second, ANY_BIT, second_count)?
+                self.futex_wake(call.process, address, ANY_BIT, count)?
+                    + self.futex_wake(call.process, second, ANY_BIT, second_count)?
             }
             _ => return Err(Errno::ENOSYS),
         };
@@ -75,12 +77,12 @@ impl Kernel {
 
     pub(super) fn futex_wake(
         &mut self,
-        call: &Call,
+        process: Id,
         futex: u64,
         bits: u32,
         count: usize,
     ) -> Result<usize> {
-        let waiters = self.futex_waiters(call.process, futex, bits, count);
+        let waiters = self.futex_waiters(process, futex, bits, count);
         for waiter in &waiters {
             if let Some((waiting_call, _)) = self.thread(*waiter)?.waiting.take() {
                 waiting_call.answer(0)?;

@@ -88,7 +88,7 @@ impl Kernel {
 
     pub(super) fn sched_getaffinity(&mut self, call: &mut Call) -> Result<Action> {
         let [_, (8..), address, ..] = call.arguments() else { return Err(Error::EINVAL) };
-        call.tracee.write_words(address, [1])?;
+        call.tracee.write_words(address, [u64::MAX >> (64 - self.processors)])?;
         Ok(Action::Return(8))
     }
 }

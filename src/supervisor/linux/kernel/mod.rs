@@ -1,21 +1,28 @@
 //! The part of Linux that is emulated for one program.
 //!
-//! This file has the state. `scheduler` picks threads, `calls` lists the trapped system calls, and
-//! the other modules handle one family of them each.
+//! This file has the state. `scheduler` picks threads, `stops` runs them, and `preemptions` stops
+//! them on the caller's orders. `calls` lists the trapped system calls, and the other modules
+//! handle one family of them each.
 
 mod calls;
+mod descriptors;
+mod fast_calls;
 mod files;
 mod futex;
+mod locks;
 mod machine;
 mod polls;
+mod preemptions;
 mod processes;
 mod scheduler;
 mod signals;
+mod stops;
 mod thread;
 mod timers;
 
 use std::collections::BTreeMap;
 use std::io;
+use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -26,15 +33,19 @@ use nix::unistd::Pid;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 
-use super::affinity::{Placement, THIS_THREAD};
 use super::clock::Clock;
+use super::coverage::Coverage;
+use super::shared::Shared;
+use super::shim::Shim;
 use super::tracee::Tracee;
 use super::watchdog::Watched;
 use super::{loader, sys};
-use crate::{Failure, Launch, Output};
+use crate::{Failure, Launch, Output, Rules, Switch};
 use calls::Refusal;
 use files::Streams;
-use processes::{Process, Zombie};
+use preemptions::{Order, Runners};
+use processes::{Image, Process, Zombie};
+use scheduler::Turn;
 use thread::{Id, Thread};
 use timers::{Timer, TimerId};
 
@@ -44,14 +55,17 @@ const FIRST_ID: Id = 5_000_000;
 pub(super) struct Step {
     pub now: u64,
     pub clock_offset: i64,
-    pub line: Option<String>,
     /// The processor to run on.
     pub cpu: usize,
 }
 
 pub(super) struct Kernel {
     children: Children,
+    rules: Rules,
+    processors: u8,
+    shared: Rc<Shared>,
     clock: Clock,
+    shim: Shim,
     streams: Streams,
     threads: BTreeMap<Id, Thread>,
     processes: BTreeMap<Id, Process>,
@@ -64,21 +78,36 @@ pub(super) struct Kernel {
     schedule: ChaCha8Rng,
     /// When the program last got a line or wrote to stdout.
     last_activity: i64,
+    /// Whether a line was queued since the last step.
+    has_input: bool,
     cpu: usize,
-    placement: Placement,
+    turn: Turn,
+    /// The brief waits that have ended within this step.
+    brief_waits: u32,
+    /// Counts the calls that may have released a file lock, or opened a named pipe.
+    releases: u64,
+    orders: Vec<Order>,
+    switches: Vec<Switch>,
+    /// The caller's coverage, during a step that has one.
+    coverage: Option<Coverage>,
+    runners: Runners,
     cpu_max: Duration,
     refusal: Option<Refusal>,
     failure: Option<Failure>,
 }
 
-/// Kills and reaps all children of this thread when it is dropped.
-struct Children(Arc<Watched>);
+/// Kills and reaps all processes of the program when it is dropped.
+struct Children {
+    watched: Arc<Watched>,
+    /// Their real process group, which none of them can leave.
+    group: Pid,
+}
 
 impl Drop for Children {
     fn drop(&mut self) {
-        self.0.kill();
-        self.0.processes().clear();
-        while let Ok((child, status)) = sys::wait() {
+        self.watched.kill();
+        self.watched.processes().clear();
+        while let Ok((child, status)) = sys::wait_in(self.group) {
             if libc::WIFSTOPPED(status) {
                 let _ = kill(child, Signal::SIGKILL);
             }
@@ -86,17 +115,15 @@ impl Drop for Children {
     }
 }
 
-fn refused<E: Into<io::Error>>(what: &str) -> impl Fn(E) -> io::Error {
+pub(super) fn refused<E: Into<io::Error>>(what: &str) -> impl Fn(E) -> io::Error {
     move |error| {
         io::Error::new(io::ErrorKind::Unsupported, format!("{what} fails: {}", error.into()))
     }
 }
 
 impl Kernel {
-    /// Loads a program. The calling thread must be new, and serve only this program.
+    /// Loads a program. The calling thread becomes its tracer.
     pub fn start(launch: &Launch) -> io::Result<Self> {
-        sys::unshare_descriptors().map_err(refused("close_range"))?;
-        let children = Children(Arc::new(Watched::of_this_thread()));
         let mut command = launch.command()?;
         sys::trace_on_exec(&mut command);
         let child = command.spawn().map_err(|error| match error.raw_os_error() {
@@ -104,8 +131,9 @@ impl Kernel {
             _ => error,
         })?;
         let tracee = Tracee(Pid::from_raw(child.id() as i32));
-        children.0.processes().insert(tracee.0);
-        sys::wait()?;
+        let children = Children { watched: Arc::new(Watched::of_this_thread()), group: tracee.0 };
+        children.watched.processes().insert(tracee.0);
+        sys::wait_for(tracee.0)?;
         let options = Options::PTRACE_O_EXITKILL
             | Options::PTRACE_O_TRACESYSGOOD
             | Options::PTRACE_O_TRACESECCOMP
@@ -118,10 +146,15 @@ impl Kernel {
         let mut entropy = ChaCha8Rng::seed_from_u64(launch.seed);
         let root = FIRST_ID + (entropy.next_u32() % 500_000_000) as Id;
         let process = Process::new(tracee.0, root - 1, root).map_err(refused("pidfd_open"))?;
-        process.file(0).map_err(refused("pidfd_getfd"))?;
+        process.descriptors.get(0).map_err(refused("pidfd_getfd"))?;
+        let shared = Rc::new(Shared::new()?);
         let mut kernel = Self {
             children,
-            clock: Clock::new()?,
+            rules: launch.rules,
+            processors: launch.processors.clamp(1, 64),
+            clock: Clock::new(Rc::clone(&shared), launch.rules),
+            shim: Shim::new(Rc::clone(&shared)),
+            shared,
             streams: Streams::of(child)?,
             threads: BTreeMap::from([(root, Thread::new(tracee, root))]),
             processes: BTreeMap::from([(root, process)]),
@@ -132,31 +165,42 @@ impl Kernel {
             schedule: ChaCha8Rng::seed_from_u64(entropy.next_u64()),
             entropy,
             last_activity: 0,
+            has_input: false,
             cpu: 0,
-            placement: Placement::default(),
+            turn: Turn::default(),
+            brief_waits: 0,
+            releases: 0,
+            orders: Vec::new(),
+            switches: Vec::new(),
+            coverage: None,
+            runners: Runners::default(),
             cpu_max: launch.cpu_max,
             refusal: None,
             failure: None,
         };
-        kernel.children.0.clock_path.get_or_init(|| kernel.clock.path());
-        kernel.prepare_image(tracee).map_err(refused("mapping the virtual clock"))?;
+        kernel.children.watched.clock_path.get_or_init(|| kernel.shared.path());
+        kernel.prepare_image(root).map_err(refused("mapping the virtual clock"))?;
         Ok(kernel)
     }
 
     pub fn watched(&self) -> Arc<Watched> {
-        Arc::clone(&self.children.0)
+        Arc::clone(&self.children.watched)
     }
 
-    pub fn step(&mut self, step: Step) -> Output {
+    pub fn queue(&mut self, line: &str) {
+        self.streams.queue(line);
+        self.has_input = true;
+    }
+
+    pub fn step(&mut self, step: Step, mut coverage: Option<&mut Coverage>) -> Output {
         self.cpu = step.cpu;
-        self.placement.move_to(THIS_THREAD, step.cpu);
         self.clock.set_offset(step.clock_offset);
         self.clock.advance_to(step.now.try_into().unwrap_or(i64::MAX));
         self.streams.capture.reset_limits();
-        if let Some(line) = step.line {
-            self.streams.queue(&line);
+        if std::mem::take(&mut self.has_input) {
             self.note_activity();
         }
+        self.coverage = coverage.as_deref_mut().map(std::mem::take);
         let wake = self.run_until_idle().unwrap_or_else(|error| {
             self.failure.get_or_insert(match error {
                 // Nothing else takes a thread out of a ptrace stop.
@@ -165,19 +209,25 @@ impl Kernel {
             });
             None
         });
+        if let Some((borrowed, extended)) = coverage.zip(self.coverage.take()) {
+            *borrowed = extended;
+        }
         let wake = wake.map(i64::cast_unsigned);
         let unsupported_call = self.refusal.map(|refusal| refusal.name);
         Output {
             wake,
             failure: self.failure.clone(),
             unsupported_call,
+            switches: std::mem::take(&mut self.switches),
             ..self.streams.capture.take()
         }
     }
 
-    fn prepare_image(&mut self, tracee: Tracee) -> nix::Result<()> {
-        let random = self.random_bytes(16);
-        loader::prepare_image(tracee, &self.clock, &random)
+    fn prepare_image(&mut self, process: Id) -> nix::Result<()> {
+        let (tracee, random) = (Tracee(self.process(process)?.real), self.random_bytes(16));
+        let shims = loader::prepare_image(tracee, &self.shared, self.rules, &random)?;
+        self.process(process)?.image = Image { shims, ..Image::default() };
+        Ok(())
     }
 
     fn random_bytes(&mut self, length: usize) -> Vec<u8> {

@@ -100,7 +100,7 @@ impl Kernel {
 
     pub(super) fn epoll_wait(&mut self, call: &mut Call) -> Result<Action> {
         let [fd, _, _, timeout, mask, _] = call.arguments();
-        if !super::files::events(&self.file(call)?, PollFlags::POLLIN).is_empty() {
+        if !self.file(call)?.events(PollFlags::POLLIN).is_empty() {
             return Ok(Action::Pass);
         }
         let (timeout, mask) = match call.number() {

@@ -4,7 +4,6 @@
 //! program sees, with its groups, zombies and `SIGCHLD`, is emulated.
 
 use std::collections::BTreeMap;
-use std::os::fd::OwnedFd;
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 
@@ -12,16 +11,17 @@ use nix::errno::Errno;
 use nix::sys::ptrace;
 use nix::unistd::Pid;
 use nix::{Result, libc};
-use rustix::process::{PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open};
 
 use super::Kernel;
+use super::descriptors::Descriptors;
 use super::futex::ANY_BIT;
 use super::signals::SignalInfo;
 use super::thread::{Action, Call, Event, Id, Thread};
 use super::timers::TimerId;
 use crate::Failure;
-use crate::linux::sys;
+use crate::linux::breakpoints::Breakpoints;
 use crate::linux::tracee::Tracee;
+use crate::linux::{coverage, sys};
 
 const THREADS_MAX: usize = 4096;
 const PROCESSES_MAX: usize = 256;
@@ -30,30 +30,29 @@ const INIT: Id = 1;
 
 pub(super) struct Process {
     pub real: Pid,
-    pidfd: OwnedFd,
+    pub descriptors: Descriptors,
+    pub image: Image,
     parent: Id,
     pub group: Id,
     /// For each signal, where it last came from.
     pub signals: BTreeMap<i32, SignalInfo>,
 }
 
-fn errno(error: rustix::io::Errno) -> Errno {
-    Errno::from_raw(error.raw_os_error())
+/// What the tracer has done to the code of a process.
+#[derive(Default)]
+pub(super) struct Image {
+    /// The addresses at which it has the shim.
+    pub shims: Vec<u64>,
+    /// For each address after a `syscall` that the shim could serve, the number of stops there.
+    pub stops: BTreeMap<u64, u32>,
+    pub breakpoints: Breakpoints,
+    pub coverage: coverage::Progress,
 }
 
 impl Process {
     pub fn new(real: Pid, parent: Id, group: Id) -> Result<Self> {
-        let pid = rustix::process::Pid::from_raw(real.as_raw()).ok_or(Errno::ESRCH)?;
-        let pidfd = pidfd_open(pid, PidfdFlags::empty()).map_err(errno)?;
-        Ok(Self { real, pidfd, parent, group, signals: BTreeMap::new() })
-    }
-
-    /// A copy of one of its descriptors.
-    pub fn file(&self, fd: i32) -> Result<OwnedFd> {
-        if fd < 0 {
-            return Err(Errno::EBADF);
-        }
-        pidfd_getfd(&self.pidfd, fd, PidfdGetfdFlags::empty()).map_err(errno)
+        let (descriptors, image) = (Descriptors::of(real)?, Image::default());
+        Ok(Self { real, descriptors, image, parent, group, signals: BTreeMap::new() })
     }
 }
 
@@ -99,6 +98,12 @@ impl Kernel {
         if self.threads.len() >= THREADS_MAX || self.processes.len() >= PROCESSES_MAX {
             return Err(Errno::EAGAIN);
         }
+        if !has(libc::CLONE_THREAD) {
+            // The child would inherit them.
+            let image = &mut self.process(call.process)?.image;
+            image.breakpoints.clear(call.tracee);
+            image.coverage = coverage::Progress::default();
+        }
         let removed = (libc::CLONE_VFORK | libc::CLONE_UNTRACED) as u64;
         let real_flags = (flags & !removed) | libc::CLONE_PARENT as u64;
         let real =
@@ -111,9 +116,11 @@ impl Kernel {
         let id = self.last_id;
         let mut thread = Thread::new(tracee, call.process);
         if !has(libc::CLONE_THREAD) {
-            self.children.0.processes().insert(tracee.0);
-            let group = self.process(call.process)?.group;
-            self.processes.insert(id, Process::new(tracee.0, call.process, group)?);
+            self.children.watched.processes().insert(tracee.0);
+            let parent = self.process(call.process)?;
+            let mut child = Process::new(tracee.0, call.process, parent.group)?;
+            child.image.shims.clone_from(&parent.image.shims);
+            self.processes.insert(id, child);
             thread.process = id;
         }
         if has(libc::CLONE_CHILD_CLEARTID) {
@@ -135,13 +142,21 @@ impl Kernel {
         Ok(Action::Executed(id.into()))
     }
 
+    /// `exit_group` and `execve`, by which any thread of the process may be the next to report.
+    pub(super) fn end_image(&mut self, _: &mut Call) -> Result<Action> {
+        self.turn.may_end_process = true;
+        Ok(Action::Pass)
+    }
+
     pub(super) fn after_exec(&mut self, process: Id) -> Result<()> {
         let tracee = Tracee(self.process(process)?.real);
         self.forget_threads(process);
         self.threads.insert(process, Thread::new(tracee, process));
         self.timers.retain(|(owner, id), _| *owner != process || !matches!(id, TimerId::Posix(_)));
+        self.process(process)?.descriptors.forget(&(0..=u32::MAX));
+        self.releases += 1;
         tracee.run_to_call_boundary()?;
-        self.prepare_image(tracee)
+        self.prepare_image(process)
     }
 
     fn forget_threads(&mut self, process: Id) {
@@ -155,7 +170,7 @@ impl Kernel {
         let futex = std::mem::take(&mut self.thread(call.thread)?.exit_futex);
         // A thread may have unmapped its futex, together with its stack.
         if call.tracee.write_int(futex, 0).is_ok() {
-            self.futex_wake(call, futex, ANY_BIT, 1)?;
+            self.futex_wake(call.process, futex, ANY_BIT, 1)?;
         }
         // The first thread stays to the end, since the files of a process are reached through it.
         if call.thread == call.process && !self.has_happened(call, &Event::Alone) {
@@ -168,7 +183,7 @@ impl Kernel {
     /// Waits until a dying thread is gone. The first thread goes with its process.
     pub(super) fn reap(&mut self, thread: Id) -> Result<()> {
         while self.threads.contains_key(&thread) {
-            let (real, status) = sys::wait()?;
+            let (real, status) = sys::wait_in(self.children.group)?;
             if !libc::WIFSTOPPED(status) {
                 self.note_death(real, status)?;
             }
@@ -180,7 +195,8 @@ impl Kernel {
         self.threads.retain(|_, thread| thread.tracee.0 != real);
         let ended = self.processes.extract_if(.., |_, process| process.real == real).next();
         let Some((id, Process { parent, group, .. })) = ended else { return Ok(()) };
-        self.children.0.processes().remove(&real);
+        self.children.watched.processes().remove(&real);
+        self.releases += 1;
         self.forget_threads(id);
         self.timers.retain(|(owner, _), _| *owner != id);
         self.zombies.retain(|zombie| zombie.parent != id);
@@ -277,7 +293,7 @@ impl Kernel {
 fn first_stop(tracee: Tracee) -> Result<libc::user_regs_struct> {
     loop {
         match ptrace::getregs(tracee.0) {
-            Err(Errno::ESRCH) if libc::WIFSTOPPED(sys::wait()?.1) => {}
+            Err(Errno::ESRCH) if libc::WIFSTOPPED(sys::wait_for(tracee.0)?) => {}
             result => return result,
         }
     }

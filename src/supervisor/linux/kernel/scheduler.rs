@@ -1,35 +1,54 @@
 //! Runs one thread at a time, in an order that the seed decides, until all wait.
 
-use nix::sys::ptrace;
-use nix::{Error, Result, libc};
+use nix::{Error, Result};
 use rand_chacha::rand_core::Rng;
 
 use super::calls::Refusal;
-use super::thread::{Action, Call, Event, Id, Polling, Thread, Wait};
-use super::{Kernel, calls};
-use crate::Failure;
-use crate::linux::clock::{MICROSECOND, MILLISECOND};
-use crate::linux::sys;
+use super::thread::{Action, Call, Event, Id, Polling, Priority, Thread, Wait};
+use super::{Kernel, calls, locks};
+use crate::linux::clock::MILLISECOND;
+use crate::linux::sys::BRIEF_WAIT;
+use crate::{Rules, Switch};
 
-/// After one in so many emulated calls, the next thread is drawn anew.
+/// By [`Rules::V1`], the next thread is drawn anew after one in so many emulated calls.
 const PREEMPTION_ODDS: u32 = 4;
-/// Waits up to this length end within a step. Go runs a handler only after a few of them.
-const BRIEF_WAIT: i64 = 100 * MICROSECOND;
-const BRIEF_WAITS_MAX: u32 = 16;
+/// By [`Rules::V2`], it is drawn anew after so many calls.
+pub(super) const SLICE_CALLS: u32 = 200;
+/// So many brief waits end within a step.
+pub(super) const BRIEF_WAITS_MAX: u32 = 16;
+/// So does a preemption up to this length.
+const BRIEF_PREEMPTION: i64 = 2 * BRIEF_WAIT;
 /// After so many empty polls, or short sleeps, a thread is taken to poll busily.
 const EMPTY_POLLS_MAX: u64 = 1000;
-const SHORT_SLEEPS_MAX: u64 = 100;
+pub(super) const SHORT_SLEEPS_MAX: u32 = 100;
+/// By [`Rules::V2`], one in so many brief sleeps in a row lasts so long. Go's monitor thread would
+/// sleep 60 times before it takes the processor from a thread that has waited 10 ms for input.
+pub(super) const OVERSLEEP_ONE_IN: u32 = 12;
+const OVERSLEEP: i64 = 10 * MILLISECOND;
 /// The polls that it may then make between two pauses.
 const BURST_MAX: u64 = 4;
 const PAUSE_MIN: i64 = MILLISECOND;
 const PAUSE_MAX: i64 = 50 * MILLISECOND;
-/// The time that passes before preempted threads go on, so that the sleeps of others end.
+/// The time that passes before threads in overtime go on, so that the sleeps of others end.
 const TIME_SLICE: i64 = 100 * MILLISECOND;
+
+/// The time from a thread's being chosen until the next choice.
+#[derive(Default)]
+pub(super) struct Turn {
+    pub calls: u32,
+    /// Until this time, no other thread gets ready by itself.
+    pub horizon: i64,
+    /// Whether the call that Linux is about to run may end all threads of the process.
+    pub may_end_process: bool,
+    /// Whether it has ended with a poll, so that the thread may be waiting for any other.
+    has_polled: bool,
+}
 
 impl Kernel {
     /// Returns the time at which the program has to be woken.
     pub(super) fn run_until_idle(&mut self) -> Result<Option<i64>> {
-        let mut brief_waits = 0;
+        self.brief_waits = 0;
+        self.reset_priority(Priority::Low);
         let mut ready = Vec::new();
         while self.failure.is_none() {
             self.streams.feed();
@@ -37,26 +56,46 @@ impl Kernel {
             self.interrupt_waits()?;
             ready.clear();
             ready.extend(self.threads.keys().filter(|id| self.is_ready(&self.threads[id])));
-            let next = match ready[..] {
-                [] if self.threads.values().any(|thread| thread.is_preempted) => {
-                    self.clock.advance_to(self.clock.now() + TIME_SLICE);
-                    self.threads.values_mut().for_each(|thread| thread.is_preempted = false);
-                    continue;
-                }
-                [] => match self.next_wake() {
-                    Some(time) if brief_waits < BRIEF_WAITS_MAX && self.has_brief_wait() => {
-                        brief_waits += 1;
+            if !ready.is_empty() {
+                let next = self.choose(&mut ready);
+                self.run_thread(next)?;
+            } else if self.threads.values().any(|thread| thread.priority == Priority::Overtime) {
+                self.clock.advance_to(self.clock.now() + TIME_SLICE);
+                self.reset_priority(Priority::Overtime);
+            } else {
+                match self.next_wake(None) {
+                    Some(time) if self.brief_waits < BRIEF_WAITS_MAX && self.has_brief_wait() => {
+                        self.brief_waits += 1;
                         self.clock.advance_to(time);
-                        continue;
                     }
                     wake => return Ok(wake),
-                },
-                [only] => only,
-                _ => ready[self.schedule.next_u32() as usize % ready.len()],
-            };
-            self.run_thread(next)?;
+                }
+            }
         }
         Ok(None)
+    }
+
+    fn reset_priority(&mut self, priority: Priority) {
+        for thread in self.threads.values_mut().filter(|thread| thread.priority == priority) {
+            thread.priority = Priority::Normal;
+        }
+    }
+
+    /// Begins the turn of one of the threads that are ready.
+    fn choose(&mut self, ready: &mut Vec<Id>) -> Id {
+        let horizon = match ready[..] {
+            [only] => self.next_wake(Some(only)).unwrap_or(i64::MAX),
+            _ => 0,
+        };
+        let last = std::mem::replace(&mut self.turn, Turn { horizon, ..Turn::default() });
+        let is_normal = |id: &Id| self.threads[id].priority == Priority::Normal;
+        if !last.has_polled && last.calls < SLICE_CALLS && ready.iter().any(is_normal) {
+            ready.retain(is_normal);
+        }
+        match ready[..] {
+            [only] => only,
+            _ => ready[self.schedule.next_u32() as usize % ready.len()],
+        }
     }
 
     /// Ends the pauses of polling threads.
@@ -69,9 +108,15 @@ impl Kernel {
     }
 
     fn is_ready(&self, thread: &Thread) -> bool {
-        let is_paused = thread.polling.paused_until > self.clock.now();
-        if thread.held_by.is_some() || thread.is_preempted || is_paused {
+        let is_barred = match thread.priority {
+            Priority::Preempted { until } => until > self.clock.now(),
+            priority => priority == Priority::Overtime,
+        };
+        if is_barred || thread.held_by.is_some() || thread.polling.paused_until > self.clock.now() {
             return false;
+        }
+        if let Some(spin) = &thread.spin {
+            return thread.may_have_signal || spin.has_changed(thread.tracee);
         }
         let Some((call, wait)) = &thread.waiting else { return true };
         self.clock.remaining(wait.deadline) == 0 || self.has_happened(call, &wait.event)
@@ -84,26 +129,35 @@ impl Kernel {
             }
             Event::Child(selector) => self.find_zombie(call.process, *selector).is_some(),
             Event::Alone => self.threads_of(call.process).count() == 1,
+            Event::Writer(pipe) => locks::has_writer(pipe),
+            Event::Release { count } => self.releases > *count,
             Event::Sleep { .. } | Event::Futex { .. } | Event::Signals(_) => false,
         }
     }
 
     fn wake_of(&self, thread: &Thread) -> Option<i64> {
         let paused_until = thread.polling.paused_until;
-        match &thread.waiting {
-            Some((_, wait)) => Some(self.clock.due(wait.deadline)?.max(paused_until)),
-            None => (paused_until > self.clock.now()).then_some(paused_until),
+        match (&thread.waiting, thread.priority) {
+            (Some((_, wait)), _) => Some(self.clock.due(wait.deadline)?.max(paused_until)),
+            (None, Priority::Preempted { until }) => Some(until.max(paused_until)),
+            (None, _) => (paused_until > self.clock.now()).then_some(paused_until),
         }
     }
 
-    fn next_wake(&self) -> Option<i64> {
-        let timers = self.timers.values().filter_map(|timer| self.clock.due(timer.deadline));
-        self.threads.values().filter_map(|thread| self.wake_of(thread)).chain(timers).min()
+    /// The earliest deadline of a timer or of a thread, but for one.
+    fn next_wake(&self, except: Option<Id>) -> Option<i64> {
+        let threads = self.threads.iter().filter(|(id, _)| Some(**id) != except);
+        threads.filter_map(|(_, thread)| self.wake_of(thread)).chain(self.next_timer()).min()
     }
 
     fn has_brief_wait(&self) -> bool {
-        let length = |thread| Some(self.wake_of(thread)? - thread.waiting.as_ref()?.0.began);
-        self.threads.values().filter_map(length).any(|length| length <= BRIEF_WAIT)
+        self.threads.values().any(|thread| match (self.wake_of(thread), &thread.waiting) {
+            (Some(wake), Some((call, _))) => wake - call.began <= BRIEF_WAIT,
+            (Some(wake), None) if matches!(thread.priority, Priority::Preempted { .. }) => {
+                wake - self.clock.now() <= BRIEF_PREEMPTION
+            }
+            _ => false,
+        })
     }
 
     /// Runs a thread until it waits, ends or is preempted.
@@ -111,83 +165,52 @@ impl Kernel {
         let cpu = self.cpu;
         let thread = self.thread(id)?;
         thread.placement.move_to(thread.tracee.0, cpu);
-        if let Some((call, _)) = thread.waiting.take()
-            && !self.handle(call)?
-        {
-            return Ok(());
+        thread.spin = None;
+        let (waiting, unhandled) = (thread.waiting.take(), thread.unhandled.take());
+        if matches!(thread.priority, Priority::Preempted { .. }) {
+            thread.priority = Priority::Low;
+            self.note_switch(Switch::Resumed { thread: self.number_of(id) });
         }
-        while let Some(call) = self.run_to_call(id)?
-            && self.handle(call)?
-        {}
-        Ok(())
-    }
-
-    /// Runs a thread to its next trapped call, unless it ends, calls `exec` or is preempted.
-    fn run_to_call(&mut self, id: Id) -> Result<Option<Call>> {
-        let &mut Thread { tracee, process, .. } = self.thread(id)?;
-        self.children.0.set_running(tracee.0);
-        sys::resume(tracee.0, 0)?;
-        // If the thread dies here, so does its process, whose first thread is reported last.
-        while self.processes.contains_key(&process) {
-            let (stopped, status) = sys::wait()?;
-            match status >> 16 {
-                _ if !libc::WIFSTOPPED(status) => self.note_death(stopped, status)?,
-                libc::PTRACE_EVENT_EXEC => return self.after_exec(process).map(|()| None),
-                // The first stop of a new thread.
-                _ if stopped != tracee.0 => {}
-                libc::PTRACE_EVENT_SECCOMP => {
-                    self.clock.tick();
-                    return Ok(Some(Call {
-                        thread: id,
-                        process,
-                        tracee,
-                        registers: ptrace::getregs(tracee.0)?,
-                        began: self.clock.now(),
-                        deadline: None,
-                        written: 0,
-                    }));
-                }
-                _ if libc::WSTOPSIG(status) == libc::SIGSTOP && self.children.0.is_overtime() => {
-                    return self.preempt(id).map(|()| None);
-                }
-                _ => sys::resume(tracee.0, self.deliver(tracee, process, libc::WSTOPSIG(status))?)?,
+        // The wait is dropped only after its call, because it may hold a named pipe open.
+        let goes_on = match (waiting, unhandled) {
+            (Some((call, Wait { event: Event::Release { .. }, .. })), _) => {
+                call.tracee.rewind_call(call.registers).map(|()| true)?
             }
-        }
-        Ok(None)
-    }
-
-    /// Lets the other threads go first, in a step that has exceeded its CPU time.
-    fn preempt(&mut self, id: Id) -> Result<()> {
-        self.thread(id)?.is_preempted = true;
-        let waits_for_child = |thread: &&Thread| {
-            thread.held_by.is_some()
-                || matches!(thread.waiting, Some((_, Wait { event: Event::Child(_), .. })))
+            (Some((call, _)), _) | (None, Some(call)) => self.handle(call)?,
+            (None, None) => true,
         };
-        if self.threads.values().filter(|thread| !waits_for_child(thread)).count() > 1 {
-            self.children.0.set_contended();
-        } else if !self.children.0.is_contended() {
-            self.failure = Some(Failure::CpuLimit(self.cpu_max));
+        while goes_on
+            && let Some(call) = self.run_to_call(id)?
+            && self.failure.is_none()
+            && !self.preempts_call(&call)?
+        {
+            self.patch_if_frequent(&call);
+            if !self.handle(call)? {
+                break;
+            }
         }
         Ok(())
     }
 
     /// Handles a call, and returns whether its thread keeps running.
     pub(super) fn handle(&mut self, mut call: Call) -> Result<bool> {
-        self.streams.feed();
+        let is_observed = !calls::is_unobserved(call.number());
+        if is_observed {
+            self.streams.feed();
+            self.turn.calls += 1;
+        }
         let handler = calls::handler(call.number()).ok_or(Error::ENOSYS);
         let action = handler.and_then(|handler| handler(self, &mut call));
-        self.refusal = Refusal::after(self.refusal, &call, action.as_ref().err().copied());
+        if is_observed {
+            self.refusal = Refusal::after(self.refusal, &call, action.as_ref().err().copied());
+        }
         if self.failure.is_some() || !self.threads.contains_key(&call.thread) {
             return Ok(false);
         }
         match action.unwrap_or_else(|error| Action::Return(-(error as i64))) {
             Action::Pass => return Ok(true),
-            Action::Return(result) => {
-                call.answer(result)?;
-                let is_alone = self.threads.len() == 1 && self.timers.is_empty();
-                return Ok(is_alone || !self.schedule.next_u32().is_multiple_of(PREEMPTION_ODDS));
-            }
-            Action::Executed(result) => call.finish(result)?,
+            Action::Return(result) => return call.answer(result).map(|()| self.keeps_turn()),
+            Action::Executed(result) => return call.finish(result).map(|()| !is_observed),
             Action::Polled(result) => {
                 call.answer(result)?;
                 self.count_empty_poll(call.thread)?;
@@ -195,6 +218,15 @@ impl Kernel {
             Action::Wait(wait) => self.begin_wait(call, wait)?,
         }
         Ok(false)
+    }
+
+    /// Whether a thread goes on after an emulated call.
+    fn keeps_turn(&mut self) -> bool {
+        let is_alone = self.threads.len() == 1 && self.timers.is_empty();
+        match self.rules {
+            Rules::V1 => is_alone || !self.schedule.next_u32().is_multiple_of(PREEMPTION_ODDS),
+            Rules::V2 => self.turn.calls < SLICE_CALLS,
+        }
     }
 
     /// Waits, or returns `timed_out` if the deadline has passed. A call keeps its first deadline.
@@ -212,7 +244,8 @@ impl Kernel {
         now + (now - self.last_activity).clamp(PAUSE_MIN, PAUSE_MAX)
     }
 
-    fn count_empty_poll(&mut self, id: Id) -> Result<()> {
+    pub(super) fn count_empty_poll(&mut self, id: Id) -> Result<()> {
+        self.turn.has_polled = true;
         let end_of_pause = self.end_of_pause();
         let polling = &mut self.thread(id)?.polling;
         polling.empty_polls += 1;
@@ -226,12 +259,19 @@ impl Kernel {
 
     fn begin_wait(&mut self, mut call: Call, wait: Wait) -> Result<()> {
         let (length, end_of_pause) = (self.clock.remaining(wait.deadline), self.end_of_pause());
+        let may_oversleep = self.rules != Rules::V1 && length <= BRIEF_WAIT;
+        let end_of_oversleep = self.clock.now() + OVERSLEEP;
         let thread = self.thread(call.thread)?;
         // A loop that only sleeps for a millisecond may be counting ticks, and is left alone.
         let short = if thread.polling.empty_polls > 0 { PAUSE_MIN } else { BRIEF_WAIT };
         let is_short_sleep = matches!(wait.event, Event::Sleep { .. }) && length <= short;
         let short_sleeps = if is_short_sleep { thread.polling.short_sleeps + 1 } else { 0 };
-        let paused_until = if short_sleeps > SHORT_SLEEPS_MAX { end_of_pause } else { 0 };
+        let paused_until = match short_sleeps {
+            0 => 0,
+            count if count > SHORT_SLEEPS_MAX => end_of_pause,
+            count if may_oversleep && count.is_multiple_of(OVERSLEEP_ONE_IN) => end_of_oversleep,
+            _ => 0,
+        };
         thread.polling = Polling { short_sleeps, paused_until, ..Polling::default() };
         thread.may_have_signal |= wait.mask != 0;
         call.deadline = Some(wait.deadline);

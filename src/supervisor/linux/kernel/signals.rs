@@ -129,16 +129,8 @@ impl Kernel {
         if bit(number) & STOPPING != 0 {
             return Ok(0);
         }
-        match ptrace::getsiginfo(tracee.0)?.si_code {
-            libc::SI_KERNEL
-                if number == libc::SIGSEGV && self.read_timestamp_counter(tracee)? =>
-            {
-                return Ok(0);
-            }
-            libc::SI_USER | libc::SI_TKILL => {
-                sys::set_signal_info(tracee.0, self.signal_info(process, number).words())?;
-            }
-            _ => {}
+        if matches!(ptrace::getsiginfo(tracee.0)?.si_code, libc::SI_USER | libc::SI_TKILL) {
+            sys::set_signal_info(tracee.0, self.signal_info(process, number).words())?;
         }
         Ok(number)
     }
@@ -182,6 +174,8 @@ impl Kernel {
             SYS_epoll_pwait2,
         ];
         let result = match (&wait.event, wait.deadline) {
+            (Event::Release { .. }, _) => return call.finish(ERESTARTSYS),
+            (Event::Writer(_), _) => ERESTARTSYS,
             _ if call.written > 0 => call.written as i64,
             _ if polls.contains(&call.number()) => ERESTARTNOHAND,
             (Event::Sleep { remaining }, deadline) => call

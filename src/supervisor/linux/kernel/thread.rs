@@ -5,8 +5,10 @@ use nix::libc::user_regs_struct;
 use nix::poll::PollFlags;
 use nix::sys::ptrace;
 
+use super::descriptors::File;
 use crate::linux::affinity::Placement;
 use crate::linux::clock::Deadline;
+use crate::linux::spin::Spin;
 use crate::linux::tracee::{Tracee, with_arguments};
 
 /// The virtual id of a thread, a process or a process group.
@@ -22,8 +24,13 @@ pub(super) struct Thread {
     pub exit_futex: u64,
     /// Whether a signal may be pending that ends its wait.
     pub may_have_signal: bool,
-    /// Whether the watchdog has stopped it. It goes on when all others wait.
-    pub is_preempted: bool,
+    pub priority: Priority,
+    /// The call before which it was preempted.
+    pub unhandled: Option<Call>,
+    /// The memory on which it spins.
+    pub spin: Option<Spin>,
+    /// Whether coverage has begun to follow it.
+    pub is_covered: bool,
     pub polling: Polling,
     pub placement: Placement,
 }
@@ -37,11 +44,27 @@ impl Thread {
             held_by: None,
             exit_futex: 0,
             may_have_signal: false,
-            is_preempted: false,
+            priority: Priority::Normal,
+            unhandled: None,
+            spin: None,
+            is_covered: false,
             polling: Polling::default(),
             placement: Placement::default(),
         }
     }
+}
+
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Priority {
+    Normal,
+    /// It does not run before this time, and then has a low priority.
+    Preempted {
+        until: i64,
+    },
+    /// Until the step ends, it runs only when the others wait or poll.
+    Low,
+    /// It has exceeded the step's CPU time, and goes on when all others wait.
+    Overtime,
 }
 
 /// The signs that a thread polls busily.
@@ -52,7 +75,7 @@ pub(super) struct Polling {
     /// Those of them since its last pause, and since the program's last input or output.
     pub burst: u64,
     /// How many short sleeps of a polling loop it has made in a row.
-    pub short_sleeps: u64,
+    pub short_sleeps: u32,
     pub paused_until: i64,
 }
 
@@ -144,4 +167,10 @@ pub(super) enum Event {
     Child(Id),
     /// All other threads of the process have ended.
     Alone,
+    /// A writer has opened the named pipe of which the tracer holds this end.
+    Writer(Box<File>),
+    /// The program has made more than so many releases. The call has failed, and is then repeated.
+    Release {
+        count: u64,
+    },
 }

@@ -2,16 +2,17 @@
 //!
 //! A `timerfd` is really an `eventfd`, to which the tracer adds the expirations.
 
-use std::os::fd::OwnedFd;
+use std::rc::Rc;
 
 use nix::errno::Errno;
 use nix::poll::PollFlags;
 use nix::unistd::Pid;
 use nix::{Result, libc};
 
+use super::Kernel;
+use super::descriptors::File;
 use super::signals::SignalInfo;
 use super::thread::{Action, Call, Event, Id, Wait};
-use super::{Kernel, files};
 use crate::linux::clock::{Deadline, MICROSECOND, NANOSECOND, SECOND};
 use crate::linux::tracee::{ProcFile, checked};
 
@@ -155,14 +156,14 @@ impl Kernel {
     }
 
     /// The file of a timer, unless it is closed. It may have moved to another descriptor.
-    fn timer_file(&self, process: Id, fd: i32, id: u64) -> Option<OwnedFd> {
+    fn timer_file(&self, process: Id, fd: i32, id: u64) -> Option<Rc<File>> {
         let process = self.processes.get(&process)?;
         let is_timer = |fd: &i32| eventfd_id(process.real, *fd) == Some(id);
         let fd = Some(fd).filter(is_timer).or_else(|| {
             let entries = std::fs::read_dir(format!("/proc/{}/fd", process.real)).ok()?.flatten();
             entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).find(is_timer)
         })?;
-        process.file(fd).ok()
+        process.descriptors.get(fd).ok()
     }
 
     fn find_timer(&self, call: &Call) -> Result<(Id, TimerId)> {
@@ -187,8 +188,8 @@ impl Kernel {
         self.timers.insert(key, self.read_setting(call, setting, timer, is_absolute, NANOSECOND)?);
         if let Notification::File { .. } = timer.notification {
             let file = self.file(call)?;
-            if !files::events(&file, PollFlags::POLLIN).is_empty() {
-                nix::unistd::read(&file, &mut [0; 8])?;
+            if !file.events(PollFlags::POLLIN).is_empty() {
+                nix::unistd::read(&file.fd, &mut [0; 8])?;
             }
         }
         self.write_setting(call, old, &timer, NANOSECOND)
@@ -229,6 +230,10 @@ impl Kernel {
         Ok(Action::Return(0))
     }
 
+    pub(super) fn next_timer(&self) -> Option<i64> {
+        self.timers.values().filter_map(|timer| self.clock.due(timer.deadline)).min()
+    }
+
     pub(super) fn expire_timers(&mut self) -> Result<()> {
         let now = self.clock.now();
         while let Some((&key, timer)) =
@@ -243,7 +248,7 @@ impl Kernel {
                 Notification::Signal { thread, info } => self.send_signal(process, thread, info),
                 Notification::File { fd, eventfd_id } => {
                     self.timer_file(process, fd, eventfd_id).ok_or(Errno::EBADF).and_then(|file| {
-                        nix::unistd::write(file, &expirations.to_le_bytes()).map(drop)
+                        nix::unistd::write(&file.fd, &expirations.to_le_bytes()).map(drop)
                     })
                 }
             };

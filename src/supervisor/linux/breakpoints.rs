@@ -1,0 +1,79 @@
+//! The software breakpoints of one process. Each method takes any of its threads.
+
+use std::collections::BTreeMap;
+
+use nix::Result;
+
+use super::instruction::{Instruction, LENGTH_MAX};
+use super::tracee::Tracee;
+
+const INT3: u8 = 0xcc;
+const LOCK_PREFIX: u8 = 0xf0;
+
+/// For each address with a breakpoint, the byte that it replaces.
+#[derive(Default)]
+pub(super) struct Breakpoints(BTreeMap<u64, u8>);
+
+impl Breakpoints {
+    pub fn contains(&self, address: u64) -> bool {
+        self.0.contains_key(&address)
+    }
+
+    /// The bytes at an address, as they are without breakpoints.
+    fn read(&self, tracee: Tracee, address: u64, length: usize) -> Result<Vec<u8>> {
+        let mut bytes = tracee.read(address, length)?;
+        for (at, byte) in self.0.range(address..address + length as u64) {
+            bytes[(at - address) as usize] = *byte;
+        }
+        Ok(bytes)
+    }
+
+    /// The eight bytes by which an instruction is recognised in another process.
+    pub fn code(&self, tracee: Tracee, address: u64) -> Option<u64> {
+        Some(u64::from_le_bytes(self.read(tracee, address, 8).ok()?.as_chunks().0[0]))
+    }
+
+    pub fn instruction(&self, tracee: Tracee, address: u64) -> Option<Instruction> {
+        Some(Instruction::decode(address, &self.read(tracee, address, LENGTH_MAX).ok()?))
+    }
+
+    /// Sets a breakpoint, unless the process has other code at the address.
+    pub fn insert(&mut self, tracee: Tracee, address: u64, code: u64) {
+        // glibc jumps over this prefix while there is one thread. With it, `int3` is illegal.
+        let may_follow_lock = || self.read(tracee, address - 1, 1) == Ok(vec![LOCK_PREFIX]);
+        if !self.contains(address)
+            && self.code(tracee, address) == Some(code)
+            && !may_follow_lock()
+            && tracee.write_code(address, &[INT3]).is_ok()
+        {
+            self.0.insert(address, code.to_le_bytes()[0]);
+        }
+    }
+
+    pub fn remove(&mut self, tracee: Tracee, address: u64) {
+        // A library may have been unloaded since.
+        if let Some(byte) = self.0.remove(&address)
+            && tracee.read(address, 1).is_ok_and(|present| present == [INT3])
+        {
+            let _ = tracee.write_code(address, &[byte]);
+        }
+    }
+
+    pub fn clear(&mut self, tracee: Tracee) {
+        while let Some((&address, _)) = self.0.first_key_value() {
+            self.remove(tracee, address);
+        }
+    }
+
+    /// Executes the instruction at `address`, and keeps its breakpoint if it has one.
+    ///
+    /// Returns the wait status if the thread stops for another reason.
+    pub fn step(&self, tracee: Tracee, address: u64) -> Result<Option<i32>> {
+        let Some(byte) = self.0.get(&address) else { return tracee.step() };
+        tracee.write_code(address, &[*byte])?;
+        let other_stop = tracee.step()?;
+        // It fails if the process has ended.
+        let _ = tracee.write_code(address, &[INT3]);
+        Ok(other_stop)
+    }
+}

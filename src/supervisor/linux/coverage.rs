@@ -1,0 +1,205 @@
+//! Finds the instructions that a program executes, and among them the sites for preemptions.
+//!
+//! New code is single-stepped. Known code runs at full speed, with breakpoints wherever it can lead
+//! to new code: at the untaken side of each branch, at each return address, and for a while at each
+//! indirect jump. So the cost grows with the amount of code, and not with how long it runs.
+//!
+//! Code that is generated at run time is left out, since its compiler may move or read it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use nix::Result;
+use nix::sys::ptrace;
+
+use super::breakpoints::Breakpoints;
+use super::instruction::Flow;
+use super::mappings::{FilePosition, Mappings};
+use super::symbols::Symbols;
+use super::tracee::Tracee;
+use crate::{Site, SiteKind};
+
+/// After so many stops, which take about a second, no further code is found.
+const STOPS_MAX: u32 = 60_000;
+/// An indirect jump is watched until it has led to known code this often in a row, times the square
+/// of the number of its targets. So a dispatcher is watched for long, and a linker's stub is not.
+const MISSES: u32 = 4;
+const MISSES_MAX: u32 = 256;
+
+#[derive(Default)]
+struct IndirectJump {
+    targets: u32,
+    misses_left: u32,
+}
+
+struct Candidate {
+    code: u64,
+    position: FilePosition,
+    kind: SiteKind,
+}
+
+struct WantedBreakpoint {
+    address: u64,
+    code: u64,
+}
+
+#[derive(Default)]
+pub(crate) struct Coverage {
+    pub has_begun: bool,
+    known: BTreeSet<u64>,
+    return_addresses: BTreeSet<u64>,
+    jumps: BTreeMap<u64, IndirectJump>,
+    /// In the order in which they became necessary. Each process sets those that still are.
+    wanted: Vec<WantedBreakpoint>,
+    candidates: BTreeMap<u64, Candidate>,
+    stops: u32,
+}
+
+/// What coverage keeps for one process.
+#[derive(Default)]
+pub(super) struct Progress {
+    mappings: Mappings,
+    /// How many of the wanted breakpoints it has been offered.
+    offered: usize,
+}
+
+/// A stopped thread, with its process's state.
+pub(super) struct Target<'a> {
+    pub tracee: Tracee,
+    pub breakpoints: &'a mut Breakpoints,
+    pub progress: &'a mut Progress,
+}
+
+impl Coverage {
+    fn is_watched(&self, address: u64) -> bool {
+        self.stops < STOPS_MAX
+            && (!self.known.contains(&address)
+                || self.jumps.get(&address).is_some_and(|jump| jump.misses_left > 0))
+    }
+
+    /// Asks for a breakpoint at an instruction.
+    pub(super) fn watch(&mut self, target: &mut Target<'_>, address: u64) {
+        if self.is_watched(address)
+            && target.progress.mappings.locate(target.tracee, address).is_some()
+            && let Some(code) = target.breakpoints.code(target.tracee, address)
+        {
+            self.wanted.push(WantedBreakpoint { address, code });
+        }
+    }
+
+    /// Sets the breakpoints that a process needs before it runs freely.
+    pub(super) fn set_breakpoints(&self, target: &mut Target<'_>) {
+        for &WantedBreakpoint { address, code } in &self.wanted[target.progress.offered..] {
+            if self.is_watched(address) {
+                target.breakpoints.insert(target.tracee, address, code);
+            }
+        }
+        target.progress.offered = self.wanted.len();
+    }
+
+    /// Steps a thread from a breakpoint through new code, to an instruction without one.
+    ///
+    /// Returns the wait status if it stops for another reason.
+    pub(super) fn explore(&mut self, target: &mut Target<'_>) -> Result<Option<i32>> {
+        let tracee = target.tracee;
+        let mut registers = ptrace::getregs(tracee.0)?;
+        let mut follows_store = false;
+        loop {
+            let address = registers.rip;
+            self.stops += 1;
+            let position = target.progress.mappings.locate(tracee, address);
+            let (true, Some(position), Some(instruction)) = (
+                self.is_watched(address),
+                position,
+                target.breakpoints.instruction(tracee, address),
+            ) else {
+                target.breakpoints.remove(tracee, address);
+                return Ok(None);
+            };
+            let (flow, is_store) = (instruction.flow(), instruction.is_shared_store(&registers));
+            let kind = match flow {
+                Flow::SystemCall { .. } => Some(SiteKind::SystemCall),
+                Flow::Unsteppable { .. } => None,
+                _ if is_store => Some(SiteKind::Store),
+                _ => follows_store.then_some(SiteKind::AfterStore),
+            };
+            if let Some((kind, code)) = kind.zip(target.breakpoints.code(tracee, address)) {
+                self.candidates.insert(address, Candidate { code, position, kind });
+            }
+            follows_store = is_store;
+            if self.known.insert(address) {
+                target.breakpoints.remove(tracee, address);
+            }
+            if let Flow::SystemCall { next } | Flow::Unsteppable { next } = flow {
+                self.watch(target, next);
+                return Ok(None);
+            }
+            if let Some(status) = target.breakpoints.step(tracee, address)? {
+                // A signal has come first, or the instruction is emulated.
+                self.known.remove(&address);
+                self.watch(target, address);
+                return Ok(Some(status));
+            }
+            registers = ptrace::getregs(tracee.0)?;
+            self.watch_successors(target, address, flow, &registers)?;
+        }
+    }
+
+    /// Watches the ways on from the instruction at `address`, which has just been executed.
+    fn watch_successors(
+        &mut self,
+        target: &mut Target<'_>,
+        address: u64,
+        flow: Flow,
+        registers: &nix::libc::user_regs_struct,
+    ) -> Result<()> {
+        if let Flow::Branch(sides) = flow {
+            let untaken = if sides[0] == registers.rip { sides[1] } else { sides[0] };
+            self.watch(target, untaken);
+        }
+        if matches!(flow, Flow::Call | Flow::IndirectCall) {
+            let [return_address] = target.tracee.read_words(registers.rsp)?;
+            if self.return_addresses.insert(return_address) {
+                self.watch(target, return_address);
+            }
+        }
+        // Nothing else watches a return to a call that was made before coverage began.
+        let is_early_return =
+            flow == Flow::Return && !self.return_addresses.contains(&registers.rip);
+        let is_first = !self.jumps.contains_key(&address);
+        if is_early_return || !is_first || matches!(flow, Flow::IndirectCall | Flow::IndirectJump) {
+            let is_new_target = !self.known.contains(&registers.rip)
+                && target.progress.mappings.locate(target.tracee, registers.rip).is_some();
+            let jump = self.jumps.entry(address).or_default();
+            if is_first || is_new_target {
+                jump.targets += 1;
+                jump.misses_left = MISSES_MAX.min(MISSES * jump.targets.saturating_pow(2));
+            } else {
+                jump.misses_left -= 1;
+            }
+        }
+        if is_first {
+            self.watch(target, address);
+        }
+        Ok(())
+    }
+
+    pub fn sites(&self) -> Vec<Site> {
+        let mut files = BTreeMap::new();
+        let site = |(address, Candidate { code, position, kind }): (&u64, &Candidate)| {
+            let path = &position.path;
+            let symbols: &Symbols = files
+                .entry(path.clone())
+                .or_insert_with(|| Symbols::read(path).unwrap_or_default());
+            let offset = symbols.address(position.offset);
+            Site {
+                address: *address,
+                code: *code,
+                file: path.file_name().unwrap_or_default().to_string_lossy().into_owned(),
+                offset,
+                function: symbols.function(offset),
+                kind: *kind,
+            }
+        };
+        self.candidates.iter().map(site).collect()
+    }
+}

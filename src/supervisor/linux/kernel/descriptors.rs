@@ -1,0 +1,83 @@
+//! The tracer's copies of a process's file descriptors.
+//!
+//! Copying a descriptor costs more than polling it, so copies are kept. A copy holds its file open.
+//! So it is dropped before the process closes or replaces the original.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::os::fd::{AsFd, OwnedFd};
+use std::rc::Rc;
+
+use nix::Result;
+use nix::errno::Errno;
+use nix::fcntl::{FcntlArg, OFlag, fcntl};
+use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use nix::sys::stat::{FileStat, fstat};
+use nix::unistd::Pid;
+use rustix::process::{PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open};
+
+const COPIES_MAX: usize = 32;
+
+pub(super) struct File {
+    pub fd: OwnedFd,
+    pub status: FileStat,
+}
+
+impl File {
+    pub fn new(fd: OwnedFd) -> Result<Self> {
+        Ok(Self { status: fstat(&fd)?, fd })
+    }
+
+    /// Those of the `wanted` events that it has, and its errors.
+    pub fn events(&self, wanted: PollFlags) -> PollFlags {
+        let mut polled = [PollFd::new(self.fd.as_fd(), wanted)];
+        while poll(&mut polled, PollTimeout::ZERO) == Err(Errno::EINTR) {}
+        polled[0].revents().unwrap_or(wanted)
+    }
+
+    pub fn flags(&self) -> Result<OFlag> {
+        fcntl(&self.fd, FcntlArg::F_GETFL).map(OFlag::from_bits_retain)
+    }
+
+    pub fn set_flags(&self, flags: OFlag) -> Result<()> {
+        fcntl(&self.fd, FcntlArg::F_SETFL(flags)).map(drop)
+    }
+}
+
+pub(super) struct Descriptors {
+    pidfd: OwnedFd,
+    copies: RefCell<BTreeMap<i32, Rc<File>>>,
+}
+
+fn errno(error: rustix::io::Errno) -> Errno {
+    Errno::from_raw(error.raw_os_error())
+}
+
+impl Descriptors {
+    pub fn of(process: Pid) -> Result<Self> {
+        let pid = rustix::process::Pid::from_raw(process.as_raw()).ok_or(Errno::ESRCH)?;
+        let pidfd = pidfd_open(pid, PidfdFlags::empty()).map_err(errno)?;
+        Ok(Self { pidfd, copies: RefCell::default() })
+    }
+
+    pub fn get(&self, fd: i32) -> Result<Rc<File>> {
+        let mut copies = self.copies.borrow_mut();
+        if let Some(file) = copies.get(&fd) {
+            return Ok(Rc::clone(file));
+        }
+        if fd < 0 {
+            return Err(Errno::EBADF);
+        }
+        let copy = pidfd_getfd(&self.pidfd, fd, PidfdGetfdFlags::empty()).map_err(errno)?;
+        let file = Rc::new(File::new(copy)?);
+        if copies.len() < COPIES_MAX {
+            copies.insert(fd, Rc::clone(&file));
+        }
+        Ok(file)
+    }
+
+    pub fn forget(&mut self, closed: &RangeInclusive<u32>) {
+        self.copies.get_mut().retain(|fd, _| !closed.contains(&fd.cast_unsigned()));
+    }
+}

@@ -1,0 +1,82 @@
+//! Says what the [shim](crate::linux::shim) may do for the running thread, and completes its work.
+
+use nix::libc;
+
+use super::Kernel;
+use super::futex::ANY_BIT;
+use super::scheduler::{BRIEF_WAITS_MAX, OVERSLEEP_ONE_IN, SHORT_SLEEPS_MAX, SLICE_CALLS};
+use super::thread::{Call, Event, Id, Polling, Wait};
+use crate::linux::shim::{Allowance, Entry};
+use crate::output::Stream;
+
+/// A `syscall` is patched when it has stopped a thread so often. A breakpoint may be in the way, so
+/// this is tried a few times.
+const STOPS_BEFORE_PATCH: [u32; 3] = [4, 32, 256];
+
+impl Kernel {
+    pub(super) fn patch_if_frequent(&mut self, call: &Call) {
+        let is_served =
+            matches!(call.number(), libc::SYS_write | libc::SYS_futex | libc::SYS_nanosleep);
+        // Coverage could not follow a thread through the shim.
+        if let Some(process) = self.processes.get_mut(&call.process)
+            && is_served
+            && !process.image.shims.is_empty()
+            && self.coverage.is_none()
+        {
+            let stops = process.image.stops.entry(call.registers.rip).or_default();
+            *stops = stops.saturating_add(1);
+            if STOPS_BEFORE_PATCH.contains(stops) {
+                let shims = &process.image.shims;
+                self.shim.patch(call.tracee, shims, call.number(), call.registers.rip);
+            }
+        }
+    }
+
+    pub(super) fn allow_fast_calls(&mut self, id: Id) {
+        let thread = &self.threads[&id];
+        let process = &self.processes[&thread.process];
+        if process.image.shims.is_empty() {
+            return;
+        }
+        let may_capture = |fd, stream| {
+            let file = process.descriptors.get(fd);
+            file.is_ok_and(|file| self.streams.find(&file) == Some(stream))
+                && !self.awaits_write_to_preempt()
+        };
+        let futex = |(call, wait): &(Call, Wait)| match wait.event {
+            Event::Futex { address, .. } if call.process == thread.process => Some(address),
+            _ => None,
+        };
+        let waits = self.threads.values().filter_map(|other| other.waiting.as_ref());
+        // The tracer decides about each sleep that may last longer than it is asked to.
+        let slept = thread.polling.short_sleeps;
+        let short_sleeps_left = SHORT_SLEEPS_MAX
+            .saturating_sub(slept)
+            .min(OVERSLEEP_ONE_IN - 1 - slept % OVERSLEEP_ONE_IN);
+        let allowance = Allowance {
+            calls: SLICE_CALLS.saturating_sub(self.turn.calls),
+            streams: [may_capture(1, Stream::Stdout), may_capture(2, Stream::Stderr)],
+            sleeps: BRIEF_WAITS_MAX.saturating_sub(self.brief_waits).min(short_sleeps_left),
+            horizon: std::mem::take(&mut self.turn.horizon),
+            waiters: waits.filter_map(futex).collect(),
+        };
+        self.shim.allow(&allowance);
+    }
+
+    pub(super) fn complete_fast_calls(&mut self, id: Id, process: Id) {
+        let Some(served) = self.shim.take() else { return };
+        self.turn.calls += served.calls;
+        self.brief_waits += served.sleeps;
+        if let Some(thread) = self.threads.get_mut(&id).filter(|_| served.sleeps > 0) {
+            let short_sleeps = thread.polling.short_sleeps + served.sleeps;
+            thread.polling = Polling { short_sleeps, ..Polling::default() };
+        }
+        for entry in served.log {
+            match entry {
+                Entry::Write(stream, bytes) => self.capture_bytes(stream, &bytes),
+                // It fails only if the program is being killed, which its threads then report.
+                Entry::Wake(futex) => drop(self.futex_wake(process, futex, ANY_BIT, 1)),
+            }
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! Waiting for a file lock, and for the other end of a named pipe.
+//!
+//! Linux tries such a call without blocking. If it would block, the thread tries again when the
+//! program has released something, or after a while, since another program may hold the lock.
+
+use std::ffi::OsStr;
+use std::os::fd::OwnedFd;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::FileTypeExt;
+use std::path::PathBuf;
+
+use nix::errno::Errno;
+use nix::fcntl::{self, OFlag, OpenHow, ResolveFlag};
+use nix::poll::PollFlags;
+use nix::sys::stat::Mode;
+use nix::{Result, libc};
+
+use super::Kernel;
+use super::descriptors::File;
+use super::thread::{Action, Call, Event, Wait};
+use crate::linux::clock::MILLISECOND;
+use crate::linux::tracee::checked;
+
+const RETRY_INTERVAL: i64 = 50 * MILLISECOND;
+
+/// Whether a writer has opened the named pipe, of which the tracer holds this end.
+pub(super) fn has_writer(pipe: &File) -> bool {
+    // An empty pipe without a writer is at its end.
+    !pipe.events(PollFlags::POLLIN).is_empty() || nix::unistd::read(&pipe.fd, &mut [0]) != Ok(0)
+}
+
+/// A path that a program has named.
+struct NamedPath {
+    /// The tracer's name for the folder from which it starts.
+    folder: PathBuf,
+    path: PathBuf,
+}
+
+impl NamedPath {
+    fn of(call: &Call) -> Result<Self> {
+        let (folder, address) = match (call.number(), call.arguments()) {
+            (libc::SYS_openat, [folder, address, ..]) => (folder as i32, address),
+            (_, [address, ..]) => (libc::AT_FDCWD, address),
+        };
+        let folder = match folder {
+            libc::AT_FDCWD => format!("/proc/{}/cwd", call.tracee.0),
+            _ => format!("/proc/{}/fd/{folder}", call.tracee.0),
+        };
+        let path = call.tracee.read_path(address)?;
+        Ok(Self { folder: folder.into(), path: OsStr::from_bytes(&path).into() })
+    }
+
+    /// Fails for a name such as `/dev/stdin`, which means another file to the tracer.
+    fn open(&self, flags: OFlag) -> Result<OwnedFd> {
+        let folder = fcntl::open(&self.folder, OFlag::O_PATH | OFlag::O_CLOEXEC, Mode::empty())?;
+        let how = OpenHow::new().flags(flags | OFlag::O_CLOEXEC);
+        fcntl::openat2(folder, &self.path, how.resolve(ResolveFlag::RESOLVE_NO_MAGICLINKS))
+    }
+
+    fn is_named_pipe(&self) -> bool {
+        self.folder.join(&self.path).metadata().is_ok_and(|file| file.file_type().is_fifo())
+            && self.open(OFlag::O_PATH).is_ok()
+    }
+}
+
+impl Kernel {
+    fn retry_later(&self) -> Action {
+        let deadline = self.clock.after(Some(RETRY_INTERVAL));
+        Action::Wait(Wait { event: Event::Release { count: self.releases }, deadline, mask: 0 })
+    }
+
+    /// `flock`, and the commands of `fcntl` that set a lock.
+    pub(super) fn lock(&mut self, call: &mut Call) -> Result<Action> {
+        let [fd, operation, range, ..] = call.arguments();
+        let without_waiting = match (call.number(), operation as i32) {
+            (libc::SYS_flock, kind @ (libc::LOCK_SH | libc::LOCK_EX)) => kind | libc::LOCK_NB,
+            (libc::SYS_fcntl, libc::F_SETLKW) => libc::F_SETLK,
+            (libc::SYS_fcntl, libc::F_OFD_SETLKW) => libc::F_OFD_SETLK,
+            _ => {
+                self.releases += 1;
+                return Ok(Action::Pass);
+            }
+        };
+        let result = call.execute(call.number(), &[fd, without_waiting as u64, range])?;
+        if matches!(checked(result), Err(Errno::EAGAIN | Errno::EACCES)) {
+            return Ok(self.retry_later());
+        }
+        self.releases += 1;
+        Ok(Action::Executed(result))
+    }
+
+    pub(super) fn open(&mut self, call: &mut Call) -> Result<Action> {
+        let mut arguments = call.arguments();
+        let flags = &mut arguments[if call.number() == libc::SYS_openat { 2 } else { 1 }];
+        let asked = OFlag::from_bits_retain(*flags as i32);
+        let Some(path) = NamedPath::of(call).ok().filter(NamedPath::is_named_pipe) else {
+            return Ok(Action::Pass);
+        };
+        let is_reader = !asked.contains(OFlag::O_WRONLY);
+        if is_reader && call.deadline.is_none() {
+            // The tracer is the reader meanwhile, so that a writer can open the pipe.
+            let pipe = File::new(path.open(OFlag::O_NONBLOCK)?)?;
+            self.releases += 1;
+            return Ok(Action::wait_for(Event::Writer(Box::new(pipe))));
+        }
+        // The writer may be gone already. Without one, a poll would never show the pipe's end.
+        let _writer = is_reader.then(|| path.open(OFlag::O_WRONLY | OFlag::O_NONBLOCK));
+        *flags |= libc::O_NONBLOCK as u64;
+        let result = call.execute(call.number(), &arguments)?;
+        match checked(result) {
+            Ok(fd) => self.processes[&call.process].descriptors.get(fd as i32)?.set_flags(asked)?,
+            Err(Errno::ENXIO) => return Ok(self.retry_later()),
+            Err(_) => {}
+        }
+        Ok(Action::Executed(result))
+    }
+}

@@ -1,0 +1,179 @@
+//! Carries out the caller's orders to preempt a thread, and sets the breakpoints of coverage.
+//!
+//! A preempted thread does not run for its delay, and then comes last until the step ends. An
+//! interpreter's threads need both: the delay makes a waiting thread ask for the global lock, and
+//! the order lets it keep that lock.
+
+use nix::sys::ptrace;
+use nix::{Result, libc};
+
+use super::Kernel;
+use super::thread::{Call, Id, Priority};
+use crate::linux::clock::MICROSECOND;
+use crate::linux::coverage::{Coverage, Target};
+use crate::linux::tracee::Tracee;
+use crate::{Preemption, Switch};
+
+const ORDERS_MAX: usize = 8;
+const SWITCHES_MAX: usize = 100;
+
+/// A preemption that is yet to happen.
+pub(super) struct Order {
+    preemption: Preemption,
+    skips_left: u32,
+}
+
+impl Order {
+    /// That of its site; `None` stands for a write.
+    fn address(&self) -> Option<u64> {
+        self.preemption.site.as_ref().map(|site| site.address)
+    }
+}
+
+/// Coverage begins when a second thread runs. Until then, no race is possible.
+#[derive(Clone, Copy, Default)]
+pub(super) enum Runners {
+    #[default]
+    None,
+    One(Id),
+    Several,
+}
+
+/// How a thread goes on after a breakpoint.
+pub(super) enum AfterBreakpoint {
+    Runs,
+    Preempted,
+    /// It has stopped again, with this wait status.
+    Stopped(i32),
+}
+
+impl Kernel {
+    pub fn order_preemption(&mut self, preemption: Preemption) {
+        if self.orders.len() == ORDERS_MAX {
+            self.withdraw_order(0);
+        }
+        if let Some(site) = preemption.site.as_ref().filter(|_| !self.has_shared_code()) {
+            for process in self.processes.values_mut() {
+                process.image.breakpoints.insert(Tracee(process.real), site.address, site.code);
+            }
+        }
+        self.orders.push(Order { skips_left: preemption.skips, preemption });
+    }
+
+    /// Whether the child of a `vfork` would run into its parent's breakpoints.
+    fn has_shared_code(&self) -> bool {
+        self.threads.values().any(|thread| thread.held_by.is_some())
+    }
+
+    fn withdraw_order(&mut self, index: usize) -> Preemption {
+        let order = self.orders.remove(index);
+        let is_needed = self.orders.iter().any(|other| other.address() == order.address());
+        if let Some(address) = order.address().filter(|_| !is_needed) {
+            for process in self.processes.values_mut() {
+                process.image.breakpoints.remove(Tracee(process.real), address);
+            }
+        }
+        order.preemption
+    }
+
+    pub(super) fn awaits_write_to_preempt(&self) -> bool {
+        self.threads.len() > 1 && self.orders.iter().any(|order| order.address().is_none())
+    }
+
+    /// Notes that a thread has reached an order's place, and returns the order if it is due.
+    fn due_order(&mut self, address: Option<u64>) -> Option<Preemption> {
+        let index = self.orders.iter().position(|order| order.address() == address)?;
+        if let Some(left) = self.orders[index].skips_left.checked_sub(1) {
+            self.orders[index].skips_left = left;
+            return None;
+        }
+        Some(self.withdraw_order(index))
+    }
+
+    fn preempt(&mut self, id: Id, by: Preemption, descriptor: Option<i32>) -> Result<()> {
+        let until = self.clock.now() + i64::from(by.delay) * MICROSECOND;
+        self.thread(id)?.priority = Priority::Preempted { until };
+        self.note_switch(Switch::Preempted { thread: self.number_of(id), by, descriptor });
+        Ok(())
+    }
+
+    pub(super) fn number_of(&self, thread: Id) -> u32 {
+        (thread - self.root).cast_unsigned()
+    }
+
+    pub(super) fn note_switch(&mut self, switch: Switch) {
+        if self.switches.len() < SWITCHES_MAX {
+            self.switches.push(switch);
+        }
+    }
+
+    /// Preempts the thread of a call that is not yet handled, if an order says so.
+    pub(super) fn preempts_call(&mut self, call: &Call) -> Result<bool> {
+        let is_write = matches!(call.number(), libc::SYS_write | libc::SYS_writev);
+        if is_write
+            && self.awaits_write_to_preempt()
+            && let Some(order) = self.due_order(None)
+        {
+            self.preempt(call.thread, order, Some(call.arguments()[0] as i32))?;
+            self.thread(call.thread)?.unhandled = Some(*call);
+            return Ok(true);
+        }
+        Ok(false)
+    }
+
+    /// Handles a stop for `SIGTRAP`. Returns `None` unless it is for a breakpoint of the tracer.
+    pub(super) fn at_breakpoint(&mut self, id: Id) -> Result<Option<AfterBreakpoint>> {
+        let (tracee, process) = (self.thread(id)?.tracee, self.thread(id)?.process);
+        let mut registers = ptrace::getregs(tracee.0)?;
+        registers.rip = registers.rip.wrapping_sub(1);
+        if !self.process(process)?.image.breakpoints.contains(registers.rip) {
+            return Ok(None);
+        }
+        ptrace::setregs(tracee.0, registers)?;
+        let other_stop = if let Some((coverage, mut target)) = self.coverage_of(id) {
+            coverage.explore(&mut target)?
+        } else {
+            if let Some(order) = self.due_order(Some(registers.rip))
+                && self.threads.len() > 1
+            {
+                return self.preempt(id, order, None).map(|()| Some(AfterBreakpoint::Preempted));
+            }
+            let breakpoints = &self.process(process)?.image.breakpoints;
+            match breakpoints.contains(registers.rip) {
+                true => breakpoints.step(tracee, registers.rip)?,
+                false => None,
+            }
+        };
+        Ok(Some(other_stop.map_or(AfterBreakpoint::Runs, AfterBreakpoint::Stopped)))
+    }
+
+    fn coverage_of(&mut self, id: Id) -> Option<(&mut Coverage, Target<'_>)> {
+        let coverage = self.coverage.as_mut()?;
+        let thread = self.threads.get(&id)?;
+        let image = &mut self.processes.get_mut(&thread.process)?.image;
+        let (breakpoints, progress) = (&mut image.breakpoints, &mut image.coverage);
+        Some((coverage, Target { tracee: thread.tracee, breakpoints, progress }))
+    }
+
+    /// Sets the breakpoints that coverage needs before a thread runs.
+    pub(super) fn prepare_coverage(&mut self, id: Id) -> Result<()> {
+        if !self.coverage.as_ref().is_some_and(|coverage| coverage.has_begun) {
+            return Ok(());
+        }
+        self.runners = match self.runners {
+            Runners::None => Runners::One(id),
+            Runners::One(only) if only == id => Runners::One(id),
+            _ => Runners::Several,
+        };
+        if matches!(self.runners, Runners::Several) && !self.has_shared_code() {
+            let is_new = !std::mem::replace(&mut self.thread(id)?.is_covered, true);
+            let (coverage, mut target) = self.coverage_of(id).ok_or(nix::Error::ESRCH)?;
+            if is_new {
+                let next = ptrace::getregs(target.tracee.0)?.rip;
+                coverage.watch(&mut target, next);
+            }
+            coverage.set_breakpoints(&mut target);
+        }
+        Ok(())
+    }
+}

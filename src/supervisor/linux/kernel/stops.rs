@@ -1,0 +1,185 @@
+//! Runs one thread from one trapped system call to the next, and handles its other stops.
+
+use nix::sys::ptrace;
+use nix::{Result, libc};
+
+use super::preemptions::AfterBreakpoint;
+use super::thread::{Call, Event, Id, Priority, Thread, Wait};
+use super::{Kernel, calls};
+use crate::linux::spin::{self, Probe};
+use crate::linux::sys;
+use crate::{Failure, Switch};
+
+/// The first probe for a spin takes so many single steps at most. The later ones are ever longer
+/// and rarer, so that they cost a small part of a long computation.
+const PROBE_STEPS_MIN: usize = 64;
+const PROBE_STEPS_MAX: usize = 4096;
+/// So many readings of the timestamp counter without a system call count as a poll.
+const COUNTER_READS_MAX: u32 = 1000;
+
+/// What follows a stop.
+enum Next {
+    /// The thread goes on, with this signal unless that is 0.
+    Resume(i32),
+    /// It has stopped again, with this wait status.
+    Stopped(i32),
+    Call(Box<Call>),
+    /// Another thread is chosen.
+    Switch,
+}
+
+/// What a thread has done since its last trapped call.
+#[derive(Default)]
+struct Stretch {
+    interruptions: usize,
+    counter_reads: u32,
+    /// Whether the watchdog's signal may still be pending.
+    is_signal_pending: bool,
+}
+
+impl Kernel {
+    /// Runs a thread to its next trapped call, unless it ends, calls `exec` or is preempted.
+    pub(super) fn run_to_call(&mut self, id: Id) -> Result<Option<Call>> {
+        // The watchdog's interruptions differ from run to run, so one allowance spans them all.
+        let process = self.thread(id)?.process;
+        self.allow_fast_calls(id);
+        let call = self.run_through_stops(id);
+        self.complete_fast_calls(id, process);
+        call
+    }
+
+    fn run_through_stops(&mut self, id: Id) -> Result<Option<Call>> {
+        let mut stretch = Stretch::default();
+        let mut next = Next::Resume(0);
+        loop {
+            next = match next {
+                Next::Resume(signal) => {
+                    self.run_to_stop(id, signal, &mut stretch)?.map_or(Next::Switch, Next::Stopped)
+                }
+                Next::Stopped(status) => self.at_stop(id, status, &mut stretch)?,
+                Next::Call(call) => return Ok(Some(*call)),
+                Next::Switch => return Ok(None),
+            };
+        }
+    }
+
+    /// Returns the wait status of the thread's next stop; `None` if it ends or calls `exec`.
+    fn run_to_stop(&mut self, id: Id, signal: i32, stretch: &mut Stretch) -> Result<Option<i32>> {
+        self.prepare_coverage(id)?;
+        let &mut Thread { tracee, process, .. } = self.thread(id)?;
+        let real_process = self.process(process)?.real;
+        let may_end = signal != 0 || std::mem::take(&mut self.turn.may_end_process);
+        self.children.watched.begin_running(real_process, tracee.0);
+        sys::resume(tracee.0, signal)?;
+        let mut event = match may_end {
+            true => sys::wait_in(self.children.group),
+            false => sys::wait_for(tracee.0).map(|status| (tracee.0, status)),
+        };
+        // If the thread dies here, so does its process, whose first thread is reported last.
+        let status = loop {
+            match event {
+                Ok((ended, status)) if !libc::WIFSTOPPED(status) => {
+                    self.note_death(ended, status)?
+                }
+                Ok((_, status)) if status >> 16 == libc::PTRACE_EVENT_EXEC => {
+                    self.children.watched.end_running();
+                    return self.after_exec(process).map(|()| None);
+                }
+                Ok((stopped, status)) if stopped == tracee.0 => break Some(status),
+                // The first stop of a new thread, or the watchdog has released this one.
+                _ => {}
+            }
+            if !self.processes.contains_key(&process) {
+                break None;
+            }
+            event = Ok(sys::wait_in(self.children.group)?);
+        };
+        stretch.is_signal_pending = self.children.watched.end_running();
+        Ok(status)
+    }
+
+    fn at_stop(&mut self, id: Id, status: i32, stretch: &mut Stretch) -> Result<Next> {
+        let &mut Thread { tracee, process, .. } = self.thread(id)?;
+        if status >> 16 == libc::PTRACE_EVENT_SECCOMP {
+            let registers = ptrace::getregs(tracee.0)?;
+            // The signal must not interrupt the call, so the thread takes it first.
+            if std::mem::take(&mut stretch.is_signal_pending) {
+                return tracee.rewind_call(registers).map(|()| Next::Resume(0));
+            }
+            if !calls::is_unobserved(registers.orig_rax as i64) {
+                self.clock.tick();
+            }
+            let (began, deadline, written) = (self.clock.now(), None, 0);
+            let call = Call { thread: id, process, tracee, registers, began, deadline, written };
+            return Ok(Next::Call(Box::new(call)));
+        }
+        Ok(match libc::WSTOPSIG(status) {
+            libc::SIGSTOP if self.children.watched.is_overtime() => self.yield_in_overtime(id)?,
+            libc::SIGSTOP => self.probe_for_spin(id, stretch)?,
+            libc::SIGTRAP
+                if tracee.is_signal_from_kernel()?
+                    && let Some(after) = self.at_breakpoint(id)? =>
+            {
+                match after {
+                    AfterBreakpoint::Runs => Next::Resume(0),
+                    AfterBreakpoint::Preempted => Next::Switch,
+                    AfterBreakpoint::Stopped(status) => Next::Stopped(status),
+                }
+            }
+            libc::SIGSEGV
+                if tracee.is_signal_from_kernel()? && self.read_timestamp_counter(tracee)? =>
+            {
+                stretch.counter_reads += 1;
+                if stretch.counter_reads < COUNTER_READS_MAX {
+                    return Ok(Next::Resume(0));
+                }
+                self.count_empty_poll(id)?;
+                Next::Switch
+            }
+            signal => Next::Resume(self.deliver(tracee, process, signal)?),
+        })
+    }
+
+    /// Whether the program has a second thread that does not merely wait for a child.
+    fn has_contenders(&self) -> bool {
+        let waits_for_child = |thread: &&Thread| {
+            thread.held_by.is_some()
+                || matches!(thread.waiting, Some((_, Wait { event: Event::Child(_), .. })))
+        };
+        self.threads.values().filter(|thread| !waits_for_child(thread)).count() > 1
+    }
+
+    fn probe_for_spin(&mut self, id: Id, stretch: &mut Stretch) -> Result<Next> {
+        stretch.interruptions += 1;
+        // What nothing could end is an endless loop.
+        let can_be_ended = self.has_contenders() || self.next_timer().is_some();
+        if !can_be_ended || !stretch.interruptions.is_power_of_two() {
+            return Ok(Next::Resume(0));
+        }
+        let &mut Thread { tracee, process, .. } = self.thread(id)?;
+        let steps = PROBE_STEPS_MAX.min(PROBE_STEPS_MIN * stretch.interruptions);
+        let probe = spin::probe(tracee, &self.process(process)?.image.breakpoints, steps)?;
+        Ok(match probe {
+            Probe::Computes => Next::Resume(0),
+            Probe::Stopped(status) => Next::Stopped(status),
+            Probe::Spins(spin) => {
+                let thread = self.thread(id)?;
+                (thread.spin, thread.may_have_signal) = (Some(spin), false);
+                self.children.watched.set_spun();
+                self.note_switch(Switch::Spins { thread: self.number_of(id) });
+                Next::Switch
+            }
+        })
+    }
+
+    /// Lets the other threads go first, in a step that has exceeded its CPU time.
+    fn yield_in_overtime(&mut self, id: Id) -> Result<Next> {
+        self.thread(id)?.priority = Priority::Overtime;
+        if self.has_contenders() {
+            self.children.watched.set_contended();
+        } else if !self.children.watched.is_contended() {
+            self.failure = Some(Failure::CpuLimit(self.cpu_max));
+        }
+        Ok(Next::Switch)
+    }
+}

@@ -1,0 +1,63 @@
+//! The memory that a tracer shares with its program: a page of code, and then words.
+//!
+//! The code is that of `vdso.s`. A program may overwrite any word, so none is trusted.
+
+use std::fs::File;
+use std::io::{self, Write};
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::FileExt;
+use std::sync::atomic::Ordering::Relaxed;
+
+use nix::sys::memfd::{MFdFlags, memfd_create};
+use nix::unistd::gettid;
+
+use super::sys::{PAGE, SharedWords, VDSO, WORDS, Word};
+
+pub(super) struct Shared {
+    file: File,
+    words: SharedWords,
+}
+
+impl Shared {
+    pub const SIZE: usize = PAGE + WORDS * size_of::<i64>();
+
+    pub fn new() -> io::Result<Self> {
+        let mut file = File::from(memfd_create("vdso", MFdFlags::MFD_CLOEXEC)?);
+        file.write_all(&VDSO)?;
+        file.set_len(Self::SIZE as u64)?;
+        Ok(Self { words: SharedWords::map(&file, PAGE)?, file })
+    }
+
+    /// Where another thread or process can open it.
+    pub fn path(&self) -> String {
+        format!("/proc/{}/fd/{}", gettid(), self.file.as_raw_fd())
+    }
+
+    pub fn get(&self, word: Word) -> i64 {
+        self.element(word, 0)
+    }
+
+    pub fn set(&self, word: Word, value: i64) {
+        self.set_element(word, 0, value);
+    }
+
+    /// An element of the array that begins at a word.
+    pub fn element(&self, array: Word, index: usize) -> i64 {
+        self.words.get()[array as usize + index].load(Relaxed)
+    }
+
+    pub fn set_element(&self, array: Word, index: usize, value: i64) {
+        self.words.get()[array as usize + index].store(value, Relaxed);
+    }
+
+    pub fn write_code(&self, offset: usize, code: &[u8]) -> io::Result<()> {
+        self.file.write_all_at(code, offset as u64)
+    }
+}
+
+/// Reads a word from the file at [`Shared::path`].
+pub(super) fn read_word(file: &File, word: Word) -> Option<i64> {
+    let mut bytes = [0; size_of::<i64>()];
+    file.read_exact_at(&mut bytes, (PAGE + word.offset()) as u64).ok()?;
+    Some(i64::from_le_bytes(bytes))
+}

@@ -1,0 +1,152 @@
+//! Serves the commonest system calls inside the process, without a stop of ptrace.
+//!
+//! The instructions before a `syscall` that is executed often are replaced by a jump to a stub. The
+//! stub executes them, and goes on to the shim in `vdso.s`. The shim logs a write to a standard
+//! stream or the waking of a futex, and lets a short sleep pass. For every other call, and whenever
+//! it lacks an [`Allowance`], it jumps back to the `syscall`. The tracer reads the log afterwards.
+
+use std::rc::Rc;
+
+use super::shared::Shared;
+use super::sys::{LOG_WORDS, PAGE, SHIM_OFFSET, WAITERS_MAX, Word};
+use super::tracee::Tracee;
+use crate::output::Stream;
+
+/// The second half of the page of code has the stubs.
+const STUBS_OFFSET: usize = PAGE / 2;
+const STUB_SIZE: usize = 32;
+const JUMP: u8 = 0xe9;
+const JUMP_SIZE: usize = 5;
+const MOVE_TO_EAX: u8 = 0xb8;
+const MOVE_TO_R11: [u8; 2] = [0x49, 0xbb];
+const SYSCALL: [u8; 2] = [0x0f, 0x05];
+/// `mov rsi, rcx; mov rdi, rbx`, with which Go's `Syscall6` passes its arguments on.
+const GO_PROLOGUE: [u8; 6] = [0x48, 0x89, 0xce, 0x48, 0x89, 0xdf];
+
+/// What the shim may do until the running thread's next trapped call.
+pub(super) struct Allowance {
+    pub calls: u32,
+    /// Whether it may take writes to the descriptors 1 and 2.
+    pub streams: [bool; 2],
+    pub sleeps: u32,
+    /// The time before which a sleep must end.
+    pub horizon: i64,
+    /// For each thread that waits for a futex, its address.
+    pub waiters: Vec<u64>,
+}
+
+pub(super) enum Entry {
+    Write(Stream, Vec<u8>),
+    /// One waiter of the futex with this address is to be woken.
+    Wake(u64),
+}
+
+/// What the shim has done.
+pub(super) struct Served {
+    pub calls: u32,
+    pub sleeps: u32,
+    pub log: Vec<Entry>,
+}
+
+pub(super) struct Shim {
+    shared: Rc<Shared>,
+    /// The code of each stub, up to its jump to the shim. All processes share them.
+    stubs: Vec<Vec<u8>>,
+    calls_allowed: u32,
+    sleeps_allowed: u32,
+}
+
+fn jump(from: u64, to: u64) -> Option<Vec<u8>> {
+    let distance = i32::try_from(to.wrapping_sub(from + JUMP_SIZE as u64).cast_signed()).ok()?;
+    Some([&[JUMP][..], &distance.to_le_bytes()].concat())
+}
+
+impl Shim {
+    pub fn new(shared: Rc<Shared>) -> Self {
+        Self { shared, stubs: Vec::new(), calls_allowed: 0, sleeps_allowed: 0 }
+    }
+
+    /// Patches the call with this number, whose `syscall` ends at `next`, if its code is of a known
+    /// form and within reach of one of the process's `mappings` of the shared memory.
+    pub fn patch(
+        &mut self,
+        tracee: Tracee,
+        mappings: &[u64],
+        number: i64,
+        next: u64,
+    ) -> Option<()> {
+        let call = next.checked_sub(SYSCALL.len() as u64)?;
+        let code = tracee.read(call.checked_sub(8)?, 8 + SYSCALL.len()).ok()?;
+        let before = code.strip_suffix(&SYSCALL)?;
+        let move_number = [&[MOVE_TO_EAX][..], &(number as u32).to_le_bytes()].concat();
+        let prologue =
+            [&move_number[..], &GO_PROLOGUE].into_iter().find(|it| before.ends_with(it))?;
+        // After a REX prefix, the bytes are those of another instruction.
+        if before[before.len() - prologue.len() - 1] & 0xf0 == 0x40 {
+            return None;
+        }
+        let start = call - prologue.len() as u64;
+
+        let stub = [prologue, &MOVE_TO_R11, &call.to_le_bytes()].concat();
+        let index = self.stubs.iter().position(|known| *known == stub).unwrap_or(self.stubs.len());
+        let offset = Some(STUBS_OFFSET + index * STUB_SIZE).filter(|offset| *offset < PAGE)?;
+        let to_stub = mappings.iter().find_map(|base| jump(start, base + offset as u64))?;
+        if index == self.stubs.len() {
+            let to_shim = jump((offset + stub.len()) as u64, SHIM_OFFSET as u64)?;
+            self.shared.write_code(offset, &[&stub[..], &to_shim].concat()).ok()?;
+            self.stubs.push(stub);
+        }
+        tracee.write_code(start, &to_stub).ok()
+    }
+
+    pub fn allow(&mut self, allowance: &Allowance) {
+        let Allowance { calls, streams: [stdout, stderr], sleeps, horizon, ref waiters } =
+            *allowance;
+        (self.calls_allowed, self.sleeps_allowed) = (calls, sleeps);
+        self.shared.set(Word::CallsLeft, calls.into());
+        self.shared.set(Word::Streams, i64::from(stdout) << 1 | i64::from(stderr) << 2);
+        self.shared.set(Word::SleepsLeft, sleeps.into());
+        self.shared.set(Word::Horizon, horizon);
+        let count = if waiters.len() <= WAITERS_MAX { waiters.len() as i64 } else { -1 };
+        self.shared.set(Word::WaiterCount, count);
+        for (index, address) in waiters.iter().take(WAITERS_MAX).enumerate() {
+            self.shared.set_element(Word::Waiters, index, address.cast_signed());
+        }
+    }
+
+    /// Ends the allowance, and takes what was done with it, if there was one.
+    pub fn take(&mut self) -> Option<Served> {
+        if self.calls_allowed == 0 {
+            return None;
+        }
+        let used =
+            |word, allowed: u32| allowed - self.shared.get(word).clamp(0, allowed.into()) as u32;
+        let calls = used(Word::CallsLeft, std::mem::take(&mut self.calls_allowed));
+        let sleeps = used(Word::SleepsLeft, std::mem::take(&mut self.sleeps_allowed));
+        let end = (self.shared.get(Word::LogEnd) as usize / size_of::<i64>()).min(LOG_WORDS);
+        self.shared.set(Word::CallsLeft, 0);
+        self.shared.set(Word::LogEnd, 0);
+
+        // An entry is a descriptor, a length and bytes in whole words; or 0 and a futex's address.
+        let mut words = (0..end).map(|index| self.shared.element(Word::Log, index));
+        let mut log = Vec::new();
+        while let (Some(descriptor), Some(argument)) = (words.next(), words.next()) {
+            let stream = match descriptor {
+                1 => Stream::Stdout,
+                2 => Stream::Stderr,
+                _ => {
+                    log.push(Entry::Wake(argument.cast_unsigned()));
+                    continue;
+                }
+            };
+            let length = (argument as usize).min(LOG_WORDS * size_of::<i64>());
+            let mut bytes = Vec::with_capacity(length + size_of::<i64>());
+            for word in words.by_ref().take(length.div_ceil(size_of::<i64>())) {
+                bytes.extend_from_slice(&word.to_le_bytes());
+            }
+            bytes.truncate(length);
+            log.push(Entry::Write(stream, bytes));
+        }
+        Some(Served { calls, sleeps, log })
+    }
+}

@@ -1,0 +1,123 @@
+//! Recognises a thread that spins on memory, and stops it at a reproducible point.
+//!
+//! The watchdog interrupts a thread that has long made no system call, at a point that differs from
+//! run to run. If single steps lead back to the same registers and memory, the thread is in a cycle
+//! that it can't leave by itself. It is left in the least state of that cycle, which does not
+//! depend on when it was interrupted. Otherwise the steps are only a slow way to run it.
+
+use std::collections::BTreeSet;
+
+use nix::Result;
+use nix::libc::user_regs_struct;
+use nix::sys::ptrace::{self, regset::NT_PRFPREG};
+
+use super::breakpoints::Breakpoints;
+use super::instruction::Flow;
+use super::tracee::Tracee;
+
+/// Memory is compared in aligned blocks of this size.
+const BLOCK: u64 = 64;
+/// An operand ends within so many bytes of its decoded address.
+const OPERAND_MAX: u64 = 36;
+/// The flags that instructions set, without those of debugging.
+const STATUS_FLAGS: u64 = 0xcd5;
+
+/// The instruction pointer, the flags and the general registers.
+type State = [u64; 18];
+
+fn state(registers: &user_regs_struct) -> State {
+    let user_regs_struct { rip, rax, rcx, rdx, rbx, rsp, rbp, rsi, rdi, .. } = *registers;
+    let user_regs_struct { r8, r9, r10, r11, r12, r13, r14, r15, eflags, .. } = *registers;
+    let flags = eflags & STATUS_FLAGS;
+    [rip, flags, rax, rcx, rdx, rbx, rsp, rbp, rsi, rdi, r8, r9, r10, r11, r12, r13, r14, r15]
+}
+
+/// The memory that a spinning thread uses: each block's address and contents.
+pub(super) struct Spin(Vec<(u64, Vec<u8>)>);
+
+impl Spin {
+    fn of(tracee: Tracee, blocks: &BTreeSet<u64>) -> Self {
+        let read = |block: &u64| Some((*block, tracee.read(*block, BLOCK as usize).ok()?));
+        Self(blocks.iter().filter_map(read).collect())
+    }
+
+    pub fn has_changed(&self, tracee: Tracee) -> bool {
+        self.0.iter().any(|(block, bytes)| tracee.read(*block, bytes.len()).as_ref() != Ok(bytes))
+    }
+}
+
+pub(super) enum Probe {
+    Spins(Spin),
+    /// It seems to make progress, or is in an endless loop.
+    Computes,
+    /// It has stopped for another reason, with this wait status.
+    Stopped(i32),
+}
+
+/// One round of a cycle.
+struct Round {
+    states: Vec<State>,
+    /// The blocks with its operands, and those at the top of the stack.
+    blocks: BTreeSet<u64>,
+    has_operand: bool,
+}
+
+/// Steps until the registers are as they were. The error is the result of the probe.
+fn go_round(
+    tracee: Tracee,
+    breakpoints: &Breakpoints,
+    steps_max: usize,
+) -> Result<std::result::Result<Round, Probe>> {
+    let mut round = Round { states: Vec::new(), blocks: BTreeSet::new(), has_operand: false };
+    loop {
+        let registers = ptrace::getregs(tracee.0)?;
+        if round.states.first() == Some(&state(&registers)) {
+            return Ok(Ok(round));
+        }
+        let instruction = breakpoints.instruction(tracee, registers.rip).filter(|instruction| {
+            !matches!(instruction.flow(), Flow::SystemCall { .. } | Flow::Unsteppable { .. })
+                && !instruction.has_hidden_operand()
+                && !breakpoints.contains(registers.rip)
+                && round.states.len() < steps_max
+        });
+        let Some(instruction) = instruction else { return Ok(Err(Probe::Computes)) };
+        round.states.push(state(&registers));
+        let operand = instruction.operand_address(&registers);
+        round.has_operand =
+            round.has_operand || operand.is_some_and(|it| tracee.read(it, 1).is_ok());
+        for address in operand.into_iter().chain([registers.rsp]) {
+            let ends = [address, address.wrapping_add(OPERAND_MAX)];
+            round.blocks.extend(ends.map(|end| end / BLOCK * BLOCK));
+        }
+        if let Some(status) = tracee.step()? {
+            return Ok(Err(Probe::Stopped(status)));
+        }
+    }
+}
+
+/// Looks for a cycle of at most `steps_max` instructions.
+pub(super) fn probe(tracee: Tracee, breakpoints: &Breakpoints, steps_max: usize) -> Result<Probe> {
+    let floats = || ptrace::getregset::<NT_PRFPREG>(tracee.0).map(|it| (it.st_space, it.xmm_space));
+    let first = match go_round(tracee, breakpoints, steps_max)? {
+        Ok(round) if round.has_operand => round,
+        // No other thread could end this loop.
+        Ok(_) => return Ok(Probe::Computes),
+        Err(probe) => return Ok(probe),
+    };
+    let (memory, floats_before) = (Spin::of(tracee, &first.blocks), floats()?);
+    match go_round(tracee, breakpoints, steps_max)? {
+        Ok(second) if second.states == first.states => {}
+        Ok(_) => return Ok(Probe::Computes),
+        Err(probe) => return Ok(probe),
+    }
+    if memory.has_changed(tracee) || floats()? != floats_before {
+        return Ok(Probe::Computes);
+    }
+    let least = (0..first.states.len()).min_by_key(|index| first.states[*index]).unwrap_or(0);
+    for _ in 0..least {
+        if let Some(status) = tracee.step()? {
+            return Ok(Probe::Stopped(status));
+        }
+    }
+    Ok(Probe::Spins(Spin::of(tracee, &first.blocks)))
+}

@@ -1,0 +1,87 @@
+//! Programs that the calling thread supervises itself, which saves two context switches a step.
+//!
+//! This is the interface for `seedbed-programs`, and it is not stable.
+
+use std::io;
+use std::sync::mpsc;
+
+use crate::platform::{self, Supervisor, Watch};
+use crate::{Launch, Output, Preemption, Site};
+
+/// Runs `work` on a new tracer thread, while the calling thread enforces the limits.
+///
+/// The new thread has a table of file descriptors of its own. So `work` must neither use a file
+/// that is open already, other than the standard streams, nor return one.
+pub fn with_tracer<T: Send>(work: impl FnOnce(&Tracer) -> T + Send) -> io::Result<T> {
+    let watch = Watch::default();
+    let (running, ended) = mpsc::channel::<()>();
+    std::thread::scope(|scope| {
+        let trace = || {
+            let _running = running;
+            platform::Tracer::new(watch.clone()).map(|tracer| work(&Tracer(tracer)))
+        };
+        let thread =
+            std::thread::Builder::new().name("tracer".into()).spawn_scoped(scope, trace)?;
+        watch.until_received(&ended);
+        thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+    })
+}
+
+/// A thread that can supervise programs.
+pub struct Tracer(platform::Tracer);
+
+impl Tracer {
+    /// Loads a program. It runs no instruction before the first step.
+    pub fn spawn(&self, launch: &Launch) -> io::Result<LocalProcess> {
+        self.0.spawn(launch).map(LocalProcess)
+    }
+}
+
+/// Like a [`Process`](crate::Process), but bound to the thread of its [`Tracer`].
+pub struct LocalProcess(Supervisor);
+
+impl LocalProcess {
+    /// Offers a line. The program gets all queued lines at once, in its next step.
+    pub fn queue(&mut self, line: &str) {
+        self.0.queue(line);
+    }
+
+    /// Moves the clock to `now` unless it is later, and runs until all threads wait.
+    pub fn step(&mut self, now: u64) -> Output {
+        self.0.step(now, None)
+    }
+
+    /// A step that also adds the instructions that the program executes to a [`Coverage`].
+    ///
+    /// If one step of a program is of this kind, all must be.
+    pub fn step_with_coverage(&mut self, now: u64, coverage: &mut Coverage) -> Output {
+        self.0.step(now, Some(&mut coverage.0))
+    }
+
+    /// See [`Process::set_clock_offset`](crate::Process::set_clock_offset).
+    pub fn set_clock_offset(&mut self, offset: i64) {
+        self.0.set_clock_offset(offset);
+    }
+
+    /// Orders a preemption. Only the latest eight orders are kept until they are carried out.
+    pub fn preempt(&mut self, preemption: Preemption) {
+        self.0.preempt(preemption);
+    }
+}
+
+/// The instructions that some processes of one program have executed.
+#[derive(Default)]
+pub struct Coverage(platform::Coverage);
+
+impl Coverage {
+    /// Ends the warm-up, in which nothing is added.
+    pub fn begin(&mut self) {
+        self.0.has_begun = true;
+    }
+
+    /// The places at which a preemption may matter, by address. There are none if one thread has
+    /// done all the work.
+    pub fn sites(&self) -> Vec<Site> {
+        self.0.sites()
+    }
+}

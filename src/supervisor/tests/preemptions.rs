@@ -1,0 +1,105 @@
+//! Coverage, and preemptions at writes and at instructions.
+
+use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
+use std::thread;
+
+use seedbed_supervisor::local::{Coverage, Tracer, with_tracer};
+use seedbed_supervisor::{Launch, Output, Preemption, Rules, Site, SiteKind, Switch};
+
+use crate::common::{MS, guest, shell};
+
+static COUNTER: AtomicU32 = AtomicU32::new(0);
+
+/// For each line, two threads count without a lock. Then the count is printed.
+fn counter() -> Launch {
+    let mut launch = guest(|| {
+        for _ in std::io::stdin().lines() {
+            let count = || COUNTER.store(COUNTER.load(SeqCst) + 1, SeqCst);
+            let threads = [(); 2].map(|()| thread::spawn(count));
+            threads.into_iter().for_each(|thread| thread.join().unwrap());
+            println!("{}", COUNTER.swap(0, SeqCst));
+        }
+    });
+    launch.rules = Rules::V2;
+    launch
+}
+
+fn sites_of(launch: &Launch) -> Vec<Site> {
+    let cover = |tracer: &Tracer| {
+        let mut process = tracer.spawn(launch).unwrap();
+        let mut coverage = Coverage::default();
+        for step in 0..4 {
+            process.queue("");
+            assert_eq!(process.step_with_coverage(step * MS, &mut coverage).failure, None);
+            coverage.begin();
+        }
+        coverage.sites()
+    };
+    with_tracer(cover).unwrap()
+}
+
+/// For each order, the step in which the program gets a line, and that 10 ms later.
+fn steps_with(launch: &Launch, orders: &[Preemption]) -> Vec<[Output; 2]> {
+    with_tracer(|tracer| {
+        let mut process = tracer.spawn(launch).unwrap();
+        process.step(0);
+        let steps = (1..).zip(orders).map(|(round, order)| {
+            process.preempt(order.clone());
+            process.queue("");
+            [0, 10].map(|later| process.step((100 * round + later) * MS))
+        });
+        steps.collect()
+    })
+    .unwrap()
+}
+
+#[test]
+fn a_preemption_before_the_store_that_coverage_finds_loses_an_update() {
+    let launch = counter();
+    let sites = sites_of(&launch);
+    assert_eq!(sites, sites_of(&launch));
+    let is_in = |site: &Site, name| site.function.as_ref().is_some_and(|it| it.ends_with(name));
+    let stores = sites.iter().filter(|site| site.kind == SiteKind::Store);
+    let stores = Vec::from_iter(stores.filter(|site| is_in(site, "atomic::atomic_store")));
+    let order = |site: &Site, skips| Preemption::new(Some(site.clone()), skips, 150);
+    let count = |order| steps_with(&launch, &[order])[0][0].stdout.concat();
+    let racy = stores.into_iter().find(|site| count(order(site, 0)) == "1").expect("none is racy");
+
+    assert_eq!(count(order(racy, 1)), "2", "the second thread comes after the first");
+    let mut changed = racy.clone();
+    changed.code ^= 1 << 63;
+    assert_eq!(count(order(&changed, 0)), "2", "other code gets no breakpoint");
+}
+
+#[test]
+fn no_site_harms_the_program() {
+    let launch = counter();
+    let orders = sites_of(&launch).into_iter().map(|site| Preemption::new(Some(site), 0, 150));
+    let orders = Vec::from_iter(orders);
+    let outputs = steps_with(&launch, &orders).concat();
+    assert!(outputs.iter().all(|output| output.failure.is_none()));
+    assert_eq!(outputs.iter().flat_map(|output| &output.stdout).count(), orders.len());
+    assert!(outputs.iter().flat_map(|output| &output.switches).count() > orders.len() / 2);
+}
+
+#[test]
+fn a_long_preemption_before_a_write_lasts_beyond_the_step() {
+    let mut launch = shell("sleep 99 & while read _; do echo a; echo b >&2; done");
+    launch.rules = Rules::V2;
+    let order = Preemption::new(None, 1, 8_000);
+    // By the later rounds, the writes go through the shim.
+    for [first, second] in steps_with(&launch, &vec![order.clone(); 6]) {
+        let preempted = Switch::Preempted { thread: 0, by: order.clone(), descriptor: Some(1) };
+        assert_eq!((first.stdout.concat(), &*first.stderr), ("a".to_owned(), ""));
+        assert_eq!((first.switches, first.wake.unwrap() / MS % 100), (vec![preempted], 8));
+        assert_eq!(
+            (second.switches, &*second.stderr),
+            (vec![Switch::Resumed { thread: 0 }], "b\n")
+        );
+    }
+}
+
+#[test]
+fn a_program_with_one_thread_has_no_sites() {
+    assert_eq!(sites_of(&shell("exec cat")), []);
+}
