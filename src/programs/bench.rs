@@ -1,6 +1,8 @@
 //! The speed of `seedbed test` on the example in Go, beside real time. It needs Linux and `go`.
+//!
+//! If `SEEDBED_BASELINE` names another build of `seedbed`, that one is measured too, in turn.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
 use serde_json::Value;
@@ -13,6 +15,9 @@ const CHALLENGES: [(&str, &str); 2] = [
     ("3d", "--node-count 25 --time-limit 20 --rate 100 --latency 100 --seeds 0"),
 ];
 
+/// Each figure is from the median of so many measurements.
+const ROUNDS: usize = 3;
+
 /// The CPU seconds of all descendants that have ended.
 fn seconds_of_children() -> f64 {
     const TICKS_PER_SECOND: f64 = 100.0;
@@ -22,21 +27,49 @@ fn seconds_of_children() -> f64 {
     ticks.sum::<f64>() / TICKS_PER_SECOND
 }
 
+struct Measurement {
+    seconds: f64,
+    report: Value,
+}
+
+impl Measurement {
+    fn take(seedbed: &Path, options: &str, node: &Path) -> Measurement {
+        let before = seconds_of_children();
+        let mut test = Command::new(seedbed);
+        test.args(format!("test -w broadcast --repeat 1 --json {options}").split(' ')).arg(node);
+        let report: Value =
+            serde_json::from_slice(&test.output().expect("it runs").stdout).expect("JSON");
+        assert!(report["verdict"] == "holds" && report["mode"] == "deterministic", "{report}");
+        Measurement { seconds: seconds_of_children() - before, report }
+    }
+
+    fn median(mut all: Vec<Measurement>) -> Option<Measurement> {
+        all.sort_by(|one, other| one.seconds.total_cmp(&other.seconds));
+        all.into_iter().nth(ROUNDS / 2)
+    }
+
+    fn rate(&self, field: &str) -> f64 {
+        self.report["statistics"][field].as_f64().expect("a number") / self.seconds
+    }
+}
+
 fn measure(name: &str, options: &str, node: &Path) {
-    let before = seconds_of_children();
-    let mut test = Command::new(std::env::current_exe().expect("it has a path"));
-    test.args(format!("test -w broadcast --repeat 1 --json {options}").split(' ')).arg(node);
-    let report: Value =
-        serde_json::from_slice(&test.output().expect("it runs").stdout).expect("JSON");
-    assert_eq!((&report["verdict"], &report["mode"]), (&"holds".into(), &"deterministic".into()));
-    let seconds = seconds_of_children() - before;
-    let rate = |field: &str| report["statistics"][field].as_f64().expect("a number") / seconds;
+    let this = std::env::current_exe().expect("it has a path");
+    let baseline = std::env::var_os("SEEDBED_BASELINE").map(PathBuf::from);
+    let (mut own, mut others) = (Vec::new(), Vec::new());
+    for _ in 0..ROUNDS {
+        own.push(Measurement::take(&this, options, node));
+        others.extend(baseline.iter().map(|other| Measurement::take(other, options, node)));
+    }
+    let own = Measurement::median(own).expect("there are rounds");
+    let ratio = Measurement::median(others).map(|it| own.rate("messages") / it.rate("messages"));
     println!(
-        "{name:<9} {:>14.2} {:>12.0} {:>11.0} {:>8.0}",
-        seconds / report["runs"].as_f64().expect("a number"),
-        rate("simulated_seconds"),
-        rate("messages"),
-        rate("steps")
+        "{name:<9} {:>14.2} {:>12.1} {:>11.0} {:>8.0} {:>11}",
+        own.seconds / own.report["runs"].as_f64().expect("a number"),
+        own.rate("simulated_seconds"),
+        own.rate("messages"),
+        own.rate("steps"),
+        ratio.map_or("-".to_owned(), |ratio| format!("{ratio:.2}"))
     );
 }
 
@@ -48,7 +81,7 @@ fn main() -> ExitCode {
     let node = folder.path().join("broadcast");
     let built = Command::new("go").args(["build", "-o"]).arg(&node).arg(SOURCE).status();
     assert!(built.expect("this benchmark needs go").success());
-    println!("challenge CPU s per seed  × real time  messages/s  steps/s");
+    println!("challenge CPU s per seed  × real time  messages/s  steps/s  × baseline");
     for (name, options) in CHALLENGES {
         measure(name, options, &node);
     }
