@@ -8,9 +8,13 @@ mod chains;
 mod clients;
 mod nodes;
 mod output;
+mod overlap;
 mod probes;
+mod survey;
 
 use std::collections::BTreeMap;
+
+use seedbed_supervisor::local::{Tracer, with_tracer};
 
 use crate::host::{Host, Mode};
 use crate::message::Address;
@@ -107,6 +111,10 @@ enum Pending {
     Planned {
         index: usize,
     },
+    /// A node gets the order with this index among the plan's preemptions.
+    Preemption {
+        index: usize,
+    },
     /// A client goes on with its backlog.
     Continue {
         client: usize,
@@ -140,6 +148,8 @@ struct Cluster<'a> {
     clients: Vec<Client>,
     /// The faults that are present.
     faults: Vec<Fault>,
+    /// The node for which the current step has queued an input, until it runs or is postponed.
+    undecided: Option<usize>,
     phase: Phase,
     now: Time,
     queue: BTreeMap<Due, Pending>,
@@ -158,8 +168,34 @@ struct Cluster<'a> {
 impl Test<'_> {
     /// Executes a plan. No process is left when this returns.
     pub fn execute(&self, plan: &Plan) -> Result<Execution, String> {
-        let host = Host::new(self.program, self.mode, plan.nodes);
-        let mut cluster = Cluster {
+        self.with_cluster(plan, |mut cluster| {
+            cluster.start();
+            let stop = cluster.run_while(&|_| true).err();
+            let Cluster { run, made, work, .. } = cluster;
+            Execution { run, stop, made, work }
+        })
+    }
+
+    /// Gives `work` a cluster that is yet to start, on a thread that can supervise its nodes.
+    fn with_cluster<T: Send>(
+        &self,
+        plan: &Plan,
+        work: impl FnOnce(Cluster<'_>) -> T + Send,
+    ) -> Result<T, String> {
+        if self.mode == Mode::RealTime {
+            return self.cluster(plan, None).map(work);
+        }
+        with_tracer(|tracer| self.cluster(plan, Some(tracer)).map(work))
+            .map_err(|error| format!("the supervisor can't be started: {error}"))?
+    }
+
+    fn cluster<'a>(
+        &'a self,
+        plan: &'a Plan,
+        tracer: Option<&'a Tracer>,
+    ) -> Result<Cluster<'a>, String> {
+        let host = Host::new(self.program, tracer, plan.nodes);
+        Ok(Cluster {
             settings: self.settings,
             plan,
             host: host.map_err(|error| format!("the nodes' folders can't be created: {error}"))?,
@@ -168,6 +204,7 @@ impl Test<'_> {
             nodes: (0..plan.nodes).map(|_| Node::default()).collect(),
             clients: plan.homes.iter().map(|_| Client::default()).collect(),
             faults: Vec::new(),
+            undecided: None,
             phase: Phase::Setup,
             now: 0,
             queue: BTreeMap::new(),
@@ -180,24 +217,34 @@ impl Test<'_> {
             run: Run { names: self.settings.node_names.first(plan.nodes), ..Run::default() },
             made: Vec::new(),
             work: 0,
-        };
-        let stop = cluster.run_to_end().err();
-        let Cluster { run, made, work, .. } = cluster;
-        Ok(Execution { run, stop, made, work })
+        })
     }
 }
 
 impl Cluster<'_> {
-    fn run_to_end(&mut self) -> Progress {
+    fn start(&mut self) {
         for skew in self.plan.faults.iter().filter(|planned| planned.end.is_none()) {
             self.begin_fault(skew.fault);
         }
         for node in 0..self.plan.nodes {
             self.schedule(self.plan.boot_time(node), Pending::Boot { node });
         }
-        while self.advance_phase()
-            && let Some((&due, &pending)) = self.queue.first_key_value()
-        {
+    }
+
+    /// Handles events until the run ends, or a condition no longer holds.
+    fn run_while(&mut self, goes_on: &dyn Fn(&Cluster<'_>) -> bool) -> Progress {
+        loop {
+            let is_in_burst = self.queue.first_key_value().is_some_and(|(due, pending)| {
+                due.time == self.now && matches!(pending, Pending::Planned { .. })
+            });
+            if !is_in_burst {
+                self.decide_overlap()?;
+            }
+            let is_going_on = self.advance_phase() && goes_on(self);
+            let Some((&due, &pending)) = self.queue.first_key_value().filter(|_| is_going_on)
+            else {
+                return Ok(());
+            };
             let (now, written) = self.host.wait(due.time);
             self.now = now;
             if seedbed::process::interrupted() {
@@ -211,7 +258,6 @@ impl Cluster<'_> {
                 self.handle(pending)?;
             }
         }
-        Ok(())
     }
 
     fn handle(&mut self, pending: Pending) -> Progress {
@@ -222,6 +268,7 @@ impl Cluster<'_> {
             Pending::Wake { node } => self.wake(node)?,
             Pending::Arrival(message) => self.arrive(message)?,
             Pending::Planned { index } => self.assign_call(index)?,
+            Pending::Preemption { index } => self.order_preemption(index),
             Pending::Continue { client } => self.make_next_call(client)?,
             Pending::Timeout { call } => self.time_out(call),
             Pending::FaultBegins(fault) => self.begin_fault(fault),
@@ -265,6 +312,9 @@ impl Cluster<'_> {
                 self.schedule(origin + end, Pending::FaultEnds(planned.fault));
             }
         }
+        for (index, preemption) in self.plan.preemptions.iter().enumerate() {
+            self.schedule(origin + preemption.time, Pending::Preemption { index });
+        }
         for (index, call) in self.plan.calls.iter().enumerate() {
             self.schedule(origin + call.time, Pending::Planned { index });
         }
@@ -290,8 +340,8 @@ impl Cluster<'_> {
             *self.steps_taken.entry(at).or_default() += 1;
         }
         self.recorded_bytes += size_of::<Step>();
-        let (sent, stderr) = Default::default();
-        self.run.steps.push(Step { time: self.now, at, event, sent, stderr });
+        let (sent, stderr, switches) = Default::default();
+        self.run.steps.push(Step { time: self.now, at, event, sent, stderr, switches });
     }
 
     fn current_step(&self) -> usize {

@@ -20,7 +20,7 @@ use crate::run::{Event, MessageId, Run, Step};
 use crate::settings::name_of;
 use crate::time::{self, MILLISECOND};
 use crate::trace::Trace;
-use crate::{cards, folding, headline, listing};
+use crate::{cards, folding, headline, listing, switches};
 
 /// The lane of each node, and of each service that is used.
 struct Lanes(Vec<Address>);
@@ -55,7 +55,9 @@ pub fn of(trace: &Trace) -> ExternalRun {
     };
     drawn.names = lanes.0.iter().map(name).collect();
     drawn.remarks.push(Vec::new());
-    drawn.remarks.extend(logged.iter().map(|lines| listing::stderr(lines)));
+    for (step, lines) in run.steps.iter().zip(&logged) {
+        drawn.remarks.push([switches::lines(step), listing::stderr(lines)].concat());
+    }
     drawn.fields.push(Vec::new());
     drawn.fields.extend(cards::fields(trace, &logged));
     let diagram = &mut drawn.diagram;
@@ -116,7 +118,9 @@ fn row(run: &Run, lanes: &Lanes, number: usize, step: &Step) -> Row {
         }
         Event::Call { .. } => (Kind::Call, lane),
         Event::Deliver(_) => (Kind::Arrival, lane),
-        Event::Timer | Event::Output | Event::LateRequest { .. } => (Kind::Timer, lane),
+        Event::Timer | Event::Running | Event::Output | Event::LateRequest { .. } => {
+            (Kind::Timer, lane)
+        }
         Event::Timeout { .. } => (Kind::Fault, None),
         Event::FaultBegins(fault) => (Kind::Fault, fault.node()),
         Event::FaultEnds(fault) => (Kind::Recovery, fault.node()),

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::interleaving::DELAY_MAX;
 use crate::message::{Address, Message};
 use crate::run::{Event, Run, Step};
 use crate::workload::response::kind;
@@ -32,9 +33,9 @@ const FILLERS: [&str; 8] = ["debug", "from", "info", "message", "msg", "node", "
 const NOTATION: [&str; 10] =
     ["array", "body", "dest", "id", "msg_id", "nil", "none", "null", "object", "src"];
 
-/// The inputs of one instant may share their output, and in real time each line is a step of its
-/// own. So the messages of a node's steps within this distance count too.
-const NEIGHBOURS: usize = 16;
+/// A node may run some time after its inputs, and in real time each line is a step of its own. So
+/// the messages of its steps within this many steps count too, and within the longest preemption.
+const NEIGHBOURS: usize = 64;
 
 fn words(text: &str) -> impl Iterator<Item = String> {
     let words = text.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
@@ -57,7 +58,8 @@ impl Shown {
         let step = &run.steps[index];
         let end = run.steps.len().min(index + NEIGHBOURS + 1);
         for other in &run.steps[index.saturating_sub(NEIGHBOURS)..end] {
-            if other.at == step.at && (other.time == step.time || step.event == Event::Output) {
+            let is_near = other.time.abs_diff(step.time) <= DELAY_MAX;
+            if other.at == step.at && (is_near || step.event == Event::Output) {
                 shown.add_step(run, other);
             }
         }

@@ -5,15 +5,21 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
 use seedbed::world::digest_of;
-use seedbed_supervisor::{Output, Process, RealProcess};
+use seedbed_supervisor::local::{Coverage, LocalProcess, Tracer};
+use seedbed_supervisor::{Output, Preemption, RealProcess, Rules, Site};
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
+use crate::plan::Plan;
 use crate::program::Program;
 use crate::time::Time;
+use crate::{runtimes, scratch};
 
 /// In real time, programs block while this many outputs are unread.
 const UNREAD_MAX: usize = 1_000;
+
+/// Coverage follows the first so many nodes, whose roles may differ.
+pub const SURVEYED_NODES: usize = 3;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -23,7 +29,7 @@ pub enum Mode {
 }
 
 enum Running {
-    Supervised(Box<Process>),
+    Supervised(Box<LocalProcess>),
     Real(Box<RealProcess>),
 }
 
@@ -48,26 +54,51 @@ pub struct Host<'a> {
     folders: TempDir,
     writer: SyncSender<Written>,
     program: &'a Program,
-    mode: Mode,
+    /// There is none in real time.
+    tracer: Option<&'a Tracer>,
+    coverage: Option<Coverage>,
     began: Instant,
 }
 
 impl<'a> Host<'a> {
-    pub fn new(program: &'a Program, mode: Mode, nodes: usize) -> io::Result<Host<'a>> {
+    pub fn new(
+        program: &'a Program,
+        tracer: Option<&'a Tracer>,
+        nodes: usize,
+    ) -> io::Result<Host<'a>> {
         let (writer, written) = sync_channel(UNREAD_MAX);
         let slots = (0..nodes).map(|_| Slot::default()).collect();
-        let folders = crate::scratch::folder()?;
-        Ok(Host { written, slots, folders, writer, program, mode, began: Instant::now() })
+        let folders = scratch::folder()?;
+        Ok(Host {
+            written,
+            slots,
+            folders,
+            writer,
+            program,
+            tracer,
+            coverage: None,
+            began: Instant::now(),
+        })
     }
 
-    pub fn start(&mut self, node: usize, seed: u64) -> io::Result<()> {
+    pub fn is_supervised(&self) -> bool {
+        self.tracer.is_some()
+    }
+
+    pub fn start(&mut self, node: usize, plan: &Plan) -> io::Result<()> {
+        let incarnation = self.slots[node].incarnation;
         let folder = self.folders.path().join(format!("n{node}"));
         std::fs::create_dir_all(&folder)?;
-        let incarnation = self.slots[node].incarnation;
-        let launch = self.program.launch(folder, digest_of(&(seed, node as u64, incarnation)));
-        self.slots[node].running = Some(match self.mode {
-            Mode::Deterministic => Running::Supervised(Box::new(Process::spawn(&launch)?)),
-            Mode::RealTime => {
+        let cache = folder.with_extension("cache");
+        let seed = digest_of(&(plan.seed, node as u64, incarnation));
+        let mut launch = self.program.launch(folder, seed);
+        if let Some(interleaving) = plan.interleaving.as_ref().filter(|_| self.is_supervised()) {
+            (launch.rules, launch.processors) = (Rules::V2, interleaving.processors[node]);
+            launch.environment.extend(runtimes::isolate(&cache)?);
+        }
+        self.slots[node].running = Some(match self.tracer {
+            Some(tracer) => Running::Supervised(Box::new(tracer.spawn(&launch)?)),
+            None => {
                 let writer = self.writer.clone();
                 // Nobody listens once the run has ended.
                 let pass_on = move |output| _ = writer.send(Written { node, output, incarnation });
@@ -82,16 +113,43 @@ impl<'a> Host<'a> {
         self.slots[node].incarnation += 1;
     }
 
-    /// Lets a node run, with a line of input or without. In real time, its output comes later.
-    pub fn step(&mut self, node: usize, nanoseconds: u64, line: Option<&str>) -> Output {
-        match (&mut self.slots[node].running, line) {
-            (Some(Running::Supervised(process)), _) => {
-                return process.step(nanoseconds, line);
-            }
-            (Some(Running::Real(process)), Some(line)) => process.send(line),
-            _ => {}
+    /// Gives a node a line of input, which under the supervisor waits for the node's next step.
+    pub fn queue(&mut self, node: usize, line: &str) {
+        match &mut self.slots[node].running {
+            Some(Running::Supervised(process)) => process.queue(line),
+            Some(Running::Real(process)) => process.send(line),
+            None => {}
         }
-        Output::default()
+    }
+
+    /// Lets a node run. In real time it runs anyway, and its output comes later.
+    pub fn step(&mut self, node: usize, nanoseconds: u64) -> Output {
+        let Some(Running::Supervised(process)) = &mut self.slots[node].running else {
+            return Output::default();
+        };
+        match self.coverage.as_mut().filter(|_| node < SURVEYED_NODES) {
+            Some(coverage) => process.step_with_coverage(nanoseconds, coverage),
+            None => process.step(nanoseconds),
+        }
+    }
+
+    pub fn preempt(&mut self, node: usize, order: &Preemption) {
+        if let Some(Running::Supervised(process)) = &mut self.slots[node].running {
+            process.preempt(order.clone());
+        }
+    }
+
+    /// Makes coverage possible. No node may have been started.
+    pub fn prepare_coverage(&mut self) {
+        self.coverage = Some(Coverage::default());
+    }
+
+    pub fn begin_coverage(&mut self) {
+        self.coverage.iter_mut().for_each(Coverage::begin);
+    }
+
+    pub fn covered_sites(&self) -> Vec<Site> {
+        self.coverage.as_ref().map(Coverage::sites).unwrap_or_default()
     }
 
     pub fn set_clock_offset(&mut self, node: usize, milliseconds: i64) {
@@ -104,7 +162,7 @@ impl<'a> Host<'a> {
     /// Returns the time then.
     pub fn wait(&mut self, due: Time) -> (Time, Option<Written>) {
         const POLLING_INTERVAL: Duration = Duration::from_millis(100);
-        while self.mode == Mode::RealTime
+        while !self.is_supervised()
             && !seedbed::process::interrupted()
             && let Some(left) = Duration::from_micros(due).checked_sub(self.began.elapsed())
         {

@@ -14,11 +14,12 @@
 //! | `message` | Maelstrom's protocol |
 //! | `topology`, `settings` | the options of a test |
 //! | `services` | Maelstrom's services |
-//! | `workload`, `nemesis`, `plan` | what a seed draws |
-//! | `program`, `host` | the command, and its processes in virtual or real time |
+//! | `workload`, `nemesis`, `interleaving`, `plan` | what a seed draws |
+//! | `program`, `runtimes`, `host` | the command, and its processes in virtual or real time |
 //! | `run`, `network`, `cluster` | the record of a run, and the event loop that makes it |
 //! | `history`, `skip`, `findings`, `verdict`, `statistics` | what a run shows |
-//! | `trace`, `shrink`, `folding`, `listing`, `headline`, `cards`, `diagram` | counterexamples |
+//! | `trace`, `shrink` | counterexamples |
+//! | `folding`, `switches`, `listing`, `headline`, `cards`, `diagram` | how they are shown |
 //! | `cli` | the commands |
 
 mod cards;
@@ -30,6 +31,7 @@ mod folding;
 mod headline;
 mod history;
 mod host;
+mod interleaving;
 mod listing;
 mod message;
 mod nemesis;
@@ -38,12 +40,14 @@ mod plan;
 mod program;
 mod random;
 mod run;
+mod runtimes;
 mod scratch;
 mod services;
 mod settings;
 mod shrink;
 mod skip;
 mod statistics;
+mod switches;
 mod time;
 mod topology;
 mod trace;

@@ -10,7 +10,7 @@ use crate::message::{Address, Names, excerpt};
 use crate::nemesis::Fault;
 use crate::run::{Call, Event, MessageId, Run, Step, Violation};
 use crate::workload::response::Outcome;
-use crate::{folding, time};
+use crate::{folding, switches, time};
 
 /// Unless a listing is full, it has at most this many of the last steps, lines of each kind in a
 /// step, and characters in a line.
@@ -100,6 +100,7 @@ pub fn sentence(run: &Run, step: &Step) -> String {
             format!("{at} gets from {}: {}", name(&run.steps[id.step]), body(&run.message(id).body))
         }
         Event::Timer => format!("{at}'s timer fires"),
+        Event::Running => format!("{at} runs"),
         Event::Output => format!("{at} writes"),
         Event::FaultBegins(which) => fault(which, true, &run.names),
         Event::FaultEnds(which) => fault(which, false, &run.names),
@@ -170,7 +171,7 @@ pub fn steps(run: &Run, violation: Option<&Violation>, selection: &Selection) ->
             false => folding::own_lines(run, index),
         };
         routine += step.stderr.lines().count() - logged.len();
-        for mut details in [sent(run, index), stderr(&logged)] {
+        for mut details in [switches::lines(step), sent(run, index), stderr(&logged)] {
             if details.len() > most {
                 let rest = details.split_off(most - 1);
                 details.push(format!("… {}", counted(rest.len(), "more line")));
@@ -195,6 +196,7 @@ pub fn difference(first: &Run, second: &Run) -> Option<Vec<String>> {
             let sent = step.sent.iter();
             lines.extend(sent.map(|sent| format!("to {}: {}", run.names.of(sent.dest), sent.body)));
             lines.extend(stderr(&Vec::from_iter(step.stderr.lines())));
+            lines.extend(switches::lines(step));
         }
         lines
     });

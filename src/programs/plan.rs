@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::interleaving::{Interleaving, PlannedPreemption, SHORT_DELAY, Sites};
 use crate::message::Address;
 use crate::nemesis::{self, PlannedFault};
 use crate::random::Random;
@@ -13,6 +14,10 @@ use crate::workload::{Generator, Operation};
 
 /// The nodes boot within this many nanoseconds. Programs seed their generators with the clock.
 const BOOT_SPAN: u64 = 100 * MILLISECOND * NANOSECONDS;
+
+/// One call in so many begins a burst, which has at most so many calls.
+const BURST_ONE_IN: u64 = 12;
+const BURST_MAX: usize = 4;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlannedCall {
@@ -44,13 +49,19 @@ pub struct Plan {
     /// call, and without one it is left out.
     pub pins_clients: bool,
     pub faults: Vec<PlannedFault>,
+    /// A trace of version 1 or 2 has none. Its nodes see one processor, take one input at a time,
+    /// and run by the supervisor's first rules.
+    #[serde(default)]
+    pub interleaving: Option<Interleaving>,
+    #[serde(default)]
+    pub preemptions: Vec<PlannedPreemption>,
     /// If present, each node and service stops after this many steps, or before its first if it is
     /// not listed. That cuts off the steps on which a violation does not depend.
     pub cut: Option<BTreeMap<Address, usize>>,
 }
 
 impl Plan {
-    pub fn of_seed(settings: &Settings, seed: u64) -> Plan {
+    pub fn of_seed(settings: &Settings, seed: u64, sites: &Sites) -> Plan {
         let duration = time::from_seconds(settings.time_limit);
         let mut generator = Generator::new(settings, seed);
         let mut random = Random::new(seed, "calls");
@@ -62,7 +73,7 @@ impl Plan {
             time = time.saturating_add(random.below(time::from_seconds(2.0 / settings.rate)));
         }
         let mut random = Random::new(seed, "boots");
-        Plan {
+        let mut plan = Plan {
             seed,
             nodes: settings.node_count,
             boots: (0..settings.node_count).map(|_| random.below(BOOT_SPAN)).collect(),
@@ -72,7 +83,45 @@ impl Plan {
             calls,
             pins_clients: false,
             faults: nemesis::faults(settings, seed, duration),
+            interleaving: Some(Interleaving::of_seed(seed, settings.node_count)),
+            preemptions: Vec::new(),
             cut: None,
+        };
+        plan.add_bursts(sites);
+        plan
+    }
+
+    /// Moves some calls to the moment of an earlier one, and plans a preemption for each.
+    fn add_bursts(&mut self, sites: &Sites) {
+        let random = &mut Random::new(self.seed, "bursts");
+        let mut calm_since = vec![0; self.nodes];
+        let mut first = 0;
+        while let Some(&PlannedCall { time, client, .. }) = self.calls.get(first) {
+            if !random.one_in(BURST_ONE_IN) {
+                first += 1;
+                continue;
+            }
+            // The other clients of the same node, or else those of the other nodes.
+            let in_turn = (client..self.homes.len()).chain(0..client);
+            let is_neighbour = |other: &usize| self.homes[*other] == self.homes[client];
+            let mut clients = Vec::from_iter(in_turn.clone().filter(is_neighbour).take(BURST_MAX));
+            if clients.len() == 1 {
+                clients = in_turn.take(BURST_MAX).collect();
+            }
+            clients.truncate(2 + random.index(BURST_MAX - 1));
+            for (call, client) in self.calls[first..].iter_mut().zip(&clients) {
+                (call.time, call.client) = (time, *client);
+                // Another node may get their messages, or do their work.
+                let is_elsewhere = random.one_in(4);
+                let node =
+                    if is_elsewhere { random.index(self.nodes) } else { self.homes[*client] };
+                let order = sites.draw(random, time - calm_since[node]);
+                if Time::from(order.delay) > SHORT_DELAY {
+                    calm_since[node] = time;
+                }
+                self.preemptions.push(PlannedPreemption { time, node, order });
+            }
+            first += clients.len();
         }
     }
 
@@ -115,5 +164,7 @@ impl Plan {
             && self.homes.iter().all(|home| *home < self.nodes)
             && self.calls.iter().all(is_valid_call)
             && self.faults.iter().all(is_valid_fault)
+            && self.interleaving.as_ref().is_none_or(|it| it.is_valid(self.nodes))
+            && self.preemptions.iter().all(|it| it.node < self.nodes && it.time <= self.duration)
     }
 }

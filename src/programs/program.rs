@@ -66,6 +66,7 @@ impl Program {
         Ok(Program { command, digest, memory_max, executable, arguments })
     }
 
+    /// How to start a node that works in this folder.
     pub fn launch(&self, folder: PathBuf, seed: u64) -> Launch {
         let inherited =
             INHERITED.iter().filter_map(|&name| Some((name, std::env::var(name).ok()?)));

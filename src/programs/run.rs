@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use seedbed_supervisor::{Preemption, Switch};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -37,6 +38,8 @@ pub enum Event {
     Deliver(MessageId),
     /// A node wakes up and writes. A timer after which it writes nothing is no step.
     Timer,
+    /// A node runs for the inputs of earlier steps, or a preempted thread goes on.
+    Running,
     /// A node writes, in real time.
     Output,
     FaultBegins(Fault),
@@ -56,6 +59,8 @@ pub struct Step {
     pub sent: Vec<Message>,
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub stderr: String,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub switches: Vec<Switch>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -126,6 +131,14 @@ impl Run {
 
     pub fn response(&self, call: &Call) -> Option<&Message> {
         Some(self.message(call.end?.response?))
+    }
+
+    /// The orders by which threads were preempted.
+    pub fn preemptions(&self) -> impl Iterator<Item = &Preemption> {
+        self.steps.iter().flat_map(|step| &step.switches).filter_map(|switch| match switch {
+            Switch::Preempted { by, .. } => Some(by),
+            _ => None,
+        })
     }
 
     /// The index of the step with which the final phase begins.

@@ -30,19 +30,25 @@ const GAP_MIN: Time = 10 * MILLISECOND;
 const LONG: usize = 60;
 const FURTHER_SEEDS: u64 = 4;
 
+/// In a smaller plan, fewer threads pass the place of a preemption before the one that matters. So
+/// together with further seeds, its preemptions also try each number of skips below this.
+const SKIPS_TRIED: u64 = 4;
+
 #[derive(Clone, Copy, Serialize)]
 pub struct Size {
     pub steps: usize,
     pub calls: usize,
     pub faults: usize,
     pub nodes: usize,
+    pub preemptions: usize,
 }
 
 impl Size {
     fn of(trace: &Trace) -> Size {
         let Trace { plan, run, .. } = trace;
         let (steps, calls) = (run.steps.len(), run.calls.len());
-        Size { steps, calls, faults: plan.faults.len(), nodes: plan.nodes }
+        let (faults, preemptions) = (plan.faults.len(), run.preemptions().count());
+        Size { steps, calls, faults, nodes: plan.nodes, preemptions }
     }
 }
 
@@ -80,9 +86,10 @@ pub fn shrink(
     let before = Size::of(trace);
     let from = format!("{}; shrunk from {} steps", trace.from, before.steps);
     let mut shrinker = Shrinker { test, best: trace, work_left: work, tried: 0, jobs, progress };
+    shrinker.keep_needed_preemptions();
     shrinker.keep_contradiction();
     shrinker.minimize(0);
-    if shrinker.cost().steps > LONG {
+    if shrinker.cost().steps > LONG || !shrinker.best.plan.preemptions.is_empty() {
         shrinker.minimize(FURTHER_SEEDS);
     }
     let (tried, gave_up) = (shrinker.tried, !shrinker.has_budget());
@@ -94,7 +101,7 @@ pub fn shrink(
 /// What shrinking lowers, the most important first.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Cost {
-    /// The calls, faults and nodes of the plan.
+    /// The calls, faults, preemptions and nodes of the plan.
     parts: usize,
     /// The steps that remain after the cut.
     steps: usize,
@@ -107,7 +114,7 @@ impl Cost {
             Some(violation) => run.causal_past(violation).into_iter().map(usize::from).sum(),
             None => run.steps.len(),
         };
-        let parts = plan.calls.len() + plan.faults.len() + plan.nodes;
+        let parts = plan.calls.len() + plan.faults.len() + plan.preemptions.len() + plan.nodes;
         Cost { parts, steps, duration: plan.duration }
     }
 }
@@ -143,12 +150,17 @@ impl Shrinker<'_> {
         change: impl Fn(&mut Plan, usize) + Sync,
     ) -> Option<usize> {
         let (test, plan) = (self.test, self.best.plan.clone());
-        let seeds = 1 + further_seeds as usize;
+        let varies_skips = further_seeds > 0 && !plan.preemptions.is_empty();
+        let seeds = (1 + further_seeds + if varies_skips { SKIPS_TRIED } else { 0 }) as usize;
         let execute = |attempt: usize| {
             let mut candidate = plan.clone();
             change(&mut candidate, attempt / seeds);
             let is_new = candidate != plan && candidate.is_valid();
-            candidate.seed = plan.seed.wrapping_add((attempt % seeds) as u64);
+            let variant = (attempt % seeds) as u64;
+            candidate.seed = plan.seed.wrapping_add(variant);
+            if let Some(skips) = variant.checked_sub(1 + further_seeds) {
+                candidate.preemptions.iter_mut().for_each(|it| it.order.skips = skips as u32);
+            }
             Some((attempt / seeds, is_new.then(|| Trace::record(test, &candidate))?.ok()?))
         };
         let attempts = if self.has_budget() { count * seeds } else { 0 };
@@ -165,6 +177,14 @@ impl Shrinker<'_> {
             accepted.is_none() && self.has_budget()
         });
         accepted
+    }
+
+    /// Tries the plan without preemptions, and else with only those that have happened.
+    fn keep_needed_preemptions(&mut self) {
+        let happened = Vec::from_iter(self.best.run.preemptions().cloned());
+        self.try_changes(2, 0, |plan, number| {
+            plan.preemptions.retain(|planned| number == 1 && happened.contains(&planned.order));
+        });
     }
 
     /// Tries only the calls that contradict each other, and else all that precede their end.
@@ -188,7 +208,9 @@ impl Shrinker<'_> {
         loop {
             let before = self.cost();
             self.leave_out(|plan| &mut plan.faults, further_seeds);
-            self.leave_out(|plan| &mut plan.calls, 0);
+            self.leave_out(|plan| &mut plan.preemptions, further_seeds);
+            let is_race = !self.best.plan.preemptions.is_empty();
+            self.leave_out(|plan| &mut plan.calls, if is_race { further_seeds } else { 0 });
             self.shorten_gaps(further_seeds);
             let from_last = |plan: &mut Plan, number| remove_node(plan, plan.nodes - 1 - number);
             // With fewer peers, a program may crash for another reason.
@@ -227,6 +249,7 @@ impl Shrinker<'_> {
         let plan = &self.best.plan;
         let mut times = BTreeSet::from([0, plan.duration]);
         times.extend(plan.calls.iter().map(|call| call.time));
+        times.extend(plan.preemptions.iter().map(|preemption| preemption.time));
         times.extend(plan.faults.iter().flat_map(|fault| [fault.begin, fault.end.unwrap_or(0)]));
         let times = Vec::from_iter(times);
         for &[begin, end] in times.array_windows().rev() {
@@ -269,6 +292,10 @@ fn remove_time(plan: &mut Plan, period: Range<Time>) {
     for call in &mut plan.calls {
         call.time = moved(call.time);
     }
+    plan.preemptions.retain(|preemption| !period.contains(&preemption.time));
+    for preemption in &mut plan.preemptions {
+        preemption.time = moved(preemption.time);
+    }
     for fault in &mut plan.faults {
         fault.begin = moved(fault.begin);
         fault.end = fault.end.map(moved);
@@ -290,6 +317,12 @@ fn remove_node(plan: &mut Plan, node: usize) {
     plan.faults.retain_mut(|planned| {
         planned.fault.renamed(rename).inspect(|renamed| planned.fault = *renamed).is_some()
     });
+    plan.preemptions.retain_mut(|planned| {
+        rename(planned.node).inspect(|renamed| planned.node = *renamed).is_some()
+    });
+    if let Some(interleaving) = &mut plan.interleaving {
+        interleaving.processors.remove(node);
+    }
     if node < plan.boots.len() {
         plan.boots.remove(node);
     }

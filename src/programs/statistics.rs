@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedbed_supervisor::Switch;
 use serde::Serialize;
 
 use crate::message::Address;
@@ -57,6 +58,11 @@ pub struct Statistics {
     pub requests: BTreeMap<String, Outcomes>,
     faults: u64,
     pub partitions: u64,
+    pub preemptions: u64,
+    /// Whether a thread has spun on memory.
+    pub has_spins: bool,
+    /// The number of instructions at which threads may be preempted.
+    pub preemption_sites: usize,
     latencies: Histogram,
     stable_latencies: Histogram,
     messages: u64,
@@ -74,6 +80,8 @@ pub struct Summary {
     messages: u64,
     messages_per_request: f64,
     faults: u64,
+    preemptions: u64,
+    preemption_sites: usize,
     steps: u64,
     simulated_seconds: f64,
 }
@@ -96,10 +104,12 @@ impl Statistics {
             let sent =
                 step.sent.iter().filter(|message| !matches!(message.dest, Address::Client(_)));
             self.messages += sent.count() as u64;
+            self.has_spins |= step.switches.iter().any(|it| matches!(it, Switch::Spins { .. }));
             self.faults += u64::from(matches!(step.event, Event::FaultBegins(_)));
             self.partitions +=
                 u64::from(matches!(step.event, Event::FaultBegins(Fault::Partition(_))));
         }
+        self.preemptions += run.preemptions().count() as u64;
         self.steps += run.steps.len() as u64;
         self.simulated += run.steps.last().map_or(0, |step| step.time);
         match workload {
@@ -142,6 +152,8 @@ impl Statistics {
             messages: self.messages,
             messages_per_request: per_request(self.messages),
             faults: self.faults,
+            preemptions: self.preemptions,
+            preemption_sites: self.preemption_sites,
             steps: self.steps,
             simulated_seconds: time::in_seconds(self.simulated),
         }
@@ -153,6 +165,13 @@ impl Summary {
         let Summary { messages, messages_per_request, faults, steps, simulated_seconds, .. } = self;
         let mut lines =
             vec![format!("simulated: {simulated_seconds:.0} s; steps: {steps}; faults: {faults}")];
+        lines.push(match (self.preemptions, self.preemption_sites) {
+            (0, _) => "preemptions: none, so races between threads go unseen".to_owned(),
+            (count, 0) => format!("preemptions: {count}, only at writes"),
+            (count, sites) => {
+                format!("preemptions: {count}, at writes and at {sites} instructions")
+            }
+        });
         for (kind, Outcomes { ok, failed, unknown }) in &self.requests {
             lines.push(format!("{kind}: {ok} ok, {failed} failed, {unknown} unknown"));
         }

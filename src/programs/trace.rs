@@ -14,8 +14,9 @@ use crate::run::Run;
 use crate::settings::Settings;
 use crate::verdict::Verdict;
 
-/// Version 2 adds the boot times and names of nodes, and probes.
-const VERSION: u32 = 2;
+/// Version 2 adds the boot times and names of nodes, and probes. Version 3 adds how
+/// threads interleave.
+const VERSION: u32 = 3;
 
 /// The field that tells a trace of a program from one of a scenario.
 const MARKER: &str = "\"program_trace_version\"";

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::sync::OnceLock;
 use std::time::Instant;
 
 use seedbed::cli::extension::in_order;
@@ -10,6 +11,7 @@ use seedbed::process::{self, Progress};
 use super::options::TestOptions;
 use crate::cluster::Test;
 use crate::host::Mode;
+use crate::interleaving::{self, Sites};
 use crate::plan::Plan;
 use crate::settings::{Nemesis, name_of};
 use crate::skip::Skip;
@@ -49,8 +51,8 @@ struct SeedResult {
     difference: Option<Vec<String>>,
 }
 
-fn run_seed(test: Test<'_>, seed: u64, runs: Option<u32>) -> Result<SeedResult, String> {
-    let trace = Trace::record(test, &Plan::of_seed(test.settings, seed))?;
+fn run_seed(test: Test<'_>, plan: &Plan, runs: Option<u32>) -> Result<SeedResult, String> {
+    let trace = Trace::record(test, plan)?;
     let runs = runs.unwrap_or(if trace.property().is_some() { 2 } else { 1 });
     let mut difference = None;
     for _ in 1..runs {
@@ -65,11 +67,17 @@ impl Campaign {
     pub fn run(test: Test<'_>, options: &TestOptions) -> Result<Campaign, String> {
         let seeds = options.seeds(test.mode);
         let count = (seeds.end - seeds.start).min(u64::from(u32::MAX / 2));
+        let (surveyed, no_sites) = (OnceLock::new(), Sites::default());
         let deadline = options.budget().map(|budget| Instant::now() + budget);
         let progress = Progress::start("seeds", deadline.is_none().then_some(count), !options.json);
         let work = |index: usize| {
             let runs = options.repeat.or(index.is_multiple_of(REPEATED_ONE_IN).then_some(2));
-            run_seed(test, seeds.start + index as u64, runs)
+            let seed = seeds.start + index as u64;
+            let sites = match interleaving::uses_sites(test.settings, seed) {
+                true => surveyed.get_or_init(|| test.find_sites()).as_ref()?,
+                false => &no_sites,
+            };
+            run_seed(test, &Plan::of_seed(test.settings, seed, sites), runs)
         };
         let mut campaign = Campaign { seeds: seeds.start..seeds.start, ..Campaign::default() };
         let mut failure = None;
@@ -83,6 +91,11 @@ impl Campaign {
         // Runs in real time would slow each other down.
         let jobs = if test.mode == Mode::RealTime { 1 } else { options.jobs };
         in_order(jobs, count as usize, &progress, work, take);
+        // A seed after the last one may have been begun.
+        if interleaving::uses_sites(test.settings, campaign.seeds.end.saturating_sub(1)) {
+            let sites = surveyed.into_inner().and_then(Result::ok).unwrap_or_default();
+            campaign.statistics.preemption_sites = sites.count();
+        }
         failure.map_or(Ok(campaign), Err)
     }
 

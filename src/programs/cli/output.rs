@@ -67,12 +67,15 @@ pub fn explanation(Trace { verdict, run, .. }: &Trace) -> Vec<String> {
 pub fn shrinking(Shrinking { before, after, tried, gave_up }: &Shrinking) -> String {
     let change =
         |what, before: usize, after: usize| format!("{} to {after}", counted(before, what));
-    let changes = [
+    let mut changes = vec![
         change("step", before.steps, after.steps),
         change("call", before.calls, after.calls),
         change("fault", before.faults, after.faults),
         change("node", before.nodes, after.nodes),
     ];
+    if after.preemptions > 0 {
+        changes.push(change("preemption", before.preemptions, after.preemptions));
+    }
     let end = if *gave_up { ", and stopped early: `shrink` goes on from here" } else { "" };
     format!("shrunk from {}; tried {}{end}", changes.join(", "), counted(*tried, "run"))
 }

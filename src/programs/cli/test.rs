@@ -17,6 +17,7 @@ use crate::listing::{self, Selection};
 use crate::program::Program;
 use crate::settings::{Nemesis, name_of};
 use crate::shrink::{self, Shrinking};
+use crate::statistics::Statistics;
 use crate::verdict::Verdict;
 
 /// The folder for the traces of failures.
@@ -76,9 +77,26 @@ fn notes(test: Test<'_>, campaign: &Campaign) -> Vec<String> {
         ));
         notes.extend_from_slice(difference);
     }
+    if campaign.verdict() == Verdict::Holds {
+        notes.extend(notes_on_threads(test, &campaign.statistics));
+    }
     for (kind, Skipped { runs, first_seed }) in &campaign.skips {
         let runs = counted(*runs, "run");
         notes.push(format!("no verdict for {runs}, first for seed {first_seed}: {kind}"));
+    }
+    notes
+}
+
+/// What a pass does not show about the threads of a node.
+fn notes_on_threads(test: Test<'_>, statistics: &Statistics) -> Vec<String> {
+    let mut notes = Vec::new();
+    if statistics.preemptions > 0 && test.settings.clients() <= test.settings.node_count {
+        let advice = "`--concurrency 2n` finds races between them";
+        notes.push(format!("no node has two clients, so no two requests overlap at one: {advice}"));
+    }
+    if statistics.has_spins {
+        let advice = "`--full` shows where it begins";
+        notes.push(format!("a thread spins on memory, and may never stop: {advice}"));
     }
     notes
 }

@@ -81,6 +81,9 @@ impl Cluster<'_> {
     pub(super) fn make_next_call(&mut self, client: usize) -> Progress {
         let node = self.plan.homes[client];
         let dest = Address::Node(node);
+        if self.undecided != Some(node) {
+            self.decide_overlap()?;
+        }
         if self.is_cut_off(dest) {
             self.clients[client].backlog.clear();
         }

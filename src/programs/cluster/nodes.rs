@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
+use super::overlap::Backlog;
 use super::{Cluster, Due, INITIALIZES, Pending, Phase, Progress, Stop, WELL_FORMED};
+use crate::interleaving::PlannedPreemption;
 use crate::message::{Address, Message, excerpt};
 use crate::nemesis::Fault;
 use crate::run::{Event, MessageId, Violation};
@@ -57,6 +59,9 @@ pub struct Node {
     status: Status,
     setup_timeout: Option<Due>,
     pub wake: Option<Due>,
+    /// When it wants to be woken. `wake` may be earlier or later, to make inputs overlap.
+    pub timer: Option<Time>,
+    pub backlog: Option<Backlog>,
     /// What has arrived during a pause.
     inbox: Vec<Input>,
     received: usize,
@@ -78,7 +83,7 @@ impl Node {
 
 impl Cluster<'_> {
     pub(super) fn boot(&mut self, node: usize) -> Progress {
-        let started = self.host.start(node, self.plan.seed);
+        let started = self.host.start(node, self.plan);
         let name = self.run.names.of_node(node);
         started.map_err(|error| Stop::Unusable(format!("{name} can't be started: {error}")))?;
         self.work += BOOT_WORK;
@@ -173,26 +178,20 @@ impl Cluster<'_> {
             self.nodes[node].inbox.push(Input { event, message });
         } else if !self.is_cut_off(message.dest) {
             self.record(Some(message.dest), event);
+            self.chains.note_input(node, event);
             self.nodes[node].received += 1;
-            self.work += 1;
             let id = self.nodes[node].received * self.plan.nodes + node;
-            let line = message.line(id, &self.run.names);
-            let output = self.host.step(node, self.plan.nanoseconds(node, self.now), Some(&line));
-            self.take_output(node, output)?;
+            self.host.queue(node, &message.line(id, &self.run.names));
+            self.note_input(node)?;
         }
         Ok(())
     }
 
-    pub(super) fn wake(&mut self, node: usize) -> Progress {
-        if self.is_paused(node) || self.is_cut_off(Address::Node(node)) {
-            return Ok(());
+    pub(super) fn order_preemption(&mut self, index: usize) {
+        let PlannedPreemption { node, ref order, .. } = self.plan.preemptions[index];
+        if self.nodes[node].is_ready() {
+            self.host.preempt(node, order);
         }
-        self.work += 1;
-        let output = self.host.step(node, self.plan.nanoseconds(node, self.now), None);
-        if !output.stdout.is_empty() || !output.stderr.is_empty() || output.failure.is_some() {
-            self.record(Some(Address::Node(node)), Event::Timer);
-        }
-        self.take_output(node, output)
     }
 
     pub(super) fn arrive(&mut self, id: MessageId) -> Progress {

@@ -24,6 +24,7 @@ impl Cluster<'_> {
     pub(super) fn take_output(&mut self, node: usize, mut output: Output) -> Progress {
         self.cancel(self.nodes[node].wake);
         let wake = output.wake.map(|due| due.div_ceil(NANOSECONDS).max(self.now + 1));
+        self.nodes[node].timer = wake;
         self.nodes[node].wake = wake.map(|time| self.schedule(time, Pending::Wake { node }));
         self.nodes[node].unsupported_call = output.unsupported_call;
         let is_over_limit = output.failure.as_ref().is_some_and(|why| why.is_resource_limit());
@@ -35,6 +36,7 @@ impl Cluster<'_> {
         let step = self.current_step();
         self.recorded_bytes += output.stderr.len();
         self.run.steps[step].stderr += &output.stderr;
+        self.run.steps[step].switches.append(&mut output.switches);
         let first_sent = self.run.steps[step].sent.len();
         for line in &output.stdout {
             let message = self.parse(line).map_err(|why| {
@@ -50,7 +52,9 @@ impl Cluster<'_> {
             let deed = format!("floods the network: over {IN_FLIGHT_MAX} messages are in flight");
             return Err(self.violation(WITHIN_LIMITS, node, &deed));
         }
-        if self.settings.rules == Rules::Current && self.chains.are_endless(&self.run, first_sent) {
+        if self.settings.rules == Rules::Current
+            && self.chains.are_endless(&self.run, node, first_sent)
+        {
             let deed = format!(
                 "sends to itself without end: over {CHAINED_MAX} messages, each caused by another"
             );

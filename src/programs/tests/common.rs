@@ -38,6 +38,12 @@ impl Folder {
         std::fs::write(self.path(name), text).unwrap();
     }
 
+    pub fn build_go(&self, source: &str, name: &str) {
+        let built =
+            Command::new("go").args(["build", "-o"]).arg(self.path(name)).arg(source).status();
+        assert!(built.expect("this test needs go").success());
+    }
+
     pub fn command(&self, arguments: &str) -> Command {
         let mut command = Command::new(std::env::current_exe().unwrap());
         command.args(shlex::split(arguments).unwrap()).current_dir(&self.0);
@@ -59,6 +65,13 @@ impl Folder {
         );
         stdout
     }
+}
+
+/// The path of Python. `python3` may be a version manager's script, which starts slowly.
+pub fn python() -> String {
+    let found = Command::new("python3").args(["-c", "import sys; print(sys.executable)"]).output();
+    let path = String::from_utf8(found.expect("this test needs python3").stdout).expect("a path");
+    path.trim_end().to_owned()
 }
 
 /// The command line that tests the node in Rust.

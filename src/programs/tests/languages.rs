@@ -1,10 +1,8 @@
 //! The examples in Go, Python and JavaScript. Each test needs its language, so it is ignored.
 
-use std::process::Command;
-
 use libtest_mimic::Trial;
 
-use crate::common::{Folder, SMALL};
+use crate::common::{Folder, SMALL, python};
 
 const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/programs");
 
@@ -33,12 +31,7 @@ fn test_example(folder: &Folder, options: &str, command: &str, bug: &str) {
 /// A folder with the executable `broadcast`.
 fn with_go_example() -> Folder {
     let folder = Folder::new();
-    let mut build = Command::new("go");
-    build
-        .args(["build", "-o"])
-        .arg(folder.path("broadcast"))
-        .arg(format!("{EXAMPLES}/broadcast.go"));
-    assert!(build.status().expect("this test needs go").success());
+    folder.build_go(&format!("{EXAMPLES}/broadcast.go"), "broadcast");
     folder
 }
 
@@ -49,10 +42,7 @@ fn the_example_in_go() {
 
 fn the_example_in_python() {
     let options = "-w g-counter --node-count 2 --time-limit 1 --rate 20 --latency 20";
-    // `python3` may be a version manager's script, which takes far longer to start than Python.
-    let found = Command::new("python3").args(["-c", "import sys; print(sys.executable)"]).output();
-    let python = String::from_utf8(found.expect("this test needs python3").stdout).expect("a path");
-    let command = format!("'{}' '{EXAMPLES}/counter.py'", python.trim_end());
+    let command = format!("'{}' '{EXAMPLES}/counter.py'", python());
     test_example(&Folder::new(), options, &command, "--blind-write");
 }
 

@@ -17,6 +17,8 @@ mod findings;
 mod languages;
 mod node;
 mod pages;
+mod races;
+mod racy_node;
 mod refinement;
 mod skips;
 mod traces;
@@ -31,6 +33,10 @@ fn main() -> ExitCode {
         node::main(workload, bug);
         return ExitCode::SUCCESS;
     }
+    if std::env::args().nth(1).is_some_and(|role| role == "racy-node") {
+        racy_node::main(std::env::args().any(|option| option == "--lock"));
+        return ExitCode::SUCCESS;
+    }
     if std::env::var_os(common::AS_COMMAND).is_some() {
         return seedbed::cli::main_with_extension([], &[], seedbed_programs::extension());
     }
@@ -40,6 +46,7 @@ fn main() -> ExitCode {
         findings::all,
         languages::all,
         pages::all,
+        races::all,
         refinement::all,
         skips::all,
         traces::all,

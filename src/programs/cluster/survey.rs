@@ -1,0 +1,46 @@
+//! The run that finds the instructions at which a program's threads can be preempted.
+//!
+//! It has no faults and no verdict. It is the same for all seeds of a test, so each of them repeats
+//! without the others.
+
+use super::{Cluster, Phase, Test};
+use crate::host::{Mode, SURVEYED_NODES};
+use crate::interleaving::{Interleaving, Sites};
+use crate::plan::Plan;
+
+/// Code that only the first calls execute, such as lazy initialisation, is left out.
+const WARM_UP_CALLS: usize = 12;
+/// The survey then ends after so many calls, or after so many steps.
+const CALLS_MAX: usize = 100;
+const WORK_MAX: u64 = 600;
+
+impl Test<'_> {
+    pub fn find_sites(&self) -> Result<Sites, String> {
+        if self.mode == Mode::RealTime {
+            return Ok(Sites::default());
+        }
+        let mut plan = Plan::of_seed(self.settings, 0, &Sites::default());
+        plan.interleaving = plan.interleaving.map(Interleaving::with_several_processors);
+        plan.preemptions.clear();
+        plan.faults.clear();
+        plan.calls.retain(|call| plan.homes[call.client] < SURVEYED_NODES);
+        plan.calls.truncate(WARM_UP_CALLS + CALLS_MAX);
+        plan.duration = plan.calls.last().map_or(0, |call| call.time);
+        self.with_cluster(&plan, |mut cluster| {
+            cluster.host.prepare_coverage();
+            let warm_up = WARM_UP_CALLS.min(plan.calls.len() / 4);
+            let is_loaded = |it: &Cluster<'_>| matches!(it.phase, Phase::Setup | Phase::Load);
+            cluster.start();
+            // A failure ends the survey early. The seeds will show it.
+            let warmed = cluster.run_while(&|it| {
+                it.phase == Phase::Setup || is_loaded(it) && it.made.len() < warm_up
+            });
+            if warmed.is_ok() {
+                cluster.host.begin_coverage();
+                let work_max = cluster.work + WORK_MAX;
+                let _ = cluster.run_while(&|it| is_loaded(it) && it.work < work_max);
+            }
+            Sites::new(cluster.host.covered_sites())
+        })
+    }
+}

@@ -1,0 +1,42 @@
+//! Keeps language runtimes from carrying files from one run to the next.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+/// The path of a cache is padded to this length. The size of the environment decides addresses,
+/// on which a run may depend, and the temporary folder differs between machines.
+const PATH_LENGTH: usize = 256;
+
+/// The folders in which Deno keeps its downloads.
+const DOWNLOADS: [&str; 4] = ["deps", "npm", "registries", "remote"];
+
+/// Prepares a node's cache in a folder, unless that exists, and returns the variables for the node.
+pub fn isolate(cache: &Path) -> io::Result<[(String, String); 2]> {
+    if !cache.exists() {
+        std::fs::create_dir(cache)?;
+        link_downloads_of_deno(cache)?;
+    }
+    let cache = std::path::absolute(cache)?.display().to_string();
+    let padding = "/".repeat(PATH_LENGTH.saturating_sub(cache.len()));
+    Ok([
+        // What Deno has compiled would make a run differ from the one before.
+        ("DENO_DIR".to_owned(), padding + &cache),
+        // A killed node would leave the pipes for a debugger behind, in /tmp.
+        ("DOTNET_EnableDiagnostics".to_owned(), "0".to_owned()),
+    ])
+}
+
+/// A node has no network, so it shares what the user's Deno has downloaded.
+fn link_downloads_of_deno(cache: &Path) -> io::Result<()> {
+    let within = |variable, path| Some(PathBuf::from(std::env::var_os(variable)?).join(path));
+    let of_user = within("DENO_DIR", "")
+        .or_else(|| within("XDG_CACHE_HOME", "deno"))
+        .or_else(|| within("HOME", ".cache/deno"));
+    for name in DOWNLOADS {
+        if let Some(downloads) = of_user.as_ref().and_then(|it| it.join(name).canonicalize().ok()) {
+            #[cfg(unix)]
+            std::os::unix::fs::symlink(downloads, cache.join(name))?;
+        }
+    }
+    Ok(())
+}
