@@ -208,10 +208,14 @@ fn a_test_is_ignored_only_if_it_needs_a_program_or_data_or_runs_at_night() {
     }
 }
 
-/// The files that may contain `unsafe` code: the primitives, their replacements under loom, and the
-/// system calls of the supervisor.
-const UNSAFE: [&str; 3] =
-    ["models/local/", "sim-tests/local/over_loom.rs", "src/supervisor/linux/sys.rs"];
+/// The files that may contain `unsafe` code: the primitives, their replacements under loom, the
+/// system calls of the supervisor, and one call of the allocator.
+const UNSAFE: [&str; 4] = [
+    "models/local/",
+    "sim-tests/local/over_loom.rs",
+    "src/supervisor/linux/sys.rs",
+    "src/support/allocator.rs",
+];
 
 /// The lines whose code contains a word. Comments don't count.
 fn lines_with(text: &str, word: &str) -> Vec<usize> {

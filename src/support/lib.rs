@@ -4,6 +4,8 @@
 //! This package is internal to seedbed, and has no stable interface.
 
 #[doc(hidden)]
+pub mod allocator;
+#[doc(hidden)]
 pub mod delta;
 #[doc(hidden)]
 pub mod files;

@@ -154,6 +154,7 @@ fn last_measurement() -> MutexGuard<'static, Option<(Instant, Usage)>> {
 /// Forgets the last measurement of memory, after much has been freed.
 #[doc(hidden)]
 pub fn measure_memory_anew() {
+    seedbed_support::allocator::release_free_memory();
     *last_measurement() = None;
 }
 
