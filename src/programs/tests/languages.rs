@@ -48,7 +48,7 @@ fn the_example_in_python() {
 
 fn the_example_in_javascript() {
     let options = "-w unique-ids --node-count 2 --time-limit 1 --rate 20 --nemesis crash \
-                   --nemesis-interval 0.3";
+                   --nemesis-targets one --nemesis-interval 0.3";
     test_example(&Folder::new(), options, &format!("node '{EXAMPLES}/ids.mjs'"), "--forgetful");
 }
 
