@@ -22,13 +22,13 @@ pub const SHORT_DELAY: Time = 150;
 /// A long one also lets a runtime's own scheduler act: CPython's after 5 ms, and Go's after 10.
 const LONG_DELAY_MIN: Time = 6 * MILLISECOND;
 const LONG_DELAY_MAX: Time = 25 * MILLISECOND;
-/// It follows a time without one that is so many times as long. A busy node thus keeps its speed.
+/// A long delay needs this multiple of itself since the last one, so a busy node keeps its speed.
 const CALM_FACTOR: u64 = 10;
 
 /// The longest time by which the window and a preemption delay a node's reaction.
 pub const DELAY_MAX: Time = WINDOW_MAX + LONG_DELAY_MAX;
 
-/// A preemption lets up to 2 to this power of threads pass first.
+/// At a breakpoint, the number of skips is below 2 to this power.
 const SKIPS_EXPONENT_MAX: u64 = 5;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -97,6 +97,7 @@ impl Sites {
     /// Draws a preemption. It is short unless the node has had `calm` time since its last long one.
     pub fn draw(&self, random: &mut Random, calm: Time) -> Preemption {
         let sites = match random.below(8) {
+            // Without a site, the thread is preempted before a write.
             0 | 1 => &[][..],
             2 => &self.system_calls,
             _ => &self.stores,

@@ -2,9 +2,10 @@
 //! [Maelstrom](https://github.com/jepsen-io/maelstrom). This is the command `seedbed test`, which
 //! `docs/programs.md` describes.
 //!
-//! A seed becomes a *plan*: calls and faults, each with its time. A cluster of processes executes
-//! the plan, and the judges check the history of that *run*. Under the supervisor, a run is a
-//! function of its plan, so a replay executes the plan again, and shrinking makes it smaller.
+//! A seed becomes a *plan*: calls, faults and preemptions, each with its time. A cluster of
+//! processes executes the plan, and the judges check the history of that *run*. Under the
+//! supervisor, a run is a function of its plan, so a replay executes the plan again, and shrinking
+//! makes it smaller.
 //!
 //! Each module depends only on those above it.
 //!

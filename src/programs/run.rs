@@ -36,7 +36,7 @@ pub enum Event {
         call: usize,
     },
     Deliver(MessageId),
-    /// A node wakes up and writes. A timer after which it writes nothing is no step.
+    /// A node wakes up, and writes or has a thread preempted. Any other timer is no step.
     Timer,
     /// A node runs for the inputs of earlier steps, or a preempted thread goes on.
     Running,

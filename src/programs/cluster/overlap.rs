@@ -2,7 +2,7 @@
 //!
 //! An input is first only queued. The node runs when no further call of the same moment follows,
 //! unless a message or its own timer is due within the plan's window. Then it waits for that, too.
-//! Later calls are not waited for: a shrunk plan lacks those that found no idle client.
+//! Later calls are not waited for: the plan in a trace lacks those that found no idle client.
 
 use seedbed_supervisor::Switch;
 

@@ -2,7 +2,7 @@
 //!
 //! A preempted thread does not run for its delay, and then comes last until the step ends. An
 //! interpreter's threads need both: the delay makes a waiting thread ask for the global lock, and
-//! the order lets it keep that lock.
+//! the low priority lets that thread keep the lock.
 
 use nix::sys::ptrace;
 use nix::{Result, libc};

@@ -25,7 +25,7 @@ pub(super) const SHORT_SLEEPS_MAX: u32 = 100;
 /// sleep 60 times before it takes the processor from a thread that has waited 10 ms for input.
 pub(super) const OVERSLEEP_ONE_IN: u32 = 12;
 const OVERSLEEP: i64 = 10 * MILLISECOND;
-/// The polls that it may then make between two pauses.
+/// The polls that a busily polling thread may make between two pauses.
 const BURST_MAX: u64 = 4;
 const PAUSE_MIN: i64 = MILLISECOND;
 const PAUSE_MAX: i64 = 50 * MILLISECOND;
