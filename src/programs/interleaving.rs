@@ -22,7 +22,7 @@ pub const SHORT_DELAY: Time = 150;
 /// A long one also lets a runtime's own scheduler act: CPython's after 5 ms, and Go's after 10.
 const LONG_DELAY_MIN: Time = 6 * MILLISECOND;
 const LONG_DELAY_MAX: Time = 25 * MILLISECOND;
-/// A long delay needs this multiple of itself since the last one, so a busy node keeps its speed.
+/// Long preemptions are at least so many times their delay apart, so a busy node keeps its speed.
 const CALM_FACTOR: u64 = 10;
 
 /// The longest time by which the window and a preemption delay a node's reaction.

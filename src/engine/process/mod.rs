@@ -151,7 +151,7 @@ fn last_measurement() -> MutexGuard<'static, Option<(Instant, Usage)>> {
     LAST.lock().expect("no thread panics with it")
 }
 
-/// Forgets the last measurement of memory, after much has been freed.
+/// Returns freed memory to the system, and forgets the last measurement.
 #[doc(hidden)]
 pub fn measure_memory_anew() {
     seedbed_support::allocator::release_free_memory();

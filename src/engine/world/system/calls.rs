@@ -32,8 +32,8 @@ impl Instance {
         !self.may_block || self.properties.iter().any(|it| it.name == CALLS_RETURN)
     }
 
-    /// Whether [`System::has_calls_ahead`] depends on no other part than the calls. It does if a
-    /// client may wait for a node that has yet to join.
+    /// Whether [`System::has_calls_ahead`] depends only on the calls. With late joins it also
+    /// depends on the nodes, because a client may wait for one that has yet to join.
     pub(crate) fn calls_tell_what_is_ahead(&self) -> bool {
         self.budgets().joins == 0
     }
