@@ -6,6 +6,7 @@ use std::ops::Range;
 
 use clap::{ArgMatches, Command};
 
+use super::args::Shard;
 pub use super::args::{Form, cores, page, size, threads};
 pub use super::parallel::in_order;
 pub use super::print::{coloured, say, verbatim, warn};
@@ -26,6 +27,16 @@ impl Default for Extension {
     fn default() -> Self {
         Extension { augment: |command| command, run: |_| None }
     }
+}
+
+/// Parses the value of `--shard` into an index and the number of shards.
+pub fn shard(text: &str) -> Result<(usize, usize), String> {
+    Shard::parse(text).map(|shard| (shard.index, shard.of))
+}
+
+/// The part of a range of seeds that belongs to a shard.
+pub fn seeds_of_shard((index, of): (usize, usize), all: &Range<u64>) -> Range<u64> {
+    Shard { index, of }.seeds(all)
 }
 
 /// Parses the value of `--seeds`, whose end may be missing.

@@ -48,6 +48,9 @@
 //! - CPU time and memory are sampled, so the step that exceeds their limits may vary.
 //! - The host's soft limit on open files is raised to its hard limit.
 
+mod devices;
+#[doc(hidden)]
+pub mod disk;
 mod launch;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod linux;

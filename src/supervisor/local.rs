@@ -5,6 +5,7 @@
 use std::io;
 use std::sync::mpsc;
 
+pub use crate::devices::Devices;
 use crate::platform::{self, Supervisor, Watch};
 use crate::{Launch, Output, Preemption, Site};
 
@@ -33,7 +34,12 @@ pub struct Tracer(platform::Tracer);
 impl Tracer {
     /// Loads a program. It runs no instruction before the first step.
     pub fn spawn(&self, launch: &Launch) -> io::Result<LocalProcess> {
-        self.0.spawn(launch).map(LocalProcess)
+        self.spawn_with(launch, Devices::default())
+    }
+
+    /// Loads a program on a machine with these devices.
+    pub fn spawn_with(&self, launch: &Launch, devices: Devices) -> io::Result<LocalProcess> {
+        self.0.spawn(launch, devices).map(LocalProcess)
     }
 }
 

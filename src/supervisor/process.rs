@@ -4,6 +4,7 @@ use std::io;
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::thread::{self, JoinHandle};
 
+use crate::devices::Devices;
 use crate::platform::{Tracer, Watch};
 use crate::{Launch, Output};
 
@@ -35,7 +36,8 @@ impl Process {
         let (start_sender, started) = mpsc::channel();
         let watch = Watch::default();
         let (launch, watched) = (launch.clone(), watch.clone());
-        let trace = move || match Tracer::new(watched).and_then(|tracer| tracer.spawn(&launch)) {
+        let spawn = move || Tracer::new(watched)?.spawn(&launch, Devices::default());
+        let trace = move || match spawn() {
             Err(error) => drop(start_sender.send(Err(error))),
             Ok(mut program) => {
                 let _ = start_sender.send(Ok(()));

@@ -3,6 +3,7 @@
 use std::io;
 use std::sync::mpsc::Receiver;
 
+use crate::devices::Devices;
 use crate::{Launch, Output, Preemption, Site};
 
 #[derive(Clone, Debug, Default)]
@@ -21,7 +22,7 @@ impl Tracer {
         Err(io::Error::new(io::ErrorKind::Unsupported, "the supervisor needs Linux on x86-64"))
     }
 
-    pub fn spawn(&self, _: &Launch) -> io::Result<Supervisor> {
+    pub fn spawn(&self, _: &Launch, _: Devices) -> io::Result<Supervisor> {
         match *self {}
     }
 }

@@ -26,6 +26,7 @@ use std::sync::Arc;
 
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 
+use crate::devices::Devices;
 use crate::{Failure, Launch, Output, Preemption};
 use affinity::Affinity;
 pub(crate) use coverage::Coverage;
@@ -49,8 +50,8 @@ impl Tracer {
         Ok(Self { watch, affinity: Rc::new(Affinity::new()) })
     }
 
-    pub fn spawn(&self, launch: &Launch) -> io::Result<Supervisor> {
-        let kernel = Kernel::start(launch)?;
+    pub fn spawn(&self, launch: &Launch, devices: Devices) -> io::Result<Supervisor> {
+        let kernel = Kernel::start(launch, devices)?;
         let watchdog = Arc::new(Watchdog::new(launch, kernel.watched()));
         Ok(Supervisor { tracer: self.clone(), kernel: Ok(kernel), watchdog, clock_offset: 0 })
     }

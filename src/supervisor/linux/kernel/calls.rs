@@ -7,8 +7,10 @@ use nix::errno::Errno;
 use nix::libc::*;
 use seccompiler::{SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompRule};
 
-use super::Kernel;
+use super::locks::NEVER_WAITS;
 use super::thread::{Action, Call};
+use super::{Kernel, disk};
+use crate::devices::Devices;
 
 type Handler = fn(&mut Kernel, &mut Call) -> nix::Result<Action>;
 
@@ -39,13 +41,25 @@ impl Refusal {
 }
 
 /// The calls that stop a thread. Where a call has rules, one of them must match its arguments.
-pub(super) fn trapped() -> BTreeMap<i64, Vec<SeccompRule>> {
+pub(super) fn trapped(devices: &Devices) -> BTreeMap<i64, Vec<SeccompRule>> {
+    let mut all = always_trapped();
+    for (number, rules) in devices.disk.iter().flat_map(|_| disk::trapped()) {
+        match all.get_mut(&number) {
+            Some(known) if known.is_empty() || rules.is_empty() => known.clear(),
+            Some(known) => known.extend(rules),
+            None => drop(all.insert(number, rules)),
+        }
+    }
+    all
+}
+
+fn always_trapped() -> BTreeMap<i64, Vec<SeccompRule>> {
     let rule = |argument, comparison, value: i32| {
         SeccompCondition::new(argument, SeccompCmpArgLen::Dword, comparison, value as u64)
             .and_then(|condition| SeccompRule::new(vec![condition]))
             .expect("a call has this argument")
     };
-    let never_waits = (O_NONBLOCK | O_RDWR | O_DIRECTORY | O_PATH) as u64;
+    let never_waits = NEVER_WAITS as u64;
     let rules = |number| match number {
         SYS_open => vec![rule(1, SeccompCmpOp::MaskedEq(never_waits), 0)],
         SYS_openat => vec![rule(2, SeccompCmpOp::MaskedEq(never_waits), 0)],
@@ -58,7 +72,17 @@ pub(super) fn trapped() -> BTreeMap<i64, Vec<SeccompRule>> {
     numbers.map(|number| (number, rules(number))).collect()
 }
 
-pub(super) fn handler(number: i64) -> Option<Handler> {
+impl Kernel {
+    /// Gives a call to the first that wants it: a device, its usual handler, or Linux.
+    pub(super) fn dispatch(&mut self, call: &mut Call) -> nix::Result<Action> {
+        if let Some(action) = self.disk_call(call)? {
+            return Ok(action);
+        }
+        handler(call.number()).map_or(Ok(Action::Pass), |handler| handler(self, call))
+    }
+}
+
+fn handler(number: i64) -> Option<Handler> {
     waiting(number)
         .or_else(|| tasks(number))
         .or_else(|| machine(number))
@@ -67,7 +91,7 @@ pub(super) fn handler(number: i64) -> Option<Handler> {
 
 /// Whether a call takes no time and causes no switch unless it waits, as if it were not trapped.
 pub(super) fn is_unobserved(number: i64) -> bool {
-    bookkeeping(number).is_some()
+    bookkeeping(number).is_some() || handler(number).is_none()
 }
 
 fn bookkeeping(number: i64) -> Option<Handler> {

@@ -21,6 +21,10 @@ use super::thread::{Action, Call, Event, Wait};
 use crate::linux::clock::MILLISECOND;
 use crate::linux::tracee::checked;
 
+/// With any of these flags, `open` returns at once.
+pub(super) const NEVER_WAITS: i32 =
+    libc::O_NONBLOCK | libc::O_RDWR | libc::O_DIRECTORY | libc::O_PATH;
+
 const RETRY_INTERVAL: i64 = 50 * MILLISECOND;
 
 /// Whether a writer has opened the named pipe, of which the tracer holds this end.
@@ -93,6 +97,9 @@ impl Kernel {
         let mut arguments = call.arguments();
         let flags = &mut arguments[if call.number() == libc::SYS_openat { 2 } else { 1 }];
         let asked = OFlag::from_bits_retain(*flags as i32);
+        if asked.bits() & NEVER_WAITS != 0 {
+            return Ok(Action::Pass);
+        }
         let Some(path) = NamedPath::of(call).ok().filter(NamedPath::is_named_pipe) else {
             return Ok(Action::Pass);
         };

@@ -6,6 +6,7 @@
 
 mod calls;
 mod descriptors;
+mod disk;
 mod fast_calls;
 mod files;
 mod futex;
@@ -40,6 +41,7 @@ use super::shim::Shim;
 use super::tracee::Tracee;
 use super::watchdog::Watched;
 use super::{loader, sys};
+use crate::devices::Devices;
 use crate::{Failure, Launch, Output, Rules, Switch};
 use calls::Refusal;
 use files::Streams;
@@ -61,6 +63,7 @@ pub(super) struct Step {
 
 pub(super) struct Kernel {
     children: Children,
+    devices: Devices,
     rules: Rules,
     processors: u8,
     shared: Rc<Shared>,
@@ -123,7 +126,7 @@ pub(super) fn refused<E: Into<io::Error>>(what: &str) -> impl Fn(E) -> io::Error
 
 impl Kernel {
     /// Loads a program. The calling thread becomes its tracer.
-    pub fn start(launch: &Launch) -> io::Result<Self> {
+    pub fn start(launch: &Launch, devices: Devices) -> io::Result<Self> {
         let mut command = launch.command()?;
         sys::trace_on_exec(&mut command);
         let child = command.spawn().map_err(|error| match error.raw_os_error() {
@@ -141,7 +144,7 @@ impl Kernel {
             | Options::PTRACE_O_TRACEFORK
             | Options::PTRACE_O_TRACEEXEC;
         ptrace::setoptions(tracee.0, options).map_err(refused("ptrace"))?;
-        loader::install_traps(tracee, calls::trapped()).map_err(refused("seccomp"))?;
+        loader::install_traps(tracee, calls::trapped(&devices)).map_err(refused("seccomp"))?;
 
         let mut entropy = ChaCha8Rng::seed_from_u64(launch.seed);
         let root = FIRST_ID + (entropy.next_u32() % 500_000_000) as Id;
@@ -150,6 +153,7 @@ impl Kernel {
         let shared = Rc::new(Shared::new()?);
         let mut kernel = Self {
             children,
+            devices,
             rules: launch.rules,
             processors: launch.processors.clamp(1, 64),
             clock: Clock::new(Rc::clone(&shared), launch.rules),

@@ -1,6 +1,6 @@
 //! Runs one thread at a time, in an order that the seed decides, until all wait.
 
-use nix::{Error, Result};
+use nix::Result;
 use rand_chacha::rand_core::Rng;
 
 use super::calls::Refusal;
@@ -131,7 +131,7 @@ impl Kernel {
             Event::Alone => self.threads_of(call.process).count() == 1,
             Event::Writer(pipe) => locks::has_writer(pipe),
             Event::Release { count } => self.releases > *count,
-            Event::Sleep { .. } | Event::Futex { .. } | Event::Signals(_) => false,
+            Event::Sleep { .. } | Event::Futex { .. } | Event::Signals(_) | Event::Disk => false,
         }
     }
 
@@ -199,8 +199,7 @@ impl Kernel {
             self.streams.feed();
             self.turn.calls += 1;
         }
-        let handler = calls::handler(call.number()).ok_or(Error::ENOSYS);
-        let action = handler.and_then(|handler| handler(self, &mut call));
+        let action = self.dispatch(&mut call);
         if is_observed {
             self.refusal = Refusal::after(self.refusal, &call, action.as_ref().err().copied());
         }

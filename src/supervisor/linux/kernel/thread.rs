@@ -167,6 +167,8 @@ pub(super) enum Event {
     Child(Id),
     /// All other threads of the process have ended.
     Alone,
+    /// Only the deadline, at which the disk is done. No signal ends this wait.
+    Disk,
     /// A writer has opened the named pipe of which the tracer holds this end.
     Writer(Box<File>),
     /// The program has made more than so many releases. The call has failed, and is then repeated.
