@@ -21,7 +21,8 @@
 //! - **A thread that spins** in a cycle of up to 4,096 instructions, after which its registers and
 //!   memory are the same again, waits until that memory changes or it gets a signal. Noticing a
 //!   spin takes 1 to 20 ms of real time, but the thread always stops at the same point.
-//! - **The machine** has no network. The only sockets are those of `socketpair`.
+//! - **The machine** of a [`Process`] has no network. The only sockets are those of `socketpair`.
+//!   The servers of `seedbed test cluster.toml` get virtual TCP and UDP.
 //!
 //! # Limits
 //!
@@ -56,6 +57,9 @@ mod launch;
 mod linux;
 #[doc(hidden)]
 pub mod local;
+mod namespace;
+#[doc(hidden)]
+pub mod network;
 mod output;
 mod preemption;
 mod process;

@@ -6,6 +6,7 @@ use std::io;
 use std::sync::mpsc;
 
 pub use crate::devices::Devices;
+pub use crate::namespace::{Mount, Namespace};
 use crate::platform::{self, Supervisor, Watch};
 use crate::{Launch, Output, Preemption, Site};
 

@@ -173,6 +173,17 @@ pub(super) fn resume(thread: Pid, signal: i32) -> Result<()> {
         .map(drop)
 }
 
+/// Replaces the set of signals that a stopped tracee blocks, and returns the old one.
+pub(super) fn swap_signal_mask(thread: Pid, mask: u64) -> Result<u64> {
+    let (thread, size, mut old) = (thread.as_raw(), size_of::<u64>(), 0u64);
+    // SAFETY: both pointers are valid for the size that the requests are given.
+    unsafe {
+        Errno::result(libc::ptrace(libc::PTRACE_GETSIGMASK, thread, size, &raw mut old))?;
+        Errno::result(libc::ptrace(libc::PTRACE_SETSIGMASK, thread, size, &raw const mask))?;
+    }
+    Ok(old)
+}
+
 /// Sends a signal to a process, or to one of its threads.
 pub(super) fn send_signal(process: Pid, thread: Option<Pid>, signal: i32) -> Result<()> {
     // SAFETY: these calls take no pointer.

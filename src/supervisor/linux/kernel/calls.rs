@@ -9,7 +9,7 @@ use seccompiler::{SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompRule}
 
 use super::locks::NEVER_WAITS;
 use super::thread::{Action, Call};
-use super::{Kernel, disk};
+use super::{Kernel, disk, network, paths};
 use crate::devices::Devices;
 
 type Handler = fn(&mut Kernel, &mut Call) -> nix::Result<Action>;
@@ -29,7 +29,8 @@ impl Refusal {
     pub fn after(last: Option<Refusal>, call: &Call, error: Option<Errno>) -> Option<Refusal> {
         let name = match (call.number(), error) {
             // The C library looks for a local daemon whenever it needs a user's name.
-            (SYS_socket, _) if call.arguments()[0] as i32 != AF_UNIX => Some("socket"),
+            (SYS_socket, Some(_)) if call.arguments()[0] as i32 != AF_UNIX => Some("socket"),
+            (SYS_bind, Some(Errno::EACCES)) => Some("bind"),
             (SYS_futex, Some(Errno::ENOSYS)) => Some("futex"),
             (number, _) => unsupported(number),
         };
@@ -43,7 +44,11 @@ impl Refusal {
 /// The calls that stop a thread. Where a call has rules, one of them must match its arguments.
 pub(super) fn trapped(devices: &Devices) -> BTreeMap<i64, Vec<SeccompRule>> {
     let mut all = always_trapped();
-    for (number, rules) in devices.disk.iter().flat_map(|_| disk::trapped()) {
+    let mut further = Vec::from_iter(devices.disk.iter().flat_map(|_| disk::trapped()));
+    further.extend(devices.interface.iter().flat_map(|_| network::trapped()));
+    let has_path = |number: &i64| devices.namespace.is_some() && paths::is_trapped(*number);
+    further.extend((0..512).filter(has_path).map(|number| (number, Vec::new())));
+    for (number, rules) in further {
         match all.get_mut(&number) {
             Some(known) if known.is_empty() || rules.is_empty() => known.clear(),
             Some(known) => known.extend(rules),
@@ -75,10 +80,20 @@ fn always_trapped() -> BTreeMap<i64, Vec<SeccompRule>> {
 impl Kernel {
     /// Gives a call to the first that wants it: a device, its usual handler, or Linux.
     pub(super) fn dispatch(&mut self, call: &mut Call) -> nix::Result<Action> {
-        if let Some(action) = self.disk_call(call)? {
-            return Ok(action);
+        call.replaced_arguments = None;
+        let action = if let Some(action) = self.network_call(call)? {
+            action
+        } else if let Some(action) = self.translate_paths(call)? {
+            action
+        } else if let Some(action) = self.disk_call(call)? {
+            action
+        } else {
+            handler(call.number()).map_or(Ok(Action::Pass), |handler| handler(self, call))?
+        };
+        match action {
+            Action::Pass if call.replaced_arguments.is_some() => call.pass_replaced(),
+            action => Ok(action),
         }
-        handler(call.number()).map_or(Ok(Action::Pass), |handler| handler(self, call))
     }
 }
 

@@ -6,18 +6,19 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
-use std::os::fd::{AsFd, OwnedFd};
+use std::os::fd::OwnedFd;
 use std::rc::Rc;
 
 use nix::Result;
 use nix::errno::Errno;
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
-use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use nix::poll::PollFlags;
 use nix::sys::stat::{FileStat, fstat};
 use nix::unistd::Pid;
+use rustix::event::{self, PollFd, Timespec, poll};
 use rustix::process::{PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open};
 
-const COPIES_MAX: usize = 32;
+const COPIES_MAX: usize = 128;
 
 pub(super) struct File {
     pub fd: OwnedFd,
@@ -31,9 +32,11 @@ impl File {
 
     /// Those of the `wanted` events that it has, and its errors.
     pub fn events(&self, wanted: PollFlags) -> PollFlags {
-        let mut polled = [PollFd::new(self.fd.as_fd(), wanted)];
-        while poll(&mut polled, PollTimeout::ZERO) == Err(Errno::EINTR) {}
-        polled[0].revents().unwrap_or(wanted)
+        // The `poll` of nix does not know `POLLRDHUP`.
+        let wanted = event::PollFlags::from_bits_retain(wanted.bits().cast_unsigned());
+        let mut polled = [PollFd::new(&self.fd, wanted)];
+        while poll(&mut polled, Some(&Timespec::default())) == Err(rustix::io::Errno::INTR) {}
+        PollFlags::from_bits_retain(polled[0].revents().bits().cast_signed())
     }
 
     pub fn flags(&self) -> Result<OFlag> {
@@ -61,6 +64,11 @@ impl Descriptors {
         Ok(Self { pidfd, copies: RefCell::default() })
     }
 
+    /// A copy that is not kept.
+    pub fn copy(&self, fd: i32) -> Result<OwnedFd> {
+        pidfd_getfd(&self.pidfd, fd, PidfdGetfdFlags::empty()).map_err(errno)
+    }
+
     pub fn get(&self, fd: i32) -> Result<Rc<File>> {
         let mut copies = self.copies.borrow_mut();
         if let Some(file) = copies.get(&fd) {
@@ -69,8 +77,7 @@ impl Descriptors {
         if fd < 0 {
             return Err(Errno::EBADF);
         }
-        let copy = pidfd_getfd(&self.pidfd, fd, PidfdGetfdFlags::empty()).map_err(errno)?;
-        let file = Rc::new(File::new(copy)?);
+        let file = Rc::new(File::new(self.copy(fd)?)?);
         if copies.len() < COPIES_MAX {
             copies.insert(fd, Rc::clone(&file));
         }

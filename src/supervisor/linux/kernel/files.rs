@@ -112,7 +112,7 @@ fn write_rest(call: &mut Call, file: &File) -> Result<()> {
 }
 
 fn wait_for_file(call: &Call, wanted: PollFlags) -> Action {
-    Action::wait_for(Event::Files(vec![(call.arguments()[0] as i32, wanted)]))
+    Action::wait_for(Event::file(call, wanted))
 }
 
 impl Kernel {

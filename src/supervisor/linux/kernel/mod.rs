@@ -12,6 +12,8 @@ mod files;
 mod futex;
 mod locks;
 mod machine;
+mod network;
+mod paths;
 mod polls;
 mod preemptions;
 mod processes;
@@ -23,6 +25,7 @@ mod timers;
 
 use std::collections::BTreeMap;
 use std::io;
+use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -42,9 +45,11 @@ use super::tracee::Tracee;
 use super::watchdog::Watched;
 use super::{loader, sys};
 use crate::devices::Devices;
+use crate::network::Interface;
 use crate::{Failure, Launch, Output, Rules, Switch};
 use calls::Refusal;
 use files::Streams;
+use network::Sockets;
 use preemptions::{Order, Runners};
 use processes::{Image, Process, Zombie};
 use scheduler::Turn;
@@ -64,6 +69,9 @@ pub(super) struct Step {
 pub(super) struct Kernel {
     children: Children,
     devices: Devices,
+    sockets: Option<Sockets>,
+    /// The real path of the first working directory.
+    folder: PathBuf,
     rules: Rules,
     processors: u8,
     shared: Rc<Shared>,
@@ -79,7 +87,7 @@ pub(super) struct Kernel {
     last_id: Id,
     entropy: ChaCha8Rng,
     schedule: ChaCha8Rng,
-    /// When the program last got a line or wrote to stdout.
+    /// When the program last got input, or wrote to stdout or to a socket.
     last_activity: i64,
     /// Whether a line was queued since the last step.
     has_input: bool,
@@ -153,7 +161,9 @@ impl Kernel {
         let shared = Rc::new(Shared::new()?);
         let mut kernel = Self {
             children,
+            sockets: devices.interface.clone().map(Sockets::new).transpose()?,
             devices,
+            folder: launch.folder.canonicalize()?,
             rules: launch.rules,
             processors: launch.processors.clamp(1, 64),
             clock: Clock::new(Rc::clone(&shared), launch.rules),
@@ -201,7 +211,8 @@ impl Kernel {
         self.clock.set_offset(step.clock_offset);
         self.clock.advance_to(step.now.try_into().unwrap_or(i64::MAX));
         self.streams.capture.reset_limits();
-        if std::mem::take(&mut self.has_input) {
+        let has_news = self.devices.interface.as_ref().is_some_and(Interface::has_news);
+        if std::mem::take(&mut self.has_input) || has_news {
             self.note_activity();
         }
         self.coverage = coverage.as_deref_mut().map(std::mem::take);
@@ -231,6 +242,7 @@ impl Kernel {
         let (tracee, random) = (Tracee(self.process(process)?.real), self.random_bytes(16));
         let shims = loader::prepare_image(tracee, &self.shared, self.rules, &random)?;
         self.process(process)?.image = Image { shims, ..Image::default() };
+        self.devices.namespace.iter().for_each(|namespace| namespace.note_executable(tracee));
         Ok(())
     }
 

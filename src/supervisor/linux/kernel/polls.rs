@@ -41,8 +41,7 @@ impl Kernel {
         let (mut files, mut ready) = (Vec::new(), 0);
         for entry in entries.as_chunks_mut::<8>().0 {
             let fields = u64::from_le_bytes(*entry);
-            let (fd, wanted) =
-                (fields as i32, PollFlags::from_bits_truncate((fields >> 32) as i16));
+            let (fd, wanted) = (fields as i32, PollFlags::from_bits_retain((fields >> 32) as i16));
             let events = self.file_events(call, fd, wanted);
             entry[6..].copy_from_slice(&events.bits().to_le_bytes());
             ready += i64::from(!events.is_empty());

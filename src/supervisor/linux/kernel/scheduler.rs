@@ -52,6 +52,7 @@ impl Kernel {
         let mut ready = Vec::new();
         while self.failure.is_none() {
             self.streams.feed();
+            self.update_sockets()?;
             self.expire_timers()?;
             self.interrupt_waits()?;
             ready.clear();
@@ -129,6 +130,7 @@ impl Kernel {
             }
             Event::Child(selector) => self.find_zombie(call.process, *selector).is_some(),
             Event::Alone => self.threads_of(call.process).count() == 1,
+            Event::Acknowledged(socket) => !self.lingers(*socket),
             Event::Writer(pipe) => locks::has_writer(pipe),
             Event::Release { count } => self.releases > *count,
             Event::Sleep { .. } | Event::Futex { .. } | Event::Signals(_) | Event::Disk => false,
@@ -208,6 +210,7 @@ impl Kernel {
         }
         match action.unwrap_or_else(|error| Action::Return(-(error as i64))) {
             Action::Pass => return Ok(true),
+            Action::Repeat => return call.tracee.rewind_call(call.registers).map(|()| true),
             Action::Return(result) => return call.answer(result).map(|()| self.keeps_turn()),
             Action::Executed(result) => return call.finish(result).map(|()| !is_observed),
             Action::Polled(result) => {

@@ -64,7 +64,7 @@ impl Sets {
         };
         if let Some((_, wait)) = &thread.waiting {
             match (&wait.event, thread.tracee.read_words(wait.mask)) {
-                (Event::Alone | Event::Disk, _) => sets.blocked = u64::MAX,
+                (Event::Alone | Event::Disk | Event::Acknowledged(_), _) => sets.blocked = u64::MAX,
                 (Event::Signals(awaited), _) => sets.awaited = *awaited,
                 (_, Ok([mask])) => sets.blocked = mask,
                 _ => {}

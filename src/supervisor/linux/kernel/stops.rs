@@ -109,9 +109,16 @@ impl Kernel {
             if !calls::is_unobserved(registers.orig_rax as i64) {
                 self.clock.tick();
             }
-            let (began, deadline, written) = (self.clock.now(), None, 0);
-            let call = Call { thread: id, process, tracee, registers, began, deadline, written };
-            return Ok(Next::Call(Box::new(call)));
+            return Ok(Next::Call(Box::new(Call {
+                thread: id,
+                process,
+                tracee,
+                registers,
+                began: self.clock.now(),
+                deadline: None,
+                written: 0,
+                replaced_arguments: None,
+            })));
         }
         Ok(match libc::WSTOPSIG(status) {
             libc::SIGSTOP if self.children.watched.is_overtime() => self.yield_in_overtime(id)?,

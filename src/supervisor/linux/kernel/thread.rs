@@ -1,15 +1,17 @@
 //! A thread, its system call, and what it waits for.
 
-use nix::Result;
 use nix::libc::user_regs_struct;
 use nix::poll::PollFlags;
 use nix::sys::ptrace;
+use nix::{Result, libc};
 
 use super::descriptors::File;
 use crate::linux::affinity::Placement;
 use crate::linux::clock::Deadline;
 use crate::linux::spin::Spin;
+use crate::linux::sys;
 use crate::linux::tracee::{Tracee, with_arguments};
+use crate::network::SocketId;
 
 /// The virtual id of a thread, a process or a process group.
 pub(super) type Id = i32;
@@ -91,8 +93,10 @@ pub(super) struct Call {
     pub began: i64,
     /// The deadline of its last wait, if it has waited.
     pub deadline: Option<Deadline>,
-    /// The bytes that it has written so far.
+    /// The bytes that it has transferred so far.
     pub written: usize,
+    /// The arguments with which it is handled, if they are not the program's.
+    pub replaced_arguments: Option<[u64; 6]>,
 }
 
 impl Call {
@@ -102,7 +106,22 @@ impl Call {
 
     pub fn arguments(&self) -> [u64; 6] {
         let user_regs_struct { rdi, rsi, rdx, r10, r8, r9, .. } = self.registers;
-        [rdi, rsi, rdx, r10, r8, r9]
+        self.replaced_arguments.unwrap_or([rdi, rsi, rdx, r10, r8, r9])
+    }
+
+    pub fn replace_argument(&mut self, index: usize, value: u64) {
+        let mut arguments = self.arguments();
+        arguments[index] = value;
+        self.replaced_arguments = Some(arguments);
+    }
+
+    /// Lets Linux run the call with its replaced arguments.
+    pub fn pass_replaced(&self) -> Result<Action> {
+        if matches!(self.number(), libc::SYS_execve | libc::SYS_execveat) {
+            let registers = with_arguments(self.registers, &self.arguments());
+            return ptrace::setregs(self.tracee.0, registers).map(|()| Action::Pass);
+        }
+        self.execute(self.number(), &[]).map(Action::Executed)
     }
 
     /// Skips the call, which returns `result`.
@@ -113,9 +132,21 @@ impl Call {
 
     /// Lets Linux run a call in the place of this one. It must not block.
     pub fn execute(&self, number: i64, arguments: &[u64]) -> Result<i64> {
-        let registers = with_arguments(self.registers, arguments);
+        let registers =
+            with_arguments(with_arguments(self.registers, &self.arguments()), arguments);
         ptrace::setregs(self.tracee.0, user_regs_struct { orig_rax: number as u64, ..registers })?;
         self.tracee.run_to_call_boundary()
+    }
+
+    /// Lets Linux run a further call after [`execute`](Self::execute).
+    pub fn execute_another(&self, number: i64, arguments: &[u64]) -> Result<i64> {
+        // The thread returns to user mode on the way, where it must not take a pending signal.
+        let mask = sys::swap_signal_mask(self.tracee.0, u64::MAX)?;
+        let registers = with_arguments(self.registers, arguments);
+        self.tracee.rewind_call(user_regs_struct { orig_rax: number as u64, ..registers })?;
+        self.tracee.run_to_call_boundary()?;
+        let result = self.tracee.run_to_call_boundary()?;
+        sys::swap_signal_mask(self.tracee.0, mask).map(|_| result)
     }
 
     /// Restores the registers after `execute`, so that Linux can also restart the call.
@@ -134,6 +165,8 @@ pub(super) enum Action {
     Executed(i64),
     /// Linux runs it at once. It does not block.
     Pass,
+    /// The thread makes the call again.
+    Repeat,
     Wait(Wait),
 }
 
@@ -169,10 +202,19 @@ pub(super) enum Event {
     Alone,
     /// Only the deadline, at which the disk is done. No signal ends this wait.
     Disk,
+    /// The peer of a socket has acknowledged all that was sent.
+    Acknowledged(SocketId),
     /// A writer has opened the named pipe of which the tracer holds this end.
     Writer(Box<File>),
     /// The program has made more than so many releases. The call has failed, and is then repeated.
     Release {
         count: u64,
     },
+}
+
+impl Event {
+    /// The descriptor in a call's first argument is ready.
+    pub fn file(call: &Call, wanted: PollFlags) -> Self {
+        Self::Files(vec![(call.arguments()[0] as i32, wanted)])
+    }
 }

@@ -1,0 +1,228 @@
+//! Sending and receiving on Internet sockets.
+
+use nix::errno::Errno;
+use nix::poll::PollFlags;
+use nix::{Result, libc};
+
+use super::addresses;
+use super::table::Handle;
+use crate::linux::kernel::Kernel;
+use crate::linux::kernel::signals::SignalInfo;
+use crate::linux::kernel::thread::{Action, Call, Event};
+use crate::network::{DATAGRAM_MAX, Error};
+
+const BUFFERS_MAX: u64 = 1024;
+/// The offsets of some fields of a `msghdr`.
+const NAME_LENGTH: u64 = 8;
+const CONTROL_LENGTH: u64 = 40;
+const FLAGS: u64 = 48;
+
+#[derive(Clone, Copy)]
+struct Buffer {
+    address: u64,
+    length: usize,
+}
+
+/// The arguments of any call that sends or receives.
+struct Transfer {
+    /// Without what the call has transferred already.
+    buffers: Vec<Buffer>,
+    flags: i32,
+    /// The address of the peer's name. It is followed by its length in a call that sends, and by
+    /// the address of its length in one that receives.
+    name: [u64; 2],
+    /// The address of the `msghdr`.
+    header: Option<u64>,
+}
+
+fn read_buffers(call: &Call, address: u64, count: u64) -> Result<Vec<Buffer>> {
+    if count > BUFFERS_MAX {
+        return Err(Errno::EINVAL);
+    }
+    let bytes = call.tracee.read(address, 16 * count as usize)?;
+    let words = Vec::from_iter(bytes.as_chunks().0.iter().copied().map(u64::from_le_bytes));
+    let buffer = |&[address, length]: &[u64; 2]| Buffer { address, length: length as u32 as usize };
+    Ok(words.as_chunks().0.iter().map(buffer).collect())
+}
+
+impl Transfer {
+    fn of(call: &Call) -> Result<Self> {
+        let [_, address, third, flags, name, name_length] = call.arguments();
+        let buffers = vec![Buffer { address, length: third.min(i32::MAX as u64) as usize }];
+        let plain = Self { buffers, flags: 0, name: [0; 2], header: None };
+        let mut transfer = match call.number() {
+            libc::SYS_read | libc::SYS_write => plain,
+            libc::SYS_readv | libc::SYS_writev => {
+                Self { buffers: read_buffers(call, address, third)?, ..plain }
+            }
+            libc::SYS_recvfrom | libc::SYS_sendto => {
+                Self { flags: flags as i32, name: [name, name_length], ..plain }
+            }
+            number => {
+                let [name, length, vector, count] = call.tracee.read_words(address)?;
+                let length =
+                    if number == libc::SYS_sendmsg { length } else { address + NAME_LENGTH };
+                let buffers = read_buffers(call, vector, count)?;
+                Self { buffers, flags: third as i32, name: [name, length], header: Some(address) }
+            }
+        };
+        transfer.skip(call.written);
+        Ok(transfer)
+    }
+
+    fn skip(&mut self, mut count: usize) {
+        for buffer in &mut self.buffers {
+            let skipped = count.min(buffer.length);
+            buffer.address = buffer.address.wrapping_add(skipped as u64);
+            buffer.length -= skipped;
+            count -= skipped;
+        }
+        self.buffers.retain(|buffer| buffer.length > 0);
+    }
+
+    fn has(&self, flag: i32) -> bool {
+        self.flags & flag != 0
+    }
+
+    fn length(&self) -> usize {
+        self.buffers.iter().map(|buffer| buffer.length).sum()
+    }
+
+    fn gather(&self, call: &Call, limit: usize) -> Result<Vec<u8>> {
+        let mut bytes = Vec::new();
+        for buffer in &self.buffers {
+            bytes.append(
+                &mut call.tracee.read(buffer.address, buffer.length.min(limit - bytes.len()))?,
+            );
+        }
+        Ok(bytes)
+    }
+
+    fn scatter(&self, call: &Call, mut bytes: &[u8]) -> Result<()> {
+        for buffer in &self.buffers {
+            if bytes.is_empty() {
+                break;
+            }
+            let piece;
+            (piece, bytes) = bytes.split_at(buffer.length.min(bytes.len()));
+            call.tracee.write(buffer.address, piece)?;
+        }
+        Ok(())
+    }
+}
+
+impl Kernel {
+    /// What a call does that can't go on now.
+    fn when_ready(
+        &mut self,
+        call: &Call,
+        socket: &Handle,
+        transfer: &Transfer,
+        wanted: PollFlags,
+    ) -> Result<Action> {
+        if transfer.has(libc::MSG_DONTWAIT) || !socket.blocks()? {
+            return Ok(match call.written {
+                0 => Action::Polled((-libc::EAGAIN).into()),
+                count => Action::Return(count as i64),
+            });
+        }
+        let stack = self.stack();
+        let options = &stack.socket(socket.id).options;
+        let timeout = if wanted == PollFlags::POLLIN {
+            options.receive_timeout
+        } else {
+            options.send_timeout
+        };
+        drop(stack);
+        Ok(self.wait_for_socket(call, Event::file(call, wanted), timeout, Errno::EAGAIN))
+    }
+
+    /// Whether a call that has transferred something returns that, and leaves an error to the next.
+    fn is_cut_short(&mut self, call: &Call, socket: &Handle) -> bool {
+        let stack = self.stack();
+        let socket = stack.socket(socket.id);
+        let is_sending = !matches!(call.number(), libc::SYS_recvfrom | libc::SYS_recvmsg);
+        call.written > 0 && socket.readiness().has_error && (is_sending || socket.unread() == 0)
+    }
+
+    pub(super) fn send_to_socket(&mut self, call: &mut Call, socket: &Handle) -> Result<Action> {
+        let mut transfer = Transfer::of(call)?;
+        let is_datagram = self.stack().socket(socket.id).is_datagram();
+        let to = match transfer.name {
+            [address, length] if is_datagram && address != 0 => {
+                Some(addresses::read(call.tracee, address, length)?)
+            }
+            _ => None,
+        };
+        if transfer.has(libc::MSG_OOB) {
+            return Err(Errno::EOPNOTSUPP);
+        }
+        while !self.is_cut_short(call, socket) {
+            let bytes = transfer.gather(call, DATAGRAM_MAX + 1)?;
+            let sent = self.stack().send(socket.id, &bytes, to);
+            match sent {
+                Ok(count) => {
+                    self.note_activity();
+                    call.written += count;
+                    transfer.skip(count);
+                    if transfer.length() == 0 {
+                        break;
+                    }
+                }
+                Err(Error::WouldBlock) => {
+                    return self.when_ready(call, socket, &transfer, PollFlags::POLLOUT);
+                }
+                Err(_) if call.written > 0 => break,
+                Err(Error::BrokenPipe) if !transfer.has(libc::MSG_NOSIGNAL) => {
+                    let (number, code) = (libc::SIGPIPE, libc::SI_USER);
+                    let info = SignalInfo { number, code, sender: call.process, value: 0 };
+                    self.send_signal(call.process, Some(call.thread), info)?;
+                    return Err(Errno::EPIPE);
+                }
+                Err(error) => return Err(error.into()),
+            }
+        }
+        Ok(Action::Return(call.written as i64))
+    }
+
+    pub(super) fn receive_from_socket(
+        &mut self,
+        call: &mut Call,
+        socket: &Handle,
+    ) -> Result<Action> {
+        let mut transfer = Transfer::of(call)?;
+        if transfer.has(libc::MSG_OOB) {
+            return Err(Errno::EINVAL);
+        } else if transfer.has(libc::MSG_ERRQUEUE) {
+            return Err(Errno::EAGAIN);
+        } else if transfer.length() == 0
+            && matches!(call.number(), libc::SYS_read | libc::SYS_readv)
+        {
+            return Ok(Action::Return(0));
+        }
+        let (peeks, mut flags) = (transfer.has(libc::MSG_PEEK), 0);
+        while !self.is_cut_short(call, socket) {
+            let room = transfer.length();
+            let received = self.stack().read(socket.id, room, peeks);
+            if matches!(received, Err(Error::WouldBlock)) {
+                return self.when_ready(call, socket, &transfer, PollFlags::POLLIN);
+            }
+            let received = received?;
+            let count = received.bytes.len();
+            transfer.scatter(call, &received.bytes)?;
+            addresses::write(call.tracee, transfer.name, received.from)?;
+            call.written += if transfer.has(libc::MSG_TRUNC) { count } else { count.min(room) };
+            flags = if count > room { libc::MSG_TRUNC } else { 0 };
+            let wants_more = transfer.has(libc::MSG_WAITALL) && !peeks && received.from.is_none();
+            if !wants_more || count == 0 || count == room {
+                break;
+            }
+            transfer.skip(count);
+        }
+        if let Some(header) = transfer.header {
+            call.tracee.write_words(header + CONTROL_LENGTH, [0])?;
+            call.tracee.write_int(header + FLAGS, flags)?;
+        }
+        Ok(Action::Return(call.written as i64))
+    }
+}

@@ -1,0 +1,144 @@
+//! `getsockopt`, `setsockopt` and `ioctl` on Internet sockets.
+
+use nix::Result;
+use nix::errno::Errno;
+use nix::libc::*;
+
+use super::table::Handle;
+use crate::linux::clock::{FOREVER, MICROSECOND};
+use crate::linux::kernel::Kernel;
+use crate::linux::kernel::thread::{Action, Call};
+use crate::network::{Options, SECOND};
+
+const MILLISECOND: u64 = SECOND / 1000;
+/// Linux doubles the size that is asked for, within such bounds.
+const BUFFER_MIN: usize = 4608;
+const BUFFER_MAX: usize = 425_984;
+const SEGMENT_SIZE: i32 = 1448;
+
+fn ints(values: &[i32]) -> Vec<u8> {
+    values.iter().flat_map(|value| value.to_le_bytes()).collect()
+}
+
+fn time_value(timeout: Option<u64>) -> Vec<u8> {
+    let time = timeout.unwrap_or(0);
+    [time / SECOND, time % SECOND / 1000].map(u64::to_le_bytes).concat()
+}
+
+/// The value of an option that a program can set.
+fn value_of(options: &Options, level: i32, name: i32) -> Vec<u8> {
+    let seconds = |time: u64| (time / SECOND) as i32;
+    ints(&[match (level, name) {
+        (SOL_SOCKET, SO_RCVTIMEO) => return time_value(options.receive_timeout),
+        (SOL_SOCKET, SO_SNDTIMEO) => return time_value(options.send_timeout),
+        (SOL_SOCKET, SO_LINGER) => {
+            return ints(&[options.linger.is_some().into(), options.linger.map_or(0, seconds)]);
+        }
+        (SOL_SOCKET, SO_REUSEADDR) => options.reuses_address.into(),
+        (SOL_SOCKET, SO_REUSEPORT) => options.reuses_port.into(),
+        (SOL_SOCKET, SO_KEEPALIVE) => options.keeps_alive.into(),
+        (SOL_SOCKET, SO_SNDBUF) => options.send_buffer as i32,
+        (SOL_SOCKET, SO_RCVBUF) => options.receive_buffer as i32,
+        (SOL_TCP, TCP_KEEPIDLE) => seconds(options.keep_alive_idle),
+        (SOL_TCP, TCP_KEEPINTVL) => seconds(options.keep_alive_interval),
+        (SOL_TCP, TCP_KEEPCNT) => options.keep_alive_probes as i32,
+        (SOL_TCP, TCP_USER_TIMEOUT) => (options.user_timeout.unwrap_or(0) / MILLISECOND) as i32,
+        (SOL_TCP, TCP_MAXSEG) => SEGMENT_SIZE,
+        other => options.others.get(&other).copied().unwrap_or(0),
+    }])
+}
+
+fn set(options: &mut Options, call: &Call) -> Result<()> {
+    let [_, level, name, address, length, _] = call.arguments();
+    let (option, length) = ((level as i32, name as i32), length as u32 as usize);
+    let value = match length {
+        4.. => call.tracee.read_int(address)?,
+        1.. if option.0 == SOL_IP => call.tracee.read(address, 1)?[0].into(),
+        _ => return Err(Errno::EINVAL),
+    };
+    let timeout = || match length {
+        16.. => {
+            let time = call.tracee.read_time(address, MICROSECOND)?;
+            Ok(time.filter(|time| (1..FOREVER).contains(time)).map(i64::cast_unsigned))
+        }
+        _ => Err(Errno::EINVAL),
+    };
+    let buffer = (2 * value as u32 as usize).clamp(BUFFER_MIN, BUFFER_MAX);
+    let seconds = |value: i32| u64::from(value.cast_unsigned()) * SECOND;
+    match (option, value) {
+        ((SOL_SOCKET, SO_RCVTIMEO), _) => options.receive_timeout = timeout()?,
+        ((SOL_SOCKET, SO_SNDTIMEO), _) => options.send_timeout = timeout()?,
+        ((SOL_SOCKET, SO_LINGER), _) if length >= 8 => {
+            options.linger =
+                Some(seconds(call.tracee.read_int(address + 4)?)).filter(|_| value != 0);
+        }
+        ((SOL_SOCKET, SO_REUSEADDR), _) => options.reuses_address = value != 0,
+        ((SOL_SOCKET, SO_REUSEPORT), _) => options.reuses_port = value != 0,
+        ((SOL_SOCKET, SO_KEEPALIVE), _) => options.keeps_alive = value != 0,
+        ((SOL_SOCKET, SO_SNDBUF), _) => options.send_buffer = buffer,
+        ((SOL_SOCKET, SO_RCVBUF), _) => options.receive_buffer = buffer,
+        ((SOL_TCP, TCP_KEEPIDLE), 1..=32767) => options.keep_alive_idle = seconds(value),
+        ((SOL_TCP, TCP_KEEPINTVL), 1..=32767) => options.keep_alive_interval = seconds(value),
+        ((SOL_TCP, TCP_KEEPCNT), 1..=127) => options.keep_alive_probes = value.cast_unsigned(),
+        ((SOL_TCP, TCP_USER_TIMEOUT), 0..) => {
+            options.user_timeout = (value > 0).then_some(value as u64 * MILLISECOND);
+        }
+        ((SOL_SOCKET, SO_LINGER), _)
+        | ((SOL_TCP, TCP_KEEPIDLE | TCP_KEEPINTVL | TCP_KEEPCNT | TCP_USER_TIMEOUT), _) => {
+            return Err(Errno::EINVAL);
+        }
+        // A program would wait for notifications that never come.
+        ((SOL_SOCKET, SO_ZEROCOPY) | (SOL_TCP, TCP_ULP), _) => return Err(Errno::ENOPROTOOPT),
+        ((SOL_SOCKET | SOL_TCP | SOL_IP, _), _) => drop(options.others.insert(option, value)),
+        _ => return Err(Errno::ENOPROTOOPT),
+    }
+    Ok(())
+}
+
+impl Kernel {
+    pub(super) fn set_option(&mut self, call: &mut Call, socket: &Handle) -> Result<Action> {
+        let mut stack = self.stack();
+        let mut options = stack.socket(socket.id).options.clone();
+        set(&mut options, call)?;
+        stack.set_options(socket.id, &options);
+        Ok(Action::Return(0))
+    }
+
+    pub(super) fn get_option(&mut self, call: &mut Call, handle: &Handle) -> Result<Action> {
+        let [_, level, name, address, length, _] = call.arguments();
+        let mut stack = self.stack();
+        let socket = stack.socket(handle.id);
+        let by_protocol = |udp, tcp| ints(&[if socket.is_datagram() { udp } else { tcp }]);
+        let mut value = match (level as i32, name as i32) {
+            (SOL_SOCKET, SO_TYPE) => by_protocol(SOCK_DGRAM, SOCK_STREAM),
+            (SOL_SOCKET, SO_PROTOCOL) => by_protocol(IPPROTO_UDP, IPPROTO_TCP),
+            (SOL_SOCKET, SO_DOMAIN) => ints(&[AF_INET]),
+            (SOL_SOCKET, SO_ACCEPTCONN) => ints(&[socket.is_listening().into()]),
+            (SOL_SOCKET, SO_ERROR) => {
+                ints(&[stack.take_error(handle.id).map_or(0, |error| Errno::from(error) as i32)])
+            }
+            (SOL_IP, IP_OPTIONS) => Vec::new(),
+            (SOL_TCP, TCP_INFO) => return Err(Errno::ENOPROTOOPT),
+            (level @ (SOL_SOCKET | SOL_TCP | SOL_IP), name) => {
+                value_of(&socket.options, level, name)
+            }
+            _ => return Err(Errno::EOPNOTSUPP),
+        };
+        value.truncate(call.tracee.read_int(length)?.try_into().map_err(|_| Errno::EINVAL)?);
+        call.tracee.write(address, &value)?;
+        call.tracee.write_int(length, value.len() as i32).map(|()| Action::Return(0))
+    }
+
+    /// The machine lists no network device.
+    pub(super) fn control_socket(&mut self, call: &mut Call, handle: &Handle) -> Result<Action> {
+        let [_, request, address, ..] = call.arguments();
+        let stack = self.stack();
+        let value = match request as u32 as Ioctl {
+            FIONREAD => stack.socket(handle.id).unread(),
+            TIOCOUTQ => stack.socket(handle.id).unacknowledged(),
+            request if request == SIOCGIFCONF as Ioctl => 0,
+            _ => return Err(Errno::ENODEV),
+        };
+        call.tracee.write_int(address, value as i32).map(|()| Action::Return(0))
+    }
+}

@@ -1,0 +1,101 @@
+//! A pair of Unix sockets that shows the readiness of a virtual socket.
+//!
+//! The program has the *near* end, and the tracer the *far* end. A byte from the far end makes the
+//! near end readable, and bytes that it has sent itself keep it from being writable. Only a call on
+//! a socket makes it less ready, and then the tracer has the near end, too.
+
+use std::os::fd::{AsRawFd, OwnedFd, RawFd};
+
+use nix::Result;
+use nix::sys::socket::{MsgFlags, Shutdown, getsockopt, recv, send, setsockopt, shutdown, sockopt};
+
+use crate::network::Readiness;
+
+/// A Unix socket is writable while less than a quarter of twice this is in use.
+const SEND_BUFFER: usize = 8192;
+const FILLING: usize = 6000;
+/// So many arrivals without a read are edges for `EPOLLET`.
+const TOKENS_MAX: usize = 8;
+
+pub(super) struct Proxy {
+    /// It is closed to signal an error. For that, it always has an unread byte.
+    far: Option<OwnedFd>,
+    /// The unread bytes of the near end.
+    tokens: usize,
+    shown: Readiness,
+}
+
+fn put(socket: RawFd, count: usize) -> Result<()> {
+    send(socket, &[0; FILLING][..count], MsgFlags::MSG_DONTWAIT | MsgFlags::MSG_NOSIGNAL).map(drop)
+}
+
+fn take(socket: RawFd, count: usize) -> Result<()> {
+    recv(socket, &mut vec![0; count], MsgFlags::MSG_DONTWAIT).map(drop)
+}
+
+impl Proxy {
+    pub fn new(near: &OwnedFd, far: OwnedFd) -> Result<Self> {
+        setsockopt(near, sockopt::SndBuf, &SEND_BUFFER)?;
+        put(near.as_raw_fd(), 1)?;
+        let shown = Readiness { is_writable: true, ..Readiness::default() };
+        Ok(Self { far: Some(far), tokens: 0, shown })
+    }
+
+    /// Whether it has shown an end of input or an error, which can't be taken back.
+    pub fn is_spent(&self) -> bool {
+        self.shown.is_read_shut
+    }
+
+    pub fn is_hung_up(&self) -> bool {
+        self.shown.is_hung_up
+    }
+
+    /// Shows all by which a socket has become more ready.
+    pub fn raise(&mut self, wanted: Readiness) -> Result<()> {
+        let (Some(far), shown) = (self.far.as_ref().map(AsRawFd::as_raw_fd), &mut self.shown)
+        else {
+            return Ok(());
+        };
+        let is_news = self.tokens == 0 || wanted.arrivals != shown.arrivals;
+        if wanted.is_readable && is_news && self.tokens < TOKENS_MAX && !shown.is_read_shut {
+            put(far, 1)?;
+            self.tokens += 1;
+        }
+        shown.arrivals = wanted.arrivals;
+        if wanted.is_writable && !std::mem::replace(&mut shown.is_writable, true) {
+            take(far, 1 + FILLING)?;
+        }
+        if wanted.has_error {
+            self.far = None;
+            (shown.has_error, shown.is_hung_up, shown.is_read_shut) = (true, true, true);
+        } else if wanted.is_hung_up && !shown.is_hung_up {
+            shutdown(far, Shutdown::Both)?;
+            (shown.is_hung_up, shown.is_read_shut) = (true, true);
+        } else if wanted.is_read_shut && !shown.is_read_shut {
+            shutdown(far, Shutdown::Write)?;
+            shown.is_read_shut = true;
+        }
+        Ok(())
+    }
+
+    /// Shows all by which a socket has become less ready.
+    pub fn lower(&mut self, near: &OwnedFd, wanted: Readiness) -> Result<()> {
+        if !wanted.has_error && std::mem::take(&mut self.shown.has_error) {
+            getsockopt(near, sockopt::SocketError)?;
+        }
+        if self.shown.is_hung_up {
+            return Ok(());
+        }
+        let kept = self.tokens.min(wanted.is_readable.into());
+        if self.tokens > kept {
+            take(near.as_raw_fd(), self.tokens - kept)?;
+            self.tokens = kept;
+        }
+        if !wanted.is_writable && std::mem::take(&mut self.shown.is_writable) {
+            // The byte that stays must not hold the memory of the filling.
+            put(near.as_raw_fd(), FILLING)?;
+            put(near.as_raw_fd(), 1)?;
+        }
+        Ok(())
+    }
+}

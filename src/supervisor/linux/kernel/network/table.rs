@@ -1,0 +1,213 @@
+//! Which descriptor is which virtual socket, and when the last one of a socket is closed.
+
+use std::cell::RefMut;
+use std::collections::{BTreeMap, BTreeSet};
+use std::os::fd::OwnedFd;
+use std::rc::Rc;
+
+use nix::errno::Errno;
+use nix::fcntl::OFlag;
+use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags, EpollTimeout};
+use nix::{Result, libc};
+
+use super::proxy::Proxy;
+use crate::linux::kernel::Kernel;
+use crate::linux::kernel::descriptors::File;
+use crate::linux::kernel::thread::{Action, Call, Event, Wait};
+use crate::linux::tracee::checked;
+use crate::network::{Error, Interface, SocketId, Stack};
+
+/// The socket of a call, with the tracer's copy of its descriptor.
+pub(super) struct Handle {
+    pub id: SocketId,
+    pub file: Rc<File>,
+}
+
+struct Entry {
+    inode: u64,
+    proxy: Proxy,
+}
+
+/// The sockets that a program has open. They are closed when this is dropped.
+pub(in crate::linux::kernel) struct Sockets {
+    interface: Interface,
+    entries: BTreeMap<SocketId, Entry>,
+    by_inode: BTreeMap<u64, SocketId>,
+    /// A far end hangs up when its near end is closed.
+    far_ends: Epoll,
+    /// If the tracer itself has hung up a pair, its near end is reported here until it is closed.
+    near_ends: Epoll,
+    /// The kernel's count of releases when closed sockets were last looked for.
+    releases: u64,
+}
+
+impl From<Error> for Errno {
+    fn from(error: Error) -> Errno {
+        match error {
+            Error::AddressInUse => Errno::EADDRINUSE,
+            Error::AddressNotAvailable => Errno::EADDRNOTAVAIL,
+            Error::AlreadyConnecting => Errno::EALREADY,
+            Error::BrokenPipe => Errno::EPIPE,
+            Error::ConnectionAborted => Errno::ECONNABORTED,
+            Error::ConnectionRefused => Errno::ECONNREFUSED,
+            Error::ConnectionReset => Errno::ECONNRESET,
+            Error::DestinationRequired => Errno::EDESTADDRREQ,
+            Error::InProgress => Errno::EINPROGRESS,
+            Error::InvalidArgument => Errno::EINVAL,
+            Error::IsConnected => Errno::EISCONN,
+            Error::MessageTooLong => Errno::EMSGSIZE,
+            Error::NotConnected => Errno::ENOTCONN,
+            Error::NotSupported => Errno::EOPNOTSUPP,
+            Error::TimedOut => Errno::ETIMEDOUT,
+            Error::WouldBlock => Errno::EAGAIN,
+        }
+    }
+}
+
+impl Handle {
+    pub fn blocks(&self) -> Result<bool> {
+        Ok(!self.file.flags()?.contains(OFlag::O_NONBLOCK))
+    }
+}
+
+impl Sockets {
+    pub fn new(interface: Interface) -> Result<Self> {
+        let epoll = || Epoll::new(EpollCreateFlags::EPOLL_CLOEXEC);
+        let (entries, by_inode) = Default::default();
+        Ok(Self {
+            interface,
+            entries,
+            by_inode,
+            far_ends: epoll()?,
+            near_ends: epoll()?,
+            releases: 0,
+        })
+    }
+
+    pub(super) fn handle(&self, file: &Rc<File>) -> Option<Handle> {
+        Some(Handle { id: *self.by_inode.get(&file.status.st_ino)?, file: Rc::clone(file) })
+    }
+
+    /// Makes a pair the proxy of a socket, in the place of an earlier one.
+    pub(super) fn attach(&mut self, handle: &Handle, far: OwnedFd) -> Result<()> {
+        let hang_up = EpollEvent::new(EpollFlags::empty(), handle.id.0);
+        self.far_ends.add(&far, hang_up)?;
+        self.near_ends.add(&handle.file.fd, hang_up)?;
+        let (inode, proxy) = (handle.file.status.st_ino, Proxy::new(&handle.file.fd, far)?);
+        if let Some(earlier) = self.entries.insert(handle.id, Entry { inode, proxy }) {
+            self.by_inode.remove(&earlier.inode);
+        }
+        self.by_inode.insert(inode, handle.id);
+        self.show(handle)
+    }
+
+    pub(super) fn is_spent(&self, id: SocketId) -> bool {
+        self.entries[&id].proxy.is_spent()
+    }
+
+    /// Shows what a call has changed, at its own socket and at others.
+    pub(super) fn show(&mut self, handle: &Handle) -> Result<()> {
+        let readiness = self.interface.stack().socket(handle.id).readiness();
+        let is_current = |entry: &&mut Entry| entry.inode == handle.file.status.st_ino;
+        if let Some(entry) = self.entries.get_mut(&handle.id).filter(is_current) {
+            entry.proxy.lower(&handle.file.fd, readiness)?;
+            entry.proxy.raise(readiness)?;
+        }
+        self.show_changes()
+    }
+
+    fn show_changes(&mut self) -> Result<()> {
+        let mut stack = self.interface.stack();
+        while let Some(id) = stack.changed.pop_first() {
+            if let Some(entry) = self.entries.get_mut(&id) {
+                entry.proxy.raise(stack.socket(id).readiness())?;
+            }
+        }
+        Ok(())
+    }
+
+    fn hung_up(&self, ends: &Epoll) -> Result<BTreeSet<SocketId>> {
+        let mut events = vec![EpollEvent::empty(); 2 * self.entries.len() + 1];
+        let count = ends.wait(&mut events, EpollTimeout::ZERO)?;
+        Ok(events[..count].iter().map(|event| SocketId(event.data())).collect())
+    }
+
+    fn release_closed(&mut self) -> Result<()> {
+        let (far, near) = (self.hung_up(&self.far_ends)?, self.hung_up(&self.near_ends)?);
+        let is_closed = |id: &SocketId, entry: &mut Entry| match entry.proxy.is_hung_up() {
+            true => !near.contains(id),
+            false => far.contains(id),
+        };
+        for (id, entry) in self.entries.extract_if(.., is_closed) {
+            self.by_inode.remove(&entry.inode);
+            self.interface.stack().close(id);
+        }
+        Ok(())
+    }
+}
+
+impl Drop for Sockets {
+    fn drop(&mut self) {
+        let mut stack = self.interface.stack();
+        self.entries.keys().for_each(|id| stack.close(*id));
+    }
+}
+
+impl Kernel {
+    pub(super) fn sockets(&mut self) -> &mut Sockets {
+        self.sockets.as_mut().expect("only a program with an interface has sockets")
+    }
+
+    pub(super) fn stack(&mut self) -> RefMut<'_, Stack> {
+        self.sockets().interface.stack()
+    }
+
+    /// Closes the sockets that have lost their last descriptor, and shows what has arrived.
+    pub(in crate::linux::kernel) fn update_sockets(&mut self) -> Result<()> {
+        let Some(sockets) = &mut self.sockets else { return Ok(()) };
+        sockets.interface.advance_to(self.clock.now().cast_unsigned());
+        if std::mem::replace(&mut sockets.releases, self.releases) != self.releases
+            && !sockets.entries.is_empty()
+        {
+            sockets.release_closed()?;
+        }
+        sockets.show_changes()
+    }
+
+    /// Whether `close` would wait for a socket.
+    pub(in crate::linux::kernel) fn lingers(&self, id: SocketId) -> bool {
+        let sockets = self.sockets.as_ref().filter(|sockets| sockets.entries.contains_key(&id));
+        sockets.is_some_and(|sockets| sockets.interface.stack().socket(id).readiness().lingers)
+    }
+
+    /// Lets the thread of a call create a pair with these flags. Returns its descriptor of the near
+    /// end, and the tracer's copies of both ends.
+    pub(super) fn create_pair(
+        &mut self,
+        call: &Call,
+        flags: i32,
+    ) -> Result<(i32, Rc<File>, OwnedFd)> {
+        let result = self.lend(call, 0, &[0; 8])?;
+        let kind = libc::SOCK_STREAM | flags & (libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC);
+        let arguments = [libc::AF_UNIX as u64, kind as u64, 0, result];
+        checked(call.execute(libc::SYS_socketpair, &arguments)?)?;
+        let [near, far] = [call.tracee.read_int(result)?, call.tracee.read_int(result + 4)?];
+        let descriptors = &self.process(call.process)?.descriptors;
+        let copies = (descriptors.get(near), descriptors.copy(far));
+        call.execute_another(libc::SYS_close, &[far as u64])?;
+        Ok((near, copies.0?, copies.1?))
+    }
+
+    /// Waits for the socket of a call, for no longer than its option says.
+    pub(super) fn wait_for_socket(
+        &self,
+        call: &Call,
+        event: Event,
+        timeout: Option<u64>,
+        timed_out: Errno,
+    ) -> Action {
+        let deadline = self.clock.after(timeout.map(u64::cast_signed));
+        let result = if call.written > 0 { call.written as i64 } else { -(timed_out as i64) };
+        self.wait_or(call, Wait { event, deadline, mask: 0 }, result)
+    }
+}

@@ -1,0 +1,105 @@
+//! Unix sockets, which are real. Their names must be paths in the program's folder, so that they
+//! reach neither another node nor a service of the host.
+
+use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf};
+
+use nix::errno::Errno;
+use nix::fcntl::OFlag;
+use nix::poll::PollFlags;
+use nix::sys::socket::{getsockopt, sockopt};
+use nix::sys::time::TimeValLike;
+use nix::{Result, libc};
+
+use crate::linux::kernel::descriptors::File;
+use crate::linux::kernel::thread::{Action, Call, Event};
+use crate::linux::kernel::{Kernel, paths};
+
+const ADDRESS_SIZE: usize = size_of::<libc::sockaddr_un>();
+const HEADER_WORDS: usize = size_of::<libc::msghdr>() / 8;
+
+/// The path from a folder to a file. Both are absolute, and have no symbolic links.
+fn relative(file: &Path, folder: &Path) -> PathBuf {
+    let common = file.iter().zip(folder).take_while(|(one, other)| one == other).count();
+    let up = folder.iter().skip(common).map(|_| OsStr::new(".."));
+    up.chain(file.iter().skip(common)).collect()
+}
+
+impl Kernel {
+    pub(super) fn unix_socket_call(
+        &mut self,
+        call: &mut Call,
+        file: &File,
+    ) -> Result<Option<Action>> {
+        let [_, second, third, fourth, fifth, sixth] = call.arguments();
+        match call.number() {
+            libc::SYS_bind | libc::SYS_connect => {
+                let [address, length] = self.local_name(call, second, third)?;
+                call.execute(call.number(), &[call.arguments()[0], address, length])
+                    .map(|result| Some(Action::Executed(result)))
+            }
+            libc::SYS_sendto if fifth != 0 => {
+                let [address, length] = self.local_name(call, fifth, sixth)?;
+                let flags = fourth | libc::MSG_DONTWAIT as u64;
+                let arguments = [call.arguments()[0], second, third, flags, address, length];
+                Ok(Some(Action::Executed(call.execute(call.number(), &arguments)?)))
+            }
+            libc::SYS_sendmsg if call.tracee.read_words(second)? != [0] => {
+                let mut header = call.tracee.read_words::<HEADER_WORDS>(second)?;
+                [header[0], header[1]] = self.local_name(call, header[0], header[1])?;
+                let copy = self.lend(call, 1, header.map(u64::to_le_bytes).as_flattened())?;
+                let arguments = [call.arguments()[0], copy, third | libc::MSG_DONTWAIT as u64];
+                Ok(Some(Action::Executed(call.execute(call.number(), &arguments)?)))
+            }
+            libc::SYS_accept | libc::SYS_accept4 | libc::SYS_read | libc::SYS_readv => {
+                self.wait_for_input(call, file, 0)
+            }
+            libc::SYS_recvfrom => self.wait_for_input(call, file, fourth as i32),
+            libc::SYS_recvmsg => self.wait_for_input(call, file, third as i32),
+            libc::SYS_ioctl
+                if ![libc::FIONREAD, libc::TIOCOUTQ].contains(&(second as u32 as _)) =>
+            {
+                Err(Errno::ENODEV)
+            }
+            _ => Ok(None),
+        }
+    }
+
+    /// Waits if a call would block, for no longer than `SO_RCVTIMEO` says.
+    fn wait_for_input(&self, call: &Call, file: &File, flags: i32) -> Result<Option<Action>> {
+        if flags & libc::MSG_DONTWAIT != 0
+            || !file.events(PollFlags::POLLIN).is_empty()
+            || file.flags()?.contains(OFlag::O_NONBLOCK)
+        {
+            return Ok(None);
+        }
+        let timeout = getsockopt(&file.fd, sockopt::ReceiveTimeout)?.num_microseconds();
+        let timeout = (timeout > 0).then(|| timeout.saturating_mul(1000).cast_unsigned());
+        let event = Event::file(call, PollFlags::POLLIN);
+        Ok(Some(self.wait_for_socket(call, event, timeout, Errno::EAGAIN)))
+    }
+
+    /// The address and the length of a name for the same socket as a program's. It is relative, so
+    /// that `getsockname` does not show where the folder is.
+    fn local_name(&self, call: &Call, address: u64, length: u64) -> Result<[u64; 2]> {
+        let bytes = call.tracee.read(address, (length as u32 as usize).min(ADDRESS_SIZE))?;
+        let name = bytes.get(2..).and_then(|name| name.split(|byte| *byte == 0).next());
+        let path = Path::new(OsStr::from_bytes(name.ok_or(Errno::EINVAL)?));
+        let working = paths::own_link(call.tracee, "cwd".as_ref())?;
+        let mounted = self.devices.namespace.as_ref().and_then(|it| it.resolve(path));
+        let real = mounted.unwrap_or_else(|| working.join(path));
+        let in_parent = || Some(real.parent()?.canonicalize().ok()?.join(real.file_name()?));
+        let real = real.canonicalize().ok().or_else(in_parent).ok_or(Errno::ENOENT)?;
+        // An abstract name looks like an empty path.
+        if path.as_os_str().is_empty() || !real.starts_with(&self.folder) {
+            return Err(if call.number() == libc::SYS_bind {
+                Errno::EACCES
+            } else {
+                Errno::ENOENT
+            });
+        }
+        let name = [&bytes[..2], relative(&real, &working).as_os_str().as_bytes(), &[0]].concat();
+        Ok([self.lend(call, 0, &name)?, name.len() as u64])
+    }
+}

@@ -1,0 +1,291 @@
+//! What a program does with its sockets. No call blocks, and each fails as it does on Linux.
+
+use std::collections::VecDeque;
+use std::net::{Ipv4Addr, SocketAddrV4};
+
+use super::connection::{Connection, State};
+use super::options::Options;
+use super::packet::{Error, Packet, Payload};
+use super::socket::{Mailbox, Owner, Role, Socket, SocketId};
+use super::stack::{DATAGRAM_OVERHEAD, Stack, covers};
+
+pub(crate) const DATAGRAM_MAX: usize = 65_507;
+const BACKLOG_MAX: usize = 4096;
+const ANY_ADDRESS: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0);
+
+/// What a read returns.
+pub(crate) struct Received {
+    /// A datagram is whole, even if less was asked for.
+    pub bytes: Vec<u8>,
+    /// The sender of a datagram.
+    pub from: Option<SocketAddrV4>,
+}
+
+/// Whether a socket keeps another one from being bound to the same address.
+fn excludes(bound: &Socket, new: &Socket) -> bool {
+    let both = |has: fn(&Options) -> bool| has(&bound.options) && has(&new.options);
+    let shares_address = both(|options| options.reuses_address) && !bound.is_listening();
+    bound.is_datagram() == new.is_datagram()
+        && bound.state() != Some(State::Closed)
+        && !shares_address
+        && !both(|options| options.reuses_port)
+}
+
+impl Stack {
+    pub fn create(&mut self, is_datagram: bool) -> SocketId {
+        let role = match is_datagram {
+            true => Role::Datagram(Mailbox::default()),
+            false => Role::Idle { has_listened: false },
+        };
+        self.insert(Socket {
+            owner: Owner::Program,
+            role,
+            bound: None,
+            options: Options::default(),
+        })
+    }
+
+    pub fn set_options(&mut self, id: SocketId, options: &Options) {
+        self.change(id, &mut |socket, _| socket.options.clone_from(options));
+    }
+
+    fn is_taken(&self, id: SocketId, address: SocketAddrV4) -> bool {
+        let overlaps = |other| covers(other, address) || covers(address, other);
+        let mut others = self.sockets.iter().filter(|(other, _)| **other != id);
+        others.any(|(_, it)| it.local().is_some_and(overlaps) && excludes(it, self.socket(id)))
+    }
+
+    pub fn bind(&mut self, id: SocketId, mut address: SocketAddrV4) -> Result<(), Error> {
+        if !address.ip().is_unspecified() && !self.is_own(*address.ip()) {
+            return Err(Error::AddressNotAvailable);
+        } else if self.socket(id).local().is_some() {
+            return Err(Error::InvalidArgument);
+        } else if address.port() == 0 {
+            address.set_port(self.free_port()?);
+        } else if self.is_taken(id, address) {
+            return Err(Error::AddressInUse);
+        }
+        self.change(id, &mut |socket, _| socket.bound = Some(address));
+        Ok(())
+    }
+
+    fn bind_if_unbound(&mut self, id: SocketId) -> Result<SocketAddrV4, Error> {
+        if self.socket(id).bound.is_none() {
+            self.bind(id, ANY_ADDRESS)?;
+        }
+        self.socket(id).bound.ok_or(Error::AddressInUse)
+    }
+
+    pub fn listen(&mut self, id: SocketId, length: usize) -> Result<(), Error> {
+        match self.socket(id).role {
+            Role::Datagram(_) => return Err(Error::NotSupported),
+            Role::Stream { .. } => return Err(Error::InvalidArgument),
+            Role::Idle { .. } | Role::Listener { .. } => {}
+        }
+        let address = self.bind_if_unbound(id)?;
+        if self.is_taken(id, address) {
+            return Err(Error::AddressInUse);
+        }
+        let length = length.min(BACKLOG_MAX);
+        self.change(id, &mut |socket, _| match &mut socket.role {
+            Role::Listener { backlog, .. } => *backlog = length,
+            role => *role = Role::Listener { backlog: length, queue: VecDeque::new(), arrivals: 0 },
+        });
+        Ok(())
+    }
+
+    /// The peer of the connection that [`accept`](Self::accept) returns next.
+    pub fn next_caller(&self, id: SocketId) -> Result<SocketAddrV4, Error> {
+        match &self.socket(id).role {
+            Role::Listener { queue, .. } => {
+                let connection = queue.front().and_then(|first| self.socket(*first).connection());
+                connection.map(|connection| connection.peer).ok_or(Error::WouldBlock)
+            }
+            Role::Datagram(_) => Err(Error::NotSupported),
+            _ => Err(Error::InvalidArgument),
+        }
+    }
+
+    pub fn accept(&mut self, id: SocketId) -> Result<SocketId, Error> {
+        let mut first = None;
+        self.change(id, &mut |socket, _| {
+            if let Role::Listener { queue, .. } = &mut socket.role {
+                first = queue.pop_front();
+            }
+        });
+        let accepted = first.ok_or(Error::WouldBlock)?;
+        self.change(accepted, &mut |socket, _| socket.owner = Owner::Program);
+        Ok(accepted)
+    }
+
+    /// The source and the destination of the packets that a socket sends to an address.
+    fn ends(&mut self, id: SocketId, mut to: SocketAddrV4) -> Result<[SocketAddrV4; 2], Error> {
+        if to.ip().is_unspecified() {
+            to.set_ip(Ipv4Addr::LOCALHOST);
+        }
+        let mut from = match self.socket(id).bound {
+            Some(bound) => bound,
+            None if self.socket(id).is_datagram() => self.bind_if_unbound(id)?,
+            None => SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, self.free_port()?),
+        };
+        if from.ip().is_unspecified() {
+            from.set_ip(if to.ip().is_loopback() { Ipv4Addr::LOCALHOST } else { self.address });
+        } else if from.ip().is_loopback() && !self.is_own(*to.ip()) {
+            return Err(Error::InvalidArgument);
+        }
+        Ok([from, to])
+    }
+
+    /// Begins to connect, or says how that has ended.
+    pub fn connect(&mut self, id: SocketId, to: SocketAddrV4) -> Result<(), Error> {
+        match self.socket(id).role {
+            Role::Stream { is_connecting: true, .. } => self.finish_connecting(id),
+            Role::Stream { .. } | Role::Listener { .. } => Err(Error::IsConnected),
+            Role::Datagram(_) => {
+                let [from, to] = self.ends(id, to)?;
+                self.change(id, &mut |socket, _| {
+                    if let Role::Datagram(mailbox) = &mut socket.role {
+                        (socket.bound, mailbox.peer) = (Some(from), Some(to));
+                    }
+                });
+                Ok(())
+            }
+            Role::Idle { .. } => {
+                let (ends, epoch) = (self.ends(id, to)?, self.new_epoch());
+                if self.connections.contains_key(&ends) {
+                    return Err(Error::AddressNotAvailable);
+                }
+                self.open(id, ends, epoch, State::SynSent);
+                self.route();
+                Err(Error::InProgress)
+            }
+        }
+    }
+
+    fn finish_connecting(&mut self, id: SocketId) -> Result<(), Error> {
+        let mut result = Ok(());
+        self.change(id, &mut |socket, _| {
+            let Role::Stream { connection, is_connecting } = &mut socket.role else { return };
+            match connection.state {
+                State::SynSent | State::SynReceived => result = Err(Error::AlreadyConnecting),
+                State::Established => *is_connecting = false,
+                State::Closed => {
+                    result = Err(connection.error.unwrap_or(Error::ConnectionAborted));
+                    socket.role = Role::Idle { has_listened: false };
+                }
+            }
+        });
+        result
+    }
+
+    /// `connect` with `AF_UNSPEC`, by which a UDP socket forgets its peer.
+    pub fn disconnect(&mut self, id: SocketId) {
+        self.change(id, &mut |socket, _| {
+            if let Role::Datagram(mailbox) = &mut socket.role {
+                mailbox.peer = None;
+                socket.bound.iter_mut().for_each(|bound| bound.set_ip(Ipv4Addr::UNSPECIFIED));
+            }
+        });
+    }
+
+    pub fn take_error(&mut self, id: SocketId) -> Option<Error> {
+        let mut error = None;
+        self.change(id, &mut |socket, _| match &mut socket.role {
+            Role::Stream { connection, .. } => error = connection.error.take(),
+            Role::Datagram(mailbox) => error = mailbox.error.take(),
+            _ => {}
+        });
+        error
+    }
+
+    pub fn send(
+        &mut self,
+        id: SocketId,
+        bytes: &[u8],
+        to: Option<SocketAddrV4>,
+    ) -> Result<usize, Error> {
+        let mut result = Err(Error::BrokenPipe);
+        if self.socket(id).is_datagram() {
+            let to = to.or(self.socket(id).peer()).ok_or(Error::DestinationRequired)?;
+            if bytes.len() > DATAGRAM_MAX {
+                return Err(Error::MessageTooLong);
+            }
+            self.take_error(id).map_or(Ok(()), Err)?;
+            let [from, to] = self.ends(id, to)?;
+            self.output.push_back(Packet { from, to, payload: Payload::Udp(bytes.to_vec()) });
+            result = Ok(bytes.len());
+        }
+        self.change_connection(id, &mut |it, context| result = it.write(bytes, context));
+        self.route();
+        result
+    }
+
+    /// Reads up to so many bytes. With `peeks` they stay in the socket.
+    pub fn read(&mut self, id: SocketId, length: usize, peeks: bool) -> Result<Received, Error> {
+        if self.socket(id).is_datagram() {
+            return self.read_datagram(id, peeks);
+        }
+        let mut result = Err(Error::NotConnected);
+        self.change_connection(id, &mut |connection, context| {
+            result = connection.peek(length);
+            if let Ok(bytes) = &result
+                && !peeks
+            {
+                connection.consume(bytes.len(), context);
+            }
+        });
+        self.route();
+        result.map(|bytes| Received { bytes, from: None })
+    }
+
+    fn read_datagram(&mut self, id: SocketId, peeks: bool) -> Result<Received, Error> {
+        self.take_error(id).map_or(Ok(()), Err)?;
+        let mut first = None;
+        self.change(id, &mut |socket, _| {
+            let Role::Datagram(mailbox) = &mut socket.role else { return };
+            first = mailbox.queue.front().cloned();
+            if !peeks && let Some((_, bytes)) = mailbox.queue.pop_front() {
+                mailbox.used -= bytes.len() + DATAGRAM_OVERHEAD;
+            }
+        });
+        first.map(|(from, bytes)| Received { bytes, from: Some(from) }).ok_or(Error::WouldBlock)
+    }
+
+    pub fn shut_down(&mut self, id: SocketId, reading: bool, writing: bool) -> Result<(), Error> {
+        let socket = self.socket(id);
+        match socket.state() {
+            Some(State::Established) => self.change_connection(id, &mut |connection, context| {
+                connection.shut_down(reading, writing, context);
+            }),
+            Some(State::SynSent) => self.change_connection(id, &mut |connection, context| {
+                connection.abort(Some(Error::ConnectionReset), context);
+            }),
+            None if socket.is_listening() && reading => self.stop_listening(id),
+            None if socket.is_listening() || socket.peer().is_some() => {}
+            _ => return Err(Error::NotConnected),
+        }
+        self.route();
+        Ok(())
+    }
+
+    /// Resets the connections that have not been accepted.
+    fn stop_listening(&mut self, id: SocketId) {
+        self.change(id, &mut |socket, _| socket.role = Role::Idle { has_listened: true });
+        let children = self.sockets.iter().filter(|(_, it)| it.owner == Owner::Listener(id));
+        for child in Vec::from_iter(children.map(|(child, _)| *child)) {
+            self.change_connection(child, &mut |it, context| it.abort(None, context));
+            self.change(child, &mut |socket, _| socket.owner = Owner::Nobody);
+        }
+    }
+
+    /// The last descriptor of a socket is closed.
+    pub fn close(&mut self, id: SocketId) {
+        if self.socket(id).is_listening() {
+            self.stop_listening(id);
+        }
+        self.change_connection(id, &mut Connection::close);
+        self.change(id, &mut |socket, _| socket.owner = Owner::Nobody);
+        self.changed.remove(&id);
+        self.route();
+    }
+}

@@ -1,0 +1,391 @@
+//! One end of a TCP connection. It retransmits by go-back-N.
+
+use std::collections::VecDeque;
+use std::net::SocketAddrV4;
+
+use super::options::{Options, SECOND};
+use super::packet::{Error, Packet, Payload, Segment};
+
+const SEGMENT_MAX: u64 = 32 << 10;
+const SYN_TIMEOUT: u64 = SECOND;
+const SYN_RETRIES: u32 = 6;
+/// The first timeout of data is this much longer than the round trip of the handshake.
+const TIMEOUT_MIN: u64 = SECOND / 5;
+const TIMEOUT_MAX: u64 = 120 * SECOND;
+const RETRIES: u32 = 15;
+/// How long a closed socket waits for its peer's FIN.
+const FIN_TIMEOUT: u64 = 60 * SECOND;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum State {
+    SynSent,
+    SynReceived,
+    /// Until both directions have ended.
+    Established,
+    Closed,
+}
+
+/// What a connection needs of its surroundings.
+pub(super) struct Context<'a> {
+    pub now: u64,
+    pub options: &'a Options,
+    pub output: &'a mut VecDeque<Packet>,
+}
+
+#[derive(Default)]
+struct Sender {
+    /// The bytes from the sequence number `start` on, which are not acknowledged.
+    buffer: VecDeque<u8>,
+    start: u64,
+    /// The sequence number that is sent next.
+    next: u64,
+    window: u64,
+    is_shut: bool,
+    is_fin_acknowledged: bool,
+}
+
+#[derive(Default)]
+struct Receiver {
+    /// The bytes before the sequence number `end` that the program has not read.
+    buffer: VecDeque<u8>,
+    end: u64,
+    /// The window that the peer was last told.
+    window: u64,
+    has_fin: bool,
+    is_shut: bool,
+}
+
+#[derive(Clone, Copy)]
+struct Retransmission {
+    /// Since when the connection has made no progress.
+    since: u64,
+    last: u64,
+    timeout: u64,
+    retries: u32,
+}
+
+pub(super) struct Connection {
+    pub local: SocketAddrV4,
+    pub peer: SocketAddrV4,
+    pub epoch: u64,
+    pub state: State,
+    pub error: Option<Error>,
+    /// Whether the program has closed its socket.
+    is_orphan: bool,
+    sender: Sender,
+    receiver: Receiver,
+    retransmission: Option<Retransmission>,
+    round_trip: u64,
+    last_heard: u64,
+    keep_alives: u32,
+}
+
+impl Connection {
+    /// Sends a SYN, or answers one.
+    pub fn open(
+        [local, peer]: [SocketAddrV4; 2],
+        epoch: u64,
+        state: State,
+        context: &mut Context<'_>,
+    ) -> Self {
+        let mut connection = Self {
+            local,
+            peer,
+            epoch,
+            state,
+            error: None,
+            is_orphan: false,
+            sender: Sender::default(),
+            receiver: Receiver::default(),
+            retransmission: None,
+            round_trip: 0,
+            last_heard: context.now,
+            keep_alives: 0,
+        };
+        connection.arm(SYN_TIMEOUT, context.now);
+        connection.send_handshake(context);
+        connection
+    }
+
+    pub fn unread(&self) -> usize {
+        self.receiver.buffer.len()
+    }
+
+    /// The number of bytes that have ever arrived.
+    pub fn arrived(&self) -> u64 {
+        self.receiver.end
+    }
+
+    pub fn unacknowledged(&self) -> usize {
+        self.sender.buffer.len()
+    }
+
+    pub fn is_read_shut(&self) -> bool {
+        self.receiver.has_fin || self.receiver.is_shut || self.state == State::Closed
+    }
+
+    pub fn is_write_shut(&self) -> bool {
+        self.sender.is_shut || self.state == State::Closed
+    }
+
+    /// As on Linux, a writer is woken when a third of its buffer is free.
+    pub fn has_room(&self, options: &Options) -> bool {
+        self.state == State::Established && 3 * self.unacknowledged() <= 2 * options.send_buffer
+    }
+
+    fn emit(&self, segment: Segment, context: &mut Context<'_>) {
+        let payload = Payload::Tcp { epoch: self.epoch, segment };
+        context.output.push_back(Packet { from: self.local, to: self.peer, payload });
+    }
+
+    fn window(&self, options: &Options) -> u64 {
+        let room = options.receive_buffer.saturating_sub(self.unread());
+        self.receiver.window.max(self.receiver.end + room as u64)
+    }
+
+    fn send_handshake(&mut self, context: &mut Context<'_>) {
+        let window = self.window(context.options);
+        self.receiver.window = window;
+        match self.state {
+            State::SynSent => self.emit(Segment::Syn { window }, context),
+            _ => self.emit(Segment::SynAck { window }, context),
+        }
+    }
+
+    fn send_data(&mut self, bytes: Vec<u8>, fin: bool, context: &mut Context<'_>) {
+        let (sequence, window) = (self.sender.next, self.window(context.options));
+        let ack = self.receiver.end + u64::from(self.receiver.has_fin);
+        self.sender.next += bytes.len() as u64 + u64::from(fin);
+        self.receiver.window = window;
+        self.emit(Segment::Data { sequence, bytes, fin, ack, window }, context);
+    }
+
+    fn acknowledge(&mut self, context: &mut Context<'_>) {
+        self.send_data(Vec::new(), false, context);
+    }
+
+    fn arm(&mut self, timeout: u64, now: u64) {
+        self.retransmission.get_or_insert(Retransmission {
+            since: now,
+            last: now,
+            timeout,
+            retries: 0,
+        });
+    }
+
+    /// Sends what the window allows.
+    fn transmit(&mut self, context: &mut Context<'_>) {
+        if self.state != State::Established {
+            return;
+        }
+        let end = self.sender.start + self.unacknowledged() as u64;
+        while self.sender.next < end.min(self.sender.window) {
+            let Sender { start, next, window, .. } = self.sender;
+            let length = SEGMENT_MAX.min(end.min(window) - next) as usize;
+            let bytes =
+                self.sender.buffer.make_contiguous()[(next - start) as usize..][..length].to_vec();
+            self.send_data(bytes, false, context);
+        }
+        let awaits_fin = self.sender.is_shut && !self.sender.is_fin_acknowledged;
+        if awaits_fin && self.sender.next == end {
+            self.send_data(Vec::new(), true, context);
+        }
+        if awaits_fin || self.unacknowledged() > 0 {
+            self.arm(TIMEOUT_MIN + self.round_trip, context.now);
+        }
+    }
+
+    fn end(&mut self, error: Option<Error>) {
+        (self.state, self.error, self.retransmission) = (State::Closed, error, None);
+        self.sender.buffer = VecDeque::new();
+    }
+
+    pub fn abort(&mut self, error: Option<Error>, context: &mut Context<'_>) {
+        if self.state != State::Closed {
+            self.emit(Segment::Reset, context);
+            self.end(error);
+        }
+    }
+
+    fn establish(&mut self, now: u64) {
+        self.state = State::Established;
+        self.round_trip = self.retransmission.take().map_or(0, |handshake| now - handshake.last);
+    }
+
+    pub fn take_segment(&mut self, segment: Segment, context: &mut Context<'_>) {
+        (self.last_heard, self.keep_alives) = (context.now, 0);
+        match (segment, self.state) {
+            (Segment::Reset, State::SynSent) => self.end(Some(Error::ConnectionRefused)),
+            (Segment::Reset, _) if !self.receiver.has_fin => self.end(Some(Error::ConnectionReset)),
+            // The peer has got everything, and only its last acknowledgement was lost.
+            (Segment::Reset, _) if self.sender.is_shut && self.unacknowledged() == 0 => {
+                self.end(None);
+            }
+            (Segment::Reset, _) if self.sender.is_shut => self.end(Some(Error::ConnectionReset)),
+            (Segment::Reset, _) => self.end(Some(Error::BrokenPipe)),
+            (Segment::Syn { .. }, State::SynReceived) => self.send_handshake(context),
+            (Segment::SynAck { window }, State::SynSent) => {
+                self.establish(context.now);
+                self.sender.window = window;
+                self.acknowledge(context);
+            }
+            (Segment::SynAck { .. } | Segment::Probe, State::Established) => {
+                self.acknowledge(context);
+            }
+            (
+                Segment::Data { sequence, bytes, fin, ack, window },
+                State::SynReceived | State::Established,
+            ) => {
+                if self.state == State::SynReceived {
+                    self.establish(context.now);
+                }
+                self.take_acknowledgement(ack, window);
+                if fin || !bytes.is_empty() {
+                    self.take_data(sequence, &bytes, fin, context);
+                }
+                self.transmit(context);
+                if self.state == State::Established
+                    && self.receiver.has_fin
+                    && self.sender.is_fin_acknowledged
+                {
+                    self.end(None);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn take_acknowledgement(&mut self, ack: u64, window: u64) {
+        let sender = &mut self.sender;
+        let was_blocked = sender.window <= sender.start;
+        let count = (ack.saturating_sub(sender.start) as usize).min(sender.buffer.len());
+        sender.buffer.drain(..count);
+        sender.start += count as u64;
+        sender.next = sender.next.max(ack);
+        sender.is_fin_acknowledged |= ack > sender.start;
+        let has_opened = was_blocked && window > sender.window;
+        sender.window = sender.window.max(window);
+        if count > 0 || has_opened || sender.is_fin_acknowledged {
+            self.retransmission = None;
+        } else if let Some(probing) = self.retransmission.as_mut().filter(|_| was_blocked) {
+            // A peer that answers the probes of its zero window may keep it shut for ever.
+            probing.retries = 0;
+        }
+    }
+
+    fn take_data(&mut self, sequence: u64, bytes: &[u8], fin: bool, context: &mut Context<'_>) {
+        let receiver = &mut self.receiver;
+        let known = receiver.end.checked_sub(sequence);
+        if let Some(new) = known.and_then(|known| bytes.get(known as usize..)) {
+            if !new.is_empty() && receiver.is_shut && self.sender.is_shut {
+                return self.abort(Some(Error::ConnectionReset), context);
+            }
+            receiver.buffer.extend(new);
+            receiver.end += new.len() as u64;
+            receiver.has_fin |= fin;
+        }
+        self.acknowledge(context);
+    }
+
+    /// When [`expire`](Self::expire) is to be called.
+    pub fn timer(&self, options: &Options) -> Option<u64> {
+        if let Some(Retransmission { since, last, timeout, .. }) = self.retransmission {
+            let limit = options.user_timeout.map_or(u64::MAX, |limit| since + limit);
+            return Some(limit.min(last + timeout));
+        }
+        let silence = match self.state {
+            State::Established if self.is_orphan => FIN_TIMEOUT,
+            State::Established if options.keeps_alive => {
+                options.keep_alive_idle + u64::from(self.keep_alives) * options.keep_alive_interval
+            }
+            _ => return None,
+        };
+        Some(self.last_heard + silence)
+    }
+
+    pub fn expire(&mut self, context: &mut Context<'_>) {
+        let (now, options) = (context.now, context.options);
+        let is_too_late = |since| options.user_timeout.is_some_and(|limit| now >= since + limit);
+        let Some(pending) = &mut self.retransmission else {
+            let is_dead = match options.user_timeout {
+                Some(_) => self.keep_alives > 0 && is_too_late(self.last_heard),
+                None => self.keep_alives >= options.keep_alive_probes,
+            };
+            if self.is_orphan || is_dead {
+                return self.abort(Some(Error::TimedOut), context);
+            }
+            self.keep_alives += 1;
+            return self.emit(Segment::Probe, context);
+        };
+        let retries_max = if self.state == State::Established { RETRIES } else { SYN_RETRIES };
+        if pending.retries == retries_max || is_too_late(pending.since) {
+            return self.end(Some(Error::TimedOut));
+        }
+        pending.retries += 1;
+        (pending.last, pending.timeout) = (now, TIMEOUT_MAX.min(2 * pending.timeout));
+        if self.state != State::Established {
+            self.send_handshake(context);
+        } else if self.unacknowledged() > 0 && self.sender.window <= self.sender.start {
+            self.emit(Segment::Probe, context);
+        } else {
+            self.sender.next = self.sender.start;
+            self.transmit(context);
+        }
+    }
+
+    /// Takes as many bytes as fit into the buffer.
+    pub fn write(&mut self, bytes: &[u8], context: &mut Context<'_>) -> Result<usize, Error> {
+        self.error.take().map_or(Ok(()), Err)?;
+        if self.is_write_shut() {
+            return Err(Error::BrokenPipe);
+        }
+        let room = context.options.send_buffer.saturating_sub(self.unacknowledged());
+        if self.state != State::Established || room == 0 && !bytes.is_empty() {
+            return Err(Error::WouldBlock);
+        }
+        let taken = &bytes[..room.min(bytes.len())];
+        self.sender.buffer.extend(taken);
+        self.transmit(context);
+        Ok(taken.len())
+    }
+
+    /// The first bytes that have arrived. They are empty at the end of the stream.
+    pub fn peek(&mut self, length: usize) -> Result<Vec<u8>, Error> {
+        if self.unread() == 0 && !self.receiver.has_fin {
+            self.error.take().map_or(Ok(()), Err)?;
+            if !self.is_read_shut() {
+                return Err(Error::WouldBlock);
+            }
+        }
+        let length = length.min(self.unread());
+        Ok(self.receiver.buffer.make_contiguous()[..length].to_vec())
+    }
+
+    /// Removes bytes that the program has read, and tells the peer if much room has become free.
+    pub fn consume(&mut self, length: usize, context: &mut Context<'_>) {
+        self.receiver.buffer.drain(..length);
+        let growth = self.window(context.options) - self.receiver.window;
+        let is_expecting = self.state == State::Established && !self.receiver.has_fin;
+        if is_expecting && 2 * growth >= context.options.receive_buffer as u64 {
+            self.acknowledge(context);
+        }
+    }
+
+    pub fn shut_down(&mut self, reading: bool, writing: bool, context: &mut Context<'_>) {
+        self.receiver.is_shut |= reading;
+        self.sender.is_shut |= writing;
+        self.transmit(context);
+    }
+
+    /// The program has closed its socket. What it has written is still delivered.
+    pub fn close(&mut self, context: &mut Context<'_>) {
+        (self.is_orphan, self.last_heard) = (true, context.now);
+        match self.state {
+            State::SynSent => self.end(None),
+            State::Established if self.unread() == 0 && context.options.linger != Some(0) => {
+                self.shut_down(true, true, context);
+            }
+            _ => self.abort(None, context),
+        }
+    }
+}

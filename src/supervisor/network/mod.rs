@@ -1,0 +1,83 @@
+//! TCP and UDP over IPv4, for one machine, in virtual time. No packet reaches a real network.
+//!
+//! An [`Interface`] has the sockets of a machine. The caller is the network: it takes the packets
+//! that an interface has sent, and gives them to another one, or loses them. TCP retransmits with
+//! the timeouts of Linux, and its window is bounded, so a sender behind a partition blocks.
+//!
+//! There is no congestion control, no delayed acknowledgement, no Nagle's algorithm, no urgent
+//! data and no `TIME_WAIT`. Times are nanoseconds since the run began.
+//!
+//! This is the interface for `seedbed-programs`, and it is not stable.
+#![cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
+
+mod calls;
+mod connection;
+mod options;
+mod packet;
+mod socket;
+mod stack;
+
+use std::cell::{RefCell, RefMut};
+use std::net::Ipv4Addr;
+use std::rc::Rc;
+
+pub use packet::{Packet, Payload, Segment};
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+pub(crate) use {
+    calls::DATAGRAM_MAX,
+    options::{Options, SECOND},
+    packet::Error,
+    socket::{Readiness, SocketId},
+};
+
+pub(crate) use stack::Stack;
+
+/// The network stack of a machine. It outlives a program, but not a loss of power.
+#[derive(Clone)]
+pub struct Interface(Rc<RefCell<Stack>>);
+
+impl Interface {
+    /// An interface without sockets. The seed decides its ephemeral ports.
+    pub fn new(address: Ipv4Addr, seed: u64) -> Self {
+        Self(Rc::new(RefCell::new(Stack::new(address, seed))))
+    }
+
+    pub(crate) fn stack(&self) -> RefMut<'_, Stack> {
+        self.0.borrow_mut()
+    }
+
+    /// Moves the clock to `now` unless it is later, and handles the timers that are due.
+    pub fn advance_to(&self, now: u64) {
+        self.stack().advance_to(now);
+    }
+
+    /// Takes a packet from the network.
+    pub fn receive(&self, packet: Packet) {
+        self.stack().receive(packet);
+    }
+
+    /// Takes the packets for other machines, each with the time at which it was sent.
+    pub fn take_sent(&self) -> Vec<(u64, Packet)> {
+        std::mem::take(&mut self.stack().sent)
+    }
+
+    /// When the next timer is due.
+    pub fn next_timer(&self) -> Option<u64> {
+        self.stack().next_timer()
+    }
+
+    /// Whether a socket has changed, so that the program should take a step.
+    pub fn has_news(&self) -> bool {
+        !self.stack().changed.is_empty()
+    }
+
+    /// Whether a TCP socket listens at a port, or a UDP socket is bound to it.
+    pub fn serves(&self, port: u16) -> bool {
+        self.stack().serves(port)
+    }
+
+    /// The number of sockets, with those that are closed and still deliver their data.
+    pub fn socket_count(&self) -> usize {
+        self.stack().sockets.len()
+    }
+}

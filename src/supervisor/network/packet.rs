@@ -1,0 +1,85 @@
+//! What machines send each other, and how a call on a socket fails.
+
+use std::net::SocketAddrV4;
+
+/// An IP packet.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub struct Packet {
+    /// The source.
+    pub from: SocketAddrV4,
+    /// The destination.
+    pub to: SocketAddrV4,
+    /// What it carries.
+    pub payload: Payload,
+}
+
+/// What a packet carries.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum Payload {
+    /// A segment of TCP.
+    Tcp {
+        /// When the connection was begun. Like an initial sequence number, this tells it from
+        /// earlier ones between the same ports.
+        epoch: u64,
+        /// What it says.
+        segment: Segment,
+    },
+    /// A datagram of UDP.
+    Udp(Vec<u8>),
+    /// ICMP's answer to a datagram for which there is no socket.
+    PortUnreachable,
+}
+
+/// A segment of TCP. Sequence numbers count the bytes of a direction from 0, and then its FIN.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "these are the names of RFC 9293")]
+pub enum Segment {
+    Syn {
+        window: u64,
+    },
+    SynAck {
+        window: u64,
+    },
+    Data {
+        sequence: u64,
+        bytes: Vec<u8>,
+        fin: bool,
+        ack: u64,
+        /// The sequence number up to which the receiver of this segment may send.
+        window: u64,
+    },
+    /// Asks for an acknowledgement: a keep-alive, or a probe of a zero window.
+    Probe,
+    Reset,
+}
+
+impl Packet {
+    /// The packet that goes back with this payload.
+    pub(super) fn reply(&self, payload: Payload) -> Packet {
+        Packet { from: self.to, to: self.from, payload }
+    }
+}
+
+/// Why a call on a socket fails. Each has its `errno`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Error {
+    AddressInUse,
+    AddressNotAvailable,
+    AlreadyConnecting,
+    BrokenPipe,
+    ConnectionAborted,
+    ConnectionRefused,
+    ConnectionReset,
+    DestinationRequired,
+    InProgress,
+    InvalidArgument,
+    IsConnected,
+    MessageTooLong,
+    NotConnected,
+    NotSupported,
+    TimedOut,
+    WouldBlock,
+}

@@ -1,0 +1,274 @@
+//! The sockets of a machine: their addresses and timers, and the packets that arrive for them.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::ops::Range;
+
+use super::connection::{Connection, Context, State};
+use super::packet::{Error, Packet, Payload, Segment};
+use super::socket::{Owner, Role, Socket, SocketId};
+
+const EPHEMERAL_PORTS: Range<u16> = 32768..61000;
+/// What a datagram takes of the receive buffer, besides its bytes.
+pub(super) const DATAGRAM_OVERHEAD: usize = 512;
+
+pub(crate) struct Stack {
+    pub(super) address: Ipv4Addr,
+    pub(super) now: u64,
+    pub(super) sockets: BTreeMap<SocketId, Socket>,
+    last_id: u64,
+    last_port: u16,
+    last_epoch: u64,
+    /// Those that are not closed, by their local and remote address.
+    pub(super) connections: BTreeMap<[SocketAddrV4; 2], SocketId>,
+    timers: BTreeSet<(u64, SocketId)>,
+    /// The packets that are yet to be routed.
+    pub(super) output: VecDeque<Packet>,
+    pub(super) sent: Vec<(u64, Packet)>,
+    /// The program's sockets whose readiness has changed.
+    pub changed: BTreeSet<SocketId>,
+}
+
+/// Whether a socket that is bound to the first address gets packets for the second.
+pub(super) fn covers(bound: SocketAddrV4, address: SocketAddrV4) -> bool {
+    bound.port() == address.port() && (bound.ip().is_unspecified() || bound.ip() == address.ip())
+}
+
+impl Stack {
+    pub(super) fn new(address: Ipv4Addr, seed: u64) -> Self {
+        Self {
+            address,
+            now: 0,
+            sockets: BTreeMap::new(),
+            last_id: 0,
+            last_port: EPHEMERAL_PORTS.start + (seed % EPHEMERAL_PORTS.len() as u64) as u16,
+            last_epoch: 0,
+            connections: BTreeMap::new(),
+            timers: BTreeSet::new(),
+            output: VecDeque::new(),
+            sent: Vec::new(),
+            changed: BTreeSet::new(),
+        }
+    }
+
+    pub fn socket(&self, id: SocketId) -> &Socket {
+        &self.sockets[&id]
+    }
+
+    pub(super) fn insert(&mut self, socket: Socket) -> SocketId {
+        self.last_id += 1;
+        self.sockets.insert(SocketId(self.last_id), socket);
+        SocketId(self.last_id)
+    }
+
+    pub(super) fn is_own(&self, address: Ipv4Addr) -> bool {
+        address == self.address || address.is_loopback()
+    }
+
+    pub(super) fn serves(&self, port: u16) -> bool {
+        let mut servers = self.sockets.values().filter(|it| it.is_listening() || it.is_datagram());
+        servers.any(|socket| socket.bound.is_some_and(|bound| bound.port() == port))
+    }
+
+    pub(super) fn free_port(&mut self) -> Result<u16, Error> {
+        let used = self.sockets.values().filter_map(|socket| Some(socket.local()?.port()));
+        let used = Vec::from_iter(used);
+        let mut ports = (self.last_port + 1..EPHEMERAL_PORTS.end).chain(EPHEMERAL_PORTS);
+        self.last_port = ports.find(|port| !used.contains(port)).ok_or(Error::AddressInUse)?;
+        Ok(self.last_port)
+    }
+
+    pub(super) fn new_epoch(&mut self) -> u64 {
+        self.last_epoch = self.now.max(self.last_epoch + 1);
+        self.last_epoch
+    }
+
+    /// Changes a socket, and keeps the tables about it up to date.
+    pub(super) fn change(
+        &mut self,
+        id: SocketId,
+        change: &mut dyn FnMut(&mut Socket, &mut VecDeque<Packet>),
+    ) {
+        let Some(socket) = self.sockets.get_mut(&id) else { return };
+        let key = |socket: &Socket| {
+            let connection = socket.connection().filter(|it| it.state != State::Closed)?;
+            Some([connection.local, connection.peer])
+        };
+        let (readiness, state) = (socket.readiness(), socket.state());
+        let (old_timer, old_key) = (socket.timer(), key(socket));
+        change(socket, &mut self.output);
+        if socket.timer() != old_timer {
+            old_timer.map(|time| self.timers.remove(&(time, id)));
+            self.timers.extend(socket.timer().map(|time| (time, id)));
+        }
+        if key(socket) != old_key {
+            old_key.map(|key| self.connections.remove(&key));
+            self.connections.extend(key(socket).map(|key| (key, id)));
+        }
+        match (socket.owner, state, socket.state()) {
+            (Owner::Program, ..) if socket.readiness() != readiness => {
+                self.changed.insert(id);
+            }
+            (Owner::Listener(listener), Some(State::SynReceived), Some(State::Established)) => {
+                self.queue_for_accept(listener, id);
+            }
+            (Owner::Listener(_), Some(State::SynReceived), Some(State::Closed))
+            | (Owner::Nobody, _, None | Some(State::Closed)) => drop(self.sockets.remove(&id)),
+            _ => {}
+        }
+    }
+
+    /// Changes the connection of a socket, if it has one.
+    pub(super) fn change_connection(
+        &mut self,
+        id: SocketId,
+        change: &mut dyn FnMut(&mut Connection, &mut Context<'_>),
+    ) {
+        let now = self.now;
+        self.change(id, &mut |Socket { role, options, .. }, output| {
+            if let Role::Stream { connection, .. } = role {
+                change(connection, &mut Context { now, options, output });
+            }
+        });
+    }
+
+    /// Begins a connection, as a client or for a listener.
+    pub(super) fn open(&mut self, id: SocketId, ends: [SocketAddrV4; 2], epoch: u64, state: State) {
+        let now = self.now;
+        self.change(id, &mut |Socket { role, options, .. }, output| {
+            let context = &mut Context { now, options, output };
+            let connection = Box::new(Connection::open(ends, epoch, state, context));
+            *role = Role::Stream { connection, is_connecting: state == State::SynSent };
+        });
+    }
+
+    fn queue_for_accept(&mut self, listener: SocketId, id: SocketId) {
+        self.change(listener, &mut |socket, _| {
+            if let Role::Listener { queue, arrivals, .. } = &mut socket.role {
+                queue.push_back(id);
+                *arrivals += 1;
+            }
+        });
+    }
+
+    pub(super) fn next_timer(&self) -> Option<u64> {
+        self.timers.first().map(|(time, _)| *time)
+    }
+
+    pub fn advance_to(&mut self, now: u64) {
+        while let Some(&(time, id)) = self.timers.first().filter(|(time, _)| *time <= now) {
+            self.now = self.now.max(time);
+            self.change_connection(id, &mut Connection::expire);
+            self.route();
+        }
+        self.now = self.now.max(now);
+    }
+
+    /// Delivers the packets for this machine at once, and keeps the others for the network.
+    pub(super) fn route(&mut self) {
+        while let Some(packet) = self.output.pop_front() {
+            match self.is_own(*packet.to.ip()) {
+                true => self.deliver(packet),
+                false => self.sent.push((self.now, packet)),
+            }
+        }
+    }
+
+    pub(super) fn receive(&mut self, packet: Packet) {
+        self.deliver(packet);
+        self.route();
+    }
+
+    fn deliver(&mut self, mut packet: Packet) {
+        match std::mem::replace(&mut packet.payload, Payload::PortUnreachable) {
+            Payload::Tcp { epoch, segment } => self.deliver_segment(&packet, epoch, segment),
+            Payload::Udp(bytes) => self.deliver_datagram(&packet, bytes),
+            Payload::PortUnreachable => {
+                let Some(id) = self.mailbox_for(&packet) else { return };
+                self.change(id, &mut |socket, _| {
+                    if let Role::Datagram(mailbox) = &mut socket.role
+                        && mailbox.peer.is_some()
+                    {
+                        mailbox.error = Some(Error::ConnectionRefused);
+                    }
+                });
+            }
+        }
+    }
+
+    fn deliver_segment(&mut self, packet: &Packet, epoch: u64, segment: Segment) {
+        let id = self.connections.get(&[packet.to, packet.from]).copied();
+        let known = id.and_then(|id| Some((id, self.socket(id).connection()?.epoch)));
+        let mut give = |id, segment| {
+            let mut segment = Some(segment);
+            self.change_connection(id, &mut |connection, context| {
+                connection.take_segment(segment.take().expect("this is called once"), context);
+            });
+        };
+        match (known, segment) {
+            (Some((id, current)), segment) if current == epoch => give(id, segment),
+            (Some((_, current)), Segment::Syn { .. }) if current > epoch => {}
+            (stale, Segment::Syn { .. }) => {
+                // The peer has lost the earlier connection, as by a loss of power.
+                if let Some((id, _)) = stale {
+                    give(id, Segment::Reset);
+                }
+                self.answer_syn(packet, epoch);
+            }
+            (_, Segment::Reset) => {}
+            _ => self.refuse(packet, epoch),
+        }
+    }
+
+    fn refuse(&mut self, packet: &Packet, epoch: u64) {
+        self.output.push_back(packet.reply(Payload::Tcp { epoch, segment: Segment::Reset }));
+    }
+
+    /// One of the sockets that are bound to a packet's destination. Those that share a port take
+    /// turns by the port of the source.
+    fn bound_for(&self, packet: &Packet, fits: &dyn Fn(&Socket) -> bool) -> Option<SocketId> {
+        let is_bound = |socket: &Socket| socket.bound.is_some_and(|it| covers(it, packet.to));
+        let found = self.sockets.iter().filter(|(_, socket)| fits(socket) && is_bound(socket));
+        let found = Vec::from_iter(found.map(|(id, _)| *id));
+        Some(found[usize::from(packet.from.port()).checked_rem(found.len())?])
+    }
+
+    fn answer_syn(&mut self, packet: &Packet, epoch: u64) {
+        let Some(id) = self.bound_for(packet, &Socket::is_listening) else {
+            return self.refuse(packet, epoch);
+        };
+        let listener = self.socket(id);
+        if matches!(&listener.role, Role::Listener { backlog, queue, .. } if queue.len() > *backlog)
+        {
+            return;
+        }
+        let child = self.insert(Socket {
+            owner: Owner::Listener(id),
+            role: Role::Idle { has_listened: false },
+            bound: Some(packet.to),
+            options: listener.options.clone(),
+        });
+        self.open(child, [packet.to, packet.from], epoch, State::SynReceived);
+    }
+
+    fn mailbox_for(&self, packet: &Packet) -> Option<SocketId> {
+        self.bound_for(packet, &|socket| {
+            socket.is_datagram() && socket.peer().is_none_or(|peer| peer == packet.from)
+        })
+    }
+
+    fn deliver_datagram(&mut self, packet: &Packet, mut bytes: Vec<u8>) {
+        let Some(id) = self.mailbox_for(packet) else {
+            return self.output.push_back(packet.reply(Payload::PortUnreachable));
+        };
+        self.change(id, &mut |Socket { role, options, .. }, _| {
+            if let Role::Datagram(mailbox) = role
+                && mailbox.used < options.receive_buffer
+            {
+                mailbox.used += bytes.len() + DATAGRAM_OVERHEAD;
+                mailbox.arrivals += 1;
+                mailbox.queue.push_back((packet.from, std::mem::take(&mut bytes)));
+            }
+        });
+    }
+}
