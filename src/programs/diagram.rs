@@ -166,7 +166,7 @@ fn add_faults(drawn: &mut ExternalRun, Trace { run, plan, .. }: &Trace) {
         let mut add_span = |node, status| drawn.diagram.spans.push(Span { node, from, to, status });
         match fault {
             Fault::Pause { node } => add_span(node, Status::Paused),
-            Fault::Crash { node } => add_span(node, Status::Down),
+            Fault::Crash { node } | Fault::PowerLoss { node } => add_span(node, Status::Down),
             Fault::Partition(partition) => {
                 drawn.diagram.partitions.push((
                     from,

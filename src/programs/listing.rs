@@ -76,7 +76,8 @@ fn fault(fault: Fault, begins: bool, names: &Names) -> String {
         (Fault::Pause { .. }, true) => format!("{node} pauses"),
         (Fault::Pause { .. }, false) => format!("{node} resumes"),
         (Fault::Crash { .. }, true) => format!("{node} crashes"),
-        (Fault::Crash { .. }, false) => format!("{node} restarts"),
+        (Fault::PowerLoss { .. }, true) => format!("{node} loses power"),
+        (Fault::Crash { .. } | Fault::PowerLoss { .. }, false) => format!("{node} restarts"),
         (Fault::ClockOffset { milliseconds, .. }, _) => {
             let jump = f64::from(milliseconds) / if begins { 1e3 } else { -1e3 };
             format!("{node}'s clock jumps by {jump:+.3} s")

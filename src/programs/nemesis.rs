@@ -45,6 +45,10 @@ pub enum Fault {
         node: usize,
         milliseconds: i32,
     },
+    /// A crash in which the node may lose what it has not synced.
+    PowerLoss {
+        node: usize,
+    },
 }
 
 /// A fault, and when it is present.
@@ -59,9 +63,10 @@ pub struct PlannedFault {
 impl Fault {
     pub fn node(self) -> Option<usize> {
         match self {
-            Fault::Pause { node } | Fault::Crash { node } | Fault::ClockOffset { node, .. } => {
-                Some(node)
-            }
+            Fault::Pause { node }
+            | Fault::Crash { node }
+            | Fault::PowerLoss { node }
+            | Fault::ClockOffset { node, .. } => Some(node),
             Fault::Partition(_) | Fault::Loss | Fault::Duplication => None,
         }
     }
@@ -72,9 +77,10 @@ impl Fault {
             Fault::Partition(partition) => {
                 *partition = partition.renamed(|id| Some(NodeId(rename(id.index())? as u8)))?;
             }
-            Fault::Pause { node } | Fault::Crash { node } | Fault::ClockOffset { node, .. } => {
-                *node = rename(*node)?;
-            }
+            Fault::Pause { node }
+            | Fault::Crash { node }
+            | Fault::PowerLoss { node }
+            | Fault::ClockOffset { node, .. } => *node = rename(*node)?,
             Fault::Loss | Fault::Duplication => {}
         }
         Some(self)
@@ -126,6 +132,7 @@ fn draw(kind: Nemesis, settings: &Settings, random: &mut Random) -> Vec<Fault> {
         Nemesis::Duplication => vec![Fault::Duplication],
         Nemesis::Pause => at_targets(|node| Fault::Pause { node }),
         Nemesis::Crash => at_targets(|node| Fault::Crash { node }),
+        Nemesis::PowerLoss => at_targets(|node| Fault::PowerLoss { node }),
         Nemesis::ClockSkew | Nemesis::ClockJump => {
             vec![clock_offset(node, JUMP_MAX_MILLISECONDS, random)]
         }

@@ -54,6 +54,7 @@ pub enum Nemesis {
     Crash,
     ClockSkew,
     ClockJump,
+    PowerLoss,
 }
 
 /// The shape of a partition.
