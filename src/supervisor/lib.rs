@@ -34,7 +34,10 @@
 //!   to measure its speed over a millisecond or more, ends in [`Failure::FrozenClock`].
 //! - Files are real, with their times, inode numbers and order in folders, and so are `/proc`,
 //!   `/sys` and the path of the working directory. `/proc/self` works, but `/proc/PID` does not.
-//!   All that was written survives the program's end, and `fsync` does nothing.
+//!   All that was written survives the program's end. `fsync` does nothing, unless `seedbed test`
+//!   gives the program a disk that can lose power. Such a loss undoes no write through a shared
+//!   mapping or outside the working directory, and no change of permissions, owners, times or
+//!   extended attributes.
 //! - The instructions `rdrand` and `rdseed` (C++'s `std::random_device`) are not seeded. A program
 //!   that looks for the vDSO in `/proc/self/auxv` finds the kernel's.
 //! - A run repeats with the same binaries, libraries and environment on the same kind of machine.

@@ -3,6 +3,7 @@
 
 mod calls;
 mod common;
+mod disk;
 mod failures;
 mod locks;
 mod loopback;

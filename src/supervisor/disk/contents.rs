@@ -1,0 +1,178 @@
+//! Operations on the contents of a file, and how a power loss undoes and repeats them.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io;
+use std::ops::Range;
+use std::os::unix::fs::FileExt;
+
+use nix::errno::Errno;
+use nix::unistd::{Whence, lseek};
+
+use super::fate::{Fate, Write};
+use super::inode::Inode;
+
+const BLOCK: u64 = 1 << 16;
+static ZEROS: [u8; BLOCK as usize] = [0; BLOCK as usize];
+
+#[derive(Clone)]
+pub(crate) enum Edit {
+    Write(Range<u64>),
+    /// These bytes become zeros.
+    Zero(Range<u64>),
+    SetLength(u64),
+    /// The file gets at least this length.
+    Extend(u64),
+}
+
+impl Edit {
+    /// The bytes that it destroys in a file of this length.
+    fn destroyed(&self, length: u64) -> Range<u64> {
+        match self {
+            Edit::Write(bytes) | Edit::Zero(bytes) => bytes.start..bytes.end.min(length),
+            Edit::SetLength(new) => *new..length,
+            Edit::Extend(_) => 0..0,
+        }
+    }
+
+    pub(super) fn changes_file_of(&self, length: u64) -> bool {
+        match self {
+            Edit::Write(bytes) | Edit::Zero(bytes) => !bytes.is_empty(),
+            Edit::SetLength(new) => *new != length,
+            Edit::Extend(new) => *new > length,
+        }
+    }
+}
+
+/// Visits the blocks in a range that are not all zeros. Holes cost nothing.
+fn for_each_block(
+    file: &File,
+    range: Range<u64>,
+    mut visit: impl FnMut(u64, Vec<u8>) -> io::Result<()>,
+) -> io::Result<()> {
+    let (mut offset, end) = (range.start, range.end.min(file.metadata()?.len()));
+    while offset < end {
+        match lseek(file, offset as i64, Whence::SeekData) {
+            Ok(data) => offset = offset.max(data as u64 / BLOCK * BLOCK).min(end),
+            Err(Errno::ENXIO) => break,
+            Err(_) => {}
+        }
+        let next = end.min((offset / BLOCK + 1) * BLOCK);
+        let mut block = vec![0; (next - offset) as usize];
+        file.read_exact_at(&mut block, offset)?;
+        if block != ZEROS[..block.len()] {
+            visit(offset, block)?;
+        }
+        offset = next;
+    }
+    Ok(())
+}
+
+/// Copies a file into an empty one.
+pub(super) fn copy(from: &File, to: &File) -> io::Result<()> {
+    to.set_len(from.metadata()?.len())?;
+    for_each_block(from, 0..u64::MAX, |offset, block| to.write_all_at(&block, offset))
+}
+
+/// A part of a file, as blocks by their offsets. Those with only zeros are left out.
+#[derive(Default)]
+struct Excerpt {
+    blocks: BTreeMap<u64, Vec<u8>>,
+    size: u64,
+}
+
+impl Excerpt {
+    fn read(file: &File, range: Range<u64>, size_max: u64) -> io::Result<Self> {
+        let mut excerpt = Self::default();
+        for_each_block(file, range, |offset, block| {
+            excerpt.size += block.len() as u64;
+            excerpt.blocks.insert(offset, block);
+            if excerpt.size > size_max { Err(io::ErrorKind::FileTooLarge.into()) } else { Ok(()) }
+        })?;
+        Ok(excerpt)
+    }
+
+    /// Gives a range of a file these bytes. Zeros don't extend the file.
+    fn write(&self, file: &File, range: Range<u64>) -> io::Result<()> {
+        if range.is_empty() {
+            return Ok(());
+        }
+        let erase = |offset, block: Vec<u8>| file.write_all_at(&ZEROS[..block.len()], offset);
+        for_each_block(file, range.clone(), erase)?;
+        for (&offset, block) in self.blocks.range(range.start / BLOCK * BLOCK..range.end) {
+            let from = range.start.saturating_sub(offset) as usize;
+            let to = block.len().min((range.end - offset) as usize);
+            file.write_all_at(block.get(from..to).unwrap_or_default(), offset + from as u64)?;
+        }
+        Ok(())
+    }
+}
+
+/// An edit, with what is needed to undo it. What it has written is only in the file.
+pub(super) struct Undo {
+    pub edit: Edit,
+    old_length: u64,
+    old_bytes: Excerpt,
+}
+
+impl Undo {
+    /// Fails with `FileTooLarge` if the edit will destroy more than `size_max` bytes.
+    pub fn prepare(inode: &Inode, length: u64, edit: Edit, size_max: u64) -> io::Result<Self> {
+        let old_bytes = match edit.destroyed(length) {
+            bytes if bytes.is_empty() => Excerpt::default(),
+            bytes => Excerpt::read(&inode.open(false)?, bytes, size_max)?,
+        };
+        Ok(Self { edit, old_length: length, old_bytes })
+    }
+
+    /// The memory that it needs during a power loss.
+    pub fn size(&self) -> u64 {
+        let Edit::Write(bytes) = &self.edit else { return self.old_bytes.size };
+        self.old_bytes.size + (bytes.end - bytes.start)
+    }
+
+    pub fn as_write(&self) -> Option<Write> {
+        let (Edit::Write(bytes) | Edit::Zero(bytes)) = &self.edit else { return None };
+        Some(Write { bytes: bytes.clone(), extends_file: bytes.end > self.old_length })
+    }
+
+    /// Undoes the file's last edit, and returns what that has written.
+    fn undo(&self, file: &File) -> io::Result<Excerpt> {
+        let written = match &self.edit {
+            Edit::Write(bytes) => Excerpt::read(file, bytes.clone(), u64::MAX)?,
+            _ => Excerpt::default(),
+        };
+        file.set_len(self.old_length)?;
+        self.old_bytes.write(file, self.edit.destroyed(self.old_length))?;
+        Ok(written)
+    }
+
+    fn redo(&self, file: &File, written: &Excerpt, fate: &Fate) -> io::Result<()> {
+        let extend = |length: u64| file.set_len(length.max(file.metadata()?.len()));
+        match (fate, &self.edit) {
+            (Fate::Dropped, _) => Ok(()),
+            (Fate::Torn { pieces, length }, _) => {
+                pieces.iter().try_for_each(|piece| written.write(file, piece.clone()))?;
+                extend(*length)
+            }
+            (Fate::Kept, Edit::Write(bytes) | Edit::Zero(bytes)) => {
+                written.write(file, bytes.clone())?;
+                extend(bytes.end)
+            }
+            (Fate::Kept, Edit::SetLength(length)) => file.set_len(*length),
+            (Fate::Kept, Edit::Extend(length)) => extend(*length),
+        }
+    }
+}
+
+/// Makes a file what it would be if its last edits had met these fates.
+pub(super) fn rewrite(inode: &Inode, edits: &[(&Undo, &Fate)]) -> io::Result<()> {
+    let Some(first) = edits.iter().position(|(_, fate)| !matches!(fate, Fate::Kept)) else {
+        return Ok(());
+    };
+    let (file, edits) = (inode.open(true)?, &edits[first..]);
+    let undone = edits.iter().rev().map(|(undo, _)| undo.undo(&file));
+    let written = undone.collect::<io::Result<Vec<_>>>()?;
+    let mut redone = edits.iter().zip(written.iter().rev());
+    redone.try_for_each(|((undo, fate), written)| undo.redo(&file, written, fate))
+}

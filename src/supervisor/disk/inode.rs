@@ -1,0 +1,106 @@
+//! Handles of files and folders, which stay valid when these are renamed or removed.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File, Metadata, Permissions};
+use std::io;
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::{MetadataExt, OpenOptionsExt, PermissionsExt};
+use std::path::{Path, PathBuf};
+use std::rc::{Rc, Weak};
+
+use nix::libc;
+
+/// A device and an inode number. Their order differs between runs, so it must decide nothing.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Identity(pub u64, pub u64);
+
+impl Identity {
+    pub fn of(metadata: &Metadata) -> Self {
+        Self(metadata.dev(), metadata.ino())
+    }
+}
+
+/// A path that leads to a descriptor of the tracer thread, which has a table of its own.
+pub(crate) fn path_of(descriptor: &impl AsRawFd) -> PathBuf {
+    format!("/proc/thread-self/fd/{}", descriptor.as_raw_fd()).into()
+}
+
+/// While it exists, no other file gets its identity.
+pub(super) struct Inode {
+    /// It has `O_PATH`, so it neither holds a lock nor keeps the file from being executed.
+    handle: File,
+    pub identity: Identity,
+    pub is_folder: bool,
+}
+
+impl Inode {
+    pub fn at(path: &Path) -> io::Result<Self> {
+        Self::with_flags(path, 0)
+    }
+
+    /// A symbolic link is not followed.
+    pub fn of_entry(path: &Path) -> io::Result<Self> {
+        Self::with_flags(path, libc::O_NOFOLLOW)
+    }
+
+    fn with_flags(path: &Path, flags: i32) -> io::Result<Self> {
+        let handle = File::options().read(true).custom_flags(libc::O_PATH | flags).open(path)?;
+        let metadata = handle.metadata()?;
+        Ok(Self { handle, identity: Identity::of(&metadata), is_folder: metadata.is_dir() })
+    }
+
+    pub fn path(&self) -> PathBuf {
+        path_of(&self.handle)
+    }
+
+    pub fn metadata(&self) -> io::Result<Metadata> {
+        self.handle.metadata()
+    }
+
+    pub fn has_name(&self) -> bool {
+        self.metadata().is_ok_and(|metadata| metadata.nlink() > 0)
+    }
+
+    pub fn link_target(&self) -> io::Result<PathBuf> {
+        Ok(nix::fcntl::readlinkat(&self.handle, "")?.into())
+    }
+
+    /// Opens a regular file, whatever its permissions are.
+    pub fn open(&self, may_write: bool) -> io::Result<File> {
+        let open = || File::options().read(true).write(may_write).open(self.path());
+        match open() {
+            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
+                let permissions = self.metadata()?.permissions();
+                fs::set_permissions(self.path(), Permissions::from_mode(0o600))?;
+                let file = open();
+                fs::set_permissions(self.path(), permissions).and(file)
+            }
+            file => file,
+        }
+    }
+}
+
+/// The handles that are in use, one for each file.
+#[derive(Default)]
+pub(super) struct Inodes(BTreeMap<Identity, Weak<Inode>>);
+
+impl Inodes {
+    pub fn get(&self, identity: Identity) -> Option<Rc<Inode>> {
+        self.0.get(&identity)?.upgrade()
+    }
+
+    pub fn share(&mut self, inode: Inode) -> Rc<Inode> {
+        self.get(inode.identity).unwrap_or_else(|| {
+            let inode = Rc::new(inode);
+            self.0.insert(inode.identity, Rc::downgrade(&inode));
+            inode
+        })
+    }
+
+    pub fn are_more_than(&mut self, most: usize) -> bool {
+        if self.0.len() > most {
+            self.0.retain(|_, inode| inode.strong_count() > 0);
+        }
+        self.0.len() > most
+    }
+}

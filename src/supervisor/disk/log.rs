@@ -1,0 +1,200 @@
+//! The operations that are not durable, until a sync, a write-back or a power loss.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::io;
+use std::path::Path;
+use std::rc::Rc;
+
+use super::contents::{self, Edit, Undo};
+use super::fate::{self, Fate};
+use super::inode::{Identity, Inode, Inodes};
+use super::names::{self, Move, Place};
+use super::report::PowerLoss;
+
+/// Beyond any of these, the oldest operations are written back.
+const OPERATIONS_MAX: usize = 4096;
+pub(super) const BYTES_MAX: u64 = 64 << 20;
+const INODES_MAX: usize = 256;
+
+/// The number of an operation, in the order of all of them.
+pub(super) type Serial = u64;
+
+/// What a sync makes durable.
+#[derive(Clone, Copy)]
+pub(crate) enum Scope {
+    /// The contents of a file, or the names in a folder.
+    File(Identity),
+    /// The last operation, which is a write to this file, and the changes of its length.
+    LastWrite(Identity),
+    All,
+}
+
+struct Entry<T> {
+    serial: Serial,
+    /// A durable operation stays in the log while an earlier one could not be undone without it.
+    is_durable: bool,
+    operation: T,
+}
+
+struct EditedFile {
+    inode: Rc<Inode>,
+    edits: VecDeque<Entry<Undo>>,
+}
+
+#[derive(Default)]
+pub(super) struct Log {
+    pub is_journaled: bool,
+    pub inodes: Inodes,
+    next: Serial,
+    files: BTreeMap<Identity, EditedFile>,
+    moves: VecDeque<Entry<Move>>,
+    /// The number of edits in `files`, and their size.
+    edits: usize,
+    bytes: u64,
+}
+
+impl Log {
+    pub fn next_serial(&self) -> Serial {
+        self.next
+    }
+
+    fn entry<T>(&mut self, operation: T) -> Entry<T> {
+        self.next += 1;
+        Entry { serial: self.next - 1, is_durable: false, operation }
+    }
+
+    pub fn add_edit(&mut self, inode: Rc<Inode>, undo: Undo) {
+        self.edits += 1;
+        self.bytes += undo.size();
+        let (entry, identity) = (self.entry(undo), inode.identity);
+        let file = self.files.entry(identity).or_insert(EditedFile { inode, edits: [].into() });
+        file.edits.push_back(entry);
+        self.write_back();
+    }
+
+    pub fn add_move(&mut self, change: Move) {
+        // If an earlier one were lost, two folders could end up in each other.
+        if change.reparents_folder() {
+            self.sync_moves(self.next, Move::reparents_folder);
+        }
+        let entry = self.entry(change);
+        self.moves.push_back(entry);
+        self.write_back();
+    }
+
+    fn write_back(&mut self) {
+        while self.edits + self.moves.len() > OPERATIONS_MAX
+            || self.bytes > BYTES_MAX
+            || self.inodes.are_more_than(INODES_MAX)
+        {
+            let edits = self.files.iter().map(|(id, file)| (file.edits[0].serial, Some(*id)));
+            match edits.chain(self.moves.front().map(|entry| (entry.serial, None))).min() {
+                Some((serial, Some(file))) => self.sync_edits(file, serial + 1, |_| true),
+                Some((_, None)) => drop(self.moves.pop_front()),
+                None => break,
+            }
+        }
+    }
+
+    /// Makes those operations before `end` durable that are in the scope.
+    pub fn sync(&mut self, scope: Scope, end: Serial) {
+        let identity = match scope {
+            Scope::File(identity) => {
+                self.sync_edits(identity, end, |_| true);
+                identity
+            }
+            Scope::LastWrite(identity) => {
+                self.sync_edits(identity, end, |entry| {
+                    let edit = &entry.operation.edit;
+                    entry.serial + 1 == end || matches!(edit, Edit::SetLength(_) | Edit::Extend(_))
+                });
+                identity
+            }
+            Scope::All => {
+                for identity in Vec::from_iter(self.files.keys().copied()) {
+                    self.sync_edits(identity, end, |_| true);
+                }
+                return self.sync_moves(end, |_| true);
+            }
+        };
+        let is_journaled = self.is_journaled;
+        if self.inodes.get(identity).is_some_and(|inode| inode.is_folder || is_journaled) {
+            self.sync_moves(end, |change| {
+                change.places().any(|place| place.folder.identity == identity)
+                    || (is_journaled && change.file.identity == identity)
+            });
+        }
+    }
+
+    fn sync_edits(&mut self, file: Identity, end: Serial, covers: impl Fn(&Entry<Undo>) -> bool) {
+        let Some(EditedFile { edits, .. }) = self.files.get_mut(&file) else { return };
+        for entry in edits.iter_mut().take_while(|entry| entry.serial < end) {
+            entry.is_durable |= covers(entry);
+        }
+        while let Some(entry) = edits.pop_front_if(|entry| entry.is_durable) {
+            self.edits -= 1;
+            self.bytes -= entry.operation.size();
+        }
+        if edits.is_empty() {
+            self.files.remove(&file);
+        }
+    }
+
+    fn sync_moves(&mut self, end: Serial, covers: impl Fn(&Move) -> bool) {
+        let is_covered = |entry: &Entry<Move>| entry.serial < end && covers(&entry.operation);
+        let Some(last) = self.moves.iter().rposition(is_covered) else { return };
+        if self.is_journaled {
+            for Entry { serial, operation, .. } in Vec::from_iter(self.moves.drain(..=last)) {
+                // ext4 writes a file before it commits a rename by which that replaces another.
+                if operation.displaced.is_some() {
+                    self.sync_edits(operation.file.identity, serial, |_| true);
+                }
+            }
+            return;
+        }
+        self.moves.iter_mut().for_each(|entry| entry.is_durable |= is_covered(entry));
+        let (mut unsettled, mut stays) = (BTreeSet::new(), Vec::new());
+        for Entry { is_durable, operation, .. } in &self.moves {
+            let places = || operation.places().map(Place::key);
+            let is_needed = !is_durable || places().any(|place| unsettled.contains(&place));
+            unsettled.extend(places().filter(|_| is_needed));
+            stays.push(is_needed);
+        }
+        let mut stays = stays.into_iter();
+        self.moves.retain(|_| stays.next() == Some(true));
+    }
+
+    /// Rewrites the folder, in which all is durable afterwards.
+    pub fn lose_power(&mut self, folder: &Path, seed: u64) -> io::Result<PowerLoss> {
+        let empty = Log { is_journaled: self.is_journaled, ..Log::default() };
+        let Log { mut files, moves, is_journaled, .. } = std::mem::replace(self, empty);
+        let moved = moves.iter().flat_map(|entry| entry.operation.files());
+        let moved = BTreeSet::from_iter(moved.map(|file| file.identity));
+        // A temporary file is gone in any case.
+        files.retain(|identity, file| moved.contains(identity) || file.inode.has_name());
+
+        let edits = files.values().flat_map(|file| &file.edits).filter(|entry| !entry.is_durable);
+        let mut unsynced = BTreeMap::from_iter(edits.map(|it| (it.serial, it.operation.as_write())));
+        unsynced.extend(moves.iter().filter(|it| !it.is_durable).map(|it| (it.serial, None)));
+        let (serials, operations): (Vec<_>, Vec<_>) = unsynced.into_iter().unzip();
+        let fates = fate::draw(seed, is_journaled, &operations);
+        let fate = |serial| serials.binary_search(&serial).map_or(&Fate::Kept, |at| &fates[at]);
+
+        for EditedFile { inode, edits } in files.values() {
+            let edits = edits.iter().map(|entry| (&entry.operation, fate(entry.serial)));
+            contents::rewrite(inode, &Vec::from_iter(edits))?;
+        }
+        let moves = moves.iter().map(|it| (&it.operation, matches!(fate(it.serial), Fate::Kept)));
+        names::rewrite(folder, &Vec::from_iter(moves))?;
+
+        let mut loss = PowerLoss::default();
+        for fate in &fates {
+            match fate {
+                Fate::Kept => loss.kept += 1,
+                Fate::Dropped => loss.dropped += 1,
+                Fate::Torn { .. } => loss.torn += 1,
+            }
+        }
+        Ok(loss)
+    }
+}

@@ -1,0 +1,202 @@
+//! Operations on folders, and how a power loss undoes and repeats them.
+//!
+//! An operation belongs to a link, which keeps its number when it is renamed. The outcome is worked
+//! out in memory. Then the links that are in the wrong place move there through a staging folder.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+use nix::fcntl::{AT_FDCWD, AtFlags};
+use nix::sys::stat::{Mode, SFlag, mknod};
+
+use super::contents;
+use super::inode::{Identity, Inode};
+
+const STAGING_FOLDER: &str = ".seedbed-power-loss";
+
+/// A name in a folder.
+pub(super) struct Place {
+    pub folder: Rc<Inode>,
+    pub name: OsString,
+}
+
+pub(super) type PlaceKey<'a> = (Identity, &'a OsString);
+
+impl Place {
+    pub fn key(&self) -> PlaceKey<'_> {
+        (self.folder.identity, &self.name)
+    }
+
+    pub fn path(&self) -> PathBuf {
+        self.folder.path().join(&self.name)
+    }
+}
+
+/// A creation, which has no `from`, a removal, which has no `to`, or a rename.
+pub(super) struct Move {
+    pub file: Rc<Inode>,
+    pub from: Option<Place>,
+    pub to: Option<Place>,
+    /// The file that was at `to`.
+    pub displaced: Option<Rc<Inode>>,
+    /// Whether that file goes to `from`.
+    pub is_exchange: bool,
+}
+
+impl Move {
+    pub fn places(&self) -> impl Iterator<Item = &Place> {
+        self.from.iter().chain(&self.to)
+    }
+
+    pub fn files(&self) -> impl Iterator<Item = &Rc<Inode>> {
+        std::iter::once(&self.file).chain(&self.displaced)
+    }
+
+    /// Whether a folder gets another parent.
+    pub fn reparents_folder(&self) -> bool {
+        let Some((from, to)) = self.from.as_ref().zip(self.to.as_ref()) else { return false };
+        from.folder.identity != to.folder.identity && self.files().any(|file| file.is_folder)
+    }
+}
+
+type Link = usize;
+
+/// Where the links are.
+#[derive(Default)]
+struct Layout<'a> {
+    places: BTreeMap<Link, &'a Place>,
+    links: BTreeMap<PlaceKey<'a>, Link>,
+}
+
+impl<'a> Layout<'a> {
+    fn vacate(&mut self, place: &'a Place) {
+        if let Some(link) = self.links.remove(&place.key()) {
+            self.places.remove(&link);
+        }
+    }
+
+    fn put(&mut self, link: Link, place: &'a Place) {
+        if let Some(old) = self.places.get(&link) {
+            self.vacate(old);
+        }
+        self.vacate(place);
+        self.places.insert(link, place);
+        self.links.insert(place.key(), link);
+    }
+
+    fn has(&self, link: Link, place: &'a Place) -> bool {
+        self.links.get(&place.key()) == Some(&link)
+    }
+
+    fn apply(&mut self, change: &'a Move, link: Link, displaced: Option<Link>) {
+        match (&change.from, &change.to) {
+            (_, Some(to)) => self.put(link, to),
+            (Some(from), None) if self.has(link, from) => self.vacate(from),
+            _ => {}
+        }
+        if let Some((link, from)) = displaced.zip(change.from.as_ref())
+            && change.is_exchange
+        {
+            self.put(link, from);
+        }
+    }
+}
+
+/// The places that some moves touch, after all of them and after those that are kept.
+#[derive(Default)]
+struct Outcome<'a> {
+    /// The file of each link.
+    files: Vec<&'a Inode>,
+    touched: BTreeSet<PlaceKey<'a>>,
+    cached: Layout<'a>,
+    durable: Layout<'a>,
+}
+
+impl<'a> Outcome<'a> {
+    /// The link by which a file is in a place before a move, or a new one.
+    fn link(&mut self, file: &'a Inode, place: Option<&'a Place>) -> Link {
+        if let Some(&link) = place.and_then(|place| self.cached.links.get(&place.key()))
+            && self.files[link].identity == file.identity
+        {
+            return link;
+        }
+        let link = self.files.len();
+        self.files.push(file);
+        if let Some(place) = place {
+            self.cached.put(link, place);
+            if !self.touched.contains(&place.key()) {
+                self.durable.put(link, place);
+            }
+        }
+        link
+    }
+
+    fn add(&mut self, change: &'a Move, is_kept: bool) {
+        let link = self.link(&change.file, change.from.as_ref());
+        let displaced = change.displaced.as_ref().map(|file| self.link(file, change.to.as_ref()));
+        self.touched.extend(change.places().map(Place::key));
+        self.cached.apply(change, link, displaced);
+        if is_kept {
+            self.durable.apply(change, link, displaced);
+        }
+    }
+}
+
+/// Gives a file a further name. Linux can't do that if it has none, so then it makes a copy.
+fn revive(file: &Inode, path: &Path) -> io::Result<()> {
+    let metadata = file.metadata()?;
+    if metadata.is_dir() {
+        fs::create_dir(path)?;
+    } else if file.has_name() {
+        let follow = AtFlags::AT_SYMLINK_FOLLOW;
+        return Ok(nix::unistd::linkat(AT_FDCWD, &file.path(), AT_FDCWD, path, follow)?);
+    } else if metadata.is_symlink() {
+        return std::os::unix::fs::symlink(file.link_target()?, path);
+    } else if metadata.is_file() {
+        contents::copy(&file.open(false)?, &File::create_new(path)?)?;
+    } else {
+        mknod(path, SFlag::from_bits_truncate(metadata.mode()), Mode::empty(), metadata.rdev())?;
+    }
+    fs::set_permissions(path, metadata.permissions())
+}
+
+/// Moves an entry, unless it or the folder that it goes to does not exist.
+fn move_if_found(from: &Path, to: &Path) -> io::Result<()> {
+    match fs::rename(from, to) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        result => result,
+    }
+}
+
+/// Makes a folder what it would be if only some of the last moves in it had happened.
+pub(super) fn rewrite(folder: &Path, moves: &[(&Move, bool)]) -> io::Result<()> {
+    if moves.iter().all(|(_, is_kept)| *is_kept) {
+        return Ok(());
+    }
+    let mut outcome = Outcome::default();
+    moves.iter().for_each(|(change, is_kept)| outcome.add(change, *is_kept));
+    let Outcome { files, cached, durable, .. } = outcome;
+
+    let staging = folder.join(STAGING_FOLDER);
+    let staged = |link: &Link| staging.join(link.to_string());
+    fs::create_dir(&staging)?;
+    for (link, place) in cached.places.iter().filter(|(link, at)| !durable.has(**link, at)) {
+        move_if_found(&place.path(), &staged(link))?;
+    }
+    let mut revived = BTreeMap::new();
+    for link in durable.places.keys().filter(|link| !cached.places.contains_key(link)) {
+        let identity = files[*link].identity;
+        revive(revived.get(&identity).unwrap_or(files[*link]), &staged(link))?;
+        revived.insert(identity, Inode::of_entry(&staged(link))?);
+    }
+    for (link, place) in durable.places.iter().filter(|(link, at)| !cached.has(**link, at)) {
+        let folder = revived.get(&place.folder.identity).unwrap_or(&place.folder);
+        move_if_found(&staged(link), &folder.path().join(&place.name))?;
+    }
+    fs::remove_dir_all(staging)
+}

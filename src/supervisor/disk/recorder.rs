@@ -1,0 +1,290 @@
+//! Watches what a program does to files: each change is logged, or else named as uncovered.
+//!
+//! Paths are the tracer's. A method that takes `execute` calls it once, to make the change. That
+//! returns what the system call does, which is negative if it has failed.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+use std::{fs, io};
+
+use super::contents::{Edit, Undo};
+use super::inode::{Identity, Inode};
+use super::log::{BYTES_MAX, Log, Scope, Serial};
+use super::names::{Move, Place};
+use super::report::{PowerLoss, Uncovered};
+
+/// What is in these folders is on no disk.
+const VOLATILE: [&str; 3] = ["/dev", "/proc", "/sys"];
+
+/// Why a change is not logged.
+enum Unlogged {
+    /// It would not survive a power loss on a real machine either.
+    Volatile,
+    /// It is so large that it is written back at once.
+    TooLarge(Identity),
+    Uncovered(Uncovered),
+}
+
+impl From<io::Error> for Unlogged {
+    fn from(_: io::Error) -> Self {
+        Self::Uncovered(Uncovered::Unrecorded)
+    }
+}
+
+/// A sync that has begun.
+struct Sync {
+    scope: Scope,
+    end: Serial,
+    /// What its system call returns.
+    result: i64,
+}
+
+pub(crate) struct Recorder {
+    /// Its real path. Without one, only syncs may be begun and ended.
+    folder: Option<PathBuf>,
+    log: Log,
+    /// By the real id of the thread that waits.
+    syncs: BTreeMap<i32, Sync>,
+    uncovered: BTreeSet<Uncovered>,
+    /// Whether there has been a shared mapping of a file that `mprotect` could make writable.
+    pub may_unprotect: bool,
+}
+
+impl Recorder {
+    pub fn new(folder: Option<PathBuf>) -> Self {
+        let (log, syncs, uncovered) = Default::default();
+        Self { folder, log, syncs, uncovered, may_unprotect: false }
+    }
+
+    pub fn is_recording(&self) -> bool {
+        self.folder.is_some()
+    }
+
+    pub fn journal_names(&mut self) {
+        self.log.is_journaled = true;
+    }
+
+    pub fn uncovered(&self) -> Vec<Uncovered> {
+        self.uncovered.iter().cloned().collect()
+    }
+
+    pub fn lose_power(&mut self, seed: u64) -> io::Result<PowerLoss> {
+        self.syncs.clear();
+        let Some(folder) = &self.folder else { return Ok(PowerLoss::default()) };
+        self.log.lose_power(folder, seed)
+    }
+
+    pub fn begin_sync(&mut self, thread: i32, scope: Scope, result: i64) {
+        self.syncs.insert(thread, Sync { scope, end: self.log.next_serial(), result });
+    }
+
+    /// Returns the result of a thread's sync. If the thread has not waited, it is another one with
+    /// the same id, and the sync has never ended.
+    pub fn end_sync(&mut self, thread: i32, has_waited: bool) -> Option<i64> {
+        let Sync { scope, end, result } = self.syncs.remove(&thread).filter(|_| has_waited)?;
+        self.log.sync(scope, end);
+        Some(result)
+    }
+
+    /// Changes the contents of a regular file. A write may turn out shorter.
+    pub fn edit(
+        &mut self,
+        file: &Path,
+        edit: Edit,
+        execute: impl FnOnce() -> nix::Result<i64>,
+    ) -> nix::Result<i64> {
+        let prepared = self.prepare_edit(file, edit);
+        let result = execute()?;
+        match prepared {
+            _ if result < 0 => {}
+            Ok(Some((inode, mut undo))) => {
+                if let Edit::Write(bytes) = &mut undo.edit {
+                    bytes.end = bytes.start + result as u64;
+                }
+                if !matches!(&undo.edit, Edit::Write(bytes) if bytes.is_empty()) {
+                    self.log.add_edit(inode, undo);
+                }
+            }
+            Ok(None) => {}
+            Err(reason) => self.skip(reason),
+        }
+        Ok(result)
+    }
+
+    fn prepare_edit(
+        &mut self,
+        file: &Path,
+        edit: Edit,
+    ) -> Result<Option<(Rc<Inode>, Undo)>, Unlogged> {
+        let metadata = file.metadata()?;
+        if !edit.changes_file_of(metadata.len()) {
+            return Ok(None);
+        }
+        let inode = match self.log.inodes.get(Identity::of(&metadata)) {
+            Some(inode) => inode,
+            None => self.admit(Inode::at(file)?)?,
+        };
+        match Undo::prepare(&inode, metadata.len(), edit, BYTES_MAX) {
+            Err(error) if error.kind() == io::ErrorKind::FileTooLarge => {
+                Err(Unlogged::TooLarge(inode.identity))
+            }
+            undo => Ok(Some((inode, undo?))),
+        }
+    }
+
+    /// Logs that a file, a folder or a link has been created.
+    pub fn created(&mut self, path: &Path) {
+        let change = self.place(path).and_then(|to| {
+            let file = self.entry(&to)?;
+            Ok(Move { file, from: None, to: Some(to), displaced: None, is_exchange: false })
+        });
+        self.add_move(change);
+    }
+
+    pub fn remove(
+        &mut self,
+        path: &Path,
+        execute: impl FnOnce() -> nix::Result<i64>,
+    ) -> nix::Result<i64> {
+        let change = self.place(path).and_then(|from| {
+            let file = self.entry(&from)?;
+            Ok(Move { file, from: Some(from), to: None, displaced: None, is_exchange: false })
+        });
+        let result = execute()?;
+        if result >= 0 {
+            self.add_move(change);
+        }
+        Ok(result)
+    }
+
+    pub fn rename(
+        &mut self,
+        [from, to]: [&Path; 2],
+        is_exchange: bool,
+        execute: impl FnOnce() -> nix::Result<i64>,
+    ) -> nix::Result<i64> {
+        let (from, to) = (self.place(from), self.place(to));
+        let crosses_border = from.is_ok() != to.is_ok();
+        let change = from.and_then(|from| {
+            let to = to?;
+            let displaced = match self.entry(&to) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+                displaced => Some(displaced?),
+            };
+            let file = self.entry(&from)?;
+            Ok(Move { file, from: Some(from), to: Some(to), displaced, is_exchange })
+        });
+        let result = execute()?;
+        if result >= 0 {
+            if crosses_border {
+                self.write_back_all();
+            }
+            self.add_move(change);
+        }
+        Ok(result)
+    }
+
+    /// Notes that a regular file has a mapping that is shared and writable.
+    pub fn mapped(&mut self, file: &Path) {
+        let admitted = Inode::at(file).map_err(Unlogged::from).and_then(|inode| self.admit(inode));
+        match admitted.and_then(|inode| Ok(fs::read_link(inode.path())?)) {
+            Ok(real) => self.mapped_at(&real),
+            Err(reason) => self.skip(reason),
+        }
+    }
+
+    /// The same, by the path that `/proc` shows, which may have been removed.
+    pub fn mapped_at(&mut self, real: &Path) {
+        if self.contains(real) {
+            Uncovered::SharedMapping(self.shown(real)).add_to(&mut self.uncovered);
+        } else if real.is_file() {
+            self.skip(self.outside(real));
+        }
+    }
+
+    fn add_move(&mut self, change: Result<Move, Unlogged>) {
+        match change {
+            // A rename to another name of the same file does nothing.
+            Ok(Move { file, displaced: Some(other), .. }) if file.identity == other.identity => {}
+            Ok(change) => self.log.add_move(change),
+            Err(reason) => self.skip(reason),
+        }
+    }
+
+    fn place(&mut self, path: &Path) -> Result<Place, Unlogged> {
+        let (folder, name) = path.parent().zip(path.file_name()).ok_or(Unlogged::Volatile)?;
+        let folder = Inode::at(folder)?;
+        let real = fs::read_link(folder.path())?;
+        if !self.contains(&real) {
+            return Err(self.outside(&real.join(name)));
+        }
+        Ok(Place { folder: self.log.inodes.share(folder), name: name.into() })
+    }
+
+    fn entry(&mut self, place: &Place) -> io::Result<Rc<Inode>> {
+        Ok(self.log.inodes.share(Inode::of_entry(&place.path())?))
+    }
+
+    /// Accepts a file that is in the folder, or that has no name and may yet get one there.
+    fn admit(&mut self, inode: Inode) -> Result<Rc<Inode>, Unlogged> {
+        let real = fs::read_link(inode.path())?;
+        if !self.contains(&real) {
+            if inode.has_name() {
+                return Err(self.outside(&real));
+            }
+            let device = self.folder.as_ref().ok_or(Unlogged::Volatile)?.metadata()?.dev();
+            if inode.metadata()?.dev() != device {
+                return Err(Unlogged::Volatile);
+            }
+        }
+        Ok(self.log.inodes.share(inode))
+    }
+
+    fn contains(&self, real: &Path) -> bool {
+        self.folder.as_ref().is_some_and(|folder| real.starts_with(folder))
+    }
+
+    fn outside(&self, real: &Path) -> Unlogged {
+        match VOLATILE.iter().any(|folder| real.starts_with(folder)) {
+            true => Unlogged::Volatile,
+            false => Unlogged::Uncovered(Uncovered::OutsideFolder(self.shown(real))),
+        }
+    }
+
+    /// A path without what differs between runs: the place of the folder, and the inode number by
+    /// which `/proc` shows a file from `O_TMPFILE`.
+    fn shown(&self, real: &Path) -> PathBuf {
+        let within = |folder: &Path| real.strip_prefix(folder).ok();
+        let folder = self.folder.as_deref();
+        let parent = folder.and_then(Path::parent).filter(|parent| parent.parent().is_some());
+        let path = match (folder.and_then(within), parent.and_then(within)) {
+            (Some(inside), _) => inside.into(),
+            (_, Some(beside)) => Path::new("..").join(beside),
+            _ => real.into(),
+        };
+        // JSON has no place for other bytes than UTF-8.
+        let text = path.to_string_lossy();
+        let path = Path::new(&*text);
+        if text.ends_with(" (deleted)") { path.with_file_name("(unnamed)") } else { path.into() }
+    }
+
+    /// Deals with a change that is not in the log. No earlier one may be undone underneath it.
+    fn skip(&mut self, reason: Unlogged) {
+        match reason {
+            Unlogged::Volatile => {}
+            Unlogged::TooLarge(file) => self.log.sync(Scope::File(file), self.log.next_serial()),
+            Unlogged::Uncovered(way) => {
+                if way == Uncovered::Unrecorded {
+                    self.write_back_all();
+                }
+                way.add_to(&mut self.uncovered);
+            }
+        }
+    }
+
+    fn write_back_all(&mut self) {
+        self.log.sync(Scope::All, self.log.next_serial());
+    }
+}

@@ -1,0 +1,24 @@
+//! The disk where no program can be supervised, so that nothing is ever unsynced.
+
+use std::io;
+use std::path::PathBuf;
+
+use super::report::{PowerLoss, Uncovered};
+
+pub(crate) struct Recorder;
+
+impl Recorder {
+    pub fn new(_: Option<PathBuf>) -> Self {
+        Self
+    }
+
+    pub fn journal_names(&mut self) {}
+
+    pub fn lose_power(&mut self, _: u64) -> io::Result<PowerLoss> {
+        Ok(PowerLoss::default())
+    }
+
+    pub fn uncovered(&self) -> Vec<Uncovered> {
+        Vec::new()
+    }
+}

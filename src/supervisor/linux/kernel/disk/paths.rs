@@ -1,0 +1,150 @@
+//! The calls that create, truncate, rename or remove a file by its path.
+
+use std::ffi::OsStr;
+use std::fs;
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf};
+
+use nix::Result;
+use nix::errno::Errno;
+use nix::libc::*;
+
+use crate::disk::{Edit, Recorder, path_of};
+use crate::linux::kernel::descriptors::Descriptors;
+use crate::linux::kernel::thread::Call;
+
+pub(super) const CALLS: [i64; 19] = [
+    SYS_open,
+    SYS_openat,
+    SYS_openat2,
+    SYS_creat,
+    SYS_truncate,
+    SYS_mkdir,
+    SYS_mkdirat,
+    SYS_mknod,
+    SYS_mknodat,
+    SYS_link,
+    SYS_linkat,
+    SYS_symlink,
+    SYS_symlinkat,
+    SYS_unlink,
+    SYS_unlinkat,
+    SYS_rmdir,
+    SYS_rename,
+    SYS_renameat,
+    SYS_renameat2,
+];
+
+const WORKING_FOLDER: u64 = AT_FDCWD as u64;
+/// Linux follows no more symbolic links than this.
+const LINKS_MAX: usize = 40;
+
+/// A path as a call has it: the descriptor of the folder where it starts, and its address.
+type Named = (u64, u64);
+
+enum Request {
+    Open(Named, i32),
+    Truncate(Named, u64),
+    Create(Named),
+    Remove(Named),
+    Rename(Named, Named, u32),
+}
+
+fn request(call: &Call) -> Result<Option<Request>> {
+    let [a, b, c, d, e, _] = call.arguments();
+    let here = |address| (WORKING_FOLDER, address);
+    let changes = |flags: u64| flags as i32 & (O_CREAT | O_TRUNC) != 0;
+    Ok(Some(match call.number() {
+        SYS_open if changes(b) => Request::Open(here(a), b as i32),
+        SYS_openat if changes(c) => Request::Open((a, b), c as i32),
+        // It has rules of its own for resolving a path.
+        SYS_openat2 if changes(call.tracee.read_words::<1>(c)?[0]) => return Err(Errno::ENOSYS),
+        SYS_creat => Request::Open(here(a), O_CREAT | O_TRUNC),
+        SYS_truncate => Request::Truncate(here(a), b),
+        SYS_mkdir | SYS_mknod => Request::Create(here(a)),
+        SYS_mkdirat | SYS_mknodat => Request::Create((a, b)),
+        SYS_link | SYS_symlink => Request::Create(here(b)),
+        SYS_linkat => Request::Create((c, d)),
+        SYS_symlinkat => Request::Create((b, c)),
+        SYS_unlink | SYS_rmdir => Request::Remove(here(a)),
+        SYS_unlinkat => Request::Remove((a, b)),
+        SYS_rename => Request::Rename(here(a), here(b), 0),
+        SYS_renameat => Request::Rename((a, b), (c, d), 0),
+        SYS_renameat2 if e as u32 & RENAME_WHITEOUT != 0 => return Err(Errno::EINVAL),
+        SYS_renameat2 => Request::Rename((a, b), (c, d), e as u32),
+        _ => return Ok(None),
+    }))
+}
+
+/// Executes a call and returns its result, unless it can change no file.
+pub(super) fn execute(
+    call: &Call,
+    descriptors: &Descriptors,
+    recorder: &mut Recorder,
+) -> Result<Option<i64>> {
+    let Some(request) = request(call)? else { return Ok(None) };
+    let execute = || call.execute(call.number(), &call.arguments());
+    let result = match request {
+        Request::Open(named, flags) => {
+            let path = followed(call, path(call, named)?);
+            match path.metadata() {
+                _ if flags & O_PATH != 0 => return Ok(None),
+                Ok(file) if file.is_file() && flags & O_TRUNC != 0 => {
+                    recorder.edit(&path, Edit::SetLength(0), execute)?
+                }
+                Err(_) if flags & O_CREAT != 0 => {
+                    let result = execute()?;
+                    if let Ok(file) = descriptors.get(result as i32) {
+                        // The path may lead through a symbolic link that was dangling.
+                        recorder.created(&fs::read_link(path_of(&file.fd)).unwrap_or(path));
+                    }
+                    result
+                }
+                _ => return Ok(None),
+            }
+        }
+        Request::Truncate(named, length) => {
+            recorder.edit(&followed(call, path(call, named)?), Edit::SetLength(length), execute)?
+        }
+        Request::Create(named) => {
+            let (path, result) = (path(call, named)?, execute()?);
+            if result >= 0 {
+                recorder.created(&path);
+            }
+            result
+        }
+        Request::Remove(named) => recorder.remove(&path(call, named)?, execute)?,
+        Request::Rename(from, to, flags) => {
+            let (from, to) = (path(call, from)?, path(call, to)?);
+            recorder.rename([&from, &to], flags & RENAME_EXCHANGE != 0, execute)?
+        }
+    };
+    Ok(Some(result))
+}
+
+/// The tracer's path for one that a program has named.
+fn path(call: &Call, (folder, address): Named) -> Result<PathBuf> {
+    let bytes = call.tracee.read_path(address)?;
+    let path = Path::new(OsStr::from_bytes(&bytes));
+    let folder = match folder as i32 {
+        AT_FDCWD => format!("/proc/{}/cwd", call.tracee.0),
+        folder => format!("/proc/{}/fd/{folder}", call.tracee.0),
+    };
+    Ok(of_tracee(call, path).unwrap_or_else(|| Path::new(&folder).join(path)))
+}
+
+/// Translates a path by which each process means something of its own.
+fn of_tracee(call: &Call, path: &Path) -> Option<PathBuf> {
+    let own = [("/proc/self", "."), ("/proc/thread-self", "."), ("/dev/fd", "fd")];
+    own.into_iter().find_map(|(prefix, folder)| {
+        let rest = path.strip_prefix(prefix).ok()?;
+        Some(Path::new(&format!("/proc/{}/{folder}", call.tracee.0)).join(rest))
+    })
+}
+
+/// Translates a symbolic link that leads to such a path, as `/dev/stderr` does.
+fn followed(call: &Call, path: PathBuf) -> PathBuf {
+    let target = |link: &PathBuf| Some(link.parent()?.join(fs::read_link(link).ok()?));
+    let mut targets = std::iter::successors(target(&path), target).take(LINKS_MAX);
+    targets.find_map(|target| of_tracee(call, &target)).unwrap_or(path)
+}

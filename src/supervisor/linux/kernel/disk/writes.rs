@@ -1,0 +1,88 @@
+//! The calls that change the contents of an open file.
+
+use nix::Result;
+use nix::errno::Errno;
+use nix::fcntl::OFlag;
+use nix::libc::*;
+use nix::sys::stat::fstat;
+use nix::unistd::{Whence, lseek};
+
+use crate::disk::{Edit, Recorder, path_of};
+use crate::linux::kernel::descriptors::{Descriptors, File};
+use crate::linux::kernel::thread::Call;
+
+pub(super) const CALLS: [i64; 7] = [
+    SYS_write,
+    SYS_writev,
+    SYS_pwrite64,
+    SYS_pwritev,
+    SYS_copy_file_range,
+    SYS_ftruncate,
+    SYS_fallocate,
+];
+
+/// The descriptor of the file that a call changes.
+pub(super) fn target(call: &Call) -> i32 {
+    call.arguments()[if call.number() == SYS_copy_file_range { 2 } else { 0 }] as i32
+}
+
+/// Executes a call on a regular file, and returns its result.
+pub(super) fn execute(
+    call: &Call,
+    file: &File,
+    descriptors: &Descriptors,
+    recorder: &mut Recorder,
+) -> Result<i64> {
+    let edit = match (call.number(), call.arguments()) {
+        (SYS_ftruncate, [_, length, ..]) => Edit::SetLength(length),
+        (SYS_fallocate, [_, mode, offset, count, ..]) => {
+            allocation(file, mode as i32, offset, offset.saturating_add(count))?
+        }
+        _ => {
+            let offset = offset(call, file)?;
+            Edit::Write(offset..offset.saturating_add(count(call, descriptors)?))
+        }
+    };
+    recorder.edit(&path_of(&file.fd), edit, || call.execute(call.number(), &call.arguments()))
+}
+
+fn length(file: &File) -> Result<u64> {
+    Ok(fstat(&file.fd)?.st_size as u64)
+}
+
+fn allocation(file: &File, mode: i32, start: u64, end: u64) -> Result<Edit> {
+    let end = if mode & FALLOC_FL_KEEP_SIZE == 0 { end } else { end.min(length(file)?) };
+    match mode & !FALLOC_FL_KEEP_SIZE {
+        0 => Ok(Edit::Extend(end)),
+        FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE => Ok(Edit::Zero(start..end)),
+        _ => Err(Errno::EOPNOTSUPP),
+    }
+}
+
+/// Where a write begins. With `O_APPEND`, Linux ignores the offset of a `pwrite`.
+fn offset(call: &Call, file: &File) -> Result<u64> {
+    match (call.number(), call.arguments()[3]) {
+        _ if file.flags()?.contains(OFlag::O_APPEND) => length(file),
+        (SYS_pwrite64 | SYS_pwritev, offset) => Ok(offset),
+        (SYS_copy_file_range, address @ 1..) => Ok(call.tracee.read_words::<1>(address)?[0]),
+        // Some files of `/proc` have no offset.
+        _ => Ok(lseek(&file.fd, 0, Whence::SeekCur).unwrap_or(0) as u64),
+    }
+}
+
+/// The most bytes that a call may write.
+fn count(call: &Call, descriptors: &Descriptors) -> Result<u64> {
+    match (call.number(), call.arguments()) {
+        (SYS_writev | SYS_pwritev, [_, _, buffers, ..]) if buffers > 1024 => Err(Errno::EINVAL),
+        (SYS_writev | SYS_pwritev, [_, address, buffers, ..]) => {
+            (0..buffers).try_fold(0_u64, |total, index| {
+                let [_, length] = call.tracee.read_words(address.wrapping_add(16 * index))?;
+                Ok(total.saturating_add(length))
+            })
+        }
+        (SYS_copy_file_range, [source, _, _, _, count, _]) => {
+            Ok(count.min(length(&*descriptors.get(source as i32)?)?))
+        }
+        (_, [_, _, count, ..]) => Ok(count),
+    }
+}

@@ -1,0 +1,265 @@
+//! A program on a disk that runs scripts of file operations, such as `write f abc; fsync f`.
+//!
+//! It keeps no file open between scripts, so one process serves for many losses of power. In data,
+//! `a*3` stands for `aaa`.
+
+use std::ffi::CString;
+use std::fs::{self, File};
+use std::io::{self, IoSlice, Write};
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::{FileExt, FileTypeExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use nix::errno::Errno;
+use nix::libc::{self, MAP_PRIVATE, MAP_SHARED, PROT_READ, PROT_WRITE};
+use rustix::fs::{AtFlags, CWD, FallocateFlags, MemfdFlags, Mode, RenameFlags};
+use seedbed_supervisor::disk::Disk;
+use seedbed_supervisor::local::{Devices, LocalProcess, Tracer, with_tracer};
+use seedbed_supervisor::{Launch, Output, Rules};
+
+use crate::common::guest;
+
+pub struct Machine<'a> {
+    pub disk: Disk,
+    pub folder: PathBuf,
+    tracer: &'a Tracer,
+    launch: Launch,
+    process: LocalProcess,
+    now: u64,
+}
+
+pub fn with_machine(disk: fn(&Path) -> io::Result<Disk>, test: impl Fn(&mut Machine<'_>) + Sync) {
+    let mut launch = guest(interpret);
+    let parent = tempfile::tempdir().unwrap();
+    let folder = parent.path().join("node");
+    fs::create_dir(&folder).unwrap();
+    (launch.folder, launch.rules) = (folder.clone(), Rules::V2);
+    let work = |tracer: &Tracer| {
+        let disk = disk(&folder).unwrap();
+        let process = spawn(tracer, &launch, &disk);
+        test(&mut Machine { disk, folder, tracer, launch, process, now: 0 });
+    };
+    with_tracer(work).unwrap();
+}
+
+fn spawn(tracer: &Tracer, launch: &Launch, disk: &Disk) -> LocalProcess {
+    let mut devices = Devices::default();
+    _ = devices.disk.insert(disk.clone());
+    tracer.spawn_with(launch, devices).unwrap()
+}
+
+impl Machine<'_> {
+    /// Runs a script until it first waits.
+    pub fn begin(&mut self, script: &str) -> Output {
+        self.process.queue(script);
+        self.process.step(self.now)
+    }
+
+    /// Returns how long the script has waited.
+    pub fn run(&mut self, script: &str) -> u64 {
+        self.now += 1_000_000_000;
+        let (began, mut output) = (self.now, self.begin(script));
+        while !output.stdout.iter().any(|line| line == "done") {
+            self.now = output.wake.unwrap_or_else(|| panic!("{script}: {output:?}"));
+            output = self.process.step(self.now);
+        }
+        self.now - began
+    }
+
+    pub fn restart(&mut self) {
+        self.process = spawn(self.tracer, &self.launch, &self.disk);
+    }
+
+    /// Replaces all that is in the folder. The name of a folder ends with a slash.
+    pub fn reset(&self, entries: &[(&str, &[u8])]) {
+        for entry in fs::read_dir(&self.folder).unwrap() {
+            let path = entry.unwrap().path();
+            fs::remove_file(&path).or_else(|_| fs::remove_dir_all(&path)).unwrap();
+        }
+        for (name, bytes) in entries {
+            let path = self.folder.join(name);
+            if name.ends_with('/') { fs::create_dir(path) } else { fs::write(path, bytes) }.unwrap()
+        }
+    }
+
+    /// All that is in the folder, as in `folder/ folder/file=abc0*2 link->target pipe|`.
+    pub fn listing(&self) -> String {
+        list(&self.folder, "").join(" ")
+    }
+}
+
+fn list(folder: &Path, prefix: &str) -> Vec<String> {
+    let mut entries = Vec::from_iter(fs::read_dir(folder).unwrap().map(Result::unwrap));
+    entries.sort_by_key(fs::DirEntry::file_name);
+    let lines = entries.iter().flat_map(|entry| {
+        let (name, path) = (format!("{prefix}{}", entry.file_name().display()), entry.path());
+        match entry.file_type().unwrap() {
+            kind if kind.is_dir() => {
+                [vec![format!("{name}/")], list(&path, &(name + "/"))].concat()
+            }
+            kind if kind.is_fifo() => vec![name + "|"],
+            kind if kind.is_file() => vec![name + "=" + &shown(&fs::read(path).unwrap())],
+            _ => vec![format!("{name}->{}", fs::read_link(path).unwrap().display())],
+        }
+    });
+    lines.collect()
+}
+
+fn shown(bytes: &[u8]) -> String {
+    let runs = bytes.chunk_by(|one, other| one == other).map(|run| match run {
+        [0, ..] => format!("0*{}", run.len()),
+        [byte] => char::from(*byte).into(),
+        _ => format!("{}*{}", char::from(run[0]), run.len()),
+    });
+    runs.collect()
+}
+
+fn interpret() {
+    for script in io::stdin().lines() {
+        for command in script.unwrap().split("; ") {
+            let words = Vec::from_iter(command.split(' '));
+            change_file(&words).unwrap_or_else(|error| panic!("{command}: {error}"));
+        }
+        println!("\ndone");
+    }
+}
+
+fn data(word: &str) -> Vec<u8> {
+    word.split_once('*').map_or(word.into(), |(text, n)| text.repeat(number(n) as usize).into())
+}
+
+fn number(word: &str) -> u64 {
+    word.parse().unwrap()
+}
+
+fn open(path: &str, flags: i32) -> io::Result<File> {
+    File::options().read(true).write(true).custom_flags(flags).open(path)
+}
+
+#[expect(unsafe_code, reason = "no wrapper makes exactly these calls")]
+fn syscall(number: i64, arguments: &[i64]) -> io::Result<i64> {
+    let [a, b, c, d, e, f] = std::array::from_fn(|at| arguments.get(at).copied().unwrap_or(0));
+    // SAFETY: the callers' pointers are valid, and they change only mappings that they have made.
+    Ok(Errno::result(unsafe { libc::syscall(number, a, b, c, d, e, f) })?)
+}
+
+fn map(file: &File, access: i32, flags: i32) -> io::Result<i64> {
+    syscall(libc::SYS_mmap, &[0, 1, access.into(), flags.into(), file.as_raw_fd().into()])
+}
+
+fn change_file(words: &[&str]) -> io::Result<()> {
+    let slices = |one, other| [one, other].map(str::as_bytes).map(IoSlice::new);
+    match *words {
+        ["write", path, bytes] => open(path, 0)?.write_all(&data(bytes))?,
+        ["append", path, bytes] => open(path, libc::O_APPEND)?.write_all(&data(bytes))?,
+        ["write-sync", path, bytes] => open(path, libc::O_SYNC)?.write_all(&data(bytes))?,
+        ["write-dsync", path, bytes] => open(path, libc::O_DSYNC)?.write_all(&data(bytes))?,
+        ["writev", path, one, other] => _ = open(path, 0)?.write_vectored(&slices(one, other))?,
+        ["pwrite", path, at, bytes] => open(path, 0)?.write_all_at(&data(bytes), number(at))?,
+        ["pwrite-append", path, at, bytes] => {
+            open(path, libc::O_APPEND)?.write_all_at(&data(bytes), number(at))?;
+        }
+        ["pwritev", path, at, one, other] => {
+            nix::sys::uio::pwritev(open(path, 0)?, &slices(one, other), number(at) as i64)?;
+        }
+        ["copy", from, to, at] => {
+            let (from, to) = (open(from, 0)?, open(to, 0)?);
+            rustix::fs::copy_file_range(from, None, to, Some(&mut number(at)), 3)?;
+        }
+        ["log", path, lines] => {
+            let mut file = open(path, libc::O_APPEND)?;
+            (0..number(lines)).try_for_each(|_| file.write_all(b"line"))?;
+        }
+        ["truncate", path, length] => nix::unistd::truncate(path, number(length) as i64)?,
+        ["ftruncate", path, length] => open(path, 0)?.set_len(number(length))?,
+        ["fallocate", path, mode, at, length] => {
+            let mode = FallocateFlags::from_bits_retain(number(mode) as u32);
+            rustix::fs::fallocate(open(path, 0)?, mode, number(at), number(length))?;
+        }
+        ["map", path] => _ = map(&open(path, 0)?, PROT_WRITE, MAP_SHARED)?,
+        ["map-private", path] => _ = map(&open(path, 0)?, PROT_WRITE, MAP_PRIVATE)?,
+        ["mprotect", path] => {
+            let address = map(&open(path, 0)?, PROT_READ, MAP_SHARED)?;
+            syscall(libc::SYS_mprotect, &[address, 1, PROT_WRITE.into()])?;
+        }
+        ["memfd"] => {
+            let mut file = File::from(rustix::fs::memfd_create("m", MemfdFlags::empty())?);
+            file.write_all(b"a")?;
+            map(&file, PROT_WRITE, MAP_SHARED)?;
+        }
+        ["refused", path] => assert_refusals(path)?,
+        _ => change_folder(words)?,
+    }
+    Ok(())
+}
+
+fn assert_refusals(path: &str) -> io::Result<()> {
+    let (file, path, how) = (open(path, 0)?, CString::new(path)?, [libc::O_TRUNC.into(), 0_i64, 0]);
+    let (fd, here) = (file.as_raw_fd().into(), libc::AT_FDCWD.into());
+    let collapse = libc::FALLOC_FL_COLLAPSE_RANGE.into();
+    for (number, arguments, error) in [
+        (libc::SYS_ioctl, [fd, libc::FICLONE as i64, fd, 0], libc::EOPNOTSUPP),
+        (libc::SYS_fallocate, [fd, collapse, 0, 4096], libc::EOPNOTSUPP),
+        (libc::SYS_openat2, [here, path.as_ptr() as i64, how.as_ptr() as i64, 24], libc::ENOSYS),
+        (libc::SYS_pwrite64, [fd, 1, 1, 0], libc::EFAULT),
+    ] {
+        assert_eq!(syscall(number, &arguments).unwrap_err().raw_os_error(), Some(error));
+    }
+    Ok(())
+}
+
+fn change_folder(words: &[&str]) -> io::Result<()> {
+    match *words {
+        ["cd", path] => std::env::set_current_dir(path)?,
+        ["create", path] => _ = File::create(path)?,
+        ["creat", path] => {
+            let path = CString::new(path)?;
+            let fd = syscall(libc::SYS_creat, &[path.as_ptr() as i64, 0o644])?;
+            syscall(libc::SYS_close, &[fd])?;
+        }
+        ["tmpfile", bytes, path] => {
+            let mut file = open(".", libc::O_TMPFILE)?;
+            file.write_all(&data(bytes))?;
+            let own = format!("/proc/self/fd/{}", file.as_raw_fd());
+            rustix::fs::linkat(CWD, own, CWD, path, AtFlags::SYMLINK_FOLLOW)?;
+        }
+        ["mkdir", path] => fs::create_dir(path)?,
+        ["mkfifo", path] => rustix::fs::mkfifoat(CWD, path, Mode::RUSR)?,
+        ["link", from, to] => fs::hard_link(from, to)?,
+        ["symlink", target, path] => std::os::unix::fs::symlink(target, path)?,
+        ["unlink", path] => fs::remove_file(path)?,
+        ["rmdir", path] => rustix::fs::unlinkat(File::open(".")?, path, AtFlags::REMOVEDIR)?,
+        ["rename", from, to] => fs::rename(from, to)?,
+        ["exchange", from, to] => {
+            rustix::fs::renameat_with(CWD, from, CWD, to, RenameFlags::EXCHANGE)?;
+        }
+        _ => sync(words)?,
+    }
+    Ok(())
+}
+
+fn sync(words: &[&str]) -> io::Result<()> {
+    match *words {
+        ["fsync", path] => File::open(path)?.sync_all()?,
+        ["fdatasync", path] => File::open(path)?.sync_data()?,
+        ["sync"] => rustix::fs::sync(),
+        ["syncfs", path] => rustix::fs::syncfs(File::open(path)?)?,
+        ["sync_file_range", path] => {
+            let file = File::open(path)?;
+            syscall(libc::SYS_sync_file_range, &[file.as_raw_fd().into(), 0, 0, 7])?;
+        }
+        ["msync", path] => {
+            let address = map(&open(path, 0)?, PROT_READ, MAP_SHARED)?;
+            syscall(libc::SYS_msync, &[address, 1, libc::MS_SYNC.into()])?;
+        }
+        ["write-during-fsync", path, bytes] => std::thread::scope(|scope| {
+            let syncer = scope.spawn(|| sync(&["fsync", path]));
+            std::thread::sleep(Duration::from_micros(300));
+            assert!(!syncer.is_finished());
+            change_file(&["write", path, bytes]).and(syncer.join().unwrap())
+        })?,
+        _ => panic!("no such command: {words:?}"),
+    }
+    Ok(())
+}

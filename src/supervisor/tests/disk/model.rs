@@ -1,0 +1,151 @@
+//! A second opinion: rules 123 and 124 of `docs/semantics.md`, by brute force.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+
+use rand_chacha::ChaCha8Rng;
+use rand_chacha::rand_core::{Rng, SeedableRng};
+use seedbed_supervisor::disk::{Disk, PowerLoss};
+
+use super::interpreter::{Machine, with_machine};
+
+/// A record has two sectors, so that it can be torn.
+const RECORD: usize = 1024;
+const NAMES: [char; 3] = ['a', 'b', 'c'];
+
+/// `None` is corrupt.
+type Records = Vec<Option<u8>>;
+type Folder = BTreeMap<char, Records>;
+
+#[derive(Clone, Copy)]
+enum Operation {
+    Write(usize, Option<u8>),
+    Truncate(usize),
+    /// A creation or a rename.
+    Name(char),
+    Remove(char),
+}
+
+/// Files have numbers.
+#[derive(Clone)]
+struct State {
+    names: BTreeMap<char, usize>,
+    files: BTreeMap<usize, Records>,
+}
+
+impl State {
+    fn first() -> State {
+        let files = [(0, vec![Some(b'x')]), (1, vec![Some(b'y'); 2])];
+        State { names: [('a', 0), ('b', 1)].into(), files: files.into() }
+    }
+
+    fn after(mut self, file: usize, operation: Operation) -> State {
+        let records = self.files.entry(file).or_default();
+        match operation {
+            Operation::Write(index, record) => {
+                records.resize(records.len().max(index + 1), None);
+                records[index] = record;
+            }
+            Operation::Truncate(length) => records.resize(length, None),
+            Operation::Name(name) => {
+                self.names.retain(|_, other| *other != file);
+                self.names.insert(name, file);
+            }
+            Operation::Remove(name) => self.names.retain(|at, other| (*at, *other) != (name, file)),
+        }
+        self
+    }
+
+    fn folder(&self) -> Folder {
+        self.names.iter().map(|(name, file)| (*name, self.files[file].clone())).collect()
+    }
+}
+
+/// A random script, and all that a power loss may leave of it.
+fn script(random: &mut ChaCha8Rng) -> (String, BTreeSet<Folder>) {
+    let mut below = |bound: usize| random.next_u32() as usize % bound;
+    let (mut cache, mut commands) = (State::first(), Vec::new());
+    let mut log: Vec<(usize, Operation, bool)> = Vec::new();
+    for step in 0..3 + below(4) {
+        let (name, other, index) = (NAMES[below(3)], NAMES[below(3)], below(3));
+        let (known, letter) = (cache.names.get(&name).copied(), b'A' + step as u8);
+        let (file, offset) = (known.unwrap_or(2 + step), index * RECORD);
+        let (command, operation) = match below(8) {
+            _ if known.is_none() => (format!("create {name}"), Some(Operation::Name(name))),
+            0 | 1 => {
+                let command = format!("pwrite {name} {offset} {}*{RECORD}", letter as char);
+                (command, Some(Operation::Write(index, Some(letter))))
+            }
+            2 => {
+                let changes = cache.files[&file].len() != index;
+                (format!("truncate {name} {offset}"), changes.then_some(Operation::Truncate(index)))
+            }
+            3 | 4 => (
+                format!("rename {name} {other}"),
+                (name != other).then_some(Operation::Name(other)),
+            ),
+            5 => (format!("unlink {name}"), Some(Operation::Remove(name))),
+            kind => {
+                for (of, operation, is_durable) in &mut log {
+                    let is_name = matches!(operation, Operation::Name(_) | Operation::Remove(_));
+                    *is_durable |= if kind == 6 { is_name } else { !is_name && *of == file };
+                }
+                (format!("fsync {}", if kind == 6 { '.' } else { name }), None)
+            }
+        };
+        commands.push(command);
+        if let Some(operation) = operation {
+            cache = cache.after(file, operation);
+            log.push((file, operation, false));
+        }
+    }
+    let mut states = vec![State::first()];
+    for (file, operation, is_durable) in log {
+        let mut next = Vec::new();
+        for state in states {
+            next.push(state.clone().after(file, operation));
+            if let (Operation::Write(index, _), false) = (operation, is_durable) {
+                next.push(state.clone().after(file, Operation::Write(index, None)));
+            }
+            next.extend((!is_durable).then_some(state));
+        }
+        states = next;
+    }
+    (commands.join("; "), states.iter().map(State::folder).collect())
+}
+
+fn outcome(machine: &mut Machine<'_>, script: &str, seed: u64) -> (Folder, PowerLoss) {
+    machine.reset(&[("a", &[b'x'; RECORD]), ("b", &[b'y'; 2 * RECORD])]);
+    machine.run(script);
+    let loss = machine.disk.lose_power(seed).unwrap();
+    let record = |bytes: &[u8]| Some(bytes[0]).filter(|&it| it != 0 && bytes == [it; RECORD]);
+    let files = fs::read_dir(&machine.folder).unwrap().map(Result::unwrap).map(|entry| {
+        let records = fs::read(entry.path()).unwrap().chunks(RECORD).map(record).collect();
+        (entry.file_name().to_str().unwrap().parse().unwrap(), records)
+    });
+    (files.collect(), loss)
+}
+
+#[test]
+fn power_losses_leave_the_folders_that_the_file_model_allows() {
+    with_machine(Disk::new, |machine| {
+        let (mut random, mut losses) = (ChaCha8Rng::seed_from_u64(0), Vec::new());
+        for _ in 0..60 {
+            let (script, allowed) = script(&mut random);
+            let (mut found, is_small) = (BTreeSet::new(), allowed.len() <= 6);
+            for seed in 0..1000 {
+                let (folder, loss) = outcome(machine, &script, random.next_u64());
+                assert!(allowed.contains(&folder), "{script}: {folder:?}");
+                found.insert(folder);
+                losses.push(loss);
+                if seed >= 8 && (found == allowed || !is_small) {
+                    break;
+                }
+            }
+            assert!(found == allowed || !is_small, "{script}: {found:?} of {allowed:?}");
+            let first = (outcome(machine, &script, 1), machine.listing());
+            assert_eq!(first, (outcome(machine, &script, 1), machine.listing()), "{script}");
+        }
+        assert!(losses.iter().any(|loss| loss.kept > 0 && loss.dropped > 0 && loss.torn > 0));
+    });
+}
