@@ -174,7 +174,8 @@ impl Log {
         files.retain(|identity, file| moved.contains(identity) || file.inode.has_name());
 
         let edits = files.values().flat_map(|file| &file.edits).filter(|entry| !entry.is_durable);
-        let mut unsynced = BTreeMap::from_iter(edits.map(|it| (it.serial, it.operation.as_write())));
+        let mut unsynced =
+            BTreeMap::from_iter(edits.map(|it| (it.serial, it.operation.as_write())));
         unsynced.extend(moves.iter().filter(|it| !it.is_durable).map(|it| (it.serial, None)));
         let (serials, operations): (Vec<_>, Vec<_>) = unsynced.into_iter().unzip();
         let fates = fate::draw(seed, is_journaled, &operations);

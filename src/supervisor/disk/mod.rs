@@ -9,28 +9,21 @@
 //!
 //! This is the interface for `seedbed-programs`, and it is not stable.
 
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod contents;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod fate;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod inode;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod log;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod names;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod recorder;
 mod report;
-
-cfg_select! {
-    all(target_os = "linux", target_arch = "x86_64") => {
-        mod contents;
-        mod fate;
-        mod inode;
-        mod log;
-        mod names;
-        mod recorder;
-
-        pub(crate) use contents::Edit;
-        pub(crate) use inode::{Identity, path_of};
-        pub(crate) use log::Scope;
-        pub(crate) use recorder::Recorder;
-    }
-    _ => {
-        mod unsupported;
-
-        use unsupported::Recorder;
-    }
-}
+#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+mod unsupported;
 
 use std::cell::{RefCell, RefMut};
 use std::io;
@@ -38,6 +31,10 @@ use std::path::Path;
 use std::rc::Rc;
 
 pub use report::{PowerLoss, Uncovered};
+#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+use unsupported::Recorder;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+pub(crate) use {contents::Edit, inode::Identity, inode::path_of, log::Scope, recorder::Recorder};
 
 /// The folder of a node, with what has not been synced. Its clones are the same disk.
 ///
