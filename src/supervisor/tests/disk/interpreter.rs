@@ -45,7 +45,7 @@ pub fn with_machine(disk: fn(&Path) -> io::Result<Disk>, test: impl Fn(&mut Mach
 
 fn spawn(tracer: &Tracer, launch: &Launch, disk: &Disk) -> LocalProcess {
     let mut devices = Devices::default();
-    _ = devices.disk.insert(disk.clone());
+    devices.disk.replace(disk.clone());
     tracer.spawn_with(launch, devices).unwrap()
 }
 

@@ -1,9 +1,9 @@
 //! The calls that create, truncate, rename or remove a file by its path.
 
 use std::ffi::OsStr;
-use std::fs;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use nix::Result;
 use nix::errno::Errno;
@@ -90,6 +90,10 @@ pub(super) fn execute(
             match path.metadata() {
                 _ if flags & O_PATH != 0 => return Ok(None),
                 Ok(file) if file.is_file() && flags & O_TRUNC != 0 => {
+                    recorder.edit(&path, Edit::SetLength(0), execute)?
+                }
+                // If the program can open what the tracer can't see, that is named as unrecorded.
+                Err(error) if error.kind() != io::ErrorKind::NotFound => {
                     recorder.edit(&path, Edit::SetLength(0), execute)?
                 }
                 Err(_) if flags & O_CREAT != 0 => {
