@@ -24,7 +24,7 @@ use crate::plan::{Plan, PlannedCall};
 use crate::program::Program;
 use crate::run::{Event, MessageId, Run, Step, Violation};
 use crate::services::Services;
-use crate::settings::Settings;
+use crate::settings::{Nemesis, Settings};
 use crate::time::{MILLISECOND, SECOND, Time};
 use crate::workload::consumer::Offsets;
 
@@ -169,8 +169,8 @@ impl Test<'_> {
     /// Executes a plan. No process is left when this returns.
     pub fn execute(&self, plan: &Plan) -> Result<Execution, String> {
         self.with_cluster(plan, |mut cluster| {
-            cluster.start();
-            let stop = cluster.run_while(&|_| true).err();
+            let stop = cluster.start().and_then(|()| cluster.run_while(&|_| true)).err();
+            cluster.run.uncovered = cluster.host.uncovered();
             let Cluster { run, made, work, .. } = cluster;
             Execution { run, stop, made, work }
         })
@@ -194,11 +194,15 @@ impl Test<'_> {
         plan: &'a Plan,
         tracer: Option<&'a Tracer>,
     ) -> Result<Cluster<'a>, String> {
-        let host = Host::new(self.program, tracer, plan.nodes);
+        let mut host = Host::new(self.program, tracer, plan.nodes)
+            .map_err(|error| format!("the nodes' folders can't be created: {error}"))?;
+        if self.settings.nemesis.contains(&Nemesis::PowerLoss) {
+            host.prepare_disks();
+        }
         Ok(Cluster {
             settings: self.settings,
             plan,
-            host: host.map_err(|error| format!("the nodes' folders can't be created: {error}"))?,
+            host,
             network: Network::new(self.settings, plan),
             services: Services::new(plan.seed, self.settings.rules),
             nodes: (0..plan.nodes).map(|_| Node::default()).collect(),
@@ -222,13 +226,14 @@ impl Test<'_> {
 }
 
 impl Cluster<'_> {
-    fn start(&mut self) {
+    fn start(&mut self) -> Progress {
         for skew in self.plan.faults.iter().filter(|planned| planned.end.is_none()) {
-            self.begin_fault(skew.fault);
+            self.begin_fault(skew.fault)?;
         }
         for node in 0..self.plan.nodes {
             self.schedule(self.plan.boot_time(node), Pending::Boot { node });
         }
+        Ok(())
     }
 
     /// Handles events until the run ends, or a condition no longer holds.
@@ -271,7 +276,7 @@ impl Cluster<'_> {
             Pending::Preemption { index } => self.order_preemption(index),
             Pending::Continue { client } => self.make_next_call(client)?,
             Pending::Timeout { call } => self.time_out(call),
-            Pending::FaultBegins(fault) => self.begin_fault(fault),
+            Pending::FaultBegins(fault) => self.begin_fault(fault)?,
             Pending::FaultEnds(fault) => self.end_fault(fault)?,
             Pending::EndOfLoad => self.phase = Phase::Drain,
             Pending::FinalPhase => self.begin_final_phase(),
@@ -340,8 +345,8 @@ impl Cluster<'_> {
             *self.steps_taken.entry(at).or_default() += 1;
         }
         self.recorded_bytes += size_of::<Step>();
-        let (sent, stderr, switches) = Default::default();
-        self.run.steps.push(Step { time: self.now, at, event, sent, stderr, switches });
+        let (sent, stderr, switches, power_loss) = Default::default();
+        self.run.steps.push(Step { time: self.now, at, event, sent, stderr, switches, power_loss });
     }
 
     fn current_step(&self) -> usize {

@@ -161,7 +161,11 @@ fn messages(run: &Run, lanes: &Lanes) -> Vec<Message> {
 fn add_faults(drawn: &mut ExternalRun, Trace { run, plan, .. }: &Trace) {
     for (from, step) in (1..).zip(&run.steps) {
         let Event::FaultBegins(fault) = step.event else { continue };
-        let length = run.steps[from..].iter().position(|end| end.event == Event::FaultEnds(fault));
+        let ends = |step: &Step| match step.event {
+            Event::FaultEnds(ended) => ended == fault || ended.stops_same_node(fault),
+            _ => false,
+        };
+        let length = run.steps[from..].iter().position(ends);
         let to = length.map_or(run.steps.len(), |length| from + length + 1);
         let mut add_span = |node, status| drawn.diagram.spans.push(Span { node, from, to, status });
         match fault {

@@ -1,11 +1,13 @@
 //! The processes of a run, under the supervisor or in real time.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
 use seedbed::world::digest_of;
-use seedbed_supervisor::local::{Coverage, LocalProcess, Tracer};
+use seedbed_supervisor::disk::{Disk, PowerLoss, Uncovered};
+use seedbed_supervisor::local::{Coverage, Devices, LocalProcess, Tracer};
 use seedbed_supervisor::{Output, Preemption, RealProcess, Rules, Site};
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
@@ -38,6 +40,7 @@ struct Slot {
     running: Option<Running>,
     /// How often the node has crashed.
     incarnation: u64,
+    disk: Option<Disk>,
 }
 
 /// What a process has written in real time.
@@ -57,6 +60,7 @@ pub struct Host<'a> {
     /// There is none in real time.
     tracer: Option<&'a Tracer>,
     coverage: Option<Coverage>,
+    has_disks: bool,
     began: Instant,
 }
 
@@ -77,6 +81,7 @@ impl<'a> Host<'a> {
             program,
             tracer,
             coverage: None,
+            has_disks: false,
             began: Instant::now(),
         })
     }
@@ -85,10 +90,21 @@ impl<'a> Host<'a> {
         self.tracer.is_some()
     }
 
+    /// Makes losses of power possible, and lets syncs take time. No node may have been started.
+    pub fn prepare_disks(&mut self) {
+        self.has_disks = true;
+    }
+
     pub fn start(&mut self, node: usize, plan: &Plan) -> io::Result<()> {
         let incarnation = self.slots[node].incarnation;
         let folder = self.folders.path().join(format!("n{node}"));
         std::fs::create_dir_all(&folder)?;
+        let disk = &mut self.slots[node].disk;
+        if self.has_disks && disk.is_none() {
+            *disk = Some(Disk::new(&folder)?);
+        }
+        let mut devices = Devices::default();
+        devices.disk.clone_from(disk);
         let cache = folder.with_extension("cache");
         let seed = digest_of(&(plan.seed, node as u64, incarnation));
         let mut launch = self.program.launch(folder, seed);
@@ -97,7 +113,7 @@ impl<'a> Host<'a> {
             launch.environment.extend(runtimes::isolate(&cache)?);
         }
         self.slots[node].running = Some(match self.tracer {
-            Some(tracer) => Running::Supervised(Box::new(tracer.spawn(&launch)?)),
+            Some(tracer) => Running::Supervised(Box::new(tracer.spawn_with(&launch, devices)?)),
             None => {
                 let writer = self.writer.clone();
                 // Nobody listens once the run has ended.
@@ -111,6 +127,22 @@ impl<'a> Host<'a> {
     pub fn kill(&mut self, node: usize) {
         self.slots[node].running = None;
         self.slots[node].incarnation += 1;
+    }
+
+    /// Takes from a node that is down some of what it has not synced.
+    pub fn lose_power(&mut self, node: usize, plan: &Plan) -> io::Result<PowerLoss> {
+        let Slot { disk: Some(disk), incarnation, .. } = &self.slots[node] else {
+            return Ok(PowerLoss::default());
+        };
+        disk.lose_power(digest_of(&(plan.seed, "power", node as u64, incarnation)))
+    }
+
+    /// The ways in which the nodes have written that a power loss can't undo.
+    pub fn uncovered(&self) -> BTreeSet<Uncovered> {
+        let mut all = BTreeSet::new();
+        let disks = self.slots.iter().flat_map(|slot| &slot.disk);
+        disks.flat_map(Disk::uncovered).for_each(|way| way.add_to(&mut all));
+        all
     }
 
     /// Gives a node a line of input, which under the supervisor waits for the node's next step.

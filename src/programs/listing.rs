@@ -103,7 +103,10 @@ pub fn sentence(run: &Run, step: &Step) -> String {
         Event::Timer => format!("{at}'s timer fires"),
         Event::Running => format!("{at} runs"),
         Event::Output => format!("{at} writes"),
-        Event::FaultBegins(which) => fault(which, true, &run.names),
+        Event::FaultBegins(which) => {
+            let loss = step.power_loss.as_ref().map(|loss| format!(": {loss}"));
+            fault(which, true, &run.names) + &loss.unwrap_or_default()
+        }
         Event::FaultEnds(which) => fault(which, false, &run.names),
         Event::FinalPhase => {
             "the nodes have had time to recover, and the final reads begin".to_owned()

@@ -3,7 +3,8 @@
 //! Each kind of fault alternates between being absent and present, independently of the other
 //! kinds. The first of each kind begins in the first half of the run, so no seed is without it.
 //!
-//! A crash or a pause of several nodes is one fault for each, so shrinking drops them one by one.
+//! A crash, a power loss or a pause of several nodes is one fault for each, so shrinking drops them
+//! one by one.
 
 use clap::ValueEnum;
 use seedbed::protocol::NodeId;
@@ -69,6 +70,12 @@ impl Fault {
             | Fault::ClockOffset { node, .. } => Some(node),
             Fault::Partition(_) | Fault::Loss | Fault::Duplication => None,
         }
+    }
+
+    /// Whether both faults end the process of one node.
+    pub fn stops_same_node(self, other: Fault) -> bool {
+        let kills = |fault| matches!(fault, Fault::Crash { .. } | Fault::PowerLoss { .. });
+        kills(self) && kills(other) && self.node() == other.node()
     }
 
     /// The same fault if the nodes get other numbers; `None` if it is about a node that gets none.
@@ -139,7 +146,7 @@ fn draw(kind: Nemesis, settings: &Settings, random: &mut Random) -> Vec<Fault> {
     }
 }
 
-/// The nodes that a crash or a pause hits, as a bit set.
+/// The nodes that a crash, a power loss or a pause hits, as a bit set.
 fn targets(settings: &Settings, random: &mut Random) -> u64 {
     let asked = &settings.nemesis_targets[..];
     let targets = if asked.is_empty() { Target::value_variants() } else { asked };

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use seedbed_supervisor::disk::{PowerLoss, Uncovered};
 use seedbed_supervisor::{Preemption, Switch};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -61,6 +62,9 @@ pub struct Step {
     pub stderr: String,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub switches: Vec<Switch>,
+    /// What a power loss that begins in this step does to the node's files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub power_loss: Option<Box<PowerLoss>>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -108,6 +112,9 @@ pub struct Run {
     pub calls: Vec<Call>,
     /// The messages that the network has dropped, or that found their receiver down.
     pub lost: BTreeSet<MessageId>,
+    /// The ways in which nodes have written that a power loss can't undo.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub uncovered: BTreeSet<Uncovered>,
 }
 
 impl Call {

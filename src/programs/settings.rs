@@ -69,7 +69,7 @@ pub enum PartitionShape {
     OneWay,
 }
 
-/// The nodes that a crash or a pause hits together.
+/// The nodes that a crash, a power loss or a pause hits together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Target {
@@ -150,7 +150,7 @@ pub struct Settings {
     /// The mean duration of a fault, and the mean time between two of one kind
     #[arg(long, value_name = "SECONDS", default_value = "10")]
     pub nemesis_interval: f64,
-    /// The nodes that a crash or a pause hits together [default: any of these]
+    /// The nodes that a crash, a power loss or a pause hits together [default: any of these]
     #[arg(long, value_enum, value_name = "TARGETS", value_delimiter = ',')]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub nemesis_targets: Vec<Target>,
@@ -234,8 +234,8 @@ impl Settings {
 
     fn validate_targets(&self) -> Result<(), String> {
         if !self.nemesis_targets.is_empty() && !self.stops_nodes() {
-            let reason = "`--nemesis-targets` has no effect without `--nemesis crash` or `pause`";
-            return Err(reason.into());
+            let faults = "`--nemesis crash`, `power-loss` or `pause`";
+            return Err(format!("`--nemesis-targets` has no effect without {faults}"));
         }
         match self.nemesis_targets.iter().find(|target| target.size(self.node_count) == 0) {
             Some(target) => Err(format!(
@@ -247,9 +247,10 @@ impl Settings {
         }
     }
 
-    /// Whether nodes crash or pause.
+    /// Whether nodes crash, lose power or pause.
     pub fn stops_nodes(&self) -> bool {
-        self.nemesis.contains(&Nemesis::Crash) || self.nemesis.contains(&Nemesis::Pause)
+        let stops = |kind| matches!(kind, Nemesis::Crash | Nemesis::PowerLoss | Nemesis::Pause);
+        self.nemesis.iter().copied().any(stops)
     }
 
     pub fn clients(&self) -> usize {

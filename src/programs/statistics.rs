@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_supervisor::Switch;
+use seedbed_supervisor::disk::{PowerLoss, Uncovered};
 use serde::Serialize;
 
 use crate::message::Address;
@@ -17,6 +18,23 @@ pub struct Outcomes {
     pub ok: u64,
     pub failed: u64,
     pub unknown: u64,
+}
+
+/// A number of power losses, and what they have done together.
+#[derive(Clone, Copy, Default, Serialize)]
+pub struct PowerLosses {
+    count: u64,
+    #[serde(flatten)]
+    pub operations: PowerLoss,
+}
+
+impl PowerLosses {
+    fn add(&mut self, loss: &PowerLoss) {
+        self.count += 1;
+        self.operations.kept += loss.kept;
+        self.operations.dropped += loss.dropped;
+        self.operations.torn += loss.torn;
+    }
 }
 
 /// How often each number of milliseconds has occurred.
@@ -58,6 +76,9 @@ pub struct Statistics {
     pub requests: BTreeMap<String, Outcomes>,
     faults: u64,
     pub partitions: u64,
+    pub power_losses: PowerLosses,
+    /// The ways to write that a power loss can't undo.
+    pub uncovered: BTreeSet<Uncovered>,
     pub preemptions: u64,
     /// Whether a thread has spun on memory.
     pub has_spins: bool,
@@ -80,6 +101,8 @@ pub struct Summary {
     messages: u64,
     messages_per_request: f64,
     faults: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    power_losses: Option<PowerLosses>,
     preemptions: u64,
     preemption_sites: usize,
     steps: u64,
@@ -108,7 +131,9 @@ impl Statistics {
             self.faults += u64::from(matches!(step.event, Event::FaultBegins(_)));
             self.partitions +=
                 u64::from(matches!(step.event, Event::FaultBegins(Fault::Partition(_))));
+            step.power_loss.iter().for_each(|loss| self.power_losses.add(loss));
         }
+        run.uncovered.iter().for_each(|way| way.clone().add_to(&mut self.uncovered));
         self.preemptions += run.preemptions().count() as u64;
         self.steps += run.steps.len() as u64;
         self.simulated += run.steps.last().map_or(0, |step| step.time);
@@ -152,6 +177,7 @@ impl Statistics {
             messages: self.messages,
             messages_per_request: per_request(self.messages),
             faults: self.faults,
+            power_losses: Some(self.power_losses).filter(|losses| losses.count > 0),
             preemptions: self.preemptions,
             preemption_sites: self.preemption_sites,
             steps: self.steps,
@@ -172,6 +198,9 @@ impl Summary {
                 format!("preemptions: {count}, at writes and at {sites} instructions")
             }
         });
+        if let Some(PowerLosses { count, operations }) = self.power_losses {
+            lines.push(format!("power losses: {count}, in which {operations}"));
+        }
         for (kind, Outcomes { ok, failed, unknown }) in &self.requests {
             lines.push(format!("{kind}: {ok} ok, {failed} failed, {unknown} unknown"));
         }

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use seedbed::cli::extension::warn;
 use seedbed::process::{self, Progress};
+use seedbed_supervisor::disk::PowerLoss;
 use seedbed_support::plural::counted;
 use serde_json::json;
 
@@ -53,7 +54,7 @@ fn mode(options: &TestOptions) -> Result<Mode, String> {
         };
         warn(format_args!("seedbed: the test runs in real time, without the supervisor: {reason}"));
     }
-    let virtual_only = [Nemesis::Pause, Nemesis::ClockSkew, Nemesis::ClockJump];
+    let virtual_only = [Nemesis::Pause, Nemesis::ClockSkew, Nemesis::ClockJump, Nemesis::PowerLoss];
     match options.settings.nemesis.iter().find(|kind| virtual_only.contains(kind)) {
         Some(kind) => Err(format!("`--nemesis {}` is not possible in real time", name_of(kind))),
         None => Ok(Mode::RealTime),
@@ -79,6 +80,7 @@ fn notes(test: Test<'_>, campaign: &Campaign) -> Vec<String> {
     }
     if campaign.verdict() == Verdict::Holds {
         notes.extend(notes_on_threads(test, &campaign.statistics));
+        notes.extend(notes_on_disks(test, &campaign.statistics));
     }
     for (kind, Skipped { runs, first_seed }) in &campaign.skips {
         let runs = counted(*runs, "run");
@@ -101,6 +103,18 @@ fn notes_on_threads(test: Test<'_>, statistics: &Statistics) -> Vec<String> {
     notes
 }
 
+/// What a pass does not show about the files of a node.
+fn notes_on_disks(test: Test<'_>, statistics: &Statistics) -> Vec<String> {
+    let uncovered = statistics.uncovered.iter();
+    let mut notes = Vec::from_iter(uncovered.map(|way| format!("no power loss undoes {way}")));
+    if test.settings.nemesis.contains(&Nemesis::PowerLoss)
+        && statistics.power_losses.operations == PowerLoss::default()
+    {
+        notes.push("no power loss has found anything unsynced, so each was only a crash".into());
+    }
+    notes
+}
+
 struct Report<'a> {
     test: Test<'a>,
     options: &'a TestOptions,
@@ -115,9 +129,9 @@ impl Report<'_> {
         let seeds = &self.campaign.seeds;
         let runs = format!("{} of the seeds {seeds:?}", counted(self.campaign.runs(), "run"));
         let verdict = match self.campaign.verdict() {
-            Verdict::Holds => match self.campaign.skipped() {
-                0 => format!("no violation in {runs}"),
-                skipped => format!("no violation in {runs}, but the check is skipped in {skipped}"),
+            Verdict::Holds => match &self.reservations()[..] {
+                [] => format!("no violation in {runs}"),
+                all => format!("no violation in {runs}, but {}", all.join(", and ")),
             },
             Verdict::Violated(violation) => {
                 format!("seed {} violates \"{}\"", seeds.end - 1, violation.property)
@@ -126,6 +140,18 @@ impl Report<'_> {
             Verdict::Incomplete { reason } => format!("incomplete after {runs}: {reason}"),
         };
         format!("{}: {verdict} ({})", name_of(&self.test.settings.workload), self.test.settings)
+    }
+
+    /// What the first line of a pass must say.
+    fn reservations(&self) -> Vec<String> {
+        let mut all = Vec::new();
+        if let skipped @ 1.. = self.campaign.skipped() {
+            all.push(format!("the check is skipped in {skipped}"));
+        }
+        if !self.campaign.statistics.uncovered.is_empty() {
+            all.push("power loss does not cover all writes".to_owned());
+        }
+        all
     }
 
     fn shrink(&mut self) {
@@ -199,6 +225,7 @@ impl Report<'_> {
         });
         report["skips"] = skips.collect();
         report["statistics"] = json!(self.campaign.statistics.summary());
+        report["uncovered"] = json!(self.campaign.statistics.uncovered);
         report["notes"] = json!(self.notes);
         report["shrinking"] = json!(self.shrinking);
         report["files"] = json!(self.files);

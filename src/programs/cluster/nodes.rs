@@ -216,27 +216,43 @@ impl Cluster<'_> {
         Ok(())
     }
 
-    pub(super) fn begin_fault(&mut self, fault: Fault) {
+    pub(super) fn begin_fault(&mut self, fault: Fault) -> Progress {
         self.faults.push(fault);
         self.record(None, Event::FaultBegins(fault));
         match fault {
-            Fault::Crash { node } => {
-                self.host.kill(node);
-                let crashed = std::mem::take(&mut self.nodes[node]);
-                self.cancel(crashed.wake);
-                self.cancel(crashed.setup_timeout);
+            Fault::Crash { node } => self.crash(node),
+            Fault::PowerLoss { node } => {
+                self.crash(node);
+                let loss = self.host.lose_power(node, self.plan).map_err(|error| {
+                    let name = self.run.names.of_node(node);
+                    Stop::Incomplete(format!("the folder of {name} can't be rewritten: {error}"))
+                })?;
+                let step = self.current_step();
+                self.run.steps[step].power_loss = Some(Box::new(loss));
             }
             Fault::ClockOffset { node, .. } => self.set_clock(node),
             _ => {}
         }
+        Ok(())
+    }
+
+    fn crash(&mut self, node: usize) {
+        self.host.kill(node);
+        let crashed = std::mem::take(&mut self.nodes[node]);
+        self.cancel(crashed.wake);
+        self.cancel(crashed.setup_timeout);
     }
 
     pub(super) fn end_fault(&mut self, fault: Fault) -> Progress {
         let place = self.faults.iter().position(|present| *present == fault);
         self.faults.remove(place.expect("a fault begins before it ends"));
+        // Of a crash and a power loss that overlap, only the later end is a step.
+        if self.faults.iter().any(|other| other.stops_same_node(fault)) {
+            return Ok(());
+        }
         self.record(None, Event::FaultEnds(fault));
         match fault {
-            Fault::Crash { node } => self.boot(node)?,
+            Fault::Crash { node } | Fault::PowerLoss { node } => self.boot(node)?,
             Fault::Pause { node } => {
                 for Input { event, message } in std::mem::take(&mut self.nodes[node].inbox) {
                     self.offer(node, event, message)?;

@@ -30,10 +30,11 @@ impl Test<'_> {
             cluster.host.prepare_coverage();
             let warm_up = WARM_UP_CALLS.min(plan.calls.len() / 4);
             let is_loaded = |it: &Cluster<'_>| matches!(it.phase, Phase::Setup | Phase::Load);
-            cluster.start();
             // A failure ends the survey early. The seeds will show it.
-            let warmed = cluster.run_while(&|it| {
-                it.phase == Phase::Setup || is_loaded(it) && it.made.len() < warm_up
+            let warmed = cluster.start().and_then(|()| {
+                cluster.run_while(&|it| {
+                    it.phase == Phase::Setup || is_loaded(it) && it.made.len() < warm_up
+                })
             });
             if warmed.is_ok() {
                 cluster.host.begin_coverage();

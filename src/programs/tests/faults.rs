@@ -32,6 +32,7 @@ fn faults_hit_as_many_nodes_as_their_targets_have() {
         ("pause", &[1, 2, 3, 4, 7]),
         ("crash --nemesis-targets one,minority", &[1, 3]),
         ("pause --nemesis-targets majority", &[4]),
+        ("power-loss --nemesis-targets one,all", &[1, 7]),
     ] {
         let mut hit: BTreeMap<String, usize> = BTreeMap::new();
         for planned in planned_faults(&format!("--nemesis {options}")) {

@@ -12,11 +12,13 @@ macro_rules! trials {
 
 mod bad_input;
 mod common;
+mod durable_node;
 mod faults;
 mod findings;
 mod languages;
 mod node;
 mod pages;
+mod power_loss;
 mod races;
 mod racy_node;
 mod refinement;
@@ -37,6 +39,12 @@ fn main() -> ExitCode {
         racy_node::main(std::env::args().any(|option| option == "--lock"));
         return ExitCode::SUCCESS;
     }
+    if let [_, role, bug] = &Vec::from_iter(std::env::args())[..]
+        && role == "durable-node"
+    {
+        durable_node::main(bug).unwrap();
+        return ExitCode::SUCCESS;
+    }
     if std::env::var_os(common::AS_COMMAND).is_some() {
         return seedbed::cli::main_with_extension([], &[], seedbed_programs::extension());
     }
@@ -46,6 +54,7 @@ fn main() -> ExitCode {
         findings::all,
         languages::all,
         pages::all,
+        power_loss::all,
         races::all,
         refinement::all,
         skips::all,

@@ -1,0 +1,40 @@
+//! A single node of `g-set` that replaces a file for each element, with bugs by name.
+
+use std::fs::{self, File};
+use std::io;
+
+use serde_json::{Value, json};
+
+pub fn main(bug: &str) -> io::Result<()> {
+    let saved = fs::read("set").ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
+    let mut set: Vec<Value> = saved.unwrap_or_default();
+    // After a crash, the file may be only in the page cache.
+    sync(".", bug != "no-folder-sync")?;
+    for line in io::stdin().lines() {
+        let message: Value = serde_json::from_str(&line?)?;
+        let (request, kind) = (&message["body"], message["body"]["type"].as_str().unwrap());
+        let mut body = json!({ "type": format!("{kind}_ok"), "in_reply_to": request["msg_id"] });
+        if kind == "add" {
+            set.push(request["element"].clone());
+            save(&set, bug)?;
+        } else if kind == "read" {
+            body["value"] = json!(set);
+        }
+        println!("{}", json!({ "src": message["dest"], "dest": message["src"], "body": body }));
+    }
+    Ok(())
+}
+
+fn save(set: &[Value], bug: &str) -> io::Result<()> {
+    if bug == "writes-outside" {
+        fs::write("../outside", "text")?;
+    }
+    fs::write("new", json!(set).to_string())?;
+    sync("new", bug != "no-file-sync")?;
+    fs::rename("new", "set")?;
+    sync(".", bug != "no-folder-sync")
+}
+
+fn sync(path: &str, is_wanted: bool) -> io::Result<()> {
+    if is_wanted { File::open(path)?.sync_all() } else { Ok(()) }
+}
