@@ -1,6 +1,6 @@
 //! Deterministic simulation of programs in any language that speak the protocol of Jepsen's
 //! [Maelstrom](https://github.com/jepsen-io/maelstrom). This is the command `seedbed test`, which
-//! `docs/programs.md` describes.
+//! `docs/programs.md` describes. It also simulates real servers: see `docs/servers.md`.
 //!
 //! A seed becomes a *plan*: calls, faults and preemptions, each with its time. A cluster of
 //! processes executes the plan, and the judges check the history of that *run*. Under the
@@ -21,6 +21,7 @@
 //! | `history`, `skip`, `findings`, `verdict`, `statistics` | what a run shows |
 //! | `trace`, `shrink` | counterexamples |
 //! | `folding`, `switches`, `listing`, `headline`, `cards`, `diagram` | how they are shown |
+//! | `servers` | the same for real servers over TCP, from a cluster file |
 //! | `cli` | the commands |
 
 mod cards;
@@ -43,6 +44,7 @@ mod random;
 mod run;
 mod runtimes;
 mod scratch;
+mod servers;
 mod services;
 mod settings;
 mod shrink;

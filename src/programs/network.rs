@@ -14,13 +14,13 @@ use crate::time::{MILLISECOND, Time};
 
 /// Each message takes from one to two times this long, besides its latency. So time passes in every
 /// exchange, and seeds vary the order of concurrent messages.
-const TRANSIT: Time = 200;
+pub const TRANSIT: Time = 200;
 
 /// While such a fault is present, one message in so many is lost or duplicated.
-const FAULTY_ONE_IN: u64 = 4;
+pub const FAULTY_ONE_IN: u64 = 4;
 
 /// A duplicate arrives at most this long after its original.
-const DUPLICATE_DELAY_MAX: Time = 100 * MILLISECOND;
+pub const DUPLICATE_DELAY_MAX: Time = 100 * MILLISECOND;
 
 struct Link {
     random: Random,

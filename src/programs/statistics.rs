@@ -217,3 +217,25 @@ impl Summary {
         lines
     }
 }
+
+/// What the first line of a pass must add, if the check is skipped in so many runs.
+pub fn reservations(skipped: u64, uncovered: &BTreeSet<Uncovered>) -> String {
+    let mut all = Vec::new();
+    if skipped > 0 {
+        all.push(format!("the check is skipped in {skipped}"));
+    }
+    if !uncovered.is_empty() {
+        all.push("power loss does not cover all writes".to_owned());
+    }
+    if all.is_empty() { String::new() } else { format!(", but {}", all.join(", and ")) }
+}
+
+/// What a pass does not show about the files of a node.
+pub fn notes_on_disks(uncovered: &BTreeSet<Uncovered>, is_all_synced: bool) -> Vec<String> {
+    let ways = uncovered.iter();
+    let mut notes = Vec::from_iter(ways.map(|way| format!("no power loss undoes {way}")));
+    if is_all_synced {
+        notes.push("no power loss has found anything unsynced, so each was only a crash".into());
+    }
+    notes
+}

@@ -21,7 +21,7 @@ use crate::verdict::Verdict;
 use crate::{listing, nemesis};
 
 /// One seed in so many runs twice, to detect nondeterminism.
-const REPEATED_ONE_IN: usize = 20;
+pub const REPEATED_ONE_IN: usize = 20;
 
 #[derive(Default)]
 pub struct Campaign {
@@ -68,7 +68,7 @@ impl Campaign {
         let seeds = options.seeds(test.mode);
         let count = (seeds.end - seeds.start).min(u64::from(u32::MAX / 2));
         let (surveyed, no_sites) = (OnceLock::new(), Sites::default());
-        let deadline = options.budget().map(|budget| Instant::now() + budget);
+        let deadline = options.budget(test.settings).map(|budget| Instant::now() + budget);
         let progress = Progress::start("seeds", deadline.is_none().then_some(count), !options.json);
         let work = |index: usize| {
             let runs = options.repeat.or(index.is_multiple_of(REPEATED_ONE_IN).then_some(2));

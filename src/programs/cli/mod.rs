@@ -3,15 +3,15 @@
 mod campaign;
 mod options;
 mod output;
+mod servers;
 mod signals;
 mod test;
 mod traces;
 
-use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 use seedbed::cli::extension::Extension;
 
-use options::{Permission, TestOptions};
+use options::{Permission, TestOptions, is_given};
 
 /// The commands of this package, for `seedbed::cli::main_with_extension`.
 pub fn extension() -> Extension {
@@ -23,22 +23,29 @@ pub fn extension() -> Extension {
 
 fn augment(command: Command) -> Command {
     let test = TestOptions::augment_args(Command::new("test"))
-        .about("Simulates a program in any language that speaks Maelstrom's protocol")
+        .about("Simulates real servers, or a program that speaks Maelstrom's protocol")
         .display_order(2);
     command.subcommand(test).mut_subcommands(|built_in| match built_in.get_name() {
         "replay" | "shrink" => Permission::augment_args(built_in),
+        "new" => servers::augment_new(built_in),
         _ => built_in,
     })
 }
 
 fn run(matches: &ArgMatches) -> Option<Result<u8, String>> {
     match matches.subcommand()? {
-        ("test", options) => {
-            let has_node_count =
-                options.value_source("node_count") == Some(ValueSource::CommandLine);
-            let options = TestOptions::from_arg_matches(options).expect("they were parsed");
-            Some(test::test(&options.with_nodes(has_node_count)))
-        }
-        (name, options) => traces::run(name, options),
+        ("test", matches) => Some(run_test(matches)),
+        (name, options) => servers::run(name, options).or_else(|| traces::run(name, options)),
+    }
+}
+
+fn run_test(matches: &ArgMatches) -> Result<u8, String> {
+    let options = TestOptions::from_arg_matches(matches).expect("they were parsed");
+    if options.command().first().is_some_and(|first| servers::is_cluster_file(first)) {
+        return servers::test(&options, matches);
+    }
+    match servers::OF_CLUSTERS.iter().find(|option| is_given(matches, option)) {
+        Some(option) => Err(format!("`--{option}` needs a cluster file, whose name ends in .toml")),
+        None => test::test(&options.with_nodes(is_given(matches, "node_count"))),
     }
 }

@@ -4,7 +4,9 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use seedbed::cli::extension::{cores, page, seeds, size, threads};
+use clap::ArgMatches;
+use clap::parser::ValueSource;
+use seedbed::cli::extension::{cores, page, seeds, shard, size, threads};
 use seedbed::simulate::parse_duration;
 use seedbed::trace::shrink::ShrinkOptions;
 
@@ -20,7 +22,8 @@ const DEFAULT_NODES: &str = "n1,n2,n3,n4,n5";
 
 #[derive(clap::Args)]
 pub struct TestOptions {
-    /// The program of a node, and its arguments. Write `--` before it if it has options
+    /// A cluster file, such as cluster.toml. Or the program of a node, and its arguments: write
+    /// `--` before it if it has options
     #[arg(required_unless_present = "bin")]
     command: Vec<String>,
     /// The program of a node, as for Maelstrom. COMMAND then has only its arguments
@@ -66,12 +69,28 @@ pub struct TestOptions {
     /// Lists every step of that trace, with all messages and all of standard error
     #[arg(long, aliases = ["log-stderr", "log-net-send", "log-net-recv"], overrides_with = "full")]
     pub full: bool,
+    /// For a cluster: changes a parameter of its file, or the targets of faults, as in
+    /// spared_nodes=[n1]
+    #[arg(long, value_name = "KEY=VALUE")]
+    pub set: Vec<String>,
+    /// For a cluster: runs only part I of N of the seeds, and writes a file for `merge`
+    #[arg(long, value_name = "I/N", value_parser = shard, conflicts_with = "budget")]
+    pub shard: Option<(usize, usize)>,
+    /// The folder for the file of a shard
+    #[arg(long, value_name = "FOLDER", requires = "shard")]
+    pub out: Option<PathBuf>,
     /// The number of runs at a time
     #[arg(long, value_name = "N", default_value_t = cores(), value_parser = threads)]
     pub jobs: usize,
     /// Prints one JSON object
     #[arg(long)]
     pub json: bool,
+}
+
+/// Whether the command line has the option with this id.
+pub fn is_given(matches: &ArgMatches, id: &str) -> bool {
+    matches.ids().any(|known| known == id)
+        && matches.value_source(id) == Some(ValueSource::CommandLine)
 }
 
 impl TestOptions {
@@ -112,8 +131,8 @@ impl TestOptions {
     }
 
     /// The time after which no further seed is started.
-    pub fn budget(&self) -> Option<Duration> {
-        let as_maelstrom = Duration::from_secs_f64(self.settings.time_limit);
+    pub fn budget(&self, settings: &Settings) -> Option<Duration> {
+        let as_maelstrom = Duration::from_secs_f64(settings.time_limit);
         self.budget.or(self.given_seeds().is_none().then_some(as_maelstrom))
     }
 }
@@ -121,7 +140,8 @@ impl TestOptions {
 // A file may come from anyone, so the command in it never runs without one of these options.
 #[derive(clap::Args)]
 pub struct Permission {
-    /// For a trace of `test`: the program to run, and its arguments
+    /// For a trace of `test`: the program to run and its arguments, or the cluster file and its
+    /// `--set` options
     #[arg(last = true)]
     pub command: Vec<String>,
     /// For a trace of `test`: runs the command that the file names

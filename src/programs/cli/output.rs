@@ -18,6 +18,9 @@ use crate::{diagram, history, listing};
 /// The exit status without a verdict.
 pub const NO_VERDICT: u8 = 3;
 
+/// The folder for the traces of failures.
+pub const FAILURES: &str = "target/seedbed";
+
 /// A longer run gets no page unless `--html` asks for one.
 const PAGE_STEPS_MAX: usize = 20_000;
 

@@ -10,7 +10,7 @@ use serde_json::json;
 
 use super::campaign::{Campaign, Skipped};
 use super::options::TestOptions;
-use super::output::{self, Files};
+use super::output::{self, FAILURES, Files};
 use super::signals;
 use crate::cluster::Test;
 use crate::host::Mode;
@@ -18,11 +18,8 @@ use crate::listing::{self, Selection};
 use crate::program::Program;
 use crate::settings::{Nemesis, name_of};
 use crate::shrink::{self, Shrinking};
-use crate::statistics::Statistics;
+use crate::statistics::{Statistics, notes_on_disks, reservations};
 use crate::verdict::Verdict;
-
-/// The folder for the traces of failures.
-const FAILURES: &str = "target/seedbed";
 
 pub fn test(options: &TestOptions) -> Result<u8, String> {
     options.settings.validate()?;
@@ -80,7 +77,9 @@ fn notes(test: Test<'_>, campaign: &Campaign) -> Vec<String> {
     }
     if campaign.verdict() == Verdict::Holds {
         notes.extend(notes_on_threads(test, &campaign.statistics));
-        notes.extend(notes_on_disks(test, &campaign.statistics));
+        let is_all_synced = test.settings.nemesis.contains(&Nemesis::PowerLoss)
+            && campaign.statistics.power_losses.operations == PowerLoss::default();
+        notes.extend(notes_on_disks(&campaign.statistics.uncovered, is_all_synced));
     }
     for (kind, Skipped { runs, first_seed }) in &campaign.skips {
         let runs = counted(*runs, "run");
@@ -103,18 +102,6 @@ fn notes_on_threads(test: Test<'_>, statistics: &Statistics) -> Vec<String> {
     notes
 }
 
-/// What a pass does not show about the files of a node.
-fn notes_on_disks(test: Test<'_>, statistics: &Statistics) -> Vec<String> {
-    let uncovered = statistics.uncovered.iter();
-    let mut notes = Vec::from_iter(uncovered.map(|way| format!("no power loss undoes {way}")));
-    if test.settings.nemesis.contains(&Nemesis::PowerLoss)
-        && statistics.power_losses.operations == PowerLoss::default()
-    {
-        notes.push("no power loss has found anything unsynced, so each was only a crash".into());
-    }
-    notes
-}
-
 struct Report<'a> {
     test: Test<'a>,
     options: &'a TestOptions,
@@ -129,10 +116,10 @@ impl Report<'_> {
         let seeds = &self.campaign.seeds;
         let runs = format!("{} of the seeds {seeds:?}", counted(self.campaign.runs(), "run"));
         let verdict = match self.campaign.verdict() {
-            Verdict::Holds => match &self.reservations()[..] {
-                [] => format!("no violation in {runs}"),
-                all => format!("no violation in {runs}, but {}", all.join(", and ")),
-            },
+            Verdict::Holds => {
+                let (skipped, statistics) = (self.campaign.skipped(), &self.campaign.statistics);
+                format!("no violation in {runs}{}", reservations(skipped, &statistics.uncovered))
+            }
             Verdict::Violated(violation) => {
                 format!("seed {} violates \"{}\"", seeds.end - 1, violation.property)
             }
@@ -140,18 +127,6 @@ impl Report<'_> {
             Verdict::Incomplete { reason } => format!("incomplete after {runs}: {reason}"),
         };
         format!("{}: {verdict} ({})", name_of(&self.test.settings.workload), self.test.settings)
-    }
-
-    /// What the first line of a pass must say.
-    fn reservations(&self) -> Vec<String> {
-        let mut all = Vec::new();
-        if let skipped @ 1.. = self.campaign.skipped() {
-            all.push(format!("the check is skipped in {skipped}"));
-        }
-        if !self.campaign.statistics.uncovered.is_empty() {
-            all.push("power loss does not cover all writes".to_owned());
-        }
-        all
     }
 
     fn shrink(&mut self) {

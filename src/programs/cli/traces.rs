@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use clap::parser::ValueSource;
 use clap::{ArgMatches, FromArgMatches};
 use seedbed::cli::extension::Form;
 use seedbed::process::{self, Progress};
@@ -10,7 +9,7 @@ use seedbed::trace::svg::Scale;
 use seedbed_support::plural::counted;
 use serde_json::json;
 
-use super::options::Permission;
+use super::options::{Permission, is_given};
 use super::output::{self, Files, NO_VERDICT};
 use super::signals;
 use crate::cluster::Test;
@@ -26,22 +25,24 @@ use crate::workload::response::{Outcome, kind};
 use crate::{diagram, shrink};
 
 /// The options of these commands that only scenarios have.
-const OF_SCENARIOS: [&str; 7] =
+pub const OF_SCENARIOS: [&str; 7] =
     ["against", "call", "max_states", "property", "seed", "seeds", "within"];
 
-/// Runs a built-in command if its argument is the trace of a program.
-pub fn run(command: &str, options: &ArgMatches) -> Option<Result<u8, String>> {
+/// The argument of a built-in command that takes a trace. It is empty unless there is exactly one.
+pub fn trace_path<'a>(command: &str, options: &'a ArgMatches) -> Option<&'a Path> {
     let argument = match command {
         "replay" | "shrink" | "explore" => "what",
         "export" => "file",
         _ => return None,
     };
-    let is_given = |name: &str| {
-        options.ids().any(|id| id == name)
-            && options.value_source(name) == Some(ValueSource::CommandLine)
-    };
     let path = options.get_raw(argument).filter(|paths| paths.len() == 1).and_then(Iterator::last);
-    let path = Path::new(path.unwrap_or_default());
+    Some(Path::new(path.unwrap_or_default()))
+}
+
+/// Runs a built-in command if its argument is the trace of a program.
+pub fn run(command: &str, options: &ArgMatches) -> Option<Result<u8, String>> {
+    let path = trace_path(command, options)?;
+    let is_given = |name: &str| is_given(options, name);
     let Some(trace) = Trace::read(path) else {
         let refusal =
             format!("a command needs a trace of `test`, and `{}` is none", path.display());

@@ -1,0 +1,81 @@
+//! The settings of a cluster's test: the options of the command line, and else those of its file.
+
+use clap::{ArgMatches, Args, Command, FromArgMatches};
+use seedbed_support::spelling::hint;
+
+use crate::cli::options::is_given;
+use crate::servers::cluster::Source;
+use crate::servers::file::{self, File};
+use crate::settings::Settings;
+
+/// The options that `[options]` may have.
+const OPTIONS: [&str; 12] = [
+    "time-limit",
+    "rate",
+    "latency",
+    "latency-dist",
+    "nemesis",
+    "nemesis-interval",
+    "nemesis-targets",
+    "partition-kinds",
+    "availability",
+    "key-count",
+    "max-txn-length",
+    "max-writes-per-key",
+];
+
+/// The options of `test` that only a cluster has.
+pub const OF_CLUSTERS: [&str; 3] = ["set", "shard", "out"];
+
+/// The options that only Maelstrom's nodes have, with what takes their place.
+const OF_NODES: [(&str, &str); 8] = [
+    ("workload", "the file has `object`"),
+    ("consistency-models", "the file has `model`"),
+    ("node-count", "the file lists the servers"),
+    ("nodes", "the file lists the servers"),
+    ("concurrency", "the file lists the clients"),
+    ("topology", "the servers have their own configuration"),
+    ("bin", "the file has the commands"),
+    ("real-time", "its network exists only under the supervisor"),
+];
+
+/// The options that only refine `--nemesis`.
+const OF_NEMESIS: [&str; 2] = ["nemesis-targets", "partition-kinds"];
+
+pub fn of(source: &Source, matches: &ArgMatches) -> Result<Settings, String> {
+    let given = |option: &str| {
+        let id = option.replace('-', "_");
+        let values = matches.get_raw(&id).filter(|_| is_given(matches, &id))?;
+        Some(Vec::from_iter(values.map(|value| value.to_string_lossy())).join(","))
+    };
+    if let Some((option, reason)) = OF_NODES.iter().find(|(option, _)| given(option).is_some()) {
+        return Err(format!("`--{option}` does not apply to a cluster: {reason}"));
+    }
+    let defaults = File::parse(&source.text).map_err(|reason| source.error(reason))?.options;
+    if let Some(key) = defaults.keys().find(|key| !OPTIONS.contains(&key.as_str())) {
+        let hint = hint(key, "keys", OPTIONS);
+        return Err(source.error(format!("`[options]` has no key `{key}`; {hint}")));
+    }
+    let arguments = OPTIONS.iter().filter_map(|option| {
+        let value = given(option).or_else(|| defaults.get(*option).map(file::plain))?;
+        (!value.is_empty()).then(|| format!("--{option}={value}"))
+    });
+    let parser = Settings::augment_args(Command::new("test").no_binary_name(true));
+    let parsed =
+        parser.try_get_matches_from(arguments).and_then(|it| Settings::from_arg_matches(&it));
+    let mut settings = parsed.map_err(|error| {
+        let text = error.to_string();
+        let reason = text.split("\n\n").next().unwrap_or_default().trim_start_matches("error: ");
+        source.error(format!("`[options]`: {reason}"))
+    })?;
+    // The file may refine a fault that the command line has left out.
+    if given("nemesis").is_some() && OF_NEMESIS.iter().all(|option| given(option).is_none()) {
+        if !settings.stops_nodes() {
+            settings.nemesis_targets.clear();
+        }
+        if !settings.nemesis.contains(&crate::settings::Nemesis::Partition) {
+            settings.partition_kinds.clear();
+        }
+    }
+    Ok(settings)
+}

@@ -1,0 +1,345 @@
+//! A cluster: its file with the settings of `--set`, checked and without placeholders.
+
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use std::path::{Component, Path, PathBuf};
+
+use seedbed::judge::recorded::default_model;
+use seedbed_support::spelling::hint;
+use serde::{Deserialize, Serialize};
+
+use super::file::{self, Command, File, FileSystem, Group, OnExit, Ready};
+use super::targets::{self, Targets};
+use super::template::Placeholders;
+use crate::settings::{NODES_MAX, SECONDS_MAX, Settings};
+use crate::time::{self, Time};
+
+/// Where each node sees its own folder, and that of the cluster file.
+pub const OWN_FOLDER: &str = "/seedbed/node";
+pub const CLUSTER_FOLDER: &str = "/seedbed/cluster";
+
+/// A node inherits no variable, so a run does not depend on the shell from which it was started.
+const ENVIRONMENT: [(&str, &str); 8] = [
+    ("DOTNET_EnableDiagnostics", "0"),
+    ("HOME", OWN_FOLDER),
+    ("JAVA_TOOL_OPTIONS", "-XX:-UsePerfData"),
+    ("LANG", "C.UTF-8"),
+    ("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"),
+    ("PYTHONDONTWRITEBYTECODE", "1"),
+    ("TMPDIR", OWN_FOLDER),
+    ("TZ", "UTC"),
+];
+
+const RECOVERY_SECONDS: f64 = 10.0;
+const READY_SECONDS: f64 = 20.0;
+
+/// All that defines a cluster.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Source {
+    /// The absolute path of the file.
+    pub path: PathBuf,
+    pub text: String,
+    /// The values of `--set`.
+    pub set: Vec<String>,
+}
+
+pub struct Server {
+    pub port: Option<u16>,
+    pub log: Option<String>,
+    pub timeout: Time,
+    /// The servers that must be ready before its first start.
+    pub after: Vec<usize>,
+    pub on_exit: OnExit,
+}
+
+pub enum Role {
+    Server(Server),
+    /// It makes the calls of the workload.
+    Client,
+    /// It chooses its calls, and prints their events.
+    ClientWithHistory,
+}
+
+pub struct Node {
+    pub name: String,
+    pub address: Ipv4Addr,
+    pub role: Role,
+    pub command: Vec<String>,
+    pub environment: BTreeMap<String, String>,
+    pub files: BTreeMap<PathBuf, String>,
+    /// The node on whose side it is in every partition.
+    pub beside: Option<usize>,
+}
+
+pub struct Cluster {
+    pub source: Source,
+    pub object: String,
+    pub models: Vec<String>,
+    pub operations: Option<Vec<String>>,
+    pub recovery: Time,
+    pub file_system: FileSystem,
+    /// The servers, and then the clients.
+    pub nodes: Vec<Node>,
+    pub targets: Targets,
+}
+
+impl Node {
+    pub fn server(&self) -> Option<&Server> {
+        if let Role::Server(server) = &self.role { Some(server) } else { None }
+    }
+}
+
+fn duration(key: &str, seconds: f64) -> Result<Time, String> {
+    match (0.0..=SECONDS_MAX).contains(&seconds) {
+        true => Ok(time::from_seconds(seconds)),
+        false => Err(format!("`{key}` must be from 0 to {SECONDS_MAX} seconds, but is {seconds}")),
+    }
+}
+
+/// Changes a parameter, or the targets of faults.
+fn apply(file: &mut File, setting: &str) -> Result<(), String> {
+    let (key, value) =
+        setting.split_once('=').ok_or_else(|| format!("`--set {setting}` needs KEY=VALUE"))?;
+    let with_hyphens = key.replace('_', "-");
+    if let Some(parameter) = file.parameters.get_mut(key) {
+        *parameter = value.into();
+    } else if targets::SETTINGS.contains(&with_hyphens.as_str()) {
+        let items = value.trim_matches(['[', ']']).split(',').map(|it| it.trim_matches([' ', '"']));
+        file.faults
+            .insert(with_hyphens, items.filter(|it| !it.is_empty()).map(Into::into).collect());
+    } else {
+        let known = file.parameters.keys().map(String::as_str).chain(targets::SETTINGS);
+        return Err(format!("`--set` has no setting `{key}`; {}", hint(key, "settings", known)));
+    }
+    Ok(())
+}
+
+/// A node of a group, before its placeholders are filled.
+struct Member<'a> {
+    group: &'a Group,
+    index: usize,
+    name: &'a str,
+    address: Ipv4Addr,
+    is_server: bool,
+}
+
+fn members(file: &File) -> Result<Vec<Member<'_>>, String> {
+    let mut all: Vec<Member<'_>> = Vec::new();
+    for (table, groups) in [("server", &file.server), ("client", &file.client)] {
+        if groups.is_empty() || groups.iter().any(|group| group.names.is_empty()) {
+            return Err(format!("the file needs a `[[{table}]]`, and each needs `names`"));
+        }
+        for (group, index) in groups.iter().flat_map(|it| (0..it.names.len()).map(move |n| (it, n)))
+        {
+            let name = group.names[index].as_str();
+            let is_part = |letter: char| letter.is_ascii_alphanumeric() || letter == '-';
+            if !name.starts_with(|first: char| first.is_ascii_alphabetic())
+                || !name.chars().all(is_part)
+                || name.len() > 63
+                || name.eq_ignore_ascii_case("localhost")
+            {
+                return Err(format!("`{name}` is no name for a host: use letters, digits and -"));
+            } else if all.len() == NODES_MAX {
+                return Err(format!("a cluster has at most {NODES_MAX} servers and clients"));
+            }
+            let address = match own(group, index, "addresses", group.addresses.as_ref())? {
+                Some(address) => *address,
+                None => Ipv4Addr::new(10, 0, 0, all.len() as u8 + 1),
+            };
+            if all.iter().any(|other| other.name.eq_ignore_ascii_case(name)) {
+                return Err(format!("two nodes have the name `{name}`"));
+            } else if let Some(other) = all.iter().find(|other| other.address == address) {
+                return Err(format!("{} and {name} both have the address {address}", other.name));
+            } else if address.is_loopback() || address.is_unspecified() || address.is_multicast() {
+                return Err(format!("{name} can't have {address}, which other nodes can't reach"));
+            }
+            all.push(Member { group, index, name, address, is_server: table == "server" });
+        }
+    }
+    Ok(all)
+}
+
+/// A node's item of a list that has one for each name of its group.
+fn own<'a, T>(
+    group: &Group,
+    index: usize,
+    key: &str,
+    list: Option<&'a Vec<T>>,
+) -> Result<Option<&'a T>, String> {
+    match list {
+        Some(list) if list.len() != group.names.len() => {
+            Err(format!("`{key}` needs one item for each of {}", group.names.join(", ")))
+        }
+        _ => Ok(list.map(|list| &list[index])),
+    }
+}
+
+impl Member<'_> {
+    fn role(&self, servers: &[&str], placeholders: &mut Placeholders) -> Result<Role, String> {
+        let Group { ready, after, on_exit, own_history, .. } = self.group;
+        if !self.is_server {
+            return match ready.is_some() || after.is_some() || on_exit.is_some() {
+                true => Err("`ready`, `after` and `on-exit` are only for servers".into()),
+                false if *own_history == Some(true) => Ok(Role::ClientWithHistory),
+                false => Ok(Role::Client),
+            };
+        } else if own_history.is_some() {
+            return Err("`own-history` is only for clients".into());
+        }
+        let Some(Ready { port, log, timeout }) =
+            ready.as_ref().filter(|ready| ready.port.is_some() || ready.log.is_some())
+        else {
+            return Err("a server needs `ready = { port = N }`, or `{ log = \"TEXT\" }`".into());
+        };
+        let after = after.iter().flatten().map(|name| {
+            let unknown = |_| format!("`after` names `{name}`, which is no server above this one");
+            targets::index_of(name, servers).map_err(unknown)
+        });
+        Ok(Role::Server(Server {
+            port: *port,
+            log: log.as_ref().map(|text| placeholders.fill(text)).transpose()?,
+            timeout: duration("timeout", timeout.unwrap_or(READY_SECONDS))?,
+            after: after.collect::<Result<_, _>>()?,
+            on_exit: on_exit.unwrap_or_default(),
+        }))
+    }
+
+    /// `above` has the names of the nodes before this one.
+    fn node(&self, file: &File, above: &[&str], values: &mut Placeholders) -> Result<Node, String> {
+        values.set("name", self.name.to_owned());
+        values.set("address", self.address.to_string());
+        values.set("number", (self.index + 1).to_string());
+        let words = match &self.group.command {
+            Command::Line(line) => shlex::split(line).ok_or("a quote in the command never ends")?,
+            Command::Words(words) => words.clone(),
+        };
+        if words.is_empty() {
+            return Err("the command is empty".into());
+        }
+        let mut environment = BTreeMap::from(ENVIRONMENT.map(|(key, it)| (key.into(), it.into())));
+        for (key, value) in file.environment.iter().chain(&self.group.environment) {
+            environment.insert(key.clone(), values.fill(&file::plain(value))?);
+        }
+        let mut files = BTreeMap::new();
+        for (name, text) in &self.group.files {
+            let path = PathBuf::from(values.fill(name)?);
+            if name.is_empty() || !path.components().all(|it| matches!(it, Component::Normal(_))) {
+                return Err(format!("the file `{name}` is not within the node's folder"));
+            }
+            files.insert(path, values.fill(text)?);
+        }
+        let beside =
+            own(self.group, self.index, "beside", self.group.beside.as_ref())?.map(|name| {
+                let unknown =
+                    |_| format!("`beside` names `{name}`, which is no node above this one");
+                targets::index_of(name, above).map_err(unknown)
+            });
+        Ok(Node {
+            name: self.name.to_owned(),
+            address: self.address,
+            role: self.role(above, values)?,
+            command: words.iter().map(|word| values.fill(word)).collect::<Result<_, _>>()?,
+            environment,
+            files,
+            beside: beside.transpose()?,
+        })
+    }
+}
+
+fn nodes(file: &File, members: &[Member<'_>], settings: &Settings) -> Result<Vec<Node>, String> {
+    let mut values = Placeholders::default();
+    for name in ["name", "address", "number"] {
+        values.set(name, String::new());
+    }
+    values.set("here", CLUSTER_FOLDER.to_owned());
+    values.set("folder", OWN_FOLDER.to_owned());
+    values.set("time-limit", settings.time_limit.to_string());
+    for member in members {
+        values.set(&format!("{}.address", member.name), member.address.to_string());
+    }
+    for (name, value) in &file.parameters {
+        if !values.set(name, file::plain(value)) {
+            return Err(format!("the parameter `{name}` has the name of a built-in placeholder"));
+        }
+    }
+    let names = Vec::from_iter(members.iter().map(|member| member.name));
+    let node = |(index, member): (usize, &Member<'_>)| {
+        member
+            .node(file, &names[..index], &mut values)
+            .map_err(|why| format!("{}: {why}", member.name))
+    };
+    let nodes = members.iter().enumerate().map(node).collect::<Result<_, _>>()?;
+    match file.parameters.keys().find(|name| !values.is_used(name)) {
+        Some(name) => Err(format!("the parameter `{name}` is not used: write `{{{name}}}`")),
+        None => Ok(nodes),
+    }
+}
+
+impl Source {
+    pub fn read(path: &Path, set: &[String]) -> Result<Source, String> {
+        let unreadable = |error| format!("{} can't be read: {error}", path.display());
+        let bytes = std::fs::read(path).map_err(unreadable)?;
+        let text = String::from_utf8(bytes)
+            .map_err(|_| format!("{} is not in UTF-8, as TOML must be", path.display()))?;
+        Ok(Source { path: path.canonicalize().map_err(unreadable)?, text, set: set.to_vec() })
+    }
+
+    /// The name of the file without its ending.
+    pub fn name(&self) -> String {
+        self.path.file_stem().unwrap_or_default().to_string_lossy().into_owned()
+    }
+
+    pub fn folder(&self) -> &Path {
+        self.path.parent().unwrap_or(Path::new("/"))
+    }
+
+    /// An error in the file.
+    pub fn error(&self, reason: String) -> String {
+        format!("{}: {reason}", self.path.file_name().unwrap_or_default().display())
+    }
+}
+
+impl Cluster {
+    pub fn new(source: Source, settings: &Settings) -> Result<Cluster, String> {
+        Cluster::of(&source, settings).map_err(|reason| source.error(reason))
+    }
+
+    fn of(source: &Source, settings: &Settings) -> Result<Cluster, String> {
+        let mut file = File::parse(&source.text)?;
+        file.faults =
+            file.faults.into_iter().map(|(key, it)| (key.replace('_', "-"), it)).collect();
+        source.set.iter().try_for_each(|setting| apply(&mut file, setting))?;
+        let members = members(&file)?;
+        let names = Vec::from_iter(members.iter().map(|member| member.name));
+        let servers = members.iter().filter(|member| member.is_server).count();
+        let models = file.model.as_deref().unwrap_or(match file.object.as_str() {
+            // Of all their models, the others would be checked, too.
+            "list-append" | "rw-register" => "strict-serializable",
+            other => default_model(other),
+        });
+        Ok(Cluster {
+            source: source.clone(),
+            object: file.object.clone(),
+            models: models.split(',').map(|model| model.trim().to_owned()).collect(),
+            operations: file.operations.clone(),
+            recovery: duration("recovery", file.recovery.unwrap_or(RECOVERY_SECONDS))?,
+            file_system: file.file_system,
+            nodes: nodes(&file, &members, settings)?,
+            targets: Targets::new(&file.faults, &names, servers)?,
+        })
+    }
+
+    /// The indices of the clients. Those of the servers are below them.
+    pub fn clients(&self) -> std::ops::Range<usize> {
+        self.nodes.partition_point(|node| node.server().is_some())..self.nodes.len()
+    }
+
+    /// The clients that make the calls of the workload.
+    pub fn driven_clients(&self) -> impl Iterator<Item = usize> {
+        self.clients().filter(|client| matches!(self.nodes[*client].role, Role::Client))
+    }
+
+    pub fn name_of(&self, node: usize) -> &str {
+        &self.nodes[node].name
+    }
+}

@@ -1,0 +1,162 @@
+//! A run as lines of text.
+
+use std::collections::BTreeSet;
+
+use seedbed_support::plural::counted;
+use seedbed_support::sorting::CompactSort;
+use serde_json::Value;
+
+use super::cluster::Cluster;
+use super::run::{Call, Event, Run};
+use super::trace::Trace;
+use crate::message::excerpt;
+use crate::time::{self, Time};
+use crate::workload::response::Outcome;
+
+/// Of a long run, so many calls are listed besides those of the violation.
+const CALLS_MAX: usize = 40;
+/// So many lines of its log are listed if a node ends the run.
+const LOG_TAIL: usize = 15;
+const VALUE_MAX: usize = 200;
+
+/// Which lines are listed.
+#[derive(Clone, Copy, Default)]
+pub struct Selection {
+    /// Whether all calls and all logs are.
+    pub full: bool,
+    /// Only those of this node, with its log.
+    pub node: Option<usize>,
+}
+
+fn shown(value: &Value) -> String {
+    excerpt(&value.to_string(), VALUE_MAX)
+}
+
+/// A call without its client and its times, such as `read k1 -> "3"`.
+pub fn operation(call: &Call) -> String {
+    let mut text = if call.is_final() { "final " } else { "" }.to_owned() + call.function();
+    match &call.request["key"] {
+        Value::Null => {}
+        Value::String(key) => text += &format!(" {key}"),
+        key => text += &format!(" {key}"),
+    }
+    if !call.request["value"].is_null() {
+        text += &format!(" {}", shown(&call.request["value"]));
+    }
+    let Some(end) = &call.end else { return excerpt(&text, usize::MAX) + " -> no answer" };
+    let error = end.response["error"].as_str().map(|error| format!(" ({})", excerpt(error, 100)));
+    let result = match (end.outcome, end.response.get("value")) {
+        (Outcome::Ok, Some(value)) if *value != call.request["value"] || value.is_null() => {
+            shown(value)
+        }
+        (Outcome::Ok, _) => "ok".to_owned(),
+        (Outcome::Failed, _) => "fail".to_owned() + &error.unwrap_or_default(),
+        (Outcome::Unknown, _) => "info".to_owned() + &error.unwrap_or_default(),
+    };
+    format!("{} -> {result}", excerpt(&text, usize::MAX))
+}
+
+/// A call with its client and its times.
+pub fn call(cluster: &Cluster, call: &Call) -> String {
+    let (client, begin) = (cluster.name_of(call.client), time::shown(call.invoked.time));
+    let end = call.end.as_ref().map(|end| format!(" to {}", time::shown(end.moment.time)));
+    let (process, operation) = (call.process, operation(call));
+    format!("{client} (process {process}), {begin}{}: {operation}", end.unwrap_or_default())
+}
+
+/// An event in words, unless another one says the same.
+pub fn event(cluster: &Cluster, event: &Event) -> Option<String> {
+    Some(match event {
+        Event::LoadBegins => "the servers are ready, and the clients start".to_owned(),
+        Event::FaultBegins(fault) => fault.description(cluster),
+        Event::FaultEnds(fault) => fault.ending(cluster)?,
+        Event::DiskChanges { node, loss } => {
+            format!("on {}'s disk, {loss}", cluster.name_of(*node))
+        }
+        Event::Restart { node } => format!("{} restarts", cluster.name_of(*node)),
+        Event::Exit { node, how } => format!("{} {}", cluster.name_of(*node), excerpt(how, 200)),
+        Event::FinalPhase => "the final reads begin".to_owned(),
+    })
+}
+
+/// Why a trace violates a property.
+pub fn explanation(cluster: &Cluster, trace: &Trace) -> Vec<String> {
+    let reasons = trace.verdict.violation().into_iter().flat_map(|it| it.reasons.iter().cloned());
+    reasons
+        .chain(trace.core().iter().map(|index| call(cluster, &trace.run.calls[*index])))
+        .collect()
+}
+
+/// The calls that are listed: those of the violation, and the last ones before it is complete.
+fn listed_calls(trace: &Trace) -> BTreeSet<usize> {
+    let end = trace.core().iter().max().map_or(trace.run.calls.len(), |last| last + 1);
+    (end.saturating_sub(CALLS_MAX)..end).chain(trace.core().iter().copied()).collect()
+}
+
+pub fn lines(cluster: &Cluster, trace: &Trace, Selection { full, node }: Selection) -> Vec<String> {
+    let run = &trace.run;
+    let is_selected = |other: usize| node.is_none_or(|node| node == other);
+    let mut lines: Vec<(Time, u64, String)> = Vec::new();
+    for happening in &run.events {
+        let (time, position) = (happening.moment.time, happening.moment.position);
+        lines.extend(event(cluster, &happening.event).map(|text| (time, position, text)));
+    }
+    let calls = if full { (0..run.calls.len()).collect() } else { listed_calls(trace) };
+    for (index, call) in calls.iter().map(|index| (index, &run.calls[*index])) {
+        let mark = if trace.core().contains(index) { "  <- violation" } else { "" };
+        let text = format!("{}: {}{mark}", cluster.name_of(call.client), operation(call));
+        lines.extend(is_selected(call.client).then_some((
+            call.invoked.time,
+            call.invoked.position,
+            text,
+        )));
+    }
+    let logs = match run.culprit {
+        _ if full || node.is_some() => {
+            run.logs.iter().filter(|line| is_selected(line.node)).collect()
+        }
+        Some(culprit) => run.log_of(culprit).into_iter().rev().take(LOG_TAIL).rev().collect(),
+        None => Vec::new(),
+    };
+    for line in logs {
+        let text = format!("  {} | {}", cluster.name_of(line.node), excerpt(&line.text, 300));
+        lines.push((line.time, 0, text));
+    }
+    lines.compact_sort_by_key(|(time, position, _)| (*time, *position));
+    let mut lines = Vec::from_iter(
+        lines.iter().map(|(at, _, text)| format!("{:>11}  {text}", time::shown(*at))),
+    );
+    if calls.len() < run.calls.len() {
+        let omitted = counted(run.calls.len() - calls.len(), "further call");
+        lines.push(format!("  `--full` lists {omitted}, and the logs"));
+    }
+    lines
+}
+
+/// Where two runs of a plan begin to differ, if they do.
+pub fn difference(cluster: &Cluster, one: &Run, other: &Run) -> Option<Vec<String>> {
+    if one == other {
+        return None;
+    }
+    let logs =
+        one.logs.iter().zip(&other.logs).find(|(one, other)| one != other).map(|(one, other)| {
+            let line = |it: &super::run::LogLine| {
+                format!(
+                    "{} logs at {}: {}",
+                    cluster.name_of(it.node),
+                    time::shown(it.time),
+                    it.text
+                )
+            };
+            (one.time.min(other.time), line(one), line(other))
+        });
+    let calls = one.calls.iter().zip(&other.calls).find(|(one, other)| one != other);
+    let calls =
+        calls.map(|(one, other)| (one.last_time(), call(cluster, one), call(cluster, other)));
+    Some(match logs.into_iter().chain(calls).min() {
+        Some((_, one, other)) => {
+            vec!["the first difference:".to_owned(), format!("- {one}"), format!("+ {other}")]
+        }
+        None => vec!["the runs differ in their packets, or in their length".to_owned()],
+    })
+}

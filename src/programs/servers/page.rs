@@ -1,0 +1,116 @@
+//! The page of a trace: timelines of its calls and faults, and each node's log.
+
+mod timeline;
+
+use std::ops::Range;
+
+use seedbed_support::markup::{self, Assets, escaped};
+use seedbed_support::plural::counted;
+
+use super::cluster::Cluster;
+use super::listing::{self, Selection};
+use super::run::LogLine;
+use super::trace::Trace;
+use crate::time::{self, MILLISECOND, SECOND, Time};
+use crate::verdict::Verdict;
+
+const TEMPLATE: &str = include_str!("page/page.html");
+const ASSETS: Assets<'static> = Assets { styles: &[include_str!("page/page.css")], scripts: &[] };
+
+/// So many lines of each log are shown during the violation, and before and after it.
+const LINES_DURING: usize = 400;
+const LINES_AROUND: usize = 200;
+
+/// The time in which the violation happens. If it needs no call, that is the end of the run.
+fn period_of_violation(trace: &Trace) -> Range<Time> {
+    let core = || trace.core().iter().map(|call| &trace.run.calls[*call]);
+    let begin = core().map(|call| call.invoked.time).min();
+    let end = core().map(|call| call.last_time()).max();
+    begin.unwrap_or(trace.run.end.saturating_sub(SECOND))..end.unwrap_or(trace.run.end)
+}
+
+/// The timeline of the whole run.
+pub fn svg(cluster: &Cluster, trace: &Trace) -> String {
+    timeline::svg(cluster, trace, 0..trace.run.end + MILLISECOND)
+}
+
+fn log_lines(lines: &[&LogLine]) -> String {
+    let line = |it: &&LogLine| {
+        format!("<time>{:>10}</time>  {}\n", time::shown(it.time), escaped(&it.text))
+    };
+    lines.iter().map(line).collect()
+}
+
+/// Lines that a click shows, out of so many.
+fn folded(lines: &[&LogLine], count: usize, when: &str) -> String {
+    let part = if lines.len() < count { format!("{} of ", lines.len()) } else { String::new() };
+    match count {
+        0 => String::new(),
+        _ => {
+            let summary = format!("{part}{} {when}", counted(count, "line"));
+            format!(
+                "<details><summary>{summary}</summary><pre>{}</pre></details>",
+                log_lines(lines)
+            )
+        }
+    }
+}
+
+/// The log of a node, open from a few lines before a period to a few after it.
+fn log(cluster: &Cluster, trace: &Trace, node: usize, period: &Range<Time>) -> String {
+    const CONTEXT: usize = 5;
+    let lines = trace.run.log_of(node);
+    if lines.is_empty() && cluster.nodes[node].server().is_none() {
+        return String::new();
+    }
+    let end = lines.len().min(lines.partition_point(|line| line.time <= period.end) + CONTEXT);
+    let begin = lines.partition_point(|line| line.time < period.start).saturating_sub(CONTEXT);
+    let begin = begin.clamp(end.saturating_sub(LINES_DURING), end);
+    let (before, after) = (&lines[..begin], &lines[end..]);
+    format!(
+        "<section><h3>{}</h3><p class='command'><code>{}</code></p>{}<pre>{}</pre>{}</section>",
+        escaped(cluster.name_of(node)),
+        escaped(&crate::program::quoted(&cluster.nodes[node].command)),
+        folded(&before[begin.saturating_sub(LINES_AROUND)..], before.len(), "before"),
+        if lines.is_empty() {
+            "It logs nothing.".to_owned()
+        } else {
+            log_lines(&lines[begin..end])
+        },
+        folded(&after[..after.len().min(LINES_AROUND)], after.len(), "after"),
+    )
+}
+
+/// What a trace shows, in a clause.
+pub fn verdict(trace: &Trace) -> String {
+    match &trace.verdict {
+        Verdict::Holds => "no property is violated".to_owned(),
+        Verdict::Violated(violation) => format!("\"{}\" is violated", violation.property),
+        Verdict::Vacuous { reason, .. } => format!("the run is vacuous: {reason}"),
+        Verdict::Incomplete { reason } => format!("the run is incomplete: {reason}"),
+    }
+}
+
+pub fn html(cluster: &Cluster, trace: &Trace) -> String {
+    let period = period_of_violation(trace);
+    let mut timelines = format!("<h2>The whole run</h2><figure>{}</figure>", svg(cluster, trace));
+    let length = (period.end - period.start).max(MILLISECOND);
+    if trace.property().is_some() && 2 * length < trace.run.end {
+        let around = period.start.saturating_sub(length / 4)..period.end + length / 3;
+        let drawn = timeline::svg(cluster, trace, around);
+        timelines += &format!("<h2>Around the violation</h2><figure>{drawn}</figure>");
+    }
+    let logs = (0..cluster.nodes.len()).map(|node| log(cluster, trace, node, &period));
+    let texts = [
+        ("title", format!("{}: {}", cluster.source.name(), verdict(trace))),
+        ("from", [std::slice::from_ref(&trace.from), &cluster.source.set].concat().join(", ")),
+        ("explanation", listing::explanation(cluster, trace).join("\n")),
+        ("listing", listing::lines(cluster, trace, Selection::default()).join("\n")),
+        ("file", cluster.source.text.clone()),
+    ];
+    let texts = texts.each_ref().map(|(name, text)| (*name, text.as_str()));
+    // Users' text is escaped, so only the template has these comments.
+    markup::page_with_assets(TEMPLATE, &[ASSETS], &texts, &serde_json::Value::Null)
+        .replacen("<!-- timelines -->", &timelines, 1)
+        .replacen("<!-- logs -->", &logs.collect::<String>(), 1)
+}

@@ -1,0 +1,181 @@
+//! A period of a run as SVG: a lane for each node, with its calls, and a band for each fault.
+
+use std::ops::Range;
+
+use seedbed_support::markup::{self, escaped, shortened};
+
+use crate::servers::cluster::Cluster;
+use crate::servers::faults::Fault;
+use crate::servers::listing;
+use crate::servers::run::{Call, Event};
+use crate::servers::trace::Trace;
+use crate::settings::name_of;
+use crate::time::{self, Time};
+use crate::workload::response::Outcome;
+
+const STYLE: &str = include_str!("timeline.css");
+const WIDTH: f64 = 1200.0;
+/// The room for the names of the lanes, and for the axis.
+const LEFT: f64 = 90.0;
+const TOP: f64 = 26.0;
+const LANE: f64 = 46.0;
+const BAR: f64 = 12.0;
+/// About the width of a letter.
+const LETTER: f64 = 6.5;
+/// More calls than this would not be told apart. Those of the violation are always drawn.
+const CALLS_MAX: usize = 5_000;
+
+struct Timeline<'a> {
+    cluster: &'a Cluster,
+    period: Range<Time>,
+    /// The node of each lane. The first is that of the network.
+    lanes: Vec<Option<usize>>,
+    body: String,
+}
+
+impl Timeline<'_> {
+    fn x(&self, time: Time) -> f64 {
+        let Range { start, end } = self.period;
+        let share = (time.clamp(start, end) - start) as f64 / (end - start) as f64;
+        LEFT + share * (WIDTH - LEFT - 10.0)
+    }
+
+    /// The top of a lane.
+    fn y(&self, node: Option<usize>) -> Option<f64> {
+        Some(TOP + LANE * self.lanes.iter().position(|lane| *lane == node)? as f64)
+    }
+
+    fn bottom(&self) -> f64 {
+        TOP + LANE * self.lanes.len() as f64
+    }
+
+    fn overlaps(&self, times: &Range<Time>) -> bool {
+        times.start <= self.period.end && times.end >= self.period.start
+    }
+
+    fn text(&mut self, class: &str, [x, y]: [f64; 2], text: &str) {
+        self.body += &format!("<text class='{class}' x='{x:.1}' y='{y}'>{}</text>", escaped(text));
+    }
+
+    fn rectangle(&mut self, class: &str, times: &Range<Time>, [y, height]: [f64; 2], title: &str) {
+        let (x, title) = (self.x(times.start), escaped(title));
+        let width = (self.x(times.end) - x).max(if class == "core" { 4.0 } else { 1.5 });
+        self.body += &format!(
+            "<rect class='{class}' x='{x:.1}' y='{y}' width='{width:.1}' height='{height}'>\
+             <title>{title}</title></rect>"
+        );
+    }
+
+    fn draw_grid(&mut self) {
+        let length = self.period.end - self.period.start;
+        let mut steps = (2..12).flat_map(|power| [1, 2, 5].map(|digit| digit * 10_u64.pow(power)));
+        let step = steps.find(|step| length / step < 12).unwrap_or(length);
+        for time in
+            (self.period.start.next_multiple_of(step)..self.period.end).step_by(step as usize)
+        {
+            let (x, bottom) = (self.x(time), self.bottom());
+            self.body += &format!("<path class='grid' d='M{x:.1} {}V{bottom}'/>", TOP - 6.0);
+            self.text("tick", [x, TOP - 10.0], &format!("{} s", time::in_seconds(time)));
+        }
+        for (index, lane) in self.lanes.clone().into_iter().enumerate() {
+            let y = TOP + LANE * index as f64;
+            self.body += &format!("<path class='grid' d='M0 {y}H{WIDTH}'/>");
+            let name = lane.map_or("network", |node| self.cluster.name_of(node));
+            self.text("name", [6.0, y + LANE / 2.0 + 4.0], &shortened(name, 12));
+        }
+    }
+
+    fn draw_fault(&mut self, fault: &Fault, times: &Range<Time>) {
+        let node = fault.nodes().first().copied().filter(|_| fault.links().is_none());
+        let Some(top) = self.y(node).filter(|_| self.overlaps(times)) else { return };
+        // Faults of different kinds may overlap.
+        let (class, row) = match fault {
+            Fault::Partition(_) => ("partition", 0.0),
+            Fault::Crash(_) => ("down", 0.0),
+            Fault::PowerLoss(_) => ("down", 1.0),
+            Fault::Loss(_) | Fault::ClockSkew { .. } | Fault::ClockJump { .. } => ("other", 1.0),
+            Fault::Pause(_) => ("pause", 2.0),
+            Fault::Duplication(_) => ("other", 2.0),
+        };
+        let description = fault.description(self.cluster);
+        let title =
+            format!("{} to {}: {description}", time::shown(times.start), time::shown(times.end));
+        let height = if node.is_none() { self.bottom() - top } else { LANE };
+        self.rectangle(class, times, [top, height], &title);
+        let room = ((self.x(times.end) - self.x(times.start) - 6.0) / LETTER) as usize;
+        let label = if node.is_some() { name_of(&fault.kind()) } else { description };
+        if room > 3 {
+            let place = [self.x(times.start) + 4.0, top + 13.0 + 14.0 * row];
+            self.text("fault", place, &shortened(&label, room));
+        }
+    }
+
+    fn draw_call(&mut self, call: &Call, is_core: bool, end_of_run: Time) {
+        let times = call.invoked.time..call.end.as_ref().map_or(end_of_run, |end| end.moment.time);
+        let Some(top) = self.y(Some(call.client)).filter(|_| self.overlaps(&times)) else { return };
+        let class = match call.outcome() {
+            _ if is_core => "core",
+            Outcome::Ok => "ok",
+            Outcome::Failed => "failed",
+            Outcome::Unknown => "unknown",
+        };
+        let title = listing::call(self.cluster, call);
+        self.rectangle(class, &times, [top + (LANE - BAR) / 2.0, BAR], &title);
+    }
+
+    /// Labels the calls of the violation, above or below their bars, where there is room.
+    fn label_core(&mut self, core: &[&Call]) {
+        let mut taken: Vec<(Range<f64>, f64)> = Vec::new();
+        let period = self.period.clone();
+        for call in core.iter().filter(|call| period.contains(&call.invoked.time)) {
+            let Some(top) = self.y(Some(call.client)) else { continue };
+            let label = shortened(&listing::operation(call), 48);
+            let width = LETTER * label.chars().count() as f64;
+            let x = self.x(call.invoked.time).min(WIDTH - width);
+            let is_free = |y: &f64| {
+                !taken.iter().any(|(used, at)| at == y && used.start < x + width && x < used.end)
+            };
+            if let Some(y) = [top + 13.0, top + LANE - 5.0].into_iter().find(is_free) {
+                taken.push((x..x + width + LETTER, y));
+                self.text("label", [x, y], &label);
+            }
+        }
+    }
+}
+
+pub fn svg(cluster: &Cluster, trace: &Trace, period: Range<Time>) -> String {
+    let nodes = (0..cluster.clients().start).chain(trace.plan.clients.iter().copied());
+    let lanes = [None].into_iter().chain(nodes.map(Some)).collect();
+    let (mut timeline, run) =
+        (Timeline { cluster, period, lanes, body: String::new() }, &trace.run);
+    timeline.draw_grid();
+    for (index, happening) in run.events.iter().enumerate() {
+        let begin = happening.moment.time;
+        match &happening.event {
+            Event::FaultBegins(fault) => {
+                let mut later = run.events[index..].iter();
+                let end =
+                    later.find(|it| matches!(&it.event, Event::FaultEnds(ended) if ended == fault));
+                timeline.draw_fault(fault, &(begin..end.map_or(run.end, |end| end.moment.time)));
+            }
+            Event::Exit { node, how } if timeline.period.contains(&begin) => {
+                let Some(top) = timeline.y(Some(*node)) else { continue };
+                let class = if run.culprit == Some(*node) { "core" } else { "failed" };
+                timeline.rectangle(class, &(begin..begin), [top, LANE], how);
+            }
+            _ => {}
+        }
+    }
+    let core = Vec::from_iter(trace.core().iter().map(|call| &run.calls[*call]));
+    let others = run
+        .calls
+        .iter()
+        .filter(|it| timeline.overlaps(&(it.invoked.time..it.last_time())) || it.end.is_none());
+    let others = Vec::from_iter(others);
+    for call in others.iter().step_by(1 + others.len() / CALLS_MAX) {
+        timeline.draw_call(call, false, run.end);
+    }
+    core.iter().for_each(|call| timeline.draw_call(call, true, run.end));
+    timeline.label_core(&core);
+    markup::svg((WIDTH as usize, timeline.bottom() as usize + 2), "timeline", STYLE, &timeline.body)
+}

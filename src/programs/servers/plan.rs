@@ -1,0 +1,87 @@
+//! The plan of a run: all that it depends on, besides the cluster, the settings and the programs.
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::cluster::{Cluster, Role};
+use super::faults::{self, PlannedFault};
+use super::workload::Workload;
+use crate::random::Random;
+use crate::settings::{SECONDS_MAX, Settings};
+use crate::time::{self, Time};
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PlannedCall {
+    pub time: Time,
+    pub client: usize,
+    /// The line that the client gets.
+    pub request: Value,
+}
+
+/// Its times count from the beginning of the load.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Plan {
+    /// Decides the latencies, the losses of power, and the programs' schedules and random bytes.
+    pub seed: u64,
+    /// The clients that are started.
+    pub clients: Vec<usize>,
+    /// When the calls and the faults end.
+    pub duration: Time,
+    /// Whether the run ends then, too, without waiting for open calls and for servers.
+    pub is_cut: bool,
+    pub calls: Vec<PlannedCall>,
+    /// Whether a call waits while its client is busy. Otherwise the next idle client makes the
+    /// call, and without one it is left out.
+    pub pins_clients: bool,
+    pub faults: Vec<PlannedFault>,
+}
+
+impl Plan {
+    pub fn of_seed(
+        cluster: &Cluster,
+        workload: Option<&Workload>,
+        settings: &Settings,
+        seed: u64,
+    ) -> Plan {
+        let duration = time::from_seconds(settings.time_limit);
+        let clients = Vec::from_iter(cluster.driven_clients());
+        let (mut random, mut time) = (Random::new(seed, "calls"), 0);
+        let mut calls = Vec::new();
+        for request in workload.iter().flat_map(|workload| workload.calls(settings, seed)) {
+            if settings.rate == 0.0 || time >= duration {
+                break;
+            }
+            calls.push(PlannedCall { time, client: clients[random.index(clients.len())], request });
+            time = time.saturating_add(random.below(time::from_seconds(2.0 / settings.rate)));
+        }
+        Plan {
+            seed,
+            clients: cluster.clients().collect(),
+            duration,
+            is_cut: false,
+            calls,
+            pins_clients: false,
+            faults: faults::draw(cluster, settings, seed, duration),
+        }
+    }
+
+    /// Whether a plan from a file, or from shrinking, can be executed.
+    pub fn is_valid(&self, cluster: &Cluster) -> bool {
+        let is_valid_call = |call: &PlannedCall| {
+            self.clients.contains(&call.client)
+                && matches!(cluster.nodes[call.client].role, Role::Client)
+                && call.time <= self.duration
+                && call.request["f"].is_string()
+        };
+        let is_valid_fault = |planned: &PlannedFault| {
+            planned.fault.nodes().iter().all(|node| *node < cluster.nodes.len())
+                && (planned.begin..=self.duration).contains(&planned.end.unwrap_or(self.duration))
+        };
+        self.duration <= time::from_seconds(SECONDS_MAX)
+            && !self.clients.is_empty()
+            && self.clients.is_sorted_by(|one, next| one < next)
+            && self.clients.iter().all(|client| cluster.clients().contains(client))
+            && self.calls.iter().all(is_valid_call)
+            && self.faults.iter().all(is_valid_fault)
+    }
+}

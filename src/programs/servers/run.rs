@@ -1,0 +1,141 @@
+//! The record of a run: the clients' calls, what happened to the nodes, and their logs.
+
+use std::collections::BTreeSet;
+
+use seedbed_supervisor::disk::{PowerLoss, Uncovered};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::faults::Fault;
+use crate::time::Time;
+use crate::workload::response::Outcome;
+
+/// When an event of the history happens. The positions of a run are distinct, and in its order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Moment {
+    pub time: Time,
+    pub position: u64,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Call {
+    pub client: usize,
+    /// Its process in the history. A client that prints its own history may have several.
+    pub process: usize,
+    /// The fields of the invocation, such as `f`, `key` and `value`.
+    pub request: Value,
+    pub invoked: Moment,
+    pub end: Option<End>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct End {
+    pub moment: Moment,
+    pub outcome: Outcome,
+    /// The fields that the client has printed, such as `value` and `error`.
+    pub response: Value,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Event {
+    LoadBegins,
+    FaultBegins(Fault),
+    FaultEnds(Fault),
+    /// What a loss of power has done to a node's files.
+    DiskChanges {
+        node: usize,
+        loss: PowerLoss,
+    },
+    Restart {
+        node: usize,
+    },
+    Exit {
+        node: usize,
+        how: String,
+    },
+    FinalPhase,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Happening {
+    pub moment: Moment,
+    pub event: Event,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LogLine {
+    pub time: Time,
+    pub node: usize,
+    pub text: String,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Run {
+    /// The time from which the times of the plan count.
+    pub origin: Time,
+    pub end: Time,
+    pub calls: Vec<Call>,
+    pub events: Vec<Happening>,
+    pub logs: Vec<LogLine>,
+    /// The node because of which the run has ended early.
+    pub culprit: Option<usize>,
+    /// The writes of any node that no power loss can undo.
+    pub uncovered: BTreeSet<Uncovered>,
+    pub packets: u64,
+    /// Of all packets and all output, with their times.
+    pub digest: String,
+}
+
+impl Call {
+    pub fn function(&self) -> &str {
+        self.request["f"].as_str().unwrap_or_default()
+    }
+
+    pub fn outcome(&self) -> Outcome {
+        self.end.as_ref().map_or(Outcome::Unknown, |end| end.outcome)
+    }
+
+    /// Whether it has returned, and was not refused as a `cas` or an `acquire` may be.
+    pub fn has_succeeded(&self) -> bool {
+        let is_attempt = matches!(self.function(), "cas" | "acquire" | "release");
+        self.end.as_ref().is_some_and(|end| {
+            end.outcome == Outcome::Ok && !(is_attempt && end.response["value"] == false)
+        })
+    }
+
+    pub fn is_final(&self) -> bool {
+        self.request["final"] == true
+    }
+
+    pub fn last_time(&self) -> Time {
+        self.end.as_ref().map_or(self.invoked.time, |end| end.moment.time)
+    }
+}
+
+impl Run {
+    pub fn log_of(&self, node: usize) -> Vec<&LogLine> {
+        self.logs.iter().filter(|line| line.node == node).collect()
+    }
+
+    /// Whether a run from a file refers only to so many nodes, and to times before its end.
+    pub fn is_valid(&self, nodes: usize) -> bool {
+        let of_event = |happening: &Happening| match &happening.event {
+            Event::FaultBegins(fault) | Event::FaultEnds(fault) => fault.nodes().last().copied(),
+            Event::DiskChanges { node, .. }
+            | Event::Restart { node }
+            | Event::Exit { node, .. } => Some(*node),
+            Event::LoadBegins | Event::FinalPhase => None,
+        };
+        let mut named = (self.events.iter().filter_map(of_event))
+            .chain(self.calls.iter().map(|call| call.client))
+            .chain(self.logs.iter().map(|line| line.node))
+            .chain(self.culprit);
+        named.all(|node| node < nodes)
+            && self.end < Time::MAX / 4
+            && self
+                .calls
+                .iter()
+                .all(|call| (call.invoked.time..=self.end).contains(&call.last_time()))
+    }
+}

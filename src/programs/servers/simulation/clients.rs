@@ -1,0 +1,225 @@
+//! The calls that clients get, and the events that they print.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use serde_json::{Map, Value, json};
+
+use super::{Pending, Phase, Progress, Simulation};
+use crate::message::excerpt;
+use crate::servers::cluster::Role;
+use crate::servers::plan::PlannedCall;
+use crate::servers::run::{Call, End};
+use crate::time::{SECOND, Time};
+use crate::workload::response::Outcome;
+
+/// The time after which a final read that has not succeeded is made again.
+const RETRY_DELAY: Time = SECOND;
+/// The most processes that one client may name in its own history.
+const PROCESSES_MAX: usize = 1_000;
+
+#[derive(Default)]
+pub struct Client {
+    /// For each `process` that it has printed, the number in the history. Without one, that is null.
+    processes: BTreeMap<String, usize>,
+    /// For each number of a process, its open call.
+    open: BTreeMap<usize, usize>,
+    /// The requests that wait until it is idle.
+    backlog: VecDeque<Value>,
+    has_printed: bool,
+    may_hold_lock: bool,
+    has_failed_to_release: bool,
+}
+
+impl Client {
+    /// After a failed `release`, it can't know which of the two calls will succeed, and tries both.
+    fn next_call_of_lock(&self) -> &'static str {
+        if self.may_hold_lock && !self.has_failed_to_release { "release" } else { "acquire" }
+    }
+
+    fn note_call_of_lock(&mut self, call: &Call) {
+        let is_release = call.function() == "release";
+        self.has_failed_to_release = is_release && call.outcome() == Outcome::Failed;
+        match is_release {
+            true => self.may_hold_lock &= call.outcome() != Outcome::Ok,
+            false => {
+                self.may_hold_lock |= call.has_succeeded() || call.outcome() == Outcome::Unknown
+            }
+        }
+    }
+}
+
+impl Simulation<'_> {
+    fn client(&mut self, node: usize) -> &mut Client {
+        self.clients.get_mut(&node).expect("only the clients of the plan are started")
+    }
+
+    fn is_driven(&self, node: usize) -> bool {
+        matches!(self.cluster.nodes[node].role, Role::Client)
+    }
+
+    /// A client's own process in the history counts from 1, in the order of the file.
+    fn first_process(&self, node: usize) -> usize {
+        node + 1 - self.cluster.clients().start
+    }
+
+    pub(super) fn assign_call(&mut self, index: usize) {
+        let PlannedCall { time, mut client, mut request } = self.plan.calls[index].clone();
+        if !self.plan.pins_clients {
+            let mut in_turn = self.clients.range(client..).chain(self.clients.range(..client));
+            let Some((&idle, state)) = in_turn.find(|(node, state)| {
+                self.is_driven(**node) && self.is_running(**node) && state.open.is_empty()
+            }) else {
+                return;
+            };
+            client = idle;
+            if self.test.workload.as_ref().is_some_and(|workload| workload.is_lock()) {
+                request =
+                    json!({ "f": state.next_call_of_lock(), "value": self.cluster.name_of(idle) });
+            }
+        }
+        self.made.push(PlannedCall { time, client, request: request.clone() });
+        self.client(client).backlog.push_back(request);
+        self.make_next_call(client);
+    }
+
+    pub(super) fn make_next_call(&mut self, node: usize) {
+        if self.machines[node].process.is_none() || !self.client(node).open.is_empty() {
+            return;
+        }
+        let Some(request) = self.client(node).backlog.pop_front() else { return };
+        let line = request.to_string();
+        self.invoke(node, self.first_process(node), request);
+        self.machines[node].process.iter_mut().for_each(|process| process.queue(&line));
+        self.wake_by(node, self.now);
+    }
+
+    fn invoke(&mut self, client: usize, process: usize, request: Value) {
+        let (invoked, index) = (self.next_moment(), self.run.calls.len());
+        self.client(client).open.insert(process, index);
+        self.run.calls.push(Call { client, process, request, invoked, end: None });
+    }
+
+    fn complete(&mut self, index: usize, outcome: Outcome, response: Value) {
+        let moment = self.next_moment();
+        let call = &mut self.run.calls[index];
+        call.end = Some(End { moment, outcome, response });
+        let Some(client) = self.clients.get_mut(&call.client) else { return };
+        client.open.remove(&call.process);
+        client.note_call_of_lock(call);
+        let (node, mut time) = (call.client, self.now);
+        if call.is_final()
+            && outcome != Outcome::Ok
+            && matches!(self.cluster.nodes[node].role, Role::Client)
+        {
+            client.backlog.push_back(call.request.clone());
+            time += RETRY_DELAY;
+        }
+        if !client.backlog.is_empty() {
+            self.schedule(time, Pending::Continue { client: node });
+        }
+    }
+
+    /// The outcomes of the open calls of a killed client are unknown.
+    pub(super) fn abandon_calls(&mut self, node: usize) {
+        let open = self.clients.get(&node).map(|client| client.open.clone());
+        for call in open.unwrap_or_default().into_values() {
+            self.complete(call, Outcome::Unknown, json!({ "error": "the client is killed" }));
+        }
+    }
+
+    /// Takes a line of a client's standard output.
+    pub(super) fn take_event(&mut self, node: usize, line: &str) -> Progress {
+        if line.trim().is_empty() {
+            return Ok(());
+        }
+        self.client(node).has_printed = true;
+        self.try_to_take_event(node, line).map_err(|reason| {
+            self.unusable(node, &format!("prints `{}`, but {reason}", excerpt(line, 200)))
+        })
+    }
+
+    fn try_to_take_event(&mut self, node: usize, line: &str) -> Result<(), &'static str> {
+        let mut fields: Map<String, Value> = serde_json::from_str(line)
+            .map_err(|_| "that is no JSON object: other output belongs on standard error")?;
+        let (kind, named) = (fields.remove("type").unwrap_or_default(), fields.remove("process"));
+        fields.remove("time");
+        let process = match named.filter(|_| !self.is_driven(node)) {
+            Some(name) => self.process_named(node, &name)?,
+            None => self.first_process(node),
+        };
+        let open = self.client(node).open.get(&process).copied();
+        let outcome = match kind.as_str() {
+            Some("invoke") if self.is_driven(node) => {
+                return Err("only a client with `own-history = true` prints invocations");
+            }
+            Some("invoke") if open.is_some() => return Err("its process has an open call"),
+            Some("invoke") if !fields.get("f").is_some_and(Value::is_string) => {
+                return Err("an invocation needs the name of its operation in `f`");
+            }
+            Some("invoke") => {
+                self.invoke(node, process, fields.into());
+                return Ok(());
+            }
+            Some("ok") => Outcome::Ok,
+            Some("fail") => Outcome::Failed,
+            Some("info") => Outcome::Unknown,
+            _ => return Err("its `type` must be \"ok\", \"fail\" or \"info\""),
+        };
+        self.complete(open.ok_or("no call is open")?, outcome, fields.into());
+        Ok(())
+    }
+
+    fn process_named(&mut self, node: usize, name: &Value) -> Result<usize, &'static str> {
+        let next = self.processes + 1;
+        let known = &mut self.client(node).processes;
+        let process = *known.entry(name.to_string()).or_insert(next);
+        if known.len() > PROCESSES_MAX {
+            return Err("a client may have only 1,000 processes");
+        }
+        self.processes = self.processes.max(process);
+        Ok(process)
+    }
+
+    /// Gives each client its final call. One that is still busy is restarted first.
+    pub(super) fn begin_final_calls(&mut self) -> Progress {
+        let request = self.test.workload.as_ref().and_then(|workload| workload.final_call());
+        for &node in &self.plan.clients {
+            if !self.is_driven(node) || self.machines[node].process.is_none() {
+                continue;
+            }
+            if !self.client(node).open.is_empty() {
+                self.kill(node);
+                self.start(node)?;
+            }
+            self.client(node).backlog = request.iter().cloned().collect();
+            self.make_next_call(node);
+        }
+        Ok(())
+    }
+
+    pub(super) fn are_clients_done(&self) -> bool {
+        self.clients.iter().all(|(node, client)| {
+            let is_idle = client.open.is_empty() && client.backlog.is_empty();
+            self.machines[*node].process.is_none() || self.is_driven(*node) && is_idle
+        })
+    }
+
+    /// Fails for a client that has been silent, unless a fault may be the reason.
+    pub(super) fn check_that_clients_print(&mut self) -> Progress {
+        let is_silent = |node: &&usize| {
+            let has_work =
+                !self.is_driven(**node) || self.run.calls.iter().any(|it| it.client == **node);
+            has_work && !self.clients[*node].has_printed
+        };
+        let is_excused =
+            self.clients.values().any(|client| client.has_printed) && !self.plan.faults.is_empty();
+        match self.plan.clients.iter().find(is_silent) {
+            Some(node) if !is_excused && self.phase != Phase::Startup => Err(self.unusable(
+                *node,
+                "prints no event. A client must end each call with a line of JSON, flush that, \
+                 and have timeouts",
+            )),
+            _ => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,102 @@
+//! The network between the machines: latencies, partitions, loss and duplication.
+
+use std::collections::BTreeMap;
+use std::hash::Hash;
+
+use seedbed_supervisor::network::{Packet, Payload};
+
+use super::{Pending, Simulation};
+use crate::network::{DUPLICATE_DELAY_MAX, FAULTY_ONE_IN, TRANSIT};
+use crate::random::Random;
+use crate::servers::faults::Fault;
+use crate::servers::targets::Link;
+use crate::settings::{Distribution, Nemesis, Settings};
+use crate::time::{NANOSECONDS, Time};
+
+/// A program is woken this long after a packet has arrived, and takes those that follow with it.
+const WAKE_DELAY: Time = 50;
+
+struct State {
+    random: Random,
+    last_segment: Time,
+}
+
+pub struct Links<'a> {
+    settings: &'a Settings,
+    seed: u64,
+    states: BTreeMap<Link, State>,
+}
+
+impl<'a> Links<'a> {
+    pub fn new(settings: &'a Settings, seed: u64) -> Links<'a> {
+        Links { settings, seed, states: BTreeMap::new() }
+    }
+
+    /// The times at which a packet arrives. The segments of TCP keep their order.
+    fn arrivals(
+        &mut self,
+        link: Link,
+        packet: &Packet,
+        sent: Time,
+        faults: &[&Fault],
+    ) -> Vec<Time> {
+        let new =
+            || State { random: Random::new(self.seed, link.map(|it| it as u64)), last_segment: 0 };
+        let State { random, last_segment } = self.states.entry(link).or_insert_with(new);
+        let mean = self.settings.mean_latency();
+        let mut arrival = sent + TRANSIT + random.below(TRANSIT);
+        arrival += match self.settings.latency_dist {
+            Distribution::Constant => mean,
+            Distribution::Uniform => random.below(2 * mean),
+            Distribution::Exponential => random.exponential(mean),
+        };
+        if matches!(packet.payload, Payload::Tcp { .. }) {
+            arrival = arrival.max(*last_segment);
+            *last_segment = arrival;
+        }
+        let has = |kind| {
+            let mut present = faults.iter().filter(|fault| fault.kind() == kind);
+            present.any(|fault| fault.links().is_some_and(|links| links.contains(&link)))
+        };
+        if has(Nemesis::Partition) || has(Nemesis::Loss) && random.one_in(FAULTY_ONE_IN) {
+            Vec::new()
+        } else if has(Nemesis::Duplication) && random.one_in(FAULTY_ONE_IN) {
+            vec![arrival, arrival + random.below(DUPLICATE_DELAY_MAX)]
+        } else {
+            vec![arrival]
+        }
+    }
+}
+
+impl Simulation<'_> {
+    /// Lets a node's interface handle its timers and a packet, and sends what it has to send.
+    pub(super) fn serve_interface(&mut self, node: usize, packet: Option<Packet>) {
+        let Some(interface) = self.machines[node].interface.clone() else { return };
+        interface.advance_to(self.now * NANOSECONDS);
+        if let Some(packet) = packet {
+            interface.receive(packet);
+        }
+        for (time, packet) in interface.take_sent() {
+            self.send(node, self.now.max(time / NANOSECONDS), packet);
+        }
+        if interface.has_news() {
+            self.wake_by(node, self.now + WAKE_DELAY);
+        }
+        let next = interface.next_timer().map(|time| time.div_ceil(NANOSECONDS));
+        if self.machines[node].timer.map(|due| due.time) != next {
+            self.cancel(self.machines[node].timer);
+            self.machines[node].timer =
+                next.map(|time| self.schedule(time, Pending::Timer { node }));
+        }
+    }
+
+    fn send(&mut self, from: usize, time: Time, packet: Packet) {
+        self.run.packets += 1;
+        (time, &packet).hash(&mut self.digest);
+        let mut nodes = self.cluster.nodes.iter();
+        let Some(node) = nodes.position(|node| node.address == *packet.to.ip()) else { return };
+        for arrival in self.links.arrivals([from, node], &packet, time, &self.faults) {
+            self.schedule(arrival, Pending::Arrival { node, packet: packet.clone() });
+        }
+    }
+}

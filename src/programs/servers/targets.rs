@@ -1,0 +1,81 @@
+//! Which nodes and links faults may hit. The settings are those of a scenario's schedule.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use seedbed_support::spelling::hint;
+
+pub const SETTINGS: [&str; 5] =
+    ["faulty-nodes", "spared-nodes", "faulty-links", "spared-links", "crash-stop"];
+
+/// The node that sends, and the one that receives.
+pub type Link = [usize; 2];
+
+pub struct Targets {
+    /// The nodes that may crash, pause, lose power, or have a wrong clock.
+    pub nodes: Vec<usize>,
+    /// The nodes that never restart.
+    pub crash_stop: Vec<usize>,
+    /// The nodes that the settings name as faulty, or as the end of a faulty link.
+    pub named: BTreeSet<usize>,
+    faulty_links: Option<Vec<Link>>,
+    spared_links: Vec<Link>,
+}
+
+pub fn index_of(name: &str, names: &[&str]) -> Result<usize, String> {
+    let unknown = || format!("there is no node `{name}`; {}", hint(name, "nodes", names.to_vec()));
+    names.iter().position(|known| *known == name).ok_or_else(unknown)
+}
+
+/// The links of `a->b`, or those of `a-b` in both directions. A name may have hyphens, too.
+fn links_of(text: &str, names: &[&str]) -> Result<Vec<Link>, String> {
+    let link =
+        |from: &str, to: &str| Ok([index_of(from.trim(), names)?, index_of(to.trim(), names)?]);
+    if let Some((from, to)) = text.split_once("->") {
+        return link(from, to).map(|link| vec![link]);
+    }
+    let readings = text.match_indices('-').map(|(at, _)| link(&text[..at], &text[at + 1..]));
+    let reading = readings.reduce(Result::or);
+    let [from, to] =
+        reading.ok_or_else(|| format!("`{text}` is no link, such as a-b or a->b"))??;
+    Ok(vec![[from, to], [to, from]])
+}
+
+impl Targets {
+    /// The first so many of the nodes are the servers.
+    pub fn new(
+        settings: &BTreeMap<String, Vec<String>>,
+        names: &[&str],
+        servers: usize,
+    ) -> Result<Targets, String> {
+        if let Some(key) = settings.keys().find(|key| !SETTINGS.contains(&key.as_str())) {
+            return Err(format!("`[faults]` has no key `{key}`; {}", hint(key, "keys", SETTINGS)));
+        }
+        let nodes = |key: &str| -> Result<Option<Vec<usize>>, String> {
+            let read = |list: &Vec<String>| list.iter().map(|it| index_of(it, names)).collect();
+            settings.get(key).map(read).transpose().map_err(|why: String| format!("`{key}`: {why}"))
+        };
+        let links = |key: &str| -> Result<Option<Vec<Link>>, String> {
+            let Some(list) = settings.get(key) else { return Ok(None) };
+            let all: Result<Vec<_>, _> = list.iter().map(|it| links_of(it, names)).collect();
+            all.map(|all| Some(all.concat())).map_err(|why| format!("`{key}`: {why}"))
+        };
+        let (faulty, faulty_links) = (nodes("faulty-nodes")?, links("faulty-links")?);
+        let ends = faulty_links.iter().flatten().flatten();
+        let named = faulty.iter().flatten().chain(ends).copied().collect();
+        let spared = nodes("spared-nodes")?.unwrap_or_default();
+        let is_faulty =
+            |node: &usize| faulty.as_ref().map_or(*node < servers, |it| it.contains(node));
+        Ok(Targets {
+            nodes: (0..names.len()).filter(|it| is_faulty(it) && !spared.contains(it)).collect(),
+            crash_stop: nodes("crash-stop")?.unwrap_or_default(),
+            named,
+            faulty_links,
+            spared_links: links("spared-links")?.unwrap_or_default(),
+        })
+    }
+
+    pub fn may_fail(&self, link: Link) -> bool {
+        self.faulty_links.as_ref().is_none_or(|faulty| faulty.contains(&link))
+            && !self.spared_links.contains(&link)
+    }
+}

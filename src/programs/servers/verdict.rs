@@ -1,0 +1,183 @@
+//! The verdict on a run: its history goes to the judge.
+
+use std::collections::BTreeSet;
+
+use seedbed::judge::recorded::{JudgeError, ModelResult, Request};
+use seedbed::judge::{self, judgement::Judgement};
+use seedbed_support::sorting::CompactSort;
+use serde_json::{Value, json};
+
+use super::cluster::Cluster;
+use super::run::{Call, Event, Moment, Run};
+use super::simulation::Test;
+use crate::cluster::Stop;
+use crate::history::History;
+use crate::run::Violation;
+use crate::scratch;
+use crate::skip::Skip;
+use crate::verdict::{AVAILABILITY, Verdict};
+use crate::workload::response::Outcome;
+
+/// The history of a run, as `seedbed judge` reads it. Its times are microseconds.
+pub fn history(cluster: &Cluster, run: &Run) -> History {
+    let mut events: Vec<(Moment, Option<usize>, Value)> = Vec::new();
+    for (index, call) in run.calls.iter().enumerate() {
+        let mut event = call.request.clone();
+        (event["process"], event["type"]) = (call.process.into(), "invoke".into());
+        events.push((call.invoked, Some(index), event.clone()));
+        let Some(end) = &call.end else { continue };
+        event["type"] = match end.outcome {
+            Outcome::Ok => "ok",
+            Outcome::Unknown if !matches!(call.function(), "read" | "get") => "info",
+            Outcome::Unknown | Outcome::Failed => "fail",
+        }
+        .into();
+        for (field, value) in end.response.as_object().into_iter().flatten() {
+            if end.outcome == Outcome::Ok && !["f", "key"].contains(&field.as_str()) {
+                event[field] = value.clone();
+            }
+        }
+        events.push((end.moment, Some(index), event));
+    }
+    for happening in &run.events {
+        let name = match &happening.event {
+            Event::FaultBegins(fault) => Some(fault.description(cluster)),
+            Event::FaultEnds(fault) => fault.ending(cluster),
+            Event::FinalPhase => Some("quiescence".to_owned()),
+            _ => None,
+        };
+        let event = name.map(|name| json!({ "process": "nemesis", "type": "info", "f": name }));
+        events.extend(event.map(|event| (happening.moment, None, event)));
+    }
+    events.compact_sort_by_key(|(moment, ..)| moment.position);
+    let calls = events.iter().map(|(_, call, _)| *call).collect();
+    let lines = events.into_iter().map(|(moment, _, mut event)| {
+        event["time"] = moment.time.into();
+        format!("{event}\n")
+    });
+    History { text: lines.collect(), calls }
+}
+
+fn judge(cluster: &Cluster, text: &str) -> Result<Result<Judgement, JudgeError>, String> {
+    let unwritable = |error| format!("a temporary file can't be written: {error}");
+    let folder = scratch::folder().map_err(unwritable)?;
+    let file = folder.path().join("history.jsonl");
+    std::fs::write(&file, text).map_err(unwritable)?;
+    let models = Vec::from_iter(cluster.models.iter().map(String::as_str));
+    let mut request = Request::new([file], &models);
+    // Keys are in the field `key`, and a value may be a pair.
+    request.options.reading.keys = Some(false).filter(|_| cluster.object == "unique-ids");
+    Ok(request.judge(&cluster.object))
+}
+
+/// Refuses an object or a model that the judge does not have, before any run.
+pub fn validate(cluster: &Cluster) -> Result<(), String> {
+    if cluster.models.iter().any(|model| model == "all") {
+        return Err(cluster.source.error("`model` must name what the system promises".into()));
+    }
+    match judge(cluster, "")? {
+        Err(error @ (JudgeError::UnknownObject(..) | JudgeError::UnknownModel(..))) => {
+            Err(cluster.source.error(error.to_string()))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Judges a run. Fails if it could not be made or judged for a reason outside the servers.
+pub fn of(test: &Test, run: &Run, stop: Option<Stop>) -> Result<Verdict, String> {
+    match stop {
+        Some(Stop::Violated(violation) | Stop::Silent(violation)) => {
+            return Ok(Verdict::Violated(violation));
+        }
+        Some(Stop::Incomplete(reason)) => return Ok(Verdict::Incomplete { reason }),
+        Some(Stop::Unusable(reason)) => return Err(reason),
+        None => {}
+    }
+    let verdict = match run.calls.iter().any(|call| call.outcome() == Outcome::Ok) {
+        true => of_history(test, run)?,
+        false => vacuous(Skip::NoRequestSucceeds, "no call succeeds".to_owned()),
+    };
+    Ok(match verdict {
+        Verdict::Violated(_) | Verdict::Incomplete { .. } => verdict,
+        _ if let Some(violation) = unavailability(test, run) => Verdict::Violated(violation),
+        Verdict::Vacuous { .. } => verdict,
+        Verdict::Holds => missing_evidence(test, run).unwrap_or(verdict),
+    })
+}
+
+fn vacuous(kind: Skip, reason: String) -> Verdict {
+    Verdict::Vacuous { reason, kind }
+}
+
+fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
+    let successes = || run.calls.iter().filter(|call| call.has_succeeded());
+    let readers = BTreeSet::from_iter(successes().filter(|it| it.is_final()).map(|it| it.client));
+    if let Some(call) = run.calls.iter().find(|it| it.is_final() && !readers.contains(&it.client)) {
+        let reason = format!("the final read of {} fails", test.cluster.name_of(call.client));
+        return Some(vacuous(Skip::FinalReadFails, reason));
+    }
+    let of_workload = test.workload.iter().flat_map(|workload| workload.operations()).copied();
+    let mut functions = BTreeSet::from_iter(of_workload);
+    functions.extend(run.calls.iter().map(Call::function));
+    let missing =
+        functions.into_iter().find(|name| !successes().any(|it| it.function() == *name))?;
+    Some(vacuous(Skip::TypeNeverSucceeds, format!("no `{missing}` succeeds")))
+}
+
+fn unavailability(test: &Test, run: &Run) -> Option<Violation> {
+    let first = run.calls.iter().position(|call| call.outcome() != Outcome::Ok)?;
+    let returned = run.calls.iter().filter(|call| call.outcome() == Outcome::Ok).count();
+    let (all, required) = (run.calls.len(), test.settings.availability);
+    (returned as f64 / (all as f64) < required).then(|| Violation {
+        property: AVAILABILITY.to_owned(),
+        reasons: vec![format!(
+            "{returned} of {all} calls succeed, but `--availability` is {required}."
+        )],
+        calls: vec![first],
+        is_irrevocable: false,
+        anomaly: None,
+    })
+}
+
+fn of_history(test: &Test, run: &Run) -> Result<Verdict, String> {
+    let history = history(&test.cluster, run);
+    let judgement = match judge(&test.cluster, &history.text)? {
+        Ok(judgement) => judgement,
+        Err(JudgeError::Import(error)) => {
+            let line = history.text.lines().nth(error.line.saturating_sub(1)).unwrap_or_default();
+            let event = crate::message::excerpt(line, 300);
+            return Err(format!("a client's event can't be judged: {}\n  {event}", error.reason));
+        }
+        Err(error) => return Ok(Verdict::Incomplete { reason: error.to_string() }),
+    };
+    let verdicts = judgement.models.iter().map(|result| of_model(test, result, &history));
+    let worst = verdicts.max_by_key(|verdict| match verdict {
+        Verdict::Holds => 0,
+        Verdict::Vacuous { .. } | Verdict::Incomplete { .. } => 1,
+        Verdict::Violated(_) => 2,
+    });
+    worst.ok_or_else(|| test.cluster.source.error("`model` names no consistency model".into()))
+}
+
+fn of_model(test: &Test, result: &ModelResult, history: &History) -> Verdict {
+    match &result.verdict {
+        judge::Verdict::Holds(_) => Verdict::Holds,
+        judge::Verdict::Violated(core) => Verdict::Violated(Violation {
+            property: result.model.to_owned(),
+            reasons: core.explanation.clone(),
+            calls: Vec::from_iter(
+                result
+                    .core
+                    .iter()
+                    .filter_map(|call| *history.calls.get(call.line?.checked_sub(1)?)?),
+            ),
+            is_irrevocable: !test.has_final_phase(),
+            anomaly: None,
+        }),
+        judge::Verdict::Unknown(unknown) => {
+            let reason = format!("{} is unknown: {}", result.model, unknown.explanation);
+            Verdict::Incomplete { reason }
+        }
+        judge::Verdict::NotApplicable(reason) => vacuous(Skip::NotApplicable, reason.clone()),
+    }
+}

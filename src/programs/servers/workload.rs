@@ -1,0 +1,155 @@
+//! The operations that clients are asked to make on each object, as events of a history have them.
+
+use std::num::NonZeroU16;
+
+use seedbed_support::spelling::hint;
+use serde_json::{Value, json};
+
+use super::cluster::Cluster;
+use crate::random::Random;
+use crate::settings::{self, Settings};
+use crate::workload::{Generator, Operation};
+
+/// One call in so many reads a whole set or a counter.
+const READ_ONE_IN: u64 = 8;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    /// Strings by key.
+    Strings,
+    /// Integers by key.
+    Registers,
+    Set,
+    Counter,
+    Queue,
+    Lock,
+    UniqueIds,
+    Transactions(settings::Workload),
+}
+
+const OBJECTS: [(&str, Kind, &[&str]); 13] = [
+    ("kv", Kind::Strings, &["read", "write", "cas"]),
+    ("register", Kind::Registers, &["read", "write"]),
+    ("cas-register", Kind::Registers, &["read", "write", "cas"]),
+    ("set", Kind::Set, &["add", "read"]),
+    ("counter", Kind::Counter, &["add", "read"]),
+    ("queue", Kind::Queue, &["enqueue", "dequeue"]),
+    ("unordered-queue", Kind::Queue, &["enqueue", "dequeue", "drain"]),
+    ("mutex", Kind::Lock, &["acquire", "release"]),
+    ("owned-mutex", Kind::Lock, &["acquire", "release"]),
+    ("fenced-mutex", Kind::Lock, &["acquire", "release"]),
+    ("unique-ids", Kind::UniqueIds, &["generate"]),
+    ("list-append", Kind::Transactions(settings::Workload::TxnListAppend), &["txn"]),
+    ("rw-register", Kind::Transactions(settings::Workload::TxnRwRegister), &["txn"]),
+];
+
+pub struct Workload {
+    kind: Kind,
+    /// The operations of the object, and those of them that are made during the load.
+    all: &'static [&'static str],
+    chosen: Vec<&'static str>,
+}
+
+impl Workload {
+    /// There is none if all clients print their own history.
+    pub fn of(cluster: &Cluster) -> Result<Option<Workload>, String> {
+        let Cluster { object, operations, .. } = cluster;
+        if cluster.driven_clients().next().is_none() {
+            let unused = "`operations` has no effect, since all clients have `own-history`";
+            return operations.as_ref().map_or(Ok(None), |_| Err(unused.into()));
+        }
+        let Some(&(_, kind, all)) = OBJECTS.iter().find(|(name, ..)| name == object) else {
+            let known = OBJECTS.map(|(name, ..)| name).join(", ");
+            return Err(format!(
+                "there is no workload for `{object}`, only for {known}. Other objects need \
+                 clients with `own-history = true`"
+            ));
+        };
+        let asked = Vec::from_iter(operations.iter().flatten().map(String::as_str));
+        if let Some(name) = asked.iter().find(|name| !all.contains(name)) {
+            let hint = hint(name, "operations", all.iter().copied());
+            return Err(format!("`{object}` has no operation `{name}`; {hint}"));
+        }
+        let is_optional = |name| name == "cas" || name == "read" && all.contains(&"add");
+        let is_chosen = |name: &&str| operations.is_none() || asked.contains(name);
+        match all.iter().find(|name| !is_chosen(name) && !is_optional(**name)) {
+            Some(name) => Err(format!("`operations` lacks `{name}`, which the check needs")),
+            None => Ok(Some(Workload {
+                kind,
+                all,
+                chosen: all.iter().copied().filter(is_chosen).collect(),
+            })),
+        }
+    }
+
+    /// The operations that must succeed in a run for it to count.
+    pub fn operations(&self) -> &[&'static str] {
+        &self.chosen
+    }
+
+    /// Whether each client alternates between `acquire` and `release`.
+    pub fn is_lock(&self) -> bool {
+        self.kind == Kind::Lock
+    }
+
+    /// The call that each client makes after the recovery, if there is one.
+    pub fn final_call(&self) -> Option<Value> {
+        match self.kind {
+            Kind::Set | Kind::Counter => Some(json!({ "f": "read", "final": true })),
+            Kind::Queue if self.all.contains(&"drain") => {
+                Some(json!({ "f": "drain", "final": true }))
+            }
+            _ => None,
+        }
+    }
+
+    /// The endless calls of a seed. The holder of a lock is filled in when its call is made.
+    pub fn calls(&self, settings: &Settings, seed: u64) -> impl Iterator<Item = Value> {
+        let mut settings = settings.clone();
+        settings.workload = settings::Workload::TxnRwRegister;
+        match self.kind {
+            Kind::Transactions(workload) => settings.workload = workload,
+            _ => settings.max_txn_length = NonZeroU16::MIN,
+        }
+        let mut transactions = Generator::new(&settings, seed);
+        let mut random = Random::new(seed, "functions");
+        (1_u64..).map(move |number| {
+            let mut transaction = || match transactions.operation() {
+                Operation::Request(mut request) => request["txn"].take(),
+                _ => unreachable!("only consumers have other operations"),
+            };
+            match self.kind {
+                Kind::Strings | Kind::Registers => self.access(&transaction()[0], &mut random),
+                Kind::Set | Kind::Counter
+                    if self.chosen.contains(&"read") && random.one_in(READ_ONE_IN) =>
+                {
+                    json!({ "f": "read" })
+                }
+                Kind::Set => json!({ "f": "add", "value": number }),
+                Kind::Counter => json!({ "f": "add", "value": 1 + random.below(5) }),
+                Kind::Queue if random.one_in(2) => json!({ "f": "dequeue" }),
+                Kind::Queue => json!({ "f": "enqueue", "value": number }),
+                Kind::Lock => json!({ "f": "acquire" }),
+                Kind::UniqueIds => json!({ "f": "generate" }),
+                Kind::Transactions(_) => json!({ "f": "txn", "value": transaction() }),
+            }
+        })
+    }
+
+    /// The call for one step of a transaction. The values of a key count from 1, and a `cas`
+    /// expects the one before its own.
+    fn access(&self, step: &Value, random: &mut Random) -> Value {
+        let key = format!("k{}", step[1]);
+        let typed = |value: u64| match self.kind {
+            Kind::Strings => json!(value.to_string()),
+            _ => json!(value),
+        };
+        match step[2].as_u64() {
+            None => json!({ "f": "read", "key": key }),
+            Some(value) if value > 1 && self.chosen.contains(&"cas") && random.one_in(2) => {
+                json!({ "f": "cas", "key": key, "value": [typed(value - 1), typed(value)] })
+            }
+            Some(value) => json!({ "f": "write", "key": key, "value": typed(value) }),
+        }
+    }
+}
