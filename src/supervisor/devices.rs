@@ -4,7 +4,7 @@ use crate::disk::Disk;
 use crate::namespace::Namespace;
 use crate::network::Interface;
 
-/// What a program is connected to. They need [`Rules::V2`](crate::Rules::V2).
+/// What a program is connected to. They need [`Rules::V2`](crate::Rules::V2) or later ones.
 #[derive(Clone, Default)]
 pub struct Devices {
     /// Without one, `fsync` does nothing, and takes no time.

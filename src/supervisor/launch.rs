@@ -18,6 +18,9 @@ pub enum Rules {
     /// take 1, 2 and up to 10 µs, which soon ends a loop that measures its own speed. Of sleeps of
     /// at most 100 µs in a row, every twelfth lasts 10 ms, or until there is input or output.
     V2,
+    /// Like `V2`, but `gettimeofday`, `time` and an `epoll_pwait` that does not wait need no stop
+    /// either.
+    V3,
 }
 
 /// A program, its surroundings and its limits.

@@ -1,12 +1,13 @@
 //! The virtual clock, in memory that the program's vDSO shares. Times are nanoseconds.
 
 use std::fs::File;
+use std::io;
 use std::rc::Rc;
 
 use nix::libc;
 
 use super::shared::{Shared, read_word};
-use super::sys::{READS_MAX, TICK, UPTIME, Word};
+use super::sys::{HASH_OFFSET, READS_MAX, TICK, UPTIME, Word};
 use crate::Rules;
 
 pub(super) const NANOSECOND: i64 = 1;
@@ -64,9 +65,13 @@ fn is_cpu_time(clock: i32) -> bool {
 }
 
 impl Clock {
-    pub fn new(shared: Rc<Shared>, rules: Rules) -> Self {
+    pub fn new(shared: Rc<Shared>, rules: Rules) -> io::Result<Self> {
         shared.set(Word::TickMax, if rules == Rules::V1 { TICK } else { 10 * TICK });
-        Self(shared)
+        if rules == Rules::V3 {
+            // The vDSO gets `gettimeofday` and `time`.
+            shared.write_code(HASH_OFFSET, [1, 4, 3].map(u32::to_le_bytes).as_flattened())?;
+        }
+        Ok(Self(shared))
     }
 
     pub fn now(&self) -> i64 {

@@ -6,7 +6,10 @@ use std::io;
 use nix::errno::Errno;
 use nix::libc::{self, user_regs_struct};
 use nix::sys::ptrace;
-use seccompiler::{BpfProgram, SeccompAction, SeccompFilter, SeccompRule, TargetArch};
+use seccompiler::{
+    BpfProgram, SeccompAction, SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompFilter,
+    SeccompRule, TargetArch,
+};
 
 use super::shared::Shared;
 use super::sys::PAGE;
@@ -38,6 +41,13 @@ fn inject(tracee: Tracee, number: i64, arguments: &[u64]) -> nix::Result<u64> {
 /// The address of unused stack, of which a new process has 128 kB.
 fn scratch(tracee: Tracee) -> nix::Result<u64> {
     Ok(ptrace::getregs(tracee.0)?.rsp - 4 * PAGE as u64)
+}
+
+/// The rule that the low 32 bits of a call's argument compare in some way with a value.
+pub(super) fn rule(argument: u8, comparison: SeccompCmpOp, value: i32) -> SeccompRule {
+    SeccompCondition::new(argument, SeccompCmpArgLen::Dword, comparison, value as u64)
+        .and_then(|condition| SeccompRule::new(vec![condition]))
+        .expect("a call has this argument")
 }
 
 /// Makes the process and its descendants stop at these system calls, and at `rdtsc`.

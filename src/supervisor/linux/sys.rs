@@ -25,6 +25,8 @@ pub(super) const TICK: i64 = 1000;
 pub(super) const READS_MAX: i64 = 100;
 /// Waits up to so many nanoseconds end within a step. Go runs a handler only after a few of them.
 pub(super) const BRIEF_WAIT: i64 = 100_000;
+/// Where the hash table of the vDSO's symbols is in the page of code.
+pub(super) const HASH_OFFSET: usize = 992;
 /// Where the shim begins in the page of code.
 pub(super) const SHIM_OFFSET: usize = 1024;
 pub(super) const WAITERS_MAX: usize = 48;
@@ -74,6 +76,7 @@ std::arch::global_asm!(
     TICK = const TICK,
     READS_MAX = const READS_MAX,
     BRIEF_WAIT = const BRIEF_WAIT,
+    HASH_OFFSET = const HASH_OFFSET,
     SHIM_OFFSET = const SHIM_OFFSET,
     LOG_SIZE = const LOG_WORDS * size_of::<i64>(),
     NOW = const Word::Now.offset(),

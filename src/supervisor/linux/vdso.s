@@ -22,7 +22,7 @@ seedbed_supervisor_vdso:
     .quad 4, .Lhash - .Lelf                     # DT_HASH
     .quad 5, .Lstrings - .Lelf                  # DT_STRTAB
     .quad 6, .Lsymbols - .Lelf                  # DT_SYMTAB
-    .quad 10, .Lclock_gettime - .Lstrings       # DT_STRSZ
+    .quad 10, .Lgettimeofday - .Lstrings        # DT_STRSZ
     .quad 11, 24                                # DT_SYMENT
     .quad 14, .Lsoname - .Lstrings              # DT_SONAME
     .quad 0x6ffffff0, .Lsymbol_versions - .Lelf # DT_VERSYM
@@ -34,10 +34,14 @@ seedbed_supervisor_vdso:
     .long .Lname - .Lstrings
     .short 0x12, 1                              # a global function that is defined here
     .quad .Lclock_gettime - .Lelf, 0
-.Lhash:
-    .long 1, 2, 1, 0, 0                         # one bucket, which holds symbol 1
+    .long .Lname_of_gettimeofday - .Lstrings
+    .short 0x12, 1
+    .quad .Lgettimeofday - .Lelf, 0
+    .long .Lname_of_time - .Lstrings
+    .short 0x12, 1
+    .quad .Ltime - .Lelf, 0
 .Lsymbol_versions:
-    .short 0, 2
+    .short 0, 2, 2, 2
 .Lversions:
     .short 1, 0, 2, 1                           # version 2, with one name
     .long 0x3ae75f6, 20, 0                      # the name's hash and offset
@@ -50,6 +54,45 @@ seedbed_supervisor_vdso:
     .asciz "linux-vdso.so.1"
 .Lname:
     .asciz "__vdso_clock_gettime"
+.Lname_of_gettimeofday:
+    .asciz "__vdso_gettimeofday"
+.Lname_of_time:
+    .asciz "__vdso_time"
+
+# int gettimeofday(struct timeval *rdi, struct timezone *rsi)
+.Lgettimeofday:
+    test rsi, rsi
+    jz 1f
+    mov qword ptr [rsi], 0
+1:
+    xor eax, eax
+    test rdi, rdi
+    jz 2f
+    mov rsi, rdi
+    xor edi, edi
+    call .Lclock_gettime
+    imul rax, [rsi + 8], 274877907              # Divides the nanoseconds by 1,000.
+    shr rax, 38
+    mov [rsi + 8], rax
+    xor eax, eax
+2:
+    ret
+
+# time_t time(time_t *rdi)
+.Ltime:
+    push rdi
+    sub rsp, 16
+    mov rsi, rsp
+    xor edi, edi
+    call .Lclock_gettime
+    pop rax
+    pop rdi
+    pop rdi
+    test rdi, rdi
+    jz 1f
+    mov [rdi], rax
+1:
+    ret
 
 # int clock_gettime(clockid_t edi, struct timespec *rsi)
 .Lclock_gettime:
@@ -85,6 +128,12 @@ seedbed_supervisor_vdso:
     mov eax, 228
     syscall
     ret
+
+# One bucket, which holds only symbol 1, unless clock.rs makes it begin with symbol 3.
+.org .Lelf + {HASH_OFFSET}
+.Lhash:
+    .long 1, 2, 1                               # the numbers of buckets and symbols; the bucket
+    .long 0, 0, 1, 2                            # for each symbol, the next one
 
 # The shim. The registers are those of a system call, and r11 is the address of its instruction.
 # Like that instruction, it changes only rax, rcx and r11, besides the status flags.

@@ -36,8 +36,8 @@ pub fn run(launch: &Launch) -> Vec<Output> {
 }
 
 /// The program under each set of rules.
-pub fn under_all_rules(launch: &Launch) -> [Launch; 2] {
-    [Rules::V1, Rules::V2].map(|rules| {
+pub fn under_all_rules(launch: &Launch) -> [Launch; 3] {
+    [Rules::V1, Rules::V2, Rules::V3].map(|rules| {
         let mut launch = launch.clone();
         launch.rules = rules;
         launch

@@ -5,12 +5,14 @@ use std::collections::BTreeMap;
 
 use nix::errno::Errno;
 use nix::libc::*;
-use seccompiler::{SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompRule};
+use seccompiler::{SeccompCmpOp, SeccompRule};
 
 use super::locks::NEVER_WAITS;
 use super::thread::{Action, Call};
 use super::{Kernel, disk, network, paths};
+use crate::Rules;
 use crate::devices::Devices;
+use crate::linux::loader::rule;
 
 type Handler = fn(&mut Kernel, &mut Call) -> nix::Result<Action>;
 
@@ -42,12 +44,11 @@ impl Refusal {
 }
 
 /// The calls that stop a thread. Where a call has rules, one of them must match its arguments.
-pub(super) fn trapped(devices: &Devices) -> BTreeMap<i64, Vec<SeccompRule>> {
-    let mut all = always_trapped();
+pub(super) fn trapped(rules: Rules, devices: &Devices) -> BTreeMap<i64, Vec<SeccompRule>> {
+    let mut all = always_trapped(rules);
     let mut further = Vec::from_iter(devices.disk.iter().flat_map(|_| disk::trapped()));
     further.extend(devices.interface.iter().flat_map(|_| network::trapped()));
-    let has_path = |number: &i64| devices.namespace.is_some() && paths::is_trapped(*number);
-    further.extend((0..512).filter(has_path).map(|number| (number, Vec::new())));
+    further.extend(devices.namespace.iter().flat_map(|_| paths::trapped()));
     for (number, rules) in further {
         match all.get_mut(&number) {
             Some(known) if known.is_empty() || rules.is_empty() => known.clear(),
@@ -58,12 +59,7 @@ pub(super) fn trapped(devices: &Devices) -> BTreeMap<i64, Vec<SeccompRule>> {
     all
 }
 
-fn always_trapped() -> BTreeMap<i64, Vec<SeccompRule>> {
-    let rule = |argument, comparison, value: i32| {
-        SeccompCondition::new(argument, SeccompCmpArgLen::Dword, comparison, value as u64)
-            .and_then(|condition| SeccompRule::new(vec![condition]))
-            .expect("a call has this argument")
-    };
+fn always_trapped(version: Rules) -> BTreeMap<i64, Vec<SeccompRule>> {
     let never_waits = NEVER_WAITS as u64;
     let rules = |number| match number {
         SYS_open => vec![rule(1, SeccompCmpOp::MaskedEq(never_waits), 0)],
@@ -71,6 +67,7 @@ fn always_trapped() -> BTreeMap<i64, Vec<SeccompRule>> {
         SYS_fcntl => [F_SETLK, F_SETLKW, F_OFD_SETLK, F_OFD_SETLKW]
             .map(|command| rule(1, SeccompCmpOp::Eq, command))
             .into(),
+        SYS_epoll_pwait if version == Rules::V3 => vec![rule(3, SeccompCmpOp::Ne, 0)],
         _ => Vec::new(),
     };
     let numbers = (0..512).filter(|number| handler(*number).is_some());

@@ -152,7 +152,8 @@ impl Kernel {
             | Options::PTRACE_O_TRACEFORK
             | Options::PTRACE_O_TRACEEXEC;
         ptrace::setoptions(tracee.0, options).map_err(refused("ptrace"))?;
-        loader::install_traps(tracee, calls::trapped(&devices)).map_err(refused("seccomp"))?;
+        loader::install_traps(tracee, calls::trapped(launch.rules, &devices))
+            .map_err(refused("seccomp"))?;
 
         let mut entropy = ChaCha8Rng::seed_from_u64(launch.seed);
         let root = FIRST_ID + (entropy.next_u32() % 500_000_000) as Id;
@@ -166,7 +167,7 @@ impl Kernel {
             folder: launch.folder.canonicalize()?,
             rules: launch.rules,
             processors: launch.processors.clamp(1, 64),
-            clock: Clock::new(Rc::clone(&shared), launch.rules),
+            clock: Clock::new(Rc::clone(&shared), launch.rules)?,
             shim: Shim::new(Rc::clone(&shared)),
             shared,
             streams: Streams::of(child)?,

@@ -1,6 +1,7 @@
 //! Translates the paths in system calls by the mounts of a [`Namespace`].
 #![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
+use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
@@ -8,9 +9,11 @@ use std::path::{Path, PathBuf};
 use nix::Result;
 use nix::errno::Errno;
 use nix::libc::*;
+use seccompiler::{SeccompCmpOp, SeccompRule};
 
 use super::Kernel;
 use super::thread::{Action, Call};
+use crate::linux::loader::rule;
 use crate::linux::shared::Shared;
 use crate::linux::tracee::{Tracee, checked};
 use crate::namespace::Namespace;
@@ -56,9 +59,14 @@ fn path_arguments(number: i64) -> &'static [usize] {
     }
 }
 
-/// Whether a call stops a thread that has a namespace.
-pub(super) fn is_trapped(number: i64) -> bool {
-    !path_arguments(number).is_empty() || matches!(number, SYS_getcwd | SYS_uname)
+/// The calls that stop a thread that has a namespace. Where a call has rules, one must match.
+pub(super) fn trapped() -> BTreeMap<i64, Vec<SeccompRule>> {
+    let numbers = (0..512).filter(|number| !path_arguments(*number).is_empty());
+    let mut all =
+        BTreeMap::from_iter(numbers.chain([SYS_getcwd, SYS_uname]).map(|it| (it, vec![])));
+    // With this flag, the C library makes the call for `fstat`.
+    all.insert(SYS_newfstatat, vec![rule(3, SeccompCmpOp::MaskedEq(AT_EMPTY_PATH as u64), 0)]);
+    all
 }
 
 fn is_hidden(path: &Path) -> bool {

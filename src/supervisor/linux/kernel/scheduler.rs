@@ -227,7 +227,7 @@ impl Kernel {
         let is_alone = self.threads.len() == 1 && self.timers.is_empty();
         match self.rules {
             Rules::V1 => is_alone || !self.schedule.next_u32().is_multiple_of(PREEMPTION_ODDS),
-            Rules::V2 => self.turn.calls < SLICE_CALLS,
+            Rules::V2 | Rules::V3 => self.turn.calls < SLICE_CALLS,
         }
     }
 

@@ -15,13 +15,14 @@ use nix::errno::Errno;
 use nix::fcntl::OFlag;
 use nix::libc::*;
 use rand_chacha::rand_core::Rng;
-use seccompiler::{SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompRule};
+use seccompiler::{SeccompCmpOp, SeccompRule};
 
 use super::Kernel;
 use super::descriptors::File;
 use super::thread::{Action, Call, Event, Wait};
 use crate::disk::{Identity, Recorder, Scope};
 use crate::linux::clock::MICROSECOND;
+use crate::linux::loader;
 
 const SYNC_MIN: i64 = 500 * MICROSECOND;
 const SYNC_MAX: i64 = 5_000 * MICROSECOND;
@@ -33,10 +34,7 @@ const CLONES: [Ioctl; 2] = [FICLONE, FICLONERANGE];
 /// The calls that stop a thread because of its disk. Where a call has rules, one must match.
 pub(super) fn trapped() -> BTreeMap<i64, Vec<SeccompRule>> {
     let rule = |argument, mask: i32, value: i32| {
-        let comparison = SeccompCmpOp::MaskedEq(mask.cast_unsigned().into());
-        SeccompCondition::new(argument, SeccompCmpArgLen::Dword, comparison, value as u64)
-            .and_then(|condition| SeccompRule::new(vec![condition]))
-            .expect("a call has this argument")
+        loader::rule(argument, SeccompCmpOp::MaskedEq(mask.cast_unsigned().into()), value)
     };
     let has = |argument, flag| rule(argument, flag, flag);
     let always = SYNCS.iter().chain(&writes::CALLS).chain(&paths::CALLS);

@@ -16,17 +16,18 @@ use std::collections::BTreeMap;
 
 use nix::Result;
 use nix::libc::*;
-use seccompiler::{SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompRule};
+use seccompiler::{SeccompCmpOp, SeccompRule};
 
 use super::Kernel;
 use super::thread::{Action, Call};
+use crate::linux::loader::rule;
 use table::Handle;
 pub(super) use table::Sockets;
 
 type Handler = fn(&mut Kernel, &mut Call, &Handle) -> Result<Action>;
 
 /// The requests of `ioctl` about network devices have this byte above their lowest.
-const DEVICE_REQUESTS: u64 = 0x8900;
+const DEVICE_REQUESTS: i32 = 0x8900;
 
 /// The handler of a call whose first argument is an Internet socket.
 fn handler(number: i64) -> Option<Handler> {
@@ -49,17 +50,12 @@ fn handler(number: i64) -> Option<Handler> {
 
 /// The calls that stop a thread because of its sockets. Where a call has rules, one must match.
 pub(super) fn trapped() -> BTreeMap<i64, Vec<SeccompRule>> {
-    let request = |comparison, value| {
-        SeccompCondition::new(1, SeccompCmpArgLen::Dword, comparison, value)
-            .and_then(|condition| SeccompRule::new(vec![condition]))
-            .expect("the call has this argument")
-    };
     let numbers = (0..512).filter(|number| handler(*number).is_some());
     let mut all = BTreeMap::from_iter(numbers.map(|number| (number, Vec::new())));
     let requests = vec![
-        request(SeccompCmpOp::Eq, FIONREAD as u64),
-        request(SeccompCmpOp::Eq, TIOCOUTQ as u64),
-        request(SeccompCmpOp::MaskedEq(!0xff), DEVICE_REQUESTS),
+        rule(1, SeccompCmpOp::Eq, FIONREAD as i32),
+        rule(1, SeccompCmpOp::Eq, TIOCOUTQ as i32),
+        rule(1, SeccompCmpOp::MaskedEq(!0xff), DEVICE_REQUESTS),
     ];
     all.insert(SYS_ioctl, requests);
     all
