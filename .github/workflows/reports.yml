@@ -23,6 +23,10 @@ jobs:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v4
+      - run: sudo apt-get update
+      - run: >-
+          sudo apt-get install -y --no-install-recommends etcd-server memcached redis-server zookeeper
+          python3-etcd3 python3-kazoo python3-pymemcache python3-redis
       - run: cargo test --locked --tests -- --ignored nightly
       - run: cargo test --locked --package mutants
       # A user's first build has none of the features.

@@ -17,6 +17,8 @@
 //!
 //! Tolerates: reordering, delays, loss, partitions, pauses, crashes, torn steps, lost saves,
 //! cancels. These faults leave reads and writes linearizable, but a request may time out.
+//!
+//! `examples/servers/etcd.toml` shows the failure of `etcd-cluster/serializable` in the real etcd.
 
 mod scenarios;
 

@@ -31,6 +31,9 @@
 //!
 //! Tolerates: reordering, delays, loss, duplication, partitions, pauses, crashes, torn steps, lost
 //! saves, cancels, skew, drift, jumps. L2 and L3 need the assumptions above.
+//!
+//! `examples/servers/redis-lock.toml` shows the failure of `lease-lock/believed-paused` in the real
+//! Redis.
 
 mod variants;
 mod words;

@@ -45,6 +45,8 @@
 //! [Sentinel]: https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/
 //! [`WAIT`]: https://redis.io/docs/latest/commands/wait/
 //! [MySQL]: https://dev.mysql.com/doc/refman/8.4/en/replication-semisync.html
+//!
+//! `examples/servers/redis-sentinel.toml` shows the failure of `sentinel/async` in the real Redis.
 
 mod properties;
 mod variants;

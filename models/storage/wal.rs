@@ -19,6 +19,8 @@
 //!
 //! Tolerates: delays, crashes, torn steps, lost saves, failed fsyncs, full disks. A store that
 //! [reuses its log](Config::reuses_log) tolerates no failed `fsync`.
+//!
+//! `examples/servers/redis-aof.toml` shows the failure of `wal/ack-before-fsync` in the real Redis.
 
 use std::collections::BTreeMap;
 

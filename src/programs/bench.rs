@@ -1,4 +1,5 @@
-//! The speed of `seedbed test` on the example in Go, beside real time. It needs Linux and `go`.
+//! The speed of `seedbed test` on the example in Go and on real servers, beside real time. It needs
+//! Linux, `go`, and the packages of `examples/servers`.
 //!
 //! If `SEEDBED_BASELINE` names another build of `seedbed`, that one is measured too, in turn.
 
@@ -13,6 +14,18 @@ const SOURCE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/progra
 const CHALLENGES: [(&str, &str); 2] = [
     ("3c", "--node-count 5 --time-limit 20 --rate 10 --nemesis partition --seeds 0..10"),
     ("3d", "--node-count 25 --time-limit 20 --rate 100 --latency 100 --seeds 0"),
+];
+
+const SERVERS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/servers");
+
+/// The clusters, with the options by which they pass. Without its partitions, a Sentinel would have
+/// less to do, so those runs are measured although they may fail.
+const CLUSTERS: [(&str, &str); 5] = [
+    ("etcd", "--set reads=linearizable"),
+    ("redis-sentinel", ""),
+    ("redis-aof", "--set fsync=always"),
+    ("memcached", "--set retries=1000"),
+    ("zookeeper", "--set reads=quorum"),
 ];
 
 /// Each figure is from the median of so many measurements.
@@ -33,14 +46,19 @@ struct Measurement {
 }
 
 impl Measurement {
-    fn take(seedbed: &Path, options: &str, node: &Path) -> Measurement {
+    fn take(test: &mut Command) -> Measurement {
         let before = seconds_of_children();
+        let report = serde_json::from_slice(&test.output().expect("it runs").stdout).expect("JSON");
+        Measurement { seconds: seconds_of_children() - before, report }
+    }
+
+    fn of_node(seedbed: &Path, options: &str, node: &Path) -> Measurement {
         let mut test = Command::new(seedbed);
         test.args(format!("test -w broadcast --repeat 1 --json {options}").split(' ')).arg(node);
-        let report: Value =
-            serde_json::from_slice(&test.output().expect("it runs").stdout).expect("JSON");
+        let measurement = Measurement::take(&mut test);
+        let report = &measurement.report;
         assert!(report["verdict"] == "holds" && report["mode"] == "deterministic", "{report}");
-        Measurement { seconds: seconds_of_children() - before, report }
+        measurement
     }
 
     fn median(mut all: Vec<Measurement>) -> Option<Measurement> {
@@ -58,8 +76,8 @@ fn measure(name: &str, options: &str, node: &Path) {
     let baseline = std::env::var_os("SEEDBED_BASELINE").map(PathBuf::from);
     let (mut own, mut others) = (Vec::new(), Vec::new());
     for _ in 0..ROUNDS {
-        own.push(Measurement::take(&this, options, node));
-        others.extend(baseline.iter().map(|other| Measurement::take(other, options, node)));
+        own.push(Measurement::of_node(&this, options, node));
+        others.extend(baseline.iter().map(|other| Measurement::of_node(other, options, node)));
     }
     let own = Measurement::median(own).expect("there are rounds");
     let ratio = Measurement::median(others).map(|it| own.rate("messages") / it.rate("messages"));
@@ -73,6 +91,24 @@ fn measure(name: &str, options: &str, node: &Path) {
     );
 }
 
+/// Runs one seed of a cluster in each round, with the options of its file or for a whole minute.
+fn measure_cluster(name: &str, options: &str, folder: &Path) {
+    let [usual, long] = ["", "--time-limit 60"].map(|length| {
+        let round = |seed| {
+            let mut test = Command::new(std::env::current_exe().expect("it has a path"));
+            test.current_dir(folder).arg("test").arg(format!("{SERVERS}/{name}.toml"));
+            let options =
+                format!("--repeat 1 --max-steps 0 --json --seeds {seed} {options} {length}");
+            let measurement = Measurement::take(test.args(options.split_whitespace()));
+            assert!(measurement.report["evaluated"] == 1, "{}", measurement.report);
+            measurement
+        };
+        Measurement::median((0..ROUNDS).map(round).collect()).expect("there are rounds")
+    });
+    let [speed, long_speed] = [&usual, &long].map(|it| it.rate("simulated_seconds"));
+    println!("{name:<15} {:>13.2} {speed:>12.1} {long_speed:>19.1}", usual.seconds);
+}
+
 fn main() -> ExitCode {
     if std::env::args().nth(1).is_some_and(|command| command == "test") {
         return seedbed::cli::main_with_extension([], &[], seedbed_programs::extension());
@@ -84,6 +120,10 @@ fn main() -> ExitCode {
     println!("challenge CPU s per seed  × real time  messages/s  steps/s  × baseline");
     for (name, options) in CHALLENGES {
         measure(name, options, &node);
+    }
+    println!("cluster        CPU s per seed  × real time  with 60 s of load");
+    for (name, options) in CLUSTERS {
+        measure_cluster(name, options, folder.path());
     }
     ExitCode::SUCCESS
 }

@@ -57,7 +57,7 @@ impl Commands {
         let mut launch = Launch::new(&self.0[node][0], folder);
         launch.arguments = self.0[node][1..].to_vec();
         launch.environment = cluster.nodes[node].environment.clone().into_iter().collect();
-        launch.rules = Rules::V2;
+        launch.rules = Rules::V3;
         launch
     }
 }

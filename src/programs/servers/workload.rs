@@ -13,6 +13,9 @@ use crate::workload::{Generator, Operation};
 /// One call in so many reads a whole set or a counter.
 const READ_ONE_IN: u64 = 8;
 
+/// One call in so many releases a lock, so others try to acquire it while it is held.
+const RELEASE_ONE_IN: u64 = 4;
+
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
     /// Strings by key.
@@ -129,6 +132,7 @@ impl Workload {
                 Kind::Counter => json!({ "f": "add", "value": 1 + random.below(5) }),
                 Kind::Queue if random.one_in(2) => json!({ "f": "dequeue" }),
                 Kind::Queue => json!({ "f": "enqueue", "value": number }),
+                Kind::Lock if random.one_in(RELEASE_ONE_IN) => json!({ "f": "release" }),
                 Kind::Lock => json!({ "f": "acquire" }),
                 Kind::UniqueIds => json!({ "f": "generate" }),
                 Kind::Transactions(_) => json!({ "f": "txn", "value": transaction() }),

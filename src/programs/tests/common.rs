@@ -65,6 +65,23 @@ impl Folder {
         );
         stdout
     }
+
+    /// Runs the commands of a page of the manual, which must print the page's `text` blocks.
+    pub fn expect_as_on_page(&self, page: &str) {
+        let block = |language: &str| {
+            let blocks = page.split("```").skip(1).step_by(2);
+            blocks.filter_map(|block| block.strip_prefix(language)).collect::<String>()
+        };
+        let mut printed = String::new();
+        for command in block("sh\n").lines().filter_map(|line| line.strip_prefix("seedbed ")) {
+            printed += &self.expect(command, command.contains("# exit 1").into(), "");
+        }
+        // The numbers depend on the versions of the programs.
+        let words = |text: &str| text.replace(|letter: char| !letter.is_alphabetic(), "");
+        for line in block("text\n").lines() {
+            assert!(words(&printed).contains(&words(line)), "`{line}` is not in\n{printed}");
+        }
+    }
 }
 
 /// The path of Python. `python3` may be a version manager's script, which starts slowly.

@@ -53,19 +53,5 @@ fn the_example_in_javascript() {
 }
 
 fn the_commands_of_the_manual_print_what_it_shows() {
-    let page = include_str!("../../../docs/programs.md");
-    let block = |language: &str| {
-        let blocks = page.split("```").skip(1).step_by(2);
-        blocks.filter_map(|block| block.strip_prefix(language)).collect::<String>()
-    };
-    let folder = with_go_example();
-    let mut printed = String::new();
-    for command in block("sh\n").lines().filter_map(|line| line.strip_prefix("seedbed ")) {
-        printed += &folder.expect(command, command.contains("# exit 1").into(), "");
-    }
-    // The numbers depend on the version of Go.
-    let words = |text: &str| text.replace(|letter: char| !letter.is_alphabetic(), "");
-    for line in block("text\n").lines() {
-        assert!(words(&printed).contains(&words(line)), "`{line}` is not in\n{printed}");
-    }
+    with_go_example().expect_as_on_page(include_str!("../../../docs/programs.md"));
 }

@@ -10,7 +10,9 @@ macro_rules! trials {
     };
 }
 
+mod bad_clusters;
 mod bad_input;
+mod clusters;
 mod common;
 mod durable_node;
 mod faults;
@@ -22,6 +24,8 @@ mod power_loss;
 mod races;
 mod racy_node;
 mod refinement;
+mod server_nodes;
+mod servers;
 mod skips;
 mod traces;
 mod workloads;
@@ -45,11 +49,17 @@ fn main() -> ExitCode {
         durable_node::main(bug).unwrap();
         return ExitCode::SUCCESS;
     }
+    if std::env::args().nth(1).is_some_and(|role| role == "cluster-node") {
+        server_nodes::main(&Vec::from_iter(std::env::args().skip(2)));
+        return ExitCode::SUCCESS;
+    }
     if std::env::var_os(common::AS_COMMAND).is_some() {
         return seedbed::cli::main_with_extension([], &[], seedbed_programs::extension());
     }
     let modules = [
+        bad_clusters::all,
         bad_input::all,
+        clusters::all,
         faults::all,
         findings::all,
         languages::all,
@@ -57,6 +67,7 @@ fn main() -> ExitCode {
         power_loss::all,
         races::all,
         refinement::all,
+        servers::all,
         skips::all,
         traces::all,
         workloads::all,

@@ -9,6 +9,7 @@ use crate::message::excerpt;
 use crate::servers::cluster::Role;
 use crate::servers::plan::PlannedCall;
 use crate::servers::run::{Call, End};
+use crate::servers::workload::Workload;
 use crate::time::{SECOND, Time};
 use crate::workload::response::Outcome;
 
@@ -65,16 +66,18 @@ impl Simulation<'_> {
     pub(super) fn assign_call(&mut self, index: usize) {
         let PlannedCall { time, mut client, mut request } = self.plan.calls[index].clone();
         if !self.plan.pins_clients {
-            let mut in_turn = self.clients.range(client..).chain(self.clients.range(..client));
-            let Some((&idle, state)) = in_turn.find(|(node, state)| {
-                self.is_driven(**node) && self.is_running(**node) && state.open.is_empty()
-            }) else {
-                return;
+            let is_lock = self.test.workload.as_ref().is_some_and(Workload::is_lock);
+            let can_call = |(node, state): &(&usize, &Client)| {
+                self.is_driven(**node)
+                    && self.is_running(**node)
+                    && state.open.is_empty()
+                    && (!is_lock || request["f"] == state.next_call_of_lock())
             };
+            let mut in_turn = self.clients.range(client..).chain(self.clients.range(..client));
+            let Some((&idle, _)) = in_turn.find(can_call) else { return };
             client = idle;
-            if self.test.workload.as_ref().is_some_and(|workload| workload.is_lock()) {
-                request =
-                    json!({ "f": state.next_call_of_lock(), "value": self.cluster.name_of(idle) });
+            if is_lock {
+                request["value"] = self.cluster.name_of(client).into();
             }
         }
         self.made.push(PlannedCall { time, client, request: request.clone() });

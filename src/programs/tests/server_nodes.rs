@@ -1,0 +1,167 @@
+//! The programs of the clusters in tests: a server for every object, a cache, and their clients.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, ErrorKind, Write};
+use std::net::{TcpListener, TcpStream, ToSocketAddrs};
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+const PORT: u16 = 7000;
+
+/// Runs the program that the arguments name.
+pub fn main(arguments: &[String]) {
+    match Vec::from_iter(arguments.iter().map(String::as_str))[..] {
+        ["store", object, syncs] => store(object, syncs == "yes"),
+        ["cache", host, falls_back] => cache(host, falls_back == "yes"),
+        ["client", host] => client(host),
+        ["recorder", host, first] => recorder(host, first.parse().unwrap()),
+        ["unix", path] => drop(std::os::unix::net::UnixListener::bind(path).unwrap()),
+        ["ipv6"] => drop(TcpListener::bind("[::1]:7000").unwrap()),
+        _ => panic!("there is no program {arguments:?}"),
+    }
+}
+
+/// The state of every object that has a workload.
+#[derive(Default)]
+struct State {
+    values: BTreeMap<String, Value>,
+    elements: VecDeque<Value>,
+    holder: Value,
+    count: u64,
+}
+
+impl State {
+    fn apply(&mut self, object: &str, call: &Value) -> Value {
+        let (value, key) = (call["value"].clone(), call["key"].to_string());
+        match (call["f"].as_str().unwrap(), object) {
+            ("read", "set") => return json!(self.elements),
+            ("read", "counter") => return json!(self.count),
+            ("read", _) => return json!(self.values.get(&key)),
+            ("add", "counter") => self.count += value.as_u64().unwrap(),
+            ("add" | "enqueue", _) => self.elements.push_back(value.clone()),
+            ("dequeue", _) => return json!(self.elements.pop_front()),
+            ("drain", _) => return json!(std::mem::take(&mut self.elements)),
+            ("write", _) => drop(self.values.insert(key, value.clone())),
+            ("cas", _) if self.values.get(&key) != Some(&value[0]) => return json!(false),
+            ("cas", _) => drop(self.values.insert(key, value[1].clone())),
+            ("acquire", _) if !self.holder.is_null() => return json!(false),
+            ("release", _) if self.holder != value => return json!(false),
+            ("release", _) => self.holder = Value::Null,
+            ("acquire", "mutex" | "owned-mutex") => self.holder = value.clone(),
+            ("acquire" | "generate", _) => {
+                (self.holder, self.count) = (value, self.count + 1);
+                return json!(self.count);
+            }
+            _ => return value.as_array().unwrap().iter().map(|step| self.step(step)).collect(),
+        }
+        value
+    }
+
+    /// A step of a transaction.
+    fn step(&mut self, step: &Value) -> Value {
+        let stored = self.values.entry(step[1].to_string()).or_default();
+        match step[0].as_str().unwrap() {
+            "r" => return json!(["r", step[1], stored]),
+            "w" => *stored = step[2].clone(),
+            _ => {
+                let old = stored.as_array().cloned().unwrap_or_default();
+                *stored = old.into_iter().chain([step[2].clone()]).collect();
+            }
+        }
+        step.clone()
+    }
+}
+
+/// Answers one call on each connection, unless `answer` has nothing to say.
+fn serve(mut answer: impl FnMut(&Value) -> Option<Value>) {
+    let listener = TcpListener::bind(("0.0.0.0", PORT)).unwrap();
+    println!("listening <b>");
+    for stream in listener.incoming() {
+        let (mut stream, mut line) = (stream.unwrap(), String::new());
+        stream.set_read_timeout(Some(Duration::from_millis(50))).unwrap();
+        if BufReader::new(&stream).read_line(&mut line).is_ok()
+            && let Some(result) = serde_json::from_str(&line).ok().and_then(|call| answer(&call))
+        {
+            let _ = stream.write_all(format!("{result}\n").as_bytes());
+        }
+    }
+}
+
+/// It logs each call, and replays its log after a restart.
+fn store(object: &str, syncs: bool) {
+    let mut log = File::options().create(true).append(true).open("log").unwrap();
+    let mut state = State::default();
+    for line in std::fs::read_to_string("log").unwrap().lines() {
+        let _ = serde_json::from_str(line).map(|call| state.apply(object, &call));
+    }
+    log.sync_all().unwrap();
+    File::open(".").unwrap().sync_all().unwrap();
+    serve(|call| {
+        // The first line end sets the call apart from one that was torn.
+        log.write_all(format!("\n{call}\n").as_bytes()).unwrap();
+        if syncs {
+            log.sync_data().unwrap();
+        }
+        Some(state.apply(object, call))
+    });
+}
+
+fn request(host: &str, call: &Value, milliseconds: u64) -> io::Result<Value> {
+    let (timeout, mut line) = (Duration::from_millis(milliseconds), String::new());
+    let address = (host, PORT).to_socket_addrs()?.next().unwrap();
+    let mut stream = TcpStream::connect_timeout(&address, timeout)?;
+    stream.set_read_timeout(Some(timeout))?;
+    stream.write_all(format!("{call}\n").as_bytes())?;
+    BufReader::new(stream).read_line(&mut line)?;
+    Ok(serde_json::from_str(&line)?)
+}
+
+/// It forwards each call. If it falls back, it answers a read by itself when that fails.
+fn cache(host: &str, falls_back: bool) {
+    let mut seen = State::default();
+    serve(|call| match request(host, call, 100) {
+        Ok(result) => {
+            seen.apply("kv", call);
+            Some(result)
+        }
+        Err(_) => (falls_back && call["f"] == "read").then(|| seen.apply("kv", call)),
+    });
+}
+
+fn completion(host: &str, call: &Value) -> Value {
+    match request(host, call, 300) {
+        Ok(value) => json!({ "type": "ok", "value": value }),
+        Err(error) if error.kind() == ErrorKind::ConnectionRefused => json!({ "type": "fail" }),
+        Err(error) => json!({ "type": "info", "error": error.to_string() }),
+    }
+}
+
+fn client(host: &str) {
+    for line in io::stdin().lines() {
+        println!("{}", completion(host, &serde_json::from_str(&line.unwrap()).unwrap()));
+    }
+}
+
+/// A client with its own history, in which two threads write and read a key for two seconds.
+fn recorder(host: &str, first: u64) {
+    let work = |process: u64| {
+        for round in 0..20 {
+            let value = format!("{first}.{process}.{round}");
+            let mut call = json!({ "process": process, "type": "invoke", "f": "read", "key": "k" });
+            if round % 4 == process {
+                (call["f"], call["value"]) = ("write".into(), value.into());
+            }
+            println!("{call}");
+            let mut event = completion(host, &call);
+            event["process"] = process.into();
+            println!("{event}");
+            std::thread::sleep(Duration::from_millis(100));
+        }
+    };
+    std::thread::scope(|scope| {
+        scope.spawn(|| work(0));
+        work(1);
+    });
+}

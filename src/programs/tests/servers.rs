@@ -1,0 +1,103 @@
+//! The examples with real servers. Each test needs Debian's packages, so it is ignored.
+
+use libtest_mimic::Trial;
+use serde_json::Value;
+
+use crate::common::Folder;
+
+const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/servers");
+
+#[derive(Clone, Copy)]
+struct Example {
+    name: &'static str,
+    /// The property that the file violates as it is.
+    violates: &'static str,
+    /// The setting with which it passes under the same faults.
+    mend: Option<&'static str>,
+}
+
+const ALL: [Example; 7] = [
+    Example { name: "memcached", violates: "linearizable", mend: Some("retries=1000") },
+    Example { name: "redis-sentinel", violates: "eventual", mend: None },
+    Example { name: "redis-aof", violates: "eventual", mend: Some("fsync=always") },
+    Example { name: "redis-lock", violates: "linearizable", mend: Some("expiry=0") },
+    Example { name: "etcd", violates: "linearizable", mend: Some("reads=linearizable") },
+    Example { name: "etcd-lock", violates: "eventual", mend: Some("lock=fenced") },
+    Example { name: "zookeeper", violates: "linearizable", mend: Some("reads=quorum") },
+];
+
+pub fn all() -> Vec<Trial> {
+    let mut trials = trials![the_start_works, the_page_on_real_servers_shows_what_is_printed];
+    for example in ALL {
+        let trial = |prefix: &str, test: fn(Example)| {
+            Trial::test(format!("{prefix}_{}", example.name.replace('-', "_")), move || {
+                test(example);
+                Ok(())
+            })
+        };
+        trials.push(trial("nightly_many_seeds_of", Example::test_thoroughly));
+        // Its runs take several times as long as those of any other.
+        if example.name != "zookeeper" {
+            trials.push(trial("real_servers_of", Example::test_briefly));
+        }
+    }
+    trials.into_iter().map(|trial| trial.with_ignored_flag(true)).collect()
+}
+
+impl Example {
+    fn report(self, folder: &Folder, options: &str, status: i32) -> Value {
+        let test = format!("test '{EXAMPLES}/{}.toml' --json {options}", self.name);
+        serde_json::from_str(&folder.expect(&test, status, "")).unwrap()
+    }
+
+    /// The file fails, its trace replays without a difference, and the mended file passes.
+    fn test(self, failing: &str, passing: &str) -> Value {
+        let folder = Folder::new();
+        let failed = self.report(&folder, &format!("--seeds 0..30 --save bug.json {failing}"), 1);
+        assert_eq!(failed["violation"]["property"], self.violates);
+        let replay = folder.expect("replay bug.json --confirm-command --json", 0, "violated");
+        let notes = &serde_json::from_str::<Value>(&replay).unwrap()["notes"];
+        assert_eq!(notes.as_array().map(Vec::len), Some(0), "{notes}");
+        if let Some(mend) = self.mend {
+            self.report(&folder, &format!("--set {mend} {passing}"), 0);
+        }
+        failed
+    }
+
+    fn test_briefly(self) {
+        self.test("--repeat 1 --jobs 1 --max-steps 0", "--seeds 0..2 --repeat 1");
+    }
+
+    fn test_thoroughly(self) {
+        let shrinking = &self.test("", "--seeds 0..100")["shrinking"];
+        let calls = |when: &str| shrinking[when]["calls"].as_u64().unwrap();
+        assert!(calls("after") < calls("before") / 4, "{shrinking}");
+        let folder = Folder::new();
+        let test = format!("test '{EXAMPLES}/{}.toml' --seeds 0 --max-steps 0", self.name);
+        let mut repeats = folder.command(&format!("{test} --repeat 20"));
+        let printed = String::from_utf8(repeats.output().unwrap().stdout).unwrap();
+        assert!(
+            printed.starts_with(self.name) && !printed.contains("nondeterministic"),
+            "{printed}"
+        );
+    }
+}
+
+fn the_start_works() {
+    let folder = Folder::new();
+    folder.expect("new --cluster mine", 0, "test mine/cluster.toml");
+    folder.expect("new --cluster mine", 2, "exists already");
+    let test = "test mine/cluster.toml --repeat 1 --max-steps 0";
+    folder.expect(&format!("{test} --seeds 0..9"), 1, "linearizable");
+    folder.expect(&format!("{test} --seeds 0..2 --set fsync=yes"), 0, "no violation");
+}
+
+fn the_page_on_real_servers_shows_what_is_printed() {
+    let folder = Folder::new();
+    std::os::unix::fs::symlink(format!("{EXAMPLES}/.."), folder.path("examples")).unwrap();
+    let page = include_str!("../../../docs/servers.md");
+    folder.expect_as_on_page(page);
+    let file = std::fs::read_to_string(format!("{EXAMPLES}/redis-aof.toml")).unwrap();
+    let shown = page.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
+    assert!(file.contains(shown), "the page's file is no excerpt of redis-aof.toml");
+}
