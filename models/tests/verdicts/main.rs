@@ -15,6 +15,7 @@ mod matrix_picture;
 mod protocols;
 mod recorded;
 mod reduction;
+mod seeds;
 mod single_faults;
 mod tables;
 mod wording;
@@ -28,10 +29,11 @@ use libtest_mimic::{Arguments, Failed, Trial};
 use models::{families, scenarios};
 use seedbed::process::replace_file;
 use seedbed::scenario::AnyScenario;
-use seedbed::testing::script::{commands, scenario_files, seeds_in_a_line, test_file};
+use seedbed::testing::script::{commands, scenario_files, test_file};
 
 use common::updates;
 use recorded::Recorded;
+use seeds::{Repeat, repeat_all, repeat_first};
 
 /// The lines of `seeds.list`, by protocol: each a command and, after `=>`, what its seeds do.
 type Seeds = BTreeMap<String, Vec<String>>;
@@ -60,9 +62,14 @@ fn main() -> ExitCode {
         trials.push(Trial::test(name.display().to_string().replace('_', "-"), test));
     }
     for (protocol, lines) in seeds {
-        let (catalogue, found) = (Arc::clone(&catalogue), Arc::clone(&found));
-        let name = format!("seeds of {protocol}");
-        trials.push(Trial::test(name, move || test_seeds(&catalogue, &protocol, &lines, &found)));
+        let trial = |name: &str, repeat: Repeat| {
+            let (catalogue, found) = (Arc::clone(&catalogue), Arc::clone(&found));
+            let (protocol, lines) = (protocol.clone(), lines.clone());
+            let name = format!("{name} of {protocol}");
+            Trial::test(name, move || test_seeds(&catalogue, &protocol, &lines, repeat, &found))
+        };
+        trials.push(trial("seeds", if updates() { repeat_all } else { repeat_first }));
+        trials.push(trial("nightly seeds", repeat_all).with_ignored_flag(true));
     }
     let conclusion = libtest_mimic::run(&Arguments::from_args(), trials);
     if updates() {
@@ -128,12 +135,12 @@ fn test_seeds(
     catalogue: &[AnyScenario],
     protocol: &str,
     lines: &[String],
+    repeat: Repeat,
     found: &Mutex<Seeds>,
 ) -> Result<(), Failed> {
     let mut now = Vec::new();
     for line in lines {
-        let (command, _) = line.split_once(" => ").unwrap_or((line, ""));
-        now.push(format!("{command} => {}", seeds_in_a_line(catalogue, command)?));
+        now.push(repeat(catalogue, line)?);
     }
     let changed = lines.iter().zip(&now).filter(|(before, now)| before != now);
     let changed: Vec<_> = changed.map(|(before, now)| format!("{before}\n  now {now}")).collect();
