@@ -29,8 +29,6 @@ pub const NO_HANG: &str = "no thread waits for ever";
 const BRANCHES_MAX: usize = 1_000;
 /// The greatest number of preemptions for a broken variant, if its case has no bound.
 const PREEMPTIONS_MAX: usize = 4;
-/// The greatest number of preemptions for the correct version in a quick test.
-const QUICK_PREEMPTIONS: usize = 3;
 
 /// A small program with its expected results.
 pub struct TestCase {
@@ -307,22 +305,25 @@ pub fn test(file: &str, cases: &[TestCase]) {
     in_own_process(|| explore_all(file, cases));
 }
 
-/// Like [`test`], but explores the correct versions with few preemptions. So their numbers of
-/// executions are not compared.
-pub fn test_quickly(file: &str, cases: &[TestCase]) {
+/// Like [`test`], but explores the correct versions with at most so many preemptions. So their
+/// numbers of executions and of histories are not compared, and neither are the stored histories.
+pub fn test_quickly(file: &str, preemptions: usize, cases: &[TestCase]) {
     if updates() {
         return test(file, cases);
     }
     in_own_process(|| {
         let mut wrong = Vec::new();
         let quickly = |case: &TestCase| {
-            let most = case.preemptions.unwrap_or(usize::MAX).min(QUICK_PREEMPTIONS);
+            let most = case.preemptions.unwrap_or(usize::MAX).min(preemptions);
             tell(case, Some(most), &mut wrong)
         };
         let told = Vec::from_iter(cases.iter().map(quickly)).join("\n");
         assert!(wrong.is_empty(), "{}", wrong.join("\n"));
         let without_counts = |text: &str| {
-            let lines = text.lines().map(|it| if it.starts_with("holds: ") { "holds" } else { it });
+            let lines = text.lines().map(|line| match line.split_once(": ") {
+                Some((word @ ("holds" | "judged"), _)) => word,
+                _ => line,
+            });
             Vec::from_iter(lines).join("\n")
         };
         let is_current = without_counts(&told) == without_counts(&recorded(file));

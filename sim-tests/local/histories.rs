@@ -23,7 +23,7 @@ use crate::primitives::test_and_set::TestAndSet;
 use crate::primitives::ticket::Ticket;
 use crate::sync::{AtomicUsize, Ordering::Relaxed};
 
-use super::explore::{TestCase, Thread, case, is_new_history, judges, spawn, test};
+use super::explore::{TestCase, Thread, case, is_new_history, judges, spawn, test, test_quickly};
 use super::recording::{Recording, is_linearizable};
 use super::trace::say;
 use super::violation::always;
@@ -263,7 +263,17 @@ fn mutexes_are_linearizable() {
 
 #[test]
 fn other_objects_are_linearizable() {
-    test("histories.txt", &[of_rw_lock(), of_semaphore(), of_tries(), of_channel(), of_buffer()]);
+    test_quickly("histories.txt", 3, &other_objects());
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_other_objects_are_linearizable_with_more_preemptions() {
+    test("histories.txt", &other_objects());
+}
+
+fn other_objects() -> [TestCase; 5] {
+    [of_rw_lock(), of_semaphore(), of_tries(), of_channel(), of_buffer()]
 }
 
 fn of_rw_lock() -> TestCase {

@@ -16,7 +16,7 @@ use crate::sync::Ordering::{self, AcqRel, Acquire, Relaxed, Release, SeqCst};
 use crate::sync::{AtomicUsize, fence};
 
 use super::explore::{Thread, in_own_process, spawn, visit_all};
-use super::page::compare;
+use super::page::{compare, recorded, updates};
 
 /// The memory orders that a test uses.
 #[derive(Clone, Copy)]
@@ -278,8 +278,30 @@ fn tell(litmus: &'static Litmus) -> String {
     text
 }
 
+/// Leaves out the programs of four threads, unless the file is to be rewritten.
 #[test]
 fn litmus_tests() {
+    if updates() {
+        return compare_all();
+    }
+    in_own_process(|| {
+        let recorded = recorded("litmus.txt").trim_end().to_owned() + "\n\n";
+        for told in LITMUS.iter().filter(|litmus| litmus.parts.len() < 4).map(tell) {
+            assert!(
+                recorded.contains(&told),
+                "litmus.txt is stale, and UPDATE=1 rewrites it:\n{told}"
+            );
+        }
+    });
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_litmus_tests_of_four_threads() {
+    compare_all();
+}
+
+fn compare_all() {
     in_own_process(|| {
         let told: String = LITMUS.iter().map(tell).collect();
         compare("litmus.txt", told.trim_end_matches('\n'));

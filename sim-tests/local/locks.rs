@@ -128,12 +128,12 @@ fn spinning_locks() {
 
 #[test]
 fn queue_locks() {
-    test_quickly("queues.txt", &queues());
+    test_quickly("queues.txt", 3, &queues());
 }
 
 #[test]
 fn locks_of_reads_and_writes() {
-    test_quickly("reads_and_writes.txt", &reads_and_writes());
+    test_quickly("reads_and_writes.txt", 3, &reads_and_writes());
 }
 
 #[test]
@@ -308,7 +308,17 @@ fn poisoning() -> TestCase {
 
 #[test]
 fn reader_writer_locks() {
-    test("rw_lock.txt", &[two_readers_and_a_writer(), no_overtaking(), two_writers()]);
+    test_quickly("rw_lock.txt", 2, &of_readers_and_writers());
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_reader_writer_locks_hold_with_more_preemptions() {
+    test("rw_lock.txt", &of_readers_and_writers());
+}
+
+fn of_readers_and_writers() -> [TestCase; 3] {
+    [two_readers_and_a_writer(), no_overtaking(), two_writers()]
 }
 
 fn two_writers() -> TestCase {

@@ -25,7 +25,7 @@ fn main() -> ExitCode {
     if std::env::var_os(IS_COMMAND_LINE).is_some() {
         return endless::main();
     }
-    let trials = trials![
+    let mut trials = trials![
         an_unbounded_counter_is_incomplete_and_its_field_is_named,
         many_messages_and_timers_do_not_use_up_the_memory_at_once,
         a_short_counterexample_is_shown_although_the_world_floods_its_links,
@@ -34,6 +34,8 @@ fn main() -> ExitCode {
         a_search_keeps_its_memory_budget_within_a_tenth,
         a_search_by_novelty_starts_again_within_its_memory_budget,
     ];
+    let nightly = trials![nightly_a_search_keeps_larger_memory_budgets];
+    trials.extend(nightly.into_iter().map(|trial| trial.with_ignored_flag(true)));
     libtest_mimic::run(&Arguments::from_args(), trials).exit_code()
 }
 
@@ -96,7 +98,15 @@ fn a_flood_on_the_way_to_quiescence_is_undecided() {
 }
 
 fn a_search_keeps_its_memory_budget_within_a_tenth() {
-    for (scenario, megabytes) in [("count", 40), ("count", 55), ("pairs", 30), ("pairs", 45)] {
+    assert_budgets_are_kept([("count", 40), ("pairs", 30)]);
+}
+
+fn nightly_a_search_keeps_larger_memory_budgets() {
+    assert_budgets_are_kept([("count", 55), ("pairs", 45)]);
+}
+
+fn assert_budgets_are_kept(budgets: [(&str, u32); 2]) {
+    for (scenario, megabytes) in budgets {
         let budget = format!("{megabytes}M");
         let (json, _) = limited(4_000_000, &["check", scenario, "--json", "--max-bytes", &budget]);
         let report: serde_json::Value = serde_json::from_str(&json).expect("it prints JSON");
