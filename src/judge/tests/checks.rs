@@ -438,8 +438,18 @@ fn the_smallest_numbers_mean_linearizability() {
 
 #[test]
 fn every_model_agrees_with_its_definition() {
+    compare_every_model(200);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_every_model_agrees_with_its_definition_in_more_histories() {
+    compare_every_model(400);
+}
+
+fn compare_every_model(histories: usize) {
     for model in chosen() {
-        let rounds = cases(400);
+        let rounds = cases(histories);
         let holds = compare(model, shape(model), rounds);
         let balanced = holds * 5 >= rounds && (rounds - holds) * 5 >= rounds;
         assert!(balanced, "{}: {holds} of {rounds} hold", model.name);
@@ -449,6 +459,16 @@ fn every_model_agrees_with_its_definition() {
 /// Fences and guards affect these models as defined, and the other models not at all.
 #[test]
 fn fences_and_guards_count_as_the_definitions_say() {
+    compare_fences_and_guards(200);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_fences_and_guards_count_as_defined_in_more_histories() {
+    compare_fences_and_guards(400);
+}
+
+fn compare_fences_and_guards(histories: usize) {
     for model in chosen() {
         let labelled = model.needs.contains(&Need::Labels);
         let counts = labelled || ["sequential", "processor"].contains(&model.name);
@@ -464,7 +484,7 @@ fn fences_and_guards_count_as_the_definitions_say() {
         // If labels matter, half of the histories have some.
         let kinds: &[bool] = if labelled { &[false, true] } else { &[false] };
         for &labels in kinds {
-            let rounds = cases(400) / kinds.len();
+            let rounds = cases(histories) / kinds.len();
             let holds = compare(model, Shape { labels, ..shape }, rounds);
             let balanced = holds * 5 >= rounds && (rounds - holds) * 5 >= rounds;
             assert!(balanced, "{}: {holds} of {rounds} hold", model.name);

@@ -399,12 +399,22 @@ fn hopeless(key: &str, appends: u32) -> Vec<Call<kv::Op, kv::Ret>> {
 
 #[test]
 fn exhausted_memory_is_reported_with_the_proved_results() {
+    assert_memory_is_exhausted(1 << 21);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_more_exhausted_memory_is_reported_with_the_proved_results() {
+    assert_memory_is_exhausted(1 << 23);
+}
+
+fn assert_memory_is_exhausted(larger: usize) {
     let mut rng = TestRng::new(9);
     let mut calls = hopeless("hard", 20);
     let easy = busy(3, 60, &mut rng, false);
     calls.extend(easy.calls().iter().cloned());
     let history = History::new(calls).expect("a history");
-    for bytes in [1 << 20, 1 << 23] {
+    for bytes in [1 << 20, larger] {
         let effort = Effort { bytes, ..Effort::steps(1 << 40) };
         let unknown = progress(within(&history, effort));
         println!("{bytes} bytes: {unknown:?}");

@@ -86,13 +86,23 @@ fn drawings_and_pages_are_small() {
 /// every time, and a core of all calls: the outputs stay small.
 #[test]
 fn the_worst_drawings_and_pages_are_small() {
+    assert_worst_outputs_are_small(20_000);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_the_worst_drawings_and_pages_of_more_calls_are_small() {
+    assert_worst_outputs_are_small(100_000);
+}
+
+fn assert_worst_outputs_are_small(size: usize) {
     use register::{Op, Ret};
     let ugly = |n: u64| Value::Text(format!("{n}{}", "<&\\\"é".repeat(200)));
     let calls = |n: u64| {
         let (process, end) = ((n * 40_009) as u32, 1_000_000_000 + n * 7);
         Call::done(process, Op::Write(ugly(n)), Some(Ret::<Value>::Done), n * 9_001, end)
     };
-    let calls: Vec<_> = (0..100_000).map(calls).collect();
+    let calls: Vec<_> = (0..size as u64).map(calls).collect();
     let mark = |n: u64| Mark {
         time: n * 9_002,
         what: SystemEvent::Fault("<".repeat(10_000)),
@@ -108,7 +118,7 @@ fn the_worst_drawings_and_pages_are_small() {
         why: "<".repeat(100_000),
         cycle: true,
     };
-    let (all, cycle) = ((0..100_000).collect(), (0..200).map(edge).collect());
+    let (all, cycle) = ((0..size).collect(), (0..200).map(edge).collect());
     let core = Core { calls: all, cycle, ..Core::default() };
     let object = Register::<Value>::default();
     let calls = Calls::new(&object, &history, Assumptions::default());

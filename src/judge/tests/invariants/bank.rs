@@ -92,7 +92,13 @@ impl Operation for Op {
 
 #[test]
 fn a_bank_agrees_with_the_definition() {
-    compare::<Op>();
+    compare::<Op>(20_000);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_a_bank_agrees_with_the_definition_in_more_histories() {
+    compare::<Op>(100_000);
 }
 
 type BankHistory = History<bank::Op<Value>, Option<bank::Balances<Value>>>;

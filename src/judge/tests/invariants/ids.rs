@@ -32,5 +32,11 @@ impl Operation for Generate {
 
 #[test]
 fn ids_agree_with_the_definition() {
-    compare::<Generate>();
+    compare::<Generate>(20_000);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_ids_agree_with_the_definition_in_more_histories() {
+    compare::<Generate>(100_000);
 }

@@ -180,5 +180,5 @@ impl Operation for Op {
 
 #[test]
 fn a_log_agrees_with_the_definition() {
-    compare::<Op>();
+    compare::<Op>(100_000);
 }

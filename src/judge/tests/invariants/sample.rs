@@ -112,11 +112,11 @@ impl<Op: Operation> Sample<Op> {
     }
 }
 
-/// Compares verdicts and kinds of anomaly on 100,000 histories, in which each must be common.
-pub fn compare<Op: Operation>() {
+/// Compares verdicts and kinds of anomaly on so many histories, in which each must be common.
+pub fn compare<Op: Operation>(histories: usize) {
     let rng = &mut TestRng::new(1);
     let mut counts = BTreeMap::<&str, usize>::new();
-    for round in 0..cases(100_000) {
+    for round in 0..cases(histories) {
         let sample = Sample::<Op>::random(rng);
         let text = &sample.text;
         let verdicts = own_verdicts(Op::OBJECT, text).expect(text);
@@ -141,6 +141,7 @@ pub fn compare<Op: Operation>() {
             }
         }
     }
-    assert!(counts["holds"] > 20_000 && counts["violated"] > 20_000, "{counts:?}");
-    assert!(Op::KINDS.iter().all(|kind| counts.get(kind) > Some(&30)), "{counts:?}");
+    let (fifth, some) = (histories / 5, histories * 3 / 10_000);
+    assert!(counts["holds"] > fifth && counts["violated"] > fifth, "{counts:?}");
+    assert!(Op::KINDS.iter().all(|kind| counts.get(kind) > Some(&some)), "{counts:?}");
 }

@@ -130,5 +130,11 @@ impl Operation for Op {
 
 #[test]
 fn a_set_agrees_with_the_definition() {
-    compare::<Op>();
+    compare::<Op>(20_000);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_a_set_agrees_with_the_definition_in_more_histories() {
+    compare::<Op>(100_000);
 }
