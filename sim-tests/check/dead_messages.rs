@@ -87,9 +87,20 @@ fn gist(found: &Checked) -> impl PartialEq + std::fmt::Debug {
 
 #[test]
 fn verdicts_and_traces_are_those_of_the_full_search() {
+    compare_with_the_full_search(60);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_more_verdicts_and_traces_are_those_of_the_full_search() {
+    compare_with_the_full_search(200);
+}
+
+fn compare_with_the_full_search(cases: u32) {
     let (mut dice, mut violated, mut smaller) = (Dice::new(45), 0, 0);
+    let half = cases / 2;
     for case in 0.. {
-        if !is_needed(case, 200, violated > 100 && smaller > 100) {
+        if !is_needed(case, cases, violated > half && smaller > half) {
             break;
         }
         let instance = random_instance(&mut dice);
@@ -102,7 +113,7 @@ fn verdicts_and_traces_are_those_of_the_full_search() {
         violated += u32::from(full.verdict.violation().is_some());
         smaller += u32::from(dead.states < full.states);
     }
-    assert!(violated > 100 && smaller > 100, "{violated} are violated, {smaller} are smaller");
+    assert!(violated > half && smaller > half, "{violated} are violated, {smaller} are smaller");
 }
 
 /// In this world a call makes a message dead. So the call must not sleep after that is lost.

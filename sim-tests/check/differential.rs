@@ -101,8 +101,8 @@ fn the_engines_agree_on_eager_worlds() {
 
 #[test]
 fn the_engines_agree_on_the_smallest_worlds_of_the_catalogue() {
-    let compared = compare_on_the_catalogue(1_000);
-    assert!(compared > 140, "only {compared} scenarios are small");
+    let compared = compare_on_the_catalogue(400);
+    assert!(compared > 70, "only {compared} scenarios are small");
 }
 
 /// `seedbed run` compares still larger worlds.

@@ -114,9 +114,20 @@ fn gist(found: &Checked) -> impl PartialEq + std::fmt::Debug {
 
 #[test]
 fn verdicts_and_traces_are_those_of_the_full_search() {
+    compare_with_the_full_search(60);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_more_verdicts_and_traces_are_those_of_the_full_search() {
+    compare_with_the_full_search(200);
+}
+
+fn compare_with_the_full_search(cases: u32) {
     let (mut dice, mut violated, mut smaller) = (Dice::new(45), 0, [0, 0]);
+    let (half, some) = (cases / 2, cases * 3 / 20);
     for case in 0.. {
-        if !is_needed(case, 200, violated > 100 && smaller.iter().all(|it| *it > 30)) {
+        if !is_needed(case, cases, violated > half && smaller.iter().all(|it| *it > some)) {
             break;
         }
         let instance = random_instance(&mut dice);
@@ -130,7 +141,7 @@ fn verdicts_and_traces_are_those_of_the_full_search() {
         }
         violated += u32::from(full.verdict.violation().is_some());
     }
-    assert!(violated > 100 && smaller.iter().all(|it| *it > 30), "{violated}, {smaller:?}");
+    assert!(violated > half && smaller.iter().all(|it| *it > some), "{violated}, {smaller:?}");
 }
 
 /// The states that two nodes can have at once, by `enabled` and `after` alone.

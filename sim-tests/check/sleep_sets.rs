@@ -93,10 +93,20 @@ fn gist(found: &Checked) -> impl PartialEq + std::fmt::Debug + use<> {
 
 #[test]
 fn states_depths_and_traces_are_those_of_full_exploration() {
+    compare_with_full_exploration(60);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_more_states_depths_and_traces_are_those_of_full_exploration() {
+    compare_with_full_exploration(150);
+}
+
+fn compare_with_full_exploration(cases: u32) {
     let mut dice = Dice::new(8);
     let (mut compared, mut broken, mut taken, mut all) = (0, 0, 0, 0);
     for case in 0.. {
-        if !is_needed(case, 150, compared >= 150 * times() && broken >= 20) {
+        if !is_needed(case, cases, compared >= cases * times() && broken >= cases * 2 / 15) {
             break;
         }
         let instance = random_world(&mut dice).instance();
@@ -120,7 +130,7 @@ fn states_depths_and_traces_are_those_of_full_exploration() {
         broken += u32::from(full.verdict != Verdict::Holds);
         (taken, all) = (taken + lazy.transitions, all + full.transitions);
     }
-    let enough = compared >= 150 * times() && broken >= 20;
+    let enough = compared >= cases * times() && broken >= cases * 2 / 15;
     assert!(enough, "{compared} compared, {broken} broken");
     assert!(taken * 10 < all * 9, "{taken} of {all} transitions were taken");
     println!("{compared} worlds, {broken} broken, {taken} of {all} transitions taken");

@@ -39,8 +39,19 @@ fn assert_same(found: &Outcomes, expected: &Outcomes, case: &Case) {
 
 #[test]
 fn protocols_with_sockets_have_the_outcomes_of_the_model() {
+    compare_sockets(50, 3);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_more_protocols_with_sockets_have_the_outcomes_of_the_model() {
+    compare_sockets(150, 8);
+}
+
+fn compare_sockets(pairs: u32, stars: u32) {
     let mut kinds = std::collections::HashSet::new();
-    for (case, expected) in cases(1, 150, Shape::Pair, true).chain(cases(2, 8, Shape::Star, true)) {
+    let all = cases(1, pairs, Shape::Pair, true).chain(cases(2, stars, Shape::Star, true));
+    for (case, expected) in all {
         assert_same(&outcomes(case.peers()), &expected, &case);
         let seen = expected.reachable.iter().flatten().flatten().flatten();
         kinds.extend(seen.map(std::mem::discriminant::<Seen>));
@@ -50,8 +61,18 @@ fn protocols_with_sockets_have_the_outcomes_of_the_model() {
 
 #[test]
 fn protocols_that_only_send_have_the_outcomes_of_the_model() {
-    for (case, expected) in cases(3, 30, Shape::Pair, false).chain(cases(4, 3, Shape::Star, false))
-    {
+    compare_senders(12, 1);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_more_protocols_that_only_send_have_the_outcomes_of_the_model() {
+    compare_senders(30, 3);
+}
+
+fn compare_senders(pairs: u32, stars: u32) {
+    let all = cases(3, pairs, Shape::Pair, false).chain(cases(4, stars, Shape::Star, false));
+    for (case, expected) in all {
         assert_same(&outcomes(case.senders()), &expected, &case);
     }
 }

@@ -93,10 +93,22 @@ fn compare(seed: u64, cases: u32, mix: Mix, wanted: (u32, u32)) {
 
 #[test]
 fn every_engine_finds_the_same_calls_that_get_stuck() {
+    compare(27, 50, COGS, (8, 33));
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_every_engine_finds_the_same_stuck_calls_in_more_worlds() {
     compare(27, 150, COGS, (25, 100));
 }
 
 #[test]
 fn every_engine_finds_the_same_under_a_schedule() {
+    compare(63, 40, SCHEDULED, (4, 28));
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_every_engine_finds_the_same_under_more_schedules() {
     compare(63, 100, SCHEDULED, (10, 70));
 }

@@ -207,15 +207,25 @@ fn difference<'a>(
 
 #[test]
 fn the_checker_finds_exactly_the_histories_of_the_model() {
+    compare_histories(60);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_the_checker_finds_the_histories_of_more_cases() {
+    compare_histories(200);
+}
+
+fn compare_histories(count: u32) {
     let (mut marks, mut histories) = (BTreeSet::new(), 0);
-    for (case, expected) in cases(64, 200) {
+    for (case, expected) in cases(64, count) {
         let (found, report) = observed(&case, |it| exhaust(it, Search::Compact, Reduce::Dead));
         assert_eq!(difference(&expected, &found), [None, None], "{case:?}");
         marks.extend(report.marks);
         histories += found.len();
     }
     assert!(FAULT_MARKS.iter().all(|fault| marks.contains(fault)), "{marks:?}");
-    assert!(histories > 2_000, "{histories} histories");
+    assert!(histories > 10 * count as usize, "{histories} histories");
 }
 
 #[test]
@@ -347,9 +357,19 @@ fn reports<T>(
 
 #[test]
 fn every_engine_finds_the_same_in_a_symmetric_pair_with_clocks_or_connections() {
+    compare_symmetric_pairs(5);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_every_engine_finds_the_same_in_more_symmetric_pairs() {
+    compare_symmetric_pairs(10);
+}
+
+fn compare_symmetric_pairs(pairs: u32) {
     let mut generator = Generator::new(68);
     let (mut compared, mut reduced) = (0, 0);
-    for _ in 0..10 * times() {
+    for _ in 0..pairs * times() {
         let world = generator.pair();
         let bounded = CheckOptions { states_max: Some(4_000), ..CheckOptions::full() };
         let (expected, full) = reports(&world, |it| it.check(&it.small, bounded).unwrap());
@@ -372,5 +392,6 @@ fn every_engine_finds_the_same_in_a_symmetric_pair_with_clocks_or_connections() 
         compared += 1;
         reduced += u32::from(states[0] < full.states);
     }
-    assert!(compared >= 6 && reduced >= 4, "symmetry reduces {reduced} of {compared}");
+    let enough = compared >= pairs * 3 / 5 && reduced >= pairs * 2 / 5;
+    assert!(enough, "symmetry reduces {reduced} of {compared}");
 }

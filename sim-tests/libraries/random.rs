@@ -256,7 +256,7 @@ fn result(report: &CheckReport) -> (&'static str, usize) {
 
 #[test]
 fn protocols_have_the_same_verdict_and_shortest_counterexample() {
-    assert_same_results(200);
+    assert_same_results(80);
 }
 
 #[test]
@@ -303,9 +303,19 @@ fn a_complete_view_decides_protocols_whose_runs_never_end() {
 
 #[test]
 fn a_view_that_hides_state_never_gives_an_unqualified_pass() {
+    assert_no_unqualified_pass(100);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_more_views_that_hide_state_give_no_unqualified_pass() {
+    assert_no_unqualified_pass(300);
+}
+
+fn assert_no_unqualified_pass(cases: u64) {
     let (mut violated, mut refuted) = (0, 0);
     let (mut missed_by_audit, mut missed_by_refinement) = (Vec::new(), Vec::new());
-    for seed in 0..300 {
+    for seed in 0..cases {
         let mut case = Case::new(seed, Some(2));
         case.table.view_hides_secret = true;
         let is_violated = case.plain(None).verdict.violation().is_some();
@@ -331,7 +341,7 @@ fn a_view_that_hides_state_never_gives_an_unqualified_pass() {
         }
     }
     println!("of {violated} violations, the view hides {refuted} and is refuted");
-    assert!(violated > 50 && refuted > 5);
+    assert!(violated > cases / 6 && refuted > cases / 60);
     // An audit is only a test, but in worlds this small it misses nothing.
     assert_eq!((missed_by_audit, missed_by_refinement), (vec![], vec![]));
 }

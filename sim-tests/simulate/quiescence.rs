@@ -108,8 +108,18 @@ fn a_world_with_messages_in_flight_is_not_quiescent() {
 
 #[test]
 fn the_simulator_checks_the_quiescent_state_and_not_its_last_event() {
+    assert_slow_links_agree(2);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_more_seeds_check_the_quiescent_state() {
+    assert_slow_links_agree(8);
+}
+
+fn assert_slow_links_agree(seeds: u64) {
     let instance = agreeing(slow(5_000), tells).instance();
-    for seed in 0..8 {
+    for seed in 0..seeds {
         let run = run(&instance, seed);
         assert_eq!((broken(&run), &run.undecided), (None, &None), "seed {seed}");
     }

@@ -36,28 +36,33 @@ fn all_refine(params: &Params, links: Links, seeds: u64, what: &str, kind: &str)
 
 #[test]
 fn logs_refine_the_model_under_all_faults_at_once() {
-    for (time, params) in kinds_of_time() {
-        for links in [Links::Unordered, Links::Fifo] {
-            all_refine(&with_all_faults(params.clone()), links, 300, time, "crashes");
-        }
-    }
+    refine_under_all_faults(60);
 }
 
 #[test]
 fn logs_refine_the_model_under_each_kind_of_fault() {
-    refine_under_each_fault(50);
+    refine_under_each_fault(25);
 }
 
 #[test]
 fn the_logs_of_every_scheduler_refine_the_model() {
-    refine_under_every_scheduler(100);
+    refine_under_every_scheduler(50);
 }
 
 #[test]
 #[ignore = "nightly"]
 fn nightly_the_logs_of_more_seeds_refine_the_model() {
+    refine_under_all_faults(300);
     refine_under_each_fault(100);
     refine_under_every_scheduler(200);
+}
+
+fn refine_under_all_faults(seeds: u64) {
+    for (time, params) in kinds_of_time() {
+        for links in [Links::Unordered, Links::Fifo] {
+            all_refine(&with_all_faults(params.clone()), links, seeds, time, "crashes");
+        }
+    }
 }
 
 fn refine_under_each_fault(seeds: u64) {

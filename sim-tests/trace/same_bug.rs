@@ -25,6 +25,16 @@ fn failures(scenario: &AnyScenario, params: &Params, text: &str, most: usize) ->
 /// acquire a lock only if they have enough calls left.
 #[test]
 fn a_lost_waiter_does_not_become_a_lock_that_is_never_released() {
+    shrink_lost_waiters(1);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_more_lost_waiters_stay_lost_waiters() {
+    shrink_lost_waiters(2);
+}
+
+fn shrink_lost_waiters(runs: usize) {
     let correct = lazy_release::scenarios().remove(0);
     let broken = AnyScenario::from(correct.clone().with_bug(CancelBug::AsksTwice));
     let correct = AnyScenario::from(correct);
@@ -36,7 +46,7 @@ fn a_lost_waiter_does_not_become_a_lock_that_is_never_released() {
     for (broken, correct, params) in
         [(&broken, &correct, &params), (careful_broken, careful, &careful_broken.large)]
     {
-        for file in failures(broken, params, CALLS_RETURN, 2) {
+        for file in failures(broken, params, CALLS_RETURN, runs) {
             let found = broken.shrink(&file, FEW).expect("it violates a property");
             assert!(found.after.steps < found.before.steps, "{:?}", found.after);
             for run in [&found.smallest, found.best()] {

@@ -271,15 +271,25 @@ impl Graph {
 /// Larger systems take the oracle too long.
 const LARGE: usize = 3_000;
 
-fn cases() -> u64 {
-    let cases = std::env::var("SEEDBED_CASES").ok().and_then(|text| text.parse().ok());
-    cases.unwrap_or(1) * 400
+fn cases(usual: usize) -> u64 {
+    let times = std::env::var("SEEDBED_CASES").ok().and_then(|text| text.parse().ok());
+    times.unwrap_or(1) * usual as u64
 }
 
 #[test]
 fn random_systems_have_the_states_paths_and_verdicts_of_the_oracle() {
+    compare_with_the_oracle(100);
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_more_random_systems_agree_with_the_oracle() {
+    compare_with_the_oracle(400);
+}
+
+fn compare_with_the_oracle(systems: usize) {
     let (mut violated, mut cyclic, mut ended, mut held) = (0, 0, 0, 0);
-    for seed in 0..cases() {
+    for seed in 0..cases(systems) {
         let actors = Actors::new(system(seed)).reads_history("history");
         let model = actors.model();
         let (threads, states_max) = (1 + seed as usize % 2, Some(LARGE));
@@ -316,5 +326,6 @@ fn random_systems_have_the_states_paths_and_verdicts_of_the_oracle() {
         }
     }
     println!("violated {violated}, {ended} finite and {cyclic} cyclic paths, {held} hold");
-    assert!(violated > 200 && cyclic > 5 && ended > 50 && held > 100);
+    assert!(violated > systems / 2 && held > systems / 4);
+    assert!(cyclic > systems / 80 && ended > systems / 8);
 }
