@@ -14,8 +14,8 @@ fn world(scenario: &AnyScenario, base: &Params, setting: &str) -> Result<Params,
     fitting.map_err(|refusal| refusal.to_string())
 }
 
-/// Simulates each correct scenario with one more call, client and node, for these numbers of seeds.
-fn assert_none_is_blamed(seeds: [u64; 3]) {
+/// Simulates each correct scenario with one more call, client and node, for so many seeds.
+fn assert_none_is_blamed(seeds: u64) {
     let (mut blamed, mut simulated) = (Vec::new(), [0; 3]);
     for scenario in models::scenarios().iter().filter(|it| it.expect(&it.large) == Expect::Holds) {
         let Params { calls, clients, nodes, .. } = scenario.large;
@@ -23,7 +23,7 @@ fn assert_none_is_blamed(seeds: [u64; 3]) {
         for (kind, (name, size)) in sizes.into_iter().enumerate() {
             let setting = format!("{name}={}", size + 1);
             let Ok(world) = world(scenario, &scenario.large, &setting) else { continue };
-            let report = scenario.simulate(&world, Runner::Fast, &until_failure(0..seeds[kind]));
+            let report = scenario.simulate(&world, Runner::Fast, &until_failure(0..seeds));
             simulated[kind] += 1;
             if !report.expect("it can be simulated").violations.is_empty() {
                 blamed.push(format!("simulate {} --set {setting}", scenario.name));
@@ -36,13 +36,13 @@ fn assert_none_is_blamed(seeds: [u64; 3]) {
 
 #[test]
 fn one_more_call_client_or_node_breaks_no_correct_scenario() {
-    assert_none_is_blamed([2, 1, 1]);
+    assert_none_is_blamed(1);
 }
 
 #[test]
 #[ignore = "nightly"]
 fn nightly_more_seeds_with_one_more_call_client_or_node_break_no_correct_scenario() {
-    assert_none_is_blamed([4; 3]);
+    assert_none_is_blamed(4);
 }
 
 #[test]

@@ -82,10 +82,21 @@ fn the_echo_algorithm_has_its_published_count() {
     assert_eq!(states(Scenario::<Echo>::new(), |_| Phase::Working), 75);
 }
 
-/// TLC counts the states in which no clock is above 6. A check leaves no state out, so this search
-/// has only the world's own step relation.
+/// No count is published for this bound. It is that of the search that finds the published one.
 #[test]
-fn lamports_mutex_has_its_published_count() {
+fn lamports_mutex_keeps_its_count_with_smaller_clocks() {
+    assert_eq!(states_of_lamports_mutex(4), 70_472);
+}
+
+/// TLC counts the states in which no clock is above 6.
+#[test]
+#[ignore = "nightly"]
+fn nightly_lamports_mutex_has_its_published_count() {
+    assert_eq!(states_of_lamports_mutex(6), 724_274);
+}
+
+/// A check leaves no state out, so this search has only the world's own step relation.
+fn states_of_lamports_mutex(clock_max: u8) -> usize {
     let instance = Scenario::<LamportMutex>::new().clients(0).fifo().instance();
     let mut open: Vec<World> = World::starts(&instance).map(|(world, _)| world).collect();
     let mut seen: HashSet<u64> = open.iter().map(digest_of).collect();
@@ -93,10 +104,10 @@ fn lamports_mutex_has_its_published_count() {
         for next in world.enabled().iter().map(|it| world.after(it).expect("it is enabled")) {
             let system = System::<LamportMutex>::of(&next.system);
             assert!(system.nodes().filter(|node| node.is_inside).count() <= 1);
-            if system.nodes().all(|node| node.clock <= 6) && seen.insert(digest_of(&next)) {
+            if system.nodes().all(|node| node.clock <= clock_max) && seen.insert(digest_of(&next)) {
                 open.push(next);
             }
         }
     }
-    assert_eq!(seen.len(), 724_274);
+    seen.len()
 }

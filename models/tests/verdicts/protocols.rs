@@ -78,8 +78,13 @@ pub fn the_tables_are_current(all: &[Recorded]) {
 }
 
 /// These take longer than all other memories together.
-const SLOW_MEMORIES: [&str; 3] =
-    ["sessions/tokens", "eager-release/racy-writes", "lazy-release/racy-writes"];
+const SLOW_MEMORIES: [&str; 5] = [
+    "sessions/tokens",
+    "eager-release/racy-writes",
+    "eager-release/racy-reads",
+    "lazy-release/racy-writes",
+    "gossip/no-wait",
+];
 
 /// `seedbed models` fails if a claim is wrong.
 pub fn each_memory_gives_what_it_claims(_: &[Recorded]) {

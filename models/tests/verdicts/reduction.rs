@@ -10,7 +10,7 @@ use crate::recorded::{Found, Recorded};
 use crate::tables::{Report, assert_noticed, cells, rows};
 
 /// Worlds with at most this many states are searched again by `cargo test`, and at night.
-const FEW: usize = 250;
+const FEW: usize = 130;
 const FEW_AT_NIGHT: usize = 3_000;
 
 /// With their dead messages, these worlds are too large for `seedbed reduce`.
