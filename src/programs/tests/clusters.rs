@@ -89,8 +89,10 @@ fn each_workload_passes_a_durable_store_and_catches_one_that_does_not_sync() {
     for object in objects.split(' ') {
         let folder = with_file(&store(object));
         let test = "test c.toml --nemesis power-loss --repeat 1 --max-steps 0 --jobs 1";
+        // A long outage leaves the outcome of a `release` unknown, which excuses a lost lock.
+        let test = format!("{test} --nemesis-interval 0.1");
         folder.expect(&format!("{test} --seeds 0..2"), 0, "no violation");
-        let printed = folder.expect(&format!("{test} --seeds 0..9 --set syncs=no"), 1, "violates");
+        let printed = folder.expect(&format!("{test} --seeds 0..30 --set syncs=no"), 1, "violates");
         assert!(
             printed.contains("<- violation") && printed.contains("s1 loses power"),
             "{printed}"
