@@ -19,7 +19,7 @@ pub enum Rules {
     /// at most 100 µs in a row, every twelfth lasts 10 ms, or until there is input or output.
     V2,
     /// Like `V2`, but `gettimeofday`, `time` and an `epoll_pwait` that does not wait need no stop
-    /// either.
+    /// either. `signalfd` works, and the last line before an exit needs no line end.
     V3,
 }
 

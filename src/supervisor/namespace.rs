@@ -1,7 +1,8 @@
 //! What a program sees of its host, as in a container: its own name, and paths that lead elsewhere.
+#![cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::rc::Rc;
 
@@ -24,19 +25,48 @@ impl Mount {
     }
 }
 
-/// The name of a machine, and its mounts. It also hides `/sys` and most of `/proc`, whose contents
-/// differ from run to run.
+/// For each segment of System V's shared memory, its key. They are removed when this is dropped.
+#[derive(Debug, Default)]
+pub(crate) struct Segments(pub BTreeMap<i32, i32>);
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[allow(unsafe_code, reason = "nix has no wrapper for this call")]
+fn remove_segment(id: i32) {
+    // SAFETY: this command takes no pointer.
+    unsafe { nix::libc::shmctl(id, nix::libc::IPC_RMID, std::ptr::null_mut()) };
+}
+
+impl Drop for Segments {
+    fn drop(&mut self) {
+        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        self.0.keys().copied().for_each(remove_segment);
+    }
+}
+
+/// The name of a machine, its mounts and its shared memory. It also hides `/sys` and most of
+/// `/proc`, whose contents differ from run to run.
 #[derive(Clone, Debug)]
 pub struct Namespace {
     pub(crate) hostname: String,
     pub(crate) mounts: Rc<[Mount]>,
     pub(crate) inputs: Rc<RefCell<BTreeSet<PathBuf>>>,
+    pub(crate) segments: Rc<RefCell<Segments>>,
 }
 
 impl Namespace {
     /// Of the mounts that have a path, the first counts.
     pub fn new(hostname: &str, mounts: Vec<Mount>) -> Self {
-        Self { hostname: hostname.to_owned(), mounts: mounts.into(), inputs: Rc::default() }
+        Self {
+            hostname: hostname.to_owned(),
+            mounts: mounts.into(),
+            inputs: Rc::default(),
+            segments: Rc::default(),
+        }
+    }
+
+    /// Removes the shared memory of System V, as a reboot does.
+    pub fn clear_segments(&self) {
+        self.segments.take();
     }
 
     /// The real paths of the executables that have run, and of the other inputs.

@@ -1,5 +1,6 @@
 //! What a program writes, and how it fails.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::process::ExitStatus;
 use std::time::Duration;
@@ -25,6 +26,8 @@ pub struct Output {
     /// A system call that the supervisor has refused, if the program has done little since and
     /// written nothing to stdout. If it gives up now, that may be the reason.
     pub unsupported_call: Option<&'static str>,
+    /// All calls that were such a reason at some point of this step.
+    pub refused_calls: BTreeSet<&'static str>,
     /// The first 100 preemptions and spins of its threads, in their order.
     pub switches: Vec<Switch>,
 }
@@ -163,6 +166,15 @@ impl Capture {
             }
         }
         Ok(())
+    }
+
+    /// Takes an unfinished line of stdout for a whole one.
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    pub fn end_line(&mut self) {
+        if !self.partial_line.is_empty() {
+            let line = std::mem::take(&mut self.partial_line);
+            self.lines.push(String::from_utf8_lossy(&line).into_owned());
+        }
     }
 
     pub fn reset_limits(&mut self) {

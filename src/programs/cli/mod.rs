@@ -11,6 +11,7 @@ mod traces;
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 use seedbed::cli::extension::Extension;
 
+use crate::message::excerpt;
 use options::{Permission, TestOptions, is_given};
 
 /// The commands of this package, for `seedbed::cli::main_with_extension`.
@@ -33,10 +34,15 @@ fn augment(command: Command) -> Command {
 }
 
 fn run(matches: &ArgMatches) -> Option<Result<u8, String>> {
-    match matches.subcommand()? {
-        ("test", matches) => Some(run_test(matches)),
-        (name, options) => servers::run(name, options).or_else(|| traces::run(name, options)),
-    }
+    let result = match matches.subcommand()? {
+        ("test", matches) => run_test(matches),
+        (name, options) => servers::run(name, options).or_else(|| traces::run(name, options))?,
+    };
+    // An error may quote a file, which must not control the terminal.
+    let harmless = |error: String| {
+        Vec::from_iter(error.split('\n').map(|line| excerpt(line, usize::MAX))).join("\n")
+    };
+    Some(result.map_err(harmless))
 }
 
 fn run_test(matches: &ArgMatches) -> Result<u8, String> {

@@ -19,13 +19,14 @@ pub const OWN_FOLDER: &str = "/seedbed/node";
 pub const CLUSTER_FOLDER: &str = "/seedbed/cluster";
 
 /// A node inherits no variable, so a run does not depend on the shell from which it was started.
-const ENVIRONMENT: [(&str, &str); 8] = [
+const ENVIRONMENT: [(&str, &str); 9] = [
     ("DOTNET_EnableDiagnostics", "0"),
     ("HOME", OWN_FOLDER),
     ("JAVA_TOOL_OPTIONS", "-XX:-UsePerfData"),
     ("LANG", "C.UTF-8"),
     ("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"),
     ("PYTHONDONTWRITEBYTECODE", "1"),
+    ("PYTHONUNBUFFERED", "1"),
     ("TMPDIR", OWN_FOLDER),
     ("TZ", "UTC"),
 ];
@@ -96,13 +97,16 @@ fn duration(key: &str, seconds: f64) -> Result<Time, String> {
     }
 }
 
-/// Changes a parameter, or the targets of faults.
+/// Changes a parameter, the file system, or the targets of faults.
 fn apply(file: &mut File, setting: &str) -> Result<(), String> {
     let (key, value) =
         setting.split_once('=').ok_or_else(|| format!("`--set {setting}` needs KEY=VALUE"))?;
     let with_hyphens = key.replace('_', "-");
     if let Some(parameter) = file.parameters.get_mut(key) {
         *parameter = value.into();
+    } else if with_hyphens == "file-system" {
+        let wrong = |_| format!("`--set {key}` takes `posix` or `journaled`");
+        file.file_system = toml::Value::from(value).try_into().map_err(wrong)?;
     } else if targets::SETTINGS.contains(&with_hyphens.as_str()) {
         let items = value.trim_matches(['[', ']']).split(',').map(|it| it.trim_matches([' ', '"']));
         file.faults
@@ -284,9 +288,10 @@ impl Source {
         Ok(Source { path: path.canonicalize().map_err(unreadable)?, text, set: set.to_vec() })
     }
 
-    /// The name of the file without its ending.
+    /// The name of the file without its ending, or that of its folder if it is `cluster`.
     pub fn name(&self) -> String {
-        self.path.file_stem().unwrap_or_default().to_string_lossy().into_owned()
+        let stem = self.path.file_stem().filter(|stem| *stem != "cluster");
+        stem.or(self.folder().file_name()).unwrap_or_default().to_string_lossy().into_owned()
     }
 
     pub fn folder(&self) -> &Path {

@@ -32,7 +32,7 @@ pub struct File {
 }
 
 /// What a loss of power may undo.
-#[derive(Clone, Copy, Default, Deserialize)]
+#[derive(Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum FileSystem {
     /// Any operation that was not synced.

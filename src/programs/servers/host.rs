@@ -13,6 +13,9 @@ use super::cluster::{CLUSTER_FOLDER, Cluster, Node, OWN_FOLDER};
 /// It starts a program of the cluster's folder, which so sees its name as the file has it.
 const ENV: &str = "/usr/bin/env";
 
+/// The folder beside that of a node which it sees as `/dev/shm`.
+const SHARED_MEMORY: &str = "shm";
+
 /// For each node, its command with the path of the program.
 pub struct Commands(Vec<Vec<String>>);
 
@@ -74,6 +77,8 @@ pub fn prepare(cluster: &Cluster, node: &Node, run: &Path) -> io::Result<(PathBu
     let mut shared = Mount::new(CLUSTER_FOLDER, cluster.source.folder());
     shared.has_inputs = true;
     let mut mounts = vec![Mount::new(OWN_FOLDER, &folder), shared, Mount::new("/seedbed", &root)];
+    std::fs::create_dir(root.join(SHARED_MEMORY))?;
+    mounts.push(Mount::new("/dev/shm", root.join(SHARED_MEMORY)));
     let hosts = cluster.nodes.iter().map(|node| format!("{} {}\n", node.address, node.name));
     for (name, text) in [
         ("hosts", "127.0.0.1 localhost\n".to_owned() + &hosts.collect::<String>()),
@@ -85,6 +90,18 @@ pub fn prepare(cluster: &Cluster, node: &Node, run: &Path) -> io::Result<(PathBu
         mounts.push(Mount::new(Path::new("/etc").join(name), root.join(name)));
     }
     Ok((folder, Namespace::new(&node.name, mounts)))
+}
+
+/// Empties the memory of the machine whose node has this folder.
+pub fn clear_memory(folder: &Path, namespace: &Namespace) -> io::Result<()> {
+    namespace.clear_segments();
+    std::fs::remove_dir_all(folder.with_file_name(SHARED_MEMORY))?;
+    std::fs::create_dir(folder.with_file_name(SHARED_MEMORY))
+}
+
+/// Whether a path from a node's folder leads to its memory, and not to a disk.
+pub fn is_in_memory(path: &Path) -> bool {
+    path.starts_with(Path::new("..").join(SHARED_MEMORY))
 }
 
 /// The SHA-256 of each file, by its path as the nodes see it.

@@ -18,6 +18,8 @@ const CALLS_MAX: usize = 40;
 /// So many lines of its log are listed if a node ends the run.
 const LOG_TAIL: usize = 15;
 const VALUE_MAX: usize = 200;
+/// A call is listed where it begins. If it takes so long, its line also says when it ends.
+const SLOW_CALL: Time = 50 * time::MILLISECOND;
 
 /// Which lines are listed.
 #[derive(Clone, Copy, Default)]
@@ -98,13 +100,19 @@ pub fn lines(cluster: &Cluster, trace: &Trace, Selection { full, node }: Selecti
     let is_selected = |other: usize| node.is_none_or(|node| node == other);
     let mut lines: Vec<(Time, u64, String)> = Vec::new();
     for happening in &run.events {
-        let (time, position) = (happening.moment.time, happening.moment.position);
+        // A log has no positions. At one time, it follows a restart, and precedes all else.
+        let is_restart = matches!(happening.event, Event::Restart { .. });
+        let (time, position) =
+            (happening.moment.time, if is_restart { 0 } else { happening.moment.position });
         lines.extend(event(cluster, &happening.event).map(|text| (time, position, text)));
     }
     let calls = if full { (0..run.calls.len()).collect() } else { listed_calls(trace) };
     for (index, call) in calls.iter().map(|index| (index, &run.calls[*index])) {
         let mark = if trace.core().contains(index) { "  <- violation" } else { "" };
-        let text = format!("{}: {}{mark}", cluster.name_of(call.client), operation(call));
+        let is_slow = call.last_time() - call.invoked.time >= SLOW_CALL;
+        let end =
+            if is_slow { format!(" at {}", time::shown(call.last_time())) } else { "".into() };
+        let text = format!("{}: {}{end}{mark}", cluster.name_of(call.client), operation(call));
         lines.extend(is_selected(call.client).then_some((
             call.invoked.time,
             call.invoked.position,

@@ -6,10 +6,11 @@ use std::ops::Range;
 
 use seedbed_support::markup::{self, Assets, escaped};
 use seedbed_support::plural::counted;
+use seedbed_support::sorting::CompactSort;
 
 use super::cluster::Cluster;
 use super::listing::{self, Selection};
-use super::run::LogLine;
+use super::run::{Happening, LogLine};
 use super::trace::Trace;
 use crate::time::{self, MILLISECOND, SECOND, Time};
 use crate::verdict::Verdict;
@@ -56,13 +57,26 @@ fn folded(lines: &[&LogLine], count: usize, when: &str) -> String {
     }
 }
 
+/// What happens to a node, as lines for its log.
+fn marks(cluster: &Cluster, trace: &Trace, node: usize) -> Vec<LogLine> {
+    let events = trace.run.events.iter().filter(|it| it.event.nodes().contains(&node));
+    let mark = |happening: &Happening| {
+        let text = format!("=== {} ===", listing::event(cluster, &happening.event)?);
+        Some(LogLine { time: happening.moment.time, node, text })
+    };
+    events.filter_map(mark).collect()
+}
+
 /// The log of a node, open from a few lines before a period to a few after it.
 fn log(cluster: &Cluster, trace: &Trace, node: usize, period: &Range<Time>) -> String {
     const CONTEXT: usize = 5;
-    let lines = trace.run.log_of(node);
+    let mut lines = trace.run.log_of(node);
     if lines.is_empty() && cluster.nodes[node].server().is_none() {
         return String::new();
     }
+    let marks = marks(cluster, trace, node);
+    lines.splice(..0, &marks);
+    lines.compact_sort_by_key(|line| line.time);
     let end = lines.len().min(lines.partition_point(|line| line.time <= period.end) + CONTEXT);
     let begin = lines.partition_point(|line| line.time < period.start).saturating_sub(CONTEXT);
     let begin = begin.clamp(end.saturating_sub(LINES_DURING), end);

@@ -82,9 +82,26 @@ pub struct Run {
     pub culprit: Option<usize>,
     /// The writes of any node that no power loss can undo.
     pub uncovered: BTreeSet<Uncovered>,
+    /// The positions of the faults of the network that have hit a packet.
+    pub hits: BTreeSet<u64>,
+    /// A client with its own history that had not ended when the run did.
+    pub unfinished: Option<usize>,
     pub packets: u64,
     /// Of all packets and all output, with their times.
     pub digest: String,
+}
+
+impl Event {
+    /// The nodes that it is about.
+    pub fn nodes(&self) -> BTreeSet<usize> {
+        match self {
+            Event::FaultBegins(fault) | Event::FaultEnds(fault) => fault.nodes(),
+            Event::DiskChanges { node, .. }
+            | Event::Restart { node }
+            | Event::Exit { node, .. } => [*node].into(),
+            Event::LoadBegins | Event::FinalPhase => BTreeSet::new(),
+        }
+    }
 }
 
 impl Call {
@@ -104,6 +121,10 @@ impl Call {
         })
     }
 
+    pub fn is_read(&self) -> bool {
+        matches!(self.function(), "read" | "get")
+    }
+
     pub fn is_final(&self) -> bool {
         self.request["final"] == true
     }
@@ -114,23 +135,40 @@ impl Call {
 }
 
 impl Run {
+    /// The faults whose effects a call could show. Such a fault has hit something, and a call that
+    /// began after it has succeeded; if the fault stops a node, after its end.
+    pub fn tested_faults(&self) -> Vec<&Fault> {
+        let successes = self.calls.iter().filter(|call| call.has_succeeded());
+        let last_success = successes.map(|call| call.invoked.position).max().unwrap_or(0);
+        let tested = self.events.iter().enumerate().filter_map(|(index, begin)| {
+            let Event::FaultBegins(fault) = &begin.event else { return None };
+            let stops = matches!(fault, Fault::Crash(_) | Fault::PowerLoss(_));
+            let since = self.end_of_fault(index).filter(|_| stops).unwrap_or(begin.moment);
+            let has_hit = fault.links().is_none() || self.hits.contains(&begin.moment.position);
+            (has_hit && since.position < last_success).then_some(fault)
+        });
+        tested.collect()
+    }
+
+    /// When the fault ends that begins with this event.
+    pub fn end_of_fault(&self, index: usize) -> Option<Moment> {
+        let Event::FaultBegins(fault) = &self.events[index].event else { return None };
+        let is_end =
+            |it: &&Happening| matches!(&it.event, Event::FaultEnds(ended) if ended == fault);
+        self.events[index..].iter().find(is_end).map(|end| end.moment)
+    }
+
     pub fn log_of(&self, node: usize) -> Vec<&LogLine> {
         self.logs.iter().filter(|line| line.node == node).collect()
     }
 
     /// Whether a run from a file refers only to so many nodes, and to times before its end.
     pub fn is_valid(&self, nodes: usize) -> bool {
-        let of_event = |happening: &Happening| match &happening.event {
-            Event::FaultBegins(fault) | Event::FaultEnds(fault) => fault.nodes().last().copied(),
-            Event::DiskChanges { node, .. }
-            | Event::Restart { node }
-            | Event::Exit { node, .. } => Some(*node),
-            Event::LoadBegins | Event::FinalPhase => None,
-        };
-        let mut named = (self.events.iter().filter_map(of_event))
+        let mut named = (self.events.iter().flat_map(|happening| happening.event.nodes()))
             .chain(self.calls.iter().map(|call| call.client))
             .chain(self.logs.iter().map(|line| line.node))
-            .chain(self.culprit);
+            .chain(self.culprit)
+            .chain(self.unfinished);
         named.all(|node| node < nodes)
             && self.end < Time::MAX / 4
             && self

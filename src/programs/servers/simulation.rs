@@ -12,12 +12,13 @@ use std::hash::Hasher;
 use std::path::{Path, PathBuf};
 
 use seedbed::world::Digest;
+use seedbed_supervisor::disk::Uncovered;
 use seedbed_supervisor::local::{Tracer, with_tracer};
 use seedbed_supervisor::network::Packet;
 
 use super::cluster::Cluster;
 use super::faults::{self, Fault};
-use super::host::Commands;
+use super::host::{self, Commands};
 use super::plan::{Plan, PlannedCall};
 use super::run::{Event, Happening, Moment, Run};
 use super::workload::Workload;
@@ -218,7 +219,11 @@ impl<'a> Simulation<'a> {
             self.now = due.time;
             self.handle(pending)?;
         }
-        if self.plan.is_cut { Ok(()) } else { self.check_that_clients_print() }
+        if !self.plan.is_cut {
+            self.check_that_clients_print()?;
+            self.check_own_histories()?;
+        }
+        Ok(())
     }
 
     fn handle(&mut self, pending: Pending) -> Progress {
@@ -297,7 +302,9 @@ impl<'a> Simulation<'a> {
             let machine = &self.machines[node];
             inputs.extend(machine.namespace.inputs());
             for way in machine.disk.uncovered() {
-                way.add_to(&mut self.run.uncovered);
+                if !matches!(&way, Uncovered::OutsideFolder(path) if host::is_in_memory(path)) {
+                    way.add_to(&mut self.run.uncovered);
+                }
             }
         }
         inputs.retain(|path| !path.starts_with(folder));

@@ -42,7 +42,9 @@ pub struct Tally {
     pub evaluated: u64,
     pub skips: BTreeMap<Skip, Skipped>,
     pub calls: BTreeMap<String, Outcomes>,
-    /// The faults in the runs with a verdict, by the name of their kind.
+    /// The calls that were still open when their runs ended.
+    pub unanswered: u64,
+    /// The tested faults of the runs with a verdict, by the name of their kind.
     pub faults: BTreeMap<String, u64>,
     /// The unsynced operations that losses of power have found, and those that they have undone.
     pub unsynced: u64,
@@ -60,6 +62,7 @@ impl Tally {
         let mut tally = Tally {
             seeds: seed..seed + 1,
             uncovered: run.uncovered.clone(),
+            unanswered: run.calls.iter().filter(|call| call.end.is_none()).count() as u64,
             microseconds: run.end,
             packets: run.packets,
             digest: digest_of(&(seed, &run.digest)),
@@ -81,16 +84,15 @@ impl Tally {
                 Outcome::Unknown => outcomes.info += 1,
             }
         }
-        for happening in run.events.iter().filter(|_| tally.evaluated > 0) {
-            match &happening.event {
-                Event::FaultBegins(fault) => {
-                    *tally.faults.entry(name_of(&fault.kind())).or_default() += 1;
-                }
-                Event::DiskChanges { loss, .. } => {
+        if tally.evaluated > 0 {
+            for fault in run.tested_faults() {
+                *tally.faults.entry(name_of(&fault.kind())).or_default() += 1;
+            }
+            for happening in &run.events {
+                if let Event::DiskChanges { loss, .. } = &happening.event {
                     tally.undone += (loss.dropped + loss.torn) as u64;
                     tally.unsynced += (loss.dropped + loss.torn + loss.kept) as u64;
                 }
-                _ => {}
             }
         }
         tally
@@ -99,23 +101,31 @@ impl Tally {
     /// Adds the seeds that follow. The last seed must not have ended the test.
     pub fn add(&mut self, next: Tally) {
         (self.seeds.end, self.ending) = (next.seeds.end, next.ending);
+        // The numbers of a shard's file may be anything.
+        let add = |sum: &mut u64, more: u64| *sum = sum.saturating_add(more);
         for (kind, skipped) in next.skips {
             let runs = skipped.runs;
-            self.skips.entry(kind).and_modify(|known| known.runs += runs).or_insert(skipped);
+            self.skips
+                .entry(kind)
+                .and_modify(|known| add(&mut known.runs, runs))
+                .or_insert(skipped);
         }
         for (function, Outcomes { ok, fail, info }) in next.calls {
             let sum = self.calls.entry(function).or_default();
-            *sum = Outcomes { ok: sum.ok + ok, fail: sum.fail + fail, info: sum.info + info };
+            add(&mut sum.ok, ok);
+            add(&mut sum.fail, fail);
+            add(&mut sum.info, info);
         }
         for (kind, count) in next.faults {
-            *self.faults.entry(kind).or_default() += count;
+            add(self.faults.entry(kind).or_default(), count);
         }
         next.uncovered.into_iter().for_each(|way| way.add_to(&mut self.uncovered));
-        self.evaluated += next.evaluated;
-        self.unsynced += next.unsynced;
-        self.undone += next.undone;
-        self.microseconds += next.microseconds;
-        self.packets += next.packets;
+        add(&mut self.evaluated, next.evaluated);
+        add(&mut self.unanswered, next.unanswered);
+        add(&mut self.unsynced, next.unsynced);
+        add(&mut self.undone, next.undone);
+        add(&mut self.microseconds, next.microseconds);
+        add(&mut self.packets, next.packets);
         self.digest = self.digest.wrapping_add(next.digest);
     }
 
@@ -124,7 +134,7 @@ impl Tally {
     }
 
     pub fn skipped(&self) -> u64 {
-        self.skips.values().map(|skipped| skipped.runs).sum()
+        self.skips.values().map(|skipped| skipped.runs).fold(0, u64::saturating_add)
     }
 
     /// The verdict on all seeds together, which were to have these faults.
@@ -139,8 +149,8 @@ impl Tally {
             _ if self.evaluated == 0 => Verdict::Incomplete { reason: "no seed has run".into() },
             (.., Some(kind)) => Verdict::Vacuous {
                 reason: format!(
-                    "no {kind} happens in a run with a verdict. A fault of the network needs two \
-                     servers, or a client in `faulty-links`"
+                    "no {kind} is tested: none hits a node or a packet before a call that succeeds. \
+                     Only `faulty-links` or `beside` exposes the link of a client"
                 ),
                 kind: Skip::FaultNeverHappens,
             },
@@ -173,6 +183,12 @@ impl Tally {
             Vec::from_iter(self.skips.values().map(|Skipped { runs, seed, reason }| {
                 format!("no verdict for {}, first for seed {seed}: {reason}", counted(*runs, "run"))
             }));
+        if self.unanswered > 0 {
+            let calls = counted(self.unanswered, "call");
+            notes.push(format!(
+                "{calls} never ended: a client without timeouts makes no further call"
+            ));
+        }
         let has_power_loss = self.faults.contains_key(&name_of(&Nemesis::PowerLoss));
         notes.extend(notes_on_disks(&self.uncovered, has_power_loss && self.unsynced == 0));
         notes

@@ -8,7 +8,7 @@ use seedbed_support::sorting::CompactSort;
 use serde_json::{Value, json};
 
 use super::cluster::Cluster;
-use super::run::{Call, Event, Moment, Run};
+use super::run::{Call, Event, Happening, Moment, Run};
 use super::simulation::Test;
 use crate::cluster::Stop;
 use crate::history::History;
@@ -17,6 +17,9 @@ use crate::scratch;
 use crate::skip::Skip;
 use crate::verdict::{AVAILABILITY, Verdict};
 use crate::workload::response::Outcome;
+
+/// The models that take the last reads of a history for final ones.
+const NEED_FINAL_READS: [&str; 3] = ["eventual", "set-full", "total-queue"];
 
 /// The history of a run, as `seedbed judge` reads it. Its times are microseconds.
 pub fn history(cluster: &Cluster, run: &Run) -> History {
@@ -28,7 +31,7 @@ pub fn history(cluster: &Cluster, run: &Run) -> History {
         let Some(end) = &call.end else { continue };
         event["type"] = match end.outcome {
             Outcome::Ok => "ok",
-            Outcome::Unknown if !matches!(call.function(), "read" | "get") => "info",
+            Outcome::Unknown if !call.is_read() => "info",
             Outcome::Unknown | Outcome::Failed => "fail",
         }
         .into();
@@ -98,6 +101,11 @@ pub fn of(test: &Test, run: &Run, stop: Option<Stop>) -> Result<Verdict, String>
         false => vacuous(Skip::NoRequestSucceeds, "no call succeeds".to_owned()),
     };
     Ok(match verdict {
+        Verdict::Violated(Violation { is_irrevocable: false, .. })
+            if let Some(vacuous) = missing_end(test, run) =>
+        {
+            vacuous
+        }
         Verdict::Violated(_) | Verdict::Incomplete { .. } => verdict,
         _ if let Some(violation) = unavailability(test, run) => Verdict::Violated(violation),
         Verdict::Vacuous { .. } => verdict,
@@ -109,7 +117,26 @@ fn vacuous(kind: Skip, reason: String) -> Verdict {
     Verdict::Vacuous { reason, kind }
 }
 
+/// Why the last reads of a run are not its final ones, if that is so.
+fn missing_end(test: &Test, run: &Run) -> Option<Verdict> {
+    if let Some(client) = run.unfinished {
+        let reason = format!("{} does not exit in time", test.cluster.name_of(client));
+        return Some(vacuous(Skip::FinalReadFails, reason));
+    }
+    let has_final_read = run.calls.iter().any(|call| call.is_final() && call.has_succeeded());
+    let kind = Skip::NoFinalReadSucceeds;
+    (test.has_final_phase() && !has_final_read).then(|| vacuous(kind, kind.to_string()))
+}
+
 fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
+    if let Some(vacuous) = missing_end(test, run) {
+        return Some(vacuous);
+    }
+    let is_node_fault =
+        |it: &Happening| matches!(&it.event, Event::FaultBegins(fault) if fault.links().is_none());
+    if run.events.iter().any(is_node_fault) && run.tested_faults().is_empty() {
+        return Some(vacuous(Skip::FaultNeverHappens, "no call succeeds after a fault".to_owned()));
+    }
     let successes = || run.calls.iter().filter(|call| call.has_succeeded());
     let readers = BTreeSet::from_iter(successes().filter(|it| it.is_final()).map(|it| it.client));
     if let Some(call) = run.calls.iter().find(|it| it.is_final() && !readers.contains(&it.client)) {
@@ -150,7 +177,7 @@ fn of_history(test: &Test, run: &Run) -> Result<Verdict, String> {
         }
         Err(error) => return Ok(Verdict::Incomplete { reason: error.to_string() }),
     };
-    let verdicts = judgement.models.iter().map(|result| of_model(test, result, &history));
+    let verdicts = judgement.models.iter().map(|result| of_model(result, &history));
     let worst = verdicts.max_by_key(|verdict| match verdict {
         Verdict::Holds => 0,
         Verdict::Vacuous { .. } | Verdict::Incomplete { .. } => 1,
@@ -159,7 +186,7 @@ fn of_history(test: &Test, run: &Run) -> Result<Verdict, String> {
     worst.ok_or_else(|| test.cluster.source.error("`model` names no consistency model".into()))
 }
 
-fn of_model(test: &Test, result: &ModelResult, history: &History) -> Verdict {
+fn of_model(result: &ModelResult, history: &History) -> Verdict {
     match &result.verdict {
         judge::Verdict::Holds(_) => Verdict::Holds,
         judge::Verdict::Violated(core) => Verdict::Violated(Violation {
@@ -171,7 +198,7 @@ fn of_model(test: &Test, result: &ModelResult, history: &History) -> Verdict {
                     .iter()
                     .filter_map(|call| *history.calls.get(call.line?.checked_sub(1)?)?),
             ),
-            is_irrevocable: !test.has_final_phase(),
+            is_irrevocable: !NEED_FINAL_READS.contains(&result.model),
             anomaly: None,
         }),
         judge::Verdict::Unknown(unknown) => {

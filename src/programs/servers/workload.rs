@@ -95,7 +95,12 @@ impl Workload {
         self.kind == Kind::Lock
     }
 
-    /// The call that each client makes after the recovery, if there is one.
+    /// How many clients make the final call. A drain is a loop, so two would not be atomic.
+    pub fn final_callers(&self) -> usize {
+        if self.kind == Kind::Queue { 1 } else { usize::MAX }
+    }
+
+    /// The call that clients make after the recovery, if there is one.
     pub fn final_call(&self) -> Option<Value> {
         match self.kind {
             Kind::Set | Kind::Counter => Some(json!({ "f": "read", "final": true })),
@@ -141,7 +146,7 @@ impl Workload {
     }
 
     /// The call for one step of a transaction. The values of a key count from 1, and a `cas`
-    /// expects the one before its own.
+    /// expects the one before its own, unless the run knows better.
     fn access(&self, step: &Value, random: &mut Random) -> Value {
         let key = format!("k{}", step[1]);
         let typed = |value: u64| match self.kind {

@@ -107,6 +107,7 @@ fn a_wrong_program_ends_the_test() {
         (CLIENT, "echo no module >&2; exit 1", 2, "is a client, and exits with status 1"),
         (CLIENT, "read call; echo Hello; cat", 2, "prints `Hello`, but that is no JSON object"),
         (CLIENT, r#"echo "{\"type\":\"ok\"}"; cat"#, 2, "no call is open"),
+        (CLIENT, r#"while read c; do echo "{\"type\":\"ok\"}"; done"#, 2, "needs a `value`"),
         (CLIENT, "cat", 2, "its `type` must be"),
         (CLIENT, r#"while read c; do echo "{\"type\":\"ok\",\"value\":[]}"; done"#, 2, "be judged"),
     ] {

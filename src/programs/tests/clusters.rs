@@ -14,6 +14,8 @@ pub fn all() -> Vec<Trial> {
         a_server_that_exits_fails_unless_the_file_expects_it,
         a_server_must_get_ready_again,
         a_run_without_evidence_is_vacuous,
+        a_fault_counts_only_if_a_call_could_show_its_effect,
+        last_reads_are_not_taken_for_final_ones,
         a_trace_is_shrunk_and_runs_only_if_confirmed,
         a_digest_depends_on_neither_folder_nor_path_nor_threads,
         shards_add_up_to_the_whole_test,
@@ -172,6 +174,9 @@ fn a_server_must_get_ready_again() {
     let folder = with_script(script, "ready = { port = 7000, timeout = 3 }");
     let reason = "s2 has restarted, and does not listen at port 7000 within 3 s";
     folder.expect("test c.toml --nemesis crash --set faulty_nodes=[s2]", 1, reason);
+    let script = "test -e started && exit 1; touch started; echo up; sleep 1";
+    let folder = with_script(script, "ready = { log = 'up', timeout = 3 }\non-exit = 'restart'");
+    folder.expect("test c.toml --max-steps 0", 1, "does not stay up within 3 s");
 }
 
 fn a_run_without_evidence_is_vacuous() {
@@ -179,7 +184,8 @@ fn a_run_without_evidence_is_vacuous() {
         let command = format!("['sh', '-c', '''while read call; do {script}; done''']");
         with_file(&store(object).replace("\"./self cluster-node client s1\"", &command))
     };
-    let [ok, fail] = ["ok", "fail"].map(|kind| format!(r#"echo "{{\"type\":\"{kind}\"}}""#));
+    let [ok, fail] =
+        ["ok", "fail"].map(|kind| format!(r#"echo "{{\"type\":\"{kind}\",\"value\":null}}""#));
     let only = |pattern: &str| format!("case $call in *{pattern}*) {ok};; *) {fail};; esac");
     for (folder, options, kind) in [
         (with_client("kv", &fail), "", "no-request-succeeds"),
@@ -194,6 +200,48 @@ fn a_run_without_evidence_is_vacuous() {
     let lost = "[[client]]\nnames = ['c3']\ncommand = './self cluster-node client localhost'";
     let folder = with_file(&(store("set") + lost));
     folder.expect("test c.toml --seeds 0", 3, "the final read of c3 fails");
+}
+
+fn a_fault_counts_only_if_a_call_could_show_its_effect() {
+    let strangers = with_script("echo up; sleep 1000", "ready.log = 'up'");
+    strangers.expect("test c.toml --seeds 0 --nemesis partition", 3, "no partition is tested");
+
+    let once = "sh -c 'test -e log && echo listening && sleep 1000; exec \"$@\"' sh {here}/self";
+    let text = store("kv").replace(
+        "\"./self cluster-node store kv {syncs}\"",
+        &format!("'''{once} cluster-node store kv {{syncs}}'''"),
+    );
+    let zombie = with_file(&text.replace("port = 7000", "log = 'listening'"));
+    let test =
+        "test c.toml --seeds 0..3 --nemesis crash --nemesis-interval 2 --rate 100 --repeat 1";
+    zombie.expect(test, 3, "no call succeeds after a fault");
+}
+
+fn last_reads_are_not_taken_for_final_ones() {
+    let with_client = |script: &str, more: &str| {
+        let command = format!("['sh', '-c', '''{}''']\n{more}", script.replace('`', "\\\""));
+        let text = store("set").replace("\"./self cluster-node client s1\"", &command);
+        with_file(&text.replace("recovery", "model = 'eventual'\nrecovery").replace(", \"c2\"", ""))
+    };
+    let stale = "while read call; do case $call in *final*) echo \"{`type`:`info`}\";; \
+                 *read*) echo \"{`type`:`ok`,`value`:[]}\";; *) echo \"{`type`:`ok`}\";; esac; done";
+    with_client(stale, "").expect("test c.toml --seeds 0", 3, "no final read succeeds");
+
+    let own = |pause: &str, end: &str| {
+        let events = format!(
+            "echo \"{{`type`:`invoke`,`f`:`add`,`value`:1}}\"; {pause}; echo \"{{`type`:`ok`}}\"; \
+             echo \"{{`type`:`invoke`,`f`:`read`}}\"; printf \"{{`type`:`ok`,`value`:[]}}{end}"
+        );
+        with_client(&events, "own-history = true")
+    };
+    // The last line needs no line end.
+    own("sleep 0.1", "\"").expect("test c.toml --max-steps 0", 1, "1 is lost");
+    own("sleep 0.1", "\\n\"; sleep 1000").expect(
+        "test c.toml --seeds 0",
+        3,
+        "does not exit in time",
+    );
+    own("true", "\"").expect("test c.toml", 2, "It must flush each line");
 }
 
 fn a_trace_is_shrunk_and_runs_only_if_confirmed() {
@@ -238,6 +286,9 @@ fn a_trace_is_shrunk_and_runs_only_if_confirmed() {
     damaged["trace"]["plan"]["calls"][0]["client"] = json!(0);
     folder.write("damaged.json", &damaged.to_string());
     folder.expect("replay damaged.json", 2, "the trace is damaged");
+    damaged["settings"]["workload"] = json!("\u{1b}[31m");
+    folder.write("damaged.json", &damaged.to_string());
+    folder.expect("replay damaged.json", 2, "unknown variant `\\u{1b}[31m`");
     damaged = trace;
     damaged["digests"]["/seedbed/cluster/self"] = json!("0");
     folder.write("other.json", &damaged.to_string());

@@ -10,6 +10,8 @@ use super::socket::{Mailbox, Owner, Role, Socket, SocketId};
 use super::stack::{DATAGRAM_OVERHEAD, Stack, covers};
 
 pub(crate) const DATAGRAM_MAX: usize = 65_507;
+/// A datagram is dropped while so many packets wait for the network, as by a device of Linux.
+const QUEUE_MAX: usize = 1000;
 const BACKLOG_MAX: usize = 4096;
 const ANY_ADDRESS: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0);
 
@@ -178,6 +180,11 @@ impl Stack {
         result
     }
 
+    /// Forgets that an idle socket has been a listener.
+    pub fn revive(&mut self, id: SocketId) {
+        self.change(id, &mut |socket, _| socket.role = Role::Idle { has_listened: false });
+    }
+
     /// `connect` with `AF_UNSPEC`, by which a UDP socket forgets its peer.
     pub fn disconnect(&mut self, id: SocketId) {
         self.change(id, &mut |socket, _| {
@@ -212,7 +219,9 @@ impl Stack {
             }
             self.take_error(id).map_or(Ok(()), Err)?;
             let [from, to] = self.ends(id, to)?;
-            self.output.push_back(Packet { from, to, payload: Payload::Udp(bytes.to_vec()) });
+            if self.sent.len() < QUEUE_MAX {
+                self.output.push_back(Packet { from, to, payload: Payload::Udp(bytes.to_vec()) });
+            }
             result = Ok(bytes.len());
         }
         self.change_connection(id, &mut |it, context| result = it.write(bytes, context));
@@ -248,10 +257,21 @@ impl Stack {
                 mailbox.used -= bytes.len() + DATAGRAM_OVERHEAD;
             }
         });
-        first.map(|(from, bytes)| Received { bytes, from: Some(from) }).ok_or(Error::WouldBlock)
+        match first {
+            Some((from, bytes)) => Ok(Received { bytes, from: Some(from) }),
+            None if self.socket(id).readiness().is_read_shut => {
+                Ok(Received { bytes: Vec::new(), from: None })
+            }
+            None => Err(Error::WouldBlock),
+        }
     }
 
     pub fn shut_down(&mut self, id: SocketId, reading: bool, writing: bool) -> Result<(), Error> {
+        self.change(id, &mut |socket, _| {
+            if let Role::Datagram(mailbox) = &mut socket.role {
+                mailbox.is_read_shut |= reading;
+            }
+        });
         let socket = self.socket(id);
         match socket.state() {
             Some(State::Established) => self.change_connection(id, &mut |connection, context| {

@@ -7,6 +7,8 @@ use super::options::{Options, SECOND};
 use super::packet::{Error, Packet, Payload, Segment};
 
 const SEGMENT_MAX: u64 = 32 << 10;
+/// A first sequence number grows by this in each nanosecond, which is faster than data is sent.
+const SEQUENCE_RATE: u64 = 1 << 12;
 const SYN_TIMEOUT: u64 = SECOND;
 const SYN_RETRIES: u32 = 6;
 /// The first timeout of data is this much longer than the round trip of the handshake.
@@ -78,6 +80,7 @@ pub(super) struct Connection {
     round_trip: u64,
     last_heard: u64,
     keep_alives: u32,
+    last_keep_alive: u64,
 }
 
 impl Connection {
@@ -101,7 +104,12 @@ impl Connection {
             round_trip: 0,
             last_heard: context.now,
             keep_alives: 0,
+            last_keep_alive: 0,
         };
+        if state == State::SynReceived {
+            connection.sender.start = context.now * SEQUENCE_RATE;
+            connection.sender.next = connection.sender.start;
+        }
         connection.arm(SYN_TIMEOUT, context.now);
         connection.send_handshake(context);
         connection
@@ -111,7 +119,7 @@ impl Connection {
         self.receiver.buffer.len()
     }
 
-    /// The number of bytes that have ever arrived.
+    /// A number that grows whenever bytes arrive.
     pub fn arrived(&self) -> u64 {
         self.receiver.end
     }
@@ -148,7 +156,7 @@ impl Connection {
         self.receiver.window = window;
         match self.state {
             State::SynSent => self.emit(Segment::Syn { window }, context),
-            _ => self.emit(Segment::SynAck { window }, context),
+            _ => self.emit(Segment::SynAck { sequence: self.sender.start, window }, context),
         }
     }
 
@@ -224,7 +232,12 @@ impl Connection {
             (Segment::Reset, _) if self.sender.is_shut => self.end(Some(Error::ConnectionReset)),
             (Segment::Reset, _) => self.end(Some(Error::BrokenPipe)),
             (Segment::Syn { .. }, State::SynReceived) => self.send_handshake(context),
-            (Segment::SynAck { window }, State::SynSent) => {
+            (Segment::Data { ack, .. }, State::SynReceived) if ack != self.sender.start => {
+                self.abort(None, context);
+            }
+            (Segment::SynAck { sequence, window }, State::SynSent) => {
+                self.receiver.end = sequence;
+                self.receiver.window += sequence;
                 self.establish(context.now);
                 self.sender.window = window;
                 self.acknowledge(context);
@@ -293,14 +306,14 @@ impl Connection {
             let limit = options.user_timeout.map_or(u64::MAX, |limit| since + limit);
             return Some(limit.min(last + timeout));
         }
-        let silence = match self.state {
-            State::Established if self.is_orphan => FIN_TIMEOUT,
-            State::Established if options.keeps_alive => {
-                options.keep_alive_idle + u64::from(self.keep_alives) * options.keep_alive_interval
-            }
-            _ => return None,
-        };
-        Some(self.last_heard + silence)
+        match self.state {
+            State::Established if self.is_orphan => Some(self.last_heard + FIN_TIMEOUT),
+            State::Established if options.keeps_alive => Some(match self.keep_alives {
+                0 => self.last_heard + options.keep_alive_idle,
+                _ => self.last_keep_alive + options.keep_alive_interval,
+            }),
+            _ => None,
+        }
     }
 
     pub fn expire(&mut self, context: &mut Context<'_>) {
@@ -315,6 +328,7 @@ impl Connection {
                 return self.abort(Some(Error::TimedOut), context);
             }
             self.keep_alives += 1;
+            self.last_keep_alive = now;
             return self.emit(Segment::Probe, context);
         };
         let retries_max = if self.state == State::Established { RETRIES } else { SYN_RETRIES };

@@ -20,8 +20,7 @@ pub struct Packet {
 pub enum Payload {
     /// A segment of TCP.
     Tcp {
-        /// When the connection was begun. Like an initial sequence number, this tells it from
-        /// earlier ones between the same ports.
+        /// When the connection was begun. This tells it from earlier ones between the same ports.
         epoch: u64,
         /// What it says.
         segment: Segment,
@@ -32,7 +31,8 @@ pub enum Payload {
     PortUnreachable,
 }
 
-/// A segment of TCP. Sequence numbers count the bytes of a direction from 0, and then its FIN.
+/// A segment of TCP. Sequence numbers count the bytes of a direction, and then its FIN. Those of
+/// the client count from 0.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 #[allow(missing_docs, reason = "these are the names of RFC 9293")]
@@ -41,6 +41,8 @@ pub enum Segment {
         window: u64,
     },
     SynAck {
+        /// The first sequence number of the server. Old duplicates acknowledge another one.
+        sequence: u64,
         window: u64,
     },
     Data {

@@ -47,6 +47,7 @@ pub(super) struct Mailbox {
     pub used: usize,
     pub arrivals: u64,
     pub error: Option<Error>,
+    pub is_read_shut: bool,
 }
 
 pub(crate) struct Socket {
@@ -143,9 +144,10 @@ impl Socket {
                     && connection.unread() == 0,
             },
             // The socket goes on after an error, so that shows as input and not as `POLLERR`.
-            Role::Datagram(Mailbox { queue, arrivals, error, .. }) => Readiness {
+            Role::Datagram(Mailbox { queue, arrivals, error, is_read_shut, .. }) => Readiness {
                 is_readable: !queue.is_empty() || error.is_some(),
                 is_writable: true,
+                is_read_shut: *is_read_shut,
                 arrivals: *arrivals,
                 ..nothing
             },

@@ -140,7 +140,7 @@ fn writes_keep_their_order_and_follow_their_descriptor() {
     });
     let real = Command::new("sh").args(["-c", script]).output().unwrap();
     let real = [real.stdout, real.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
-    assert!(real[1].ends_with("300\nrefused\n") && written == [real.clone(), real]);
+    assert!(real[1].ends_with("300\nrefused\n") && written.iter().all(|files| *files == real));
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::net::Ipv4Addr;
 
 use seedbed_supervisor::local::{Devices, LocalProcess, Mount, Namespace, Tracer, with_tracer};
-use seedbed_supervisor::network::Interface;
+use seedbed_supervisor::network::{Interface, Packet};
 use seedbed_supervisor::{Failure, Launch, Rules};
 
 use crate::common::MS;
@@ -24,6 +24,7 @@ pub struct Machine {
     pub is_paused: bool,
     pub stdout: Vec<String>,
     wake: Option<u64>,
+    _namespace: Namespace,
     _folder: tempfile::TempDir,
 }
 
@@ -38,12 +39,20 @@ impl Machine {
         let namespace = Namespace::new("machine", vec![Mount::new("/node", &launch.folder)]);
         let devices = Devices {
             interface: Some(interface.clone()),
-            namespace: Some(namespace),
+            namespace: Some(namespace.clone()),
             ..Devices::default()
         };
         let process = Some(tracer.spawn_with(&launch, devices).unwrap());
         let (stdout, wake) = (Vec::new(), Some(0));
-        Machine { process, interface, is_paused: false, stdout, wake, _folder: folder }
+        Machine {
+            process,
+            interface,
+            is_paused: false,
+            stdout,
+            wake,
+            _namespace: namespace,
+            _folder: folder,
+        }
     }
 
     /// The program must not fail, except by an exit with status 0.
@@ -69,8 +78,9 @@ impl Machine {
 pub struct Network {
     pub machines: Vec<Machine>,
     /// Whether the packet with a number is lost.
-    pub loses: fn(u64) -> bool,
-    packets: u64,
+    pub loses: fn(usize) -> bool,
+    /// All packets that were sent.
+    pub packets: Vec<Packet>,
     now: u64,
 }
 
@@ -84,9 +94,9 @@ impl Network {
             let next = self.machines.iter().filter_map(Machine::next_event).min();
             self.now = if sent.is_empty() { next.unwrap_or(end).min(end) } else { self.now + MS };
             for (_, packet) in sent {
-                self.packets += 1;
+                self.packets.push(packet.clone());
                 let to = ADDRESSES.iter().position(|address| address == packet.to.ip());
-                if let Some(to) = to.filter(|_| !(self.loses)(self.packets)) {
+                if let Some(to) = to.filter(|_| !(self.loses)(self.packets.len())) {
                     self.machines[to].interface.advance_to(self.now);
                     self.machines[to].interface.receive(packet);
                 }
@@ -105,7 +115,7 @@ impl Network {
 pub fn with_machines(launch: &Launch, count: usize, test: impl FnOnce(&mut Network) + Send) {
     with_tracer(|tracer| {
         let machines = (0..count).map(|index| Machine::start(tracer, launch, index)).collect();
-        test(&mut Network { machines, loses: |_| false, packets: 0, now: 0 });
+        test(&mut Network { machines, loses: |_| false, packets: Vec::new(), now: 0 });
     })
     .unwrap();
 }

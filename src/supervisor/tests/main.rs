@@ -8,6 +8,7 @@ mod failures;
 mod locks;
 mod loopback;
 mod machines;
+mod namespaces;
 mod preemptions;
 mod sockets;
 mod spins;

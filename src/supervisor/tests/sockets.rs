@@ -13,7 +13,7 @@ use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags};
 use nix::sys::socket::{self as sys, MsgFlags, SockFlag, SockaddrIn, setsockopt, sockopt};
 use seedbed_supervisor::network::Interface;
 
-use crate::common::{guest, shell};
+use crate::common::guest;
 use crate::machines::{ADDRESSES, CLIENT, Network, SECOND, SERVER, is_server, with_machines};
 
 const SERVICE: SocketAddrV4 = SocketAddrV4::new(ADDRESSES[SERVER], 80);
@@ -330,13 +330,105 @@ fn the_real_loopback_device_is_out_of_reach() {
 }
 
 #[test]
-fn a_namespace_shows_its_own_name_and_paths() {
-    let script = "uname -n; pwd -P; mkdir /node/sub; cd sub; pwd -P; echo a >/node/f; mv /node/f \
-                  /node/sub/g; cat g; realpath g; cp /bin/readlink /node; /node/readlink \
-                  /proc/self/exe; test -e /proc/cpuinfo || echo hidden";
-    with_machines(&shell(script), 1, |network| {
-        network.finish(SERVER);
-        let printed = network.machines[SERVER].stdout.join(" ");
-        assert_eq!(printed, "machine /node /node/sub a /node/sub/g /node/readlink hidden");
+fn old_duplicates_do_not_repeat_a_connection() {
+    let launch = guest(|| match is_server() {
+        true => {
+            for stream in TcpListener::bind(SERVICE).unwrap().incoming() {
+                println!("got {}", std::io::read_to_string(stream.unwrap()).unwrap_or_default());
+            }
+        }
+        false => TcpStream::connect(SERVICE).unwrap().write_all(b"one").unwrap(),
     });
+    with_machines(&launch, 2, |network| {
+        network.run_until(SECOND);
+        let server = &network.machines[SERVER].interface;
+        let old = network.packets.iter().filter(|packet| packet.to == SERVICE);
+        old.for_each(|packet| server.receive(packet.clone()));
+        network.run_until(2 * SECOND);
+        let lines = network.machines[SERVER].stdout.iter().filter(|line| line.starts_with("got"));
+        assert_eq!(Vec::from_iter(lines), ["got one"]);
+    });
+}
+
+#[test]
+fn keep_alives_that_begin_late_spare_a_live_connection() {
+    let client = || {
+        let mut stream = connect_to_echo();
+        sleep(seconds(100));
+        keep_alive(&stream);
+        sleep(seconds(100));
+        stream.write_all(b"x").unwrap();
+        stream.read_exact(&mut [0]).unwrap();
+    };
+    with_fault(client, |_| {});
+}
+
+#[test]
+fn a_waiting_read_keeps_its_socket_although_its_descriptor_is_closed() {
+    let launch = guest(|| {
+        let listener = TcpListener::bind(SERVICE).unwrap();
+        let reader = TcpStream::connect(SERVICE).unwrap();
+        let (mut writer, fd) = (listener.accept().unwrap().0, reader.as_raw_fd());
+        let waiter = std::thread::spawn(move || sys::recv(fd, &mut [0; 9], MsgFlags::empty()));
+        sleep(seconds(1));
+        drop(reader);
+        let _next_with_that_number = UdpSocket::bind(SERVICE).unwrap();
+        sleep(seconds(1));
+        writer.write_all(b"mine").unwrap();
+        assert_eq!(waiter.join().unwrap(), Ok(4));
+        assert_eq!(writer.read(&mut [0]).unwrap(), 0);
+    });
+    with_machines(&launch, 1, |network| network.finish(SERVER));
+}
+
+#[test]
+fn shutdown_wakes_a_listener_and_a_receiver_of_datagrams() {
+    let launch = guest(|| {
+        let (listener, mailbox) = (TcpListener::bind(SERVICE), UdpSocket::bind(SERVICE));
+        let (listener, mailbox) = (listener.unwrap(), mailbox.unwrap());
+        std::thread::scope(|scope| {
+            scope.spawn(|| assert_eq!(failure(|| listener.accept()), (ErrorKind::InvalidInput, 1)));
+            scope.spawn(|| assert_eq!(mailbox.recv(&mut [0]).unwrap(), 0));
+            sleep(seconds(1));
+            sys::shutdown(listener.as_raw_fd(), sys::Shutdown::Read).unwrap();
+            assert_eq!(
+                sys::shutdown(mailbox.as_raw_fd(), sys::Shutdown::Read),
+                Err(Errno::ENOTCONN)
+            );
+        });
+        sys::listen(&listener, sys::Backlog::MAXCONN).unwrap();
+        std::thread::spawn(|| {
+            sleep(seconds(1));
+            TcpStream::connect(SERVICE).unwrap();
+        });
+        listener.accept().unwrap();
+    });
+    with_machines(&launch, 1, |network| network.finish(SERVER));
+}
+
+#[test]
+fn a_connect_within_the_machine_is_an_edge_and_waits_for_room() {
+    let launch = guest(|| {
+        let _listener = TcpListener::bind(SERVICE).unwrap();
+        let (family, kind) = (sys::AddressFamily::Inet, sys::SockType::Stream);
+        let socket = sys::socket(family, kind, SockFlag::SOCK_NONBLOCK, None).unwrap();
+        let epoll = Epoll::new(EpollCreateFlags::empty()).unwrap();
+        epoll.add(&socket, EpollEvent::new(EpollFlags::EPOLLOUT | EpollFlags::EPOLLET, 0)).unwrap();
+        let edges = || epoll.wait(&mut [EpollEvent::empty()], 100_u16).unwrap();
+        assert_eq!([edges(), edges()], [1, 0]);
+        let _ = sys::connect(socket.as_raw_fd(), &SockaddrIn::from(SERVICE));
+        assert_eq!([edges(), edges()], [1, 0]);
+
+        let (listener, began) = (UnixListener::bind("own").unwrap(), Instant::now());
+        sys::listen(&listener, sys::Backlog::new(0).unwrap()).unwrap();
+        std::thread::spawn(move || {
+            loop {
+                sleep(seconds(1));
+                listener.accept().unwrap();
+            }
+        });
+        let _streams = [(); 3].map(|()| UnixStream::connect("own").unwrap());
+        assert_eq!(began.elapsed().as_secs(), 2);
+    });
+    with_machines(&launch, 1, |network| network.finish(SERVER));
 }

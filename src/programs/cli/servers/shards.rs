@@ -1,5 +1,6 @@
 //! The summary of a cluster's seeds. `--shard` writes it to a file, and `merge` adds those up.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
@@ -10,7 +11,7 @@ use seedbed_support::sorting::CompactSort;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::cli::options::{TestOptions, is_given};
+use crate::cli::options::is_given;
 use crate::cli::output;
 use crate::program::quoted;
 use crate::servers::simulation::Test;
@@ -33,7 +34,7 @@ pub struct Summary {
 }
 
 #[derive(Serialize, Deserialize)]
-struct Shard {
+pub struct Shard {
     cluster_shard_version: u32,
     /// A digest of the cluster file, the settings and all seeds.
     job: String,
@@ -42,7 +43,9 @@ struct Shard {
     of: usize,
     summary: Summary,
     /// Where the shard has saved its trace.
-    trace: Option<PathBuf>,
+    pub trace: Option<PathBuf>,
+    /// Those of the programs and their files, as in a trace.
+    pub digests: BTreeMap<PathBuf, String>,
 }
 
 impl Summary {
@@ -98,28 +101,39 @@ impl Summary {
     }
 }
 
-pub fn write(
-    test: &Test,
-    (index, of): (usize, usize),
-    seeds: &Range<u64>,
-    summary: Summary,
-    trace: Option<PathBuf>,
-    options: &TestOptions,
-) -> Result<(), String> {
-    let source = &test.cluster.source;
-    let job = digest_of(&json!([source.text, source.set, test.settings, seeds]).to_string());
-    let (job, seeds) = (format!("{job:016x}"), seeds.clone());
-    let shard = Shard { cluster_shard_version: VERSION, job, seeds, index, of, summary, trace };
-    let folder = options.out.as_deref().unwrap_or(Path::new("."));
-    let path = folder.join(format!("shard-{index}-of-{of}.json"));
-    output::write(&path, &format!("{}\n", json!(shard)))?;
-    warn(format_args!("the shard was saved as {}", path.display()));
-    Ok(())
+impl Shard {
+    /// The part with an index of so many, which together have these seeds.
+    pub fn new(
+        test: &Test,
+        (index, of): (usize, usize),
+        seeds: &Range<u64>,
+        summary: Summary,
+    ) -> Shard {
+        let source = &test.cluster.source;
+        let job = digest_of(&json!([source.text, source.set, test.settings, seeds]).to_string());
+        Shard {
+            cluster_shard_version: VERSION,
+            job: format!("{job:016x}"),
+            seeds: seeds.clone(),
+            index,
+            of,
+            summary,
+            trace: None,
+            digests: BTreeMap::new(),
+        }
+    }
+
+    pub fn write(&self, folder: &Path) -> Result<(), String> {
+        let path = folder.join(format!("shard-{}-of-{}.json", self.index, self.of));
+        output::write(&path, &format!("{}\n", json!(self)))?;
+        warn(format_args!("the shard was saved as {}", path.display()));
+        Ok(())
+    }
 }
 
 /// Reads the shards in their order, if they are all those of one test.
 fn complete_set(files: &[(&PathBuf, String)]) -> Result<Vec<Shard>, String> {
-    let mut shards = Vec::new();
+    let (mut shards, mut digests) = (Vec::new(), BTreeMap::new());
     for (path, text) in files {
         let wrong = |reason: String| format!("{} {reason}", path.display());
         let shard: Shard =
@@ -135,6 +149,11 @@ fn complete_set(files: &[(&PathBuf, String)]) -> Result<Vec<Shard>, String> {
             .is_some_and(|first: &Shard| (&first.job, first.of) != (&shard.job, shard.of))
         {
             return Err(wrong(format!("comes from another test than {}", files[0].0.display())));
+        }
+        for (file, digest) in &shard.digests {
+            if digests.entry(file.clone()).or_insert(digest.clone()) != digest {
+                return Err(wrong(format!("has run with another {}", file.display())));
+            }
         }
         shards.push(shard);
     }

@@ -10,17 +10,19 @@ use serde_json::json;
 use super::campaign::Campaign;
 use super::files::{self, Files};
 use super::settings;
-use super::shards::{self, Summary};
+use super::shards::{Shard, Summary};
 use crate::cli::options::TestOptions;
 use crate::cli::output::{self, FAILURES};
 use crate::cli::signals;
 use crate::host::Mode;
 use crate::servers::cluster::{Cluster, Source};
-use crate::servers::host::Commands;
+use crate::servers::file::FileSystem;
+use crate::servers::host::{self, Commands};
 use crate::servers::listing::{self, Selection};
 use crate::servers::shrink::{self, Shrinker, Shrinking};
 use crate::servers::simulation::Test;
 use crate::servers::verdict;
+use crate::settings::Nemesis;
 use crate::verdict::Verdict;
 
 pub fn test(options: &TestOptions, matches: &ArgMatches) -> Result<u8, String> {
@@ -69,8 +71,11 @@ pub fn test(options: &TestOptions, matches: &ArgMatches) -> Result<u8, String> {
     saved?;
     match options.shard {
         Some(shard) if !process::interrupted() => {
-            let trace = report.files.map(|files| files.trace);
-            shards::write(&test, shard, &all, report.summary, trace, options).map(|()| 0)
+            let inputs = report.campaign.shown.map(|trace| trace.inputs).unwrap_or_default();
+            let mut shard = Shard::new(&test, shard, &all, report.summary);
+            shard.trace = report.files.map(|files| files.trace);
+            shard.digests = host::digests(&test.cluster, &inputs);
+            shard.write(options.out.as_deref().unwrap_or(Path::new("."))).map(|()| 0)
         }
         _ => Ok(output::status(&report.summary.verdict())),
     }
@@ -99,6 +104,11 @@ impl Report<'_> {
         if self.summary.verdict().violation().is_none() {
             self.notes.extend(self.campaign.tally.notes());
         }
+        if let Some(runs @ 2..) = self.options.repeat.filter(|_| self.campaign.difference.is_none())
+            && self.campaign.shown.as_ref().is_some_and(|trace| trace.is_repeatable())
+        {
+            self.notes.push(format!("each seed has given the same run {runs} times"));
+        }
     }
 
     fn shrink(&mut self, commands: &Commands) {
@@ -114,6 +124,12 @@ impl Report<'_> {
         let shrinker =
             Shrinker { test, commands, best, work_left: max_steps, jobs, progress, tried: 0 };
         self.shrinking = Some(shrinker.shrink());
+        let has_power_loss =
+            best.plan.faults.iter().any(|it| it.fault.kind() == Nemesis::PowerLoss);
+        if has_power_loss && test.cluster.file_system == FileSystem::Posix {
+            let advice = "`--set file-system=journaled` tries one that is closer to ext4";
+            self.notes.push(format!("the file system keeps only what POSIX promises: {advice}"));
+        }
     }
 
     fn save(&mut self) -> Result<(), String> {

@@ -59,7 +59,8 @@ impl Timeline<'_> {
 
     fn rectangle(&mut self, class: &str, times: &Range<Time>, [y, height]: [f64; 2], title: &str) {
         let (x, title) = (self.x(times.start), escaped(title));
-        let width = (self.x(times.end) - x).max(if class == "core" { 4.0 } else { 1.5 });
+        let width =
+            (self.x(times.end) - x).max(if ["core", "down"].contains(&class) { 4.0 } else { 1.5 });
         self.body += &format!(
             "<rect class='{class}' x='{x:.1}' y='{y}' width='{width:.1}' height='{height}'>\
              <title>{title}</title></rect>"
@@ -102,7 +103,9 @@ impl Timeline<'_> {
             format!("{} to {}: {description}", time::shown(times.start), time::shown(times.end));
         let height = if node.is_none() { self.bottom() - top } else { LANE };
         self.rectangle(class, times, [top, height], &title);
-        let room = ((self.x(times.end) - self.x(times.start) - 6.0) / LETTER) as usize;
+        // The name of a node's fault is short, and may go beyond its band.
+        let width = if node.is_some() { WIDTH } else { self.x(times.end) };
+        let room = ((width - self.x(times.start) - 6.0) / LETTER) as usize;
         let label = if node.is_some() { name_of(&fault.kind()) } else { description };
         if room > 3 {
             let place = [self.x(times.start) + 4.0, top + 13.0 + 14.0 * row];
@@ -153,10 +156,8 @@ pub fn svg(cluster: &Cluster, trace: &Trace, period: Range<Time>) -> String {
         let begin = happening.moment.time;
         match &happening.event {
             Event::FaultBegins(fault) => {
-                let mut later = run.events[index..].iter();
-                let end =
-                    later.find(|it| matches!(&it.event, Event::FaultEnds(ended) if ended == fault));
-                timeline.draw_fault(fault, &(begin..end.map_or(run.end, |end| end.moment.time)));
+                let end = run.end_of_fault(index).map_or(run.end, |end| end.time);
+                timeline.draw_fault(fault, &(begin..end));
             }
             Event::Exit { node, how } if timeline.period.contains(&begin) => {
                 let Some(top) = timeline.y(Some(*node)) else { continue };

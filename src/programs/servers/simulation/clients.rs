@@ -15,6 +15,9 @@ use crate::workload::response::Outcome;
 
 /// The time after which a final read that has not succeeded is made again.
 const RETRY_DELAY: Time = SECOND;
+/// The operations of workloads that have a result.
+const RETURNING: [&str; 5] = ["read", "dequeue", "drain", "generate", "txn"];
+const RECENT_CALLS: usize = 100;
 /// The most processes that one client may name in its own history.
 const PROCESSES_MAX: usize = 1_000;
 
@@ -78,11 +81,27 @@ impl Simulation<'_> {
             client = idle;
             if is_lock {
                 request["value"] = self.cluster.name_of(client).into();
+            } else if request["f"] == "cas"
+                && let Some(latest) = self.latest_value(&request["key"])
+            {
+                request["value"][0] = latest.clone();
             }
         }
         self.made.push(PlannedCall { time, client, request: request.clone() });
         self.client(client).backlog.push_back(request);
         self.make_next_call(client);
+    }
+
+    /// The value of a key by a recent call. A `cas` expects it, as a planned write may fail.
+    fn latest_value(&self, key: &Value) -> Option<&Value> {
+        let mut recent = self.run.calls.iter().rev().take(RECENT_CALLS);
+        let call = recent.find(|it| it.request["key"] == *key && it.has_succeeded())?;
+        let value = match call.function() {
+            "write" => &call.request["value"],
+            "cas" => &call.request["value"][1],
+            _ => &call.end.as_ref()?.response["value"],
+        };
+        (!value.is_null()).then_some(value)
     }
 
     pub(super) fn make_next_call(&mut self, node: usize) {
@@ -168,7 +187,16 @@ impl Simulation<'_> {
             Some("info") => Outcome::Unknown,
             _ => return Err("its `type` must be \"ok\", \"fail\" or \"info\""),
         };
-        self.complete(open.ok_or("no call is open")?, outcome, fields.into());
+        let call = open.ok_or("no call is open")?;
+        let has_result = RETURNING.contains(&self.run.calls[call].function());
+        if outcome == Outcome::Ok
+            && has_result
+            && self.is_driven(node)
+            && !fields.contains_key("value")
+        {
+            return Err("its call needs a `value`, which may be null");
+        }
+        self.complete(call, outcome, fields.into());
         Ok(())
     }
 
@@ -183,18 +211,18 @@ impl Simulation<'_> {
         Ok(process)
     }
 
-    /// Gives each client its final call. One that is still busy is restarted first.
+    /// Gives clients their final call. One that is still busy is restarted first.
     pub(super) fn begin_final_calls(&mut self) -> Progress {
-        let request = self.test.workload.as_ref().and_then(|workload| workload.final_call());
-        for &node in &self.plan.clients {
-            if !self.is_driven(node) || self.machines[node].process.is_none() {
-                continue;
-            }
+        let Some(workload) = &self.test.workload else { return Ok(()) };
+        self.clients.values_mut().for_each(|client| client.backlog.clear());
+        let is_up = |node: &usize| self.is_driven(*node) && self.machines[*node].process.is_some();
+        let clients = Vec::from_iter(self.plan.clients.iter().copied().filter(is_up));
+        for node in clients.into_iter().take(workload.final_callers()) {
             if !self.client(node).open.is_empty() {
                 self.kill(node);
                 self.start(node)?;
             }
-            self.client(node).backlog = request.iter().cloned().collect();
+            self.client(node).backlog.extend(workload.final_call());
             self.make_next_call(node);
         }
         Ok(())
@@ -205,6 +233,28 @@ impl Simulation<'_> {
             let is_idle = client.open.is_empty() && client.backlog.is_empty();
             self.machines[*node].process.is_none() || self.is_driven(*node) && is_idle
         })
+    }
+
+    /// Checks the clients with their own history, at the end of a run.
+    pub(super) fn check_own_histories(&mut self) -> Progress {
+        for &node in &self.plan.clients {
+            if self.is_driven(node) {
+                continue;
+            }
+            let updates = self.run.calls.iter().filter(|call| {
+                call.client == node && call.outcome() == Outcome::Ok && !call.is_read()
+            });
+            let (instant, others): (Vec<_>, Vec<_>) =
+                updates.partition(|call| call.last_time() == call.invoked.time);
+            if instant.len() > others.len() {
+                let deed = "prints most updates together with their ends. It must flush each line";
+                return Err(self.unusable(node, deed));
+            }
+            if self.machines[node].process.is_some() {
+                self.run.unfinished.get_or_insert(node);
+            }
+        }
+        Ok(())
     }
 
     /// Fails for a client that has been silent, unless a fault may be the reason.

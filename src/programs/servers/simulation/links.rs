@@ -9,6 +9,7 @@ use super::{Pending, Simulation};
 use crate::network::{DUPLICATE_DELAY_MAX, FAULTY_ONE_IN, TRANSIT};
 use crate::random::Random;
 use crate::servers::faults::Fault;
+use crate::servers::run::Event;
 use crate::servers::targets::Link;
 use crate::settings::{Distribution, Nemesis, Settings};
 use crate::time::{NANOSECONDS, Time};
@@ -32,14 +33,15 @@ impl<'a> Links<'a> {
         Links { settings, seed, states: BTreeMap::new() }
     }
 
-    /// The times at which a packet arrives. The segments of TCP keep their order.
+    /// The times at which a packet arrives, and the kind of fault that hits it. The segments of
+    /// TCP keep their order.
     fn arrivals(
         &mut self,
         link: Link,
         packet: &Packet,
         sent: Time,
         faults: &[&Fault],
-    ) -> Vec<Time> {
+    ) -> (Vec<Time>, Option<Nemesis>) {
         let new =
             || State { random: Random::new(self.seed, link.map(|it| it as u64)), last_segment: 0 };
         let State { random, last_segment } = self.states.entry(link).or_insert_with(new);
@@ -58,13 +60,19 @@ impl<'a> Links<'a> {
             let mut present = faults.iter().filter(|fault| fault.kind() == kind);
             present.any(|fault| fault.links().is_some_and(|links| links.contains(&link)))
         };
-        if has(Nemesis::Partition) || has(Nemesis::Loss) && random.one_in(FAULTY_ONE_IN) {
-            Vec::new()
-        } else if has(Nemesis::Duplication) && random.one_in(FAULTY_ONE_IN) {
-            vec![arrival, arrival + random.below(DUPLICATE_DELAY_MAX)]
-        } else {
-            vec![arrival]
-        }
+        let mut hits = |kind: &Nemesis| {
+            has(*kind) && (*kind == Nemesis::Partition || random.one_in(FAULTY_ONE_IN))
+        };
+        let hit =
+            [Nemesis::Partition, Nemesis::Loss, Nemesis::Duplication].into_iter().find(&mut hits);
+        let arrivals = match hit {
+            None => vec![arrival],
+            Some(Nemesis::Duplication) => {
+                vec![arrival, arrival + random.below(DUPLICATE_DELAY_MAX)]
+            }
+            Some(_) => Vec::new(),
+        };
+        (arrivals, hit)
     }
 }
 
@@ -95,7 +103,15 @@ impl Simulation<'_> {
         (time, &packet).hash(&mut self.digest);
         let mut nodes = self.cluster.nodes.iter();
         let Some(node) = nodes.position(|node| node.address == *packet.to.ip()) else { return };
-        for arrival in self.links.arrivals([from, node], &packet, time, &self.faults) {
+        let (arrivals, hit) = self.links.arrivals([from, node], &packet, time, &self.faults);
+        if hit.is_some() {
+            let mut events = self.run.events.iter().rev();
+            let begin = events.find(
+                |it| matches!(&it.event, Event::FaultBegins(fault) if Some(fault.kind()) == hit),
+            );
+            self.run.hits.extend(begin.map(|begin| begin.moment.position));
+        }
+        for arrival in arrivals {
             self.schedule(arrival, Pending::Arrival { node, packet: packet.clone() });
         }
     }

@@ -1,5 +1,6 @@
 //! The life of a node: its starts, its steps and its log, its faults, and its end.
 
+use std::collections::BTreeSet;
 use std::hash::Hash;
 use std::path::{Path, PathBuf};
 
@@ -35,7 +36,7 @@ const START_WORK: u64 = 500;
 const LINE_MAX: usize = 2_000;
 const RECORDED_BYTES_MAX: usize = 200_000_000;
 /// So many lines of a log follow the message of an error.
-const TAIL: usize = 20;
+const TAIL: usize = 40;
 
 pub struct Machine {
     /// It is dropped before the devices.
@@ -58,6 +59,7 @@ pub struct Machine {
     unfinished_line: String,
     /// A system call that the supervisor has just refused.
     unsupported_call: Option<&'static str>,
+    refused_calls: BTreeSet<&'static str>,
 }
 
 impl Machine {
@@ -87,6 +89,7 @@ impl Machine {
             timer: None,
             unfinished_line: String::new(),
             unsupported_call: None,
+            refused_calls: BTreeSet::new(),
         })
     }
 }
@@ -150,7 +153,18 @@ impl<'a> Simulation<'a> {
         if self.machines[node].starts > 1 {
             self.record(Event::Restart { node });
         }
-        if let Some(server) = definition.server() {
+        self.await_readiness(node);
+        if definition.server().is_none() {
+            self.schedule(self.now, Pending::Continue { client: node });
+        }
+        self.set_clock(node);
+        Ok(())
+    }
+
+    /// Gives a server its time to get ready, unless that is running already.
+    fn await_readiness(&mut self, node: usize) {
+        let server = self.cluster.nodes[node].server();
+        if let Some(server) = server.filter(|_| self.machines[node].ready_timeout.is_none()) {
             // Faults may keep a restarted server from getting ready.
             let calm = match self.phase {
                 Phase::Load => self.run.origin + self.plan.duration,
@@ -158,11 +172,7 @@ impl<'a> Simulation<'a> {
             };
             let due = self.schedule(calm + server.timeout, Pending::ReadyTimeout { node });
             self.machines[node].ready_timeout = Some(due);
-        } else {
-            self.schedule(self.now, Pending::Continue { client: node });
         }
-        self.set_clock(node);
-        Ok(())
     }
 
     /// Kills a node's processes. Its machine closes their sockets, if it still has power.
@@ -193,6 +203,7 @@ impl<'a> Simulation<'a> {
         let Some(process) = machine.process.as_mut().filter(|_| is_running) else { return Ok(()) };
         let output = process.step(self.now * NANOSECONDS);
         machine.unsupported_call = output.unsupported_call;
+        machine.refused_calls.extend(&output.refused_calls);
         self.work += 1;
         if !output.stdout.is_empty() || !output.stderr.is_empty() {
             (self.now, node as u64, &output.stdout, &output.stderr).hash(&mut self.digest);
@@ -205,9 +216,14 @@ impl<'a> Simulation<'a> {
                 _ => self.take_event(node, &line)?,
             }
         }
-        self.note_readiness(node);
+        if output.failure.is_none() || self.machines[node].starts == 1 {
+            self.note_readiness(node);
+        }
         if let Some(failure) = output.failure {
+            // A server that exits at each start gets no more time by that.
+            let timeout = self.machines[node].ready_timeout.take();
             self.kill(node);
+            self.machines[node].ready_timeout = timeout;
             return self.note_exit(node, &failure);
         } else if self.recorded_bytes > RECORDED_BYTES_MAX {
             let megabytes = RECORDED_BYTES_MAX / 1_000_000;
@@ -268,7 +284,7 @@ impl<'a> Simulation<'a> {
     /// The time is over in which a server had to get ready.
     pub(super) fn check_readiness(&mut self, node: usize) -> Progress {
         let timeout = self.cluster.nodes[node].server().map_or(0, |server| server.timeout);
-        let missing = self.missing_readiness(node).unwrap_or_default();
+        let missing = self.missing_readiness(node).unwrap_or_else(|| "stay up".to_owned());
         let deed = format!("does not {missing} within {} s", time::in_seconds(timeout));
         self.excuse(node, &deed)?;
         Err(match self.phase {
@@ -292,8 +308,12 @@ impl<'a> Simulation<'a> {
             _ => OnExit::Fail,
         };
         match on_exit {
-            OnExit::StayDown => self.machines[node].has_left = true,
+            OnExit::StayDown => {
+                self.machines[node].has_left = true;
+                self.kill(node);
+            }
             OnExit::Restart => {
+                self.await_readiness(node);
                 self.schedule(self.now + RESTART_DELAY, Pending::Start { node });
             }
             OnExit::Fail => {
@@ -352,6 +372,10 @@ impl<'a> Simulation<'a> {
         self.flush_log(node);
         let (name, log) = (self.cluster.name_of(node), self.run.log_of(node));
         let mut message = format!("with seed {}, {name} {deed}. ", self.plan.seed);
+        let refused = Vec::from_iter(self.machines[node].refused_calls.iter().copied());
+        if !refused.is_empty() {
+            message += &format!("The supervisor has refused calls of {}. ", refused.join(", "));
+        }
         message += if log.is_empty() { "Its log is empty" } else { "Its log ends:" };
         for line in &log[log.len().saturating_sub(TAIL)..] {
             message += &format!("\n  {}", excerpt(&line.text, 300));
@@ -368,7 +392,10 @@ impl<'a> Simulation<'a> {
                 self.machines[node].interface = None;
                 self.kill(node);
                 let seed = digest_of(&(self.plan.seed, node as u64, self.machines[node].starts));
-                let loss = self.machines[node].disk.lose_power(seed).map_err(|error| {
+                let Machine { disk, folder, namespace, .. } = &self.machines[node];
+                let loss =
+                    host::clear_memory(folder, namespace).and_then(|()| disk.lose_power(seed));
+                let loss = loss.map_err(|error| {
                     Stop::Unusable(format!("the files of a node can't be rewritten: {error}"))
                 })?;
                 self.record(Event::DiskChanges { node, loss });

@@ -9,7 +9,7 @@ use seccompiler::{SeccompCmpOp, SeccompRule};
 
 use super::locks::NEVER_WAITS;
 use super::thread::{Action, Call};
-use super::{Kernel, disk, network, paths};
+use super::{Kernel, disk, network, paths, shared_memory};
 use crate::Rules;
 use crate::devices::Devices;
 use crate::linux::loader::rule;
@@ -34,7 +34,8 @@ impl Refusal {
             (SYS_socket, Some(_)) if call.arguments()[0] as i32 != AF_UNIX => Some("socket"),
             (SYS_bind, Some(Errno::EACCES)) => Some("bind"),
             (SYS_futex, Some(Errno::ENOSYS)) => Some("futex"),
-            (number, _) => unsupported(number),
+            (number, Some(_)) => unsupported(number),
+            (_, None) => None,
         };
         match name {
             Some(name) => Some(Refusal { name, calls_left: CALLS_AFTER_REFUSAL }),
@@ -49,6 +50,7 @@ pub(super) fn trapped(rules: Rules, devices: &Devices) -> BTreeMap<i64, Vec<Secc
     let mut further = Vec::from_iter(devices.disk.iter().flat_map(|_| disk::trapped()));
     further.extend(devices.interface.iter().flat_map(|_| network::trapped()));
     further.extend(devices.namespace.iter().flat_map(|_| paths::trapped()));
+    further.extend(devices.namespace.iter().flat_map(|_| shared_memory::trapped()));
     for (number, rules) in further {
         match all.get_mut(&number) {
             Some(known) if known.is_empty() || rules.is_empty() => known.clear(),
@@ -81,6 +83,8 @@ impl Kernel {
         let action = if let Some(action) = self.network_call(call)? {
             action
         } else if let Some(action) = self.translate_paths(call)? {
+            action
+        } else if let Some(action) = self.shared_memory_call(call)? {
             action
         } else if let Some(action) = self.disk_call(call)? {
             action
@@ -154,6 +158,7 @@ fn tasks(number: i64) -> Option<Handler> {
         SYS_kill => Kernel::kill,
         SYS_tkill | SYS_tgkill => Kernel::kill_thread,
         SYS_pause | SYS_rt_sigsuspend => Kernel::suspend,
+        SYS_signalfd | SYS_signalfd4 => Kernel::signalfd,
         SYS_rt_sigtimedwait => Kernel::sigtimedwait,
         _ => return None,
     })

@@ -166,6 +166,9 @@ impl Kernel {
                 Ok(wait_for_file(call, PollFlags::POLLIN))
             };
         }
+        if let Some(action) = self.read_signal_file(call)? {
+            return Ok(action);
+        }
         if file.status.st_rdev == ZERO_DEVICE {
             // The watchdog's signal would cut a long read short, and it sends none meanwhile.
             return call.execute(call.number(), &[]).map(Action::Executed);

@@ -68,7 +68,7 @@ impl NamedPath {
 }
 
 impl Kernel {
-    fn retry_later(&self) -> Action {
+    pub(super) fn retry_later(&self) -> Action {
         let deadline = self.clock.after(Some(RETRY_INTERVAL));
         Action::Wait(Wait { event: Event::Release { count: self.releases }, deadline, mask: 0 })
     }

@@ -18,12 +18,14 @@ mod polls;
 mod preemptions;
 mod processes;
 mod scheduler;
+mod shared_memory;
+mod signal_files;
 mod signals;
 mod stops;
 mod thread;
 mod timers;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::PathBuf;
 use std::rc::Rc;
@@ -53,6 +55,7 @@ use network::Sockets;
 use preemptions::{Order, Runners};
 use processes::{Image, Process, Zombie};
 use scheduler::Turn;
+use signal_files::SignalFile;
 use thread::{Id, Thread};
 use timers::{Timer, TimerId};
 
@@ -83,6 +86,7 @@ pub(super) struct Kernel {
     zombies: Vec<Zombie>,
     /// By their process and their name in it.
     timers: BTreeMap<(Id, TimerId), Timer>,
+    signal_files: Vec<SignalFile>,
     root: Id,
     last_id: Id,
     entropy: ChaCha8Rng,
@@ -104,6 +108,7 @@ pub(super) struct Kernel {
     runners: Runners,
     cpu_max: Duration,
     refusal: Option<Refusal>,
+    refused_calls: BTreeSet<&'static str>,
     failure: Option<Failure>,
 }
 
@@ -175,6 +180,7 @@ impl Kernel {
             processes: BTreeMap::from([(root, process)]),
             zombies: Vec::new(),
             timers: BTreeMap::new(),
+            signal_files: Vec::new(),
             root,
             last_id: root,
             schedule: ChaCha8Rng::seed_from_u64(entropy.next_u64()),
@@ -191,6 +197,7 @@ impl Kernel {
             runners: Runners::default(),
             cpu_max: launch.cpu_max,
             refusal: None,
+            refused_calls: BTreeSet::new(),
             failure: None,
         };
         kernel.children.watched.clock_path.get_or_init(|| kernel.shared.path());
@@ -228,12 +235,16 @@ impl Kernel {
         if let Some((borrowed, extended)) = coverage.zip(self.coverage.take()) {
             *borrowed = extended;
         }
+        if self.rules == Rules::V3 && matches!(self.failure, Some(Failure::Exited(_))) {
+            self.streams.capture.end_line();
+        }
         let wake = wake.map(i64::cast_unsigned);
         let unsupported_call = self.refusal.map(|refusal| refusal.name);
         Output {
             wake,
             failure: self.failure.clone(),
             unsupported_call,
+            refused_calls: std::mem::take(&mut self.refused_calls),
             switches: std::mem::take(&mut self.switches),
             ..self.streams.capture.take()
         }

@@ -3,12 +3,14 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
+use std::io::Read;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 use nix::Result;
 use nix::errno::Errno;
 use nix::libc::*;
+use nix::unistd::{AccessFlags, access};
 use seccompiler::{SeccompCmpOp, SeccompRule};
 
 use super::Kernel;
@@ -135,33 +137,93 @@ impl Kernel {
             if is_hidden(path) {
                 return Err(Errno::ENOENT);
             }
-            if let Ok(name) = path.strip_prefix("/proc/self")
-                && matches!(call.number(), SYS_readlink | SYS_readlinkat)
-            {
-                return read_own_link(namespace, call, name, index).map(Some);
+            // It looks like a folder, to hide the real id.
+            if path == "/proc/self" && matches!(call.number(), SYS_readlink | SYS_readlinkat) {
+                return Err(Errno::EINVAL);
             }
             let Some(real) = namespace.resolve(path) else { continue };
-            let mut replaced = real.as_os_str().as_bytes().to_vec();
-            if bytes.ends_with(b"/") {
-                replaced.push(b'/');
-            }
-            let is_executed = matches!(call.number(), SYS_execve | SYS_execveat);
-            if is_executed {
-                replaced.splice(..0, vec![b'/'; EXECUTABLE_LENGTH.saturating_sub(replaced.len())]);
-            }
             let mount = namespace.mounts.iter().find(|mount| path.starts_with(&mount.point));
-            if mount.is_some_and(|mount| mount.has_inputs)
-                && (is_executed || matches!(call.number(), SYS_open | SYS_openat))
-                && real.is_file()
-            {
-                namespace.inputs.borrow_mut().insert(real);
+            let is_input =
+                matches!(call.number(), SYS_execve | SYS_execveat | SYS_open | SYS_openat);
+            if is_input && mount.is_some_and(|mount| mount.has_inputs) && real.is_file() {
+                namespace.inputs.borrow_mut().insert(real.clone());
             }
-            replaced.push(0);
-            let address = self.lend(call, slot, &replaced)?;
+            if matches!(call.number(), SYS_execve | SYS_execveat) {
+                return self.replace_executable(namespace, call, index, &real).map(|()| None);
+            }
+            let end: &[u8] = if bytes.ends_with(b"/") { b"/\0" } else { b"\0" };
+            let address = self.lend(call, slot, &[real.as_os_str().as_bytes(), end].concat())?;
             call.replace_argument(index, address);
         }
-        Ok(None)
+        match call.number() {
+            SYS_readlink | SYS_readlinkat => self.read_link(namespace, call).map(Some),
+            _ => Ok(None),
+        }
     }
+
+    /// Linux would give the interpreter of a script the real path, so that one is executed instead.
+    fn replace_executable(
+        &self,
+        namespace: &Namespace,
+        call: &mut Call,
+        index: usize,
+        real: &Path,
+    ) -> Result<()> {
+        let words = interpreter_of(real);
+        let interpreter = words.first().map(|name| Path::new(OsStr::from_bytes(name)));
+        let program = interpreter.map(|path| namespace.resolve(path).unwrap_or(path.to_owned()));
+        let program = program.as_deref().unwrap_or(real).as_os_str().as_bytes();
+        let padding = vec![b'/'; EXECUTABLE_LENGTH.saturating_sub(program.len())];
+        let mut strings = [&padding, program, &[0]].concat();
+        let mut offsets = Vec::new();
+        for word in &words {
+            offsets.push(strings.len() as u64);
+            strings.extend(word.iter().chain(&[0]));
+        }
+        let start = self.lend(call, 0, &strings)?;
+        if !words.is_empty() {
+            let (script, old) = (call.arguments()[index], call.arguments()[index + 1]);
+            let mut arguments = Vec::from_iter(offsets.iter().map(|it| start + it).chain([script]));
+            for address in (old + 8..).step_by(8).take(PATH_SIZE) {
+                arguments.extend(call.tracee.read_words::<1>(address)?);
+                if arguments.ends_with(&[0]) {
+                    break;
+                }
+            }
+            let bytes = Vec::from_iter(arguments.into_iter().flat_map(u64::to_le_bytes));
+            call.replace_argument(index + 1, self.lend(call, 1, &bytes)?);
+        }
+        call.replace_argument(index, start);
+        Ok(())
+    }
+
+    /// `readlink`, whose result is translated back.
+    fn read_link(&self, namespace: &Namespace, call: &mut Call) -> Result<Action> {
+        let index = if call.number() == SYS_readlink { 1 } else { 2 };
+        let (address, size) = (call.arguments()[index], call.arguments()[index + 1] as u32);
+        let buffer = self.lend(call, 1, &[])?;
+        call.replace_argument(index, buffer);
+        call.replace_argument(index + 1, PATH_SIZE as u64);
+        let length = checked(call.execute(call.number(), &[])?)?;
+        let real = call.tracee.read(buffer, length as usize)?;
+        let target = namespace.shown(OsStr::from_bytes(&real).into());
+        let bytes = target.as_os_str().as_bytes();
+        let bytes = &bytes[..bytes.len().min(size as usize)];
+        call.tracee.write(address, bytes).map(|()| Action::Executed(bytes.len() as i64))
+    }
+}
+
+/// The absolute path and the optional argument after the `#!` of an executable script, or nothing.
+fn interpreter_of(file: &Path) -> Vec<Vec<u8>> {
+    let mut start = [0; 256];
+    if file.is_file() && access(file, AccessFlags::X_OK).is_ok() {
+        let _ = std::fs::File::open(file).and_then(|mut file| file.read(&mut start));
+    }
+    let line =
+        start.strip_prefix(b"#!").and_then(|rest| rest.split(|it| b"\n\0".contains(it)).next());
+    let line = line.map(<[u8]>::trim_ascii).filter(|line| line.starts_with(b"/"));
+    let words = line.unwrap_or_default().splitn(2, u8::is_ascii_whitespace).map(<[u8]>::trim_ascii);
+    words.filter(|word| !word.is_empty()).map(<[u8]>::to_vec).collect()
 }
 
 fn working_directory(namespace: &Namespace, call: &Call) -> Result<Action> {
@@ -183,13 +245,4 @@ fn names(namespace: &Namespace, call: &Call) -> Result<Action> {
         call.tracee.write(call.arguments()[0] + NAME_SIZE as u64, &name)?;
     }
     Ok(Action::Executed(result))
-}
-
-/// `readlink` in `/proc/self`, which itself looks like a folder, to hide the real id.
-fn read_own_link(namespace: &Namespace, call: &Call, name: &Path, index: usize) -> Result<Action> {
-    let (address, size) = (call.arguments()[index + 1], call.arguments()[index + 2] as u32);
-    let target = namespace.shown(own_link(call.tracee, name)?);
-    let bytes = target.as_os_str().as_bytes();
-    let bytes = &bytes[..bytes.len().min(size as usize)];
-    call.tracee.write(address, bytes).map(|()| Action::Return(bytes.len() as i64))
 }

@@ -128,6 +128,7 @@ impl Kernel {
             Event::Files(files) => {
                 files.iter().any(|(fd, wanted)| !self.file_events(call, *fd, *wanted).is_empty())
             }
+            Event::Socket(file, wanted) => !file.events(*wanted).is_empty(),
             Event::Child(selector) => self.find_zombie(call.process, *selector).is_some(),
             Event::Alone => self.threads_of(call.process).count() == 1,
             Event::Acknowledged(socket) => !self.lingers(*socket),
@@ -178,6 +179,10 @@ impl Kernel {
             (Some((call, Wait { event: Event::Release { .. }, .. })), _) => {
                 call.tracee.rewind_call(call.registers).map(|()| true)?
             }
+            (Some((call, Wait { event: Event::Socket(file, _), .. })), _) => {
+                self.resume_on_socket(file);
+                self.handle(call)?
+            }
             (Some((call, _)), _) | (None, Some(call)) => self.handle(call)?,
             (None, None) => true,
         };
@@ -204,6 +209,7 @@ impl Kernel {
         let action = self.dispatch(&mut call);
         if is_observed {
             self.refusal = Refusal::after(self.refusal, &call, action.as_ref().err().copied());
+            self.refused_calls.extend(self.refusal.map(|refusal| refusal.name));
         }
         if self.failure.is_some() || !self.threads.contains_key(&call.thread) {
             return Ok(false);

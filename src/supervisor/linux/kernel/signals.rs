@@ -118,10 +118,14 @@ impl Kernel {
         };
         let accepts = |(_, thread): &(&Id, &Thread)| Sets::of(thread).accepts(info.number);
         let target = thread.or_else(|| self.threads_of(process).find(accepts).map(|(id, _)| *id));
-        let Some(target) = target else { return sys::send_signal(real, None, info.number) };
-        let target = self.thread(target)?;
-        target.may_have_signal = true;
-        sys::send_signal(real, Some(target.tracee.0), info.number)
+        let mut real_thread = None;
+        if let Some(target) = target {
+            let target = self.thread(target)?;
+            target.may_have_signal = true;
+            real_thread = Some(target.tracee.0);
+        }
+        sys::send_signal(real, real_thread, info.number)?;
+        self.show_pending_signals(process)
     }
 
     /// Handles a thread's stop for a signal. Returns the signal that it gets, or 0.
@@ -135,7 +139,7 @@ impl Kernel {
         Ok(number)
     }
 
-    fn signal_info(&self, process: Id, number: i32) -> SignalInfo {
+    pub(super) fn signal_info(&self, process: Id, number: i32) -> SignalInfo {
         let own = SignalInfo { number, code: libc::SI_USER, sender: process, value: 0 };
         self.processes[&process].signals.get(&number).copied().unwrap_or(own)
     }
@@ -182,9 +186,10 @@ impl Kernel {
                 .tracee
                 .write_time(*remaining, self.clock.remaining(deadline), NANOSECOND)
                 .map_or((-libc::EFAULT).into(), |()| ERESTARTNOHAND),
-            (Event::Files(_) | Event::Child(_) | Event::Futex { .. }, Deadline::Never) => {
-                ERESTARTSYS
-            }
+            (
+                Event::Files(_) | Event::Socket(..) | Event::Child(_) | Event::Futex { .. },
+                Deadline::Never,
+            ) => ERESTARTSYS,
             _ => ERESTARTNOHAND,
         };
         // With a signal pending, these return at once, and Linux restores the mask afterwards.

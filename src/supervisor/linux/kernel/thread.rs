@@ -1,5 +1,7 @@
 //! A thread, its system call, and what it waits for.
 
+use std::rc::Rc;
+
 use nix::libc::user_regs_struct;
 use nix::poll::PollFlags;
 use nix::sys::ptrace;
@@ -190,6 +192,8 @@ pub(super) enum Event {
     },
     /// One of these descriptors is ready.
     Files(Vec<(i32, PollFlags)>),
+    /// The virtual socket of the call is ready. It stays open meanwhile, as on Linux.
+    Socket(Rc<File>, PollFlags),
     Futex {
         address: u64,
         bitset: u32,

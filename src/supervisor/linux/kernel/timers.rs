@@ -51,7 +51,7 @@ impl Timer {
     }
 }
 
-fn eventfd_id(process: Pid, fd: i32) -> Option<u64> {
+pub(super) fn eventfd_id(process: Pid, fd: i32) -> Option<u64> {
     ProcFile::read(process, &format!("fdinfo/{fd}")).number("eventfd-id", 10)
 }
 
@@ -130,7 +130,7 @@ impl Kernel {
 
     pub(super) fn timerfd_create(&mut self, call: &mut Call) -> Result<Action> {
         let [clock, flags, ..] = call.arguments();
-        self.forget_closed_timers();
+        self.forget_closed_eventfds();
         let fd = checked(call.execute(libc::SYS_eventfd2, &[0, flags])?)? as i32;
         let eventfd_id = eventfd_id(call.tracee.0, fd).ok_or(Errno::ENOSYS)?;
         let timer = Timer::new(clock as i32, Notification::File { fd, eventfd_id });
@@ -140,28 +140,29 @@ impl Kernel {
 
     /// A new `eventfd` may get the number of a closed timer, and must not be taken for it.
     pub(super) fn eventfd(&mut self, _: &mut Call) -> Result<Action> {
-        self.forget_closed_timers();
+        self.forget_closed_eventfds();
         Ok(Action::Pass)
     }
 
-    fn forget_closed_timers(&mut self) {
+    pub(super) fn forget_closed_eventfds(&mut self) {
+        self.forget_closed_signal_files();
         let mut timers = std::mem::take(&mut self.timers);
         timers.retain(|(process, _), timer| match timer.notification {
             Notification::File { fd, eventfd_id } => {
-                self.timer_file(*process, fd, eventfd_id).is_some()
+                self.eventfd_file(*process, fd, eventfd_id).is_some()
             }
             Notification::Signal { .. } => true,
         });
         self.timers = timers;
     }
 
-    /// The file of a timer, unless it is closed. It may have moved to another descriptor.
-    fn timer_file(&self, process: Id, fd: i32, id: u64) -> Option<Rc<File>> {
+    /// The `eventfd` with an id, unless it is closed. It may have moved to another descriptor.
+    pub(super) fn eventfd_file(&self, process: Id, fd: i32, id: u64) -> Option<Rc<File>> {
         let process = self.processes.get(&process)?;
-        let is_timer = |fd: &i32| eventfd_id(process.real, *fd) == Some(id);
-        let fd = Some(fd).filter(is_timer).or_else(|| {
+        let has_id = |fd: &i32| eventfd_id(process.real, *fd) == Some(id);
+        let fd = Some(fd).filter(has_id).or_else(|| {
             let entries = std::fs::read_dir(format!("/proc/{}/fd", process.real)).ok()?.flatten();
-            entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).find(is_timer)
+            entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).find(has_id)
         })?;
         process.descriptors.get(fd).ok()
     }
@@ -247,9 +248,9 @@ impl Kernel {
             let notified = match timer.notification {
                 Notification::Signal { thread, info } => self.send_signal(process, thread, info),
                 Notification::File { fd, eventfd_id } => {
-                    self.timer_file(process, fd, eventfd_id).ok_or(Errno::EBADF).and_then(|file| {
-                        nix::unistd::write(&file.fd, &expirations.to_le_bytes()).map(drop)
-                    })
+                    self.eventfd_file(process, fd, eventfd_id).ok_or(Errno::EBADF).and_then(
+                        |file| nix::unistd::write(&file.fd, &expirations.to_le_bytes()).map(drop),
+                    )
                 }
             };
             match notified {

@@ -38,6 +38,9 @@ impl Kernel {
     }
 
     pub(super) fn listen(&mut self, call: &mut Call, socket: &Handle) -> Result<Action> {
+        if self.needs_new_proxy(socket) {
+            return self.renew_proxy(call, socket);
+        }
         self.stack().listen(socket.id, call.arguments()[1] as u32 as usize)?;
         Ok(Action::Return(0))
     }
@@ -50,7 +53,7 @@ impl Kernel {
                 return Ok(Action::Polled((-libc::EAGAIN).into()));
             }
             let timeout = self.stack().socket(listener.id).options.receive_timeout;
-            let event = Event::file(call, PollFlags::POLLIN);
+            let event = self.readiness_of(listener, PollFlags::POLLIN);
             return Ok(self.wait_for_socket(call, event, timeout, Errno::EAGAIN));
         }
         addresses::write(call.tracee, [address, length], Some(caller?))?;
@@ -68,20 +71,28 @@ impl Kernel {
             return Ok(Action::Return(0));
         }
         let peer = addresses::read(call.tracee, address, length)?;
-        let is_idle = self.stack().socket(socket.id).is_idle();
-        if is_idle && self.sockets().is_spent(socket.id) {
+        if self.needs_new_proxy(socket) {
             return self.renew_proxy(call, socket);
         }
         let result = self.stack().connect(socket.id, peer);
+        if result == Err(Error::InProgress) {
+            self.sockets().show_connecting(socket)?;
+        }
         if matches!(result, Err(Error::InProgress | Error::AlreadyConnecting)) && socket.blocks()? {
             let timeout = self.stack().socket(socket.id).options.send_timeout;
-            let event = Event::file(call, PollFlags::POLLOUT);
+            let event = self.readiness_of(socket, PollFlags::POLLOUT);
             return Ok(self.wait_for_socket(call, event, timeout, Errno::EINPROGRESS));
         }
         Ok(result.map(|()| Action::Return(0))?)
     }
 
-    /// Gives a socket a new pair after a failed `connect`, and has the call made again.
+    /// Whether a socket begins anew, after a failed `connect` or the `shutdown` of a listener.
+    fn needs_new_proxy(&mut self, socket: &Handle) -> bool {
+        let is_idle = self.stack().socket(socket.id).is_idle();
+        is_idle && self.sockets().is_spent(socket.id)
+    }
+
+    /// Gives a socket a new pair, and has the call made again.
     fn renew_proxy(&mut self, call: &Call, socket: &Handle) -> Result<Action> {
         let old = call.arguments()[0] as u32;
         let flags = ProcFile::read(call.tracee.0, &format!("fdinfo/{old}")).number("flags", 8);
@@ -93,6 +104,7 @@ impl Kernel {
         for fd in [old, new.cast_unsigned()] {
             self.process(call.process)?.descriptors.forget(&(fd..=fd));
         }
+        self.stack().revive(socket.id);
         self.sockets().attach(&Handle { id: socket.id, file }, far)?;
         Ok(Action::Repeat)
     }

@@ -8,7 +8,7 @@ use super::addresses;
 use super::table::Handle;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::signals::SignalInfo;
-use crate::linux::kernel::thread::{Action, Call, Event};
+use crate::linux::kernel::thread::{Action, Call};
 use crate::network::{DATAGRAM_MAX, Error};
 
 const BUFFERS_MAX: u64 = 1024;
@@ -134,7 +134,8 @@ impl Kernel {
             options.send_timeout
         };
         drop(stack);
-        Ok(self.wait_for_socket(call, Event::file(call, wanted), timeout, Errno::EAGAIN))
+        let event = self.readiness_of(socket, wanted);
+        Ok(self.wait_for_socket(call, event, timeout, Errno::EAGAIN))
     }
 
     /// Whether a call that has transferred something returns that, and leaves an error to the next.

@@ -72,8 +72,8 @@ impl Kernel {
             return self.create_socket(call).map(Some);
         }
         let Some(handler) = handler(call.number()) else { return Ok(None) };
-        let Some(file) = self.file(call).ok().filter(|it| it.status.st_mode & S_IFMT == S_IFSOCK)
-        else {
+        let file = self.sockets().resumed.take().or_else(|| self.file(call).ok());
+        let Some(file) = file.filter(|file| file.status.st_mode & S_IFMT == S_IFSOCK) else {
             return Ok(None);
         };
         let Some(handle) = self.sockets().handle(&file) else {

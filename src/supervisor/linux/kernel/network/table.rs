@@ -7,6 +7,7 @@ use std::rc::Rc;
 
 use nix::errno::Errno;
 use nix::fcntl::OFlag;
+use nix::poll::PollFlags;
 use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags, EpollTimeout};
 use nix::{Result, libc};
 
@@ -15,7 +16,7 @@ use crate::linux::kernel::Kernel;
 use crate::linux::kernel::descriptors::File;
 use crate::linux::kernel::thread::{Action, Call, Event, Wait};
 use crate::linux::tracee::checked;
-use crate::network::{Error, Interface, SocketId, Stack};
+use crate::network::{Error, Interface, Readiness, SocketId, Stack};
 
 /// The socket of a call, with the tracer's copy of its descriptor.
 pub(super) struct Handle {
@@ -37,6 +38,10 @@ pub(in crate::linux::kernel) struct Sockets {
     far_ends: Epoll,
     /// If the tracer itself has hung up a pair, its near end is reported here until it is closed.
     near_ends: Epoll,
+    /// The sockets for which a thread has waited, until they lose their last other reference.
+    awaited: BTreeMap<SocketId, Rc<File>>,
+    /// The socket of the call that goes on after its wait, whatever its descriptor is by now.
+    pub(super) resumed: Option<Rc<File>>,
     /// The kernel's count of releases when closed sockets were last looked for.
     releases: u64,
 }
@@ -73,11 +78,13 @@ impl Handle {
 impl Sockets {
     pub fn new(interface: Interface) -> Result<Self> {
         let epoll = || Epoll::new(EpollCreateFlags::EPOLL_CLOEXEC);
-        let (entries, by_inode) = Default::default();
+        let (entries, by_inode, awaited, resumed) = Default::default();
         Ok(Self {
             interface,
             entries,
             by_inode,
+            awaited,
+            resumed,
             far_ends: epoll()?,
             near_ends: epoll()?,
             releases: 0,
@@ -114,6 +121,12 @@ impl Sockets {
             entry.proxy.raise(readiness)?;
         }
         self.show_changes()
+    }
+
+    /// Makes a socket unwritable for a moment, so that even an instant connection is an edge.
+    pub(super) fn show_connecting(&mut self, handle: &Handle) -> Result<()> {
+        let entry = self.entries.get_mut(&handle.id).ok_or(Errno::EBADF)?;
+        entry.proxy.lower(&handle.file.fd, Readiness::default())
     }
 
     fn show_changes(&mut self) -> Result<()> {
@@ -166,9 +179,9 @@ impl Kernel {
     pub(in crate::linux::kernel) fn update_sockets(&mut self) -> Result<()> {
         let Some(sockets) = &mut self.sockets else { return Ok(()) };
         sockets.interface.advance_to(self.clock.now().cast_unsigned());
-        if std::mem::replace(&mut sockets.releases, self.releases) != self.releases
-            && !sockets.entries.is_empty()
-        {
+        let has_closed = std::mem::replace(&mut sockets.releases, self.releases) != self.releases;
+        let unused = sockets.awaited.extract_if(.., |_, file| Rc::strong_count(file) == 1).count();
+        if (has_closed || unused > 0) && !sockets.entries.is_empty() {
             sockets.release_closed()?;
         }
         sockets.show_changes()
@@ -196,6 +209,16 @@ impl Kernel {
         let copies = (descriptors.get(near), descriptors.copy(far));
         call.execute_another(libc::SYS_close, &[far as u64])?;
         Ok((near, copies.0?, copies.1?))
+    }
+
+    /// The event that a socket is ready.
+    pub(super) fn readiness_of(&mut self, socket: &Handle, wanted: PollFlags) -> Event {
+        self.sockets().awaited.insert(socket.id, Rc::clone(&socket.file));
+        Event::Socket(Rc::clone(&socket.file), wanted)
+    }
+
+    pub(in crate::linux::kernel) fn resume_on_socket(&mut self, file: Rc<File>) {
+        self.sockets().resumed = Some(file);
     }
 
     /// Waits for the socket of a call, for no longer than its option says.

@@ -15,6 +15,7 @@ use nix::{Result, libc};
 use crate::linux::kernel::descriptors::File;
 use crate::linux::kernel::thread::{Action, Call, Event};
 use crate::linux::kernel::{Kernel, paths};
+use crate::linux::tracee::checked;
 
 const ADDRESS_SIZE: usize = size_of::<libc::sockaddr_un>();
 const HEADER_WORDS: usize = size_of::<libc::msghdr>() / 8;
@@ -36,21 +37,18 @@ impl Kernel {
         match call.number() {
             libc::SYS_bind | libc::SYS_connect => {
                 let [address, length] = self.local_name(call, second, third)?;
-                call.execute(call.number(), &[call.arguments()[0], address, length])
-                    .map(|result| Some(Action::Executed(result)))
+                self.try_without_blocking(call, file, &[call.arguments()[0], address, length], 0)
             }
             libc::SYS_sendto if fifth != 0 => {
                 let [address, length] = self.local_name(call, fifth, sixth)?;
-                let flags = fourth | libc::MSG_DONTWAIT as u64;
-                let arguments = [call.arguments()[0], second, third, flags, address, length];
-                Ok(Some(Action::Executed(call.execute(call.number(), &arguments)?)))
+                let arguments = [call.arguments()[0], second, third, fourth, address, length];
+                self.try_without_blocking(call, file, &arguments, fourth as i32)
             }
             libc::SYS_sendmsg if call.tracee.read_words(second)? != [0] => {
                 let mut header = call.tracee.read_words::<HEADER_WORDS>(second)?;
                 [header[0], header[1]] = self.local_name(call, header[0], header[1])?;
                 let copy = self.lend(call, 1, header.map(u64::to_le_bytes).as_flattened())?;
-                let arguments = [call.arguments()[0], copy, third | libc::MSG_DONTWAIT as u64];
-                Ok(Some(Action::Executed(call.execute(call.number(), &arguments)?)))
+                self.try_without_blocking(call, file, &[call.arguments()[0], copy], third as i32)
             }
             libc::SYS_accept | libc::SYS_accept4 | libc::SYS_read | libc::SYS_readv => {
                 self.wait_for_input(call, file, 0)
@@ -64,6 +62,25 @@ impl Kernel {
             }
             _ => Ok(None),
         }
+    }
+
+    /// Runs a call that waits while the queue of a named socket is full, which no poll shows.
+    fn try_without_blocking(
+        &self,
+        call: &Call,
+        file: &File,
+        arguments: &[u64],
+        options: i32,
+    ) -> Result<Option<Action>> {
+        let flags = file.flags()?;
+        file.set_flags(flags | OFlag::O_NONBLOCK)?;
+        let result = call.execute(call.number(), arguments);
+        file.set_flags(flags)?;
+        let blocks = !flags.contains(OFlag::O_NONBLOCK) && options & libc::MSG_DONTWAIT == 0;
+        Ok(Some(match result? {
+            result if blocks && checked(result) == Err(Errno::EAGAIN) => self.retry_later(),
+            result => Action::Executed(result),
+        }))
     }
 
     /// Waits if a call would block, for no longer than `SO_RCVTIMEO` says.

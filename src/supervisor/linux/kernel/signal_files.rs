@@ -1,0 +1,115 @@
+//! `signalfd`, by [`Rules::V3`].
+//!
+//! Linux's own is ready only for the process that has the signal, so the tracer could not poll it.
+//! It is really an `eventfd`, which is readable while such a signal is pending. A child process
+//! must create its own.
+
+use nix::errno::Errno;
+use nix::poll::PollFlags;
+use nix::{Result, libc};
+
+use super::Kernel;
+use super::descriptors::File;
+use super::thread::{Action, Call, Id};
+use super::timers::eventfd_id;
+use crate::Rules;
+use crate::linux::tracee::{ProcFile, checked};
+
+const RECORD_SIZE: usize = size_of::<libc::signalfd_siginfo>();
+
+#[derive(Clone, Copy)]
+pub(super) struct SignalFile {
+    process: Id,
+    /// The descriptor with which it was created, and the number by which Linux knows the file.
+    fd: i32,
+    eventfd_id: u64,
+    signals: u64,
+}
+
+impl Kernel {
+    pub(super) fn signalfd(&mut self, call: &mut Call) -> Result<Action> {
+        let [fd, mask, _, flags, ..] = call.arguments();
+        if self.rules != Rules::V3 {
+            return Err(Errno::ENOSYS);
+        }
+        let [signals] = call.tracee.read_words(mask)?;
+        self.forget_closed_eventfds();
+        let (fd, action) = match fd as i32 {
+            -1 => {
+                let flags = if call.number() == libc::SYS_signalfd4 { flags } else { 0 };
+                let fd = checked(call.execute(libc::SYS_eventfd2, &[0, flags])?)?;
+                (fd as i32, Action::Executed(fd))
+            }
+            fd => (
+                self.signal_file(call).map(|_| fd).ok_or(Errno::EINVAL)?,
+                Action::Return(fd.into()),
+            ),
+        };
+        let eventfd_id = eventfd_id(call.tracee.0, fd).ok_or(Errno::ENOSYS)?;
+        self.signal_files.retain(|file| file.eventfd_id != eventfd_id);
+        self.signal_files.push(SignalFile { process: call.process, fd, eventfd_id, signals });
+        self.show_pending_signals(call.process).map(|()| action)
+    }
+
+    /// A new `eventfd` may get the number of a closed `signalfd`, and must not be taken for it.
+    pub(super) fn forget_closed_signal_files(&mut self) {
+        let mut files = std::mem::take(&mut self.signal_files);
+        files.retain(|it| self.eventfd_file(it.process, it.fd, it.eventfd_id).is_some());
+        self.signal_files = files;
+    }
+
+    /// The `signalfd` in a call's first argument.
+    fn signal_file(&self, call: &Call) -> Option<SignalFile> {
+        let mut own = self.signal_files.iter().filter(|it| it.process == call.process).peekable();
+        own.peek()?;
+        // An `eventfd` has no type.
+        self.file(call).ok().filter(|file| file.status.st_mode & libc::S_IFMT == 0)?;
+        let id = eventfd_id(call.tracee.0, call.arguments()[0] as i32)?;
+        own.find(|file| file.eventfd_id == id).copied()
+    }
+
+    /// Makes each `signalfd` of a process readable if one of its signals is pending.
+    pub(super) fn show_pending_signals(&self, process: Id) -> Result<()> {
+        for &SignalFile { fd, eventfd_id, signals, .. } in
+            self.signal_files.iter().filter(|file| file.process == process)
+        {
+            let Some(file) = self.eventfd_file(process, fd, eventfd_id) else { continue };
+            let is_pending = self.threads_of(process).any(|(_, thread)| {
+                let status = ProcFile::read(thread.tracee.0, "status");
+                let set = |name| status.number(name, 16).unwrap_or(0);
+                (set("SigPnd") | set("ShdPnd")) & set("SigBlk") & signals != 0
+            });
+            set_readable(&file, is_pending)?;
+        }
+        Ok(())
+    }
+
+    /// Takes one signal, if a `read` that need not wait is that of a `signalfd`.
+    pub(super) fn read_signal_file(&self, call: &Call) -> Result<Option<Action>> {
+        let Some(file) = self.signal_file(call) else { return Ok(None) };
+        let [_, address, length, ..] = call.arguments();
+        if call.number() != libc::SYS_read || length < RECORD_SIZE as u64 {
+            return Err(Errno::EINVAL);
+        }
+        let set_and_timeout = [file.signals, 0, 0].map(u64::to_le_bytes);
+        let set = self.lend(call, 0, set_and_timeout.as_flattened())?;
+        let taken = call.execute(libc::SYS_rt_sigtimedwait, &[set, 0, set + 8, 8])?;
+        self.show_pending_signals(call.process)?;
+        let info = self.signal_info(call.process, checked(taken)? as i32);
+        // These are the fields of a `signalfd_siginfo` up to `ssi_status`.
+        let fields = [info.number, 0, info.code, info.sender, 0, 0, 0, 0, 0, 0, info.value as i32];
+        let mut record = fields.map(i32::to_le_bytes).as_flattened().to_vec();
+        record.resize(RECORD_SIZE, 0);
+        call.tracee.write(address, &record)?;
+        Ok(Some(Action::Executed(RECORD_SIZE as i64)))
+    }
+}
+
+fn set_readable(file: &File, is_readable: bool) -> Result<()> {
+    if is_readable {
+        nix::unistd::write(&file.fd, &1_u64.to_le_bytes())?;
+    } else if !file.events(PollFlags::POLLIN).is_empty() {
+        nix::unistd::read(&file.fd, &mut [0; 8])?;
+    }
+    Ok(())
+}
