@@ -19,7 +19,7 @@
 //! | `program`, `runtimes`, `host` | the command, and its processes in virtual or real time |
 //! | `run`, `network`, `cluster` | the record of a run, and the event loop that makes it |
 //! | `history`, `skip`, `findings`, `verdict`, `statistics` | what a run shows |
-//! | `trace`, `shrink` | counterexamples |
+//! | `trace`, `delta`, `shrink` | counterexamples |
 //! | `folding`, `switches`, `listing`, `headline`, `cards`, `diagram` | how they are shown |
 //! | `servers` | the same for real servers over TCP, from a cluster file |
 //! | `cli` | the commands |
@@ -27,6 +27,7 @@
 mod cards;
 mod cli;
 mod cluster;
+mod delta;
 mod diagram;
 mod findings;
 mod folding;

@@ -15,6 +15,7 @@ use seedbed::process::{self, Progress};
 use serde::Serialize;
 
 use crate::cluster::{Test, WITHIN_LIMITS};
+use crate::delta::{self, Attempt};
 use crate::host::Mode;
 use crate::plan::Plan;
 use crate::run::Violation;
@@ -225,22 +226,12 @@ impl Shrinker<'_> {
 
     /// Leaves out ever smaller pieces of a list, from its end.
     fn leave_out<T>(&mut self, list: fn(&mut Plan) -> &mut Vec<T>, further_seeds: u64) {
-        let mut length = list(&mut self.best.plan).len();
-        while length > 0 {
-            let mut end = list(&mut self.best.plan).len();
-            let piece = |end: usize, number: usize| {
-                end.saturating_sub((number + 1) * length)..end - number * length
-            };
-            while let Some(number) =
-                self.try_changes(end.div_ceil(length), further_seeds, |plan, number| {
-                    list(plan).drain(piece(end, number));
-                })
-            {
-                end = piece(end, number).start.min(list(&mut self.best.plan).len());
-            }
-            length = length.min(list(&mut self.best.plan).len());
-            length = if length == 1 { 0 } else { length.div_ceil(2) };
-        }
+        delta::leave_out(list(&mut self.best.plan).len(), &mut |count, piece| {
+            let removed = self.try_changes(count, further_seeds, |plan, number| {
+                list(plan).drain(piece(number));
+            });
+            Attempt { removed, length: list(&mut self.best.plan).len() }
+        });
     }
 
     /// Shortens the times in which nothing is planned, from the last to the first.

@@ -16,6 +16,7 @@ use super::host::Commands;
 use super::plan::Plan;
 use super::simulation::Test;
 use super::trace::Trace;
+use crate::delta::{self, Attempt};
 use crate::time::{MILLISECOND, Time};
 use crate::verdict::AVAILABILITY;
 
@@ -163,20 +164,10 @@ impl Shrinker<'_> {
 
     /// Leaves out ever smaller pieces of a list, from its end.
     fn leave_out<T>(&mut self, list: fn(&mut Plan) -> &mut Vec<T>) {
-        let mut length = list(&mut self.best.plan).len();
-        while length > 0 {
-            let mut end = list(&mut self.best.plan).len();
-            let piece = |end: usize, number: usize| {
-                end.saturating_sub((number + 1) * length)..end - number * length
-            };
-            while let Some(number) = self.try_changes(end.div_ceil(length), &|plan, number| {
-                list(plan).drain(piece(end, number));
-            }) {
-                end = piece(end, number).start.min(list(&mut self.best.plan).len());
-            }
-            length = length.min(list(&mut self.best.plan).len());
-            length = if length == 1 { 0 } else { length.div_ceil(2) };
-        }
+        delta::leave_out(list(&mut self.best.plan).len(), &mut |count, piece| {
+            let removed = self.try_changes(count, &|plan, it| drop(list(plan).drain(piece(it))));
+            Attempt { removed, length: list(&mut self.best.plan).len() }
+        });
     }
 
     /// Removes clients that get no call of the workload.

@@ -4,7 +4,10 @@
 //! come and go. Then the servers get time to recover, and the clients make their final reads.
 
 mod clients;
+mod health;
+mod injection;
 mod links;
+mod logs;
 mod machines;
 
 use std::collections::{BTreeMap, BTreeSet};
