@@ -41,8 +41,8 @@
 //! - The instructions `rdrand` and `rdseed` (C++'s `std::random_device`) are not seeded. A program
 //!   that looks for the vDSO in `/proc/self/auxv` finds the kernel's.
 //! - A run repeats with the same binaries, libraries and environment on the same kind of machine.
-//! - `io_uring`, `signalfd` before [`Rules::V3`], `pidfd_open`, `splice`, `sigqueue` and futexes with priority
-//!   inheritance fail with `ENOSYS`. [`Output::unsupported_call`] names such a call.
+//! - `io_uring`, `signalfd` before [`Rules::V3`], `pidfd_open`, `splice`, `sigqueue` and futexes
+//!   with priority inheritance fail with `ENOSYS`. [`Output::unsupported_call`] names such a call.
 //! - Stop signals are dropped, and timers of CPU time never expire. A deadlock of file locks is
 //!   not reported with `EDEADLK`. Waiting in a call that is not emulated, such as `semop`, ends in
 //!   [`Failure::Blocked`].

@@ -2,7 +2,7 @@
 #![cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::rc::Rc;
 
@@ -25,21 +25,17 @@ impl Mount {
     }
 }
 
-/// For each segment of System V's shared memory, its key. They are removed when this is dropped.
-#[derive(Debug, Default)]
-pub(crate) struct Segments(pub BTreeMap<i32, i32>);
-
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-#[allow(unsafe_code, reason = "nix has no wrapper for this call")]
-fn remove_segment(id: i32) {
-    // SAFETY: this command takes no pointer.
-    unsafe { nix::libc::shmctl(id, nix::libc::IPC_RMID, std::ptr::null_mut()) };
+/// A segment of System V's shared memory. It is removed when this is dropped.
+#[derive(Debug)]
+pub(crate) struct Segment {
+    pub id: i32,
+    pub key: i32,
+    pub remove: fn(i32),
 }
 
-impl Drop for Segments {
+impl Drop for Segment {
     fn drop(&mut self) {
-        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-        self.0.keys().copied().for_each(remove_segment);
+        (self.remove)(self.id);
     }
 }
 
@@ -50,7 +46,7 @@ pub struct Namespace {
     pub(crate) hostname: String,
     pub(crate) mounts: Rc<[Mount]>,
     pub(crate) inputs: Rc<RefCell<BTreeSet<PathBuf>>>,
-    pub(crate) segments: Rc<RefCell<Segments>>,
+    pub(crate) segments: Rc<RefCell<Vec<Segment>>>,
 }
 
 impl Namespace {

@@ -149,8 +149,8 @@ impl Tally {
             _ if self.evaluated == 0 => Verdict::Incomplete { reason: "no seed has run".into() },
             (.., Some(kind)) => Verdict::Vacuous {
                 reason: format!(
-                    "no {kind} is tested: none hits a node or a packet before a call that succeeds. \
-                     Only `faulty-links` or `beside` exposes the link of a client"
+                    "no {kind} is tested: none hits a node or a packet before a call that \
+                     succeeds. Only `faulty-links` or `beside` exposes the link of a client"
                 ),
                 kind: Skip::FaultNeverHappens,
             },

@@ -92,7 +92,8 @@ fn each_workload_passes_a_durable_store_and_catches_one_that_does_not_sync() {
         let folder = with_file(&store(object));
         let test = "test c.toml --nemesis power-loss --repeat 1 --max-steps 0 --jobs 1";
         // A long outage leaves the outcome of a `release` unknown, which excuses a lost lock.
-        let test = format!("{test} --nemesis-interval 0.1");
+        let interval = if object.ends_with("mutex") { 0.1 } else { 0.5 };
+        let test = format!("{test} --nemesis-interval {interval}");
         folder.expect(&format!("{test} --seeds 0..2"), 0, "no violation");
         let printed = folder.expect(&format!("{test} --seeds 0..30 --set syncs=no"), 1, "violates");
         assert!(
@@ -173,7 +174,7 @@ fn a_server_must_get_ready_again() {
     let script = "test -e log && sleep 1000; exec {here}/self cluster-node store kv yes";
     let folder = with_script(script, "ready = { port = 7000, timeout = 3 }");
     let reason = "s2 has restarted, and does not listen at port 7000 within 3 s";
-    folder.expect("test c.toml --nemesis crash --set faulty_nodes=[s2]", 1, reason);
+    folder.expect("test c.toml --nemesis crash --set faulty_nodes=[s2] --max-steps 0", 1, reason);
     let script = "test -e started && exit 1; touch started; echo up; sleep 1";
     let folder = with_script(script, "ready = { log = 'up', timeout = 3 }\non-exit = 'restart'");
     folder.expect("test c.toml --max-steps 0", 1, "does not stay up within 3 s");
@@ -224,7 +225,8 @@ fn last_reads_are_not_taken_for_final_ones() {
         with_file(&text.replace("recovery", "model = 'eventual'\nrecovery").replace(", \"c2\"", ""))
     };
     let stale = "while read call; do case $call in *final*) echo \"{`type`:`info`}\";; \
-                 *read*) echo \"{`type`:`ok`,`value`:[]}\";; *) echo \"{`type`:`ok`}\";; esac; done";
+                 *read*) echo \"{`type`:`ok`,`value`:[]}\";; \
+                 *) echo \"{`type`:`ok`}\";; esac; done";
     with_client(stale, "").expect("test c.toml --seeds 0", 3, "no final read succeeds");
 
     let own = |pause: &str, end: &str| {

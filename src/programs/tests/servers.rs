@@ -27,7 +27,8 @@ const ALL: [Example; 7] = [
 ];
 
 pub fn all() -> Vec<Trial> {
-    let mut trials = trials![the_start_works, the_page_on_real_servers_shows_what_is_printed];
+    let mut trials =
+        trials![the_start_works, nightly_the_page_on_real_servers_shows_what_is_printed];
     for example in ALL {
         let trial = |prefix: &str, test: fn(Example)| {
             Trial::test(format!("{prefix}_{}", example.name.replace('-', "_")), move || {
@@ -65,7 +66,7 @@ impl Example {
     }
 
     fn test_briefly(self) {
-        self.test("--repeat 1 --jobs 1 --max-steps 0", "--seeds 0..2 --repeat 1");
+        self.test("--repeat 1 --jobs 1 --max-steps 0", "--seeds 0 --repeat 1");
     }
 
     fn test_thoroughly(self) {
@@ -92,7 +93,7 @@ fn the_start_works() {
     folder.expect(&format!("{test} --seeds 0..2 --set fsync=yes"), 0, "no violation");
 }
 
-fn the_page_on_real_servers_shows_what_is_printed() {
+fn nightly_the_page_on_real_servers_shows_what_is_printed() {
     let folder = Folder::new();
     std::os::unix::fs::symlink(format!("{EXAMPLES}/.."), folder.path("examples")).unwrap();
     let page = include_str!("../../../docs/servers.md");

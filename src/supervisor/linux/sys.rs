@@ -187,6 +187,12 @@ pub(super) fn swap_signal_mask(thread: Pid, mask: u64) -> Result<u64> {
     Ok(old)
 }
 
+/// Removes a segment of System V's shared memory, as soon as no process has it attached.
+pub(super) fn remove_segment(id: i32) {
+    // SAFETY: this command takes no pointer.
+    unsafe { libc::shmctl(id, libc::IPC_RMID, std::ptr::null_mut()) };
+}
+
 /// Sends a signal to a process, or to one of its threads.
 pub(super) fn send_signal(process: Pid, thread: Option<Pid>, signal: i32) -> Result<()> {
     // SAFETY: these calls take no pointer.

@@ -25,8 +25,8 @@ fn a_namespace_shows_its_own_name_and_paths() {
 
 #[test]
 fn neither_a_link_nor_a_script_shows_the_real_path() {
-    let script = "ln -s /node/target link; readlink link; printf '#! /bin/sh -u\\necho $0 $1 $-' >s; \
-                  chmod +x s; /node/s word";
+    let script = "ln -s /node/target link; readlink link; \
+                  printf '#! /bin/sh -u\\necho $0 $1 $-' >s; chmod +x s; /node/s word";
     with_machines(&shell(script), 1, |network| {
         network.finish(SERVER);
         assert_eq!(network.machines[SERVER].stdout, ["/node/target", "/node/s word u"]);

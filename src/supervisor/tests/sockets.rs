@@ -98,7 +98,7 @@ fn a_connection_goes_on_with_the_next_retransmission_after_a_partition() {
         let (mut stream, began) = (connect_to_echo(), Instant::now());
         stream.write_all(b"x").unwrap();
         stream.read_exact(&mut [0]).unwrap();
-        // The timeouts double from 0.2 s: the sixth retransmission is the first after the second 10.
+        // The timeouts double from 0.2 s: the sixth retransmission is the first after 10 s.
         assert_eq!(began.elapsed().as_secs(), 12);
     };
     with_fault(client, |network| {

@@ -28,7 +28,7 @@ pub fn shrinking(Shrinking { before, after, tried, gave_up }: &Shrinking) -> Str
     format!("shrunk from {}; tried {}{end}", changes.join(", "), counted(*tried, "run"))
 }
 
-/// The words after `--` that name a cluster: its file, from the working directory, and its settings.
+/// The words after `--` that name a cluster: the path of its file, and its settings.
 pub fn arguments_of(cluster: &Cluster) -> String {
     let (path, here) = (&cluster.source.path, std::env::current_dir().unwrap_or_default());
     let mut words = vec![path.strip_prefix(here).unwrap_or(path).display().to_string()];

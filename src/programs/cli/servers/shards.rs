@@ -15,7 +15,7 @@ use crate::cli::options::is_given;
 use crate::cli::output;
 use crate::program::quoted;
 use crate::servers::simulation::Test;
-use crate::servers::tally::Tally;
+use crate::servers::tally::{Skipped, Tally};
 use crate::settings::{Settings, name_of};
 use crate::time;
 use crate::verdict::Verdict;
@@ -83,8 +83,8 @@ impl Summary {
         report["runs"] = json!(tally.runs());
         report["evaluated"] = json!(tally.evaluated);
         report["skipped"] = json!(tally.skipped());
-        let skips = tally.skips.iter().map(|(kind, skipped)| {
-            json!({ "kind": kind, "reason": skipped.reason, "runs": skipped.runs, "seed": skipped.seed })
+        let skips = tally.skips.iter().map(|(kind, Skipped { runs, seed, reason })| {
+            json!({ "kind": kind, "reason": reason, "runs": runs, "seed": seed })
         });
         report["skips"] = skips.collect();
         report["uncovered"] = json!(tally.uncovered);

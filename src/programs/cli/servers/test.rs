@@ -95,8 +95,8 @@ impl Report<'_> {
     fn add_notes(&mut self) {
         if let Some(difference) = &self.campaign.difference {
             self.notes.push(format!(
-                "seed {} is nondeterministic. The usual causes are files outside the node's folder, \
-                 and the times of files. `--repeat 1` skips this comparison",
+                "seed {} is nondeterministic. The usual causes are files outside the node's \
+                 folder, and the times of files. `--repeat 1` skips this comparison",
                 self.campaign.tally.seeds.end - 1
             ));
             self.notes.extend_from_slice(difference);

@@ -91,8 +91,8 @@ fn permitted(
 }
 
 fn how_to_permit(cluster: &Cluster) -> Vec<String> {
-    let advice = "add `-- CLUSTER.toml`, or `--confirm-command` for the cluster in the trace, whose \
-                  files and variables may also run code. Its commands are:";
+    let advice = "add `-- CLUSTER.toml`, or `--confirm-command` for the cluster in the trace, \
+                  whose files and variables may also run code. Its commands are:";
     let commands = cluster.nodes.iter().map(|it| format!("  {}: {}", it.name, quoted(&it.command)));
     [advice.to_owned()].into_iter().chain(commands).collect()
 }

@@ -23,7 +23,7 @@ const PROCESSES_MAX: usize = 1_000;
 
 #[derive(Default)]
 pub struct Client {
-    /// For each `process` that it has printed, the number in the history. Without one, that is null.
+    /// For each `process` that it has printed, the number in the history.
     processes: BTreeMap<String, usize>,
     /// For each number of a process, its open call.
     open: BTreeMap<usize, usize>,
