@@ -11,6 +11,7 @@ mod claims;
 mod common;
 mod guarantees;
 mod known_bugs;
+mod large;
 mod matrix_picture;
 mod protocols;
 mod recorded;
@@ -54,12 +55,18 @@ fn main() -> ExitCode {
     })];
     for file in scenario_files(folder) {
         let name = file.strip_prefix(folder).expect("it is in there").with_extension("");
-        let catalogue = Arc::clone(&catalogue);
-        let test = move || {
-            test_file(&catalogue, &file);
-            Ok(())
+        let name = name.display().to_string().replace('_', "-");
+        let trial = |name: &str, test: fn(&[AnyScenario], &Path)| {
+            let (catalogue, file) = (Arc::clone(&catalogue), file.clone());
+            Trial::test(name, move || {
+                test(&catalogue, &file);
+                Ok(())
+            })
         };
-        trials.push(Trial::test(name.display().to_string().replace('_', "-"), test));
+        trials.push(trial(&name, large::test_file_quickly));
+        if large::has_large_proof(&file) {
+            trials.push(trial(&format!("nightly {name}"), test_file).with_ignored_flag(true));
+        }
     }
     for (protocol, lines) in seeds {
         let trial = |name: &str, repeat: Repeat| {
