@@ -17,6 +17,8 @@ use super::report::{PowerLoss, Uncovered};
 
 /// What is in these folders is on no disk.
 const VOLATILE: [&str; 3] = ["/dev", "/proc", "/sys"];
+/// Neither is this, but its files outlast a simulated power loss, and so are named.
+const SHARED_MEMORY: &str = "/dev/shm";
 
 /// Why a change is not logged.
 enum Unlogged {
@@ -247,7 +249,7 @@ impl Recorder {
     }
 
     fn outside(&self, real: &Path) -> Unlogged {
-        match VOLATILE.iter().any(|folder| real.starts_with(folder)) {
+        match VOLATILE.iter().any(|it| real.starts_with(it)) && !real.starts_with(SHARED_MEMORY) {
             true => Unlogged::Volatile,
             false => Unlogged::Uncovered(Uncovered::OutsideFolder(self.shown(real))),
         }

@@ -177,6 +177,16 @@ fn what_is_not_covered_is_named() {
 }
 
 #[test]
+fn shared_memory_outlasts_a_power_loss_and_so_is_named() {
+    let folder = tempfile::tempdir_in("/dev/shm").unwrap();
+    let file = folder.path().join("data");
+    with_machine(Disk::new, |machine| {
+        machine.run(&format!("create {}", file.display()));
+        assert_eq!(machine.disk.uncovered(), [Uncovered::OutsideFolder(file.clone())]);
+    });
+}
+
+#[test]
 fn the_oldest_operations_are_written_back() {
     with_machine(Disk::new, |machine| {
         let descriptors = || fs::read_dir("/proc/thread-self/fd").unwrap().count();
