@@ -209,11 +209,13 @@ fn a_test_is_ignored_only_if_it_needs_a_program_or_data_or_runs_at_night() {
 }
 
 /// The files that may contain `unsafe` code: the primitives, their replacements under loom, the
-/// system calls of the supervisor, and one call of the allocator.
-const UNSAFE: [&str; 4] = [
+/// system calls of the supervisor and of the program that tests its disk, and one call of the
+/// allocator.
+const UNSAFE: [&str; 5] = [
     "models/local/",
     "sim-tests/local/over_loom.rs",
     "src/supervisor/linux/sys.rs",
+    "src/supervisor/tests/disk/interpreter.rs",
     "src/support/allocator.rs",
 ];
 
