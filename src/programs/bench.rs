@@ -18,8 +18,7 @@ const CHALLENGES: [(&str, &str); 2] = [
 
 const SERVERS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/servers");
 
-/// The clusters, with the options by which they pass. Without its partitions, a Sentinel would have
-/// less to do, so those runs are measured although they may fail.
+/// The clusters, each with the setting by which it passes, if it has one.
 const CLUSTERS: [(&str, &str); 5] = [
     ("etcd", "--set reads=linearizable"),
     ("redis-sentinel", ""),
