@@ -178,11 +178,11 @@ fn what_is_not_covered_is_named() {
 
 #[test]
 fn shared_memory_outlasts_a_power_loss_and_so_is_named() {
-    let folder = tempfile::tempdir_in("/dev/shm").unwrap();
-    let file = folder.path().join("data");
     with_machine(Disk::new, |machine| {
+        let folder = tempfile::tempdir_in("/dev/shm").unwrap();
+        let file = folder.path().join("data");
         machine.run(&format!("create {}", file.display()));
-        assert_eq!(machine.disk.uncovered(), [Uncovered::OutsideFolder(file.clone())]);
+        assert_eq!(machine.disk.uncovered(), [Uncovered::OutsideFolder(file)]);
     });
 }
 
