@@ -131,7 +131,7 @@ fn bytes_of_program() -> u64 {
 
 #[test]
 fn states_on_disk_or_collapsed_are_all_there() {
-    let budget = bytes_of_program() + (30 << 20);
+    let budget = bytes_of_program() + (36 << 20);
     let folder = temporary();
     let check = format!("{YARDSTICK} --set clients=3");
     let [spilled, _] = ["--checkpoint", "--resume"].map(|saved| {
@@ -140,7 +140,10 @@ fn states_on_disk_or_collapsed_are_all_there() {
         assert_eq!((spilled.status.code(), counts(&spilled)), (Some(0), COUNTS));
         spilled
     });
-    assert_eq!(report(&spilled), report(&run(folder.path(), &check)));
+    let in_memory = run(folder.path(), &check);
+    let peak = serde_json::from_slice::<Value>(&in_memory.stdout).unwrap()["peak_bytes"].as_u64();
+    assert!(peak > Some(budget), "the states fit into {budget} bytes without a disk");
+    assert_eq!(report(&spilled), report(&in_memory));
     assert_eq!(report(&spilled), report(&run(folder.path(), &format!("{check} --collapse"))));
     assert_eq!(fs::read_dir(folder.path().join("states")).unwrap().count(), 0);
 }
