@@ -66,7 +66,7 @@ impl Example {
     }
 
     fn test_briefly(self) {
-        self.test("--repeat 1 --jobs 1 --max-steps 0", "--seeds 0 --repeat 1");
+        self.test("--repeat 1 --jobs 1 --max-steps 0", "--seeds 0..2 --repeat 1");
     }
 
     fn test_thoroughly(self) {
