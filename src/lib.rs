@@ -57,9 +57,9 @@
 //!   choices and replies.
 //! - [`scenario::Scenario`] has a method for each setting, fault budget and kind of property, and
 //!   `check` and `simulate` to run them.
-//! - The manual is in the repository's `docs` folder. `docs/glossary.md` gives the field's term for
-//!   each of seedbed's names. The search box of this documentation knows these terms, too: a search
-//!   for *invariant* finds `Scenario::always`.
+//! - The manual is in the repository's `docs` folder. `docs/glossary.md` explains seedbed's own
+//!   words. The search box of this documentation also knows the field's terms: a search for
+//!   *invariant* finds `Scenario::always`.
 //!
 //! # Modules
 //!

@@ -4,7 +4,9 @@
 //! A node's state gains a socket table, messages become packets, and timers gain those of the
 //! sockets. Disks, operations, results and monitors keep their ids. `step` has what a node does
 //! with a packet, and `values` has the new values. The interpreter adds the rest: each direction of
-//! a connection is a lane (`world::lanes`), and a crash resets the node's connections.
+//! a connection is a lane (`world::state::lanes`), and a crash resets the node's connections. An
+//! open connection is pending among the timers of its ends, so that a crash finds it. A break is a
+//! transition that sends a reset.
 
 mod step;
 mod values;

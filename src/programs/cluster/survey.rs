@@ -2,6 +2,10 @@
 //!
 //! It has no faults and no verdict. It is the same for all seeds of a test, so each of them repeats
 //! without the others.
+//!
+//! Only this run has to find instructions by single-stepping. A plan names each preemption by its
+//! address, and a breakpoint there costs a few stops of ptrace. A preemption after a drawn number
+//! of single steps would cost thousands.
 
 use super::{Cluster, Phase, Test};
 use crate::host::{Mode, SURVEYED_NODES};

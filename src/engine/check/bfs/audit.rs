@@ -1,5 +1,5 @@
 //! The audit: some states are expanded again without the cache. A difference shows that the model
-//! is not deterministic.
+//! is not deterministic, or that the cache has a bug. The runs to quiescence are not audited.
 
 use std::sync::atomic::Ordering;
 

@@ -1,6 +1,8 @@
 //! What happens to simulated files while their node is down: a power loss, or a new disk.
 //!
-//! Both are decided at the beginning of the next boot, where the files are first read.
+//! Both are decided at the beginning of the next boot, where the files are first read. So their
+//! outcomes don't multiply the states in which the node is down. For the same reason, a corruption
+//! is chosen in the read that finds it.
 
 use crate::protocol::Value;
 

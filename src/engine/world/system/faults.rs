@@ -1,4 +1,6 @@
 //! The fault budgets of a system, and the timers that are faults.
+//!
+//! A named fault is a field of its transition, or the firing of a timer of its own kind.
 
 use crate::protocol::named_fault::FaultId;
 use crate::protocol::{Layers, NodeId};

@@ -1,6 +1,6 @@
 //! Brings the states of a search to quiescence, for the properties of `in_the_end`.
 //!
-//! The fair rounds are those of `world::settle`, as in every engine. Two things make them fast:
+//! The fair rounds are those of `world::quiescence`, as in every engine. Two things make them fast:
 //!
 //! - Their steps come from a cache (`steps`), so the protocol runs once for each distinct one.
 //! - Runs share their results. The runs from most states soon merge, for example as soon as the
