@@ -13,6 +13,16 @@
 //!   (3.4.23, 3.5.16) crashes. Version 3.4.23 crashes again at every restart, because the request
 //!   is in its log. This store rejects the request, like any put that keeps the value of a missing
 //!   key.
+//!
+//! These commands reproduce that crash (<https://github.com/etcd-io/etcd/issues/22445>):
+//!
+//! ```text
+//! etcd &
+//! curl localhost:2379/v3/kv/put -d '{"key": "YQ==", "value": "MQ=="}'
+//! curl localhost:2379/v3/kv/txn -d '{"success": [
+//!   {"request_delete_range": {"key": "YQ==", "range_end": "AA=="}},
+//!   {"request_put": {"key": "YQ==", "ignore_value": true}}]}'
+//! ```
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;

@@ -7,6 +7,11 @@
 //! coordination ([`condvar`], [`once`], [`wait_group`], [`barrier`], [`buffer`], [`channel`],
 //! [`rendezvous`], [`broadcast`], [`select`], [`workers`]).
 //!
+//! An uncontended operation takes a constant number of steps, except in `bakery`, which checks
+//! every competitor. `test_and_set` needs a byte, `ticket` two words, and the other spin locks some
+//! words for each thread. The waiters of `ticket` all spin on one word, and those of `mcs` and
+//! `clh` each on a flag of its own.
+//!
 //! Every file is compiled twice, see `crate::sync`. Each well-known bug is a switch such as
 //! `broken("ticket/wrap-around")`, which is read in one place and is the constant `false` in the
 //! library. `sim-tests/local` injects each bug in turn, and loom finds it. `reports/local.md` lists

@@ -1,6 +1,6 @@
 //! The scenarios and properties that the failure detectors share.
 //!
-//! A crashed node always restarts in seedbed, so a permanent failure is modelled as a partition
+//! These scenarios let a crashed node restart, and model a permanent failure as a partition
 //! that isolates a node forever. A detector is *complete* if all other nodes then declare that node
 //! dead. It is *eventually accurate* if no node considers a live node dead forever. Both are
 //! liveness properties, from Chandra and Toueg, *Unreliable Failure Detectors for Reliable
