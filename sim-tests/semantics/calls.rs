@@ -40,6 +40,8 @@ fn a_workload_sees_the_last_call_and_its_outcome() {
     assert_eq!((log_of(&end, 1), words(&end).len()), (&[13][..], 0));
 }
 
+/// Both the checker and the simulator make eager calls after every action. Eager calls exist to
+/// reproduce published state counts.
 #[test]
 fn eager_calls_are_made_in_the_step_in_which_the_last_returned() {
     let eager = toys(clients(2, 2), idle, replies).eager();
@@ -68,6 +70,8 @@ fn a_process_gives_up_only_when_its_patience_is_over() {
     assert!(can(&called, CANCEL));
 }
 
+/// Only the node knows whether the operation has begun, so the cancellation is an input of the
+/// node.
 #[test]
 fn a_call_that_is_given_up_ends_as_unknown() {
     let world = start(toys(impatient(Clocks::Asynchronous), idle, listen));
@@ -122,6 +126,7 @@ fn long_answers_are_items_of_an_open_call() {
     assert_eq!((&entry.items[..], entry.ret), (&[&1][..], Some(&3)));
 }
 
+/// Ignoring a second reply would hide exactly the bugs that message duplication is meant to find.
 #[test]
 fn answering_a_call_twice_is_a_bug_of_the_protocol() {
     let twice = |_: &mut Toy, input: Input<Toy>, ctx: &mut Context<Toy>| {
@@ -140,6 +145,9 @@ fn deadlocked(world: &World) -> bool {
     world.is_deadlock()
 }
 
+/// Any periodic timer would mask such a deadlock, so a call that no fault-free run answers is one
+/// too. The checker finds those calls by backward reachability after it has explored every state,
+/// and only if the state graph may have a cycle: without cycles, every run terminates.
 #[test]
 fn a_world_is_deadlocked_when_a_call_is_open_and_only_faults_are_enabled() {
     let mut params = clients(1, 1);

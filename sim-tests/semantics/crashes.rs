@@ -71,6 +71,8 @@ fn torn_calls(lost_saves: u32) -> Vec<(u16, bool, u8, bool, bool)> {
     torn.map(outcome).collect()
 }
 
+/// A crash after all effects is a complete step followed by a crash. As a torn step, that behaviour
+/// would be listed twice.
 #[test]
 fn a_torn_step_keeps_any_proper_prefix_of_its_effects() {
     let expected = [
@@ -322,12 +324,15 @@ fn a_node_that_has_exited_with_unsynced_saves_may_lose_power() {
     assert_repeats_a_message(exiting(quiet(2).crashes(1).lost_saves(1)), true);
 }
 
+/// The crash itself could have been the power loss, at a lower cost.
 #[test]
 fn without_files_no_power_loss_follows_a_crash_that_could_have_been_one() {
     let down = go(&start(toys(crashing(2, 0, 1), reads_disk, saves)), &[CALL, "n0 crashes"]);
     assert!(!can(&down, "n0 crashes and loses its unsynced saves"));
 }
 
+/// Process ids are reproducible, and they identify the client: with `n` clients, process `p`
+/// belongs to client `p mod n`.
 #[test]
 fn a_crash_leaves_open_calls_unknown_and_a_new_process_goes_on() {
     let mut scenario = toys(crashing(1, 0, 0), idle, listen);
@@ -394,6 +399,7 @@ fn a_paused_node_takes_no_inputs_and_loses_nothing() {
     assert!(resumed.system.clients[0].open.is_some(), "its call is still open");
 }
 
+/// In practice, paused hosts get killed.
 #[test]
 fn a_paused_node_may_crash_and_then_is_no_longer_paused() {
     let mut params = quiet(1);

@@ -91,6 +91,8 @@ fn a_duplicate_is_one_more_message_within_the_budget() {
     assert_eq!(words(&go(&world, &[ONE, TWO])), Vec::<String>::new(), "what arrived is gone");
 }
 
+/// A FIFO link must not reorder messages, so a duplicate can't arrive after messages that were sent
+/// after its original.
 #[test]
 fn on_fifo_links_a_duplicate_follows_its_original_at_once() {
     let mut params = quiet(2);
@@ -110,6 +112,8 @@ fn a_loss_takes_one_message_within_the_budget() {
     assert_eq!(words(&go(&lost, &[ONE])), [TWO], "one of the two is left");
 }
 
+/// A message that is lost as it is sent is the newest one. Losing it later would add no behaviour,
+/// unless one step sends equal messages on one FIFO link, with other messages between them.
 #[test]
 fn a_loss_takes_the_newest_of_equal_messages() {
     let mut params = quiet(2);
@@ -137,6 +141,8 @@ fn an_older_and_a_newer(losses: u32) -> World {
     go(&start(toys(params, boots, again)), &["tick 1", "n0's timer 1 fires", "tick 1"])
 }
 
+/// The less urgent message can still do everything that the more urgent one could. The rule
+/// therefore excludes no behaviour, and equal messages need no identities.
 #[test]
 fn of_equal_messages_the_most_urgent_arrives_first() {
     let world = go(&an_older_and_a_newer(0), &["n1 gets 5 from n0"]);
@@ -163,6 +169,9 @@ fn messages_of_a_node_to_itself_suffer_no_faults() {
     assert!(can(&go(&world, &[partitions[0]]), "n0 gets 1 from n0"));
 }
 
+/// If an ignored message stayed in flight, it would be redelivered until the receiver could handle
+/// it. That would hide the most common liveness bug, in which a request arrives too early and is
+/// lost.
 #[test]
 fn an_ignored_message_is_used_up() {
     let perfect = Params { clocks: Clocks::Perfect, ..quiet(2) };
@@ -174,6 +183,8 @@ fn an_ignored_message_is_used_up() {
     }
 }
 
+/// A no-op delivery only removes a message, and on unordered links without delay bounds no other
+/// message waits behind it. So the nodes reach the same states without it.
 #[test]
 fn a_search_uses_up_a_message_only_before_it_would_be_noticed() {
     let boots = |toy: &mut Toy, disk: u8, ctx: &mut Context<Toy>| {
@@ -219,6 +230,9 @@ fn timers_and_calls_that_change_nothing_are_steps() {
     assert_eq!(words(&go(&world, &["n0's timer 1 fires"])), ["p0#0 calls 0 at n0"]);
 }
 
+/// If the message were held until the restart, a request that is sent only once would survive every
+/// crash. Retransmissions to a node that is down would also accumulate, and worlds with heartbeats
+/// would have infinite state spaces.
 #[test]
 fn a_message_that_arrives_at_a_node_that_is_down_is_lost() {
     for links in [Links::Unordered, Links::Fifo] {

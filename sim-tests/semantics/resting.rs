@@ -65,6 +65,9 @@ fn a_round_delivers_every_message_that_was_in_flight_at_its_start() {
     }
 }
 
+/// Every message in flight must be known to change nothing. Otherwise quiescence would depend on
+/// the speed of the links. Counting rounds without a change is not sufficient, because timers may
+/// be shorter than message delays, and a reply may cause another reply.
 #[test]
 fn a_world_with_a_new_message_in_flight_is_not_quiescent() {
     let world = start(toys(timed((7, 7)), ticks, asks));
@@ -233,6 +236,7 @@ fn a_world_in_which_time_stands_still_is_never_quiescent() {
     assert!(start(toys(timed((1, 1)), boots, at_once)).settle(ROUNDS).is_none());
 }
 
+/// The clocks then stop, because a node that records the time would otherwise change for ever.
 #[test]
 fn clocks_reach_their_horizon_before_a_world_is_quiescent() {
     let late = |toy: &mut Toy, _: Input<Toy>, ctx: &mut Context<Toy>| {
@@ -245,6 +249,8 @@ fn clocks_reach_their_horizon_before_a_world_is_quiescent() {
     assert_eq!(log_of(&quiescent(&start(toys(params, ticks, late))), 0)[0], 9);
 }
 
+/// Joins have a fault budget, so the checker need not perform them. A simulated run performs them
+/// earlier, when its faults end, because a client may be waiting for a late node.
 #[test]
 fn faults_end_before_a_world_is_quiescent_and_late_nodes_stay_absent() {
     let mut params = Params { in_flight: InFlight::Held, ..quiet(4) };

@@ -51,6 +51,7 @@ fn bounded_timers_fire_within_the_drift() {
     assert_eq!(fires_at(bounded(1, 5)), ((0..=8).collect(), 8));
 }
 
+/// A scenario describes the same world at every scale. A finer drift needs smaller units.
 #[test]
 fn a_unit_has_scale_ticks_and_the_drift_is_in_units() {
     assert_eq!(fires_at(Params { scale: 4, ..perfect(1) }), (vec![12], 12));
@@ -100,6 +101,9 @@ fn with_rare_timer(mut params: Params, budget: u32) -> World {
     start(toys(params, arms_three, rearms).rare(|timer| *timer == 1))
 }
 
+/// The expiry of a lease on a server models a client that is slow or partitioned. No protocol may
+/// rely on that happening, so such a timer behaves like a fault. A budget in the protocol's own
+/// state would clutter the protocol, and `--set` could not change it.
 #[test]
 fn rare_timers_fire_only_within_their_budget() {
     assert_eq!(words(&with_rare_timer(quiet(1), 0)), Vec::<String>::new());
@@ -171,6 +175,10 @@ fn messages_take_what_their_bounds_say() {
 }
 
 /// Node 0 sends four messages at once. One sets out at once, and one after each unit.
+///
+/// At most `n` messages depart in any window of one unit, wherever the window begins. With windows
+/// that begin at fixed times, the state would have to include the time. The rule also still holds
+/// after the times of a log are rounded down to whole units.
 #[test]
 fn messages_wait_for_their_turn_where_the_bandwidth_is_bounded() {
     let sends = |toy: &mut Toy, _: u8, ctx: &mut Context<Toy>| {
@@ -242,6 +250,8 @@ fn bounds_on_links_are_refused_where_they_mean_nothing() {
     }
 }
 
+/// Such a message does not cross the network. It is urgent, so it must be delivered even if it
+/// changes nothing. Otherwise time could not advance.
 #[test]
 fn messages_of_a_node_to_itself_take_no_time_where_there_are_ticks() {
     let sends = |toy: &mut Toy, _: u8, ctx: &mut Context<Toy>| {
@@ -292,6 +302,9 @@ fn a_stopwatch_may_show_whatever_the_timer_may_have_left() {
     assert_eq!(reads_stopwatch(Params { scale: 2, ..perfect(2) }, 1), shown(&[1, 2, 3]));
 }
 
+/// A step must read the same stopwatches when it is listed as enabled and when it is executed. For
+/// the same reason a boot sees no armed timer: the simulator reuses its step buffer, which may
+/// still contain the stopwatches of another step.
 #[test]
 fn a_timer_that_fires_is_no_longer_armed() {
     let reads = |toy: &mut Toy, _: Input<Toy>, ctx: &mut Context<Toy>| {
@@ -318,6 +331,9 @@ fn reads_clock(params: &Params) -> Scenario<Toy> {
 
 const READ: &str = "n0 gets 0 from n1";
 
+/// Only a search stops the clocks, because a state that included the unbounded time would never
+/// recur. To learn whether a step depends on the time, the checker executes it at later times: 11
+/// for a counterexample, and about 80 for the note in a passing report.
 #[test]
 fn node_clocks_count_units_beyond_the_horizon() {
     let clocks = Params { horizon: 2, scale: 2, ..perfect(2) };
@@ -346,6 +362,8 @@ fn skews_are_chosen_at_the_start_for_each_node() {
     assert!(shown.eq(expected));
 }
 
+/// The setting `drift` affects only timers. A few jumps approximate a slow clock, and keep the
+/// state space small.
 #[test]
 fn clocks_jump_within_their_bound_and_never_below_zero() {
     let mut params = Params { jump: 2, ..quiet(2) };
