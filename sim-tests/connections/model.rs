@@ -1,4 +1,4 @@
-//! A brute-force model of rules 130 to 137 of `docs/semantics.md`, without time.
+//! A brute-force model of the section *Connections* of `docs/semantics.md`, without time.
 //!
 //! It uses nothing of seedbed but the numbers of nodes. It has no packets for resets and no timers:
 //! a break marks both ends at once, and a step is either required or only possible.
@@ -118,7 +118,7 @@ impl State {
         self.ends.get_mut(&id).expect("the connection exists")
     }
 
-    /// Rule 37: a first boot may be torn, since it saves.
+    /// *Crashes and disks*: a first boot may be torn, since it saves.
     fn first_boots(self, node: NodeId, scripts: &[Script]) -> Vec<State> {
         let boot = |kept| self.clone().run(node, None, &scripts[node.index()], kept);
         let mut steps = Steps { scripts, next: Vec::new(), is_any_required: false };
@@ -140,7 +140,7 @@ impl State {
         }
     }
 
-    /// Rule 132. What is in flight to the other end stays, but need not arrive any more.
+    /// A break. What is in flight to the other end stays, but need not arrive any more.
     fn break_at(&mut self, id: EndId) {
         let end = self.end(id);
         end.incoming.clear();
@@ -151,7 +151,7 @@ impl State {
         self.end(id.other()).is_broken = true;
     }
 
-    /// Rule 131: a closed end has a message that it will never read.
+    /// A reset: a closed end has a message that it will never read.
     fn reset(&mut self, closed: EndId) {
         self.remove(closed);
         let peer = self.end(closed.other());
@@ -162,7 +162,7 @@ impl State {
         *self.end(id) = End::default();
     }
 
-    /// Rule 134.
+    /// The end of a node's incarnation, which breaks its open connections.
     fn crash(&mut self, node: NodeId) {
         self.processes[node.index()] = None;
         let own = self.ends.iter().filter(|(id, _)| id.node() == node);
@@ -246,7 +246,7 @@ impl Steps<'_> {
                 self.add_closed(state.clone(), id);
             }
             if end.phase == Phase::Open && end.is_broken {
-                // Rule 133.
+                // The rule for when the end of a broken connection gets `Closed`.
                 self.is_any_required |=
                     end.is_owed_closed || end.is_blocked || state.settings.keep_alive;
                 self.add_closed(state.clone(), id);
@@ -398,7 +398,7 @@ impl Kernel {
         id
     }
 
-    /// Rules 133, 135 and 136.
+    /// A write, by the rules for broken connections, windows and closed ends.
     fn write_to(&mut self, id: EndId, message: u8) -> Seen {
         let window = self.state.settings.window;
         let end = self.state.end(id);
@@ -425,7 +425,7 @@ impl Host<EndId> for Kernel {
         if self.is_performed() { self.write_to(id, message) } else { Seen::WriteFailed(message) }
     }
 
-    /// Rule 131.
+    /// The rule for `close`.
     fn close(&mut self, id: EndId) {
         if self.is_performed() && self.state.end(id).phase == Phase::Open {
             let End { is_broken, incoming, kept, .. } = self.state.end(id).clone();
@@ -447,7 +447,7 @@ impl Host<EndId> for Kernel {
         }
     }
 
-    /// Rule 137.
+    /// The rule for protocols that only send messages.
     fn send(&mut self, to: NodeId, message: u8) {
         if !self.is_performed() {
             return;

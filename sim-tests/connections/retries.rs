@@ -67,7 +67,8 @@ fn heartbeats_beside_breaks_and_crashes_are_finite() {
     holds(world.fault_budget(BREAKS, 1).crashes(1));
 }
 
-/// Another timer may put the heartbeat off for ever, so it need never be sent (rule 97).
+/// Another timer may put the heartbeat off for ever, so it need never be sent: a rearmed timer is
+/// a new timer (`docs/semantics.md`, *Liveness*).
 #[test]
 fn liveness_does_not_rest_on_a_heartbeat_that_could_be_sent() {
     let opens = |toy: &mut Toy, disk, ctx: &mut Context<Toy>| {

@@ -1,4 +1,5 @@
-//! A brute-force model of one node with files, after rules 118 to 129 of `docs/semantics.md`.
+//! A brute-force model of one node with files, after `docs/semantics.md`: the section *Files*, and
+//! the rules for named faults, power losses and exits.
 //!
 //! It uses nothing of seedbed. It never forgets or renumbers a file, and tries every fate of every
 //! unsynced operation at the moment of a power loss.
@@ -116,7 +117,7 @@ impl Node {
         Some(node)
     }
 
-    /// Rule 122.
+    /// An operation changes the page cache at once.
     fn updated(&self, id: FileId, update: Update) -> Node {
         let mut node = self.clone();
         apply(&mut node.cache, (id, update));
@@ -124,7 +125,7 @@ impl Node {
         node
     }
 
-    /// Rule 129.
+    /// Performs a command, by the rule for missing and existing files.
     fn perform(&self, command: Command) -> Endings {
         use Command::*;
         let on_file = |name, operation: &dyn Fn(FileId) -> Endings| match self.find(name) {
@@ -158,7 +159,7 @@ impl Node {
         }
     }
 
-    /// Rule 126.
+    /// A write, by the rule for `full_disks`.
     fn write(&self, id: FileId, index: usize, record: u8) -> Endings {
         let mut endings = ending(self.updated(id, Update::Record(index, Some(record))), "ok");
         if !matches!(self.cache[&id].records.get(index), Some(Some(_)))
@@ -170,7 +171,7 @@ impl Node {
         endings
     }
 
-    /// Rule 123.
+    /// What `fsync` or `fsync_dir` makes durable.
     fn synced(&self, is_covered: impl Fn(&(FileId, Update)) -> bool) -> Node {
         let mut node = Node { unsynced: Vec::new(), ..self.clone() };
         for (place, operation) in self.unsynced.iter().enumerate() {
@@ -184,7 +185,7 @@ impl Node {
         node
     }
 
-    /// Rule 125.
+    /// An `fsync`, by the rule for `fsync_failures`.
     fn fsync(&self, id: FileId) -> Endings {
         let is_covered = |it: &(FileId, Update)| it.0 == id && !it.1.is_of_directory();
         let synced = self.synced(is_covered);
@@ -206,7 +207,7 @@ impl Node {
         endings
     }
 
-    /// Rule 125: the node after the eviction of any of a file's clean pages.
+    /// The node after the eviction of any of a file's clean pages.
     fn evictions(&self, id: FileId) -> BTreeSet<Node> {
         let mut disk = self.disk.clone();
         self.unsynced.iter().for_each(|operation| apply(&mut disk, *operation));
@@ -221,7 +222,7 @@ impl Node {
         nodes
     }
 
-    /// Rule 127.
+    /// A read, by the rule for `corruptions`.
     fn read(&self, id: FileId, name: Name) -> Endings {
         let mut nodes = vec![self.clone()];
         for (index, record) in self.cache[&id].records.iter().enumerate() {
@@ -247,7 +248,7 @@ impl Node {
         self.names().into_iter().fold(start, |so_far, name| then(so_far, Command::Read(name), " "))
     }
 
-    /// Rules 119 and 122: the node after a crash of either kind, if the budgets allow one.
+    /// The node after a crash of either kind, if the budgets allow one.
     fn crashes(&self) -> Vec<Node> {
         let Some(crashed) = self.paying(|left| &mut left.crashes) else { return Vec::new() };
         let mut nodes = vec![crashed.clone()];
@@ -259,14 +260,14 @@ impl Node {
         nodes
     }
 
-    /// Rule 128.
+    /// The rule for `replaced_disks`.
     fn with_new_disk(&self) -> Option<Node> {
         let Node { left, is_ordered, .. } = self.paying(|left| &mut left.replaced_disks)?;
         Some(Node { left, is_ordered, ..Node::default() })
     }
 }
 
-/// Rule 124.
+/// The rules for what a power loss keeps of the unsynced operations.
 fn disks_after_power_loss(
     disk: &Directory,
     unsynced: &[(FileId, Update)],
@@ -306,7 +307,7 @@ fn step(start: Vec<Node>, commands: &[Command], down: &mut Vec<Node>) -> Endings
         let torn = endings.iter().filter_map(|(node, _)| node.paying(|left| &mut left.torn));
         down.extend(torn.flat_map(|node| node.crashes()));
         match command {
-            // Rule 120.
+            // *Crashes and disks*: an exit discards the later effects.
             Some(Command::Exit) => down.extend(endings.drain(..).map(|(node, _)| node)),
             Some(command) => endings = then(endings, *command, ", "),
             None => {}
@@ -341,7 +342,7 @@ impl State {
                 calls_made += 1;
             }
         } else {
-            // Rule 119.
+            // *Crashes and disks*: a node that is down may lose power.
             let is_power_loss = |node: &Node| node.left.power_losses < self.node.left.power_losses;
             down.extend(self.node.crashes().into_iter().filter(is_power_loss));
             for node in self.node.with_new_disk().into_iter().chain([self.node.clone()]) {
@@ -367,7 +368,7 @@ pub fn call_entry(number: usize, report: &str) -> String {
 
 /// The histories of all runs, or `None` if they pass through more than so many states.
 pub fn histories(case: &Case, states_max: usize) -> Option<BTreeSet<History>> {
-    // Rules 37 and 118: the first boot may be torn, but has no named faults.
+    // *Crashes and disks* and *Faults*: the first boot may be torn, but has no named faults.
     let Budgets { crashes, torn, power_losses, .. } = case.budgets;
     let left = Budgets { crashes, torn, power_losses, ..Budgets::default() };
     let (new, mut down) = (Node { left, is_ordered: case.is_ordered, ..Node::default() }, vec![]);

@@ -2,7 +2,7 @@
 //!
 //! The real folder plays the page cache: a program changes it at once, and reads from it. The disk
 //! keeps an undo log of the operations that are not synced. A power loss undoes them, and repeats
-//! those that the seed keeps, by rules 122 to 124 of `docs/semantics.md`.
+//! those that the seed keeps, by the section *Files* of `docs/semantics.md`.
 //!
 //! `recorder` decides what is logged, `log` what is durable, and `fate` what a power loss keeps.
 //! `contents` rewrites files, and `names` folders.

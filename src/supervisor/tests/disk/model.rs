@@ -1,4 +1,4 @@
-//! A second opinion: rules 123 and 124 of `docs/semantics.md`, by brute force.
+//! A second opinion: syncs and power losses (`docs/semantics.md`, *Files*), by brute force.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
