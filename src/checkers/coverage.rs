@@ -1,5 +1,35 @@
 //! How much of a history a model was evaluated on. A model may hold although some of the calls that
 //! could have refuted it are missing, and a report has to say so.
+//!
+//! # Vacuous checks
+//!
+//! A model that had nothing to compare is *not applicable*. The calls that stand for an initial
+//! state are no evidence by themselves. A model has nothing to compare in these cases:
+//!
+//! - A consistency model or a staleness measure: no call returned, or no result could be wrong.
+//!   That is so if there are only acknowledgements of updates, reads of an unknown value, one read
+//!   of a bank, or misses of `memcached`.
+//! - `safe`: also if every read is concurrent with a write to its key.
+//! - `eventual`, of registers and `kv`: also if no read follows quiescence and all writes of its
+//!   key.
+//! - An isolation level: no transaction committed, or none that committed has a read.
+//! - `set-full`: no read shows the result of an update. For `eventual`, also if no final read has
+//!   looked for some updated element.
+//! - `counter-bounds`: no call returned a sum. For `eventual`, also if no final read returned.
+//! - `bank-total`: no read returned; or only one, without an initial state; or no read shows a
+//!   balance. For `eventual`, also if fewer than two final reads returned; or if they differ, but
+//!   there is no `quiescence` event, or a transfer has an unknown outcome.
+//! - `unique-ids`: fewer than two calls returned an id.
+//! - `log-offsets`: no call returned an offset, or no poll a message. For `eventual`, also if a
+//!   message is not yet polled, and no final poll returned.
+//! - `total-queue`: no value came out. Or an acknowledged value did not, and the queue was never
+//!   found empty, or a drain has an unknown outcome.
+//!
+//! # Skipped parts
+//!
+//! For each model that holds, `coverage` in the JSON output has the numbers `evaluated` and
+//! `skipped` of each `kind`. The kinds are the variants of `Skip` in kebab case, such as
+//! `unknown-result` and `unread-key`.
 
 use std::fmt::{self, Display};
 

@@ -3,6 +3,11 @@
 //!
 //! A read must count the adds that returned before it was invoked, and may count the others that
 //! were invoked before it returned. Under `eventual`, only a final read must count any add.
+//!
+//! A read's bounds are the least and the greatest such sum, also with negative adds. A final read
+//! must be exactly the sum of all acknowledged adds and some of unknown outcome. Those may take
+//! effect at any time, so final reads may differ, but a later one only in a direction in which such
+//! an add leads. If there are too many sums to list, the verdict is *unknown*.
 
 use seedbed_histories::history::{Call, History};
 use seedbed_histories::object::summing_counter::{Op, SummingCounter};

@@ -4,6 +4,29 @@
 //! Offsets may have gaps. So an offset only counts as skipped if a send or a poll shows that it
 //! holds a message. A poll may only return committed messages, so its records count whatever the
 //! outcome of its call. The offsets of a send count if its call is known to have committed.
+//!
+//! Each key is a log. The anomalies are:
+//!
+//! - *Inconsistent offset*: an offset holds two messages, or is given to two sends.
+//! - *Duplicate message*: a message is at more offsets than it has sends.
+//! - *Unexpected message*: a poll returns a message that nobody sent, or whose send failed.
+//! - *Lost message*: no poll returns an acknowledged message, but one returns its offset or a later
+//!   one.
+//! - *Skipped offset*: a process passes over an offset that holds a message, within a poll or
+//!   between two.
+//! - *Poll that goes back*: a process polls an offset that is not above its previous one for that
+//!   key. A *send that goes back* is the same for the offsets that its sends return.
+//! - *Poll from the future*: a poll returns a message before its send is invoked.
+//! - *Precommitted read*: a transaction polls its own message.
+//! - *G1c*: transactions poll each other's messages in a cycle, possibly through real-time order.
+//! - *Unseen message*, only under `eventual`: no poll returns an acknowledged message, although a
+//!   final poll returned: one that follows all sends, and the `quiescence` event if there is one.
+//!
+//! A process keeps its position in the keys that an `assign` keeps, unless the event has
+//! `:seek-to-beginning? true`. It may continue at any offset after a `crash` or a poll of unknown
+//! outcome, in every call after a `subscribe`, and within a call in the keys of its
+//! `:rebalance-log`. The polls in `info` and `fail` events show offsets and messages, but deliver
+//! nothing.
 
 mod clients;
 mod cycles;

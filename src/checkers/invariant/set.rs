@@ -4,6 +4,22 @@
 //! invoked later and lacks the element *misses* it. The element is *lost* if the last read misses
 //! it, and only *stale* if an earlier one does. The time is linear in the size of the history,
 //! because a read only touches the elements that it has.
+//!
+//! | an element is | if | violates |
+//! |---|---|---|
+//! | lost | the last read misses it | both models |
+//! | unexpected | a read has it, but no add was invoked by then, or the add failed | both models |
+//! | duplicate | one read has it twice | neither |
+//! | diverged | a final read misses it, but not the last read | `eventual` |
+//! | stale | a read misses it, but the last read has it | neither |
+//! | never read | no read misses it, and the last read lacks it | neither |
+//!
+//! For stale elements, the output gives the time from when an element was known to the last read
+//! that missed it. Jepsen's `set-full` fails only on lost elements.
+//!
+//! `contains` reads one element. With `remove`, an element must end up present if an add follows
+//! all its removes, and absent if a remove follows all its adds. Otherwise the final reads must
+//! only agree. Updates that are invoked after the element's last read has returned don't count.
 
 use std::cmp::Reverse;
 

@@ -7,6 +7,22 @@
 //! 2015). The problem is NP-complete (Gibbons and Korach, 1997), but most tests use well-known
 //! objects with unique values, for which it is polynomial. The [`classifier`] picks the cheapest
 //! complete algorithm for each part. The general search has a step budget.
+//!
+//! # Algorithms
+//!
+//! - A register, key-value store, queue, stack or set in which each value is written once has a
+//!   specialised algorithm, in O(n log n).
+//! - A long history of a register or a key-value store, with repeated values, failed comparisons,
+//!   deletes or unknown outcomes, takes one pass that tracks all possible linearizations, for up to
+//!   64 concurrent calls per key.
+//! - A grow-only set, an unordered queue and a counter take one pass. For the last two it may be
+//!   inconclusive.
+//! - A bank with up to 128 accounts has a search that the balances of the reads guide, and where
+//!   that gets stuck, a comparison of pairs of reads. Both may be inconclusive.
+//! - The rest is left to the general search of Wing and Gong, with Lowe's cache of configurations.
+//!   It first tries the orders in which calls with an unknown outcome take effect early or never.
+//!
+//! If a counterexample can't be shrunk to 40 calls, the output shows an excerpt, and says so.
 
 mod certificate;
 pub mod classifier;

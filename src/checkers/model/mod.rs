@@ -6,6 +6,15 @@
 //! Each model has one source file, which cites its definition, lists the models that it implies and
 //! the data that it needs, and builds its *views* of a history. The views define the model. A
 //! faster algorithm with the same result handles long histories.
+//!
+//! A view says which accesses a session observes, and which order it must respect. Most of the
+//! weaker models take O(n k) steps for n calls and k sessions, and keep a vector clock for each
+//! access. If the clocks would exceed 64 MB or the memory limit, linearizability is checked first,
+//! because it implies these models. From 512 sessions on, sessions that don't overlap are joined,
+//! which needs unique values.
+//!
+//! If calls of one session overlap, or if fences order them, real time does not include program
+//! order, and the implications that rely on that are not used.
 
 mod cache;
 mod causal;

@@ -21,6 +21,36 @@
 //! assert_eq!(anomaly.cycle[1].why, "T2 < T1, because T2 did not see T1's append of 3 to key 2");
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
+//!
+//! # Files
+//!
+//! - A read of nothing may be written `[:r 5]`. An `ok` without a value has the micro-operations of
+//!   its invocation, if those only write. A transaction with an unknown outcome has those of its
+//!   invocation, unless its `info` event names further writes.
+//! - Transactions need no `:process` if none of them are concurrent, or if only their completions
+//!   are recorded. A call that is no transaction, such as `:f :create-table`, is skipped with a
+//!   note.
+//! - If registers have a declared initial value, a read of `nil` is a `garbage-read`.
+//! - The numbers of AWDIT and dbcop may be unsigned 64-bit integers. In a dbcop file that has reads
+//!   of `null`, a written 0 is not the initial value.
+//! - The files of one history may have different formats. If some have events and others have only
+//!   sessions, the history has no real-time order, and session order is treated as in Elle's
+//!   format.
+//!
+//! # Anomalies
+//!
+//! Reads with an impossible result, such as `garbage-read` and G1a, are counted exactly. Their
+//! impossible elements, or else the whole reads, are then left out, so they hide no cycle. The
+//! count of a kind of cycle is a lower bound, because it uses only the dependencies that need no
+//! search, and only cycles that share no anti-dependency (for G0 and G1c, no dependency). The
+//! search for the shortest cycle of a violation ends after 20 million steps.
+//!
+//! Elle's `wfr-keys?` needs no option: from `read-committed` on, a write follows the version that
+//! its transaction has read.
+//!
+//! If the values of registers repeat, `strict-serializable` is also checked as the linearizability
+//! of one object with all registers, as in Knossos' `multi-register`. A violation that only this
+//! search finds is called `nonlinearizable`, and can't be waived.
 
 // | module | contents |
 // |---|---|

@@ -9,15 +9,24 @@ use crate::judge::workload::Kind;
 #[derive(Debug, clap::Args)]
 pub struct Workload {
     /// The object to test, as in `judge --object`
+    ///
+    /// `list-append` has transactions such as `[["append",3,1],["r",5,null]]`, and `rw-register`
+    /// such as `[["w",3,1],["r",5,null]]`. In the completion, record the result of each read in
+    /// place of `null`.
+    ///
+    /// `set` has `add`, and at most about 100 times `read`, whose result is a list of all elements.
+    /// `bank` has `transfer`, and `read`, whose result is a map from accounts to balances.
     #[arg(value_name = "OBJECT", value_parser = kinds())]
     pub kind: Kind,
     /// The number of operations
     #[arg(long, value_name = "N", default_value_t = 1_000)]
     pub count: u64,
-    /// The seed of the random choices
+    /// The seed of the random choices; the same seed gives the same operations on every machine
     #[arg(long, default_value_t = 0)]
     pub seed: u64,
     /// The number of keys that transactions use at a time, or of accounts; by default 8
+    ///
+    /// Fewer keys cause more conflicts.
     #[arg(long, value_name = "N")]
     pub keys: Option<NonZeroU16>,
     /// The number of writes after which a new key replaces a key of transactions; by default 32

@@ -3,6 +3,14 @@
 //!
 //! A single file of events is read as a stream. The events of several files are merged by
 //! timestamp.
+//!
+//! Files without timestamps are concatenated. Line numbers are per file. A file without events
+//! causes a warning, and so does a hidden file in a folder, which is not read. Comments between
+//! events begin with `//`, `;` or `# `, and last to the end of the line.
+//!
+//! The folder of a Jepsen or Maelstrom run stands for the first of `history.edn`, `history.jsonl`,
+//! `history.json`, `history.txt` and `jepsen.log`. A run is recognised by a second of these files,
+//! or by `results.edn`, `test.jepsen` or `test.fressian`. A folder that contains runs is refused.
 
 mod jepsen_run;
 mod reading;

@@ -6,6 +6,8 @@
 //! Other lines, such as those of other loggers or of a stack trace, are counted and skipped. But a
 //! line that looks like an event and can't be parsed is an error, because skipping it could falsify
 //! the verdict.
+//!
+//! A last line without a line end causes a warning, because its value may be cut off.
 
 use std::borrow::Cow;
 use std::io::BufRead;

@@ -3,6 +3,33 @@
 //!
 //! An object may span several lines, and the objects may be enclosed in an array.
 //! `docs/histories.md` describes the fields.
+//!
+//! # Variations
+//!
+//! These rules also apply to Jepsen's EDN, where the format can express them.
+//!
+//! - A `process` such as `"0"` or `0.0` is a number. A number above 32 bits, such as a thread's id,
+//!   counts as a name. The output shows numbers, and a note says which name each stands for.
+//! - A read without a `value` takes its result from the field `result`, `ret` or `output`. A write
+//!   that is invoked without a value takes the value of its `info` event. A returned `value` that
+//!   the object does not use causes a warning.
+//! - A repeated field is an error. So is a field that looks like a misspelling of a missing
+//!   `value`, `key` or `time`.
+//! - Integers and fractions in a `value` keep all their digits.
+//! - A `time` may have a fraction if one of the file's first 1,000 timestamps has one. It may be a
+//!   date, such as `"2026-01-05T08:00:00.25Z"`, `"2026-01-05 09:00:00+01"` or an `#inst` of EDN.
+//!   Durations are then in nanoseconds. A history with both dates and numbers is refused.
+//! - In EDN, a `:node` may be a name that ends in a number.
+//!
+//! # Timestamps that run backwards
+//!
+//! A step back is *small* if it is at most 1,000 units and at most a tenth of the timestamp.
+//!
+//! - If the step is small, or at most the duration of a typical call, events are ordered by line,
+//!   and no durations are measured.
+//! - If it is larger, events are ordered by timestamp, and an event without one is an error. The
+//!   same holds if several events are late in a file whose lines show no concurrent calls.
+//! - If it is not small, and longer than the longest call, the history is refused.
 
 use std::borrow::Cow;
 use std::collections::btree_map::Entry;

@@ -1,4 +1,5 @@
-//! The encoding of memcached's commands in history files. `docs/objects.md` documents it for users.
+//! The encoding of memcached's commands in history files. The module `object::memcached` documents
+//! it for users.
 
 use super::edn::{Form, emit_str};
 use super::event::{EncodedCall, Event, Value};

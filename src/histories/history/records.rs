@@ -3,6 +3,16 @@
 //! An example is `{"ClientId":0,"Input":{"Op":"get","Key":"x"},"Call":10,"Output":{},"Return":30}`.
 //! The records may be in any order, and each becomes two events. As in Porcupine, a call that is
 //! invoked at the time when another returns is concurrent with that call.
+//!
+//! - A record with an error, such as `"Err":"timeout"` or `"status":503`, has an unknown outcome,
+//!   and causes a warning. So does a read or an unconditional write whose `ok` is false. If the
+//!   role `unknown` is mapped to a field, only that field marks unknown outcomes.
+//! - A read with an error such as `ErrNoKey` found nothing.
+//! - If no read in the file has a `result`, the `value` of a read is its result.
+//! - Any other field that looks like a result is ignored, with a warning. It is an error if no read
+//!   in the file has a `result`.
+//! - Mapping a role to a field that no record has is an error, or a warning if the role is
+//!   optional.
 
 mod outcome;
 

@@ -5,6 +5,33 @@
 //! possible, and the item is gone from then on. The server also chooses the version (CAS id) of
 //! each item, which the first `gets` that observes the version reveals. Nor does a history show the
 //! server's limit on the size of an item, so an `append` or a `prepend` to a large item may fail.
+//!
+//! # In history files
+//!
+//! Every call has a `key`. A *reply* is the server's, such as `"STORED"`.
+//!
+//! | `f` | `value` of the invocation | `value` of the response |
+//! |---|---|---|
+//! | `get` | | the value, or none for a miss |
+//! | `gets` | | `[version, value]`, or none for a miss |
+//! | `gat`, `gats` | the expiry | as for `get` and `gets` |
+//! | `set`, `add`, `replace` | the value, or `[value, expiry]` | the reply |
+//! | `cas` | `[version, value]` or `[version, value, expiry]` | the reply |
+//! | `append`, `prepend` | the string | the reply |
+//! | `touch` | the expiry | the reply |
+//! | `delete` | | the reply |
+//! | `flush_all` | none, or the delay | the reply |
+//! | `incr`, `decr` | a number | the new number, or the reply |
+//!
+//! The version of a `cas` must come from a `gets` in the history.
+//!
+//! The smallest possible limit on an item's size is 1,024 bytes, including its header. So an
+//! `append` or a `prepend` may reply `NOT_STORED` and leave the item unchanged if the key and the
+//! new value together exceed 960 bytes.
+//!
+//! After `SERVER_ERROR object too large for cache` or `SERVER_ERROR out of memory storing object`,
+//! nothing was stored, and a `set` has removed the old item. After any other `SERVER_ERROR`, the
+//! outcome is unknown, as after `info`.
 
 use std::collections::BTreeMap;
 

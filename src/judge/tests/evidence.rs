@@ -1,4 +1,4 @@
-//! No model holds where nothing was compared. Each row of the table in `docs/histories.md` has a
+//! No model holds where nothing was compared. Each case that the module `coverage` lists has a
 //! history that lacks the evidence, and the calls that supply it.
 
 use crate::common::{Recording, edn};
