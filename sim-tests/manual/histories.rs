@@ -1,4 +1,5 @@
 //! The example of `docs/histories.md`: recording the calls of threads, and checking the history.
+//! Also the sample of `docs/first-history.md`.
 
 use std::error::Error;
 use std::fs::File;
@@ -39,4 +40,12 @@ fn the_recorded_history_of_a_mutex_is_linearizable() {
     let judgement = judge_file(file.path(), "mutex", &["linearizable"], None, BUDGET).unwrap();
     assert_eq!(judgement.operations, 6);
     assert_eq!(judgement.exit_status(), 0, "{judgement}");
+}
+
+/// A reader without a clone copies the sample from the page.
+#[test]
+fn the_guide_shows_the_whole_sample_that_it_checks() {
+    let sample = include_str!("../../examples/histories/timeout.jsonl");
+    let page = include_str!("../../docs/first-history.md");
+    assert!(page.contains(&format!("```json\n{sample}```")));
 }

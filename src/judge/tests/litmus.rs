@@ -266,7 +266,7 @@ pub fn matrix(files: &[File]) -> String {
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
 /// Runs every litmus file. With `UPDATE=1` in the environment it rewrites the files and the matrix
-/// in the docs.
+/// in their folder's README.
 #[test]
 fn every_litmus_file_has_the_verdicts_of_the_judges() {
     let folder = Path::new(ROOT).join("tests/litmus");
@@ -287,7 +287,7 @@ fn every_litmus_file_has_the_verdicts_of_the_judges() {
         }
     }
     assert!(update || stale.is_empty(), "{stale}run with UPDATE=1 to rewrite");
-    docs_say("matrix", &matrix(&files));
+    docs_say("src/judge/tests/litmus/README.md", "matrix", &matrix(&files));
 }
 
 /// What each model means, in `docs/consistency.md` as in the command's help.
@@ -308,14 +308,14 @@ fn the_docs_say_what_each_model_means() {
         let needs = if measure.clocked { "at what time each call was made" } else { &order };
         let _ = writeln!(text, "| `{}` | {} | | {needs} |", measure.name, measure.about);
     }
-    docs_say("models", &text);
+    docs_say("docs/consistency.md", "models", &text);
 }
 
-/// Compares a part of `docs/consistency.md`. With `UPDATE=1` in the environment it is rewritten.
-fn docs_say(part: &str, table: &str) {
+/// Compares a part of a page. With `UPDATE=1` in the environment it is rewritten.
+fn docs_say(page: &str, part: &str, table: &str) {
     static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
     let _guard = ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner);
-    let docs = Path::new(ROOT).join("../../docs/consistency.md");
+    let docs = Path::new(ROOT).join("../..").join(page);
     let text = std::fs::read_to_string(&docs).expect("the docs can be read");
     let (begin, end) = (format!("<!-- {part} -->\n"), format!("<!-- end of {part} -->\n"));
     let head = text.split(&begin).next().expect("a beginning");
@@ -323,7 +323,7 @@ fn docs_say(part: &str, table: &str) {
     let fresh = format!("{head}{begin}\n{table}\n{end}{tail}");
     if fresh != text {
         let update = std::env::var_os("UPDATE").is_some();
-        assert!(update, "docs/consistency.md is stale: run with UPDATE=1 to rewrite");
+        assert!(update, "{page} is stale: run with UPDATE=1 to rewrite");
         std::fs::write(docs, fresh).expect("the docs can be written");
     }
 }
