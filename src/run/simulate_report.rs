@@ -124,7 +124,8 @@ pub struct SimulationReport {
     /// The scenario's liveness properties. A finite run can't violate them, so the simulator does
     /// not check them.
     pub liveness: Vec<&'static str>,
-    /// The number of runs that were tested and found to be paths of the model checker.
+    /// The number of runs that were tested and found to be paths of the model checker. Its key in
+    /// JSON is `lifted`.
     #[serde(rename = "lifted")]
     pub refined: u64,
     /// The runs that are not paths of the model checker: the seed, and the first impossible step.

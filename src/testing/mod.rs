@@ -14,6 +14,11 @@
 //! | `SEEDBED_REPLAY=FILE` | replays a saved trace instead of running its scenario |
 //! | `SEEDBED_JUNIT=FILE` | writes one JUnit XML file for all tests of a run |
 //! | `GITHUB_ACTIONS` | reports failures as GitHub annotations, too |
+//!
+//! The JUnit file has the test cases of every list of scenarios, and one for every `assert_` call
+//! on a report. All tests of one run of `cargo test` or `cargo nextest` add to the same file, and
+//! the next run starts a new one. A test that was killed appears as an error. With a relative path,
+//! each package of a workspace writes its own file; with an absolute path, the packages share one.
 
 mod annotation;
 mod directed;
@@ -46,17 +51,19 @@ use crate::trace::svg;
 #[doc(alias = "test suite")]
 #[derive(Clone, Debug)]
 pub struct Suite {
-    /// The seeds to simulate in each large world.
+    /// The seeds to simulate in each large world. The default is `0..200`.
     pub seeds: Range<u64>,
-    /// The maximum number of states to generate for each small world. With 0, model checking is
-    /// skipped.
+    /// The maximum number of states to generate for each small world, including duplicates. The
+    /// default is 2,000,000. With 0, model checking is skipped.
     pub states_max: usize,
-    /// The folder to which the traces of failures are written.
+    /// The folder to which the traces of failures are written. The default is `target/seedbed`.
     pub failures: PathBuf,
-    /// The folder of the regression traces. It need not exist.
+    /// The folder of the regression traces, by default `reports/regressions`. It need not exist.
     #[doc(alias = "regression traces")]
     pub corpus: PathBuf,
     /// The command that runs seedbed's command line for these scenarios. Failure messages show it.
+    /// The default is `cargo run --` for the crate's program or its only example, with
+    /// `--features cli` if that needs it.
     pub command: String,
 }
 

@@ -88,7 +88,9 @@ pub struct Run {
     #[arg(long, value_parser = parse_seeds, default_value = "0..1000")]
     pub seeds: Range<u64>,
     /// Also simulates the scenarios for this long in all, as in `10m`, under all schedulers and
-    /// from the first of `--seeds` on
+    /// from the first of `--seeds` on.
+    ///
+    /// An unexpected failure is shrunk and saved, and fails the command.
     #[arg(long = "for", value_name = "DURATION", value_parser = parse_duration)]
     #[arg(conflicts_with = "shard")]
     pub budget: Option<Duration>,
@@ -100,7 +102,9 @@ pub struct Run {
     #[arg(long)]
     pub thorough: bool,
     /// Runs shard I of N, counted from 0, and writes a file for `merge`. With N alone, I comes from
-    /// `JOB_COMPLETION_INDEX` or `SLURM_ARRAY_TASK_ID`
+    /// `JOB_COMPLETION_INDEX` or `SLURM_ARRAY_TASK_ID`.
+    ///
+    /// The shard is every N-th scenario. It exits with 0 whatever it found.
     #[arg(long, value_name = "I/N", value_parser = Shard::parse)]
     pub shard: Option<Shard>,
 }

@@ -83,9 +83,34 @@ pub enum Command {
     Simulate(Simulate),
     /// Replays a trace or a seed step by step, and explains its violation
     Replay(Replay),
-    /// Shrinks a failing trace, or rebuilds the regression corpus from the broken variants
+    /// Shrinks a failing trace, or rebuilds the regression corpus from the broken variants.
+    ///
+    /// The shrinker removes steps, faults, calls, clients and nodes by delta debugging. It compares
+    /// runs by faults, then calls, clients, nodes, steps and ticks. It also tries new seeds of
+    /// smaller configurations. If the resulting configuration is small enough, the model checker
+    /// searches it for a shortest run.
+    ///
+    /// A smaller run counts only if it shows the same bug. Its first violation is of the same
+    /// property, and a panic is at the same place and begins with the same words. A run does not
+    /// count if it fails only because its configuration is smaller, like a client that waits for a
+    /// peer whose calls were removed.
+    ///
+    /// If the limits suffice, the result is locally minimal: no single step and no sequence of one
+    /// client's calls can be removed, and no renaming of nodes and clients fits the run into a
+    /// smaller configuration.
     Shrink(Shrink),
-    /// Serves stateright's web explorer for a scenario or a trace
+    /// Serves stateright's web explorer for a scenario or a trace.
+    ///
+    /// On the page, "Path of Actions" has the steps so far: click one, or press the up and down
+    /// keys, to select it. "Next Action Choices" has the steps that are enabled after it: click one
+    /// to take it. "Diagram", "Step" and "State" show the path up to the selected step, what that
+    /// step changed, and the state after it. If a scenario has several initial states, select
+    /// "Pre-init" to choose another.
+    ///
+    /// Steps have the numbers and the words that `replay` gives them. The explorer takes one tick
+    /// at a time, and lists consecutive ticks as one step. Its tick is one unit of time, so for a
+    /// trace with a finer `scale`, it counts fewer ticks than `replay` and omits the steps in which
+    /// no unit ends.
     Explore(Explore),
     /// Draws a trace as a space-time diagram, or converts it for other tools
     Export(Export),
@@ -96,7 +121,18 @@ pub enum Command {
     /// Model-checks and simulates every scenario, also under each kind of fault alone, and writes
     /// reports
     Run(Run),
-    /// Merges the shards of `simulate` or `run` into the report of a single command
+    /// Merges the shards of `simulate`, `run` or a cluster into the report of a single command.
+    ///
+    /// It prints and writes what the single command would have, and has that command's exit status.
+    /// It refuses overlaps, gaps, and shards of other commands or programs.
+    ///
+    /// A shard of `simulate` contains no traces, so `merge` runs the failing seeds again. A shard
+    /// of `simulate` or `run` is stale if it follows another revision of seedbed's semantics:
+    /// `merge` says so on standard error, and repeats its work. If the program no longer has one of
+    /// its scenarios, `merge` reports the old results, but gives no verdict on them.
+    ///
+    /// The shards of a cluster come from `seedbed test cluster.toml --shard I/N`. For those,
+    /// `merge` runs nothing, and names the trace that a failing shard has saved.
     Merge(Merge),
     /// Lists the known bugs of real systems that scenarios reproduce, and how each is found
     Bugs(Bugs),

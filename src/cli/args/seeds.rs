@@ -20,10 +20,14 @@ pub struct Simulate {
     #[command(flatten)]
     pub job: Seeds,
     /// Runs seeds for this long, as in `60s` or `8h`, or until one fails; then shrinks and saves
-    /// that run. Several scenarios share the time
+    /// that run. Several scenarios share the time.
+    ///
+    /// The run is saved in `target/seedbed/`, or at `--save FILE`. Shrinking does not count towards
+    /// the time. The report names the range of seeds, which has no gaps, and
+    /// `--seeds A..B --scheduler mix --size varied` repeats it exactly.
     #[arg(id = "budget", long = "for", value_name = "DURATION", value_parser = parse_duration)]
     pub budget: Option<Duration>,
-    /// With `--for`, goes on after a seed has failed
+    /// With `--for`, goes on after a seed has failed, until 1,000 have failed or are undecided
     #[arg(long, requires = "budget", conflicts_with = "until_failure")]
     pub keep_going: bool,
     #[command(flatten)]
@@ -36,7 +40,10 @@ pub struct Simulate {
     #[arg(long)]
     pub until_failure: bool,
     /// Saves the trace of the first seed that fails; without a file name, shrinks it and adds it to
-    /// the regression corpus
+    /// the regression corpus.
+    ///
+    /// If no seed fails, `--save FILE` and `--html FILE` write the first run that is undecided or
+    /// skips a property.
     #[arg(long, value_name = "FILE", num_args = 0..=1)]
     pub save: Option<Option<PathBuf>>,
     /// Writes the first failing run to this file, as a page that steps through it
@@ -46,7 +53,16 @@ pub struct Simulate {
     #[arg(long, value_name = "NAME")]
     pub property: Option<String>,
     /// Runs shard I of N, counted from 0, and writes a file for `merge`. With N alone, I comes from
-    /// `JOB_COMPLETION_INDEX` or `SLURM_ARRAY_TASK_ID`
+    /// `JOB_COMPLETION_INDEX` or `SLURM_ARRAY_TASK_ID`.
+    ///
+    /// The shard is a range of the seeds. It writes `shard-I-of-N.json` (format version 1), and
+    /// exits with 0 whatever it found. With `--for` or `--size`, give each machine another first
+    /// seed instead.
+    ///
+    /// In a Slurm array that is a range of N tasks, such as `0-99`, `1-100` or `0-990:10`, I is the
+    /// task's position in the range. In any other array, such as `3,17`, I is the task's own
+    /// number, and all numbers must be below N. So to repeat a shard that `merge` reports as
+    /// missing, pass its number to `--array`.
     #[arg(long, value_name = "I/N", value_parser = Shard::parse)]
     #[arg(conflicts_with_all = ["until_failure", "save", "html", "property"])]
     #[arg(conflicts_with_all = ["budget", "size"])]
@@ -68,7 +84,12 @@ pub struct Sampling {
     /// What orders the events of a run [default: latency; with `simulate --for`, mix]
     #[arg(long, value_enum)]
     pub scheduler: Option<Scheduler>,
-    /// The configurations that the seeds run [default: large; with `simulate --for`, varied]
+    /// The configurations that the seeds run [default: large; with `simulate --for`, varied].
+    ///
+    /// With `varied`, three of seven seeds run the small configuration, two the large one, and two
+    /// a medium one. That has the nodes and clients of the large one, with calls and fault budgets
+    /// near the geometric mean of the two. `--set` changes all three. If a smaller one does not
+    /// accept a setting, or expects another result, the next larger one takes its seeds.
     #[arg(long, value_enum)]
     pub size: Option<WorldSize>,
 }
@@ -96,7 +117,7 @@ pub struct Seeds {
     /// `protocol/variant`, a protocol for all its variants, or a pattern such as `abd/*`
     pub scenario: String,
     /// One seed, or a range such as 0..100, which excludes its end. With `--for`, the end may be
-    /// missing, and the default is `0..`
+    /// missing, and the default is `0..`; `A..=B` includes `B`
     #[arg(long, value_parser = parse_open_seeds, default_value = "0..100")]
     #[arg(default_value_if("budget", ArgPredicate::IsPresent, "0.."))]
     pub seeds: Range<u64>,
@@ -106,7 +127,9 @@ pub struct Seeds {
     /// Tests that every simulated run is also a path of the model checker (refinement)
     #[arg(long, alias = "lift")]
     pub refine: bool,
-    /// Runs every seed twice, and reports the first event that differs
+    /// Runs every seed twice, and reports the first event that differs.
+    ///
+    /// By default, one seed in a hundred is run twice.
     #[arg(long)]
     pub check_determinism: bool,
     /// Changes a setting, as in `--set crashes=2`; `--help` lists all
@@ -120,7 +143,7 @@ pub struct Seeds {
 
 #[derive(Debug, clap::Args)]
 pub struct Merge {
-    /// The files of all shards of one `simulate` or `run`
+    /// The files of all shards of one `simulate`, one `run`, or one `test` of a cluster
     #[arg(required = true)]
     pub files: Vec<PathBuf>,
     /// The folder for the reports of `run`
@@ -130,7 +153,8 @@ pub struct Merge {
     #[arg(long, visible_alias = "threads", value_name = "N")]
     #[arg(default_value_t = cores(), value_parser = threads)]
     pub jobs: usize,
-    /// Saves the shortest trace that violates the same property as the first failing seed
+    /// For shards of `simulate`, saves the shortest trace that violates the same property as the
+    /// first failing seed
     #[arg(long, value_name = "FILE")]
     pub save: Option<PathBuf>,
     /// Omits the elapsed time, so that equal results give byte-identical output

@@ -1,4 +1,62 @@
 //! State-space reductions: which ones to apply, and their effect on a search.
+//!
+//! No reduction changes the verdict or the counterexample. One that would be unsound for a scenario
+//! is refused, and the search runs without it. With a final phase, only symmetry is possible.
+//!
+//! # Dead messages and equal partitions
+//!
+//! A message is *dead* if its receiver ignores it now and in every later state. The search drops
+//! each ignored message, and after each level it proves by induction that the message stays
+//! ignored. If a step refutes that, the search starts again and keeps the message. So with few dead
+//! messages, this reduction can be slower than none.
+//!
+//! - With clocks and on FIFO links, every message has to be delivered in its turn, and none is
+//!   dropped. Neither is one with `prompt=true` and an `in_the_end` property.
+//! - Monitors have already seen a dropped message being sent, and a message that causes a mark is
+//!   not ignored.
+//! - `always` and liveness properties can read the fault budgets, so with those, dead messages are
+//!   kept while they can still be lost or duplicated.
+//! - A second search that keeps dead messages finds the counterexample to a liveness or an
+//!   `in_the_end` property.
+//!
+//! Among three nodes, each split cuts the same links as isolating one node. The search explores
+//! such a partition once, and traces and properties see it as the first of the `partition_kinds`.
+//! With symmetry reduction, it explores each of them.
+//!
+//! # Symmetry
+//!
+//! The search stores the least image of a state under all permutations. So each orbit has exactly
+//! one representative, and the sizes of the orbits add up to the states of the full search. The
+//! report shows both numbers. The group may have at most 720 permutations.
+//!
+//! The reduction is refused with a liveness property, if a permutation changes the set of initial
+//! states, and if the topology or the partitions depend on the order of ids: bridges, rings, and
+//! splits of more than 16 nodes. With `in_the_end`, a symmetric protocol can fail the test of its
+//! symmetry, because the path to quiescence delivers messages in the order of their senders.
+//!
+//! # Sleep sets
+//!
+//! Sleep sets save transitions, not states, and their bookkeeping costs time for each state. They
+//! are refused with fingerprints, with more than 56 nodes and clients, and if a link has several
+//! lanes or connections.
+//!
+//! # Persistent sets and quorum steps
+//!
+//! These two don't preserve shortest paths, so they are used only to prove that the properties
+//! hold. If one ends without a proof, the default search gives the result. Both are refused with
+//! clocks, with repeated retransmissions, and wherever sleep sets are.
+//!
+//! With persistent sets, the search takes only the steps of one node after the last fault, if no
+//! other node or client can affect that node before it acts. They suit rings, trees and pipelines,
+//! and save little where all nodes talk to each other. They are refused with `always`, and with
+//! liveness properties other than `calls_return` and marks that must recur infinitely often. With
+//! `in_the_end`, they are refused if there may be a cycle, and with `prompt=true`, lasting faults
+//! or `ignored=deferred`.
+//!
+//! Quorum steps merge each delivery that sends nothing and changes only its receiver into the
+//! receiver's next step that does more, unless a partition could still drop it. The intermediate
+//! states are checked, but not stored. Quorum steps are refused with liveness properties, and if a
+//! call may stay open in a cycle.
 
 use std::collections::HashSet;
 use std::sync::Arc;

@@ -9,6 +9,64 @@
 //! them, for a budget of time.
 //!
 //! Most tests use the simulator through `Scenario::simulate`. `docs/simulation.md` is the manual.
+//!
+//! # How faults are drawn
+//!
+//! The simulator uses swarm testing: each seed first draws which kinds of fault it has, and how
+//! many. The times below are the defaults of the scheduler `latency`, and a schedule can state
+//! others.
+//!
+//! - Crashes, pauses, partitions, clock jumps and named faults: a third of the runs have none of a
+//!   kind, and the others from one up to its budget. Late nodes always join.
+//! - A crashed node restarts after 1 to 40 time units. In a torn step, the node crashes after a
+//!   random prefix of the step's effects.
+//! - Of the crashes between steps that find unsynced saves, 70 % lose saves. A random prefix of
+//!   them survives.
+//! - A pause lasts at most `pause`, or 1 to 60 units if pauses have no bound.
+//! - A partition is one of all those of the `partition_kinds`. It lasts one of the 60 lengths from
+//!   `shortest_partition` on, by default 1 to 60 units.
+//! - A clock jumps forwards or backwards by at most `jump`.
+//! - Losses, duplicates and cancels each hit 0, 2, 10 or 40 % of the messages or calls, until their
+//!   budget is spent. A client cancels 1 to 30 units after its `patience` ends.
+//! - A rare timer fires when it is due, or later.
+//!
+//! A crash, a pause or a clock jump hits the node that took the last step in half of the cases, and
+//! a random node otherwise. A planned fault that is impossible when its turn comes is skipped.
+//!
+//! Each seed also draws when its faults happen, counted in events. Half of the seeds put them among
+//! the first `10 + clients × calls × nodes` events, where they meet the most calls. The other half
+//! first run without faults to measure their length, and then spread the faults over the whole run.
+//! Some of those use a window up to 256 times as long, because faults can make a run longer. The
+//! budgets for losses, duplicates, cancels and rare timers are released over the same window, so
+//! that the first messages don't use them up.
+//!
+//! # Delays and timers
+//!
+//! If the scenario bounds delays, they are uniform within `delay` in some runs, and mostly at the
+//! bounds in others. Otherwise each run draws a latency model: a usual maximum of 2, 10 or 40
+//! units, links that are 30 times slower, and a share of messages that arrive up to 40 times later.
+//!
+//! With clocks, a timer takes its length, plus or minus at most `drift`. Without them, each run
+//! draws a range by which timers are stretched: 0.75 to 1.5, 0.25 to 3, or 1 to 15 times their
+//! length.
+//!
+//! A client waits for up to 4 units between two calls. If the scenario leaves `scale` at 1, the
+//! simulator divides a unit into 100 ticks, so that few events are due at the same time.
+//!
+//! # The other schedulers
+//!
+//! `walk` and `pct` choose a random number of steps, over which the faults are spread. The rest of
+//! the run follows due times. Without clocks, every pending event is enabled. With clocks, an event
+//! is enabled from a random due time within its bounds, and time can't pass while a bounded event
+//! is due. `pct` lowers the priority of the running link, client or node's timers at 1 to 8 random
+//! steps.
+//!
+//! # What is sampled
+//!
+//! Seeds also test that `Eq`, `Hash` and `Debug` of a protocol's values agree. And a seed is run
+//! again without faults, to see whether they changed the result of a call. That count may be too
+//! high, because a fault also shifts later random numbers. From seed 100 on, only every tenth seed
+//! does both.
 
 #[doc(hidden)]
 pub mod campaign;

@@ -2,6 +2,11 @@
 //!
 //! `data.rs` describes the run as JSON, whose types are in `trace.d.ts`. The scripts and the style
 //! sheets are files of their own, and are copied into each page.
+//!
+//! A step is grey or folded only if a replay without all such steps, in which the same time passes,
+//! still violates the property. No step is grey in a deadlock, or in a violation of liveness or at
+//! quiescence. With files, the page has a row for each operation, and marks a failed one and the
+//! point of a crash. Step 0 has what each boot did.
 
 pub(super) mod data;
 pub(super) mod headline;

@@ -21,6 +21,37 @@
 //! executable, its protocol must give the same result for each step that the earlier search
 //! executed, and it must find no other violations. Otherwise the check starts again from the
 //! beginning.
+//!
+//! So every rebuild that changes the executable makes a checkpoint stale. The files have format
+//! version 4, and those of version 3 are stale. Liveness properties are checked after the last
+//! level, so no level depends on them.
+//!
+//! # States on disk
+//!
+//! Spilling uses delayed duplicate detection: it appends successors to files, and compares them
+//! with all earlier states when a level of the search is complete.
+//!
+//! # Limits
+//!
+//! - Fingerprints, stateright's engines, and all reductions except that of dead messages are
+//!   refused. Compressed states can't be spilled.
+//! - Whether an open call can still be answered is decided without the whole graph, and so is a
+//!   liveness property that holds. Each process searches onwards from its own states, on one
+//!   thread. Such a search stops at steps that are in no cycle, so it usually keeps few states in
+//!   memory. It keeps more if the state graph has a large strongly connected component, if a call
+//!   can't be answered, or if the goal of a `leads_to` can stay false for ever in a run that never
+//!   triggers it.
+//! - The counterexample to a liveness property, and `always_reachable`, need the whole graph in the
+//!   memory of one process. With several processes or compressed states, process 0 searches once
+//!   more for that, alone and with uncompressed states. If the states don't fit or have been
+//!   spilled to disk, the verdict is incomplete, and the report says that the safety properties
+//!   hold in every state.
+//! - The local states of the nodes, with their inboxes and their steps, stay in the memory of every
+//!   process and thread, and every process executes every local step once. So little is gained if
+//!   single nodes have millions of local states. If two processes get different results for a step,
+//!   a handler is not pure, and the verdict is incomplete.
+//! - In each round, every process sends a packet to every other one and waits for the slowest. This
+//!   overhead grows with the number of processes.
 
 // `peers` and `sender` run the rounds, `dictionary` translates ids, and a `packet` travels over
 // `timely` and `sockets`, after their `handshake`. `checkpoint`, `run_file` and `saved_levels`
