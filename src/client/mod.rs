@@ -5,7 +5,8 @@
 //! client of a real system: it sends a request, awaits the response, and continues. [`Node`]
 //! combines the service and the recipe into one protocol, and [`scenario()`] creates a scenario for
 //! that protocol. The first nodes are servers, by default one, and all other nodes are clients.
-//! Requests and responses are messages, so they are subject to all network and node faults.
+//! Requests and responses are messages, so they are subject to all network and node faults. A
+//! service answers each request once, so it can't stream a response with `ctx.item`.
 //!
 //! A future can be neither cloned nor compared, so it can't be the state of a node. Instead, a
 //! client keeps a log of the responses so far. When another response arrives, the recipe is

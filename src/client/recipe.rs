@@ -14,7 +14,8 @@ use super::log::Connection;
 use super::value::{AnyValue, Erased};
 
 /// A client program that uses a service, for example a lock built on a key-value store. The
-/// implementing type is the state that a client keeps between calls.
+/// implementing type is the state that a client keeps between calls. A crash of the client's node
+/// resets it.
 #[doc(alias = "client program")]
 pub trait Recipe: Value {
     /// The service that the recipe uses: any protocol that answers calls.

@@ -31,6 +31,32 @@
 //! disk records therefore carry a description of their types, so that a value is never decoded as
 //! another type. A restarted node gives its clients new process identifiers, because other nodes
 //! may remember the calls from before the restart.
+//!
+//! # How the model maps to a machine
+//!
+//! The effects of a step happen in order, and each completes before the next begins.
+//!
+//! | in the protocol | under `serve` |
+//! |---|---|
+//! | a message | one UDP datagram of at most 65,507 bytes, encoded with postcard |
+//! | a unit of time | 10 milliseconds |
+//! | `ctx.now()` | the time since this process started, or 0 if the scenario has no clocks |
+//! | `ctx.save` | a write to one of two alternating files, with a sequence number and a checksum |
+//! | `ctx.sync` | a sync of that file; without a budget for `lost_saves`, every save is synced |
+//! | `boot` | reads the intact save with the highest sequence number, and syncs it |
+//!
+//! With connections, each connection is a TCP stream, and a message has at most 16 MiB. A stream
+//! that can't be opened, or that fails, gives `Closed` at once. A node counts its boots in its
+//! folder, so that the identifiers of its connections differ from those before a restart.
+//!
+//! With files, node 0 keeps them in `n0.files` within its folder. A record takes one block of 4,096
+//! bytes with a checksum, so it has at most 4,074 encoded bytes. `serve` returns an error if a file
+//! has records of other types. A file stays open from a write to its `fsync`, because Linux may
+//! otherwise forget that the write has failed. With more than 128 unsynced files, the node syncs
+//! them early, and keeps their errors for the next `fsync`.
+//!
+//! `ctx.lost_power()` is true if the machine has been restarted since the node's last boot. Outside
+//! Linux, it is true after every restart of the node.
 
 // On real sockets nothing uses the supervisor's part.
 #[cfg_attr(not(madsim), allow(dead_code))]

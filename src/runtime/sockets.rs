@@ -28,7 +28,7 @@ pub struct Place<'a> {
     pub me: NodeId,
     /// The addresses of all nodes, including this one, indexed by node.
     pub peers: &'a [SocketAddr],
-    /// The folder for the files of this node's disk.
+    /// The folder for the files of this node's disk. It is created if necessary.
     pub disk: &'a Path,
     /// The seed for the protocol's choices and for the durations of timers.
     pub seed: u64,

@@ -20,7 +20,7 @@ use super::{Scenario, schema};
 /// Named faults, power losses, files, lanes and connections.
 impl<P: Protocol> Scenario<P> {
     /// Sets how often a named fault may happen in a run of the small world.
-    /// `--set` knows the budget by the fault's name.
+    /// `--set` knows the budget by the fault's name. Like any other budget, it is at most 10,000.
     ///
     /// As with the other budgets, the large world has ten times as many, unless the scenario calls
     /// [`large`](Self::large) or [`large_fault_budget`](Self::large_fault_budget).
@@ -61,7 +61,7 @@ impl<P: Protocol> Scenario<P> {
 
     /// Lets a boot ask [`Context::lost_power`](crate::protocol::Context::lost_power). Any crash
     /// may then be a power loss, within the budget `lost_saves`, even if the node has nothing
-    /// unsynced.
+    /// unsynced. The scenario need not have files.
     pub fn report_power_loss(mut self) -> Self {
         self.declare().reports_power_loss = true;
         self

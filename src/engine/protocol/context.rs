@@ -420,7 +420,9 @@ impl<P: Protocol> Context<'_, P> {
     ///
     /// If several values are possible, for example because timers drift, the result is a
     /// nondeterministic choice among them, as with [`choose`](Self::choose). The scenario must
-    /// enable this method with `Scenario::stopwatches`.
+    /// enable this method with `Scenario::stopwatches`; otherwise the result is always `None`.
+    ///
+    /// The method reads the timers as they were when the step began.
     #[doc(alias = "remaining time")]
     pub fn left(&mut self, timer: &P::Timer) -> Option<u32> {
         let reading = self.buffer.timers.iter().find(|(armed, _)| armed == timer)?.1;
@@ -473,6 +475,7 @@ impl<P: Protocol> Context<'_, P> {
     ///
     /// Returns the result of `step` and the embedded protocol's effects. The effects are not
     /// performed until the caller converts them and passes them to [`put`](Self::put).
+    /// `seedbed::client::Either` is a short example.
     #[doc(alias = "composition")]
     pub fn within<L: Protocol, T>(
         &mut self,

@@ -154,7 +154,8 @@ pub trait Protocol: Debug + Hash + Sized + 'static {
 /// Defines the associated types of a protocol. The default of each is `()`.
 ///
 /// In an `impl Protocol`, `types!(Msg = u32);` defines all six associated types: `Config`, `Msg`,
-/// `Timer`, `Disk`, `Op` and `Ret`.
+/// `Timer`, `Disk`, `Op` and `Ret`. Name those that you need, in any order. They must be `pub` if
+/// the protocol's type is.
 #[macro_export]
 macro_rules! types {
     ($($name:ident = $type:ty),* $(,)?) => {
