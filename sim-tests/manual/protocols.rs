@@ -152,7 +152,7 @@ fn each_bug_needs_its_kind_of_crash() {
 }
 
 #[test]
-fn the_page_shows_the_shortest_counterexample() {
+fn the_shortest_counterexample_has_eight_steps() {
     let steps = [
         "p0#0 calls NextId at n2, choosing 0",
         "n0 gets Request { call: p0#0 } from n2",
@@ -170,7 +170,7 @@ fn the_page_shows_the_shortest_counterexample() {
 }
 
 #[test]
-fn the_page_names_the_first_failing_seed() {
+fn the_first_failing_seed_is_reproducible() {
     let report = correct().breaks(Bug::NoSync, UNIQUE).simulate(0..1000);
     assert_eq!(report.trace.expect("a seed fails").from, "seed 6");
 }
