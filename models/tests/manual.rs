@@ -174,7 +174,41 @@ fn every_command_in_a_sentence_has_known_options() {
     assert!(failures.is_empty(), "{failures}");
 }
 
+fn words(page: impl AsRef<Path>) -> usize {
+    read(page).split_whitespace().count()
+}
+
 #[test]
 fn the_readme_is_short() {
     assert!(read("README.md").lines().count() <= 150, "a stranger reads no more");
+    assert!(words("README.md") < 1000, "it has {} words", words("README.md"));
+}
+
+#[test]
+fn the_manual_is_short() {
+    let manual = pages().filter(|page| page.starts_with(root().join("docs")));
+    let total: usize = manual.map(words).sum();
+    assert!((1..=45_000).contains(&total), "docs/ has {total} words");
+}
+
+#[test]
+fn each_job_has_a_short_guide_on_the_first_screen() {
+    for guide in ["tutorial.md", "existing-code.md", "first-history.md", "known-protocols.md"] {
+        let words = words(Path::new("docs").join(guide));
+        assert!(words <= 1500, "{guide} has {words} words");
+        for page in ["README.md", "docs/README.md"] {
+            let is_linked = read(page).lines().take(20).any(|line| line.contains(guide));
+            assert!(is_linked, "{page} does not begin with a link to {guide}");
+        }
+    }
+}
+
+#[test]
+fn the_contents_list_every_page() {
+    let (docs, contents) = (root().join("docs"), read("docs/README.md"));
+    for page in pages().filter(|page| !page.ends_with("README.md")) {
+        if let Ok(name) = page.strip_prefix(&docs) {
+            assert!(contents.contains(&format!("]({})", name.display())), "{}", name.display());
+        }
+    }
 }
