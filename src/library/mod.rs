@@ -5,7 +5,51 @@
 //! the model checker its state is the sequence of its inputs since its boot, and the node is
 //! rebuilt from them. A simulation keeps the live node.
 //!
-//! `docs/libraries.md` has an example, and explains the choice of an [`Identity`].
+//! `docs/existing-code.md` has an example, and `docs/libraries.md` explains the choice of an
+//! [`Identity`], as in `.schedule(|schedule| schedule.identity(Identity::CompleteView))`.
+//!
+//! # The default search
+//!
+//! A check that has a budget of states or time, as in `cargo test` or with `--for`, first searches
+//! 50,000 transitions by inputs. If that decides nothing, it looks for a violation with a refined
+//! view, and then makes the whole search by inputs.
+//!
+//! If a timer fires for ever, that search stops after two million transitions. With `--for`, or
+//! with `identity=inputs` and a budget of states, it spends that budget instead.
+//!
+//! # The audit of merged states
+//!
+//! The audit runs the real node along these paths between merged states:
+//!
+//! 1. every two steps of which the first one merges;
+//! 2. random paths of 12 steps;
+//! 3. each step that leaves the view unchanged, and each short cycle of steps, followed by each
+//!    other step. It is repeated 10,000 times if a timer fires in it, and otherwise 1,000 times,
+//!    which finds a hidden count of ticks. With many cycles the bound is lower, and the report
+//!    states it. For a refined view it is 100.
+//!
+//! A difference is reported with the two pasts and the inputs that tell them apart, which need not
+//! be those of a possible run.
+//!
+//! A counterexample of merged states is replayed on unmerged nodes. These take all pending inputs
+//! before a final call, so with a periodic timer they confirm no violation that needs quiescence.
+//! A search of merged states has one thread and takes no checkpoints. Simulation, replay, shrinking
+//! and the explorer always compare inputs.
+//!
+//! # The tests after a search
+//!
+//! - Each step is repeated on a new node, in each of 64 fresh threads, for at most 150,000 steps.
+//!   An outcome that comes once in five times is missed in less than one of a million checks.
+//! - In these repetitions the node gets each message, timer, operation or disk that has the same
+//!   text as the original. That finds two values that [`Opaque`] takes for one, such as packets
+//!   whose `Debug` shows only their length.
+//! - After a pass, up to 32 random walks run in the same world on live nodes, without the final
+//!   phase and `in_the_end`. They find a violation that the search has missed, also through results
+//!   with the same text. A walk that can be replayed becomes the counterexample, and a note counts
+//!   the walks that have no verdict.
+//!
+//! A simulation makes none of these tests. It too takes timers, operations and results with the
+//! same text for one, and such messages on FIFO links.
 
 mod adapter;
 mod environment;

@@ -14,7 +14,7 @@ use crate::world::digest_of;
 ///
 /// The text must differ wherever two values do, and must not depend on the order of a `HashMap`.
 /// `check` tests that. Copies share the value, which must not change any more. A scenario that is
-/// deployed needs the text of `Debug`.
+/// deployed needs the text of `Debug`. The value must be `Send` and `Sync`.
 #[doc(alias("by debug", "newtype"))]
 pub struct Opaque<T>(Arc<WithText<T>>);
 

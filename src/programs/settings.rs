@@ -121,6 +121,10 @@ pub enum Concurrency {
 #[derive(Clone, Debug, clap::Args, Serialize, Deserialize)]
 pub struct Settings {
     /// The requests that clients make, and what must hold
+    ///
+    /// A pass reports the outcomes and latencies of the requests, and the messages between servers
+    /// for each request. For sets it adds the stable latency: the time from an element's
+    /// acknowledgement to the last read that lacks it.
     #[arg(short, long, value_enum, default_value = "lin-kv")]
     pub workload: Workload,
     /// The number of nodes, which are then named n0, n1 and so on
@@ -139,6 +143,8 @@ pub struct Settings {
     #[arg(long, default_value = "5")]
     pub rate: f64,
     /// The mean latency of a message between nodes
+    ///
+    /// Each message takes 0.2 to 0.4 ms more than its latency.
     #[arg(long, value_name = "MILLISECONDS", default_value = "0")]
     pub latency: u16,
     /// The distribution of latencies. Only `constant` keeps the order of a link's messages
@@ -151,10 +157,17 @@ pub struct Settings {
     #[arg(long, value_name = "SECONDS", default_value = "10")]
     pub nemesis_interval: f64,
     /// The nodes that a crash, a power loss or a pause hits together [default: any of these]
+    ///
+    /// A minority is the largest one, and a majority the smallest. The three faults choose their
+    /// nodes independently, and may overlap.
     #[arg(long, value_enum, value_name = "TARGETS", value_delimiter = ',')]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub nemesis_targets: Vec<Target>,
     /// The kinds of partition [default: the first four]
+    ///
+    /// `isolate` cuts off one node, and `minority-third` less than a third of the nodes. `split`
+    /// makes two halves, and `ring` a ring of majorities. With `bridge`, two sides reach only one
+    /// shared node. With `one-way`, one node can't send, or can't receive.
     #[arg(long, value_enum, value_name = "KINDS", value_delimiter = ',')]
     pub partition_kinds: Vec<PartitionShape>,
     /// The topology that `broadcast` suggests to the nodes

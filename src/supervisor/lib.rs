@@ -5,6 +5,10 @@
 //! [`Launch`] and the same steps give the same [`Output`]s. That needs Linux 5.11 or newer on
 //! x86-64; see [`availability`]. A [`RealProcess`] runs anywhere, in real time.
 //!
+//! A node in each of these runtimes has given the same run 20 times, without special settings: Go
+//! 1.19 and 1.26, Rust, CPython 3.11, Ruby 3.1, Node.js 20, Deno 2.8, Bun 1.3, OpenJDK 17, .NET 10
+//! and Erlang/OTP 29.
+//!
 //! # Design
 //!
 //! The program runs under ptrace, one thread at a time. A seccomp filter stops it at system calls

@@ -24,6 +24,15 @@ const DEFAULT_NODES: &str = "n1,n2,n3,n4,n5";
 pub struct TestOptions {
     /// A cluster file, such as cluster.toml. Or the program of a node, and its arguments: write
     /// `--` before it if it has options
+    ///
+    /// A Maelstrom node inherits only PATH, HOME, and the variables by which interpreters find
+    /// their libraries. For others, write `-- env NAME=VALUE ./node`. Each node has its own
+    /// DENO_DIR, which links to the modules that your Deno has downloaded. .NET's diagnostics are
+    /// off, since a killed node would leave their pipes in /tmp.
+    ///
+    /// A node works in a folder of its own, which is removed when the run ends. So an argument that
+    /// is the path of a file is made absolute, and a wrapper script must find its program by its
+    /// own path, as with `dirname "$0"`.
     #[arg(required_unless_present = "bin")]
     command: Vec<String>,
     /// The program of a node, as for Maelstrom. COMMAND then has only its arguments
@@ -64,16 +73,24 @@ pub struct TestOptions {
     #[arg(long, value_name = "FILE")]
     pub save: Option<PathBuf>,
     /// The file for the page of that trace [default: beside the trace]
+    ///
+    /// For a program's trace of more than 20,000 steps, only this option writes a page.
     #[arg(long, value_name = "FILE", value_parser = page)]
     pub html: Option<PathBuf>,
     /// Lists every step of that trace, with all messages and all of standard error
+    ///
+    /// Otherwise the listing of a program's long run has the last 100 steps, every fault, and the
+    /// calls that contradict each other. It also folds the entries of standard error that only say
+    /// that a message of their step was received or sent, or that the node is initialized.
     #[arg(long, aliases = ["log-stderr", "log-net-send", "log-net-recv"], overrides_with = "full")]
     pub full: bool,
-    /// For a cluster: changes a parameter of its file, or the targets of faults, as in
-    /// spared_nodes=[n1]
+    /// For a cluster: changes a parameter of its file, its `file-system`, or the targets of faults,
+    /// as in spared_nodes=[n1]
     #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,
     /// For a cluster: runs only part I of N of the seeds, and writes a file for `merge`
+    ///
+    /// A shard exits with 0. `merge` gives the verdict of all parts, and runs nothing.
     #[arg(long, value_name = "I/N", value_parser = shard, conflicts_with = "budget")]
     pub shard: Option<(usize, usize)>,
     /// The folder for the file of a shard
@@ -83,6 +100,13 @@ pub struct TestOptions {
     #[arg(long, value_name = "N", default_value_t = cores(), value_parser = threads)]
     pub jobs: usize,
     /// Prints one JSON object
+    ///
+    /// `evaluated` and `skipped` count the runs with and without a verdict, and `uncovered` has the
+    /// writes that no power loss can undo. `skips` has the number of runs and the first seed for
+    /// each `kind` of skipped check: no-request-succeeds, one-id-only, no-write-succeeds,
+    /// no-read-succeeds, no-final-read-succeeds, final-read-fails, and not-applicable if the
+    /// history lacks what its judge needs. A vacuous test may also have the kind
+    /// type-never-succeeds or fault-never-happens.
     #[arg(long)]
     pub json: bool,
 }

@@ -5,6 +5,12 @@
 //! programs talk over virtual TCP, so a run records no messages: it has the clients' calls, the
 //! logs, and a digest of all packets.
 //!
+//! A trace also has digests of the executables, and of the files that were read from the folder of
+//! the cluster file. A sync takes 0.5 to 5 ms, and a TCP sender blocks when 128 KiB are
+//! unacknowledged. A server with `on-exit = "restart"` starts again after a second. A client that
+//! is still busy is restarted for its final call, and one with its own history has until 10 seconds
+//! after the recovery to exit.
+//!
 //! Each module depends only on those above it.
 //!
 //! | module | contents |
