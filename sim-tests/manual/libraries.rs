@@ -1,4 +1,4 @@
-//! The example of `docs/libraries.md`. It hosts the library of `seedbed new --library`.
+//! The host in `docs/existing-code.md`. It is that of `seedbed new --library`.
 
 #[path = "../../src/cli/new/library/stand_in.rs.txt"]
 mod stand_in;
@@ -70,4 +70,12 @@ fn the_host_keeps_one_token_unless_it_forgets() {
     scenario().simulate(0..20).assert_holds();
     let report = scenario().breaks(Bug::Forgetful, "one token").check().to_string();
     assert!(report.contains("n1.has_token: false -> true"), "{report}");
+
+    // The guide's first listing has these steps. `...` stands for the rest of a step.
+    let guide = include_str!("../../docs/existing-code.md");
+    let listing = guide.split("```").find_map(|block| block.strip_prefix("text\n"));
+    let without_spaces = |text: &str| String::from_iter(text.split_whitespace());
+    for shown in listing.expect("the guide has a listing").lines().flat_map(|it| it.split("...")) {
+        assert!(without_spaces(&report).contains(&without_spaces(shown)), "no `{shown}`: {report}");
+    }
 }

@@ -76,12 +76,26 @@ impl Folder {
         for command in block("sh\n").lines().filter_map(|line| line.strip_prefix("seedbed ")) {
             printed += &self.expect(command, command.contains("# exit 1").into(), "");
         }
+        assert!(!printed.is_empty() && !block("text\n").is_empty(), "the page has no example");
         // The numbers depend on the versions of the programs.
         let words = |text: &str| text.replace(|letter: char| !letter.is_alphabetic(), "");
         for line in block("text\n").lines() {
             assert!(words(&printed).contains(&words(line)), "`{line}` is not in\n{printed}");
         }
     }
+}
+
+/// The part of the guide `docs/existing-code.md` that has this heading.
+pub fn part_of_guide(heading: &str) -> &'static str {
+    let mut parts = include_str!("../../../docs/existing-code.md").split("\n## ");
+    parts.find(|part| part.starts_with(heading)).expect("the guide has this part")
+}
+
+/// The first code block of a page that is in this language.
+pub fn first_block<'a>(page: &'a str, language: &str) -> &'a str {
+    let mut blocks = page.split("```").skip(1).step_by(2);
+    let block = blocks.find_map(|block| block.strip_prefix(language)?.strip_prefix('\n'));
+    block.expect("the page has such a block")
 }
 
 /// The path of Python. `python3` may be a version manager's script, which starts slowly.

@@ -2,7 +2,7 @@
 
 use libtest_mimic::Trial;
 
-use crate::common::{Folder, SMALL, python};
+use crate::common::{Folder, SMALL, first_block, part_of_guide, python};
 
 const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/programs");
 
@@ -28,16 +28,11 @@ fn test_example(folder: &Folder, options: &str, command: &str, bug: &str) {
     folder.expect(&format!("replay bug.json -- {command}"), 1, "no longer occurs");
 }
 
-/// A folder with the executable `broadcast`.
-fn with_go_example() -> Folder {
+fn the_example_in_go() {
     let folder = Folder::new();
     folder.build_go(&format!("{EXAMPLES}/broadcast.go"), "broadcast");
-    folder
-}
-
-fn the_example_in_go() {
     let options = format!("-w broadcast {SMALL} --nemesis partition");
-    test_example(&with_go_example(), &options, "./broadcast", "-gives-up");
+    test_example(&folder, &options, "./broadcast", "-gives-up");
 }
 
 fn the_example_in_python() {
@@ -53,5 +48,7 @@ fn the_example_in_javascript() {
 }
 
 fn the_commands_of_the_manual_print_what_it_shows() {
-    with_go_example().expect_as_on_page(include_str!("../../../docs/programs.md"));
+    let (folder, part) = (Folder::new(), part_of_guide("A program"));
+    folder.write("ids.py", first_block(part, "python"));
+    folder.expect_as_on_page(&part.replace("-- python3 ", &format!("-- '{}' ", python())));
 }

@@ -3,7 +3,7 @@
 use libtest_mimic::Trial;
 use serde_json::Value;
 
-use crate::common::Folder;
+use crate::common::{Folder, first_block, part_of_guide};
 
 const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/servers");
 
@@ -94,11 +94,8 @@ fn the_start_works() {
 }
 
 fn nightly_the_page_on_real_servers_shows_what_is_printed() {
-    let folder = Folder::new();
-    std::os::unix::fs::symlink(format!("{EXAMPLES}/.."), folder.path("examples")).unwrap();
-    let page = include_str!("../../../docs/servers.md");
-    folder.expect_as_on_page(page);
-    let file = std::fs::read_to_string(format!("{EXAMPLES}/redis-aof.toml")).unwrap();
-    let shown = page.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
-    assert!(file.contains(shown), "the page's file is no excerpt of redis-aof.toml");
+    let (folder, part) = (Folder::new(), part_of_guide("Real servers"));
+    folder.expect_as_on_page(part);
+    let file = folder.read("store/cluster.toml");
+    assert!(file.contains(first_block(part, "toml")), "the guide's file is no excerpt of {file}");
 }
