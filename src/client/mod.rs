@@ -19,7 +19,7 @@
 //! background task. [`Over`] runs a recipe against another service that accepts the same requests.
 //!
 //! A recipe may retry forever after timeouts, and `check` still terminates: `docs/semantics.md`
-//! explains how, in its rules for the clients of a service.
+//! explains how, in the section *Client programs*.
 //!
 //! A recipe must be deterministic: given the same responses, it must make the same requests. So it
 //! must not read a clock or draw random numbers. If a re-execution diverges from the log, the

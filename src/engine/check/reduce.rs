@@ -2,6 +2,7 @@
 //!
 //! No reduction changes the verdict or the counterexample. One that would be unsound for a scenario
 //! is refused, and the search runs without it. With a final phase, only symmetry is possible.
+//! The searches of FIFO links with retransmissions use no reduction.
 //!
 //! # Dead messages and equal partitions
 //!
@@ -17,7 +18,7 @@
 //! - `always` and liveness properties can read the fault budgets, so with those, dead messages are
 //!   kept while they can still be lost or duplicated.
 //! - A second search that keeps dead messages finds the counterexample to a liveness or an
-//!   `in_the_end` property.
+//!   `in_the_end` property. A scenario that expects such a counterexample keeps them at once.
 //!
 //! Among three nodes, each split cuts the same links as isolating one node. The search explores
 //! such a partition once, and traces and properties see it as the first of the `partition_kinds`.
