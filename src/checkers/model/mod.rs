@@ -11,7 +11,8 @@
 //! weaker models take O(n k) steps for n calls and k sessions, and keep a vector clock for each
 //! access. If the clocks would exceed 64 MB or the memory limit, linearizability is checked first,
 //! because it implies these models. From 512 sessions on, sessions that don't overlap are joined,
-//! which needs unique values.
+//! which needs unique values. A model that holds for the joined sessions also holds for the
+//! original ones, and a violation is confirmed on those.
 //!
 //! If calls of one session overlap, or if fences order them, real time does not include program
 //! order, and the implications that rely on that are not used.

@@ -37,6 +37,25 @@
 //!   sessions, the history has no real-time order, and session order is treated as in Elle's
 //!   format.
 //!
+//! # Other names of levels
+//!
+//! A level may be given by Elle's name, with or without the colon, or by Adya's:
+//!
+//! | name | level |
+//! |---|---|
+//! | `PL-1` | `read-uncommitted` |
+//! | `PL-2` | `read-committed` |
+//! | `PL-CS` | `cursor-stability` |
+//! | `PL-2L` | `monotonic-view` |
+//! | `PL-MSR` | `monotonic-snapshot-read` |
+//! | `PL-2+` | `consistent-view` |
+//! | `PL-FCV` | `forward-consistent-view` |
+//! | `PL-SI` | `snapshot-isolation` |
+//! | `PL-2.99` | `repeatable-read` |
+//! | `PL-3U` | `update-serializable` |
+//! | `PL-3` | `serializable` |
+//! | `PL-SS`, `strong-serializable` | `strict-serializable` |
+//!
 //! # Anomalies
 //!
 //! Reads with an impossible result, such as `garbage-read` and G1a, are counted exactly. Their
