@@ -8,7 +8,7 @@
 //!
 //! Guarantees: every key maps to a node, unless the ring is empty. A key moves only to a node that
 //! joins, or from a node that leaves. Routers with the same members agree, in whatever order those
-//! members joined. In the end, every router knows every change.
+//! members joined. Eventually, every router knows every change.
 //!
 //! Tolerates: delays, partitions, pauses. Each change is sent once, so links must be reliable and
 //! FIFO, and a partition must hold its messages until it heals.

@@ -7,7 +7,7 @@
 //! new owner accepts the shard only if the epoch is new. The router retransmits writes and
 //! migrations until they are acknowledged, and all state is on disk.
 //!
-//! Guarantees: a shard has at most one owner, and no write is lost or applied twice. In the end,
+//! Guarantees: a shard has at most one owner, and no write is lost or applied twice. Eventually,
 //! each shard is at the node that the last change of members assigns to it.
 //!
 //! Tolerates: reordering, delays, loss, duplication, partitions, pauses, crashes, torn steps, lost

@@ -134,7 +134,7 @@ pub fn scenarios() -> Vec<Scenario<Node>> {
     all
 }
 
-/// Each client's last calls are `Elect` and `Proclaim`, so all are candidates in the end.
+/// Each client's last calls are `Elect` and `Proclaim`, so all eventually become candidates.
 fn under_all_faults(waits: &Scenario<Node>) -> [Scenario<Node>; 3] {
     let correct = all_faults(waits)
         .about("Under all faults one candidate is elected, and its Proclaim succeeds.")

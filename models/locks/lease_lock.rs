@@ -20,8 +20,9 @@
 //! - **L2, no phantom acquire**: when an acquire returns, its lease is still live. L2 holds if no
 //!   node pauses and the client's timer, started at the request, expires before the server's,
 //!   started at the grant: `belief + drift < lease - drift`. Crashes are harmless.
-//! - **L3, one believer**: no two clients believe that they hold the lock. L3 holds under the
-//!   assumptions of L2. No margin is large enough to cover a pause.
+//! - **L3, mutual exclusion as the clients see it** (the property `one believer`): no two clients
+//!   believe that they hold the lock. L3 holds under the assumptions of L2. No margin is large
+//!   enough to cover a pause.
 //! - **L4, writes land in grant order**: the store accepts no write whose token is older than that
 //!   of an earlier write. L4 holds under all clocks and faults, so applications should rely on it.
 //!   It needs unique tokens, so the server persists a token before it sends the grant.

@@ -75,7 +75,9 @@ pub fn exclusive<P: Lock>() -> Scenario<P> {
         .workload(|it| (it.node(), if it.number % 2 == 0 { Op::Acquire } else { Op::Release }))
         .monitor(ONE, None, |inside, event| match event {
             Event::Ended(call, Outcome::Ok(Op::Acquire)) => match inside.replace(call.process) {
-                Some(other) => Err(format!("{} enters while {other} is inside", call.process)),
+                Some(other) => {
+                    Err(format!("{} and {other} are both in the critical section", call.process))
+                }
                 None => Ok(()),
             },
             Event::Called(_, _, Op::Release) => {

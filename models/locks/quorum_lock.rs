@@ -8,13 +8,14 @@
 //! drift, measured from the request. To release the lock, the client asks every server to delete
 //! the lease if it has the client's value.
 //!
-//! A lease can't provide mutual exclusion under all clocks and faults. The property here is **one
-//! believer**: at most one client believes that it holds the lock. It holds if no client pauses and
-//! timers drift within the margin, whatever the wall clocks show. It holds even if servers lose
-//! their leases in a crash, because a restarted server waits for one lease duration. Kleppmann
-//! explains why this is not enough to protect a resource, in *How to do distributed locking*
-//! (2016), <https://martin.kleppmann.com/2016/02/08/how-to-do-distributed-locking.html>. The
-//! fencing tokens of `lease_lock.rs` are enough.
+//! A lease can't provide mutual exclusion under all clocks and faults. The property here, `one
+//! believer`, is **mutual exclusion as the clients see it**: at most one client believes that it
+//! holds the lock. It holds if no client pauses and timers drift within the margin, whatever the
+//! wall clocks show. It holds even if servers lose their leases in a crash, because a restarted
+//! server waits for one lease duration. Kleppmann explains why this is not enough to protect a
+//! resource, in *How to do distributed locking* (2016),
+//! <https://martin.kleppmann.com/2016/02/08/how-to-do-distributed-locking.html>. The fencing tokens
+//! of `lease_lock.rs` are enough.
 //!
 //! Tolerates: reordering, delays, loss, duplication, partitions, crashes, torn steps, lost saves,
 //! cancels, skew, drift, jumps. The source's examples have five servers; this model always has

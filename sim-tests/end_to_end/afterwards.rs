@@ -232,7 +232,7 @@ fn a_world_that_never_rests_violates_what_holds_at_rest() {
         ctx.arm(1, 1);
     };
     let scenario = toys(quiet(1), boot, turns).named("toy/turns").in_the_end("idle", |_| true);
-    assert_eq!(violation(scenario).0, "idle: the world never comes to rest");
+    assert_eq!(violation(scenario).0, "idle: the system never becomes quiescent");
 }
 
 /// Answers a call after 100 units of time. Meanwhile all nodes send each other heartbeats.

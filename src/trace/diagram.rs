@@ -44,8 +44,8 @@ pub struct Diagram {
     pub broken: Option<String>,
     /// The row after which the violation was inevitable.
     pub no_return: Option<usize>,
-    /// The nodes whose states decide that the property is false in the end, each with the row that
-    /// it has its state from.
+    /// The nodes whose states decide that the property is false after the last step, each with the
+    /// row that it has its state from.
     pub deciding: Vec<(usize, usize)>,
     /// The calls that contradict each other, as indices into `calls`.
     pub contradicting: Vec<usize>,

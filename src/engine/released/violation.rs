@@ -55,6 +55,8 @@ impl From<&Violation> for Finding {
     fn from(Violation { property, reason }: &Violation) -> Self {
         let cause = match reason.as_str() {
             "a call is open, and only faults are enabled" => Cause::Deadlock,
+            "the system never becomes quiescent" => Cause::NeverQuiescent,
+            // The same cause in the words of earlier releases.
             "the world never comes to rest" => Cause::NeverQuiescent,
             "it does not hold in the quiescent state" => Cause::AtQuiescence,
             _ if reason.starts_with("a fair run never becomes") => Cause::NeverQuiescent,

@@ -51,7 +51,7 @@ fn wrong_in_end(calls: &Calls<'_>, read: &Call, only_grows: bool) -> Option<Find
     let is_low = |read: &&Call| sum(calls, read) < Some(acknowledged);
     let headline = match only_grows && is_low(&read) {
         true if finals.iter().all(is_low) => "An add was lost",
-        true => "An add is missing at some nodes in the end",
+        true => "An add is missing from the final reads of some nodes",
         false => WRONG_SUM,
     };
     let is_open = |call: &&Call| call.outcome() == Outcome::Unknown && delta(call) != 0;

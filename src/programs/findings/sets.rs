@@ -28,7 +28,7 @@ pub const BROADCAST: Set = Set {
     participle: "broadcast",
     invented: "A read returned a message that nobody had broadcast",
     lost: "A broadcast message was lost",
-    missed: "A broadcast message is missing at some nodes in the end",
+    missed: "A broadcast message is missing from the final reads of some nodes",
 };
 
 pub const G_SET: Set = Set {
@@ -38,7 +38,7 @@ pub const G_SET: Set = Set {
     participle: "added",
     invented: "A read returned an element that nobody had added",
     lost: "An add was lost",
-    missed: "An added element is missing at some nodes in the end",
+    missed: "An added element is missing from the final reads of some nodes",
 };
 
 /// An element that a last read lacks.

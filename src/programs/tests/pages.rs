@@ -47,7 +47,7 @@ fn a_heading_says_what_went_wrong() {
         ("broadcast", alone, "drops-zero", "A broadcast message was lost"),
         ("g-set", alone, "drops-zero", "An add was lost"),
         ("g-set", alone, "invents", "A read returned an element that nobody had added"),
-        ("g-set", cut, "sends-once", "An added element is missing at some nodes in the end"),
+        ("g-set", cut, "sends-once", "An added element is missing from the final reads of some"),
         ("g-counter", alone, "ignores-adds", "An add was lost"),
         ("g-counter", copies, "counts-copies", "A read counted more than had been added"),
         ("pn-counter", alone, "ignores-adds", "A read did not return the sum of the adds"),

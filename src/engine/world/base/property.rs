@@ -33,7 +33,7 @@ pub enum Kind {
 ///
 /// Only an infinite run violates a liveness property. No single state shows that, and no run of the
 /// simulator, which ends. The checker decides it once it has all states. It assumes weak
-/// fairness: an action that stays enabled happens in the end. That covers each message's arrival,
+/// fairness: an action that stays enabled eventually happens. That covers each message's arrival,
 /// each timer, each client's next call, the passing of time and the end of faults. It covers no
 /// fault and no particular choice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -193,7 +193,7 @@ impl Evaluator {
             Err(Restless::ForEver) => AtQuiescence::Breaks(Finding::new(
                 first,
                 Cause::NeverQuiescent,
-                "the world never comes to rest",
+                "the system never becomes quiescent",
             )),
         }
     }
