@@ -3,6 +3,8 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    let programs = seedbed_programs::extension();
-    seedbed::cli::main_with_extension(models::families(), &models::tested_bugs(), programs)
+    let mut extension = seedbed_programs::extension();
+    extension.summary = models::overview::summary;
+    extension.featured = models::overview::consistency_models;
+    seedbed::cli::main_with_extension(models::families(), &models::tested_bugs(), extension)
 }

@@ -29,9 +29,6 @@ const KEYS: [&str; 6] = ["data1", "data2", "data3", NODES[0], NODES[2], NODES[3]
 #[derive(Debug, PartialEq)]
 pub enum Bug {
     /// The lookup searches for an index `i` that equals `(i + hash) mod n`.
-    ///
-    /// The sample program in section 4.1 of a Chinese article on distributed system patterns in Go
-    /// does this. The article's title, author and address are unknown.
     NoRing,
     Modulo,
     DropsPoint,

@@ -1,12 +1,12 @@
 //! A Go tutorial's `RaftNode`: three peers, each with a loop that inspects its own vote every 100
 //! ms.
 //!
-//! The program is from <cite>Go Amu, Implementing a consistency protocol for distributed caches in
-//! Go</cite> (in Chinese; the author's site is <https://www.amu5.com/>). Its loop has three
-//! branches. A node that has not voted becomes a candidate, a node that has voted for itself
-//! becomes the leader, and any other node becomes a follower. All three branches are empty, so no
-//! node ever leads. The obvious way to fill them is to let a candidate vote for itself, and then
-//! every node leads.
+//! The program is from <cite>Go阿木, Go 语言实现分布式缓存数据一致性协议</cite>
+//! (Go Amu, *Implementing a consistency protocol for distributed caches in Go*; the author's site
+//! is <https://www.amu5.com/>). Its loop has three branches. A node that has not voted becomes a
+//! candidate, a node that has voted for itself becomes the leader, and any other node becomes a
+//! follower. All three branches are empty, so no node ever leads. The obvious way to fill them is
+//! to let a candidate vote for itself, and then every node leads.
 //!
 //! In the corrected version a candidate also requests votes from its peers, and needs a majority.
 //! Guarantees, if no message is lost and the loops start at different times: exactly one node

@@ -1,11 +1,9 @@
 //! A lock that consists of a counter and a timestamp in a shared store.
 //!
-//! Section 3.2 of <cite>a Chinese article on distributed system patterns in Go</cite>, whose title,
-//! author and address are unknown, gives four steps. To acquire the lock, a node increments the
-//! counter and writes the current time as the lock's version. A node waits if it finds the lock
-//! taken, with a version earlier than its own time. The holder decrements the counter to release
-//! the lock. A node that times out tries again. Taken literally, this algorithm fails in four ways:
-//! see [`Bug`].
+//! The naive algorithm has four steps. To acquire the lock, a node increments the counter and
+//! writes the current time as the lock's version. A node waits if it finds the lock taken, with a
+//! version earlier than its own time. The holder decrements the counter to release the lock. A node
+//! that times out tries again. Taken literally, this algorithm fails in four ways: see [`Bug`].
 //!
 //! In the corrected algorithm the store tests and increments atomically, deduplicates retransmitted
 //! requests, and grants the lock as a lease with a fencing token. Guarantees, under message loss,

@@ -1,11 +1,12 @@
 //! Distributed shared memory (DSM) with leased ownership, which stays available when an owner
 //! fails.
 //!
-//! This combines IVY's ownership with the write-through leases of <cite>Gray and Cheriton (SOSP
-//! 1989)</cite>, <https://doi.org/10.1145/74850.74870>. Node 0 is the page's *home*, and stores it
-//! on disk. The home leases the page to one processor at a time. The owner reads its own copy, and
-//! a write reaches the home before it is acknowledged. Requests are retransmitted until they are
-//! answered. A waiting processor takes precedence over a renewal of the lease.
+//! This combines IVY's ownership with the write-through leases of <cite>Gray and Cheriton, Leases:
+//! An Efficient Fault-Tolerant Mechanism for Distributed File Cache Consistency (SOSP 1989)</cite>,
+//! <https://doi.org/10.1145/74850.74870>. Node 0 is the page's *home*, and stores it on disk. The
+//! home leases the page to one processor at a time. The owner reads its own copy, and a write
+//! reaches the home before it is acknowledged. Requests are retransmitted until they are answered.
+//! A waiting processor takes precedence over a renewal of the lease.
 //!
 //! Guarantees: the page is linearizable under message loss, partitions, pauses and crashes, if the
 //! drift of timers is bounded. An owner measures its lease from the moment of its request, and

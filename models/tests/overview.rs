@@ -2,7 +2,9 @@
 
 use std::process::Output;
 
-use crate::common::{command, temporary};
+use serde_json::Value;
+
+use crate::common::{command, read, temporary, updates};
 
 /// Runs a command in a pipe, with `COLUMNS` set to this width or else unset.
 fn run(args: &[&str], columns: Option<usize>) -> Output {
@@ -77,7 +79,7 @@ fn a_broken_variant_alone_proves_nothing() {
 
 #[test]
 fn list_is_an_overview_unless_asked_for_scenarios() {
-    let overview = lines(&printed(&["list"], None));
+    let overview = printed(&["list"], None);
     let mut expected = Vec::new();
     for (problem, scenarios) in models::families() {
         expected.push(problem.to_owned());
@@ -85,14 +87,45 @@ fn list_is_an_overview_unless_asked_for_scenarios() {
         protocols.dedup();
         expected.extend(protocols);
     }
-    let names = overview.iter().filter_map(|line| line.split_whitespace().next());
+    let labelled = overview.lines().filter(|line| !line.starts_with("   "));
+    let names = labelled.filter_map(|line| line.split_whitespace().next());
     assert_eq!(names.take(expected.len()).collect::<Vec<_>>(), expected);
-    assert!(overview.contains(&"lock-row 3 3 only the newest grant is used (+2)".to_owned()));
+    let entry = [
+        "lock-row A lock that is a row in a database, with the time at which the lock",
+        "expires.",
+        "3 correct, 3 broken: only the newest grant is used (+2)",
+    ];
+    assert!(lines(&overview).windows(3).any(|lines| lines == entry), "{overview}");
     let scenarios = |args: &[&str]| printed(args, None).matches("\n  expected: ").count();
     assert_eq!(scenarios(&["list", "--verbose"]), models::scenarios().len());
     assert_eq!(scenarios(&["--verbose", "list"]), models::scenarios().len());
     assert_eq!(scenarios(&["list", "lock-row"]), 6);
     assert_eq!(scenarios(&["list", "locks"]), models::locks::scenarios().len());
+}
+
+/// Each scenario has the first sentence of its protocol's file, which `models/README.md` shows too.
+#[test]
+fn list_says_what_each_protocol_is() {
+    if updates() {
+        // The program was built before `UPDATE=1` could add the sentence of a new protocol.
+        return;
+    }
+    let json: Value = serde_json::from_str(&printed(&["list", "--json"], None)).expect("JSON");
+    let texts = [&["list"][..], &["list", "--verbose"]].map(|args| printed(args, Some(80)));
+    let [overview, verbose] = texts.map(|text| lines(&text).join(" "));
+    let readme = read("models/README.md");
+    for row in json["scenarios"].as_array().expect("a list") {
+        let [name, protocol, summary] = ["scenario", "protocol", "summary"]
+            .map(|key| row[key].as_str().unwrap_or_else(|| panic!("no {key} in {row}")));
+        let line = readme.lines().find(|line| line.contains(&format!(".rs) | {summary} |")));
+        let file = line.and_then(|line| line.split(['(', ')']).nth(1)).expect("the table has it");
+        let verdicts = read(format!("models/{}", file.replace(".rs", ".txt")));
+        assert!(verdicts.contains(&format!("check {name}\n")), "{name} is not in {file}");
+        assert!(overview.contains(summary), "{name}");
+        assert_eq!(verbose.matches(&format!("{protocol}: {summary}")).count(), 1, "{name}");
+    }
+    let one = printed(&["list", "kafka/hanging-transaction"], None);
+    assert!(one.starts_with("kafka: Kafka's transactions on one partition"), "{one}");
 }
 
 #[test]
@@ -127,7 +160,9 @@ fn overviews_and_help_fit_the_columns() {
             assert_fits(&printed(args, Some(columns)), columns);
         }
     }
-    assert_fits(&printed(&["list"], Some(40)), 40);
+    for columns in [30, 40, 50] {
+        assert_fits(&printed(&["list"], Some(columns)), columns);
+    }
     assert_fits(&printed(&["list"], None), 100);
 }
 

@@ -268,7 +268,8 @@ fn merged_shards_are_the_bytes_of_one_command() {
             "--out reports",
         ),
     ] {
-        let written = || fs::read(folder.join("reports/guarantees.json")).ok();
+        let file = |ending| fs::read(folder.join("reports/guarantees").with_extension(ending)).ok();
+        let written = || ["json", "md"].map(file);
         let (merged, written_by_merge) = (merged(folder, line, options), written());
         assert!(merged.stdout.len() > 300, "{merged:?}");
         assert_eq!(merged, run(folder, &format!("{line} {options}")), "{line}");

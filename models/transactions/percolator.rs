@@ -1,6 +1,7 @@
 //! Percolator: snapshot isolation by a two-phase commit that the client coordinates.
 //!
-//! The protocol is that of <cite>Peng and Dabek, OSDI 2010</cite>, in the form that [TiKV] uses. A
+//! The protocol is that of <cite>Peng and Dabek, Large-scale Incremental Processing Using
+//! Distributed Transactions and Notifications (OSDI 2010)</cite>, in the form that [TiKV] uses. A
 //! transaction reads at a *start timestamp*, which it gets from the *timestamp oracle*. It then
 //! *prewrites* its keys, which locks them, and aborts if one is locked or was written since its
 //! start. It commits by replacing the lock of its *primary* key with a write record at a *commit

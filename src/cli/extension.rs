@@ -6,6 +6,8 @@ use std::ops::Range;
 
 use clap::{ArgMatches, Command};
 
+use crate::report::document::Section;
+
 use super::args::Shard;
 pub use super::args::{Form, cores, page, size, threads};
 pub use super::parallel::in_order;
@@ -20,12 +22,22 @@ pub struct Extension {
     /// Runs a command line, and returns its exit status or a usage error. `None` leaves it to the
     /// built-in commands.
     pub run: fn(&ArgMatches) -> Option<Result<u8, String>>,
+    /// The sentence in which `list` says what a protocol is, by the name of its first scenario. A
+    /// protocol with several parts has a sentence for the first scenario of each.
+    pub summary: fn(&str) -> Option<&'static str>,
+    /// The sections with which `guarantees.md` begins. Those of the problems follow.
+    pub featured: fn() -> Vec<Section<'static>>,
 }
 
 /// The extension that adds nothing.
 impl Default for Extension {
     fn default() -> Self {
-        Extension { augment: |command| command, run: |_| None }
+        Extension {
+            augment: |command| command,
+            run: |_| None,
+            summary: |_| None,
+            featured: Vec::new,
+        }
     }
 }
 

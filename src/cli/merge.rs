@@ -11,7 +11,6 @@ use serde::Deserialize;
 use serde_json::json;
 
 use crate::report::guarantees::Guarantee;
-use crate::report::known_bugs::TestedBug;
 use crate::report::matrix::Row;
 use crate::run::Agreement;
 use crate::scenario::{AnyScenario, named};
@@ -19,13 +18,14 @@ use crate::simulate::shard::RULES_REVISION;
 
 use super::args::{BatchArgs, Merge, Run, Sampling, Shard, Simulate};
 use super::names::chosen;
+use super::run::Extras;
 use super::shards::{self, Job, Part, Results, Stored};
 use super::{Status, UsageError, interrupted, may_write, run, simulate};
 
 /// Reports what the command would have reported without shards. `named` also has `NAME@MODEL`.
 pub fn merge(
     (catalogue, named): (&[AnyScenario], &[AnyScenario]),
-    tested: &[TestedBug],
+    extras: Extras<'_>,
     options: Merge,
 ) -> Status {
     let Merge { files, out, jobs, save, no_time, json } = options;
@@ -60,7 +60,7 @@ pub fn merge(
         (Job::Run { globs, seeds, cell_seeds, thorough }, parts) => {
             let many = BatchArgs { globs, out, jobs, json };
             let options = Run { many, seeds, cell_seeds, thorough, ..Run::default() };
-            merge_scenarios(catalogue, tested, &options, parts)
+            merge_scenarios(catalogue, extras, &options, parts)
         }
     }
 }
@@ -81,7 +81,7 @@ fn merge_seeds(catalogue: &[AnyScenario], options: &Simulate, parts: Vec<Part>) 
 
 fn merge_scenarios(
     catalogue: &[AnyScenario],
-    tested: &[TestedBug],
+    extras: Extras<'_>,
     options: &Run,
     parts: Vec<Part>,
 ) -> Status {
@@ -100,7 +100,7 @@ fn merge_scenarios(
         return interrupted(results.len(), count, "shard", NOT_MERGED);
     }
     let lines = results.into_iter().map(|it| it.lines).collect();
-    match run::merged((catalogue, &scenarios), tested, options, lines, old_lines)? {
+    match run::merged((catalogue, &scenarios), extras, options, lines, old_lines)? {
         0 if has_old_lines => Ok(Agreement::Undecided.status()),
         status => Ok(status),
     }

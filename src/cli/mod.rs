@@ -49,6 +49,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use crate::process;
+use crate::report::document::Section;
 use crate::report::known_bugs::TestedBug;
 use crate::report::{self, regressions};
 use crate::run::Agreement;
@@ -92,8 +93,8 @@ pub fn main_with_bugs(
 }
 
 /// Runs the command line like [`main_with_bugs`], on scenarios that are grouped by the problem that
-/// their protocols solve, such as `locks` or `consensus`. Overviews have a heading for each
-/// problem.
+/// their protocols solve, such as `locks` or `consensus`. Overviews and `guarantees.md` have a
+/// heading for each problem.
 ///
 /// # Panics
 /// If two scenarios have the same name.
@@ -189,20 +190,25 @@ fn dispatch(
             "`{flag}` can't precede a command: write the options of a command after its name"
         )));
     }
+    let mut sections = (extension.featured)();
+    for problem in problems.iter().filter(|problem| !problem.name.is_empty()) {
+        sections.push(Section::of(problem.name, problem.scenarios));
+    }
+    let extras = run::Extras { tested, sections: &sections };
     match args.command {
         None => verdicts::verdicts(catalogue, problems, &args.overview),
-        Some(Command::Run(options)) => run::run(catalogue, tested, &options),
+        Some(Command::Run(options)) => run::run(catalogue, extras, &options),
         Some(Command::Bugs(options)) => run::bugs(catalogue, tested, options),
         Some(Command::Models(many)) => {
             chosen(catalogue, &many.globs).and_then(|it| models::models(&it, &many))
         }
         Some(Command::List(options)) => {
             let verbose = options.verbose || args.overview.verbose;
-            list::list(catalogue, problems, &List { verbose, ..options })
+            list::list(catalogue, problems, extension.summary, &List { verbose, ..options })
         }
         Some(Command::Check(options)) => check::check(named, &options),
         Some(Command::Simulate(options)) => simulate::simulate(named, &options),
-        Some(Command::Merge(options)) => merge::merge((catalogue, named), tested, options),
+        Some(Command::Merge(options)) => merge::merge((catalogue, named), extras, options),
         Some(Command::Explore(options)) => replay::explore(named, &options),
         Some(Command::Replay(options)) => replay::replay(named, &options),
         Some(Command::Export(options)) => export::export(named, &options),

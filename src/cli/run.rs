@@ -11,6 +11,7 @@ use serde_json::json;
 use crate::check::CheckOptions;
 use crate::process::{self, Progress};
 use crate::protocol::NamedFault;
+use crate::report::document::Section;
 use crate::report::fault_matrix::{Fault, FaultMatrixOptions};
 use crate::report::guarantees::{FIRST_SEEDS, Guarantee, Guarantees};
 use crate::report::known::Known;
@@ -45,6 +46,15 @@ const ROW_WIDTH: usize = 160;
 /// The width of the column of names in a row.
 const NAME_WIDTH: usize = 37;
 
+/// What a program gives the reports besides its scenarios.
+#[derive(Clone, Copy)]
+pub struct Extras<'a> {
+    /// The known bugs that tests reproduce.
+    pub tested: &'a [TestedBug],
+    /// The sections of `guarantees.md`.
+    pub sections: &'a [Section<'a>],
+}
+
 /// The budgets of `run` for the work beyond each scenario's own check and seeds.
 struct Effort {
     /// The largest world that stateright searches, too, in states.
@@ -68,7 +78,7 @@ impl Effort {
 
 /// Checks and simulates the scenarios, and writes `guarantees.json`, `.md` and `.html`. The default
 /// folder is `reports` for all scenarios, and none for a selection.
-pub fn run(catalogue: &[AnyScenario], tested: &[TestedBug], options: &Run) -> Status {
+pub fn run(catalogue: &[AnyScenario], extras: Extras<'_>, options: &Run) -> Status {
     let scenarios = chosen(catalogue, &options.many.globs)?;
     if let Some(shard) = options.shard {
         let Run { many, seeds, cell_seeds, thorough, .. } = options.clone();
@@ -79,7 +89,7 @@ pub fn run(catalogue: &[AnyScenario], tested: &[TestedBug], options: &Run) -> St
     options.many.folder().as_deref().map_or(Ok(()), may_write)?;
     let results = all(&scenarios, options)?;
     let campaigns = campaign::of_run(&scenarios, options)?;
-    reported((catalogue, &scenarios), tested, options, results, &campaigns)
+    reported((catalogue, &scenarios), extras, options, results, &campaigns)
 }
 
 /// Does the work of one shard of these scenarios. `None` after Ctrl-C.
@@ -97,7 +107,7 @@ pub fn shard_results(
 /// results, of scenarios that the catalogue does not have.
 pub fn merged(
     (catalogue, scenarios): (&[AnyScenario], &[&AnyScenario]),
-    tested: &[TestedBug],
+    extras: Extras<'_>,
     options: &Run,
     shards: Vec<Vec<(Guarantee, Row)>>,
     others: Vec<(Guarantee, Row)>,
@@ -112,13 +122,13 @@ pub fn merged(
     if !options.many.json {
         results.iter().for_each(|(line, _)| verbatim!("{}", row(line)));
     }
-    reported((catalogue, scenarios), tested, options, results, &[])
+    reported((catalogue, scenarios), extras, options, results, &[])
 }
 
 /// Measures the memories, and writes the reports.
 fn reported(
     (catalogue, scenarios): (&[AnyScenario], &[&AnyScenario]),
-    tested: &[TestedBug],
+    Extras { tested, sections }: Extras<'_>,
     options: &Run,
     results: Vec<(Guarantee, Row)>,
     campaigns: &[SimulationReport],
@@ -140,7 +150,7 @@ fn reported(
     let lines = &found.scenarios;
     if let Some(out) = &out {
         let json = report::json(&found.with_settings(catalogue));
-        let markdown = found.markdown_with_settings(catalogue);
+        let markdown = found.markdown_with_settings(catalogue, sections);
         let html = page::page(catalogue, &found);
         write(out, REPORT, &[("json", &json), ("md", &markdown), ("html", &html)])?;
         if options.many.globs.is_empty() {

@@ -13,7 +13,9 @@ use crate::run::{Agreement, CheckReport, SimulateReport};
 use crate::run::{Report, SimulationReport};
 use crate::world::verify::Violation;
 
-use super::matrix::{self, Row};
+use super::document::{self, Entry, Section};
+use super::fault_matrix::parts_of;
+use super::matrix::Row;
 use super::on_madsim::OnMadsim;
 
 /// A script can run these seeds to notice that a report is stale.
@@ -251,11 +253,13 @@ impl Guarantees {
         File { results: self, settings: settings.collect() }
     }
 
-    /// Like [`Guarantees::markdown`], with the optional settings that a line's `world` lacks.
+    /// Like [`Guarantees::markdown`], in sections, and with the optional settings that a line's
+    /// `world` lacks.
     #[cfg(feature = "cli")]
     pub(crate) fn markdown_with_settings(
         &self,
         catalogue: &[crate::scenario::AnyScenario],
+        sections: &[Section<'_>],
     ) -> String {
         let mut complete = self.clone();
         for line in &mut complete.scenarios {
@@ -272,7 +276,7 @@ impl Guarantees {
                 line.simulated.world += &format!(" {setting}");
             }
         }
-        complete.markdown()
+        complete.markdown_in(sections)
     }
 
     /// The results as JSON.
@@ -282,25 +286,31 @@ impl Guarantees {
 
     /// The contents of `guarantees.md`.
     pub fn markdown(&self) -> String {
-        let (matrix, details) = (matrix::markdown(&self.matrix), table(&self.scenarios));
-        let summary = "<details><summary>Each scenario with all of its faults together</summary>";
-        let thorough = if self.thorough { " --thorough" } else { "" };
-        let writer = format!("Written by `seedbed run{thorough}`.");
-        format!("{matrix}\n{writer}\n\n{summary}\n\n{details}\n</details>\n")
+        self.markdown_in(&[])
+    }
+
+    fn markdown_in(&self, sections: &[Section<'_>]) -> String {
+        let mut entries = Vec::new();
+        for line in &self.scenarios {
+            let scenario = &*line.scenario;
+            let mut entry = Entry { scenario, together: line.row(), ..Entry::default() };
+            for row in self
+                .matrix
+                .iter()
+                .filter(|row| row.scenario == scenario || parts_of(&row.scenario).0 == scenario)
+            {
+                entry.matrix += &row.line();
+                entry.notes += &row.notes();
+            }
+            entries.push(entry);
+        }
+        document::markdown(sections, &entries, self.thorough)
     }
 }
 
-/// The lines as a table in Markdown. How many seeds fail, and which, is left to the JSON: it
-/// changes with the order of the random numbers.
-fn table(lines: &[Guarantee]) -> String {
-    let head = "| scenario | small world | model checking | large world | simulation |
-\
-                |---|---|---|---|---|
-";
-    lines.iter().fold(head.to_owned(), |text, line| text + &line.row())
-}
-
 impl Guarantee {
+    /// The line as a row of a table in Markdown. How many seeds fail, and which, is left to the
+    /// JSON: it changes with the order of the random numbers.
     fn row(&self) -> String {
         let Guarantee { scenario, about, checked, simulated, .. } = self;
         let small = checked.as_ref().map_or("-", |checked| &checked.world);

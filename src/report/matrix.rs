@@ -185,34 +185,46 @@ const HEADS: [&str; 16] = [
 
 /// The matrix in Markdown, with what its signs mean.
 pub fn markdown(rows: &[Row]) -> String {
-    let mut text = table(rows.iter()) + LEGEND;
-    for row in rows.iter().filter(|row| parts_of(&row.scenario).1.is_none()) {
-        for (fault, cell) in &row.cells {
-            if let Cell::Vacuous { why: Some(why), .. } = cell {
-                text +=
-                    &format!("\n`{}` is not affected by {}: {why}.\n", row.scenario, fault.name());
-            }
-        }
-    }
-    text
+    let notes = String::from_iter(rows.iter().map(Row::notes));
+    format!("{}\n{LEGEND}\n{notes}", table(rows.iter()))
 }
 
 /// Some rows of the matrix in Markdown, compact.
 pub fn table<'a>(rows: impl Iterator<Item = &'a Row>) -> String {
-    let mut text = format!("| | {} |\n|---|{}\n", HEADS.join(" | "), ":-:|".repeat(HEADS.len()));
-    for row in rows {
-        let cells = row.cells.iter().map(|(fault, cell)| match row.as_under(*fault) {
+    rows.fold(head(), |text, row| text + &row.line())
+}
+
+/// The head of the matrix in Markdown.
+pub(super) fn head() -> String {
+    format!("| | {} |\n|---|{}\n", HEADS.join(" | "), ":-:|".repeat(HEADS.len()))
+}
+
+impl Row {
+    /// The row in Markdown.
+    pub(super) fn line(&self) -> String {
+        let cells = self.cells.iter().map(|(fault, cell)| match self.as_under(*fault) {
             Some(_) => "✗".to_owned(),
             None => cell.sign(*fault),
         });
         let cells: Vec<_> = cells.collect();
-        let name = match parts_of(&row.scenario) {
+        let name = match parts_of(&self.scenario) {
             (scenario, Some(fault)) => format!("`{scenario}`{WITH}{fault}"),
             (scenario, None) => format!("`{scenario}`"),
         };
-        text += &format!("| {name} | {} |\n", cells.join(" | "));
+        format!("| {name} | {} |\n", cells.join(" | "))
     }
-    text
+
+    /// The reasons for its vacuous cells, as a list in Markdown. The row of a named fault has none.
+    pub(super) fn notes(&self) -> String {
+        let (scenario, None) = parts_of(&self.scenario) else { return String::new() };
+        let mut text = String::new();
+        for (fault, cell) in &self.cells {
+            if let Cell::Vacuous { why: Some(why), .. } = cell {
+                text += &format!("- `{scenario}` is not affected by {}: {why}.\n", fault.name());
+            }
+        }
+        text
+    }
 }
 
 /// A line for each family of protocols in Markdown: the properties of its correct variants, and the
@@ -263,20 +275,43 @@ fn shortest_failure(row: &Row) -> Option<(bool, usize, String)> {
     Some((needs_none, steps, words))
 }
 
-const LEGEND: &str = "
-- ● holds: the model checker explored every interleaving of the small world.
-- ◎ holds as for ●, but the fault changed the result of no call in any run of the large world.
-- ○ survived: no seed of the large world failed, and the fault changed the outcome of some runs. The
-  small world has too many states with this fault, or too few nodes for it.
-- ✗*n*: violated. The shortest known counterexample has *n* steps, and needs the column's fault.
-- ✗ without a number: violated by the same run as without faults, or as with a crash between steps.
-- – vacuous: the fault changed no outcome.
-- ? undecided: no seed failed, but some runs could not be checked completely.
-- Empty: the scenario does not allow this fault.
+/// What the signs and the column heads mean.
+pub(super) const LEGEND: &str = "\
+| cell | meaning |
+|:-:|---|
+| ● | The properties hold in every interleaving of the small configuration. |
+| ◎ | They hold in every interleaving, but the fault changed no outcome in any simulated run. |
+| ○ | No seed failed, and the fault changed some outcome. The small configuration has too many \
+states with this fault, or too few nodes for it. |
+| ✗*n* | A property is violated. The shortest known counterexample has *n* steps, and needs the \
+column's fault. |
+| ✗ | A property is violated by the same run as without faults, or as with a crash between steps. |
+| – | The pass is vacuous: the fault changed no outcome. |
+| ? | No seed failed, but some runs could not be checked completely. |
+| empty | The scenario does not allow this fault. |
 
-Each column injects one kind of fault alone, over FIFO links. Every form of partition is tried.
-A row such as `wal/correct` + fsync_failures has that fault of files or connections in every column.
-The page `guarantees.html`, which is written beside this file, steps through each violated cell.
+Each column injects one kind of fault alone, over FIFO links unless the fault is reordering.
+
+| column | fault |
+|---|---|
+| none | There is no fault. |
+| loss | Messages are lost. |
+| dup | Messages are duplicated. |
+| reord | Messages are reordered. |
+| split | A partition splits the nodes into two sides. |
+| isol | A partition isolates one node. |
+| 1-way | One node can't send, or can't receive. |
+| bridge | A partition has two sides with one node in common. |
+| ring | A partition lets every node hear a different majority. |
+| pause | Nodes pause. |
+| crash | Nodes crash between steps. |
+| torn | Nodes crash within a step. |
+| lost | A crash loses the saves that were not synced. |
+| skew | The nodes' clocks differ from the start. |
+| drift | Timers fire early or late. |
+| jump | The nodes' clocks jump. |
+
+A row such as `SCENARIO` + fsync_failures also has that named fault in every column.
 ";
 
 #[cfg(test)]
@@ -299,6 +334,11 @@ mod tests {
         let row = Row { scenario, about, breaks: None, regression: None, cells };
         let said = "`toy/mute` is not affected by loss: it sends no message.";
         assert!(markdown(&[row]).contains(said));
+    }
+
+    #[test]
+    fn the_legend_explains_each_column() {
+        assert!(HEADS.iter().all(|head| LEGEND.contains(&format!("\n| {head} | "))));
     }
 
     /// A run that breaks the scenario without the fault does not blame the fault.

@@ -13,6 +13,8 @@ pub mod costs;
 #[doc(hidden)]
 pub mod coverage;
 #[doc(hidden)]
+pub mod document;
+#[doc(hidden)]
 pub mod fault_matrix;
 #[doc(hidden)]
 pub mod guarantees;

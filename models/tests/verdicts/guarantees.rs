@@ -3,8 +3,11 @@
 
 use std::collections::BTreeSet;
 
-use models::scenarios;
+use models::overview::consistency_models;
+use models::{families, scenarios};
 use seedbed::judge::plural::counted;
+use seedbed::protocol::NamedFault;
+use seedbed::report::document::{self, Entry, Section};
 use seedbed::report::fault_matrix::{Exhausted, Fault, FaultMatrixOptions};
 use seedbed::report::guarantees::Guarantees;
 use seedbed::report::known_bugs::correct_version;
@@ -14,22 +17,62 @@ use seedbed::trace::TraceFile;
 
 use crate::common::{assert_current, read, until_failure};
 use crate::recorded::{Found, Recorded};
-use crate::tables::{Report, assert_noticed, cells, rows, written};
+use crate::tables::{Report, assert_noticed, cells, written};
 
 pub const FILE: &str = "reports/guarantees.md";
 pub const EMPTY: Guarantees =
     Guarantees { version: 1, thorough: false, scenarios: Vec::new(), matrix: Vec::new() };
 
+/// A scenario's lines in a report.
+fn entry<'a>(report: &str, name: &'a str) -> Entry<'a> {
+    let (row, note) = (format!("| `{name}`"), format!("- `{name}`"));
+    let mut entry = Entry::default();
+    entry.scenario = name;
+    for line in report.split_inclusive('\n') {
+        match line.strip_prefix(&row) {
+            Some(rest) if rest.starts_with(':') => entry.together += line,
+            Some(_) => entry.matrix += line,
+            None if line.starts_with(&note) => entry.notes += line,
+            None => {}
+        }
+    }
+    entry
+}
+
+/// The report with these entries, in the sections of the command `seedbed`.
+fn assembled(entries: &[Entry<'_>]) -> String {
+    let (families, mut sections) = (families(), consistency_models());
+    sections.extend(families.iter().map(|(problem, scenarios)| Section::of(problem, scenarios)));
+    document::markdown(&sections, entries, false)
+}
+
+/// The signs in the row of the matrix that has this label.
+fn signs_after<'a>(report: &'a str, label: &str) -> Vec<(Fault, &'a str)> {
+    let begin = format!("| {label} |");
+    let row = report.lines().find(|line| line.starts_with(&begin));
+    Fault::ALL.into_iter().zip(row.into_iter().flat_map(cells).skip(1)).collect()
+}
+
+fn is_pass(sign: &str) -> bool {
+    sign.starts_with(['●', '◎', '○'])
+}
+
 /// A scenario's row of the matrix.
 pub fn signs<'a>(report: &'a str, name: &str) -> Vec<(Fault, &'a str)> {
-    let signs = rows(report, 0, name).into_iter().flat_map(cells).skip(1);
-    Fault::ALL.into_iter().zip(signs).collect()
+    signs_after(report, &format!("`{name}`"))
 }
 
 /// The kinds of fault under which a scenario violates nothing.
 pub fn survived(report: &str, name: &str) -> Vec<Fault> {
     let signs = signs(report, name).into_iter();
-    signs.filter(|(_, sign)| sign.starts_with(['●', '◎', '○'])).map(|(fault, _)| fault).collect()
+    signs.filter(|(_, sign)| is_pass(sign)).map(|(fault, _)| fault).collect()
+}
+
+/// Whether a scenario violates nothing under a named fault, alone or with any one other fault.
+pub fn survives_named(report: &str, name: &str, fault: NamedFault) -> bool {
+    let signs = signs_after(report, &format!("`{name}` + {}", fault.name));
+    signs.iter().any(|(_, sign)| is_pass(sign))
+        && !signs.iter().any(|(_, sign)| sign.starts_with(['✗', '?']))
 }
 
 fn is_current(report: &str, Recorded { scenario, found, .. }: &Recorded) -> bool {
@@ -55,9 +98,9 @@ fn is_current(report: &str, Recorded { scenario, found, .. }: &Recorded) -> bool
     let small = scenario.instance(small).settings().to_string() + guided;
     let run = scenario.run_seeds(&scenario.large_settings(), Runner::Fast, &until_failure(0..1));
     let large = run.expect("it fits").settings;
+    let together = entry(report, name).together;
     let says = |seeds: &str| {
-        let row = format!("| `{name}`: {about} | {small} | {verdict} | {large} | {seeds} |");
-        rows(report, 1, name) == [row]
+        together == format!("| `{name}`: {about} | {small} | {verdict} | {large} | {seeds} |\n")
     };
     signs(report, name).iter().filter(fits).count() == Fault::ALL.len()
         && (says("survives 0..1000") || !holds && says("some of 0..1000 fail"))
@@ -65,17 +108,37 @@ fn is_current(report: &str, Recorded { scenario, found, .. }: &Recorded) -> bool
 
 pub fn the_report_is_current(all: &[Recorded]) {
     let report = Report::new(all, "run", "guarantees.md", is_current);
-    let mut notes = String::new();
-    for (name, text) in report.parts() {
-        let begin = format!("`{name}` is not affected");
-        notes.extend(text.lines().filter(|it| it.starts_with(&begin)).flat_map(|it| [it, "\n\n"]));
-    }
-    let text = report.fill(&EMPTY.markdown().replace("Written by", &(notes + "Written by")));
+    let entries = Vec::from_iter(report.parts().map(|(name, text)| entry(text, name)));
+    let text = assembled(&entries);
     assert_current(FILE, &text);
-    for table in [0, 1] {
-        let row = rows(&text, table, &all[0].scenario.name)[0];
+    for row in entries[0].matrix.lines().chain(entries[0].together.lines()) {
         assert_noticed(&text, row, &[0, 1, 2, 3, 4], |text| is_current(text, &all[0]));
     }
+}
+
+/// `seedbed run` lays its report out as `UPDATE=1` does: a title, a legend, the five consistency
+/// models, and the problems. The names below have a named fault, a note, and one of these models.
+pub fn the_command_has_the_same_layout(_: &[Recorded]) {
+    fn headings(report: &str) -> Vec<&str> {
+        report.lines().filter(|line| line.starts_with('#')).collect()
+    }
+    let names = ["lock-row/alone", "pram/unordered", "pipeline/keeps-queue"];
+    let text = written("run", &names, "guarantees.md");
+    assert_eq!(text, assembled(&names.map(|name| entry(&text, name))));
+    assert!(text.contains("` + breaks |") && text.contains("is not affected by"), "{text}");
+    let begin = ["# Guarantee matrix", "## Legend", "## Contents"];
+    let sections = ["## PRAM consistency", "### pram", "## locks", "### lock-row", "## clients"];
+    assert_eq!(headings(&text), [&begin[..], &sections, &["### pipeline"]].concat());
+
+    let committed = read(FILE);
+    let protocols = headings(&committed).into_iter().filter_map(|it| it.strip_prefix("### "));
+    let five = ["dsm", "pram", "eager-release", "lazy-release", "abd", "master-slave", "sentinel"];
+    assert_eq!(Vec::from_iter(protocols.take(five.len())), five);
+
+    // A user's crate has no sections, and may give a scenario any name.
+    let own = document::markdown(&[], &[entry("", "My lock (v2)")], false);
+    assert_eq!(headings(&own), [&begin[..], &["## Protocols", "### My lock (v2)"]].concat());
+    assert!(own.contains("[My lock (v2)](#my-lock-v2)"), "{own}");
 }
 
 /// Computes some rows again. The run of each broken cell violates its property. If the cell has a

@@ -114,6 +114,7 @@ fn reports() -> Vec<Trial> {
         trial("models", protocols::most_memories_give_what_they_claim),
         trial("shortest runs", recorded::shortest_runs_break_no_correct_version),
         trial("guarantees", guarantees::the_report_is_current),
+        trial("layout of guarantees", guarantees::the_command_has_the_same_layout),
         trial("picture", matrix_picture::the_picture_is_current),
         trial("broken cells", guarantees::broken_cells_need_their_fault),
         trial("kinds of fault", guarantees::both_engines_find_each_kind_of_fault),
@@ -124,6 +125,8 @@ fn reports() -> Vec<Trial> {
         trial("known bugs", known_bugs::the_list_is_current),
         trial("tests of known bugs", known_bugs::their_tests_exist),
         trial("protocols", protocols::the_tables_are_current),
+        trial("named faults of protocols", protocols::named_faults_are_listed_if_survived),
+        trial("summaries of protocols", protocols::the_summaries_are_current),
     ]
 }
 

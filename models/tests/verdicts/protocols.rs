@@ -1,27 +1,73 @@
-//! The tables of protocols in `models/README.md`.
+//! The tables of protocols in `models/README.md`, and the sentences of `seedbed list`.
 
 use std::cmp::Reverse;
+use std::path::Path;
 
 use models::{families, scenarios};
 use seedbed::judge::plural::counted;
 use seedbed::report::fault_matrix::Fault;
 use seedbed::report::known_bugs::correct_version;
-use seedbed::scenario::named;
+use seedbed::scenario::{AnyScenario, named};
 
 use crate::common::{assert_current, assert_part_current, read, root, updates};
-use crate::guarantees::{self, survived};
+use crate::guarantees::{self, survived, survives_named};
 use crate::recorded::{Found, Recorded};
 use crate::tables::written;
 
 const HEAD: &str = "| protocol | what it is | source | guarantees | one bug | survives |\n\
                     |---|---|---|---|---|---|\n";
 
-/// The first sentence of a protocol's file, and the source that it cites.
-fn described(code: &str) -> Option<(String, String)> {
-    let lines: String = code.lines().map_while(|line| line.strip_prefix("//!")).collect();
-    let (source, _) = lines.split_once("<cite>")?.1.split_once("</cite>")?;
-    let (first, _) = lines.trim().split_once(". ")?;
-    Some((first.replace("<cite>", "").replace("</cite>", "") + ".", source.to_owned()))
+/// The protocols that follow no source which a reader could find.
+const WITHOUT_SOURCE: [&str; 1] = ["locks/counter_lock.rs"];
+
+/// The header of a protocol's file, as one line.
+fn header(file: &Path) -> String {
+    read(file).lines().map_while(|line| line.strip_prefix("//!")).collect()
+}
+
+/// The first sentence of a protocol's file.
+fn summary(file: &Path) -> String {
+    let header = header(file);
+    let (first, _) = header.trim().split_once(". ").expect("a header has several sentences");
+    first.replace("<cite>", "").replace("</cite>", "") + "."
+}
+
+/// The source that a protocol's file cites.
+fn source(file: &Path) -> Option<String> {
+    if WITHOUT_SOURCE.iter().any(|it| file.ends_with(it)) {
+        return Some("–".to_owned());
+    }
+    Some(header(file).split_once("<cite>")?.1.split_once("</cite>")?.0.to_owned())
+}
+
+/// The column "survives" of a scenario.
+fn survives(report: &str, scenario: &AnyScenario) -> String {
+    let name = &scenario.name;
+    let kinds = survived(report, name).into_iter().filter(|fault| *fault != Fault::None);
+    let named = scenario.named_faults().into_iter().filter(|it| survives_named(report, name, *it));
+    let faults = Vec::from_iter(kinds.map(Fault::name).chain(named.map(|it| it.description)));
+    faults.join(", ").replace("split, isolate, one-way, bridge, ring", "partitions")
+}
+
+pub fn named_faults_are_listed_if_survived(_: &[Recorded]) {
+    let (catalogue, report) = (scenarios(), read(guarantees::FILE));
+    let column = |name| survives(&report, named(&catalogue, name).expect("it is listed"));
+    assert_eq!(column("wal/correct"), "crash, torn step, lost saves, a failed fsync, a full disk");
+    for name in ["pipeline/correct", "kafka/last-transaction"] {
+        assert!(column(name).ends_with(", a broken connection"), "{name}");
+    }
+    // A corrupted record breaks this variant only together with a crash.
+    assert!(column("raft-log/ctrl").contains("a corrupted record"));
+    assert!(!column("raft-log/truncate").contains("a corrupted record"));
+}
+
+pub fn the_summaries_are_current(all: &[Recorded]) {
+    let line = |variants: &[Recorded]| {
+        let Recorded { scenario, file, .. } = &variants[0];
+        format!("{}: {}\n", scenario.name, summary(&file.with_extension("rs")))
+    };
+    let lines = all.chunk_by(|one, next| one.file == next.file).map(line);
+    assert_current("models/summaries.list", &String::from_iter(lines));
 }
 
 pub fn the_tables_are_current(all: &[Recorded]) {
@@ -44,8 +90,9 @@ pub fn the_tables_are_current(all: &[Recorded]) {
             tables += &format!("\n## {family}\n\n{HEAD}");
         }
         let path = path.display();
-        let (what, source) = described(&read(&file))
-            .unwrap_or_else(|| panic!("{path} does not name its <cite>source</cite>"));
+        let what = summary(&file);
+        let source =
+            source(&file).unwrap_or_else(|| panic!("{path} does not name its <cite>source</cite>"));
         let mistakes = variants.iter().filter_map(|it| match &it.found {
             Found::Violates { steps, .. } => {
                 Some((correct_version(&catalogue, &it.scenario)?, &it.scenario, steps.len()))
@@ -67,9 +114,7 @@ pub fn the_tables_are_current(all: &[Recorded]) {
         });
         let guided = if correct.is_guided() { " (guided)" } else { "" };
         let holds = holds + guided + &String::from_iter(strongest);
-        let faults = survived(&report, name).into_iter().filter(|fault| *fault != Fault::None);
-        let faults = faults.map(Fault::name).collect::<Vec<_>>().join(", ");
-        let faults = faults.replace("split, isolate, one-way, bridge, ring", "partitions");
+        let faults = survives(&report, correct);
         tables += &format!(
             "| [`{name}`]({path}) | {what} | {source} | {holds} | {mistake} | {faults} |\n"
         );
