@@ -49,13 +49,14 @@ fn the_quickstart_builds_only_its_protocols() {
     let built = packages(&["-p", "quickstart"]);
     let mut added = Vec::from_iter(built.difference(&packages(&["-p", "seedbed"])).cloned());
     added.retain(|name| name != "quickstart");
-    assert_eq!(added, ["models-locks", "models-memory", "models-parts", "models-replication"]);
+    let families = ["locks", "memory", "parts", "replication"];
+    assert_eq!(added, families.map(|family| format!("seedbed-models-{family}")));
 }
 
 /// `cargo package` does not find a dependency with `publish = false`, so `.ci/install-packages`
 /// would fail.
 #[test]
-fn each_part_of_the_command_can_be_packaged() {
+fn each_part_of_the_command_can_be_packaged_with_its_licence() {
     let tree = tree(&["-p", "models", "--edges", "normal"], "none");
     let root = format!("({}", crate::root().display());
     // The first line is `models` itself, on which no package depends.
@@ -65,7 +66,9 @@ fn each_part_of_the_command_can_be_packaged() {
     for folder in folders {
         let manifest = std::fs::read_to_string(crate::root().join(folder).join("Cargo.toml"));
         assert!(!manifest.expect("it is there").contains("\npublish = false"), "{folder}");
+        assert!(crate::root().join(folder).join("LICENSE").is_file(), "{folder}");
     }
+    assert!(crate::root().join("models/LICENSE").is_file());
 }
 
 /// The whole lists: `UPDATE=1 cargo test dependencies` rewrites them.
