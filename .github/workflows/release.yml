@@ -24,13 +24,9 @@ jobs:
       - name: Every scenario has its expected verdict
         run: |
           "target/$TARGET/release/seedbed"
-      - name: Pack the program
-        run: |
-          name="seedbed-$GITHUB_REF_NAME-$TARGET"
-          mkdir "$name"
-          cp "target/$TARGET/release/seedbed" README.md CHANGELOG.md LICENSE "$name"
-          tar -czf "$name.tar.gz" "$name"
-          shasum -a 256 "$name.tar.gz" > "$name.tar.gz.sha256"
+      - run: .ci/archive "target/$TARGET/release/seedbed" "$TARGET" .
+      - name: The tag is the version, where `cargo binstall` looks for the archive
+        run: ls "seedbed-$GITHUB_REF_NAME-$TARGET.tar.gz"
       - uses: actions/upload-artifact@v4
         with: { name: "${{ matrix.target }}", path: "seedbed-*.tar.gz*" }
   publish:

@@ -1,0 +1,65 @@
+//! The archives of a release are where `cargo binstall` looks for them.
+
+use std::os::unix::fs::PermissionsExt;
+use std::process::Command;
+
+use serde_json::Value;
+
+use crate::common::{read, root, seedbed, temporary};
+
+const VERSION: &str = env!("CARGO_PKG_VERSION");
+const TARGET: &str = "x86_64-unknown-linux-gnu";
+
+fn output_of(command: &mut Command) -> String {
+    let output = command.output().expect("it starts");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).expect("it is text")
+}
+
+/// A value of the table `package.metadata.binstall`, with its variables filled in.
+fn binstall(key: &str) -> String {
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.args(["metadata", "--no-deps", "--format-version", "1"]).current_dir(root());
+    let metadata: Value = serde_json::from_str(&output_of(&mut cargo)).expect("it is JSON");
+    let packages = metadata["packages"].as_array().expect("it is a list");
+    let package = packages.iter().find(|it| it["name"] == "models").expect("it is a member");
+    let template = package["metadata"]["binstall"][key].as_str().expect("it is set");
+    let template = template.replace("{ version }", VERSION).replace("{ target }", TARGET);
+    template.replace("{ bin }", "seedbed")
+}
+
+#[test]
+fn binstall_finds_the_program_in_the_archive() {
+    let folder = temporary();
+    // A script that prints the program's version is packed much faster than the program.
+    let version = String::from_utf8(seedbed(&["--version"]).stdout).expect("it is text");
+    let program = folder.path().join("seedbed");
+    std::fs::write(&program, format!("#!/bin/sh\necho {version}")).expect("it can be written");
+    std::fs::set_permissions(&program, PermissionsExt::from_mode(0o755)).expect("it is ours");
+    let mut pack = Command::new(root().join(".ci/archive"));
+    output_of(pack.arg(&program).arg(TARGET).arg(folder.path()));
+
+    let address = binstall("pkg-url");
+    let release = format!("{{ repo }}/releases/download/v{VERSION}/");
+    let archive = address.strip_prefix(&release).expect("it is a file of the tag's release");
+    assert_eq!(binstall("pkg-fmt"), "tgz");
+    let files = output_of(Command::new("tar").arg("-tzf").arg(folder.path().join(archive)));
+    let wanted = binstall("bin-dir");
+    assert!(files.lines().any(|file| file == wanted), "{wanted} is not among\n{files}");
+    assert!(read(".github/workflows/release.yml").contains("run: .ci/archive "));
+}
+
+#[test]
+fn the_changelog_has_this_version_and_is_short() {
+    let changelog = read("CHANGELOG.md");
+    let releases: Vec<&str> = changelog.split("\n## ").skip(1).collect();
+    let mut versions: Vec<&str> =
+        releases.iter().filter_map(|release| release.split([' ', ',', '\n']).next()).collect();
+    assert!(versions.contains(&VERSION), "{versions:?}");
+    versions.dedup();
+    assert_eq!(versions.len(), releases.len(), "each release has a version of its own");
+    for (version, release) in versions.iter().zip(releases) {
+        let words = release.split_whitespace().count();
+        assert!(words < 600, "{version} has {words} words");
+    }
+}
