@@ -236,7 +236,7 @@ fn the_readme_describes_the_first_test_correctly() {
 }
 
 /// The list of scenarios in `docs/tutorial.md` fails with the documented output. The trace becomes
-/// a regression test, and the documented fix makes all tests pass.
+/// a regression test, and the documented fix makes all tests pass. Only lost saves break it again.
 #[test]
 fn the_tutorial_describes_its_crate_correctly() {
     let docs =
@@ -259,4 +259,14 @@ fn the_tutorial_describes_its_crate_correctly() {
     assert!(line.is_some_and(|line| line.contains(" states; seeds 0..200")), "{shown}");
     let trace = folder.join("reports/regressions/token-passed-one-token-check.json");
     assert!(trace.exists(), "the trace was kept");
+
+    let main = "fn main() -> std::process::ExitCode { seedbed::main(scenarios()) }";
+    write_all(&folder, &[("examples/token.rs", &(patched(program, diff) + main))]);
+    for (fault, status) in [("torn=1", 0), ("lost_saves=1", 1)] {
+        let check = format!("-- check token/passed --set {fault}");
+        assert!(docs.contains(main) && docs.contains(&check), "the tutorial lacks {check}");
+        let command = format!("run --quiet --example token {check}");
+        let output = cargo(&folder, &Vec::from_iter(command.split(' ')));
+        assert_eq!(output.status.code(), Some(status), "{output:?}");
+    }
 }
