@@ -11,11 +11,11 @@ from typing import Any
 JsonObject = dict[str, Any]
 
 INTRODUCTION = """\
-# One bug of each protocol
+# Counterexamples of all protocols
 
-Each link opens the counterexample of a protocol's first broken variant in the
-[trace viewer](../docs/counterexamples.md). `seedbed check SCENARIO --html FILE` writes such a page
-for any other.
+Each link opens a counterexample in the [trace viewer](../docs/counterexamples.md). The table has
+the first broken variant of each protocol, and those that the overviews name.
+`seedbed check SCENARIO --html FILE` writes such a page for any other.
 
 | scenario | the mistake | it violates |
 |---|---|---|
@@ -43,15 +43,18 @@ def report(seedbed: str, *arguments: str) -> JsonObject:
     return printed
 
 
-def write_trace_pages(seedbed: str, folder: Path) -> list[Bug]:
-    """Model-checks the first broken variant of each protocol, and writes its trace page."""
-    first: dict[str, JsonObject] = {}
+def write_trace_pages(seedbed: str, folder: Path, also: set[str]) -> list[Bug]:
+    """Writes the trace pages of each protocol's first broken variant, and of those in `also`."""
     scenarios = report(seedbed, "list")["scenarios"]
+    shown: list[JsonObject] = []
+    without_bug = {scenario["protocol"] for scenario in scenarios}
     for scenario in scenarios:
-        if scenario["expected"] != "holds":
-            first.setdefault(scenario["protocol"], scenario)
-    if missing := {scenario["protocol"] for scenario in scenarios} - first.keys():
-        raise SystemExit(f"these protocols have no broken variant: {sorted(missing)}")
+        is_wanted = scenario["protocol"] in without_bug or scenario["scenario"] in also
+        if is_wanted and scenario["expected"] != "holds":
+            shown.append(scenario)
+            without_bug.discard(scenario["protocol"])
+    if without_bug:
+        raise SystemExit(f"these protocols have no broken variant: {sorted(without_bug)}")
 
     def check(scenario: JsonObject) -> Bug:
         name = scenario["scenario"]
@@ -60,7 +63,7 @@ def write_trace_pages(seedbed: str, folder: Path) -> list[Bug]:
 
     folder.mkdir(parents=True)
     with ThreadPoolExecutor(os.cpu_count()) as pool:
-        return list(pool.map(check, first.values()))
+        return list(pool.map(check, shown))
 
 
 def cell(text: str) -> str:

@@ -14,6 +14,8 @@ import bugs
 
 CONTENTS = "docs/README.md"
 BUGS = "bugs/index.md"
+# Each broken variant that these pages name gets a trace page.
+OVERVIEWS = ("README.md", "models/README.md")
 # Files that a browser shows as they are.
 ASSETS = (".html", ".png", ".svg")
 LANGUAGES = {".mjs": "js", ".py": "python", ".rs": "rust", ".yml": "yaml"}
@@ -70,7 +72,7 @@ class Book:
         return place
 
     def linked(self, page: str, text: str) -> str:
-        """A page whose links lead into the book, and whose first bugs lead to their traces."""
+        """A page whose links lead into the book, and whose broken variants lead to their traces."""
 
         def link(match: re.Match[str]) -> str:
             label, target, anchor = match.groups("")
@@ -128,11 +130,12 @@ def folder_page(path: str, folder: Path) -> str:
 def main() -> None:
     """Writes the book's sources into a new folder."""
     checkout, seedbed, folder = sys.argv[1:]
-    found = bugs.write_trace_pages(seedbed, Path(folder, BUGS).parent)
+    overviews = "".join(Path(checkout, page).read_text(encoding="utf-8") for page in OVERVIEWS)
+    found = bugs.write_trace_pages(seedbed, Path(folder, BUGS).parent, set(CODE.findall(overviews)))
     book = Book(Path(checkout), Path(folder), found)
     book.add("README.md")
     book.write(BUGS, bugs.index(found))
-    book.titles[BUGS] = "One bug of each protocol"
+    book.titles[BUGS] = "Counterexamples of all protocols"
     book.write("SUMMARY.md", book.summary())
 
 
