@@ -103,6 +103,15 @@ fn list_is_an_overview_unless_asked_for_scenarios() {
     assert_eq!(scenarios(&["list", "locks"]), models::locks::scenarios().len());
 }
 
+/// `quorum-lock` has a node for each client beside its three servers.
+#[test]
+fn list_shows_the_nodes_that_a_scenario_computes() {
+    let listed = lines(&printed(&["list", "quorum-lock/restart"], None));
+    for world in ["checked: nodes=5 clients=2 ", "simulated: nodes=6 clients=3 "] {
+        assert!(listed.iter().any(|line| line.starts_with(world)), "{listed:?}");
+    }
+}
+
 /// Each scenario has the first sentence of its protocol's file, which `models/README.md` shows too.
 #[test]
 fn list_says_what_each_protocol_is() {

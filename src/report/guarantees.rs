@@ -269,8 +269,7 @@ impl Guarantees {
             let declared = scenario.declared_settings();
             if let Some(checked) = &mut line.checked {
                 let guided = if scenario.is_guided() { GUIDED_WORLD } else { "" };
-                let fitted = scenario.effective_settings(&declared.small);
-                checked.world = format!("{}{guided}", fitted.unwrap_or(declared.small));
+                checked.world = format!("{}{guided}", declared.small);
             }
             for setting in declared.large.stated() {
                 line.simulated.world += &format!(" {setting}");
