@@ -11,17 +11,22 @@ use crate::common::{Recording, edn};
 
 const LIMIT: u64 = 100 << 20;
 
-/// Runs a test of this file again, alone and with 4 GB of addresses. It must keep the limit within
-/// a tenth.
+/// Runs a test of this file [`alone`]. It must keep the limit within a tenth.
 fn in_own_process(name: &str, test: impl FnOnce()) {
-    const INNER: &str = "SEEDBED_HAS_OWN_PROCESS";
-    if std::env::var_os(INNER).is_some() {
+    alone(name, || {
         test();
         let status = std::fs::read_to_string("/proc/self/status").unwrap();
         let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
         let kilobytes: u64 = peak.trim_end_matches("kB").trim().parse().unwrap();
         assert!(kilobytes << 10 <= LIMIT + LIMIT / 10, "the peak is {kilobytes} kB");
-        return;
+    });
+}
+
+/// Runs a test of this file again, in a process of its own with 4 GB of addresses.
+fn alone(name: &str, test: impl FnOnce()) {
+    const INNER: &str = "SEEDBED_HAS_OWN_PROCESS";
+    if std::env::var_os(INNER).is_some() {
+        return test();
     }
     let output = Command::new("sh")
         .args(["-c", "ulimit -v 4194304 && exec \"$0\" \"$@\""])
@@ -147,9 +152,12 @@ fn a_core_that_does_not_fit_into_the_report_is_not_listed() {
     });
 }
 
+/// The abandoned explanation goes on until its process ends, and would slow down the other tests.
 #[test]
 fn a_violation_is_shown_if_the_time_ends_during_its_explanation() {
-    let mut history = Recording::of(&edn(&long_cycle(10_000))).models("cache");
-    history.request.options.time = Some(Duration::from_secs(2));
-    assert_eq!(verdicts(&history.judged("register")), ["violated"]);
+    alone("a_violation_is_shown_if_the_time_ends_during_its_explanation", || {
+        let mut history = Recording::of(&edn(&long_cycle(10_000))).models("cache");
+        history.request.options.time = Some(Duration::from_secs(2));
+        assert_eq!(verdicts(&history.judged("register")), ["violated"]);
+    });
 }
