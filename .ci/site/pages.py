@@ -21,7 +21,16 @@ ASSETS = (".html", ".png", ".svg")
 LANGUAGES = {".mjs": "js", ".py": "python", ".rs": "rust", ".yml": "yaml"}
 
 LINK = re.compile(r"\[([^\[\]]*)\]\(([^)#]*)(#[^)]*)?\)")
-CODE = re.compile(r"(?<!\[)`([^`\n]+)`")
+SCENARIO = re.compile(r"(?<!\[)`([\w-]+/[\w-]+)`")
+
+
+def scenarios_in(text: str) -> set[str]:
+    """The names in a page that may be scenarios, and are no links yet.
+
+    >>> scenarios_in("| [`abd/correct`](abd.rs) | `get` | `abd/hasty`, in 9 steps |")
+    {'abd/hasty'}
+    """
+    return set(SCENARIO.findall(text))
 
 
 def resolve(page: str, target: str) -> str:
@@ -80,12 +89,12 @@ class Book:
                 return match[0]
             return f"[{label}]({relative(page, self.add(resolve(page, target)))}{anchor})"
 
-        def code(match: re.Match[str]) -> str:
+        def scenario(match: re.Match[str]) -> str:
             trace = self.traces.get(match[1])
             return f"[{match[0]}]({relative(page, trace)})" if trace else match[0]
 
         parts = text.split("```")
-        parts[::2] = [CODE.sub(code, LINK.sub(link, prose)) for prose in parts[::2]]
+        parts[::2] = [SCENARIO.sub(scenario, LINK.sub(link, prose)) for prose in parts[::2]]
         return "```".join(parts)
 
     def summary(self) -> str:
@@ -131,7 +140,7 @@ def main() -> None:
     """Writes the book's sources into a new folder."""
     checkout, seedbed, folder = sys.argv[1:]
     overviews = "".join(Path(checkout, page).read_text(encoding="utf-8") for page in OVERVIEWS)
-    found = bugs.write_trace_pages(seedbed, Path(folder, BUGS).parent, set(CODE.findall(overviews)))
+    found = bugs.write_trace_pages(seedbed, Path(folder, BUGS).parent, scenarios_in(overviews))
     book = Book(Path(checkout), Path(folder), found)
     book.add("README.md")
     book.write(BUGS, bugs.index(found))

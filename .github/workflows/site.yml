@@ -12,7 +12,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: cargo install --locked mdbook@0.5.2
-      - run: .ci/site/build target/site
+      - run: .ci/site/build
       - uses: actions/upload-pages-artifact@v3
         with: { path: target/site }
   publish:
