@@ -131,7 +131,7 @@ fn main() {
     let placed = measured(Way { processes: 2, deciding: 1, ..one });
     row("2 processes, placed by n0", placed, alone);
     row("collapsed", measured(Way { collapses: true, ..one }), alone);
-    for budget in [230, 120] {
+    for budget in [230, 150] {
         let cost = measured(Way { megabytes: Some(budget), ..one });
         row(&format!("on disk beyond {budget} MB"), cost, alone);
     }
