@@ -10,12 +10,17 @@ use crate::common::{MS, guest, shell};
 
 static COUNTER: AtomicU32 = AtomicU32::new(0);
 
+/// The store is in this function if the tests are optimised, and otherwise in `atomic_store`.
+#[inline(never)]
+fn increment() {
+    COUNTER.store(COUNTER.load(SeqCst) + 1, SeqCst);
+}
+
 /// For each line, two threads count without a lock. Then the count is printed.
 fn counter() -> Launch {
     let mut launch = guest(|| {
         for _ in std::io::stdin().lines() {
-            let count = || COUNTER.store(COUNTER.load(SeqCst) + 1, SeqCst);
-            let threads = [(); 2].map(|()| thread::spawn(count));
+            let threads = [(); 2].map(|()| thread::spawn(increment));
             threads.into_iter().for_each(|thread| thread.join().unwrap());
             println!("{}", COUNTER.swap(0, SeqCst));
         }
@@ -60,7 +65,8 @@ fn a_preemption_before_the_store_that_coverage_finds_loses_an_update() {
     assert_eq!(sites, sites_of(&launch));
     let is_in = |site: &Site, name| site.function.as_ref().is_some_and(|it| it.ends_with(name));
     let stores = sites.iter().filter(|site| site.kind == SiteKind::Store);
-    let stores = Vec::from_iter(stores.filter(|site| is_in(site, "atomic::atomic_store")));
+    let is_own = |site: &&Site| is_in(site, "::increment") || is_in(site, "atomic::atomic_store");
+    let stores = Vec::from_iter(stores.filter(is_own));
     let order = |site: &Site, skips| Preemption::new(Some(site.clone()), skips, 150);
     let count = |order| steps_with(&launch, &[order])[0][0].stdout.concat();
     let racy = stores.into_iter().find(|site| count(order(site, 0)) == "1").expect("none is racy");
