@@ -14,6 +14,7 @@ mod check;
 mod collisions;
 mod completions;
 mod cover;
+mod explore;
 mod export;
 #[doc(hidden)]
 pub mod extension;
@@ -209,7 +210,7 @@ fn dispatch(
         Some(Command::Check(options)) => check::check(named, &options),
         Some(Command::Simulate(options)) => simulate::simulate(named, &options),
         Some(Command::Merge(options)) => merge::merge((catalogue, named), extras, options),
-        Some(Command::Explore(options)) => replay::explore(named, &options),
+        Some(Command::Explore(options)) => explore::explore(named, &options),
         Some(Command::Replay(options)) => replay::replay(named, &options),
         Some(Command::Export(options)) => export::export(named, &options),
         Some(Command::Shrink(options)) => shrink::shrink(named, &options),

@@ -1,4 +1,4 @@
-//! `seedbed replay` and `seedbed explore`: what happened in a run, as text and in the browser.
+//! `seedbed replay`: lists what happened in a run.
 
 use std::path::Path;
 
@@ -9,16 +9,15 @@ use crate::run::campaign::Worlds;
 use crate::run::{Agreement, Description};
 use crate::scenario::AnyScenario;
 use crate::simulate::Campaign;
-use crate::stateright::explore::{SHORT, listen};
 use crate::trace::listing::{Listing, Selection};
 use crate::trace::resemblance::Kept;
 use crate::trace::{Trace, svg};
 use crate::world::verify::Violation;
 use crate::world::{Clocks, Settings};
 
-use super::args::{Explore, Replay, node};
+use super::args::{Replay, node};
 use super::print::coloured;
-use super::{Status, UsageError, export, focus, of_saved_trace, of_trace, one, program, repeated};
+use super::{Status, UsageError, export, focus, of_trace, one, program, repeated};
 
 /// What is replayed: the world, the run, and the violation that a file records.
 struct Run {
@@ -33,7 +32,7 @@ struct Run {
 }
 
 /// The worlds that the seeds of a campaign run.
-fn worlds(
+pub(super) fn worlds(
     scenario: &AnyScenario,
     assignments: &[String],
     campaign: &Campaign,
@@ -233,39 +232,4 @@ fn headline(
 
 fn property(violation: &Option<Violation>) -> Option<&str> {
     violation.as_ref().map(|violation| violation.property.as_str())
-}
-
-/// Serves the explorer, and prints the address of the last step of the trace or seed.
-pub fn explore(catalogue: &[AnyScenario], options: &Explore) -> Status {
-    let (scenario, file) = if options.what.ends_with(".json") {
-        let file = Trace::read(Path::new(&options.what))?;
-        (of_saved_trace(catalogue, &file)?, Some(file))
-    } else {
-        let scenario = one(catalogue, &options.what)?.clone();
-        let record = |seed| -> Result<_, UsageError> {
-            let campaign = options.sampling.applied_to(Campaign::of_seeds(0..0));
-            let worlds = worlds(&scenario, &options.set, &campaign)?;
-            let (instance, scheduler) = worlds.of_seed(seed);
-            Ok(scenario.record_in(instance, seed, scheduler)?)
-        };
-        let file = options.seed.map(record).transpose()?;
-        (scenario, file)
-    };
-    let (settings, steps) = match file {
-        None => {
-            let (settings, left_out) =
-                scenario.checked_with(&scenario.small_settings(), &options.set)?;
-            left_out.iter().for_each(|note| warn!("{note}"));
-            (settings, String::new())
-        }
-        Some(file) => {
-            let steps = scenario.locate_with_numbers(&file)?;
-            (file.settings.with(|it| it.scale = 1), steps)
-        }
-    };
-    let listener = listen(options.address)?;
-    let short = if steps.is_empty() { "" } else { SHORT };
-    verbatim!("http://{}/{short}", options.address);
-    scenario.serve_explorer(&settings, listener, steps)?;
-    Ok(0)
 }

@@ -1,6 +1,7 @@
 //! The command-line arguments: the commands here, and their options by subject.
 
 mod batches;
+mod explore;
 mod histories;
 mod scheduler;
 mod search;
@@ -18,10 +19,11 @@ use crate::world::settings;
 use super::layout;
 
 pub use batches::{BatchArgs, Bugs, Cover, List, Overview, Run};
+pub use explore::Explore;
 pub use histories::Judge;
 pub use search::{Check, ScaleArgs};
 pub use seeds::{Merge, Sampling, Seeds, Shard, Simulate};
-pub use traces::{Explore, Export, Form, Replay, Shrink};
+pub use traces::{Export, Form, Replay, Shrink};
 pub use values::{cores, node, page, size, threads};
 pub use workload::Workload;
 
