@@ -3,13 +3,12 @@
 use std::path::Path;
 
 use crate::scenario::AnyScenario;
-use crate::simulate::Campaign;
 use crate::stateright::explore::{SHORT, listen};
 use crate::trace::Trace;
 
 use super::args::Explore;
-use super::replay::worlds;
-use super::{Status, UsageError, of_saved_trace, one};
+use super::seed::Seed;
+use super::{Status, of_saved_trace, one};
 
 /// Serves the explorer, and prints the address of the last step of the trace or seed.
 pub fn explore(catalogue: &[AnyScenario], options: &Explore) -> Status {
@@ -18,12 +17,9 @@ pub fn explore(catalogue: &[AnyScenario], options: &Explore) -> Status {
         (of_saved_trace(catalogue, &file)?, Some(file))
     } else {
         let scenario = one(catalogue, &options.what)?.clone();
-        let record = |seed| -> Result<_, UsageError> {
-            let campaign = options.sampling.applied_to(Campaign::of_seeds(0..0));
-            let worlds = worlds(&scenario, &options.set, &campaign)?;
-            let (instance, scheduler) = worlds.of_seed(seed);
-            Ok(scenario.record_in(instance, seed, scheduler)?)
-        };
+        let (runner, sampling) = (crate::run::Runner::Fast, options.sampling);
+        let record =
+            |seed| Seed { seed, runner, sampling, assignments: &options.set }.trace(&scenario);
         let file = options.seed.map(record).transpose()?;
         (scenario, file)
     };

@@ -32,6 +32,7 @@ mod processes;
 mod reduce;
 mod replay;
 mod run;
+mod seed;
 mod shards;
 mod shrink;
 mod simulate;

@@ -5,10 +5,9 @@ use std::path::Path;
 use seedbed_support::plural::counted;
 use serde_json::json;
 
-use crate::run::campaign::Worlds;
+use crate::run::clockless::WITHOUT_CLOCKS;
 use crate::run::{Agreement, Description};
 use crate::scenario::AnyScenario;
-use crate::simulate::Campaign;
 use crate::trace::listing::{Listing, Selection};
 use crate::trace::resemblance::Kept;
 use crate::trace::{Trace, svg};
@@ -17,7 +16,8 @@ use crate::world::{Clocks, Settings};
 
 use super::args::{Replay, node};
 use super::print::coloured;
-use super::{Status, UsageError, export, focus, of_trace, one, program, repeated};
+use super::seed::{self, Seed};
+use super::{Status, UsageError, chosen, export, focus, of_trace, one, program, repeated};
 
 /// What is replayed: the world, the run, and the violation that a file records.
 struct Run {
@@ -31,40 +31,39 @@ struct Run {
     next: String,
 }
 
-/// The worlds that the seeds of a campaign run.
-pub(super) fn worlds(
-    scenario: &AnyScenario,
-    assignments: &[String],
-    campaign: &Campaign,
-) -> Result<Worlds, UsageError> {
-    let (sizes, left_out) = scenario.sizes_with(assignments, campaign.scheduler)?;
-    left_out.iter().for_each(|note| warn!("{note}"));
-    Ok(scenario.worlds(&sizes, campaign)?)
+/// Reads a trace file, or says what to do with the name of a scenario.
+fn read(catalogue: &[AnyScenario], what: &str) -> Result<Trace, UsageError> {
+    let path = Path::new(what);
+    if !path.is_file() && chosen(catalogue, &[what.to_owned()]).is_ok() {
+        let name = &one(catalogue, what)?.name;
+        return Err(UsageError(format!(
+            "`{name}` is a scenario, not a trace file: add `--seed N` to replay a seed, or use \
+             `check {name}` for its shortest counterexample"
+        )));
+    }
+    Ok(Trace::read(path)?)
 }
 
 fn run(catalogue: &[AnyScenario], options: &Replay) -> Result<Run, UsageError> {
     let property = options.property.as_deref();
     if let Some(seed) = options.seed {
         let scenario = focus::scenario(one(catalogue, &options.what)?, property)?;
-        let campaign = options.sampling.applied_to(Campaign::of_seeds(0..0));
-        let worlds = worlds(&scenario, &options.set, &campaign)?;
-        let (instance, scheduler) = worlds.of_seed(seed);
-        let settings = instance.settings().clone();
-        let description = scenario.describe_in(instance, seed, scheduler);
+        let Replay { runner, sampling, .. } = *options;
+        let run = Seed { seed, runner, sampling, assignments: &options.set };
+        let (settings, description) = run.described(&scenario)?;
         if options.html.is_some() {
-            let file = scenario.record_in(instance, seed, scheduler)?;
-            export::html(options.html.as_deref(), &scenario, Some(&file))?;
+            export::html(options.html.as_deref(), &scenario, Some(&run.trace(&scenario)?))?;
         }
         let (program, set) = (program(), repeated(&options.set) + &focus::repeated(property));
         let next = format!(
             "{program} simulate {}{set}{} --seeds {seed} --save failure.json; \
              {program} shrink failure.json",
             scenario.name,
-            options.sampling.repeated()
+            sampling.repeated() + &seed::repeated(runner)
         );
         return Ok(Run { scenario, settings, description, recorded: None, too_little: None, next });
     }
-    let file = Trace::read(Path::new(&options.what))?;
+    let file = read(catalogue, &options.what)?;
     let scenario = match &options.against {
         Some(other) => one(catalogue, other)?.clone(),
         None => of_trace(catalogue, &file)?,
@@ -72,6 +71,9 @@ fn run(catalogue: &[AnyScenario], options: &Replay) -> Result<Run, UsageError> {
     let scenario = focus::scenario(&scenario, property)?;
     scenario.accepts_origin(catalogue, &file)?;
     scenario.as_checked_for(&file).effective_settings(&file.settings)?;
+    if options.against.is_some() && scenario.fails_only_without_clocks(&file) {
+        return Err(UsageError(format!("{} can't be judged: {WITHOUT_CLOCKS}", scenario.name)));
+    }
     let adapted = scenario.read(&file)?;
     let (kept, settings) = (adapted.kept, adapted.instance.settings().clone());
     let description = AnyScenario::describe_saved(adapted, &file)?;

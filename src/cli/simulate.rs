@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::process;
 use crate::run::campaign::Sizes;
+use crate::run::clockless::WITHOUT_CLOCKS;
 use crate::run::{Agreement, Runner, SeedFailure, SimulationReport};
 use crate::scenario::AnyScenario;
 use crate::simulate::seeds::ENDLESS;
@@ -17,7 +18,7 @@ use super::campaign::{SavedFailure, TimeShares};
 use super::shards::{self, Job, Results};
 use super::{
     Status, UNCHECKED, UsageError, chosen, export, focus, interrupted, layout, may_save, print,
-    program, repeated, save, shrink, worst,
+    program, repeated, save, seed, shrink, worst,
 };
 
 pub fn simulate(catalogue: &[AnyScenario], options: &Simulate) -> Status {
@@ -156,7 +157,7 @@ fn reported(
             report.notes.extend(finding.iter().map(SavedFailure::note));
             listing = finding.map(|it| (it, scenario.clone()));
         } else {
-            write_failure(catalogue, scenario, (&report, kept(&report)), options)?;
+            write_failure(catalogue, scenario, kept(&report), options)?;
         }
         reports.push(if options.json { report } else { scenario.shown_simulation(report) });
     }
@@ -215,16 +216,20 @@ fn shrunk_failure(
 fn write_failure(
     catalogue: &[AnyScenario],
     scenario: &AnyScenario,
-    (report, failure): (&SimulationReport, Option<&SeedFailure>),
+    failure: Option<&SeedFailure>,
     options: &Simulate,
 ) -> Result<(), UsageError> {
     let Some(failure) = failure.filter(|_| options.save.is_some() || options.html.is_some()) else {
         return export::html(options.html.as_deref(), scenario, None);
     };
-    let hosted = (options.job.runner == Runner::Madsim).then(|| report.settings.clone());
-    let file = Trace { hosted, ..failure.counterexample(&scenario.name) };
+    let file = failure.counterexample(&scenario.name);
     match &options.save {
-        Some(Some(path)) => save(path, &file)?,
+        Some(Some(path)) => {
+            save(path, &file)?;
+            if file.lacks_clocks() {
+                warn!("{WITHOUT_CLOCKS}");
+            }
+        }
         Some(None) => {
             let path = shrink::keep(catalogue, scenario, &file, failure.seed)?;
             warn!("the trace was saved as {}", path.display());
@@ -238,12 +243,12 @@ fn write_failure(
 /// tries other seeds.
 fn next_after_simulate(report: &SimulationReport, options: &Simulate) -> Option<String> {
     let set = repeated(&options.job.set) + &focus::repeated(options.property.as_deref());
+    let set = set + &seed::repeated(options.job.runner);
     let (name, program, end) = (&report.scenario, program(), report.seeds.end);
     let undecided = report.undecided.iter().filter(|_| report.violations.is_empty());
     let failed = report.violations.iter().map(|failure| failure.seed);
     let mut failed = failed.chain(undecided.map(|(seed, _)| *seed));
     match failed.next() {
-        _ if options.job.runner == Runner::Madsim => None,
         None => {
             let seeds = match options.budget {
                 Some(budget) => format!("{end}.. --for {}s", budget.as_secs_f64()),

@@ -10,6 +10,7 @@ mod agreement;
 pub(crate) mod campaign;
 mod check;
 mod check_report;
+pub(crate) mod clockless;
 mod combined;
 #[cfg(feature = "cli")]
 mod idle_nodes;

@@ -143,6 +143,14 @@ impl AnyScenario {
         Ok((replayed, listing))
     }
 
+    /// Describes the trace of a seed that has just run. It keeps its violation, even if only the
+    /// simulator can find that.
+    pub(crate) fn describe_recorded(&self, file: &Trace) -> Result<Description, Unsupported> {
+        let run = self.replay_trace(file)?;
+        let violation = run.violation.or_else(|| file.violation.clone().map(Violation::from));
+        Ok(Description { violation, ..run })
+    }
+
     /// Describes one seed of a world under a scheduler.
     pub(crate) fn describe_in(
         &self,
@@ -151,12 +159,8 @@ impl AnyScenario {
         scheduler: Scheduler,
     ) -> Description {
         let recorded = self.record_in(instance, seed, scheduler);
-        let replayed = recorded.and_then(|file| Ok((self.replay_trace(&file)?, file)));
-        if let Ok((run, file)) = replayed {
-            return Description {
-                violation: run.violation.or(file.violation.map(Violation::from)),
-                ..run
-            };
+        if let Ok(described) = recorded.and_then(|file| self.describe_recorded(&file)) {
+            return described;
         }
         // The states of this protocol can't be compared, so no world has its run.
         let run = simulate::run_scheduled(instance, seed, scheduler);
@@ -212,12 +216,39 @@ impl AnyScenario {
         (other, file): (&AnyScenario, &Trace),
         settings: &Settings,
     ) -> Result<LenientRun, Unsupported> {
+        self.followed_leniently((other, file), settings).map(|(_, run)| run)
+    }
+
+    /// The run of [`replay_leniently`](Self::replay_leniently), as a trace of this scenario.
+    pub(crate) fn lenient_trace(
+        &self,
+        (other, file): (&AnyScenario, &Trace),
+        settings: &Settings,
+    ) -> Result<Trace, Unsupported> {
+        let (world, run) = self.followed_leniently((other, file), settings)?;
+        Ok(Trace {
+            scenario: self.name.clone(),
+            settings: settings.clone(),
+            trace: world.stored_steps(&run.trace),
+            violation: run.violation,
+            kept_by: None,
+            cycle: None,
+            ..file.clone()
+        })
+    }
+
+    fn followed_leniently(
+        &self,
+        (other, file): (&AnyScenario, &Trace),
+        settings: &Settings,
+    ) -> Result<(Arc<Instance>, LenientRun), Unsupported> {
         if !self.is_kin(other) {
             return Err(Unsupported::OtherProtocol(self.name.clone(), other.name.clone()));
         }
         let theirs = other.read(file)?;
         let ours = self.world_of(file, settings)?.sharing(&theirs.instance);
-        Ok(replay_leniently(&ours, &theirs.actions, file.settings.clients))
+        let run = replay_leniently(&ours, &theirs.actions, file.settings.clients);
+        Ok((ours, run))
     }
 
     /// Replays the trace of a past violation, and returns it if it still violates a property. The
@@ -226,12 +257,18 @@ impl AnyScenario {
     /// # Errors
     /// As for [`replay_trace`](AnyScenario::replay_trace).
     pub fn reproduce(&self, file: &Trace) -> Result<Option<Trace>, Unsupported> {
+        self.reproduced(file).map(|(again, _)| again)
+    }
+
+    /// The result of [`reproduce`](Self::reproduce), and whether the trace was adapted.
+    pub(crate) fn reproduced(&self, file: &Trace) -> Result<(Option<Trace>, bool), Unsupported> {
         let run = self.read(file)?;
         let violation = run.replay(file.violation.as_ref())?.violation;
         if violation.is_none() && run.kept.is_little() {
             return Err(Unsupported::Outdated);
         }
-        Ok(violation.map(|it| Trace { violation: Some(it), ..run.file(file) }))
+        let again = violation.map(|it| Trace { violation: Some(it), ..run.file(file) });
+        Ok((again, run.change.is_some()))
     }
 
     /// Exports a trace's states in the Informal Trace Format. The trace of a liveness violation is
@@ -310,6 +347,5 @@ fn numbers_in_log(actions: &[Transition], log: &[Transition]) -> Vec<usize> {
 /// The violation in a trace from the runtime, if it appears only at quiescence in a timed world.
 /// Replaying the trace does not reproduce such a violation.
 pub(super) fn at_rest_in_time<'a>(instance: &Instance, file: &'a Trace) -> Option<&'a Finding> {
-    file.hosted.as_ref().filter(|own| own.clocks != Clocks::Asynchronous)?;
-    file.violation.as_ref().filter(|violation| is_judged_at_rest(instance, violation))
+    file.violation.as_ref().filter(|it| file.lacks_clocks() && is_judged_at_rest(instance, it))
 }

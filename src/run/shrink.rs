@@ -7,7 +7,6 @@ use crate::trace::{self, BadTrace, ReplayedRun, Trace};
 use crate::world::{Cause, Evaluator, Finding, Settings};
 
 use super::Unsupported;
-use super::replay::at_rest_in_time;
 
 /// The result of shrinking a trace.
 #[derive(Clone, Debug)]
@@ -70,7 +69,6 @@ impl AnyScenario {
         let broken = replayed.violation.as_ref().map(|violation| violation.property.as_str());
         let (last, _) = replayed.path.last().expect("a path has a start");
         let is_stuck = replayed.violation.as_ref().is_some_and(Finding::is_unanswered);
-        let is_endless = is_stuck || at_rest_in_time(instance, file).is_some();
         // A call that hangs at the end of a seed's run does so however the run got there.
         let needs_fairness = instance.liveness().any(|(_, name, _)| Some(name) == broken)
             && !replayed.violation.as_ref().is_some_and(Finding::is_deadlock)
@@ -78,7 +76,8 @@ impl AnyScenario {
         let is_livelock = replayed.cycle.is_some()
             && replayed.violation.as_ref().is_some_and(|it| it.cause == Cause::NeverQuiescent)
             && Evaluator::new(instance).at_rest(last).is_none();
-        if is_endless || needs_fairness || is_livelock {
+        // Without its clocks, a run would shrink to one that the scenario does not have.
+        if is_stuck || needs_fairness || is_livelock || file.lacks_clocks() {
             return Ok(ShrunkTrace::unchanged(file, &replayed));
         }
         let nodes_min = self.small_settings().nodes.min(file.settings.nodes);

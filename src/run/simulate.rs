@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use crate::scenario::AnyScenario;
 use crate::simulate::spread::Spread;
-use crate::simulate::{self, Effort, Run, Scheduler, SimulateOptions, Simulation, Skipped};
+use crate::simulate::{
+    self, Campaign, Effort, Run, Scheduler, SimulateOptions, Simulation, Skipped,
+};
 use crate::trace::Trace;
 use crate::world::{BadParam, Group, Instance, Settings, System, USUAL_CALL_INTERVAL};
 
@@ -48,6 +50,28 @@ impl AnyScenario {
         let (found, spread) =
             simulate::simulate_seeds(&instance, &options, effort, |seed| host(&instance, seed));
         Ok((self.report_of(&instance, runner, found), spread))
+    }
+
+    /// Simulates a list of seeds of the large world, until one fails. The `seeds` of the report
+    /// count them from 0.
+    pub(crate) fn simulate_listed(
+        &self,
+        runner: Runner,
+        seeds: &[u64],
+    ) -> Result<SimulationReport, Unsupported> {
+        let options = Campaign::of_seeds(0..seeds.len() as u64).options;
+        let (instance, options, host) = self.hosted_by(&self.large_settings(), runner, &options)?;
+        let seed_at = |index: u64| seeds[usize::try_from(index).expect("it is an index")];
+        let run = |index| host(&instance, seed_at(index));
+        let (mut found, _) = simulate::simulate_seeds(&instance, &options, Effort::default(), run);
+        let with_reasons =
+            [&mut found.undecided, &mut found.unrefined, &mut found.nondeterministic];
+        let indices = with_reasons.into_iter().flatten().map(|(index, _)| index);
+        let indices = indices.chain(found.failures.iter_mut().map(|failure| &mut failure.seed));
+        for index in indices.chain(found.skipped.iter_mut().map(|it| &mut it.first_seed)) {
+            *index = seed_at(*index);
+        }
+        Ok(self.report_of(&instance, runner, found))
     }
 
     /// The world that a runner runs, the options for it, and what runs a seed.
@@ -95,7 +119,10 @@ impl AnyScenario {
         if report.violations.is_empty() {
             report.notes.extend(self.unclaimed(instance));
         }
-        report.violations.iter_mut().for_each(|failure| failure.log.property = self.property);
+        for failure in &mut report.violations {
+            failure.log.property = self.property;
+            failure.log.on_madsim = (runner == Runner::Madsim).then(|| Arc::clone(instance));
+        }
         report
     }
 
@@ -105,6 +132,24 @@ impl AnyScenario {
     /// If the scenario can only be simulated.
     pub(crate) fn record_seed(&self, settings: &Settings, seed: u64) -> Result<Trace, Unsupported> {
         self.record_in(&self.simulated(settings, &fine_grained(settings)), seed, Scheduler::Latency)
+    }
+
+    /// Runs one seed on madsim, and returns its run as a trace file that can be replayed.
+    #[cfg(feature = "cli")]
+    pub(crate) fn record_on_madsim(
+        &self,
+        settings: &Settings,
+        seed: u64,
+    ) -> Result<Trace, Unsupported> {
+        let options = SimulateOptions::of(seed..seed.saturating_add(1));
+        match self.hosted_by(settings, Runner::Madsim, &options)? {
+            #[cfg(madsim)]
+            (instance, ..) => {
+                Ok(Log::trace_on_madsim(&instance, (&self.name, self.property), seed))
+            }
+            #[cfg(not(madsim))]
+            _ => Err(Unsupported::NoMadsim),
+        }
     }
 
     /// Records one seed of a world under a scheduler.

@@ -45,7 +45,13 @@ impl SeedFailure {
     }
 
     /// The trace file of this run of a scenario.
+    ///
+    /// A seed of madsim is run again to record its times, pauses and partitions.
     pub fn counterexample(&self, scenario: &str) -> Trace {
+        #[cfg(all(madsim, feature = "runtime"))]
+        if let Some(instance) = &self.log.on_madsim {
+            return Log::trace_on_madsim(instance, (scenario, self.log.property), self.seed);
+        }
         let (violation, settings) = (Some(self.violation.clone()), self.settings.clone());
         Trace { violation, settings, ..self.log.file(scenario, self.seed) }
     }
@@ -60,12 +66,31 @@ pub struct Log {
     pub(super) scheduler: Scheduler,
     /// The only property that was checked, if one was selected.
     pub(super) property: Option<&'static str>,
+    /// The scenario's own world, if madsim has run it. `world` is then the asynchronous one.
+    #[cfg_attr(not(all(madsim, feature = "runtime")), allow(dead_code))]
+    pub(super) on_madsim: Option<Arc<Instance>>,
 }
 
 impl Log {
     /// The log of a run in this world.
     pub(crate) fn new(world: Arc<Instance>, actions: Vec<Transition>) -> Log {
-        Log { world, actions, scheduler: Scheduler::Latency, property: None }
+        Log { world, actions, scheduler: Scheduler::Latency, property: None, on_madsim: None }
+    }
+
+    /// Runs one seed on madsim, and returns its trace file. `property` is the selected one, if any.
+    #[cfg(all(madsim, feature = "runtime"))]
+    pub(super) fn trace_on_madsim(
+        instance: &Arc<Instance>,
+        (scenario, property): (&str, Option<&'static str>),
+        seed: u64,
+    ) -> Trace {
+        let crate::runtime::RecordedRun { world, actions, violation } =
+            crate::runtime::record(instance, seed);
+        let own = instance.settings();
+        let is_own = !instance.eager && *world.settings() == own.with(|it| it.scale = 1);
+        let file = Log { property, ..Log::new(world, actions) }.file(scenario, seed);
+        let from = format!("{}, runner madsim", file.from);
+        Trace { from, violation, hosted: (!is_own).then(|| own.clone()), ..file }
     }
 
     /// The trace file of this log, without its violation.

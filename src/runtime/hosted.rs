@@ -25,8 +25,12 @@ use super::madsim::{ACTIONS_WAITED, End};
 /// unrelated. This function therefore does not measure whether faults changed an outcome.
 #[doc(alias = "run on madsim")]
 pub fn hosted(instance: &Arc<Instance>, seed: u64) -> Run {
-    let instance = &Instance::entered(instance);
-    let ClusterRun { log, world, finished, counters, end } = super::run_cluster(instance, seed);
+    judged(&super::run_cluster(&Instance::entered(instance), seed))
+}
+
+/// Checks the scenario's properties on the log of a run.
+pub(super) fn judged(cluster: &ClusterRun) -> Run {
+    let ClusterRun { log, world, finished, counters, end, .. } = cluster;
     let mut digest = Digest::default();
     log.iter().for_each(|action| action.feed(world.machine(), &mut digest));
     let mut run = Run {
@@ -43,14 +47,14 @@ pub fn hosted(instance: &Arc<Instance>, seed: u64) -> Run {
         seed: None,
         setup: Setup::default(),
         spread: Spread::default(),
-        world: Arc::clone(&world),
+        world: Arc::clone(world),
         log: log.iter().cloned().collect(),
     };
-    if let Ok(refined) = refined_path(&world, &log) {
+    if let Ok(refined) = refined_path(world, log) {
         run.outcomes = outcomes(world.machine(), &refined.world.system);
-        check(&refined, &end, &mut run);
+        check(&refined, end, &mut run);
     }
-    if run.finding.is_none() && !instance.may_block && !finished {
+    if run.finding.is_none() && !world.may_block && !finished {
         if matches!(end.prospect, Prospect::Stuck | Prospect::Repeats) {
             let reason = "a client was still waiting long after all faults had healed";
             run.finding = Some(Finding::new(CALLS_RETURN, Cause::NoProgress, reason));

@@ -10,12 +10,13 @@ use crate::protocol::named_fault::FaultId;
 use crate::protocol::{Choice, NodeId};
 use crate::simulate::faults::Releases;
 use crate::world::{
-    Budget, Budgets, CrashPoint, Disk, Input, Instance, Model, Msg, PageCache, StepContext,
-    StepEffect, Timer, Transition, TransitionKind, exit_index, refusal_of, resets_at_crash,
-    resets_of_closes,
+    Budget, Budgets, CrashPoint, Disk, Input, Instance, Model, Msg, PageCache, Partition,
+    StepContext, StepEffect, Timer, Transition, TransitionKind, exit_index, refusal_of,
+    resets_at_crash, resets_of_closes,
 };
 
 use super::platform::time::Instant;
+use super::timeline::{Event, InterruptedStep, TimedEvent};
 
 /// Called with each action when it begins.
 pub(super) type Sink = Box<dyn Fn(&Transition) + Send + Sync>;
@@ -37,6 +38,8 @@ pub(super) struct Log {
 
 struct Entries {
     actions: Vec<Transition>,
+    /// The events so far, if the nodes run on madsim.
+    timeline: Vec<TimedEvent>,
     /// The choices of the start: the clocks' skews, and then those of each node's first boot.
     start: Vec<Vec<u32>>,
     /// From which action on the units of some budgets may be spent.
@@ -71,6 +74,7 @@ struct Progress {
     /// Whether its machine takes datagrams. It begins to do so before it boots.
     listens: bool,
     up: bool,
+    is_paused: bool,
     /// The step that is being performed.
     step: Option<Step>,
     /// The effects of its last step that a crash could tear, if it has connections.
@@ -141,6 +145,13 @@ impl Step {
 }
 
 impl Entries {
+    /// Records that an event happens now.
+    fn note(&mut self, event: Event) {
+        if cfg!(madsim) {
+            self.timeline.push(TimedEvent { at: Instant::now(), event });
+        }
+    }
+
     /// Records that a node has taken a message from its inbox.
     fn take_message(&mut self, from: NodeId, to: NodeId, msg: Msg) {
         *self.arrived.entry((from, to)).or_default() += 1;
@@ -171,6 +182,7 @@ impl Log {
         Log {
             entries: Mutex::new(Entries {
                 actions: vec![TransitionKind::Start.into()],
+                timeline: Vec::new(),
                 start,
                 releases: Releases::default(),
                 nodes: vec![Progress::default(); nodes],
@@ -247,7 +259,9 @@ impl Log {
         let passed = clock.map_or(0, |clock| clock - entries.nodes[node.index()].clock);
         if passed > 0 {
             entries.nodes[node.index()].clock += passed;
-            self.push_jump(&mut entries, node, passed.cast_signed());
+            entries.furthest_jump = entries.furthest_jump.max(passed);
+            let jump = TransitionKind::Jump(node, passed.cast_signed());
+            self.push_without_event(&mut entries, jump.into());
         }
         if let TransitionKind::Deliver(from, to, msg) = kind {
             entries.take_message(from, to, msg);
@@ -394,12 +408,13 @@ impl Log {
         }
     }
 
-    fn push_jump(&self, entries: &mut Entries, node: NodeId, by: i32) {
-        entries.furthest_jump = entries.furthest_jump.max(by.unsigned_abs());
-        self.push(entries, TransitionKind::Jump(node, by).into());
+    fn push(&self, entries: &mut Entries, action: Transition) {
+        entries.note(Event::Action(entries.actions.len()));
+        self.push_without_event(entries, action);
     }
 
-    fn push(&self, entries: &mut Entries, action: Transition) {
+    /// Logs an action that stands for the passing of time or for a partition.
+    fn push_without_event(&self, entries: &mut Entries, action: Transition) {
         if let Some(sink) = &self.sink {
             sink(&action);
         }
@@ -451,6 +466,7 @@ impl Log {
         let entries = &mut *self.entries();
         let progress = &mut entries.nodes[node.index()];
         progress.listens = false;
+        progress.is_paused = false;
         let timers = std::mem::take(&mut progress.timers).into_keys();
         let waiting = std::mem::take(&mut progress.waiting);
         let effects = std::mem::take(&mut progress.effects);
@@ -513,14 +529,50 @@ impl Log {
         let mut entries = self.entries();
         entries.nodes[node.index()].jumped += by;
         entries.spent.jumps += 1;
-        self.push_jump(&mut entries, node, by);
+        entries.furthest_jump = entries.furthest_jump.max(by.unsigned_abs());
+        self.push(&mut entries, TransitionKind::Jump(node, by).into());
+    }
+
+    /// Records that a node pauses.
+    pub(super) fn paused(&self, node: NodeId) {
+        let mut entries = self.entries();
+        let progress = &mut entries.nodes[node.index()];
+        progress.is_paused = true;
+        // A first boot is part of the start, and can't be moved.
+        let step = progress.step.filter(|step| step.place > 0 && step.performed < step.effects);
+        let step =
+            step.map(|it| InterruptedStep { index: it.place, has_effects: it.performed > 0 });
+        entries.note(Event::Pause(node, step));
+    }
+
+    /// Records that a node runs again, if it was paused.
+    pub(super) fn resumed(&self, node: NodeId) {
+        let mut entries = self.entries();
+        if std::mem::take(&mut entries.nodes[node.index()].is_paused) {
+            entries.note(Event::Resume(node));
+        }
+    }
+
+    /// Records that a partition begins or ends.
+    pub(super) fn partitioned(&self, partition: Option<Partition>) {
+        self.entries().note(partition.map_or(Event::Heal, Event::Partition));
+    }
+
+    /// Takes the events so far.
+    pub(super) fn take_timeline(&self) -> Vec<TimedEvent> {
+        std::mem::take(&mut self.entries().timeline)
     }
 
     /// Logs that the network loses a message, by itself or because of a partition.
     pub(super) fn lost(&self, from: NodeId, to: NodeId, msg: Msg, is_cut_off: bool) {
         let mut entries = self.entries();
-        entries.spent.losses += u32::from(!is_cut_off);
-        self.push(&mut entries, TransitionKind::Lose(from, to, msg).into());
+        let loss = TransitionKind::Lose(from, to, msg).into();
+        if is_cut_off {
+            self.push_without_event(&mut entries, loss);
+        } else {
+            entries.spent.losses += 1;
+            self.push(&mut entries, loss);
+        }
     }
 
     /// Logs that the network duplicates a message.

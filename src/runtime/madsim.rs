@@ -37,6 +37,7 @@ use super::log::Log;
 use super::network::{self, Network};
 use super::node::{self, NodeContext};
 use super::time::{UNIT, duration};
+use super::timeline::TimedEvent;
 
 /// The random streams of the supervisor: above those of all nodes.
 const FAULTS: u64 = 1 << 60;
@@ -66,6 +67,10 @@ pub(crate) struct ClusterRun {
     pub counters: Counters,
     /// What the log does not tell of the end.
     pub(super) end: End,
+    /// When the run began.
+    pub(super) born: Instant,
+    /// The times of the actions, and the pauses and partitions.
+    pub(super) timeline: Vec<TimedEvent>,
 }
 
 /// The times at the end of a run.
@@ -316,7 +321,8 @@ impl Cluster {
         let counters = Counters { deliveries: self.log.deliveries(), faults };
         let end = self.end_of_run(prospect);
         let (log, world) = self.log.close(&self.instance);
-        ClusterRun { log, world, finished, counters, end }
+        let timeline = self.log.take_timeline();
+        ClusterRun { log, world, finished, counters, end, born: self.born, timeline }
     }
 
     fn end_of_run(&self, prospect: Prospect) -> End {
@@ -455,6 +461,7 @@ impl Cluster {
             Planned::Pause if self.log.is_up(node) && !self.is_paused(node) => {
                 self.pauses += 1;
                 self.handle.pause(self.machine(node));
+                self.log.paused(node);
                 let ticks = pause_ticks(&mut self.rng, &self.instance);
                 self.plan_later(ticks, Later::Resume(node));
             }
@@ -495,6 +502,11 @@ impl Cluster {
         }
     }
 
+    fn resume(&self, node: NodeId) {
+        self.handle.resume(self.machine(node));
+        self.log.resumed(node);
+    }
+
     fn is_paused(&self, node: NodeId) -> bool {
         self.later.values().any(|later| matches!(later, Later::Resume(paused) if *paused == node))
     }
@@ -525,7 +537,7 @@ impl Cluster {
     fn end_fault(&mut self, what: Later) {
         match what {
             Later::Restart(node) => self.restart(node),
-            Later::Resume(node) => self.handle.resume(self.machine(node)),
+            Later::Resume(node) => self.resume(node),
             Later::Heal => self.network.heal(),
             Later::GiveUp(node, call) => self.ports[node.index()].offer(Arrival::GiveUp(call)),
         }
@@ -536,7 +548,7 @@ impl Cluster {
         if self.log.is_to_stop(node) {
             // The node stops before the effect that must not happen.
             while !self.log.stops_here(node) {
-                self.handle.resume(self.machine(node));
+                self.resume(node);
                 sleep(Duration::from_millis(1)).await;
             }
             self.kill(node);
@@ -549,7 +561,7 @@ impl Cluster {
             if self.log.is_to_stop(node) {
                 return self.tear(node).await;
             }
-            self.handle.resume(self.machine(node));
+            self.resume(node);
             sleep(Duration::from_millis(1)).await;
         }
         self.kill(node);
@@ -597,7 +609,7 @@ impl Cluster {
         self.network.calm();
         for node in NodeId::all(self.instance.nodes()) {
             if self.machines[node.index()].is_some() {
-                self.handle.resume(self.machine(node));
+                self.resume(node);
                 self.restart(node);
             } else {
                 self.join();

@@ -77,6 +77,8 @@ mod node;
 mod platform;
 mod socket;
 mod time;
+#[cfg_attr(not(madsim), allow(dead_code))]
+mod timeline;
 mod transport;
 mod wire;
 
@@ -88,6 +90,8 @@ mod hosted;
 mod madsim;
 #[cfg(madsim)]
 mod network;
+#[cfg(madsim)]
+mod recording;
 #[cfg(not(madsim))]
 mod sockets;
 #[cfg(not(madsim))]
@@ -99,6 +103,8 @@ pub use self::hosted::hosted;
 pub use self::madsim::Counters;
 #[cfg(madsim)]
 pub(crate) use self::madsim::{ClusterRun, run_cluster};
+#[cfg(madsim)]
+pub(crate) use self::recording::{RecordedRun, record};
 #[cfg(not(madsim))]
 pub use self::sockets::{Place, serve};
 #[cfg(madsim)]

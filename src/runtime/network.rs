@@ -268,6 +268,7 @@ impl Network {
         let mut conditions = self.conditions();
         conditions.partitions.push(partition);
         conditions.is_cut = true;
+        self.log.partitioned(Some(partition));
     }
 
     /// How many messages are on their way.
@@ -282,7 +283,9 @@ impl Network {
 
     /// Ends the partition.
     pub(super) fn heal(&self) {
-        self.conditions().is_cut = false;
+        if std::mem::take(&mut self.conditions().is_cut) {
+            self.log.partitioned(None);
+        }
         self.log.changed().notify_waiters();
     }
 

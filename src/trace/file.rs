@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use crate::world::{Finding, Settings};
+use crate::world::{Clocks, Finding, Settings};
 
 /// The version of the files that seedbed writes.
 const VERSION: u32 = 2;
@@ -39,15 +39,41 @@ pub struct Trace {
     pub kept_by: Option<String>,
     /// The settings of the world of which the trace is a path.
     pub settings: Settings,
-    /// The scenario's own settings, if the trace is a log of the runtime. Such a trace is a path of
-    /// an asynchronous world, so `settings` lacks the configured drift, delays and budgets.
+    /// The scenario's own settings, if the trace is a run on madsim that is no path of the
+    /// scenario's own world. Its `settings` may then lack the configured clocks and budgets.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hosted: Option<Settings>,
+    /// The test whose failure the trace is, if a test has found it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) test: Option<Owner>,
     /// The steps as text, beginning with the start.
     pub trace: Vec<String>,
     /// The length of the stem, if the trace is a lasso: the number of steps before its cycle.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cycle: Option<usize>,
+}
+
+/// The test that a trace belongs to, and how to recognise the trace's scenario in that test.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Owner {
+    #[serde(flatten)]
+    pub id: TestId,
+    /// How many other scenarios, or lists of them, the test runs before this one.
+    pub position: usize,
+    /// The settings of the scenario's small world.
+    pub small: Settings,
+    /// The settings of the scenario's large world.
+    pub large: Settings,
+}
+
+/// A `#[test]` function.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct TestId {
+    pub package: String,
+    /// The test program, such as `token` for `tests/token.rs`.
+    pub target: String,
+    /// The path of the function within the program, as `cargo test` prints it.
+    pub name: String,
 }
 
 impl Trace {
@@ -64,6 +90,7 @@ impl Trace {
             kept_by: None,
             settings: settings.clone(),
             hosted: None,
+            test: None,
             trace,
             cycle: None,
         }
@@ -88,6 +115,12 @@ impl Trace {
     /// Returns whether the trace comes from a simulation and shrinking has not been tried on it.
     pub fn is_long(&self) -> bool {
         self.seed.is_some() && !self.shrunk
+    }
+
+    /// Whether the trace is a run on madsim of a timed scenario, in a world without clocks.
+    pub(crate) fn lacks_clocks(&self) -> bool {
+        let is_timed = |settings: &Settings| settings.clocks != Clocks::Asynchronous;
+        self.hosted.as_ref().is_some_and(is_timed) && !is_timed(&self.settings)
     }
 
     /// Writes the trace to a file, atomically.

@@ -118,7 +118,7 @@ pub struct Seeds {
     pub scenario: String,
     /// One seed, or a range such as 0..100, which excludes its end. With `--for`, the end may be
     /// missing, and the default is `0..`. `A..=B` includes `B`. A range has at most a billion seeds
-    #[arg(long, value_parser = parse_open_seeds, default_value = "0..100")]
+    #[arg(long, visible_alias = "seed", value_parser = parse_open_seeds, default_value = "0..100")]
     #[arg(default_value_if("budget", ArgPredicate::IsPresent, "0.."))]
     pub seeds: Range<u64>,
     /// The engine that runs the seeds

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use crate::run::Runner;
 use crate::trace::shrink::ShrinkOptions;
 use crate::trace::svg::Scale;
 
@@ -19,6 +20,9 @@ pub struct Replay {
     pub seed: Option<u64>,
     #[command(flatten)]
     pub sampling: Sampling,
+    /// The engine that runs the seed
+    #[arg(long, value_enum, default_value_t, requires = "seed")]
+    pub runner: Runner,
     /// Replays the trace against another variant of the protocol.
     ///
     /// A step that the other variant can't take is replaced by the most similar one, or left out. A
