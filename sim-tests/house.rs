@@ -146,7 +146,7 @@ const TYPED: [&str; 8] = [
     "src/scenario",
     "src/client",
     "src/prelude.rs",
-    "src/testing/report.rs",
+    "src/testing/single.rs",
     "src/testing/directed.rs",
 ];
 

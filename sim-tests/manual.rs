@@ -1,6 +1,7 @@
 //! The Rust examples of the manual. Each module has the examples of one page, with tests of what
 //! the page says about them.
 
+mod ci;
 mod clients;
 mod connections;
 mod counterexamples;

@@ -3,6 +3,7 @@
 //!
 //! All of these crates share one target folder, so seedbed is built only once without the flag.
 
+mod regressions;
 mod reported;
 mod token;
 
@@ -56,7 +57,7 @@ fn profile() -> &'static str {
 }
 
 /// These tests make only small searches, so they don't wait for the engine to be optimised.
-const UNOPTIMISED: [&str; 2] = ["--config", "profile.dev.package.seedbed-engine.opt-level=0"];
+const UNOPTIMISED: &str = "[profile.dev.package.seedbed-engine]\nopt-level = 0\n";
 
 /// The target folder of users' crates. It is kept between runs.
 fn target() -> PathBuf {
@@ -84,7 +85,7 @@ fn new_crate(name: &str, manifest: &str, files: &[(&str, &str)]) -> PathBuf {
     // Crates with the same name would overwrite each other's binaries, because tests run in
     // parallel.
     let manifest = manifest.replace("NAME", name) + "\n" + profile();
-    write_all(&folder, &[("Cargo.toml", &manifest)]);
+    write_all(&folder, &[("Cargo.toml", &manifest), (".cargo/config.toml", UNOPTIMISED)]);
     write_all(&folder, files);
     std::fs::copy(root.join("Cargo.lock"), folder.join("Cargo.lock")).expect("a lock file");
     folder
@@ -100,10 +101,22 @@ fn cargo(folder: &Path, args: &[&str]) -> Output {
 }
 
 fn cargo_command(folder: &Path, args: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO"));
+    let mut command = as_user(env!("CARGO"), folder);
+    command.args(args);
     command
-        .args(UNOPTIMISED)
-        .args(args)
+}
+
+/// A line that the user types in a folder.
+fn shell(folder: &Path, line: &str) -> Command {
+    let mut command = as_user("sh", folder);
+    command.args(["-c", line]);
+    command
+}
+
+/// A program that runs in a user's crate, without the flags of this repository.
+fn as_user(program: &str, folder: &Path) -> Command {
+    let mut command = Command::new(program);
+    command
         .current_dir(folder)
         // An empty value overrides the flag that this repository's configuration sets.
         .env("RUSTFLAGS", "")
@@ -195,9 +208,9 @@ fn assert_documented(documented: &str, output: &str) {
 /// Runs the command that a failing test prints, with which its failure is kept.
 fn keep(folder: &Path, output: &str) {
     let keep = output.lines().find_map(|line| line.trim().strip_prefix("keep it: "));
-    let mut shell = Command::new("sh");
-    shell.args(["-c", keep.expect("the output has a command to keep it")]).current_dir(folder);
-    assert!(shell.status().expect("there is a shell").success());
+    let kept = shell(folder, keep.expect("the output has a command to keep it")).output();
+    let kept = String::from_utf8_lossy(&kept.expect("there is a shell").stdout).into_owned();
+    assert!(kept.contains("kept as: reports/regressions/"), "{kept}");
 }
 
 /// The README's test fails with the documented output, its trace can be replayed, and the

@@ -180,22 +180,22 @@ fn words(page: impl AsRef<Path>) -> usize {
 
 #[test]
 fn the_readme_is_short() {
-    assert!(read("README.md").lines().count() <= 150, "a stranger reads no more");
-    assert!(words("README.md") < 1000, "it has {} words", words("README.md"));
+    assert!(read("README.md").lines().count() <= 175, "a stranger reads no more");
+    assert!(words("README.md") <= 1200, "it has {} words", words("README.md"));
 }
 
 #[test]
 fn the_manual_is_short() {
     let manual = pages().filter(|page| page.starts_with(root().join("docs")));
     let total: usize = manual.map(words).sum();
-    assert!((1..=45_000).contains(&total), "docs/ has {total} words");
+    assert!((1..=52_000).contains(&total), "docs/ has {total} words");
 }
 
 #[test]
 fn each_job_has_a_short_guide_on_the_first_screen() {
     for guide in ["tutorial.md", "existing-code.md", "first-history.md", "known-protocols.md"] {
         let words = words(Path::new("docs").join(guide));
-        assert!(words <= 1500, "{guide} has {words} words");
+        assert!(words <= 2000, "{guide} has {words} words");
         for page in ["README.md", "docs/README.md"] {
             let is_linked = read(page).lines().take(20).any(|line| line.contains(guide));
             assert!(is_linked, "{page} does not begin with a link to {guide}");

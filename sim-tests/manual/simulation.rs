@@ -7,7 +7,7 @@ use seedbed::simulate::{Campaign, Scheduler};
 
 /// Whether this node has the token. Node 0 passes it to node 1, and forgets that in a crash.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-struct Token(bool);
+pub(super) struct Token(bool);
 
 impl Protocol for Token {
     types!();
@@ -31,7 +31,7 @@ impl Protocol for Token {
     }
 }
 
-fn token() -> Scenario<Token> {
+pub(super) fn token() -> Scenario<Token> {
     Scenario::<Token>::new()
         .crashes(1)
         .workload(|_| (NodeId(0), ()))

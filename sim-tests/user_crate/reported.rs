@@ -77,9 +77,9 @@ fn tests_of_one_run_share_a_file_and_github_sees_each_failure() {
         told.lines().filter(|line| line.starts_with("::error file=tests/lists.rs,line="));
     assert_eq!((commands.count(), told.matches("::error").count()), (3, 3), "{told}");
     for line in [
-        "one/right holds: 16 states; seeds 0..200",
-        "single holds: 16 states",
-        "single holds: seeds 0..10",
+        "one/right holds: 16 states; seeds 0..200; 0 regression traces replayed",
+        "single holds: 16 states; 0 regression traces replayed",
+        "single holds: seeds 0..10; 0 regression traces replayed",
     ] {
         assert!(told.lines().any(|told| told == line), "no line `{line}`:\n{told}");
     }

@@ -8,6 +8,7 @@ use serde_json::json;
 
 use crate::process::{self, Progress};
 use crate::report::regressions::{self, Evidence};
+use crate::run::clockless::WITHOUT_CLOCKS;
 use crate::run::{Agreement, ShrunkTrace};
 use crate::scenario::AnyScenario;
 use crate::trace::Trace;
@@ -34,8 +35,11 @@ fn one(catalogue: &[AnyScenario], path: &Path, options: &Shrink, how: ShrinkOpti
     let scenario = super::of_saved_trace(catalogue, &file)?;
     may_save("--html", options.html.as_deref(), true)?;
     let shrinking = scenario.shrink_trace(&file, how)?;
+    if file.lacks_clocks() {
+        warn!("nothing was shrunk: {WITHOUT_CLOCKS}");
+    }
     // A second file in the regression corpus would be a second test.
-    let is_kept = path.parent().is_some_and(|folder| folder.ends_with(regressions::FOLDER));
+    let is_kept = path.ancestors().skip(1).any(|folder| folder.ends_with(regressions::FOLDER));
     let default = if is_kept { path.to_owned() } else { path.with_extension("min.json") };
     let out = options.out.clone().unwrap_or(default);
     if process::interrupted() {
@@ -138,14 +142,17 @@ pub fn keep(
     file: &Trace,
     seed: u64,
 ) -> Result<std::path::PathBuf, UsageError> {
+    if file.lacks_clocks() {
+        return Err(UsageError(format!("seed {seed} is not kept: {WITHOUT_CLOCKS}")));
+    }
     let mut file = file.clone();
     if let Some(violation) = &file.violation {
         let twin = regressions::twin(catalogue, scenario, &violation.property);
         file.kept_by = twin.map(|twin| twin.name.to_owned());
     }
     let shrinking = scenario.shrink_trace(&file, ShrinkOptions::default())?;
-    let name = format!("{}-seed-{seed}.json", scenario.name.replace('/', "-"));
-    let path = Path::new("reports").join(regressions::FOLDER).join(name);
+    let (folder, name) = (regressions::default_folder(), format!("{}-seed-{seed}", scenario.name));
+    let path = regressions::free_path(&folder, &name, shrinking.best());
     save(&path, shrinking.best())?;
     Ok(path)
 }

@@ -4,20 +4,24 @@
 //! variant of the same protocol, replays the trace leniently and must violate nothing. The trace of
 //! a scenario that is expected to hold records a past bug, which must not come back.
 
-use std::path::{Path, PathBuf};
+mod files;
+mod replay;
 
-use seedbed_support::sorting::CompactSort;
+pub use files::{FOLDER, file_name, files};
+pub(crate) use files::{default_folder, free_path, stem_with_digest};
+pub(crate) use replay::{Outcome, replay};
+
+use std::path::Path;
+
 use seedbed_support::spelling::closest;
 
+use crate::run::clockless::WITHOUT_CLOCKS;
 use crate::run::{Agreement, Runner, Shrinking, ShrunkTrace, Unsupported};
 use crate::scenario::{AnyScenario, named};
 use crate::simulate::SimulateOptions;
 use crate::trace::shrink::{ShrinkOptions, Size};
-use crate::trace::{Trace, TraceFile};
-use crate::world::{Expect, Settings};
-
-/// The folder of the corpus, below the folder of the reports.
-pub const FOLDER: &str = "regressions";
+use crate::trace::{BadTrace, Trace, TraceFile};
+use crate::world::Expect;
 
 /// Finds the twin of a broken variant: a scenario of the same protocol for which the property
 /// holds, preferably with the same small world. Among several, the nearest one before the variant
@@ -39,22 +43,6 @@ pub fn twin<'a>(
     let twins: Vec<_> = before.iter().rev().chain(after).filter(holds).collect();
     let same = twins.iter().find(|other| other.small == scenario.small);
     same.or(twins.first()).copied()
-}
-
-/// The world in which the twin follows a trace. It has the trace's size, and where the two
-/// scenarios differ in their settings, the twin's own.
-fn world_of_twin(scenario: &AnyScenario, twin: &AnyScenario, traced: &Settings) -> Settings {
-    let mut world = traced.without_optional();
-    if scenario.small != twin.small {
-        world = twin.small_settings();
-        (world.nodes, world.clients) = (traced.nodes, traced.clients);
-        (world.calls, world.scale) = (traced.calls, traced.scale);
-    }
-    let [own, of_twin] = [scenario, twin].map(|it| it.instance(&it.small).settings().stated());
-    if own == of_twin {
-        world.overlay(traced);
-    }
-    world
 }
 
 /// The error message for a trace whose scenario is not in the list. It suggests similar names,
@@ -106,10 +94,18 @@ pub struct Regressed {
 /// Whether a file of the corpus belongs to a protocol that has no scenario in the list.
 #[doc(hidden)]
 pub fn is_of_others(catalogue: &[AnyScenario], path: &Path) -> bool {
-    let own = |file: &Trace| {
-        catalogue.iter().any(|it| file.scenario.split('/').next() == Some(it.protocol()))
-    };
-    Trace::read(path).is_ok_and(|file| !own(&file))
+    Trace::read(path).is_ok_and(|file| !has_protocol_of(catalogue, &file))
+}
+
+/// Whether a list has a scenario of the protocol that a trace names.
+pub(crate) fn has_protocol_of(catalogue: &[AnyScenario], file: &Trace) -> bool {
+    catalogue.iter().any(|it| file.scenario.split('/').next() == Some(it.protocol()))
+}
+
+/// The failure for a file of the corpus that can't be read as a trace.
+pub(crate) fn unreadable(path: &Path, error: &BadTrace) -> Regressed {
+    let next = "restore it from version control, or delete it".to_owned();
+    Regressed { file: path.display().to_string(), reason: error.without_file(), next }
 }
 
 /// Replays one file of the corpus with its scenario and with the twin that it names. Returns the
@@ -120,55 +116,25 @@ pub fn is_of_others(catalogue: &[AnyScenario], path: &Path) -> bool {
 /// property, too.
 pub fn replay_file(catalogue: &[AnyScenario], path: &Path) -> Result<String, Regressed> {
     let name = path.display().to_string();
-    let file = Trace::read(path).map_err(|error| {
-        let reason = error.without_file();
-        let next = "restore it from version control, or delete it".to_owned();
-        Regressed { file: name.clone(), reason, next }
-    })?;
+    let file = Trace::read(path).map_err(|error| unreadable(path, &error))?;
     let next = format!("replay: SEEDBED_REPLAY={name} cargo test");
     let bad = |reason: String| Regressed { file: name.clone(), reason, next: next.clone() };
     let known = |name: &str| named(catalogue, name).ok_or_else(|| bad(renamed(catalogue, name)));
     let scenario = known(&file.scenario)?;
-    // This trace is of an old violation, which must not come back.
-    if scenario.expected(&file.settings) == Expect::Holds {
-        let again = scenario.reproduce(&file).map_err(|error| bad(error.to_string()))?;
-        return match again.and_then(|again| again.violation) {
-            None => Ok(file.scenario),
-            Some(violation) => Err(bad(format!("{} violates {violation}", file.scenario))),
-        };
-    }
-    let replayed = scenario.replay_trace(&file).map_err(|error| bad(error.to_string()))?;
-    let recorded = file.violation.as_ref().map(|violation| violation.property.clone());
-    let found = replayed.violation.map(|violation| violation.property);
-    if found != recorded {
-        return Err(bad(format!(
-            "the file records {}, but the replay finds {}",
-            described(recorded),
-            described(found)
-        )));
-    }
-    if let Some(name) = &file.kept_by {
-        let twin = known(name)?;
-        let world = world_of_twin(scenario, twin, &file.settings);
-        let followed = twin.replay_leniently((scenario, &file), &world);
-        let followed = followed.map_err(|error| bad(error.to_string()))?;
-        if let Some(violation) = followed.violation {
-            return Err(bad(format!("{name}, which should be correct, violates {violation}")));
-        }
-        // The first step is the start.
-        if followed.trace.len() < 2 && file.trace.len() >= 2 {
-            return Err(bad(format!("{name} can't take a single step of it")));
+    let is_broken = scenario.expected(&file.settings) != Expect::Holds;
+    let twin = file.kept_by.as_deref().filter(|_| is_broken).map(known).transpose()?;
+    match replay(scenario, twin, &file).map_err(|stale| bad(stale.to_string()))?.outcome {
+        Outcome::Fixed | Outcome::StillBroken(_) => Ok(file.scenario),
+        Outcome::WithoutClocks => Err(bad(WITHOUT_CLOCKS.to_owned())),
+        Outcome::Regression(Trace { scenario, violation, .. }) => {
+            let role = if twin.is_some() { ", which should be correct," } else { "" };
+            let violation = violation.expect("a regression has a violation");
+            Err(bad(format!("{scenario}{role} violates {violation}")))
         }
     }
-    Ok(file.scenario)
 }
 
-/// A violated property, or the absence of one, for a message.
-fn described(property: Option<String>) -> String {
-    property.map_or("no violation".to_owned(), |name| format!("a violation of \"{name}\""))
-}
-
-/// Replays every `*.json` of a folder, and returns the names of the scenarios.
+/// Replays every `*.json` of a folder and its subfolders, and returns the names of the scenarios.
 ///
 /// # Panics
 /// If a file fails its test: this function is for tests.
@@ -179,20 +145,6 @@ pub fn test_folder(catalogue: &[AnyScenario], folder: &Path) -> Vec<String> {
         failed.into_iter().filter_map(Result::err).map(|e| e.to_string()).collect();
     assert!(failed.is_empty(), "{}", failed.join("\n"));
     names.into_iter().flatten().collect()
-}
-
-/// The trace files of a folder, sorted; none if the folder does not exist.
-pub fn files(folder: &Path) -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
-    let mut files: Vec<_> = entries.map(|entry| entry.path()).collect();
-    files.retain(|path| path.extension().is_some_and(|ending| ending == "json"));
-    files.compact_sort();
-    files
-}
-
-/// The name of a scenario's trace file.
-pub fn file_name(scenario: &str) -> String {
-    format!("{}.json", scenario.replace('/', "-"))
 }
 
 /// A broken variant's first failing seed, and its shrunk trace.

@@ -16,6 +16,7 @@ use seedbed_support::sorting::CompactSort;
 use crate::judge::report::markup;
 use crate::process::replace_file;
 
+use super::package::{Package, target_name, test_name};
 use super::{TestCase, run_of};
 
 /// The test cases of this process, in the order in which they began.
@@ -39,18 +40,14 @@ struct Entry {
     has_ended: bool,
 }
 
-/// The function whose test runs, as libtest calls its thread.
-pub(super) fn current_test() -> String {
-    let thread = std::thread::current();
-    thread.name().filter(|name| *name != "main").unwrap_or_default().to_owned()
-}
-
 /// A test case begins. Returns its number.
 pub(super) fn begin(name: &str) -> u64 {
     static NEXT: AtomicU64 = AtomicU64::new(0);
     let id = NEXT.fetch_add(1, Ordering::Relaxed);
     let case = TestCase { name: name.to_owned(), failure: None, seconds: 0.0 };
-    change(|own| own.push(Entry { id, test: current_test(), case, has_ended: false }));
+    change(|own| {
+        own.push(Entry { id, test: test_name().unwrap_or_default(), case, has_ended: false })
+    });
     id
 }
 
@@ -58,7 +55,12 @@ pub(super) fn begin(name: &str) -> u64 {
 pub(super) fn end(id: u64, result: &TestCase) {
     change(|own| {
         own.retain(|entry| entry.id != id);
-        own.push(Entry { id, test: current_test(), case: result.clone(), has_ended: true });
+        own.push(Entry {
+            id,
+            test: test_name().unwrap_or_default(),
+            case: result.clone(),
+            has_ended: true,
+        });
     });
 }
 
@@ -73,6 +75,7 @@ pub(super) fn leave_open(id: u64) {
 /// If the file can't be written.
 fn change(change: impl FnOnce(&mut Vec<Entry>)) {
     let Some(path) = std::env::var_os("SEEDBED_JUNIT").map(PathBuf::from) else { return };
+    let path = Package::current().in_root(&path);
     let written = {
         let mut own = OWN.lock().unwrap_or_else(PoisonError::into_inner);
         change(&mut own);
@@ -191,7 +194,7 @@ fn suites(own: &[Entry]) -> Vec<String> {
 /// The test cases of one test function.
 fn suite(test: &str, entries: &[&Entry]) -> String {
     let package = std::env::var("CARGO_PKG_NAME").unwrap_or_default();
-    let program = program();
+    let program = target_name();
     let parts = [package.as_str(), &program, test];
     let name = parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("::");
     let failures = entries.iter().filter(|entry| entry.case.failure.is_some()).count();
@@ -213,16 +216,6 @@ fn suite(test: &str, entries: &[&Entry]) -> String {
         entries.len(),
         cases.map(|case| format!("  {case}")).collect::<String>(),
     )
-}
-
-/// The name of the test program, without the hash at its end.
-fn program() -> String {
-    let path = std::env::current_exe().unwrap_or_default();
-    let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-    match name.rsplit_once('-') {
-        Some((name, hash)) if hash.len() == 16 => name.to_owned(),
-        _ => name,
-    }
 }
 
 /// An element for a test case; `more` are further attributes, and `inside` replaces its result.

@@ -1,6 +1,7 @@
-//! The simulation that environment variables ask for, in place of a test's own.
+//! What environment variables ask of a test: other seeds, a replay, or to keep a trace.
 
 use std::ops::Range;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::simulate::seeds::{ENDLESS, parse_open_seeds};
@@ -13,6 +14,35 @@ use crate::simulate::{Campaign, Scheduler, WorldSize, parse_duration};
 fn variable<T>(name: &str, parse: impl Fn(&str) -> Result<T, String>) -> Option<T> {
     let text = std::env::var(name).ok().filter(|text| !text.is_empty())?;
     Some(parse(&text).unwrap_or_else(|wrong| panic!("{name}={text}: {wrong}")))
+}
+
+/// What `SEEDBED_KEEP` asks for.
+#[derive(PartialEq)]
+pub(super) enum Keep {
+    Nothing,
+    /// The trace of each failure.
+    Failures,
+    /// This trace, as one of the test that runs.
+    File(PathBuf),
+}
+
+pub(super) fn keep() -> Keep {
+    let value = std::env::var_os("SEEDBED_KEEP").unwrap_or_default();
+    match value.to_string_lossy().trim().to_lowercase().as_str() {
+        "" | "0" | "false" | "no" => Keep::Nothing,
+        "1" | "true" | "yes" => Keep::Failures,
+        _ => Keep::File(value.into()),
+    }
+}
+
+/// The scenario of `SEEDBED_SCENARIO=NAME`.
+pub(super) fn scenario() -> Option<String> {
+    variable("SEEDBED_SCENARIO", |name| Ok(name.to_owned()))
+}
+
+/// The file of `SEEDBED_REPLAY=FILE`.
+pub(super) fn replay() -> Option<PathBuf> {
+    std::env::var_os("SEEDBED_REPLAY").filter(|path| !path.is_empty()).map(PathBuf::from)
 }
 
 /// The seeds of `SEEDBED_SEED=7` or `SEEDBED_SEEDS=0..20000`.

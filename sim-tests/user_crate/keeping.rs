@@ -1,0 +1,95 @@
+//! Tests of a user's crate that keep traces. Environment variables stand for the user's edits.
+
+use seedbed::prelude::*;
+use seedbed::scenario::AnyScenario;
+use seedbed::testing::{Suite, TestOptions};
+
+/// Whether the token is here. Node 0 passes it to the last node, and forgets that unless `FIXED`.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Token(bool);
+
+impl Protocol for Token {
+    types!(Disk = bool, Config = bool);
+
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        Token(ctx.me == NodeId(0) && !ctx.disk())
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        match input {
+            Call(call, ()) => {
+                if self.0 {
+                    self.0 = false;
+                    if *ctx.config {
+                        ctx.save(true);
+                    }
+                    ctx.send(ctx.nodes().last().unwrap(), ());
+                }
+                ctx.reply(call, ());
+            }
+            Recv(_, ()) => self.0 = true,
+            _ => {}
+        }
+    }
+}
+
+fn variable(name: &str) -> Option<&'static str> {
+    std::env::var(name).ok().map(|value| &*value.leak())
+}
+
+/// With `CALM`, only a kept trace has the crash that shows the bug.
+fn token(name: &'static str) -> Scenario<Token> {
+    Scenario::<Token>::with_config(variable("FIXED").is_some())
+        .named(name)
+        .crashes(if variable("CALM").is_some() { 0 } else { 1 })
+        .lost_saves(if variable("POWER").is_some() { 1 } else { 0 })
+        .workload(|_| (NodeId(0), ()))
+        .always("one token", |system| system.nodes().filter(|node| node.0).count() <= 1)
+}
+
+/// A scenario of two nodes, whose property fails in any larger world.
+fn pair() -> Scenario<Token> {
+    token("token")
+        .crashes(0)
+        .nodes(2)
+        .always("two nodes", |system| system.nodes().count() <= 2)
+}
+
+#[test]
+fn alone() {
+    token(variable("NAME").unwrap_or("token")).check().assert_holds();
+}
+
+#[test]
+fn listed() {
+    let names = variable("NAMES").unwrap_or("lock/passed").split(' ');
+    seedbed::testing::test(names.map(|name| AnyScenario::from(token(name))));
+}
+
+#[test]
+fn of_two_nodes() {
+    pair().check().assert_holds();
+}
+
+#[test]
+fn both_sizes() {
+    pair().check().assert_holds();
+    token("token").clients(1).check().assert_holds();
+}
+
+#[test]
+fn seeded() {
+    let seeds_only = Suite { states_max: 0, ..Suite::default() };
+    TestOptions::from(seeds_only).test([token("seeded")]);
+}
+
+#[test]
+fn pinned() {
+    token("pinned").simulate_seeds([1_000_003, 7]).assert_holds();
+}
+
+#[test]
+fn on_madsim() {
+    let options = TestOptions::new().runner(seedbed::run::Runner::Madsim);
+    options.simulate(token("hosted").deployable()).assert_holds();
+}

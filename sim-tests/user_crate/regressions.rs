@@ -1,0 +1,228 @@
+//! A kept trace is replayed, or the user hears of it. The tests of `keeping.rs` are in a member of
+//! a workspace whose root is a package, too, and every command is typed in that root.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use serde_json::Value;
+
+use super::{DOCS_MANIFEST, new_crate, programs, shell, write_all};
+
+/// The workspace.
+struct User(PathBuf);
+
+/// What a command has printed.
+struct Said {
+    passed: bool,
+    /// Standard output, which libtest hides for a passing test, and then standard error.
+    text: String,
+}
+
+impl User {
+    fn new() -> User {
+        programs();
+        let manifest =
+            DOCS_MANIFEST.replace("[workspace]", "[workspace]\nmembers = [\"crates/*\"]");
+        let root = new_crate("keeping", &manifest, &[("src/lib.rs", "")]);
+        let seedbed = crate::root().display().to_string();
+        let member = DOCS_MANIFEST.replace("[workspace]", "").replace("SEEDBED", &seedbed);
+        let files = [
+            ("Cargo.toml", &*member.replace("NAME", "lock")),
+            ("src/lib.rs", ""),
+            ("tests/keeping.rs", include_str!("keeping.rs")),
+        ];
+        write_all(&root.join("crates/my lock"), &files);
+        User(root)
+    }
+
+    fn types(&self, line: &str) -> Said {
+        said(&mut shell(&self.0, line))
+    }
+
+    /// Runs a test of the member with some variables, and hides what passing tests print.
+    fn tests(&self, variables: &str, test: &str) -> Said {
+        self.types(&format!("{variables} cargo test -q -p lock --test keeping {test}"))
+    }
+
+    fn corpus(&self) -> PathBuf {
+        self.0.join("crates/my lock/reports/regressions")
+    }
+
+    fn kept(&self) -> Vec<PathBuf> {
+        seedbed::report::regressions::files(&self.corpus())
+    }
+
+    /// Empties the corpus, and keeps the failure of a test with the command that it prints.
+    fn keeps_only(&self, test: &str) -> PathBuf {
+        let _ = std::fs::remove_dir_all(self.corpus());
+        let kept = self.types(&self.tests("", test).command("keep it: "));
+        let [path] = &self.kept()[..] else { panic!("no single trace was kept: {}", kept.text) };
+        kept.fails_with(&format!("kept as: {}", path.display()));
+        path.clone()
+    }
+}
+
+fn said(command: &mut Command) -> Said {
+    let output = command.output().expect("there is a shell");
+    let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    Said { passed: output.status.success(), text }
+}
+
+impl Said {
+    #[track_caller]
+    fn passes_with(&self, text: &str) -> &Said {
+        assert!(self.passed && self.text.contains(text), "no pass with `{text}`:\n{}", self.text);
+        self
+    }
+
+    #[track_caller]
+    fn fails_with(&self, text: &str) -> &Said {
+        assert!(!self.passed && self.text.contains(text), "no failure `{text}`:\n{}", self.text);
+        self
+    }
+
+    #[track_caller]
+    fn lacks(&self, text: &str) -> &Said {
+        assert!(!self.text.contains(text), "it says `{text}`:\n{}", self.text);
+        self
+    }
+
+    /// The rest of the line after a label.
+    #[track_caller]
+    fn command(&self, label: &str) -> String {
+        let rest = self.text.lines().find_map(|line| Some(line.split_once(label)?.1));
+        rest.unwrap_or_else(|| panic!("there is no `{label}`:\n{}", self.text)).trim().to_owned()
+    }
+}
+
+fn edit(path: &Path, change: impl FnOnce(&mut Value)) {
+    let text = std::fs::read_to_string(path).expect("it was kept");
+    let mut trace = serde_json::from_str(&text).expect("it is JSON");
+    change(&mut trace);
+    std::fs::write(path, trace.to_string()).expect("it can be written");
+}
+
+const RETURNS: &str = "violates \"one token\": regression trace ";
+
+/// The parts share one build and one corpus, so they run one after another.
+#[test]
+fn a_kept_trace_is_replayed_or_the_user_hears_of_it() {
+    let user = User::new();
+    two_bugs_of_one_property_have_two_files(&user);
+    a_regression_is_reported_like_any_failure(&user);
+    a_trace_survives_a_renaming(&user);
+    an_ambiguous_renaming_fails_with_its_remedy(&user);
+    a_trace_belongs_to_its_scenario(&user);
+    a_trace_is_found_in_subfolders_and_in_the_root(&user);
+    a_trace_without_a_test_works_or_is_named(&user);
+    a_requested_replay_happens_or_is_named(&user);
+    seeds_are_kept_and_fixed(&user);
+}
+
+fn two_bugs_of_one_property_have_two_files(user: &User) {
+    user.keeps_only("alone");
+    user.tests("SEEDBED_KEEP=1", "alone").fails_with(RETURNS).lacks("kept as");
+    user.tests("FIXED=1", "alone -- --nocapture").passes_with("; 1 regression trace replayed\n");
+    user.tests("FIXED=1 POWER=1 SEEDBED_KEEP=1", "alone").fails_with("kept as");
+    assert_eq!(user.kept().len(), 2);
+}
+
+fn a_regression_is_reported_like_any_failure(user: &User) {
+    user.keeps_only("listed");
+    std::fs::remove_dir_all(user.0.join("target/seedbed")).expect("failures are written there");
+    let back = user.tests("CALM=1 SEEDBED_JUNIT=target/junit.xml", "listed");
+    back.fails_with(RETURNS).fails_with("n0 restarts").lacks("holds").lacks("keep it");
+    back.fails_with("explore: cargo run -p lock -- explore ");
+    let page = PathBuf::from(back.command("view: "));
+    assert!(page.exists() && page.starts_with(user.0.join("target/seedbed")), "{page:?}");
+    let junit = std::fs::read_to_string(user.0.join("target/junit.xml")).expect("one report");
+    assert!(junit.contains("<failure") && junit.contains("n0 restarts"), "{junit}");
+    user.types(&format!("CALM=1 {}", back.command("replay: "))).fails_with("replay of ");
+}
+
+fn a_trace_survives_a_renaming(user: &User) {
+    for (test, renamed) in [("alone", "NAME=baton"), ("listed", "NAMES=store/majority")] {
+        let path = user.keeps_only(test);
+        user.tests(&format!("CALM=1 {renamed}"), test).fails_with(RETURNS);
+        let fixed = user.tests(&format!("FIXED=1 {renamed}"), &format!("{test} -- --nocapture"));
+        fixed.passes_with("1 regression trace replayed, 1 adapted").lacks("seedbed: ");
+        // The test has been renamed, and its scenario has other settings.
+        edit(&path, |trace| trace["test"]["name"] = "former".into());
+        user.tests("CALM=1", test).fails_with(RETURNS);
+        // So has the scenario.
+        let lost = user.tests(&format!("CALM=1 {renamed}"), test);
+        lost.passes_with(&format!("did not replay {}", path.display()));
+        user.types(&format!("CALM=1 {renamed} {}", lost.command("run: "))).passes_with("is now a");
+        user.tests(&format!("CALM=1 {renamed}"), test).fails_with(RETURNS);
+    }
+}
+
+fn an_ambiguous_renaming_fails_with_its_remedy(user: &User) {
+    let path = user.keeps_only("listed");
+    let renamed = "FIXED=1 NAMES='store/one store/other'";
+    let failed = user.tests(renamed, "listed");
+    failed.fails_with("there is no scenario `lock/passed`");
+    let mended = user.types(&format!("{renamed} {}", failed.command("if it is now store/other: ")));
+    mended.passes_with("is now a regression trace of `store/other` in the test `listed`");
+    assert_eq!(user.kept(), [path]);
+    user.tests(renamed, "listed").passes_with("1 passed");
+    let back = user.tests("CALM=1 NAMES='store/one store/other'", "listed");
+    back.fails_with(&format!("store/other {RETURNS}")).lacks("store/other holds");
+}
+
+fn a_trace_belongs_to_its_scenario(user: &User) {
+    user.keeps_only("alone");
+    let other = user.tests("FIXED=1", "of_two_nodes -- --nocapture");
+    other.passes_with("0 regression traces replayed").lacks("seedbed: ");
+    user.keeps_only("both_sizes");
+    let both = user.tests("FIXED=1", "both_sizes -- --nocapture");
+    both.passes_with("0 regression traces").passes_with("1 regression trace ").lacks("seedbed: ");
+    user.tests("CALM=1", "both_sizes").fails_with(RETURNS);
+}
+
+fn a_trace_is_found_in_subfolders_and_in_the_root(user: &User) {
+    let mut path = user.keeps_only("listed");
+    for folder in [user.corpus().join("issue-12/old"), user.0.join("reports/regressions")] {
+        let moved = folder.join("Kept.JSON");
+        write_all(&folder, &[("notes/other.json", "{\"of\": \"another tool\"}")]);
+        std::fs::rename(&path, &moved).expect("it can be moved");
+        user.tests("CALM=1", "listed").fails_with(RETURNS);
+        user.tests("FIXED=1", "listed -- --nocapture").passes_with("not replayed here: ");
+        path = moved;
+    }
+    std::fs::write(&path, "<<<<<<< HEAD").expect("it can be written");
+    user.tests("FIXED=1", "listed").fails_with("restore it from version control");
+    std::fs::remove_dir_all(user.0.join("reports")).expect("it was made");
+}
+
+/// Earlier releases have kept such traces.
+fn a_trace_without_a_test_works_or_is_named(user: &User) {
+    for (test, renamed) in [("alone", "NAME=baton"), ("listed", "NAMES=store/majority")] {
+        let path = user.keeps_only(test);
+        edit(&path, |trace| _ = trace.as_object_mut().expect("an object").remove("test"));
+        let before = std::fs::read(&path).expect("it is there");
+        user.tests("CALM=1 SEEDBED_KEEP=1", test).fails_with(RETURNS);
+        user.tests("FIXED=1", test).passes_with("1 passed").lacks("seedbed: ");
+        let lost = user.tests(&format!("CALM=1 {renamed}"), test);
+        lost.passes_with(&format!("did not replay {}", path.display()));
+        assert_eq!(std::fs::read(&path).expect("it stays"), before);
+    }
+}
+
+fn a_requested_replay_happens_or_is_named(user: &User) {
+    let path = user.keeps_only("alone");
+    let relative = path.strip_prefix(&user.0).expect("it is in the workspace").display();
+    let replay = format!("SEEDBED_REPLAY='{relative}'");
+    user.tests(&replay, "alone").fails_with("replay of ");
+    let other = user.tests(&format!("FIXED=1 {replay}"), "listed");
+    other.passes_with("was not replayed: the test `listed` has no scenario `token`");
+}
+
+fn seeds_are_kept_and_fixed(user: &User) {
+    user.keeps_only("seeded");
+    user.tests("CALM=1", "seeded").fails_with(RETURNS);
+    let elsewhere = "CALM=1 SEEDBED_SEEDS=50..90 SEEDBED_FOR=1s SEEDBED_SCHEDULER=walk";
+    user.tests(elsewhere, "pinned -- --nocapture").passes_with("pinned holds: seeds 1000003, 7;");
+    // This crate is built without the flag, and that is no pass.
+    user.tests("FIXED=1", "on_madsim").fails_with("built without madsim");
+}

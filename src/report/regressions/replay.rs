@@ -1,0 +1,105 @@
+//! Replays one trace of the regression corpus with its scenario.
+
+use crate::run::Unsupported;
+use crate::scenario::AnyScenario;
+use crate::trace::Trace;
+use crate::world::{Finding, Settings};
+
+/// What the replay of a regression trace has found.
+pub(crate) struct Replay {
+    pub outcome: Outcome,
+    /// Whether steps of the trace had to change, because the protocol has.
+    pub is_adapted: bool,
+}
+
+pub(crate) enum Outcome {
+    /// The bug that the trace records has not come back.
+    Fixed,
+    /// A broken variant violates its property, as it should, in this run.
+    StillBroken(Trace),
+    /// A scenario that should hold violates a property in this run, which names that scenario.
+    Regression(Trace),
+    /// The trace violates a property, but perhaps only because it lacks its clocks.
+    WithoutClocks,
+}
+
+/// Why a regression trace no longer tests what it was kept for.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Stale {
+    #[error(transparent)]
+    Unsupported(#[from] Unsupported),
+    #[error("the file records {}, but the replay finds {}", described(.recorded), described(.found))]
+    OtherViolation { recorded: Option<String>, found: Option<String> },
+    #[error("{0} can't take a single step of it")]
+    NoStep(String),
+}
+
+/// A violated property, or the absence of one, for a message.
+fn described(property: &Option<String>) -> String {
+    property.as_ref().map_or("no violation".to_owned(), |name| format!("a violation of \"{name}\""))
+}
+
+/// Replays a trace with a scenario. If that is a broken variant, its `twin` follows the trace too.
+pub(crate) fn replay(
+    scenario: &AnyScenario,
+    twin: Option<&AnyScenario>,
+    file: &Trace,
+) -> Result<Replay, Stale> {
+    let property = |violation: &Option<Finding>| violation.as_ref().map(|it| it.property.clone());
+    let (expected, recorded) =
+        (scenario.expected(&file.settings).violated(), property(&file.violation));
+    // A test also keeps the failure of a variant that violates another property than its own.
+    let is_past_bug = expected.is_none() || file.test.is_some() && recorded.as_deref() != expected;
+    if is_past_bug {
+        let (again, is_adapted) = scenario.reproduced(file)?;
+        let outcome = match again.filter(|again| property(&again.violation).as_deref() != expected)
+        {
+            None => Outcome::Fixed,
+            Some(again) => regression(scenario, again),
+        };
+        return Ok(Replay { outcome, is_adapted });
+    }
+    let described = scenario.replay_trace(file)?;
+    let found = described.violation.map(|violation| violation.property);
+    if found != recorded {
+        return Err(Stale::OtherViolation { recorded, found });
+    }
+    let is_adapted = described.listing.change().is_some();
+    if let Some(twin) = twin {
+        let world = world_of_twin(scenario, twin, &file.settings);
+        let followed = twin.lenient_trace((scenario, file), &world)?;
+        if followed.violation.is_some() {
+            return Ok(Replay { outcome: regression(twin, followed), is_adapted });
+        }
+        // The first step is the start.
+        if followed.trace.len() < 2 && file.trace.len() >= 2 {
+            return Err(Stale::NoStep(twin.name.clone()));
+        }
+    }
+    let outcome = if found.is_some() { Outcome::StillBroken(file.clone()) } else { Outcome::Fixed };
+    Ok(Replay { outcome, is_adapted })
+}
+
+/// The outcome of a run in which a scenario that should hold violates a property.
+fn regression(scenario: &AnyScenario, run: Trace) -> Outcome {
+    if scenario.fails_only_without_clocks(&run) {
+        return Outcome::WithoutClocks;
+    }
+    Outcome::Regression(Trace { scenario: scenario.name.clone(), ..run })
+}
+
+/// The world in which the twin follows a trace. It has the trace's size, and where the two
+/// scenarios differ in their settings, the twin's own.
+fn world_of_twin(scenario: &AnyScenario, twin: &AnyScenario, traced: &Settings) -> Settings {
+    let mut world = traced.without_optional();
+    if scenario.small != twin.small {
+        world = twin.small_settings();
+        (world.nodes, world.clients) = (traced.nodes, traced.clients);
+        (world.calls, world.scale) = (traced.calls, traced.scale);
+    }
+    let [own, of_twin] = [scenario, twin].map(|it| it.instance(&it.small).settings().stated());
+    if own == of_twin {
+        world.overlay(traced);
+    }
+    world
+}

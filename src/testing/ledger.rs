@@ -1,0 +1,127 @@
+//! What the test of this thread has done with trace files so far.
+//!
+//! A test may run several scenarios, one after another, so only at its end is it known that none of
+//! them has replayed a trace. The ledger is dropped then, with the test's thread. It writes its
+//! warnings directly to standard error, because libtest hides what a passing test prints.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::Write;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+
+use crate::scenario::AnyScenario;
+use crate::trace::Trace;
+use crate::world::Settings;
+
+/// The files that some test of this process has replayed, or has warned of.
+static SETTLED: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
+
+thread_local! {
+    static LEDGER: RefCell<Ledger> = RefCell::default();
+}
+
+#[derive(Default)]
+struct Ledger {
+    /// The distinct scenarios and lists that the test has run, in order.
+    lists: Vec<Vec<Identity>>,
+    /// The files that a scenario has replayed, each with the position of the first list that did.
+    replayed: BTreeMap<PathBuf, usize>,
+    /// The warning for each file, in case no scenario replays it.
+    warnings: BTreeMap<PathBuf, String>,
+    assignment: Option<Assignment>,
+}
+
+/// What distinguishes the scenarios of one test.
+#[derive(PartialEq)]
+struct Identity {
+    name: String,
+    small: Settings,
+    large: Settings,
+}
+
+/// How well a scenario fits a trace that is to be assigned to it, from the worst to the best.
+#[derive(Clone, Copy, PartialEq, PartialOrd)]
+pub(super) enum Fit {
+    Steps,
+    Name,
+    NameAndSettings,
+}
+
+/// A trace file that is written with a new scenario and test when the test ends.
+pub(super) struct Assignment {
+    pub fit: Fit,
+    /// The file that the user has named.
+    pub source: PathBuf,
+    pub destination: PathBuf,
+    pub trace: Trace,
+}
+
+/// Records that the test runs some scenarios. Returns how many other lists it has run before it ran
+/// this one for the first time. A single scenario is a list of one.
+pub(super) fn position_of(scenarios: &[AnyScenario]) -> usize {
+    let identity = |it: &AnyScenario| Identity {
+        name: it.name.clone(),
+        small: it.small_settings(),
+        large: it.large_settings(),
+    };
+    let list = Vec::from_iter(scenarios.iter().map(identity));
+    LEDGER.with_borrow_mut(|ledger| {
+        ledger.lists.iter().position(|known| *known == list).unwrap_or_else(|| {
+            ledger.lists.push(list);
+            ledger.lists.len() - 1
+        })
+    })
+}
+
+/// Records that the list at a position has replayed a file, or has failed because of it.
+pub(super) fn note_replayed(path: &Path, position: usize) {
+    settle(path);
+    LEDGER.with_borrow_mut(|ledger| _ = ledger.replayed.entry(path.to_owned()).or_insert(position));
+}
+
+/// Whether a list of this test other than that at `position` has replayed a file.
+pub(super) fn is_replayed_elsewhere(path: &Path, position: usize) -> bool {
+    LEDGER.with_borrow(|ledger| ledger.replayed.get(path).is_some_and(|other| *other != position))
+}
+
+/// Prints a warning when the test ends, unless a test of this process has replayed the file by then.
+pub(super) fn warn_unless_replayed(path: &Path, warning: String) {
+    LEDGER.with_borrow_mut(|ledger| ledger.warnings.insert(path.to_owned(), warning));
+}
+
+/// Proposes a scenario for a trace. The first proposal with the best fit is carried out.
+pub(super) fn propose(assignment: Assignment) {
+    LEDGER.with_borrow_mut(|ledger| {
+        if ledger.assignment.as_ref().is_none_or(|best| best.fit < assignment.fit) {
+            ledger.assignment = Some(assignment);
+        }
+    });
+}
+
+/// Returns whether the file was not settled before.
+fn settle(path: &Path) -> bool {
+    SETTLED.lock().unwrap_or_else(PoisonError::into_inner).insert(path.to_owned())
+}
+
+impl Drop for Ledger {
+    fn drop(&mut self) {
+        let mut lines = Vec::new();
+        if let Some(Assignment { source, destination, trace, .. }) = &self.assignment {
+            self.warnings.remove(source);
+            let (file, scenario) = (destination.display(), &trace.scenario);
+            let test = trace.test.as_ref().map(|it| format!(" in the test `{}`", it.id.name));
+            let test = test.unwrap_or_default();
+            lines.push(match trace.write(destination) {
+                Ok(()) => format!("{file} is now a regression trace of `{scenario}`{test}"),
+                Err(error) => format!("{file} can't be written: {error}"),
+            });
+        }
+        let unsettled = self.warnings.iter().filter(|(path, _)| settle(path));
+        lines.extend(unsettled.map(|(_, warning)| warning.clone()));
+        for line in lines {
+            // One write, so that the line stays whole among those of other tests.
+            let _ = std::io::stderr().write_all(format!("seedbed: {line}\n").as_bytes());
+        }
+    }
+}
