@@ -11,7 +11,7 @@ use seedbed_support::sorting::CompactSort;
 use seedbed_support::supervision;
 
 use crate::linearizable::{self, Effort};
-use crate::memory::{Assumptions, Memory};
+use crate::memory::{Assumptions, CallNames, Memory};
 use crate::subject::{Subject, Typed, Words};
 use crate::verdict::Verdict;
 use crate::{interleave, witness};
@@ -23,6 +23,7 @@ pub struct Calls<'a> {
     marks: &'a [Mark],
     clock: Option<&'a Clock>,
     assumptions: Assumptions,
+    names: Option<CallNames<'a>>,
     threads: usize,
     bytes: Option<usize>,
     until: Option<Instant>,
@@ -71,12 +72,25 @@ impl<'a> Calls<'a> {
             marks: history.marks(),
             clock: history.clock(),
             assumptions,
+            names: None,
             threads: 1,
             bytes: None,
             until: None,
             memory: OnceLock::new(),
             linearizable: OnceLock::new(),
         }
+    }
+
+    /// Sets the names by which the models of reads and writes refer to calls in an explanation.
+    /// The function gets the index of a call.
+    #[doc(hidden)]
+    pub fn named(self, names: &'a (dyn Fn(usize) -> String + Sync)) -> Self {
+        Calls { names: Some(names), ..self }
+    }
+
+    /// The names of the calls, if they have any.
+    pub(crate) fn names(&self) -> Option<CallNames<'a>> {
+        self.names
     }
 
     /// Sets the number of search threads. The verdict does not depend on that number.

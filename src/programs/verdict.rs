@@ -201,7 +201,8 @@ fn of_model(
             Verdict::Incomplete { reason }
         }
         judge::Verdict::NotApplicable(reason) => {
-            Verdict::Vacuous { reason: reason.clone(), kind: Skip::NotApplicable }
+            let reason = judge::verdict::Vacuous::without_label(reason);
+            Verdict::Vacuous { reason, kind: Skip::NotApplicable }
         }
     }
 }

@@ -1,9 +1,10 @@
-//! Explanations of why no order exists: one sentence per inferred edge, with each edge after its
-//! premises.
+//! Explanations of why no order exists, in sentences about what each read saw and what it missed.
+//! Each inferred edge is explained before the sentence that needs it.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::graph::Graph;
+use super::names::AccessNames;
 use super::views::{Because, Edge, Views};
 use super::{Memory, Source};
 use crate::reason;
@@ -28,54 +29,98 @@ pub struct Explanation {
 
 /// Explains why an edge is contradictory.
 pub(super) fn explain(
-    memory: &Memory,
+    names: AccessNames<'_>,
     views: &Views,
     graphs: &[Graph],
     conflict: Conflict,
 ) -> Explanation {
-    let mut explainer = Explainer {
-        memory,
-        views,
-        graphs,
-        lines: Vec::new(),
-        explained: BTreeSet::new(),
-        many: false,
-    };
-    explainer.many = views.views.len() > 1;
-    explainer.infer(conflict.view, usize::MAX, conflict.edge);
-    let Edge { from, to, .. } = conflict.edge;
+    let (memory, explained) = (names.memory, BTreeSet::new());
+    let mut explainer = Explainer { memory, names, views, graphs, lines: Vec::new(), explained };
+    explainer.contradiction(conflict);
     let cycle = explainer.cycle(conflict);
-    let line = if from == to {
-        format!("That would put {} before itself.", memory.name(from))
-    } else {
-        let chain = explainer.chain(conflict.view, usize::MAX, to, from);
-        match conflict.edge.because {
-            Because::Program | Because::Returned | Because::Synchronised => {
-                let again = explainer.link(&conflict.edge);
-                format!("That is a cycle: {chain}{again}.")
-            }
-            _ => format!("But the opposite is known: {chain}."),
-        }
-    };
-    let place = explainer.place(conflict.view);
-    explainer.lines.push(format!("{place}{line}"));
     Explanation { lines: explainer.lines, cycle }
 }
 
 struct Explainer<'a> {
     memory: &'a Memory,
+    names: AccessNames<'a>,
     views: &'a Views,
     graphs: &'a [Graph],
     lines: Vec<String>,
+    /// The inferred edges that have their sentences: the view, and the two accesses.
     explained: BTreeSet<(usize, usize, usize)>,
-    many: bool,
+}
+
+/// A read that had to see a write, and returned something older.
+#[derive(Clone, Copy)]
+struct StaleRead {
+    read: usize,
+    missed: usize,
 }
 
 impl Explainer<'_> {
-    fn place(&self, view: usize) -> String {
-        match self.many {
-            true => format!("{}: ", self.views.views[view].title),
-            false => String::new(),
+    fn say(&mut self, text: &str) {
+        self.lines.push(self.names.sentence(text));
+    }
+
+    fn contradiction(&mut self, Conflict { view, edge }: Conflict) {
+        let Edge { from, to, because } = edge;
+        let (first, second) = (self.names.of(from), self.names.of(to));
+        match because {
+            _ if from == to => self.say(&format!("{first} would have to come before itself")),
+            Because::Initial | Because::Fresh => {
+                self.stale_read(view, StaleRead { read: from, missed: to });
+            }
+            Because::Overwritten { read } => {
+                self.stale_read(view, StaleRead { read, missed: from });
+            }
+            Because::Agreed { .. } | Because::Supposed => {
+                self.infer(view, usize::MAX, edge);
+                let chain = self.chain(view, usize::MAX, to, from);
+                let because = self.because(&chain);
+                self.say(&format!("But {second} must also come before {first}{because}"));
+            }
+            _ => {
+                let mut chain = self.chain(view, usize::MAX, to, from);
+                chain.push(edge);
+                let because = self.because(&chain);
+                self.say(&format!("{second} would have to come before itself{because}"));
+            }
+        }
+    }
+
+    /// Says why a read had to see a write, and why the value that it returned is older.
+    fn stale_read(&mut self, view: usize, stale: StaleRead) {
+        let chain = self.chain(view, usize::MAX, stale.missed, stale.read);
+        let missing = self.missing(stale, &chain);
+        let Source::Write(seen) = self.memory.sources[stale.read] else {
+            return self.say(&format!("{missing}: it returned the initial value"));
+        };
+        let chain = self.chain(view, usize::MAX, seen, stale.missed);
+        let (seen, because) = (self.names.of(seen), self.because(&chain));
+        self.say(&format!("{missing}: it saw {seen}"));
+        self.say(&format!("That write is older{because}"));
+    }
+
+    /// Says that a read missed a write, from which the chain leads to the read.
+    fn missing(&self, StaleRead { read, missed }: StaleRead, chain: &[Edge]) -> String {
+        use Because::{Earlier, Program, Returned};
+        let (reader, write) = (self.names.of(read), self.names.of(missed));
+        let kinds = Vec::from_iter(chain.iter().map(|edge| edge.because));
+        match kinds[..] {
+            [Program] => {
+                let session = self.session(missed, read);
+                format!("{reader} missed {write}, an earlier write of the same {session}")
+            }
+            [Earlier] => format!("{reader} began after {write} had returned, but missed it"),
+            [Returned, Program] => {
+                format!("{}, but {reader} then missed that write", self.clause(&chain[0]))
+            }
+            [Program, Returned, Program] => {
+                let write = self.names.earlier(missed);
+                format!("{}, but {reader} then missed {write}", self.clause(&chain[1]))
+            }
+            _ => format!("{}, so {reader} must see {write}, but missed it", self.clauses(chain)),
         }
     }
 
@@ -84,57 +129,91 @@ impl Explainer<'_> {
         if !self.explained.insert((view, edge.from, edge.to)) {
             return;
         }
-        let memory = self.memory;
-        let (from, to) = (memory.name(edge.from), memory.name(edge.to));
-        let line = match edge.because {
+        let (from, to) = (self.names.of(edge.from), self.names.of(edge.to));
+        match edge.because {
             Because::Overwritten { read } => {
                 let chain = self.chain(view, until, edge.from, read);
-                let read = memory.name(read);
-                format!(
-                    "{from} comes before {to}, because {read} comes after the first and \
-                         returned the second: {chain}."
-                )
+                let (read, because) = (self.names.of(read), self.because(&chain));
+                self.say(&format!("{read} comes after {from}{because}"));
+                self.say(&format!("It saw {to}, so that write comes after {from}, too"));
             }
             Because::Fresh => {
-                let Source::Write(write) = memory.sources[edge.from] else { return };
+                let Source::Write(write) = self.memory.sources[edge.from] else { return };
                 let chain = self.chain(view, until, write, edge.to);
-                format!("{from} comes before {to}, which overwrites what it returned: {chain}.")
+                let (write, because) = (self.names.of(write), self.because(&chain));
+                self.say(&format!("{to} overwrites {write}{because}"));
+                self.say(&format!("{from} still saw the old value, so it comes before {to}"));
             }
             Because::Initial => {
-                format!("{from} comes before {to}, because it returned the initial value.")
+                self.say(&format!("{from} returned the initial value, so it comes before {to}"));
             }
             Because::Agreed { view: other } => {
                 let chain = self.chain(other, until, edge.from, edge.to);
-                let title = &self.views.views[other].title;
-                format!("{from} comes before {to}, as in the view of {title}: {chain}.")
+                let because = self.because(&chain);
+                self.say(&format!("So {from} comes before {to} for all processes{because}"));
             }
-            _ => return,
-        };
-        let place = self.place(view);
-        self.lines.push(format!("{place}{line}"));
+            _ => {}
+        }
     }
 
-    /// Describes the path from one access to another. Inferred edges on it are explained first.
-    fn chain(&mut self, view: usize, until: usize, from: usize, to: usize) -> String {
-        let path = self.path(view, until, from, to);
-        let mut text = self.memory.name(from);
-        for (stamp, edge) in path {
+    /// The edges that lead from one access to another. Those that were inferred are explained.
+    fn chain(&mut self, view: usize, until: usize, from: usize, to: usize) -> Vec<Edge> {
+        let mut chain: Vec<Edge> = Vec::new();
+        for (stamp, edge) in self.path(view, until, from, to) {
             self.infer(view, stamp, edge);
-            text.push_str(&self.link(&edge));
+            // An access between two others of its session matters only if it synchronises.
+            let continues = |last: &&mut Edge| {
+                [last.because, edge.because] == [Because::Program; 2]
+                    && !self.memory.accesses[edge.from].syncs()
+            };
+            match chain.last_mut().filter(continues) {
+                Some(last) => last.to = edge.to,
+                None => chain.push(edge),
+            }
         }
-        text
+        chain
     }
 
-    fn link(&self, edge: &Edge) -> String {
-        let to = self.memory.name(edge.to);
-        match edge.because {
-            Because::Program => format!(", then in the same session {to}"),
-            Because::Returned => format!(", whose value was returned by {to}"),
-            Because::Synchronised => format!(", with which {to} synchronised"),
-            Because::Earlier => format!(", which returned before {to} was invoked"),
-            Because::Quiescent => format!(", which had arrived everywhere before {to}"),
-            _ => format!(", which comes before {to}"),
+    /// The end of a sentence that gives a chain as its reason. An inferred edge alone needs none,
+    /// because an earlier sentence has it.
+    fn because(&self, chain: &[Edge]) -> String {
+        match chain {
+            [] => String::new(),
+            [only] if is_inferred(only) => String::new(),
+            _ => format!(", because {}", self.clauses(chain)),
         }
+    }
+
+    fn clauses(&self, chain: &[Edge]) -> String {
+        // A barrier is one call, but two accesses.
+        let call = |access: usize| self.memory.accesses[access].call;
+        let between = chain.iter().filter(|edge| call(edge.from) != call(edge.to));
+        match &Vec::from_iter(between.map(|edge| self.clause(edge)))[..] {
+            [others @ .., last] if !others.is_empty() => {
+                format!("{}, and {last}", others.join(", "))
+            }
+            all => all.concat(),
+        }
+    }
+
+    fn clause(&self, edge: &Edge) -> String {
+        let (from, to) = (self.names.of(edge.from), self.names.of(edge.to));
+        match edge.because {
+            Because::Program => {
+                format!("{to} followed {from} in the same {}", self.session(edge.from, edge.to))
+            }
+            Because::Returned => format!("{to} saw {from}"),
+            Because::Synchronised => format!("{to} synchronised with {from}"),
+            Because::Earlier => format!("{to} began after {from} had returned"),
+            Because::Quiescent => format!("{to} began after {from} had arrived everywhere"),
+            _ => format!("{to} comes after {from}"),
+        }
+    }
+
+    /// The word for what made two accesses in program order. A session may span several processes.
+    fn session(&self, one: usize, other: usize) -> &'static str {
+        let process = |access: usize| self.memory.accesses[access].process;
+        if process(one) == process(other) { "process" } else { "session" }
     }
 
     /// The cycle that the edge closes, as calls.
@@ -164,7 +243,7 @@ impl Explainer<'_> {
             Because::Earlier => "it returned before the other was invoked".to_owned(),
             Because::Quiescent => "it had arrived everywhere before the other".to_owned(),
             Because::Overwritten { read } => {
-                format!("{} comes after it, and returned the other", self.memory.name(read))
+                format!("{} comes after it, and returned the other", self.names.of(read))
             }
             Because::Fresh => "the other overwrites what it returned".to_owned(),
             Because::Initial => "it returned the initial value".to_owned(),
@@ -200,4 +279,10 @@ impl Explainer<'_> {
         path.reverse();
         path
     }
+}
+
+/// Whether the solver has added an edge, which the history does not show by itself.
+fn is_inferred(edge: &Edge) -> bool {
+    use Because::{Agreed, Fresh, Initial, Overwritten, Supposed};
+    matches!(edge.because, Overwritten { .. } | Fresh | Initial | Agreed { .. } | Supposed)
 }

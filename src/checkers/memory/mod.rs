@@ -20,6 +20,7 @@ mod frontier;
 mod graph;
 mod labels;
 mod lanes;
+mod names;
 mod shrink;
 mod solver;
 mod sources;
@@ -33,8 +34,9 @@ pub use frontier::{Interleaving, interleaving};
 pub use labels::{
     Rule, Synchronised, happens_before_views, labelled_views, synchronisation, synchronised,
 };
+pub(crate) use names::{AccessNames, CallNames};
 pub use shrink::{Core, shrink};
-pub(crate) use solver::bytes_to_solve;
+pub(crate) use solver::{bytes_to_solve, solve_with_names};
 pub use solver::{Found, solve};
 pub use sources::{CheckResult, MatchingResult, find_matching};
 pub use views::{
@@ -417,26 +419,7 @@ impl Memory {
 
     /// Describes an access.
     pub fn name(&self, access: usize) -> String {
-        let one = &self.accesses[access];
-        let who = format!("process {}'s", one.process);
-        let sync = match (one.acquires, one.releases) {
-            (true, true) => " synchronising",
-            (true, false) => " acquiring",
-            (false, true) => " releasing",
-            (false, false) => "",
-        };
-        if one.act == Act::Fence {
-            let object = self.objects.get(&access).map_or("", String::as_str);
-            let what = if one.acquires { "acquire" } else { "release" };
-            return format!("{who} {what} of {object}");
-        }
-        let (key, value) = (&self.keys[one.key], &self.values[one.value]);
-        match (one.act, key.as_str()) {
-            (Act::Write, "") => format!("{who}{sync} write of {value}"),
-            (Act::Write, key) => format!("{who}{sync} write of {value} to {key}"),
-            (_, "") => format!("{who}{sync} read of {value}"),
-            (_, key) => format!("{who}{sync} read of {value} from {key}"),
-        }
+        AccessNames { memory: self, calls: None }.of(access)
     }
 }
 

@@ -22,6 +22,7 @@ use seedbed_support::{limit, supervision};
 
 use super::explanation::{self, Conflict, Explanation};
 use super::graph::Graph;
+use super::names::AccessNames;
 use super::views::{Because, Edge, Mode, View, Views};
 use super::{Memory, Source};
 
@@ -42,6 +43,12 @@ const BRANCHES: usize = 600;
 /// Solves the views of a model within a number of steps. A new edge costs as many steps as its view
 /// has members.
 pub fn solve(memory: &Memory, views: &Views, budget: u64) -> Found {
+    solve_with_names(AccessNames { memory, calls: None }, views, budget)
+}
+
+/// Solves the views like [`solve`], and explains a contradiction with these names.
+pub(crate) fn solve_with_names(names: AccessNames<'_>, views: &Views, budget: u64) -> Found {
+    let memory = names.memory;
     if !supervision::has_room(bytes_to_solve(memory, views)) {
         return Found::OutOfBudget;
     }
@@ -51,7 +58,7 @@ pub fn solve(memory: &Memory, views: &Views, budget: u64) -> Found {
     let of_view = |graph| keys.iter().map(|of_key| Graph::bits(graph, of_key)).collect();
     let writes: Vec<Vec<Vec<u64>>> = graphs.iter().map(of_view).collect();
     let (keys, writes) = (&keys[..], &writes[..]);
-    let mut solver = Solver { memory, views, keys, writes, graphs, left: budget, stamp: 0 };
+    let mut solver = Solver { memory, names, views, keys, writes, graphs, left: budget, stamp: 0 };
     match solver.begin().and_then(|()| solver.order_agreed()) {
         Ok(orders) => Found::Orders(orders),
         Err(Stop::Refuted(explanation)) => Found::Contradiction(explanation),
@@ -81,6 +88,7 @@ enum Stop {
 #[derive(Clone)]
 struct Solver<'a> {
     memory: &'a Memory,
+    names: AccessNames<'a>,
     views: &'a Views,
     keys: &'a [Vec<usize>],
     /// For each view and key a bit row of the members that write the key.
@@ -141,7 +149,7 @@ impl Solver<'_> {
         let graph = &self.graphs[view];
         if edge.from == edge.to || graph.before(edge.to, edge.from) {
             let conflict = Conflict { view, edge };
-            let explanation = explanation::explain(self.memory, self.views, &self.graphs, conflict);
+            let explanation = explanation::explain(self.names, self.views, &self.graphs, conflict);
             return Err(Stop::Refuted(explanation));
         }
         if graph.before(edge.from, edge.to) {
@@ -279,12 +287,12 @@ impl Solver<'_> {
         };
         (self.left, self.stamp) = (other.left, other.stamp);
         self.add(view, suppose(second, first))?;
-        let (first, second) = (self.memory.name(first), self.memory.name(second));
+        let (first, second) = (self.names.of(first), self.names.of(second));
         match self.branch() {
             Err(Stop::Refuted(rest)) => {
                 let mut lines = vec![format!("Suppose that {first} comes before {second}.")];
                 lines.extend(explanation.lines);
-                lines.push(format!("So {second} comes before {first}."));
+                lines.push(format!("So {second} must come before {first} instead."));
                 lines.extend(rest.lines);
                 let explanation = Explanation { lines, cycle: Vec::new() };
                 Err(Stop::Refuted(explanation))

@@ -8,7 +8,7 @@ use seedbed_support::supervision;
 
 use crate::calls::Calls;
 use crate::memory::{
-    self, CheckResult, Explanation, Found, MatchingResult, Memory, OrdersOfSessions, Source, Views,
+    self, AccessNames, CallNames, CheckResult, Explanation, Found, MatchingResult, Memory, OrdersOfSessions, Source, Views,
 };
 use crate::verdict::{Core, NO_TIME, Verdict};
 
@@ -169,6 +169,16 @@ const NO_ORDER: &str = "No order explains what the reads returned.";
 impl MemoryModel {
     /// Checks a history of reads and writes against the model, within a step budget.
     pub fn judge(&self, memory: &Memory, budget: u64) -> Verdict {
+        self.judge_named(memory, None, budget)
+    }
+
+    /// Checks a history like [`judge`](Self::judge), and explains a violation with these names.
+    pub(super) fn judge_named(
+        &self,
+        memory: &Memory,
+        names: Option<CallNames<'_>>,
+        budget: u64,
+    ) -> Verdict {
         let judged = self.ignores.map(|ignores| {
             let ignored = ignores(memory);
             memory.keep(|access| !ignored[access]).0
@@ -181,7 +191,7 @@ impl MemoryModel {
                 minimal: true,
                 explanation: vec![format!(
                     "Nobody wrote the value that {} returned.",
-                    memory.name(read)
+                    AccessNames { memory, calls: names }.of(read)
                 )],
                 ..Core::default()
             });
@@ -194,7 +204,7 @@ impl MemoryModel {
         });
         match settled {
             MatchingResult::Unknown(why) => Verdict::unknown(why),
-            MatchingResult::Violated(_) => self.violated(memory, algorithm, budget),
+            MatchingResult::Violated(_) => self.violated(memory, names, algorithm, budget),
             MatchingResult::Holds(matched, orders) => {
                 let orders = orders.or_else(|| self.orders(&matched, budget));
                 Verdict::holds(algorithm, self.confirmed(&matched, orders))
@@ -205,7 +215,7 @@ impl MemoryModel {
     /// Decides a history of many sessions by one of few, if that is conclusive. The model must not
     /// depend on real time. If a violation is only caused by the joining, the sessions of its core
     /// stay apart in the next attempt.
-    pub(super) fn by_joined_sessions(&self, memory: &Memory, budget: u64) -> Option<Verdict> {
+    pub(super) fn by_joined_sessions(&self, memory: &Memory, names: Option<CallNames<'_>>, budget: u64) -> Option<Verdict> {
         let is_unmatched =
             |read: usize| matches!(memory.sources[read], Source::Unclear | Source::Nobody);
         if memory.sessions < MANY_SESSIONS
@@ -241,7 +251,7 @@ impl MemoryModel {
             // All of them stay apart, so this only drops the sessions without accesses.
             let suspects = suspects.with_joined_sessions(&apart);
             if is_violated(&suspects) {
-                return Some(self.violated(&suspects, algorithm, budget));
+                return Some(self.violated(&suspects, names, algorithm, budget));
             }
         }
         None
@@ -331,13 +341,13 @@ impl MemoryModel {
         }
     }
 
-    fn violated(&self, memory: &Memory, algorithm: &'static str, budget: u64) -> Verdict {
+    fn violated(&self, memory: &Memory, names: Option<CallNames<'_>>, algorithm: &'static str, budget: u64) -> Verdict {
         supervision::announce_violation(|| NO_ORDER.to_owned());
         let core = memory::shrink(memory, EFFORT, |part| {
             let judged = memory::find_matching(part, budget, |part| self.decide(part, budget).1);
             matches!(judged, MatchingResult::Violated(_))
         });
-        let Explanation { lines: mut explanation, cycle } = self.why_not(&core.memory, budget);
+        let Explanation { lines: mut explanation, cycle } = self.why_not(&core.memory, names, budget);
         if !core.minimal {
             explanation.push("The core may not be minimal.".to_owned());
         }
@@ -346,7 +356,7 @@ impl MemoryModel {
     }
 
     /// Explains why a core violates the model.
-    fn why_not(&self, core: &Memory, budget: u64) -> Explanation {
+    fn why_not(&self, core: &Memory, names: Option<CallNames<'_>>, budget: u64) -> Explanation {
         let mut all = Explanation::default();
         // At worst each read has a view with an edge between every two accesses.
         if !supervision::has_room(core.accesses.len().saturating_pow(3).saturating_mul(10)) {
@@ -365,7 +375,8 @@ impl MemoryModel {
                 memory = matched;
             }
         }
-        match memory::solve(&memory, &(self.views)(&memory), budget) {
+        let names = AccessNames { memory: &memory, calls: names };
+        match memory::solve_with_names(names, &(self.views)(&memory), budget) {
             Found::Contradiction(explanation) => {
                 all.lines.extend(explanation.lines);
                 all.cycle = explanation.cycle;

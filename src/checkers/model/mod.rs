@@ -99,10 +99,11 @@ impl Model {
             Judge::Object(judge) => judge(calls, budget),
             Judge::Memory(weak) => {
                 let memory = calls.memory().expect("there is no obstacle");
+                let names = calls.names();
                 let may_join = self.needs.is_empty() && !LINEAR.contains(&self.name);
                 implied::by_linearizability(self, calls, budget)
-                    .or_else(|| may_join.then(|| weak.by_joined_sessions(memory, budget))?)
-                    .unwrap_or_else(|| weak.judge(memory, budget))
+                    .or_else(|| may_join.then(|| weak.by_joined_sessions(memory, names, budget))?)
+                    .unwrap_or_else(|| weak.judge_named(memory, names, budget))
             }
         }
     }

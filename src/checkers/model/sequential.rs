@@ -33,8 +33,8 @@ const READS_AND_WRITES: MemoryModel = MemoryModel {
 fn judge(calls: &Calls<'_>, budget: u64) -> Verdict {
     match calls.memory() {
         Ok(memory) => implied::by_linearizability(&MODEL, calls, budget)
-            .or_else(|| READS_AND_WRITES.by_joined_sessions(memory, budget))
-            .unwrap_or_else(|| READS_AND_WRITES.judge(memory, budget)),
+            .or_else(|| READS_AND_WRITES.by_joined_sessions(memory, calls.names(), budget))
+            .unwrap_or_else(|| READS_AND_WRITES.judge_named(memory, calls.names(), budget)),
         // An order that respects real time also respects program order, and is often found faster.
         Err(_) if calls.is_linearizable(budget / 10) => Verdict::holds(
             linearizability::MODEL.name,

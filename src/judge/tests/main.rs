@@ -7,6 +7,7 @@ mod checks;
 mod common;
 mod dialects;
 mod evidence;
+mod explanations;
 mod files;
 mod fuzz;
 mod history;

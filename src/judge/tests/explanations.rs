@@ -1,0 +1,123 @@
+//! The sentences in which the models of reads and writes explain a violation.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use seedbed_judge::object::kv::Kv;
+use seedbed_judge::verdict::Vacuous;
+use seedbed_judge::{Calls, Core, Model, Verdict, model_named, models};
+
+use crate::litmus::{Litmus, read_folder};
+
+const BUDGET: u64 = 1_000_000;
+
+/// The name that a scenario would give a call: `p1#0` is the first call of process 1.
+fn name(litmus: &Litmus, index: usize) -> String {
+    let calls = litmus.history.calls();
+    let earlier = calls[..index].iter().filter(|call| call.process == calls[index].process);
+    format!("p{}#{}", calls[index].process, earlier.count())
+}
+
+fn violation(litmus: &Litmus, model: &Model, is_named: bool) -> Option<Core> {
+    let names = |index: usize| name(litmus, index);
+    let calls = Calls::new(&Kv, &litmus.history, litmus.assumptions.clone());
+    match model.judge(&if is_named { calls.named(&names) } else { calls }, BUDGET) {
+        Verdict::Violated(core) => Some(core),
+        _ => None,
+    }
+}
+
+fn explanation(model: &str, line: &str, is_named: bool) -> String {
+    let (litmus, model) = (Litmus::parse(line).unwrap(), model_named(model).unwrap());
+    violation(&litmus, model, is_named).expect("it is violated").explanation.join(" ")
+}
+
+#[test]
+fn a_reason_says_what_a_read_saw_and_what_it_missed() {
+    for (model, line, expected) in [
+        (
+            "pram",
+            "w x1; w y1 | r y1; r x0",
+            "p1#0 saw p0#1, but p1#1 then missed the earlier p0#0: it returned the initial value.",
+        ),
+        (
+            "monotonic-reads",
+            "w x1 | r x1; r x0",
+            "p1#0 saw p0#0, but p1#1 then missed that write: it returned the initial value.",
+        ),
+        (
+            "read-your-writes",
+            "w x1; w x2; r x1",
+            "p0#2 missed p0#1, an earlier write of the same process: it saw p0#0. That write is \
+             older, because p0#1 followed p0#0 in the same process.",
+        ),
+        (
+            "regular",
+            "w x1[0,1] | r x0[2,3]",
+            "p1#0 began after p0#0 had returned, but missed it: it returned the initial value.",
+        ),
+        (
+            "causal",
+            "w x1 | r x1; w y1 | r y1; r x0",
+            "p1#0 saw p0#0, p1#1 followed p1#0 in the same process, p2#0 saw p1#1, and p2#1 \
+             followed p2#0 in the same process, so p2#1 must see p0#0, but missed it: it returned \
+             the initial value.",
+        ),
+        (
+            "causal",
+            "r x1; w x1",
+            "p0#0 would have to come before itself, because p0#1 followed p0#0 in the same \
+             process, and p0#0 saw p0#1.",
+        ),
+        ("pram", "r x7", "Nobody wrote the value that p0#0 returned."),
+    ] {
+        assert_eq!(explanation(model, line, true), expected, "{model}: {line}");
+    }
+}
+
+#[test]
+fn calls_without_names_are_described() {
+    assert_eq!(
+        explanation("pram", "w x1; w y2 | r y2; r x0", false),
+        "Process 1's read of \"2\" from key y saw process 0's write of \"2\" to key y, but process \
+         1's read of nothing from key x then missed process 0's earlier write of \"1\" to key x: \
+         it returned the initial value."
+    );
+}
+
+/// Scenarios explain linearizability by a list of calls.
+#[test]
+fn every_weak_model_explains_every_litmus_test_by_the_names_of_its_calls() {
+    let files = read_folder(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/litmus")).unwrap();
+    let mut explained = BTreeSet::new();
+    for file in files {
+        let litmus = Litmus::parse(&file.line).unwrap();
+        for model in models().iter().filter(|model| model.name != "linearizable") {
+            let Some(core) = violation(&litmus, model, true) else { continue };
+            let text = core.explanation.join(" ");
+            println!("{}, {}: {text}", file.line, model.name);
+            let words = text.split(' ').map(|word| word.trim_end_matches([',', '.', ':']));
+            let named = BTreeSet::from_iter(words.filter(|word| word.contains('#')));
+            let calls = Vec::from_iter(core.calls.iter().map(|call| name(&litmus, *call)));
+            assert!(!named.is_empty(), "{text}");
+            assert!(named.iter().all(|it| calls.iter().any(|call| call == it)), "{text}");
+            assert!(!text.contains("'s ") && !text.contains("key "), "{text}");
+            let plain = violation(&litmus, model, false).expect("names change no verdict");
+            assert_eq!(plain.calls, core.calls);
+            let is_sentence = |it: &String| it.starts_with(char::is_uppercase);
+            assert!(plain.explanation.iter().all(is_sentence), "{:?}", plain.explanation);
+            explained.insert(model.name);
+        }
+    }
+    assert_eq!(explained.len(), models().len() - 1, "{explained:?}");
+}
+
+#[test]
+fn a_report_that_says_vacuous_itself_gets_the_reason_without_that_word() {
+    let reason = Vacuous::NoRead.to_string();
+    assert_eq!(Vacuous::without_label(&reason), "no read returned");
+    let of_key = format!("key vacuous: b: {reason}");
+    assert_eq!(Vacuous::without_label(&of_key), "key vacuous: b: no read returned");
+    let other = "key vacuous: b: the history does not say which calls synchronise";
+    assert_eq!(Vacuous::without_label(other), other);
+}
