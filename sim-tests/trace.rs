@@ -5,6 +5,7 @@ mod causes;
 mod explanations;
 mod feasibility;
 mod format;
+mod listings;
 mod regressions;
 mod same_bug;
 mod shrinking;

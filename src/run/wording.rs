@@ -9,14 +9,17 @@ use crate::check::CheckOutcome;
 use crate::scenario::AnyScenario;
 use crate::trace::evidence::{Evidence, NODES_MAX};
 use crate::trace::feasible::Feasibility;
-use crate::trace::{self, Trace};
-use crate::world::{Armed, InFlightMessage, NodeNames, Transition, Wording, Words, World};
+use crate::trace::{self, Trace, step};
+use crate::world::{Armed, FileRow, InFlightMessage, NodeNames, Transition, Wording, Words, World};
 
 use super::check_report::Report;
 use super::simulate_report::SimulationReport;
 
+/// Begins a line below a numbered step.
+const BELOW_A_STEP: &str = "\n         ";
+
 impl AnyScenario {
-    /// The steps of a trace, with its start.
+    /// The steps of a trace, with its start. The outcomes of a step follow it on further lines.
     pub(crate) fn shown_steps(&self, file: &Trace) -> Vec<String> {
         self.path_of(file).map_or_else(|| file.trace.clone(), |path| sentences(file, &path))
     }
@@ -91,9 +94,15 @@ impl AnyScenario {
 
 fn sentences(file: &Trace, path: &[(World, Option<Transition>)]) -> Vec<String> {
     let wording = Wording::of(&path[0].0);
-    let steps =
-        path.iter().filter_map(|(world, action)| Some(wording.step(world, action.as_ref()?)));
-    let mut steps = Vec::from_iter(steps.map(|step| step.sentence));
+    let mut steps = Vec::new();
+    for pair in path.windows(2) {
+        let [(before, Some(action)), (after, _)] = pair else { continue };
+        let mut lines = vec![wording.step(before, action).sentence];
+        lines.extend(step::outcomes(before, action, after));
+        let operations = step::performed(&FileRow::of_step(before, action));
+        lines.extend((!operations.is_empty()).then(|| operations.join(", ")));
+        steps.push(lines.join(BELOW_A_STEP));
+    }
     // Reports leave out the start, so its crashes are told with the first step.
     if let Some((step, crashes)) = steps.first_mut().zip(wording.crashes_at_start(&path[0].0)) {
         *step = format!("{crashes}; then {step}");

@@ -238,6 +238,7 @@ impl<P: Protocol> Handlers for Typed<P> {
         };
         let (skip, mut record) = (OnceLock::new(), Record::new(history, values, second));
         record.skip = Some(&skip);
+        record.handlers = Some(self);
         let verdict = by(Author::Property(name), || judge(&record));
         Judged::new(verdict, skip.get().copied())
     }

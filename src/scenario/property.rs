@@ -1,6 +1,6 @@
 //! Properties: safety, quiescence and liveness.
 
-use std::fmt::{self, Debug};
+use std::fmt::Debug;
 use std::hash::Hash;
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use seedbed_support::sorting::CompactSort;
 use crate::judge::history::{self, Call, History};
 use crate::judge::object::{AbstractOp, Object};
 use crate::judge::{Assumptions, BUDGET, Calls, Model, Need, Verdict, linearizable, model_named};
-use crate::protocol::{Protocol, notes};
+use crate::protocol::Protocol;
 use crate::world::second_judge::Order;
 use crate::world::{self, CALLS_RETURN, HistoryForm, Kind, NO_ORDER, Skip};
 
@@ -174,14 +174,11 @@ impl<P: Protocol> Property<P> {
             }
             let (history, places) = to_history(record, &as_object, |_| None);
             record.note_skip(without_read(&object, &history));
-            let mut verdict = linearizable(&object, &history, BUDGET);
+            let verdict = linearizable(&object, &history, BUDGET);
             if let Some(second) = record.second_judge {
                 second.compare(&object, &history, Order::RealTime, &verdict);
             }
-            if let Verdict::Violated(core) = &mut verdict {
-                core.explanation = vec![describe_calls(&core.calls, &history)];
-            }
-            in_record(verdict, &places)
+            in_record(verdict, &places, Reason::Calls, &|calls| record.listed(calls))
         };
         Property::History("linearizable", HistoryForm::RealTime, Arc::new(judge))
     }
@@ -235,6 +232,10 @@ impl<P: Protocol> Property<P> {
         + 'static,
         label: impl Fn(&P::Op) -> Option<history::Sync> + Send + Sync + 'static,
     ) -> Self {
+        let reason = match total_order(model) {
+            Some(Order::RealTime) => Reason::Calls,
+            _ => Reason::SentencesAndCalls,
+        };
         let needs_labels = model.needs.contains(&Need::Labels);
         let judge = move |record: &Record<'_, P>| {
             let (history, places) = to_history(record, &as_object, &label);
@@ -245,14 +246,15 @@ impl<P: Protocol> Property<P> {
             }
             let untimed = record.form() != HistoryForm::RealTime;
             let given = Assumptions { untimed, ..Assumptions::default() };
-            let calls = Calls::new(&object, &history, given);
+            let name = |call: usize| record.name(places[call]);
+            let calls = Calls::new(&object, &history, given).named(&name);
             let verdict = model.judge(&calls, BUDGET);
             let ignores_reads = || model.vacuity(&calls).map(|_| Skip::NoUndisturbedRead);
             record.note_skip(without_read(&object, &history).or_else(ignores_reads));
             if let Some((second, order)) = record.second_judge.zip(total_order(model)) {
                 second.compare(&object, &history, order, &verdict);
             }
-            in_record(verdict, &places)
+            in_record(verdict, &places, reason, &|calls| record.listed(calls))
         };
         let timed = model.needs.contains(&Need::Timing);
         let form = if timed { HistoryForm::RealTime } else { HistoryForm::ProgramOrder };
@@ -360,30 +362,36 @@ fn by_invocation<Op, Ret>(
     (History::new(calls).expect("a world's processes make one call at a time"), places)
 }
 
-/// A verdict that names calls by their places in the world's history.
-fn in_record(mut verdict: Verdict, places: &[usize]) -> Verdict {
+/// What the reason of a violation consists of.
+#[derive(Clone, Copy)]
+enum Reason {
+    /// Only the calls that contradict each other.
+    Calls,
+    /// The judge's sentences, which refer to calls by their names, and then these calls.
+    SentencesAndCalls,
+}
+
+/// A verdict that names calls by their places in the world's history. `listed` shows the calls at
+/// such places.
+fn in_record(
+    mut verdict: Verdict,
+    places: &[usize],
+    reason: Reason,
+    listed: &dyn Fn(&[usize]) -> String,
+) -> Verdict {
     if let Verdict::Violated(core) = &mut verdict {
         for calls in [&mut core.calls, &mut core.context, &mut core.free] {
             calls.iter_mut().for_each(|call| *call = places[*call]);
+        }
+        let calls = listed(&core.calls);
+        match reason {
+            Reason::Calls => core.explanation = vec![format!("{NO_ORDER} {calls}")],
+            Reason::SentencesAndCalls => core.explanation.push(format!("The calls: {calls}")),
         }
         // Their edges are in the explanation.
         (core.cycle, core.stuck) = (Vec::new(), None);
     }
     verdict
-}
-
-/// Describes the calls that contradict each other.
-fn describe_calls<Op: fmt::Debug, Ret: fmt::Debug>(
-    core: &[usize],
-    history: &History<Op, Ret>,
-) -> String {
-    notes::list_of_calls();
-    let calls = core.iter().map(|index| {
-        let call = &history.calls()[*index];
-        let ret = call.ret.as_ref().map_or("?".to_owned(), |ret| format!("{ret:?}"));
-        format!("p{} {:?} -> {ret}", call.process, call.op)
-    });
-    format!("{NO_ORDER} {}", calls.collect::<Vec<_>>().join(", "))
 }
 
 /// A derived implementation would require `P: Clone`.

@@ -1,16 +1,19 @@
 //! Typed views of the global state, of a node and of the history: what a property reads.
 
+use std::any::Any;
+use std::fmt::Debug;
 use std::marker::PhantomData;
 use std::ops::Deref;
 use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 
-use seedbed_engine::model::{Interned, States, Values, downcast};
+use seedbed_engine::model::{Handlers, Interned, States, Values, downcast};
 
 use crate::protocol::{CallId, NodeId, Outcome, Protocol};
+use crate::world::panics::{Author, by, catch};
 use crate::world::second_judge::SecondJudge;
-use crate::world::{self, HistoryForm, Skip};
+use crate::world::{self, HistoryForm, Skip, Sort};
 
 use super::Node;
 use super::monitor::Watches;
@@ -41,6 +44,8 @@ pub struct Record<'a, P: Protocol> {
     pub(super) second_judge: Option<&'a SecondJudge>,
     /// Where a judge says why it has nothing to compare.
     pub(super) skip: Option<&'a OnceLock<Skip>>,
+    /// What shows operations and results in the protocol's words.
+    pub(super) handlers: Option<&'a dyn Handlers>,
     protocol: PhantomData<fn(P) -> P>,
 }
 
@@ -166,7 +171,7 @@ impl<'a, P: Protocol> Record<'a, P> {
         values: &'a Values,
         second_judge: Option<&'a SecondJudge>,
     ) -> Self {
-        Record { plain, values, second_judge, skip: None, protocol: PhantomData }
+        Record { plain, values, second_judge, skip: None, handlers: None, protocol: PhantomData }
     }
 
     /// Notes why the judge has nothing to compare in this history, if that is so.
@@ -174,6 +179,23 @@ impl<'a, P: Protocol> Record<'a, P> {
         if let Some((noted, skip)) = self.skip.zip(skip) {
             noted.get_or_init(|| skip);
         }
+    }
+
+    /// The name of the call at a place of the history.
+    pub(super) fn name(&self, place: usize) -> String {
+        self.plain.entries().nth(place).map(|entry| entry.call.to_string()).unwrap_or_default()
+    }
+
+    /// The calls at some places of the history, as the steps show them, with their results.
+    pub(super) fn listed(&self, places: &[usize]) -> String {
+        let entries = Vec::from_iter(self.entries());
+        let mut calls = Vec::new();
+        for place in places {
+            let Entry { call, op, ret, .. } = entries[*place];
+            let ret = ret.map_or("?".to_owned(), |ret| shown(self.handlers, Sort::Ret, ret, ret));
+            calls.push(format!("{call} {} -> {ret}", shown(self.handlers, Sort::Op, op, op)));
+        }
+        calls.join(", ")
     }
 
     /// The form in which the history is recorded.
@@ -200,4 +222,11 @@ impl<'a, P: Protocol> Record<'a, P> {
             returned: entry.returned,
         })
     }
+}
+
+/// A value in the protocol's words. A `show_` function that panics must not hide the violation, so
+/// the value then has its `Debug` text.
+fn shown(handlers: Option<&dyn Handlers>, sort: Sort, value: &dyn Any, plain: &dyn Debug) -> String {
+    let words = catch(|| by(Author::Scenario, || handlers?.shown(sort, value)));
+    words.ok().flatten().map_or_else(|| format!("{plain:?}"), |words| words.to_string())
 }

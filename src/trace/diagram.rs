@@ -14,7 +14,7 @@ use crate::world::{
 
 use super::ending::is_judged_at_rest;
 use super::explanation::{Explanation, cited_steps, explain};
-use super::{needless, unsent};
+use super::{evidence, needless, unsent};
 
 pub use crate::released::explaining::diagram;
 
@@ -182,8 +182,9 @@ pub(crate) fn diagram_of(
     }
     let Builder { mut drawn, wording, .. } = builder;
     drawn.end();
-    drawn.broken = violation.map(|Finding { property, reason, .. }| {
-        format!("{property}: {}", wording.names.substituted(reason))
+    drawn.broken = violation.zip(path.last()).map(|(violation, (last, _))| {
+        let reason = wording.names.substituted(&evidence::reason(last, violation));
+        format!("{}: {reason}", violation.property)
     });
     // Each step may have led to a deadlock, or to a run that never does what it should.
     let mut liveness = first.system.instance.liveness().map(|(_, name, _)| name);

@@ -1,13 +1,12 @@
 //! What the last state of a counterexample says about its violation: the values that the property
 //! compared, and the other properties that fail there.
 
+use crate::judge::Verdict as HistoryVerdict;
 use crate::protocol::{NodeId, notes};
 use crate::world::panics::catch;
 use crate::world::{
-    Evaluator, Finding, Kind, Liveness, NO_ORDER, ROUNDS_TO_SETTLE, Transition, Wording, World,
+    Cause, Evaluator, Finding, Kind, Liveness, Property, ROUNDS_TO_SETTLE, Transition, Wording, World,
 };
-
-use super::explanation::contradicting_calls;
 
 /// The most messages of one property that are shown.
 const MESSAGES_MAX: usize = 8;
@@ -69,13 +68,14 @@ impl Evidence {
         evidence
     }
 
-    /// The states of some nodes, one on each line.
+    /// The states and disks of some nodes, with one line for each node.
     pub(crate) fn states(last: &World, nodes: impl Iterator<Item = NodeId>) -> Vec<String> {
         let wording = Wording::of(last);
         let line = |node: NodeId| {
             let state = last.system.node(node).state.map(|state| wording.tree(state).text());
             let state = state.unwrap_or_else(|| "down".to_owned());
-            wording.names.substituted(&format!("{node} is {state}"))
+            let disk = disk(last, node, &wording).unwrap_or_default();
+            wording.names.substituted(&format!("{node} is {state}{disk}"))
         };
         nodes.map(line).collect()
     }
@@ -91,28 +91,27 @@ impl Evidence {
     }
 }
 
-/// The reason of a violation. If it lists calls that can't be linearized, these get the protocol's
-/// words in place of the `Debug` output of the sequential object.
-fn reason(last: &World, violation: &Finding) -> String {
-    let mut properties = last.system.instance.properties.iter();
-    let property =
-        properties.position(|it| it.name == violation.property && it.kind == Kind::History);
-    let Some(property) = property else {
-        return violation.reason.clone();
-    };
-    let mut core = Vec::new();
-    if !notes::record(|| core = contradicting_calls(last, property)).lists_calls {
-        return violation.reason.clone();
+/// What a node has on its disk, as the end of a sentence. The steps tell what happened to files.
+fn disk(last: &World, node: NodeId, wording: &Wording<'_>) -> Option<String> {
+    let node = last.system.node(node);
+    let [latest, durable] = [node.disk(), node.durable()].map(|disk| wording.tree(disk).text());
+    if latest == "()" || last.system.instance.layers().files.is_some() {
+        return None;
     }
-    let wording = Wording::of(last);
-    let calls = core.iter().filter_map(|call| {
-        let entry = last.system.history.entries().find(|entry| entry.call == *call)?;
-        let result = entry.ret.map_or("?".to_owned(), |ret| wording.value(ret));
-        Some(format!("{call} {} -> {result}", wording.value(entry.op)))
-    });
-    match Vec::from_iter(calls).join(", ") {
-        calls if calls.is_empty() => violation.reason.clone(),
-        calls => format!("{NO_ORDER} {calls}"),
+    let synced = if latest == durable { String::new() } else { format!(" (synced: {durable})") };
+    Some(format!(", and its disk is {latest}{synced}"))
+}
+
+/// The reason of the violation in the last state of a run. A history is judged again, because the
+/// stored reason may be about the calls of a longer or a symmetric run, or in older words.
+pub(super) fn reason(last: &World, violation: &Finding) -> String {
+    let instance = &last.system.instance;
+    let is_judge = |it: &Property| it.name == violation.property && it.kind == Kind::History;
+    let property = instance.properties.iter().position(is_judge);
+    let judged = |property| catch(|| instance.machine().judge(property, &last.system.history));
+    match property.filter(|_| violation.cause == Cause::Condition).map(judged) {
+        Some(Ok(HistoryVerdict::Violated(core))) => core.explanation.join(" "),
+        _ => violation.reason.clone(),
     }
 }
 

@@ -13,6 +13,7 @@ use seedbed_support::sorting::CompactSort;
 
 use crate::judge::report::markup::shortened;
 use crate::protocol::NodeId;
+use crate::world::value::{Value, parse};
 use crate::world::verify::Violation;
 use crate::world::{
     CALLS_RETURN, Fate, FileRow, FileRowKind, Finding, InFlightMessage, Instance, Kind, NodeNames,
@@ -23,7 +24,7 @@ use super::adapted::Change;
 use super::diagram::{self, Call, Diagram, Row};
 use super::evidence::{Evidence, NODES_MAX};
 use super::explanation::cited_steps;
-use super::step::{self, Changes};
+use super::step::{self, Changes, performed};
 
 pub use crate::released::explaining::counted;
 
@@ -36,7 +37,8 @@ const SHORT_LASSO: usize = 150;
 /// If a violation may need more steps than this, the listing is an excerpt.
 const NEEDED_MAX: usize = 100;
 
-/// If more steps of a long run are listed, only the most important ones have their changes.
+/// If more steps of a long run are listed, only the most important ones have the changes of the
+/// nodes' states.
 const STEPS_MAX: usize = 24;
 
 /// The most lines that these steps and their changes may take, unless the faults take more.
@@ -91,6 +93,8 @@ pub struct Listing {
     also_violated: Vec<&'static str>,
     /// What each row of the diagram changed.
     changes: Vec<Changes>,
+    /// Those changes of each row that no listed step omits: see [`step::outcomes`].
+    outcomes: Vec<Vec<String>>,
     /// The file operations of each row, and all effects of the boots in the first one.
     files: Vec<Vec<FileRow>>,
     /// What the first boots that a crash interrupts have done before it.
@@ -118,11 +122,12 @@ impl Listing {
         no_return: Option<usize>,
         cycle: Option<usize>,
     ) -> Listing {
-        let mut files = vec![Vec::new()];
+        let (mut files, mut outcomes) = (vec![Vec::new()], vec![Vec::new()]);
         let changes = diagram.rows.windows(2).map(|rows| {
             let (before, after) = (&path[rows[0].step].0, &path[rows[1].step].0);
             let action = path[rows[1].step - 1].1.as_ref().expect("each step has an action");
             files.push(FileRow::of_step(before, action));
+            outcomes.push(step::outcomes(before, action, after));
             let mut changes = step::changes(before, after);
             changes.results.extend(step::remarks(before, action, after));
             changes
@@ -135,7 +140,7 @@ impl Listing {
         }
         let names = path.first().map(|(world, _)| Wording::of(world).names).unwrap_or_default();
         let mut listing =
-            Listing { diagram, names, changes, files, no_return, cycle, ..Listing::default() };
+            Listing { diagram, names, changes, outcomes, files, no_return, cycle, ..Listing::default() };
         if let (Some(violation), Some((last, _))) = (violation, path.last()) {
             listing.cited = listing.diagram.rows_of(&cited_steps(path, violation));
             listing.cited.extend(listing.diagram.no_return);
@@ -376,7 +381,9 @@ impl Listing {
             if detailed.binary_search(&row).is_ok() {
                 self.step(&mut text, row, column, selection.full);
             } else {
-                let _ = writeln!(text, "{}{}", self.margin(row), self.diagram.rows[row].words);
+                let mut outcomes = self.outcomes.get(row).cloned().unwrap_or_default();
+                outcomes.extend(self.files_in_brief(row));
+                self.step_with(&mut text, row, column, &outcomes);
             }
             next = row + 1;
         }
@@ -494,10 +501,10 @@ impl Listing {
 
     /// The kinds of message that a step sends, and that no later step mentions.
     fn undelivered(&self, row: usize) -> Vec<String> {
-        let mut receivers: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+        let mut receivers: BTreeMap<String, Vec<String>> = BTreeMap::new();
         for message in &self.diagram.messages {
             if message.sent == row && message.fate == diagram::Fate::InFlight {
-                let kind = message.text.split(" {").next().unwrap_or_default();
+                let kind = kind_of(&parse(&message.text));
                 receivers.entry(kind).or_default().push(self.names.name(message.to));
             }
         }
@@ -514,9 +521,8 @@ impl Listing {
 
     fn step(&self, text: &mut String, row: usize, column: usize, full: bool) {
         let (words, changes) = (&self.diagram.rows[row].words, &self.changes[row]);
-        let begin = self.margin(row);
         if full {
-            let _ = writeln!(text, "{begin}{words}");
+            let _ = writeln!(text, "{}{words}", self.margin(row));
             let files = self.files(row).iter().map(|it| &it.text);
             for change in changes.results.iter().chain(files).chain(&changes.others) {
                 let _ = writeln!(text, "        {change}");
@@ -530,6 +536,12 @@ impl Listing {
             results.extend(marks.filter(|marks| !changes.results.contains(marks)));
             results.extend(self.undelivered(row));
         }
+        self.step_with(text, row, column, &results);
+    }
+
+    /// Writes a step with these changes: beside it if they fit, or else below it.
+    fn step_with(&self, text: &mut String, row: usize, column: usize, results: &[String]) {
+        let (begin, words) = (self.margin(row), &self.diagram.rows[row].words);
         let beside = results.join("; ");
         let room = WIDTH.saturating_sub(begin.len() + column + 3);
         if beside.is_empty() {
@@ -538,15 +550,21 @@ impl Listing {
             let _ = writeln!(text, "{begin}{words:<column$}   {beside}");
         } else {
             let _ = writeln!(text, "{begin}{words}");
-            for change in &results {
+            for change in results {
                 let _ = writeln!(text, "        {}", shortened(change, LINE_MAX));
             }
         }
     }
 }
 
-/// The texts of the rows before a crash.
-fn performed(rows: &[FileRow]) -> Vec<String> {
-    let is_performed = |row: &&FileRow| matches!(row.kind, FileRowKind::Done | FileRowKind::Failed);
-    rows.iter().filter(is_performed).map(|row| row.text.clone()).collect()
+/// A message without the fields of its structs: `(7, Elect)` for `(7, Elect { candidate: 0 })`.
+fn kind_of(message: &Value) -> String {
+    match message {
+        Value::Struct(name, _) => name.clone(),
+        Value::Tuple(name, parts) => {
+            format!("{name}({})", Vec::from_iter(parts.iter().map(kind_of)).join(", "))
+        }
+        Value::List(parts) => format!("[{}]", Vec::from_iter(parts.iter().map(kind_of)).join(", ")),
+        other => other.text(),
+    }
 }

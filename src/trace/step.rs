@@ -6,7 +6,7 @@ use std::fmt::Write;
 use crate::protocol::{CallId, NodeId};
 use crate::world::value::{Value, difference, parse};
 use crate::world::{
-    Client, FileRow, InFlightMessage, Kind, Monitors, NodeNames, Numbered, Status, Transition,
+    Client, FileRow, FileRowKind, InFlightMessage, Kind, Monitors, NodeNames, Numbered, Status, Transition,
     TransitionKind, Wording, Words, World,
 };
 
@@ -17,10 +17,10 @@ pub use crate::released::explaining::{changes_by, describe};
 /// What a step changed.
 #[derive(Clone, Debug, Default)]
 pub struct Changes {
-    /// The changes that a listing shows by default: those of the nodes' states (or else of their
-    /// disks), the results of calls, and lost messages.
+    /// The changes that a listing shows by default: those of the nodes' states and disks, the
+    /// results of calls, and lost messages.
     pub results: Vec<String>,
-    /// What a listing adds with `--full`: disks, invocations, sent messages and monitors.
+    /// What a listing adds with `--full`: whole files, invocations, sent messages and monitors.
     pub others: Vec<String>,
 }
 
@@ -54,6 +54,25 @@ pub(crate) fn changes_of(before: &World, action: &Transition, after: &World) -> 
     changes.results.extend(remarks(before, action, after));
     changes.results.extend(FileRow::of_step(before, action).into_iter().map(|row| row.text));
     changes
+}
+
+/// What a step has done besides changing the states of nodes: its changes of disks, the results of
+/// calls, and what was lost. A brief listing has only these.
+pub(crate) fn outcomes(before: &World, action: &Transition, after: &World) -> Vec<String> {
+    let (wording, mut changes) = (Wording::of(before), Changes::default());
+    for node in NodeId::all(before.system.instance.nodes()) {
+        changes.of_disk(&wording, node, before, after);
+    }
+    changes.of_calls(&wording, before, after);
+    let mut outcomes = changes.named(&wording.names).results;
+    outcomes.extend(remarks(before, action, after));
+    outcomes
+}
+
+/// The texts of the file operations before a crash.
+pub(crate) fn performed(rows: &[FileRow]) -> Vec<String> {
+    let is_performed = |row: &&FileRow| matches!(row.kind, FileRowKind::Done | FileRowKind::Failed);
+    rows.iter().filter(is_performed).map(|row| row.text.clone()).collect()
 }
 
 /// The effects of each first boot, each with the name of its node.
@@ -92,9 +111,19 @@ pub(super) fn remarks(before: &World, action: &Transition, after: &World) -> Vec
     let mut note = |why: &str, messages: Vec<String>| {
         remarks.extend(messages.into_iter().map(|message| format!("{why}: {message}")));
     };
-    if let TransitionKind::Partition(_) = action.kind {
-        note("lost", missing(&wording, &before.waiting.flights, &after.waiting.flights));
+    let instance = &before.system.instance;
+    let mut left = before.waiting.flights.clone();
+    // The step's own sentence says what happens to this message.
+    if let TransitionKind::Deliver(from, to, msg) | TransitionKind::Lose(from, to, msg) =
+        action.kind
+    {
+        let own = left.iter().position(|flight| flight.what() == (from, to, msg));
+        own.into_iter().for_each(|index| _ = left.remove(index));
     }
+    let is_partition = matches!(action.kind, TransitionKind::Partition(_));
+    let by_connection = instance.has_connections() && !is_partition;
+    let why = if by_connection { "lost with its connection" } else { "lost" };
+    note(why, missing(&wording, &left, &after.waiting.flights));
     let held = |world: &World| -> Vec<_> {
         world.waiting.flights.iter().filter(|flight| world.is_held(flight)).copied().collect()
     };
@@ -102,15 +131,6 @@ pub(super) fn remarks(before: &World, action: &Transition, after: &World) -> Vec
     let unsent = unsent::missing(before, action, after);
     let why = if action.torn.is_some() { "never sent" } else { "lost in the partition" };
     note(why, missing(&wording, &unsent.messages, &[]));
-    let instance = &before.system.instance;
-    if instance.has_connections() {
-        let mut left = before.waiting.flights.clone();
-        if let TransitionKind::Deliver(from, to, msg) = action.kind {
-            let delivered = left.iter().position(|flight| flight.what() == (from, to, msg));
-            delivered.into_iter().for_each(|index| _ = left.remove(index));
-        }
-        note("lost with its connection", missing(&wording, &left, &after.waiting.flights));
-    }
     if instance.layers().files.is_none() {
         note("never saved", unsent.save.map(|disk| wording.value(disk)).into_iter().collect());
     }
@@ -140,21 +160,27 @@ impl Changes {
             if old.status != new.status && (old.state.is_some() || new.state.is_none()) {
                 self.others.push(format!("n{n} is {}", format!("{:?}", new.status).to_lowercase()));
             }
-            let disk = |old, new| parts(wording, &format!("n{n}'s disk"), old, new);
-            // A node that keeps its data on disk alone would seem to have done nothing.
-            // With files, the step's operations say what it did.
-            let has_files = before.system.instance.layers().files.is_some();
-            let is_only_change = old.state == new.state && old.status == new.status && !has_files;
-            let list = if is_only_change { &mut self.results } else { &mut self.others };
-            list.extend(disk(old.durable(), new.durable()));
-            // The crash lost what was not synced.
-            let is_power_loss =
-                after.system.budgets().lost_saves < before.system.budgets().lost_saves;
-            if is_power_loss && !has_files && new.status == Status::Down && new.disk() != old.disk()
-            {
-                self.results.extend(disk(old.disk(), new.disk()));
-            }
+            self.of_disk(wording, NodeId(n as u8), before, after);
         }
+    }
+
+    fn of_disk(&mut self, wording: &Wording<'_>, node: NodeId, before: &World, after: &World) {
+        let (old, new) = (before.system.node(node), after.system.node(node));
+        let changed = |old, new, remark: &'static str| {
+            let lines = parts(wording, &format!("{node}'s disk"), old, new);
+            lines.into_iter().map(move |line| line + remark)
+        };
+        // With files, the step's operations say what it did.
+        if before.system.instance.layers().files.is_some() {
+            self.others.extend(changed(old.durable(), new.durable(), ""));
+            return;
+        }
+        let is_synced = new.disk() == new.durable();
+        if !is_synced || old.disk() == new.disk() {
+            self.results.extend(changed(old.durable(), new.durable(), " (synced)"));
+        }
+        let remark = if is_synced { "" } else { " (not synced)" };
+        self.results.extend(changed(old.disk(), new.disk(), remark));
     }
 
     fn of_calls(&mut self, wording: &Wording<'_>, before: &World, after: &World) {

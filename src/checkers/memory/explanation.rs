@@ -150,7 +150,7 @@ impl Explainer<'_> {
             Because::Agreed { view: other } => {
                 let chain = self.chain(other, until, edge.from, edge.to);
                 let because = self.because(&chain);
-                self.say(&format!("So {from} comes before {to} for all processes{because}"));
+                self.say(&format!("For all processes, {from} must come before {to}{because}"));
             }
             _ => {}
         }

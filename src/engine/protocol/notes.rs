@@ -29,8 +29,6 @@ pub struct Notes {
     pub(crate) boots: Vec<(NodeId, Vec<(usize, Remark)>)>,
     /// The boots at the start of a run that a crash has interrupted.
     pub(crate) torn_boots: Vec<TornBoot>,
-    /// Whether a judge has explained a violation by nothing but a list of calls.
-    pub lists_calls: bool,
 }
 
 /// What a step says about the effects that follow.
@@ -157,12 +155,6 @@ pub(crate) fn torn_boot(boot: TornBoot) {
     if is_recording() {
         NOTES.with_borrow_mut(|notes| notes.torn_boots.push(boot));
     }
-}
-
-/// Notes that a judge explains a violation by a list of calls.
-#[doc(hidden)]
-pub fn list_of_calls() {
-    NOTES.with_borrow_mut(|notes| notes.lists_calls = true);
 }
 
 /// Notes the text of a mark's subject.
