@@ -32,7 +32,15 @@ pub fn check(catalogue: &[AnyScenario], options: &Check) -> Status {
 }
 
 fn all(catalogue: &[AnyScenario], options: &Check) -> Status {
-    let scenarios = chosen(catalogue, std::slice::from_ref(&options.scenario))?;
+    let scenarios = chosen(catalogue, &options.scenarios)?;
+    if let (Some(seeds), [first, ..]) = (&options.seeds, &scenarios[..]) {
+        return Err(UsageError(format!(
+            "`check` explores every interleaving, and has no `--seeds`; to run seeds, use `{} \
+             simulate {} --seeds {seeds}`",
+            program(),
+            first.name
+        )));
+    }
     let from = options.from.as_deref().map(Trace::read).transpose()?;
     let focused = focus::scenarios(&scenarios, options.property.as_deref())?;
 
@@ -124,6 +132,14 @@ fn finished(
         let hint = (!others.is_empty()).then(|| "`--property NAME` checks one".to_owned());
         report.notes.extend(others.into_iter().chain(hint));
     }
+    if let Some(seed) = options.seed.filter(|_| report.novelty.is_none()) {
+        let simulate = simulation(scenario, options);
+        let simulate = simulate.unwrap_or(format!("{} simulate {}", program(), scenario.name));
+        report.notes.push(format!(
+            "`--seed {seed}` had no effect: in `check`, only the search by novelty has a seed; to \
+             run that seed, use `{simulate} --seed {seed}`"
+        ));
+    }
     Ok(if options.json { report } else { scenario.shown_check(report) })
 }
 
@@ -193,7 +209,7 @@ fn in_words(
     let worlds = scenarios.iter().map(world).collect::<Result<Vec<_>, UsageError>>()?;
     let world = match (scenarios, &worlds[..]) {
         ([scenario], [world]) => format!("{} ({world})", scenario.name),
-        _ => format!("{}{}", options.scenario, repeated(&options.set)),
+        _ => format!("{}{}", options.scenarios.join(" "), repeated(&options.set)),
     };
     let world = world + &focus::repeated(options.property.as_deref());
     let from = from.map(|file| format!(" --from the trace {:08x}", digest_of(&file.trace) >> 32));
@@ -285,7 +301,7 @@ fn novelty(options: &Check, threads: usize) -> Novelty {
     Novelty {
         time: None,
         transitions: states_max.map(|count| count as u64),
-        seed: options.seed,
+        seed: options.seed.unwrap_or_default(),
         threads: options.threads.unwrap_or(threads),
         bytes_max,
         progress,
@@ -301,7 +317,19 @@ fn repeating(found: NoveltySummary, is_guided: bool, options: &Check) -> String 
     }
     let time = options.budget.map(|time| format!(" --for {}ms", time.as_millis()));
     let bytes = options.max_bytes.map(|bytes| format!(" --max-bytes {bytes}"));
-    format!(" --seed {}{}{}", options.seed, time.unwrap_or_default(), bytes.unwrap_or_default())
+    let seed = options.seed.unwrap_or_default();
+    format!(" --seed {seed}{}{}", time.unwrap_or_default(), bytes.unwrap_or_default())
+}
+
+/// The command that simulates a scenario with the same settings, if its large world accepts them.
+fn simulation(scenario: &AnyScenario, options: &Check) -> Option<String> {
+    let simulated = |setting: &&String| {
+        SettingRow::named(setting).is_none_or(|row| row.group != Group::Searches)
+    };
+    let set: Vec<String> = options.set.iter().filter(simulated).cloned().collect();
+    scenario.simulated_with(&set).ok()?;
+    let property = focus::repeated(options.property.as_deref());
+    Some(format!("{} simulate {}{}{property}", program(), scenario.name, repeated(&set)))
 }
 
 /// The command to suggest after a check.
@@ -313,16 +341,7 @@ fn next_after_check(catalogue: &[AnyScenario], report: &Report, options: &Check)
     let by_novelty = report.novelty.map(|found| repeating(found, is_guided, options));
     let by_novelty = by_novelty.unwrap_or_default();
     match (&report.verdict, &options.save) {
-        (CheckOutcome::Holds, _) => {
-            let simulated = |setting: &&String| {
-                SettingRow::named(setting).is_none_or(|row| row.group != Group::Searches)
-            };
-            let set: Vec<String> = options.set.iter().filter(simulated).cloned().collect();
-            // The large world may have no use for them.
-            named(catalogue, name)?.simulated_with(&set).ok()?;
-            let property = focus::repeated(options.property.as_deref());
-            Some(format!("{program} simulate {name}{}{property}", repeated(&set)))
-        }
+        (CheckOutcome::Holds, _) => simulation(named(catalogue, name)?, options),
         (CheckOutcome::Violated(_), Some(file)) => {
             Some(format!("{program} replay {}", file.display()))
         }

@@ -3,10 +3,11 @@
 use seedbed_support::plural::counted;
 use serde_json::json;
 
+use crate::run::checked_properties::{checked_properties, quoted};
 use crate::scenario::AnyScenario;
 
 use super::args::List;
-use super::names::{Problem, Variants, by_protocol, chosen_with_problems, is_broken, properties};
+use super::names::{Problem, Summary, Variants, by_protocol, chosen_with_problems, is_broken, properties};
 use super::{Status, layout, program};
 
 /// Up to this many scenarios fit on a screen, so they need no overview.
@@ -14,9 +15,6 @@ const FEW: usize = 6;
 
 /// The properties of a protocol get at least this many columns, on a further line if need be.
 const PROPERTIES_ROOM_MIN: usize = 24;
-
-/// See [`Extension::summary`](super::extension::Extension::summary).
-type Summary = fn(&str) -> Option<&'static str>;
 
 /// Prints the overview, or the scenarios if some are named, they are few, or `--verbose` is given.
 pub fn list(
@@ -123,6 +121,9 @@ fn details(scenario: &AnyScenario) -> String {
     ];
     if let Some(reason) = ill_formed(scenario) {
         lines.push(format!("  ill-formed: {reason}"));
+    } else {
+        let properties = checked_properties(&scenario.instantiate(&scenario.small_settings()));
+        lines.push(format!("  properties: {}", quoted(&properties)));
     }
     let settings = scenario.declared_settings();
     if scenario.checkable() {

@@ -58,7 +58,7 @@ use crate::run::Agreement;
 use crate::scenario::{AnyScenario, catalogue, named};
 use crate::trace::Trace;
 
-use args::{Args, BatchArgs, Command, List};
+use args::{Args, BatchArgs, Command, List, help};
 use extension::Extension;
 use names::{Problem, chosen};
 
@@ -126,6 +126,17 @@ fn command(extension: Extension) -> clap::Command {
     (extension.augment)(Args::command()).term_width(layout::width())
 }
 
+/// The help or the version that the arguments ask for. The examples of the help name a scenario
+/// that has a counterexample to show, if there is one.
+fn information(catalogue: &[AnyScenario], extension: Extension) -> Option<clap::Error> {
+    let is_plain = |letter: char| letter.is_alphanumeric() || "/-_.".contains(letter);
+    let plain = || catalogue.iter().filter(|it| it.name.chars().all(is_plain));
+    let broken = plain().find(|it| it.checkable() && names::is_broken(it));
+    let scenario = broken.or(plain().next()).map_or("SCENARIO", |it| &it.name);
+    let names = help::Names { program: &names::program_name(), scenario };
+    help::arranged(command(extension), &names).try_get_matches().err()
+}
+
 fn run_over(
     catalogue: &[AnyScenario],
     problems: &[Problem<'_>],
@@ -136,7 +147,7 @@ fn run_over(
         Ok(matches) => matches,
         // The user asked for help or the version.
         Err(info) if !info.use_stderr() => {
-            print::written(info.print());
+            print::written(information(catalogue, extension).unwrap_or(info).print());
             return ExitCode::SUCCESS;
         }
         Err(wrong) if layout::error_width().is_none() => wrong.exit(),
@@ -191,6 +202,10 @@ fn dispatch(
         return Err(UsageError(format!(
             "`{flag}` can't precede a command: write the options of a command after its name"
         )));
+    }
+    let described = |name| names::described(named, problems, extension.summary, name);
+    if let Some(error) = args.names().iter().find_map(described) {
+        return Err(error);
     }
     let mut sections = (extension.featured)();
     for problem in problems.iter().filter(|problem| !problem.name.is_empty()) {

@@ -12,6 +12,9 @@ use super::{UsageError, program};
 /// The maximum number of names that an error suggests.
 const SUGGESTIONS_MAX: usize = 12;
 
+/// See [`Extension::summary`](super::extension::Extension::summary).
+pub type Summary = fn(&str) -> Option<&'static str>;
+
 /// A problem, such as `locks`, with the scenarios of the protocols that solve it.
 pub struct Problem<'a> {
     /// The heading in overviews; empty if the program does not group its protocols.
@@ -121,18 +124,71 @@ fn distinct<'a>(names: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
 
 /// The error for a name that matches no scenario and no protocol.
 fn unknown(catalogue: &[AnyScenario], name: &str) -> UsageError {
-    let similar = suggestions(catalogue, name);
-    let quoted: Vec<String> = similar.iter().map(|name| format!("`{name}`")).collect();
-    let hint = match &quoted[..] {
+    let hint = match &suggestions(catalogue, name)[..] {
         [] => format!("`{} list` shows all protocols", program_name()),
-        [meant] => format!("did you mean {meant}?"),
-        all if all.len() > SUGGESTIONS_MAX => {
-            let (first, more) = (all[..SUGGESTIONS_MAX].join(", "), all.len() - SUGGESTIONS_MAX);
-            format!("did you mean {first}, or one of {more} more?")
-        }
-        [others @ .., last] => format!("did you mean {} or {last}?", others.join(", ")),
+        similar => format!("did you mean {}?", alternatives(similar)),
     };
     UsageError(format!("there is no scenario `{name}`; {hint}"))
+}
+
+/// Names of which the user may choose one.
+fn alternatives(names: &[&str]) -> String {
+    let quoted: Vec<String> = names.iter().map(|name| format!("`{name}`")).collect();
+    match &quoted[..] {
+        all if all.len() > SUGGESTIONS_MAX => {
+            let (first, more) = (all[..SUGGESTIONS_MAX].join(", "), all.len() - SUGGESTIONS_MAX);
+            format!("{first}, or one of {more} more")
+        }
+        [others @ .., last] if !others.is_empty() => format!("{} or {last}", others.join(", ")),
+        all => all.concat(),
+    }
+}
+
+/// The error for a word that is no name, but occurs in the descriptions of protocols, or else in
+/// those of scenarios. A word that is a variant, or part of a protocol's name, means that name.
+pub fn described(
+    catalogue: &[AnyScenario],
+    problems: &[Problem<'_>],
+    summary: Summary,
+    word: &String,
+) -> Option<UsageError> {
+    let is_known = chosen_with_problems(catalogue, problems, slice::from_ref(word)).is_ok();
+    let lower = word.to_lowercase();
+    let is_named = |it: &AnyScenario| {
+        it.protocol().contains(&lower) || it.name.ends_with(&format!("/{lower}"))
+    };
+    if is_known || catalogue.iter().any(is_named) {
+        return None;
+    }
+    let scenarios = || catalogue.iter().filter(|it| it.model.is_none());
+    let protocols = scenarios().filter(|it| summary(&it.name).is_some_and(|it| has(it, &lower)));
+    let mut meant = distinct(protocols.map(AnyScenario::protocol));
+    if meant.is_empty() {
+        meant.extend(scenarios().filter(|it| has(it.about, &lower)).map(|it| &*it.name));
+    }
+    let whose = match meant.len() {
+        0 => return None,
+        1 => "whose description has",
+        _ => "whose descriptions have",
+    };
+    let containing = scenarios().map(|it| &*it.name).filter(|name| name.contains(&lower));
+    let others = match &Vec::from_iter(containing.filter(|name| !meant.contains(name)))[..] {
+        [] => String::new(),
+        names => format!(", or else {}", alternatives(names)),
+    };
+    let meant = alternatives(&meant);
+    Some(UsageError(format!(
+        "there is no scenario `{word}`; did you mean {meant}, {whose} that word{others}?"
+    )))
+}
+
+/// Whether a text has a word or a phrase, which is given in lower case.
+fn has(text: &str, phrase: &str) -> bool {
+    let text = text.to_lowercase();
+    text.match_indices(phrase).any(|(at, _)| {
+        !text[..at].ends_with(char::is_alphanumeric)
+            && !text[at + phrase.len()..].starts_with(char::is_alphanumeric)
+    })
 }
 
 /// The name of this program without its folder.

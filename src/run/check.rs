@@ -20,6 +20,7 @@ use crate::world::{Budget, Expect, Instance, Settings, Skip};
 
 use super::agreement::Agreement;
 use super::check_report::{Report, agreement_of_check};
+use super::checked_properties::checked_properties;
 use super::vacuity::{
     all_disabled, always_skipped, beyond_horizon, clocks_in_vain, clocks_in_vain_in_runs, disabled,
     idle_partitions, missing_faults, one_schedule, uncovered,
@@ -173,6 +174,7 @@ impl AnyScenario {
         Report {
             scenario: self.name.to_owned(),
             engine: options.search,
+            properties: checked_properties(instance),
             only_property: self.property,
             agreement: match agreement_of_check(instance.expect, &verdict) {
                 Agreement::Otherwise if verdict == CheckOutcome::Holds && !is_own => {

@@ -12,6 +12,7 @@ use crate::trace::feasible::Feasibility;
 use crate::world::{Expect, FINAL_CALLS, Finding, PropertyEvidence, Settings, Unit};
 
 use super::agreement::Agreement;
+use super::checked_properties::quoted;
 use super::novelty_summary::NoveltySummary;
 
 /// The result of model-checking one scenario. `Display` gives the text that `seedbed check` prints.
@@ -66,6 +67,8 @@ pub struct Report {
     /// The settings. JSON also has the released key `params`.
     #[serde(flatten, serialize_with = "Settings::serialize_with_params")]
     pub settings: Settings,
+    /// The properties that were checked: those of the scenario, or else the built-in ones.
+    pub properties: Vec<&'static str>,
     /// The only property that was checked, if one was selected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub only_property: Option<&'static str>,
@@ -186,6 +189,9 @@ impl std::fmt::Display for Report {
             self.skipping_run.as_ref().map(|_| format!(", some runs skip \"{FINAL_CALLS}\""));
         let skips = skips.unwrap_or_default();
         writeln!(f, "{}: {verdict}{skips}{agreement} ({})", self.scenario, self.settings)?;
+        if self.verdict == CheckOutcome::Holds && !self.properties.is_empty() {
+            writeln!(f, "  what holds: {}", quoted(&self.properties))?;
+        }
         let violation = self.verdict.violation().map(Finding::to_string);
         if let Some(reason) = violation.or_else(|| self.verdict.reason()) {
             writeln!(f, "  {reason}")?;

@@ -11,6 +11,7 @@ pub(crate) mod campaign;
 mod check;
 mod check_report;
 pub(crate) mod clockless;
+pub(crate) mod checked_properties;
 mod combined;
 #[cfg(feature = "cli")]
 mod idle_nodes;

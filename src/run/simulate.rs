@@ -11,6 +11,7 @@ use crate::trace::Trace;
 use crate::world::{BadParam, Group, Instance, Settings, System, USUAL_CALL_INTERVAL};
 
 use super::agreement::Agreement;
+use super::checked_properties::checked_properties;
 use super::runner::Runner;
 use super::simulate_report::{Log, SeedFailure, SimulationReport, agreement_of_seeds};
 use super::vacuity::{
@@ -211,6 +212,8 @@ fn reported(
 
     let mut liveness = Vec::from_iter(instance.liveness().map(|(_, name, _)| name));
     liveness.dedup();
+    let mut properties = checked_properties(instance);
+    properties.retain(|name| !liveness.contains(name));
     let mut report = SimulationReport {
         scenario: name.to_owned(),
         runner,
@@ -221,6 +224,7 @@ fn reported(
         violations: found.failures.into_iter().map(SeedFailure::of).collect(),
         undecided: found.undecided,
         skipped: found.skipped,
+        properties,
         liveness,
         refined: found.refined,
         unrefined: found.unrefined,
@@ -228,6 +232,7 @@ fn reported(
         faulty: found.faulty,
         changed_by_faults: found.changed_by_faults,
         faults: found.faults,
+        named_faults: instance.layers().possible_faults().collect(),
         marks: found.marks,
         nondeterministic: found.nondeterministic,
         cut_short: found.cut_short,

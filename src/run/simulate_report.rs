@@ -8,12 +8,14 @@ use seedbed_support::plural::counted;
 use serde::{Serialize, Serializer};
 
 use crate::check::{CheckOutcome, Stop};
+use crate::protocol::NamedFault;
 use crate::simulate::run::SEEDS_IN_FULL;
 use crate::simulate::{FailedRun, Scheduler, Skipped};
 use crate::trace::Trace;
-use crate::world::{Expect, Finding, Instance, Settings, Transition, refine};
+use crate::world::{Budget, Expect, Finding, Instance, Settings, Transition, refine};
 
 use super::agreement::Agreement;
+use super::checked_properties::quoted;
 use super::runner::Runner;
 
 /// A seed whose run violated a property.
@@ -146,6 +148,8 @@ pub struct SimulationReport {
     /// The properties that were skipped in some of the runs without a violation.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub skipped: Vec<Skipped>,
+    /// The properties that were checked: those of the scenario, or else the built-in ones.
+    pub properties: Vec<&'static str>,
     /// The scenario's liveness properties. A finite run can't violate them, so the simulator does
     /// not check them.
     pub liveness: Vec<&'static str>,
@@ -164,6 +168,9 @@ pub struct SimulationReport {
     pub changed_by_faults: u64,
     /// How often each kind of fault happened.
     pub faults: BTreeMap<&'static str, u64>,
+    /// The named faults that had a budget.
+    #[serde(skip)]
+    pub(crate) named_faults: Vec<NamedFault>,
     /// The marks (coverage points) that were reached.
     pub marks: BTreeSet<&'static str>,
     /// Seeds whose second run differed, and where.
@@ -212,6 +219,20 @@ impl SimulationReport {
         if is_estimate { "about " } else { "" }
     }
 
+    /// How often each kind of fault happened, as in `1 crash, 20 losses`.
+    fn counted_faults(&self) -> String {
+        let once = |kind: &str| {
+            let budget = Budget::ALL.into_iter().find(|budget| budget.words() == kind);
+            let named = self.named_faults.iter().find(|fault| fault.name == kind);
+            let named = named.map(|fault| fault.description.to_owned());
+            budget.map(|budget| format!("1 {}", singular(budget))).or(named)
+        };
+        let counts = self.faults.iter().map(|(kind, count)| {
+            once(kind).filter(|_| *count == 1).unwrap_or_else(|| format!("{count} {kind}"))
+        });
+        if self.faults.is_empty() { "none".to_owned() } else { Vec::from_iter(counts).join(", ") }
+    }
+
     /// The verdict about these seeds. A violation is that of the first seed that failed.
     pub(crate) fn verdict(&self, expect: Expect) -> CheckOutcome {
         if let Some((seed, event)) = self.nondeterministic.first() {
@@ -226,6 +247,23 @@ impl SimulationReport {
             (.., Some(reason)) => CheckOutcome::Vacuous { reason },
             _ => CheckOutcome::Holds,
         }
+    }
+}
+
+/// One of the faults that a budget pays for.
+fn singular(budget: Budget) -> &'static str {
+    match budget {
+        Budget::Losses => "loss",
+        Budget::Duplicates => "duplicate",
+        Budget::Partitions => "partition",
+        Budget::Crashes => "crash",
+        Budget::Torn => "torn step",
+        Budget::LostSaves => "lost save",
+        Budget::Pauses => "pause",
+        Budget::Jumps => "jump",
+        Budget::Cancels => "cancelled call",
+        Budget::Joins => "join",
+        Budget::RareTimers => "rare timer",
     }
 }
 
@@ -265,6 +303,9 @@ impl std::fmt::Display for SimulationReport {
         let skipped = skipping.iter().map(|(name, runs)| format!(", {runs} skipped \"{name}\""));
         let others = undecided + &String::from_iter(skipped);
         writeln!(f, "{scenario}: {failed} of {runs} failed{others}{agreement} ({settings})")?;
+        if failed == 0 && *agreement == Agreement::AsExpected && !self.properties.is_empty() {
+            writeln!(f, "  what holds in these runs: {}", quoted(&self.properties))?;
+        }
         for failure in self.violations.iter().take(5) {
             writeln!(f, "  seed {}: {}", failure.seed, failure.violation)?;
         }
@@ -280,9 +321,6 @@ impl std::fmt::Display for SimulationReport {
         for (seed, event) in self.nondeterministic.iter().take(5) {
             writeln!(f, "  seed {seed} is not deterministic: {event}")?;
         }
-        let faults = self.faults.iter().map(|(kind, count)| format!("{count} {kind}"));
-        let faults = faults.collect::<Vec<_>>().join(", ");
-        let faults = if faults.is_empty() { "none" } else { &faults };
         // On madsim a run without the faults would be an unrelated run.
         let mattered = match self.runner {
             Runner::Fast => {
@@ -291,7 +329,7 @@ impl std::fmt::Display for SimulationReport {
             Runner::Madsim => String::new(),
         };
         let faulty = counted(self.faulty, "run");
-        writeln!(f, "  faults happened in {faulty}{mattered}: {faults}")?;
+        writeln!(f, "  faults happened in {faulty}{mattered}: {}", self.counted_faults())?;
         for liveness in &self.liveness {
             writeln!(f, "  not checked, since the runs are finite: {liveness}")?;
         }
@@ -310,13 +348,14 @@ impl std::fmt::Display for SimulationReport {
         let rate = self.messages as f64 / self.seconds.max(1e-9);
         let [rate, time] = [format!(" ({rate:.0}/s)"), format!(" {:.2} s,", self.seconds)]
             .map(|it| if self.seconds > 0.0 { it } else { String::new() });
+        let was_tested = self.refined > 0 || !self.unrefined.is_empty();
+        let refined = if was_tested { format!(" {} refined,", self.refined) } else { String::new() };
         write!(
             f,
-            "  seeds {:?}, {}, {}{rate}, {} refined, digest {},{time} {}",
+            "  seeds {:?}, {}, {}{rate},{refined} digest {},{time} {}",
             self.seeds,
             counted(self.events, "event"),
             counted(self.messages, "message"),
-            self.refined,
             self.digest,
             self.runner.name()
         )

@@ -2,6 +2,7 @@
 
 mod batches;
 mod explore;
+pub mod help;
 mod histories;
 mod scheduler;
 mod search;
@@ -45,6 +46,22 @@ pub struct Args {
     pub overview: Overview,
 }
 
+impl Args {
+    /// The arguments that can only be names of scenarios, protocols or problems.
+    pub fn names(&self) -> &[String] {
+        match &self.command {
+            None => &self.overview.only,
+            Some(Command::List(options)) => &options.globs,
+            Some(Command::Check(options)) => &options.scenarios,
+            Some(Command::Simulate(options)) => std::slice::from_ref(&options.job.scenario),
+            Some(Command::Models(many) | Command::Reduce(many)) => &many.globs,
+            Some(Command::Run(Run { many, .. }) | Command::Bugs(Bugs { many, .. })) => &many.globs,
+            Some(Command::Cover(Cover { many, .. })) => &many.globs,
+            Some(_) => &[],
+        }
+    }
+}
+
 /// The exit statuses, below the main help.
 fn statuses() -> String {
     let statuses = [
@@ -77,7 +94,7 @@ const SETTINGS_WIDTH_MIN: usize = 40;
 pub enum Command {
     /// Lists the protocols, or the scenarios that you name with their expected verdicts
     List(List),
-    /// Model-checks a scenario: explores every interleaving of its small configuration
+    /// Model-checks scenarios: explores every interleaving of a small configuration
     #[command(after_long_help = settings())]
     Check(Check),
     /// Simulates a scenario's large configuration with fault injection, one run for each seed

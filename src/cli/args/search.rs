@@ -11,8 +11,9 @@ use super::values::{bytes, node, page, threads};
 
 #[derive(Debug, clap::Args)]
 pub struct Check {
-    /// `protocol/variant`, a protocol for all its variants, or a pattern such as `abd/*`
-    pub scenario: String,
+    /// Each is `protocol/variant`, a protocol for all its variants, or a pattern such as `abd/*`
+    #[arg(id = "scenario", value_name = "SCENARIO", required = true)]
+    pub scenarios: Vec<String>,
     /// The search engine
     #[arg(long, value_enum, default_value_t)]
     pub engine: Search,
@@ -36,9 +37,13 @@ pub struct Check {
     #[arg(long)]
     #[arg(conflicts_with_all = ["engine", "max_depth", "fingerprints", "reduce", "ScaleArgs"])]
     pub novelty: bool,
-    /// The seed of the search by novelty
-    #[arg(long, default_value_t)]
-    pub seed: u64,
+    /// The seed of the search by novelty; to run a seed of the simulator, use `simulate`
+    /// [default: 0]
+    #[arg(long)]
+    pub seed: Option<u64>,
+    /// Is refused with a pointer to `simulate`; clap would suggest `--seed`, which is no such seed
+    #[arg(long, hide = true, num_args = 0..=1, default_missing_value = "0..100")]
+    pub seeds: Option<String>,
     /// The number of threads; with several, stateright's counterexamples may not be the shortest
     /// [default: 1, and all cores for a search by novelty]
     #[arg(long, visible_alias = "jobs", value_name = "N", value_parser = threads)]
