@@ -1,18 +1,27 @@
 //! Simulates a user of the explorer in headless Chromium, on a screen of 1366 by 850 pixels. The
 //! user sees the scenario's name, the picture and the state without scrolling, follows a
 //! counterexample in both directions, takes another step, and runs the search. Steps must have the
-//! numbers and the words that `replay` gives them. The checks also have to fail on pages with
-//! injected bugs.
+//! numbers and the words that `replay` gives them, and no broken variant may look correct. The checks
+//! also have to fail on pages with injected bugs.
 
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Read};
 use std::process::{Child, Stdio};
 
 use serde_json::json;
 
 use crate::chromium::Browser;
-use crate::common::{command, root, seedbed};
+use crate::common::{command, root, seedbed, temporary};
 
 const SCREEN: (u32, u32) = (1366, 850);
+
+/// The broken variant of each consistency model in the README, with the property that it violates.
+const CONSISTENCY_MODELS: [(&str, &str); 5] = [
+    ("dsm/relies-on-timer", "linearizable"),
+    ("pram/gives-up", "pram"),
+    ("eager-release/hasty", "sequential without races"),
+    ("abd/hasty", "linearizable"),
+    ("sentinel/async", "acknowledged writes survive"),
+];
 
 /// Functions for the checks. `isSeen` requires that the element is on the screen, and that nothing
 /// covers or clips its first line.
@@ -22,6 +31,7 @@ const HELPERS: &str = "
     const words = (element) => element?.textContent.trim().replace(/ +/g, ' ');
     const path = () => all('.path-list li:not([hidden]) a').filter((a) => words(a) !== 'Pre-init');
     const next = () => all('nav > ul:last-child a');
+    const verdicts = () => all('nav > h3:first-of-type + ul li');
     const rows = () => all('.picture [data-step]');
     const lines = (row) => [...row.querySelectorAll('text')].map(words);
     const isSeen = (element) => {
@@ -34,20 +44,21 @@ const HELPERS: &str = "
 struct Explorer {
     child: Child,
     url: String,
+    /// The line in which the command says which run it has opened.
+    summary: String,
 }
 
 impl Explorer {
     fn of(args: &[&str]) -> Explorer {
-        let free = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
-        let address = free.local_addr().expect("it is bound").to_string();
-        drop(free);
-        let mut child = command(&[&["explore", "--address", &address], args].concat())
+        let mut child = command(&[&["explore", "--address", "127.0.0.1:0"], args].concat())
             .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
             .spawn()
             .expect("seedbed runs");
-        let mut lines = BufReader::new(child.stdout.take().expect("it is piped")).lines();
-        let url = lines.next().expect("it says where it is").expect("it is text");
-        Explorer { child, url }
+        let url = first_line(child.stdout.take().expect("it is piped"));
+        let summary = first_line(child.stderr.as_mut().expect("it is piped"));
+        assert!(url.starts_with("http://"), "{summary}");
+        Explorer { child, url, summary }
     }
 
     /// Opens the explorer in a new page. The script runs before the page's own.
@@ -63,6 +74,10 @@ impl Drop for Explorer {
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
+}
+
+fn first_line(output: impl Read) -> String {
+    BufReader::new(output).lines().map_while(Result::ok).next().unwrap_or_default()
 }
 
 fn trace_file(name: &str) -> String {
@@ -234,10 +249,11 @@ fn judges_properties(browser: &mut Browser) -> Result<(), String> {
 /// Opens a scenario at its start, searches it, and follows the counterexample that is found.
 fn discovers(browser: &mut Browser) -> Result<(), String> {
     let name = "lease-lock/unfenced";
-    let explorer = Explorer::of(&[name, "--set", "crashes=0"]);
+    let explorer = Explorer::of(&[name, "--set", "crashes=0", "--max-states", "1"]);
     explorer.open(browser, "");
     sees_steps(browser, &["0 start".to_owned()])?;
     sees_screen(browser, name)?;
+    browser.sees("a broken variant", "words(one('.summary')).includes('expected to violate')")?;
     browser.click("one('button')")?;
     browser.waits_for("a discovery", &judged("Counterexample found", "grant order", 1));
     browser.waits_for("progress in words", "one('[title^=\"Recent path: step 0, start\"]')");
@@ -258,4 +274,136 @@ fn the_explorer_keeps_numbers_and_words() {
     numbers_ticks(&mut browser).expect("ticks have the trace's numbers");
     judges_properties(&mut browser).expect("each property has its verdict");
     discovers(&mut browser).expect("a discovered path is shown like a trace");
+}
+
+#[test]
+fn the_command_says_which_run_it_opens() {
+    let start = "no counterexample was found, so the explorer opens at the start";
+    let expected = "but this variant is expected to violate \"linearizable\"";
+    for (args, summary, path) in [
+        ("abd/hasty", "the shortest counterexample violates \"linearizable\" in 9 steps", "/trace"),
+        ("abd/single-writer", &format!("{start}; it holds in "), "/"),
+        (
+            "abd/hasty --max-states 10",
+            &format!(
+                "{start}; the check is incomplete: the search stopped at 10 states; {expected}"
+            ),
+            "/",
+        ),
+        ("abd/hasty --seed 7", "the run of seed 7, shrunk from ", "/trace"),
+        ("abd/hasty --seed 7 --no-shrink", "the run of seed 7 violates \"linearizable\"", "/trace"),
+        ("abd/hasty --seed 0", "the run of seed 0 violates no property in ", "/trace"),
+        ("abd/hasty --seed 0", expected, "/trace"),
+    ] {
+        let explorer = Explorer::of(&Vec::from_iter(args.split(' ')));
+        assert!(explorer.summary.contains(summary), "{args}: {}", explorer.summary);
+        assert!(explorer.url.ends_with(path), "{args}: {}", explorer.url);
+    }
+}
+
+/// Runs a command that saves a trace, and returns the number of the last step that `replay` lists.
+fn saves(command: &str, file: &str) -> usize {
+    let output = seedbed(&Vec::from_iter(command.split(' ').chain([file])));
+    assert!(output.status.success(), "{command}: {}", String::from_utf8_lossy(&output.stderr));
+    let last = listed(file, false).pop().expect("there is a start");
+    last.split(' ').next().and_then(|number| number.parse().ok()).expect("a step has a number")
+}
+
+/// Waits for the last step of a run, and checks that the page shows its violation everywhere.
+fn sees_broken(browser: &mut Browser, property: &str, last: usize) -> Result<(), String> {
+    waits_for_step(browser, last);
+    browser.sees("the last step", "path().at(-1) === one('.is-selected-state')")?;
+    let violates = json!(format!("violates \"{property}\""));
+    let summary = "one('.summary.is-violated')";
+    browser.sees(
+        "the summary",
+        &format!("isSeen({summary}) && words({summary}).includes({violates})"),
+    )?;
+    browser
+        .sees("the violation, told", &format!("words(one('.violation')).startsWith({violates})"))?;
+    browser.sees("the violation, drawn", "one('.picture .broken')")?;
+    let found = format!(
+        "words(li).includes('Counterexample found') && words(li).endsWith({})",
+        json!(property)
+    );
+    browser.sees("the verdict", &format!("verdicts().some((li) => {found} && isSeen(li))"))
+}
+
+/// A script that counts the page's requests.
+const COUNTING: &str = "const real = fetch; let requests = 0; \
+    fetch = (...request) => { requests += request[0] !== '/.status'; return real(...request); };";
+
+#[test]
+#[ignore = "needs chromium"]
+fn the_explorer_opens_the_bug_of_each_consistency_model() {
+    let (mut browser, folder) = (Browser::start(), temporary());
+    let file = &folder.path().join("run.json").display().to_string();
+    for (name, property) in CONSISTENCY_MODELS {
+        let mut opens = |args: &[&str], last| {
+            let explorer = Explorer::of(args);
+            explorer.open(&mut browser, COUNTING);
+            sees_broken(&mut browser, property, last)
+                .and_then(|()| sees_screen(&mut browser, name))
+                .and_then(|()| browser.sees("as few requests for any length", "requests === 5"))
+                .unwrap_or_else(|failure| panic!("{args:?}: {failure}"));
+        };
+        opens(&[name], saves(&format!("check {name} --save"), file));
+        let whole = saves(&format!("simulate {name} --seeds 0..100 --until-failure --save"), file);
+        let trace = seedbed::trace::Trace::read(file.as_ref()).expect("it was saved");
+        let seed = &trace.seed.expect("a seed has found it").to_string();
+        opens(&[file], whole);
+        opens(&[name, "--seed", seed, "--no-shrink"], whole);
+        let shrunk = saves(&format!("shrink {file} --out"), &format!("{file}.min.json"));
+        assert!(shrunk < whole, "{name}: {shrunk} of {whole} steps");
+        opens(&[name, "--seed", seed], shrunk);
+    }
+}
+
+/// Checks that the page says, without scrolling, that it does not check a property.
+fn sees_unchecked(browser: &mut Browser, property: &str) -> Result<(), String> {
+    let named = format!("verdicts().filter((li) => words(li).includes({}))", json!(property));
+    let is_marked = "isSeen(li) && words(li).includes('Not checked here')";
+    let condition = format!("{named}.length === 1 && {named}.every((li) => {is_marked})");
+    browser.sees(&format!("that \"{property}\" is not checked"), &condition)
+}
+
+fn runs_to_completion(browser: &mut Browser) -> Result<(), String> {
+    browser.click("one('button')")?;
+    browser.waits_for("the end of the search", &judged("Safety holds", "no deadlock", 1));
+    Ok(())
+}
+
+/// stateright's search finds nothing wrong with this variant, which violates a liveness property.
+fn shows_liveness(browser: &mut Browser) -> Result<(), String> {
+    let (name, property) = ("abd/waits-for-all", "who is connected is served");
+    let explorer = Explorer::of(&[name]);
+    explorer.open(browser, "");
+    sees_broken(browser, property, 8)?;
+    runs_to_completion(browser)?;
+    sees_broken(browser, property, 8)?;
+    browser.presses("ArrowUp", 38);
+    waits_for_step(browser, 7);
+    browser.sees("no violation in a part of the run", "!one('.violation')")?;
+
+    let explorer = Explorer::of(&[name, "--max-states", "1"]);
+    explorer.open(browser, "");
+    waits_for_step(browser, 0);
+    runs_to_completion(browser)?;
+    sees_unchecked(browser, property)?;
+    sees_unchecked(browser, "every call returns")?;
+    browser.click("one('input')")?;
+    browser.sees("the state's verdict", &judged("Not checked here", property, 2))?;
+    browser.click("all('input')[1]")?;
+    browser.waits_for("the verdicts of each step", "words(path()[0]).startsWith('❔')");
+    explorer.open(browser, &rewriting(property, "another"));
+    waits_for_step(browser, 0);
+    sees_unchecked(browser, property).expect_err("the page lacks the property");
+    Ok(())
+}
+
+#[test]
+#[ignore = "needs chromium"]
+fn the_explorer_names_what_it_does_not_check() {
+    let mut browser = Browser::start();
+    shows_liveness(&mut browser).expect("a broken variant does not look correct");
 }

@@ -2,10 +2,12 @@
 //!
 //! The commands of a page's `sh` and `console` blocks run in the page's order, in a folder that has
 //! only the sample histories. A command must exit with 0, unless its comment says `exit N`. In the
-//! output of a `console` block, a line `...` stands for any lines.
+//! output of a `console` block, a line `...` stands for any lines. `seedbed explore` serves for ever:
+//! it runs on a free port, and is stopped once its address has answered.
 
 use std::collections::BTreeMap;
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -18,6 +20,10 @@ const NEEDS_CLUSTER: &str = "<!-- needs a cluster -->";
 const NEEDS_PROGRAM: &str = "<!-- needs a program -->";
 
 const SAMPLES: &str = "examples/histories";
+
+/// The command that serves until it is stopped, and its default address.
+const EXPLORE: &str = "seedbed explore";
+const EXPLORER_ADDRESS: &str = "127.0.0.1:3000";
 
 /// One command of a page.
 #[derive(Debug, PartialEq)]
@@ -34,24 +40,11 @@ impl Example {
         digit.and_then(|digit| digit.parse().ok()).unwrap_or(0)
     }
 
-    fn shell(&self, folder: &Path, prefix: &str) -> Command {
-        let programs = Path::new(env!("CARGO_BIN_EXE_seedbed")).parent().expect("a folder");
-        let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap_or_default());
-        let mut shell = Command::new("sh");
-        shell.arg("-c").arg(format!("{prefix}{}", self.command));
-        shell.current_dir(folder).env("PATH", path).env_remove("COLUMNS");
-        shell
-    }
-
     fn run(&self, folder: &Path) -> Result<(), String> {
-        if self.command.starts_with("seedbed explore") {
-            return self.run_server(folder);
-        }
-        let output = self.shell(folder, "").output().expect("there is a shell");
-        let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).to_string();
-        if output.status.code() != Some(self.exit_status()) {
-            return Err(format!("{}\n{printed}", output.status));
-        }
+        let printed = match self.command.strip_prefix(EXPLORE) {
+            Some(arguments) if self.exit_status() == 0 => printed_by_explorer(arguments, folder)?,
+            _ => self.printed(folder)?,
+        };
         let mut lines = printed.lines();
         match self.output.iter().find(|wanted| !lines.any(|line| line == *wanted)) {
             Some(missing) => Err(format!("it does not print `{missing}`, but\n{printed}")),
@@ -59,16 +52,53 @@ impl Example {
         }
     }
 
-    /// Runs a command that serves until it is stopped, up to the line with its address.
-    fn run_server(&self, folder: &Path) -> Result<(), String> {
-        let mut server = self.shell(folder, "exec ").stdout(Stdio::piped()).spawn().expect("sh");
-        let printed = BufReader::new(server.stdout.take().expect("it is piped"));
-        let has_address = printed.lines().map_while(Result::ok).any(|it| it.contains("http://"));
-        // It may have ended by itself.
-        let _ = server.kill();
-        server.wait().expect("it is a child");
-        if has_address { Ok(()) } else { Err("it prints no address".to_owned()) }
+    /// Runs a command to its end, and returns what it has printed.
+    fn printed(&self, folder: &Path) -> Result<String, String> {
+        let output = shell(&self.command, folder).output().expect("there is a shell");
+        let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).to_string();
+        if output.status.code() != Some(self.exit_status()) {
+            return Err(format!("{}\n{printed}", output.status));
+        }
+        Ok(printed)
     }
+}
+
+fn shell(command: &str, folder: &Path) -> Command {
+    let programs = Path::new(env!("CARGO_BIN_EXE_seedbed")).parent().expect("a folder");
+    let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap_or_default());
+    let mut shell = Command::new("sh");
+    shell.arg("-c").arg(command).current_dir(folder).env("PATH", path).env_remove("COLUMNS");
+    shell
+}
+
+/// Runs the explorer until its page has loaded. Returns what it has printed, with the default address
+/// in place of its own.
+fn printed_by_explorer(arguments: &str, folder: &Path) -> Result<String, String> {
+    let command = format!("exec 2>&1 {EXPLORE} --address 127.0.0.1:0{arguments}");
+    let mut server = shell(&command, folder).stdout(Stdio::piped()).spawn().expect("sh");
+    let lines = BufReader::new(server.stdout.take().expect("it is piped")).lines();
+    let (mut printed, mut page) = (String::new(), String::new());
+    for line in lines.map_while(Result::ok) {
+        let Some((address, path)) = line.strip_prefix("http://").and_then(|it| it.split_once('/'))
+        else {
+            printed += &format!("{line}\n");
+            continue;
+        };
+        printed += &format!("http://{EXPLORER_ADDRESS}/{path}\n");
+        page = front_page(address).unwrap_or_default();
+        break;
+    }
+    // It may have ended by itself.
+    let _ = server.kill();
+    server.wait().expect("it is a child");
+    let is_served = page.contains("Stateright Explorer");
+    if is_served { Ok(printed) } else { Err(format!("it serves no page\n{printed}")) }
+}
+
+fn front_page(address: &str) -> std::io::Result<String> {
+    let (mut server, mut answer) = (TcpStream::connect(address)?, String::new());
+    write!(server, "GET / HTTP/1.0\r\n\r\n")?;
+    server.read_to_string(&mut answer).map(|_| answer)
 }
 
 /// The commands in the code blocks of a page.
@@ -149,6 +179,18 @@ fn a_wrong_exit_status_or_output_is_noticed() {
     let folder = temporary();
     let works: Vec<_> = examples(&page).iter().map(|it| it.run(folder.path()).is_ok()).collect();
     assert_eq!(works, [true, false, true, false]);
+}
+
+#[test]
+fn an_explorer_that_fails_or_prints_something_else_is_noticed() {
+    let explore = format!("$ {EXPLORE} lease-lock/unfenced");
+    let page = format!(
+        "```console\n{explore}\nhttp://{EXPLORER_ADDRESS}/trace\n{explore}\nit holds\n```\n\
+         ```sh\n{EXPLORE} nonsense\n{EXPLORE} nonsense # exit 2\n```\n"
+    );
+    let folder = temporary();
+    let works: Vec<_> = examples(&page).iter().map(|it| it.run(folder.path()).is_ok()).collect();
+    assert_eq!(works, [true, false, false, true]);
 }
 
 /// Sentences and tables also name commands that take minutes, or that have placeholders. These are

@@ -2,42 +2,89 @@
 
 use std::path::Path;
 
+use seedbed_support::plural::counted;
+
+use crate::check::{CheckOptions, CheckOutcome};
+use crate::run::Unsupported;
+use crate::run::clockless::WITHOUT_CLOCKS;
 use crate::scenario::AnyScenario;
-use crate::stateright::explore::{SHORT, listen};
+use crate::stateright::explore::{Opening, SHORT, listen, serve};
 use crate::trace::Trace;
+use crate::trace::shrink::ShrinkOptions;
 
 use super::args::Explore;
 use super::seed::Seed;
-use super::{Status, of_saved_trace, one};
+use super::{Status, UsageError, of_saved_trace, one};
 
-/// Serves the explorer, and prints the address of the last step of the trace or seed.
+/// Says which run the explorer opens, prints the address of its last step, and serves the explorer.
 pub fn explore(catalogue: &[AnyScenario], options: &Explore) -> Status {
-    let (scenario, file) = if options.what.ends_with(".json") {
+    // An address that is in use is refused before a search, and any other mistake before that.
+    let listener = listen(options.address);
+    let (opening, listener) = if options.what.ends_with(".json") {
         let file = Trace::read(Path::new(&options.what))?;
-        (of_saved_trace(catalogue, &file)?, Some(file))
+        (of_saved_trace(catalogue, &file)?.opening_of(&file, "the trace")?, listener?)
     } else {
-        let scenario = one(catalogue, &options.what)?.clone();
-        let (runner, sampling) = (crate::run::Runner::Fast, options.sampling);
-        let record =
-            |seed| Seed { seed, runner, sampling, assignments: &options.set }.trace(&scenario);
-        let file = options.seed.map(record).transpose()?;
-        (scenario, file)
+        let (scenario, listener) = (one(catalogue, &options.what)?, listener?);
+        let opening = match options.seed {
+            Some(seed) => of_seed(scenario, seed, options)?,
+            None => of_search(scenario, options)?,
+        };
+        (opening, listener)
     };
-    let (settings, steps) = match file {
-        None => {
-            let (settings, left_out) =
-                scenario.checked_with(&scenario.small_settings(), &options.set)?;
-            left_out.iter().for_each(|note| warn!("{note}"));
-            (settings, String::new())
-        }
-        Some(file) => {
-            let steps = scenario.locate_with_numbers(&file)?;
-            (file.settings.with(|it| it.scale = 1), steps)
-        }
-    };
-    let listener = listen(options.address)?;
-    let short = if steps.is_empty() { "" } else { SHORT };
-    verbatim!("http://{}/{short}", options.address);
-    scenario.serve_explorer(&settings, listener, steps)?;
+    let opening = with_expectation(opening);
+    // Standard output has only the address, so that a script can pass it to a browser.
+    warn!("{}: {}", opening.name, opening.summary);
+    let short = if opening.steps.is_empty() { "" } else { SHORT };
+    verbatim!("http://{}/{short}", listener.local_addr().unwrap_or(options.address));
+    serve(opening, listener)?;
     Ok(0)
+}
+
+/// The counterexample of `check`, or the start if a search within the limit finds none.
+fn of_search(scenario: &AnyScenario, options: &Explore) -> Result<Opening, UsageError> {
+    let (settings, left_out) = scenario.checked_with(&scenario.small_settings(), &options.set)?;
+    left_out.iter().for_each(|note| warn!("{note}"));
+    let states_max = Some(options.max_states);
+    let how = CheckOptions { states_max, progress: true, ..CheckOptions::default() };
+    let report = scenario.model_check(&settings, how)?;
+    let guided = if scenario.guide.is_empty() { "" } else { " that follows the scenario's guide" };
+    if let Some(file) = report.counterexample() {
+        return Ok(scenario.opening_of(&file, &format!("the shortest counterexample{guided}"))?);
+    }
+    let verdict = match &report.verdict {
+        CheckOutcome::Holds => format!("it holds in {}", counted(report.states, "state")),
+        other => format!("the check is {}: {}", other.word(), other.reason().unwrap_or_default()),
+    };
+    let summary = format!(
+        "no counterexample{guided} was found, so the explorer opens at the start; {verdict}"
+    );
+    Ok(Opening { summary, ..scenario.opening_at_start(&settings)? })
+}
+
+/// The run of a seed, which is shrunk if it fails.
+fn of_seed(scenario: &AnyScenario, seed: u64, options: &Explore) -> Result<Opening, UsageError> {
+    let Explore { runner, sampling, .. } = *options;
+    let file = Seed { seed, runner, sampling, assignments: &options.set }.trace(scenario)?;
+    if file.violation.is_some() && !options.no_shrink {
+        match scenario.shrink_trace(&file, ShrinkOptions::default()) {
+            Ok(shrunk) if shrunk.best().shrunk => {
+                let before = counted(shrunk.before.steps, "step");
+                let subject = format!("the run of seed {seed}, shrunk from {before},");
+                return Ok(scenario.opening_of(shrunk.best(), &subject)?);
+            }
+            Ok(_) if file.lacks_clocks() => warn!("the run is not shrunk: {WITHOUT_CLOCKS}"),
+            Ok(_) => warn!("the run is not shrunk, because its violation depends on all its steps"),
+            Err(Unsupported::Shrink(reason)) => warn!("the run is not shrunk: {reason}"),
+            Err(other) => return Err(other.into()),
+        }
+    }
+    Ok(scenario.opening_of(&file, &format!("the run of seed {seed}"))?)
+}
+
+/// Adds to the summary that a variant is broken, if its run does not show that.
+fn with_expectation(mut opening: Opening) -> Opening {
+    if let (Some(property), None) = (opening.instance.expect.violated(), &opening.violation) {
+        opening.summary += &format!("; but this variant is expected to violate \"{property}\"");
+    }
+    opening
 }

@@ -13,6 +13,7 @@ mod check_report;
 pub(crate) mod clockless;
 pub(crate) mod checked_properties;
 mod combined;
+mod explore;
 #[cfg(feature = "cli")]
 mod idle_nodes;
 mod library;

@@ -10,11 +10,9 @@ use crate::trace::ending::is_judged_at_rest;
 use crate::trace::feasible::{self, Feasibility};
 use crate::trace::lenient_replay::{LenientRun, replay_leniently};
 use crate::trace::listing::Listing;
-use crate::trace::{self, BadTrace, ReplayedRun, Trace, point_of_no_return, viewer};
+use crate::trace::{self, ReplayedRun, Trace, point_of_no_return, viewer};
 use crate::world::verify::Violation;
-use crate::world::{
-    Clocks, Evaluator, Finding, Instance, Settings, Transition, TransitionKind, refine,
-};
+use crate::world::{Clocks, Evaluator, Finding, Instance, Settings, Transition};
 
 use super::Unsupported;
 
@@ -282,66 +280,6 @@ impl AnyScenario {
         source.extend(file.settings.stated().iter().map(|setting| format!(" --set {setting}")));
         Ok(trace::itf::export_path(&replayed.path, replayed.repeats(), &source))
     }
-
-    /// The explorer's path to the end of a trace. The explorer takes a step for each tick. If its
-    /// steps therefore differ from those of the trace, the path ends with a query that lists their
-    /// numbers in the trace: `?numbers=0,1,1,2`.
-    pub(crate) fn locate_with_numbers(&self, file: &Trace) -> Result<String, Unsupported> {
-        let run = self.read(file)?;
-        let instance = &run.instance;
-        let mut replayed = run.replay(file.violation.as_ref())?;
-        if at_rest_in_time(instance, file).is_none() {
-            replayed.end_where_violated(&Evaluator::new(instance));
-        }
-        let log = replayed.actions();
-        let small = file.settings.with(|it| it.scale = 1);
-        let instance = self.world_of(file, &small)?.sharing(&replayed.path[0].0.system.instance);
-        let floored = refine::in_whole_units(&log, file.settings.scale);
-        let refined = refine::refined_path(&instance, &floored)
-            .map_err(|refused| BadTrace::Disabled { step: refused.step, action: refused.action })?;
-        let replayed = trace::replay_steps(&instance, &refined.path)?;
-        let path = trace::path_in_explorer(&instance, &replayed);
-        let numbers = numbers_in_log(&refined.path, &log);
-        if refined.path == log && numbers.len() == log.len() {
-            return Ok(path);
-        }
-        let numbers = Vec::from_iter(numbers.iter().map(usize::to_string));
-        Ok(format!("{path}?numbers={}", numbers.join(",")))
-    }
-
-    /// Serves stateright's web explorer. `steps` is the explorer's path to a state, from
-    /// [`locate`](AnyScenario::locate), or empty.
-    ///
-    /// # Errors
-    /// If the scenario can only be simulated.
-    #[cfg(feature = "stateright")]
-    pub(crate) fn serve_explorer(
-        &self,
-        settings: &Settings,
-        listener: std::net::TcpListener,
-        steps: String,
-    ) -> Result<(), Unsupported> {
-        let instance = self.searchable(self.instantiate(settings))?;
-        Ok(crate::stateright::explore::explore_named(&self.name, &instance, listener, &steps)?)
-    }
-}
-
-/// For each of the explorer's steps along `actions`, the number of that step in `log`. The two runs
-/// differ only in their ticks.
-fn numbers_in_log(actions: &[Transition], log: &[Transition]) -> Vec<usize> {
-    let is_tick = |action: &Transition| matches!(action.kind, TransitionKind::Tick(_));
-    let mut events = (0..log.len()).filter(|number| !is_tick(&log[*number])).peekable();
-    let mut numbers = Vec::new();
-    for action in actions {
-        let TransitionKind::Tick(ticks) = action.kind else {
-            numbers.extend(events.next());
-            continue;
-        };
-        // A listing gives consecutive ticks the number of the last one.
-        let last_tick = events.peek().unwrap_or(&log.len()) - 1;
-        numbers.extend((0..ticks).map(|_| last_tick));
-    }
-    numbers
 }
 
 /// The violation in a trace from the runtime, if it appears only at quiescence in a timed world.

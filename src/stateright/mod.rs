@@ -57,7 +57,7 @@ const EXPLORED_MAX: usize = 5_000;
 /// An instance of a scenario as a stateright [`Model`].
 pub struct WorldModel {
     space: Space,
-    evaluator: Evaluator,
+    evaluator: Arc<Evaluator>,
     marks: Mutex<BTreeSet<&'static str>>,
     /// For each property, its counts in the states so far.
     evaluations: Mutex<Vec<Evaluations>>,
@@ -126,7 +126,7 @@ impl WorldModel {
         let instance = &Instance::entered(instance);
         WorldModel {
             space: Space::new(instance),
-            evaluator: Evaluator::new(instance),
+            evaluator: Arc::new(Evaluator::new(instance)),
             marks: Mutex::default(),
             evaluations: Mutex::new(vec![Evaluations::default(); instance.properties.len()]),
             found: Mutex::default(),
@@ -148,31 +148,15 @@ impl WorldModel {
         WorldModel { latch: false, ..WorldModel::for_search(instance, stop) }
     }
 
-    /// What the end of a path violates, and the values that the property compared, as a paragraph.
-    /// It is empty if all properties hold there.
-    fn violation_text(&self, path: &[(World, Option<Transition>)]) -> String {
-        let Some(violation) = self.violation(path) else { return String::new() };
-        let evidence = Evidence::of(path, &violation);
-        let mut text = format!("violates \"{}\": {}\n", violation.property, evidence.reason);
-        for line in evidence.compared.iter().chain(&evidence.also_violated()) {
-            text += &format!("  {line}\n");
-        }
-        text + "\n"
-    }
-
     /// The space-time diagram of a path. `number` gives the number of the step with an index.
     fn picture(
         &self,
         path: &[(World, Option<Transition>)],
+        violation: Option<&Finding>,
         number: impl Fn(usize) -> usize,
     ) -> String {
-        let violation = self.violation(path);
-        let (mut diagram, _) = point_of_no_return::diagram_with_point(
-            path,
-            violation.as_ref(),
-            &self.evaluator,
-            EXPLORED_MAX,
-        );
+        let (mut diagram, _) =
+            point_of_no_return::diagram_with_point(path, violation, &self.evaluator, EXPLORED_MAX);
         diagram.rows.iter_mut().for_each(|row| row.step = number(row.step));
         let names = NodeNames::of(&*self.space.instance.machine);
         svg::draw_named(&diagram, &names, svg::Scale::Step)
@@ -180,6 +164,15 @@ impl WorldModel {
 
     fn violation(&self, path: &[(World, Option<Transition>)]) -> Option<Finding> {
         self.evaluator.examine(&path.last()?.0)
+    }
+
+    /// Whether a state passes the tests that belong to no declared property. It also fails them if
+    /// a property panics there, or can't be judged.
+    fn is_well_formed(&self, world: &World) -> bool {
+        let properties = &self.space.instance.properties;
+        let is_declared = |found: Finding| properties.iter().any(|it| it.name == found.property);
+        self.evaluator.common(world).is_none()
+            && self.evaluator.examine(world).is_none_or(is_declared)
     }
 
     /// Collects the marks that a world's last action emitted.
@@ -300,8 +293,7 @@ impl Model for WorldModel {
         };
         let others = (all.len() > OWN_PROPERTIES.len())
             .then(|| Expectation::always("all other properties", others));
-        let common: Holds = |model, world| model.evaluator.common(world).is_none();
-        let common = Expectation::always("no deadlock, well-formed steps", common);
+        let common = Expectation::always("no deadlock, well-formed steps", Self::is_well_formed);
         own.chain(others).chain([common]).collect()
     }
 
@@ -317,12 +309,26 @@ impl Model for WorldModel {
         }
         let next = world.next_state(&action).ok()?;
         let described = crate::trace::step::description(world, &action, &next);
-        Some(self.violation_text(&[(world.clone(), Some(action)), (next, None)]) + &described)
+        let path = [(world.clone(), Some(action)), (next, None)];
+        Some(violation_text(&path, self.violation(&path).as_ref()) + &described)
     }
 
     fn as_svg(&self, path: Path<World, Action>) -> Option<String> {
-        self.describes_steps.then(|| self.picture(&current_path(&path.into_vec()), |step| step))
+        let path = self.describes_steps.then(|| current_path(&path.into_vec()))?;
+        Some(self.picture(&path, self.violation(&path).as_ref(), |step| step))
     }
+}
+
+/// The violation of a path, and the values that the property compared, as a paragraph. It is empty
+/// without a violation.
+fn violation_text(path: &[(World, Option<Transition>)], violation: Option<&Finding>) -> String {
+    let Some(violation) = violation else { return String::new() };
+    let evidence = Evidence::of(path, violation);
+    let mut text = format!("violates \"{}\": {}\n", violation.property, evidence.reason);
+    for line in evidence.compared.iter().chain(&evidence.also_violated()) {
+        text += &format!("  {line}\n");
+    }
+    text + "\n"
 }
 
 /// Model-checks an instance with the search that `options` selects: seedbed's own, or stateright's
@@ -355,7 +361,7 @@ fn search_once(space: &Space, options: CheckOptions) -> SearchResult {
     let begin = Instant::now();
     let stop = Arc::new(AtomicBool::new(false));
     let model = WorldModel::for_search(&space.instance, Arc::clone(&stop));
-    let evaluator = space.evaluator().with_second_judge(testers::judge());
+    let evaluator = Arc::new(space.evaluator().with_second_judge(testers::judge()));
     let mut builder = WorldModel { space: space.clone(), evaluator, ..model }
         .checker()
         .threads(options.threads)

@@ -120,6 +120,9 @@ pub enum Command {
     Shrink(Shrink),
     /// Serves stateright's web explorer for a scenario or a trace.
     ///
+    /// It opens at the last step of a scenario's shortest counterexample, of a seed's run, or of a
+    /// trace. If it finds no counterexample, it opens at the start.
+    ///
     /// On the page, "Path of Actions" has the steps so far: click one, or press the up and down
     /// keys, to select it. "Next Action Choices" has the steps that are enabled after it: click one
     /// to take it. "Diagram", "Step" and "State" show the path up to the selected step, what that

@@ -4,16 +4,18 @@
 //! proxy redirects a short URL to it, and forwards all other requests to the explorer, which
 //! listens on another port.
 //!
-//! The proxy amends the explorer's answers, so that steps have the numbers and words that they have
-//! in a listing. It adds a style sheet and a script to the page, which fit it on one screen. It
-//! also draws the picture of the selected step: stateright would draw one for every step that is
-//! enabled anywhere on the path.
+//! The proxy adds a style sheet and a script to the page, which fit it on one screen. It amends the
+//! status of stateright's search, and describes steps itself, with the numbers and words that they
+//! have in a listing. stateright's page would ask for each state of a path in turn, and its server
+//! would replay the path for every step that is enabled in that state.
 //!
 //! The explorer reads its page from the folder `ui` in the working directory, if there is one, so a
 //! project's own `ui/app.js` would replace stateright's. The proxy therefore fetches these files
 //! once, while the working directory is an empty folder.
 
-mod amendments;
+mod opening;
+mod status;
+mod steps;
 mod walk;
 
 use std::io::{self, BufRead, BufReader, Read, Write};
@@ -29,10 +31,14 @@ use crate::judge::report::markup::{self, Assets};
 use crate::world::Instance;
 
 use super::WorldModel;
-use amendments::Amendments;
+pub(crate) use opening::Opening;
+use steps::Steps;
 
 /// The path of the short URL, which redirects to the last state of a trace.
 pub const SHORT: &str = "trace";
+
+/// The most bytes in one line of a request. The address of a path has a few for each step.
+const LINE_MAX: u64 = 1 << 21;
 
 /// The files of stateright's page.
 const PAGE: [&str; 4] = ["/", "/app.css", "/app.js", "/knockout-3.5.0.js"];
@@ -72,20 +78,30 @@ pub fn explore(
     listener: TcpListener,
     steps: String,
 ) -> Result<(), Unbindable> {
-    explore_named("unnamed scenario", &Instance::entered(instance), listener, &steps)
+    serve(
+        Opening { steps, ..Opening::new("unnamed scenario", Instance::entered(instance)) },
+        listener,
+    )
 }
 
-/// Serves the explorer like [`explore`], with the scenario's name on its page.
-pub(crate) fn explore_named(
-    name: &str,
-    instance: &Arc<Instance>,
-    listener: TcpListener,
-    steps: &str,
-) -> Result<(), Unbindable> {
+/// Serves the explorer like [`explore`].
+pub(crate) fn serve(opening: Opening, listener: TcpListener) -> Result<(), Unbindable> {
     // stateright binds this port itself, so it has to be free again.
     let inner = listen((Ipv4Addr::LOCALHOST, 0).into())?.local_addr().expect("it is bound");
-    let amendments = Amendments::new(WorldModel::for_explorer(instance), name, steps);
-    let scenario = json!({ "name": name, "settings": instance.settings().to_string() });
+    let scenario = json!({
+        "name": opening.name,
+        "settings": opening.instance.settings().to_string(),
+        "summary": opening.summary,
+        "isViolated": opening.violation.is_some(),
+    });
+    let searched =
+        WorldModel { describes_steps: false, ..WorldModel::for_explorer(&opening.instance) };
+    // The status says what the search could not decide, and the search's evaluator knows that.
+    let evaluator = Arc::clone(&searched.evaluator);
+    let steps = Steps::new(
+        WorldModel { evaluator, ..WorldModel::for_explorer(&opening.instance) },
+        opening,
+    );
     let additions =
         markup::page_with_assets(include_str!("additions.html"), &[ASSETS], &[], &scenario);
     let elsewhere = Elsewhere::new();
@@ -93,7 +109,7 @@ pub(crate) fn explore_named(
         let mut page = PAGE.map(|file| fetched(inner, file).unwrap_or_default());
         drop(elsewhere);
         page[0] = with_additions(&page[0], &additions).unwrap_or_default();
-        let front = Arc::new(Front { explorer: inner, amendments, page });
+        let front = Arc::new(Front { explorer: inner, steps, page });
         for client in listener.incoming().flatten() {
             let front = Arc::clone(&front);
             // A browser that has gone away needs no answer.
@@ -101,27 +117,25 @@ pub(crate) fn explore_named(
         }
     });
     // This returns only when its server stops.
-    WorldModel { describes_steps: false, ..WorldModel::for_explorer(instance) }
-        .checker()
-        .serve(inner);
+    searched.checker().serve(inner);
     Ok(())
 }
 
 /// What stands between the browser and stateright's explorer.
 struct Front {
     explorer: SocketAddr,
-    amendments: Amendments,
+    steps: Steps,
     /// The answers that have the files of its page.
     page: [String; PAGE.len()],
 }
 
 impl Front {
-    /// Answers one request: redirects the short address, draws a picture, or passes the request on
+    /// Answers one request: redirects the short address, describes steps, or passes the request on
     /// to the explorer.
     fn answer(&self, mut client: &TcpStream) -> io::Result<()> {
         let mut request = BufReader::new(client);
         let mut line = String::new();
-        request.by_ref().take(1 << 16).read_line(&mut line)?;
+        request.by_ref().take(LINE_MAX).read_line(&mut line)?;
         let path = line.split(' ').nth(1).unwrap_or_default().to_owned();
         // The connection ends with its first request, so that all of them are seen here. In this
         // version of HTTP the answer is in one piece.
@@ -129,11 +143,11 @@ impl Front {
         let mut passed_on = format!("{line_passed_on}Connection: close\r\n");
         while !matches!(line.as_str(), "" | "\r\n" | "\n") {
             line.clear();
-            request.by_ref().take(1 << 16).read_line(&mut line)?;
+            request.by_ref().take(LINE_MAX).read_line(&mut line)?;
             passed_on += &line;
         }
         if path.strip_prefix('/') == Some(SHORT) {
-            let location = format!("/#/steps/{}", self.amendments.trace);
+            let location = format!("/#/steps/{}", self.steps.trace_address());
             return write!(
                 client,
                 "HTTP/1.1 302 Found\r\nLocation: {location}\r\nContent-Length: 0\r\n\
@@ -144,30 +158,41 @@ impl Front {
         if let Some(answer) = file.filter(|answer| !answer.is_empty()) {
             return client.write_all(answer.as_bytes());
         }
-        let drawn = path.strip_prefix("/.picture/");
-        if let Some(picture) = drawn.and_then(|address| self.amendments.picture(address)) {
-            return client.write_all(success("image/svg+xml", &picture).as_bytes());
+        if let Some(answer) = self.described(&path) {
+            return client.write_all(answer.as_bytes());
         }
         let mut explorer = connected(self.explorer)?;
         explorer.write_all(passed_on.as_bytes())?;
-        if !path.starts_with("/.st") {
+        if path != "/.status" {
             return io::copy(&mut explorer, &mut client).map(drop);
         }
         let mut answer = String::new();
         explorer.read_to_string(&mut answer)?;
-        client.write_all(self.amended(&path, &answer).unwrap_or(answer).as_bytes())
+        client.write_all(self.amended_status(&answer).unwrap_or(answer).as_bytes())
     }
 
-    /// Amends the answer to a request for the status or for the next steps. `None` if the answer is
-    /// an error.
-    fn amended(&self, path: &str, answer: &str) -> Option<String> {
+    /// The answer to a request such as `/.step/0/2/1`. With the query `?violated`, each step of a
+    /// list is also judged. `None` for any other request, and if there is no such path.
+    fn described(&self, request: &str) -> Option<String> {
+        let (request, query) = request.split_once('?').unwrap_or((request, ""));
+        let request = request.strip_prefix("/.")?;
+        let (what, address) = request.split_once('/').unwrap_or((request, ""));
+        let (walk, judges) = (|| self.steps.walk(address), query == "violated");
+        let described = match what {
+            "picture" => return Some(success("image/svg+xml", &self.steps.picture(&walk()?))),
+            "step" => self.steps.last(&walk()?),
+            "path" => self.steps.all(walk()?, judges),
+            "next" if address.is_empty() => self.steps.starts(judges),
+            "next" => self.steps.next(walk()?, judges),
+            _ => return None,
+        };
+        Some(success("application/json", &described.to_string()))
+    }
+
+    /// Amends the answer to a request for the status. `None` if the answer is an error.
+    fn amended_status(&self, answer: &str) -> Option<String> {
         let mut shown: Value = serde_json::from_str(body(answer)?).ok()?;
-        match path.strip_prefix("/.states") {
-            Some(address) => {
-                self.amendments.next_steps(address.trim_matches('/'), shown.as_array_mut()?);
-            }
-            None => self.amendments.status(&mut shown),
-        }
+        status::amend(&self.steps, &mut shown);
         Some(success("application/json", &shown.to_string()))
     }
 }

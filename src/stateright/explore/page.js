@@ -1,11 +1,24 @@
 // Arranges stateright's page so that one screen has the scenario's name, the path, the picture and
-// the state. stateright's own script still loads the steps, lists them and handles the keys.
+// the state. stateright's own script still lists the properties and the next steps, and handles the
+// keys. This one loads and lists the path, for which stateright's would take cubic time.
 
 /** How often the status is refreshed during a search, in milliseconds. */
 const REFRESH_INTERVAL = 500;
 
-/** The number and words of a step in which time passes. */
-const TICK = /^ *\d+ {2}tick \d+$/;
+/**
+ * The latest status, which has the properties.
+ * @type {Pick<StatusAnswer, "properties" | "unchecked">}
+ */
+let latestStatus = { properties: [], unchecked: [] };
+
+/**
+ * The path that is listed: the request that loaded it, and its steps with their entries.
+ * @type {{ request: string, steps: ExplorerStep[], entries: HTMLElement[] }}
+ */
+let listedPath = { request: "", steps: [], entries: [] };
+
+/** Whether the page is loading what its address names. */
+let isLoading = false;
 
 /** @param {string} selector */
 function pagePart(selector) {
@@ -38,13 +51,163 @@ function newPane(className, label) {
   return pane;
 }
 
+/** @param {string} request */
+async function ask(request) {
+  const answer = await fetch(request);
+  if (!answer.ok) throw new Error("the scenario has no such path");
+  return answer;
+}
+
 function showScenario() {
-  /** @type {{ name: string, settings: string }} */
-  const { name, settings } = JSON.parse(pagePart("#scenario").textContent ?? "");
+  /** @type {{ name: string, settings: string, summary: string, isViolated: boolean }} */
+  const { name, settings, summary, isViolated } = JSON.parse(
+    pagePart("#scenario").textContent ?? "",
+  );
   document.title = `${name} · ${document.title}`;
   const shownSettings = newElement("span", "settings", settings);
   shownSettings.title = settings;
   pagePart("header").prepend(newElement("h1", "scenario", name), shownSettings);
+  if (summary === "") return;
+  pagePart("header").after(
+    newElement("p", isViolated ? "summary is-violated" : "summary", summary),
+  );
+}
+
+/**
+ * Describes all properties: those that stateright's search does not decide, and then the others.
+ * @param {PropertyAnswer[]} checked
+ * @param {(property: PropertyAnswer) => ShownProperty} describe
+ * @param {{ icon: string, summary: string }} mark what stands before an unchecked property
+ * @returns {ShownProperty[]}
+ */
+function describeProperties(checked, describe, mark) {
+  const { unchecked } = latestStatus;
+  const isUnchecked = (/** @type {string} */ name) => unchecked.some((it) => it.name === name);
+  const decided = checked.filter(([, name, discovery]) => discovery || !isUnchecked(name));
+  const others = unchecked.filter(({ name }) => decided.every(([, other]) => other !== name));
+  return others
+    .map(({ name, reason, discovery }) => ({
+      ...(discovery
+        ? describe(["Always", name, discovery])
+        : { ...mark, name: `${name} (${reason})` }),
+      expectation: "",
+    }))
+    .concat(decided.map(describe));
+}
+
+/** Makes stateright's status list all properties, the violated ones first. */
+function extendStatus() {
+  class FullStatus extends Status {
+    /** @param {StatusAnswer} answer */
+    constructor(answer) {
+      super(answer);
+      latestStatus = answer;
+      const mark = { icon: "", summary: "❔ Not checked here: " };
+      this.properties = describeProperties(
+        answer.properties,
+        (property) => getProperty(property, answer.done),
+        mark,
+      ).sort((one, other) => Number(!one.discoveryPath) - Number(!other.discoveryPath));
+    }
+  }
+  Object.assign(window, { Status: FullStatus });
+}
+
+/** Refreshes the status, and returns whether the search has ended. */
+async function refreshStatus() {
+  /** @type {StatusAnswer} */
+  const answer = await (await ask("/.status")).json();
+  app.status(new Status(answer));
+  return answer.done;
+}
+
+/** Refreshes the status until the search ends. stateright does so only every five seconds. */
+async function followSearch() {
+  do await new Promise((resolve) => setTimeout(resolve, REFRESH_INTERVAL));
+  while (!(await refreshStatus()));
+}
+
+/**
+ * Gives a step the verdicts of its state.
+ * @param {ExplorerStep} step
+ * @param {number[]} violated the indices of the properties that the state violates
+ */
+function judge(step, violated) {
+  /** @type {PropertyAnswer[]} */
+  const checked = latestStatus.properties.map(([expectation, name, discovery], index) => [
+    expectation,
+    name,
+    violated.includes(index) ? step.path.slice(1) : discovery,
+  ]);
+  const mark = { icon: "❔", summary: "Not checked here: " };
+  step.properties = describeProperties(checked, (it) => getPropertyForState(it, step.path), mark);
+  step.icons = step.properties.map((property) => property.icon).join(" ");
+}
+
+/**
+ * @param {StepEntry} entry
+ * @param {ExplorerStep} prevStep
+ */
+function newStep({ action, actionIndex, fingerprint, violated }, prevStep) {
+  // stateright only compares this text with that of other steps.
+  const step = new Step({ action, actionIndex, state: fingerprint, properties: [], prevStep });
+  if (violated) judge(step, violated);
+  return step;
+}
+
+/**
+ * Loads a path and lists it.
+ * @param {string} request
+ * @param {boolean} isEmpty whether the path ends before the starts
+ */
+async function listPath(request, isEmpty) {
+  /** @type {StepEntry[]} */
+  const answer = isEmpty ? [] : await (await ask(request)).json();
+  const steps = [Step.PRE_INIT];
+  for (const entry of answer) steps.push(newStep(entry, steps[steps.length - 1]));
+  const farthest = steps[steps.length - 1];
+  farthest.pathSteps = () => steps;
+  const list = document.createDocumentFragment();
+  const entries = steps.map((step, index) => {
+    const icons = app.showPerStateProperties() ? `${step.icons} ` : "";
+    const link = newElement("a", "font-code", icons + step.action);
+    // The addresses of all entries together would grow with the square of the path's length.
+    link.setAttribute("href", "#");
+    link.addEventListener("click", (event) => {
+      event.preventDefault();
+      location.hash = farthest.computeUriWithOffset(steps.length - 1 - index);
+    });
+    const entry = newElement("li", answer[index - 1]?.repeats ? "repeats" : "", link);
+    // `replay` lists neither consecutive ticks one by one, nor a choice among one start.
+    const isUnlisted = index === 0 ? step.nextSteps().length === 1 : answer[index - 1].isCounted;
+    entry.classList.toggle("is-unlisted", isUnlisted);
+    return list.appendChild(entry);
+  });
+  pagePart(".path-list").replaceChildren(list);
+  listedPath = { request, steps, entries };
+  app.farthestStep(farthest);
+}
+
+/**
+ * Selects a step of the listed path, and scrolls to it.
+ * @param {number} offset how many steps it is before the end
+ */
+function selectStep(offset) {
+  const { steps, entries } = listedPath;
+  const index = Math.max(steps.length - 1 - offset, 0);
+  const selected = steps[index];
+  entries.forEach((entry, other) => {
+    const isSame = other !== index && steps[other].state === selected.state;
+    entry.hidden = other !== index && entry.classList.contains("is-unlisted");
+    entry.firstElementChild?.classList.toggle("is-selected-state", other === index);
+    entry.firstElementChild?.classList.toggle("is-same-state", isSame);
+  });
+  app.selectedStep(selected);
+  // On a narrow screen the whole page scrolls, and it must stay where it is.
+  const { scrollX, scrollY } = window;
+  entries[index].scrollIntoView({ block: "nearest" });
+  window.scrollTo(scrollX, scrollY);
+  return selected;
 }
 
 /**
@@ -62,27 +225,28 @@ function showLines(pane, text) {
 }
 
 /**
- * Shows the diagram of the path to a step, unless another step is selected in the meantime.
- * @param {HTMLElement} pane
+ * Shows what a step did, and the state after it.
  * @param {ExplorerStep} step
  */
-async function showPicture(pane, step) {
-  pane.ariaBusy = "true";
-  // stateright selects the end of the path, and then each step back to the one in the address.
-  await Promise.resolve();
-  if (step !== app.selectedStep()) return;
-  const pictures = step.path === "" ? [] : [await fetchPicture(step)];
-  if (step !== app.selectedStep()) return;
-  pane.replaceChildren(...pictures);
-  scrollToLastStep(pane);
-  keepHeadsInView(pane);
-  pane.ariaBusy = "false";
+async function showStep(step) {
+  /** @type {{ outcome: string, state: string, violated: number[] }} */
+  const { outcome, state, violated } = await (await ask(`/.step${step.path}`)).json();
+  showLines(pagePart(".outcome"), outcome);
+  showLines(pagePart(".state"), state);
+  judge(step, violated);
+  app.selectedStep.valueHasMutated();
 }
 
-/** @param {ExplorerStep} step */
-async function fetchPicture(step) {
-  const answer = await fetch(`/.picture${step.path}`);
-  return new DOMParser().parseFromString(await answer.text(), "image/svg+xml").documentElement;
+/**
+ * Shows the diagram of the path to a step.
+ * @param {ExplorerStep} step
+ */
+async function showPicture(step) {
+  const text = await (await ask(`/.picture${step.path}`)).text();
+  const pane = pagePart(".picture");
+  pane.replaceChildren(new DOMParser().parseFromString(text, "image/svg+xml").documentElement);
+  scrollToLastStep(pane);
+  keepHeadsInView(pane);
 }
 
 /** @param {HTMLElement} pane */
@@ -104,58 +268,81 @@ function keepHeadsInView(pane) {
   svg.querySelector(".heads")?.setAttribute("transform", `translate(0 ${offset})`);
 }
 
-/** Hides the entries of the path that `replay` does not list, and scrolls to the selected one. */
-function tidyPath() {
-  const steps = app.farthestStep().pathSteps();
-  const entries = pagePart(".path-list").querySelectorAll("li");
-  entries.forEach((entry, index) => {
-    const [step, next] = [steps[index], steps[index + 1]];
-    const isOnlyStart = step.path === "" && step.nextSteps().length === 1;
-    // The words of a tick count the ticks before it.
-    const isCounted = TICK.test(step.action) && next !== undefined && TICK.test(next.action);
-    const isSelected = step === app.selectedStep();
-    entry.hidden = (isOnlyStart || isCounted) && !isSelected;
-  });
-  const selected = entries[steps.indexOf(app.selectedStep())];
-  // On a narrow screen the whole page scrolls, and it must stay where it is.
-  const { scrollX, scrollY } = window;
-  selected?.scrollIntoView({ block: "nearest" });
-  window.scrollTo(scrollX, scrollY);
+/** The query for a list of steps. To judge each state takes time, so it is done only on demand. */
+function listQuery() {
+  return app.showPerStateProperties() ? "?violated" : "";
 }
 
-/** Refreshes the status until the search ends. stateright does so only every five seconds. */
-async function followSearch() {
-  for (let isDone = false; !isDone; ) {
-    await new Promise((resolve) => setTimeout(resolve, REFRESH_INTERVAL));
-    const status = await (await fetch("/.status")).json();
-    app.status(new Status(status));
-    isDone = status.done;
+/** @param {ExplorerStep} step */
+async function loadNextSteps(step) {
+  /** @type {StepEntry[]} */
+  const answer = await (await ask(`/.next${step.path}${listQuery()}`)).json();
+  step.nextSteps(answer.map((entry) => newStep(entry, step)));
+}
+
+/** @param {string} text */
+function showNoStep(text) {
+  showLines(pagePart(".outcome"), text);
+  pagePart(".state").replaceChildren();
+  pagePart(".picture").replaceChildren();
+}
+
+/** The path and the selected step in the page's address, such as `#/steps/0/2/1?offset=1`. */
+function wantedStep() {
+  const [address, query] = location.hash.replace(/^#(\/steps)?/, "").split("?");
+  const path = address.replace(/\/$/, "");
+  const offset = Number(new URLSearchParams(query).get("offset")?.match(/^\d+$/));
+  return { request: `/.path${path}${listQuery()}`, isEmpty: path === "", offset };
+}
+
+async function showWantedStep() {
+  const { request, isEmpty, offset } = wantedStep();
+  if (request !== listedPath.request) {
+    await Promise.all([refreshStatus(), loadNextSteps(Step.PRE_INIT)]);
+    await listPath(request, isEmpty);
+    if (request !== wantedStep().request) return;
   }
+  const step = selectStep(offset);
+  if (step === Step.PRE_INIT) showNoStep("Choose a start.");
+  else await Promise.all([showStep(step), showPicture(step), loadNextSteps(step)]);
+}
+
+/** Shows the step in the page's address. Steps that the user passes meanwhile are not loaded. */
+async function followAddress() {
+  const { request, offset } = wantedStep();
+  if (request === listedPath.request) selectStep(offset);
+  if (isLoading) return;
+  isLoading = true;
+  pagePart(".picture").ariaBusy = "true";
+  for (let shown = ""; shown !== JSON.stringify(wantedStep()); ) {
+    shown = JSON.stringify(wantedStep());
+    await showWantedStep().catch((error) =>
+      showNoStep(`The step can't be shown: ${error.message}`),
+    );
+  }
+  pagePart(".picture").ariaBusy = "false";
+  isLoading = false;
 }
 
 function arrangePage() {
   showScenario();
+  extendStatus();
   const picture = newPane("picture", "Space-time diagram");
-  const outcome = newPane("outcome", "Step");
-  const state = newPane("state", "State");
   pagePart(".main-flex-right").replaceChildren(
     picture,
-    newElement("div", "titled", newElement("h2", "", "Step"), outcome),
-    newElement("div", "titled", newElement("h2", "", "State"), state),
+    newElement("div", "titled", newElement("h2", "", "Step"), newPane("outcome", "Step")),
+    newElement("div", "titled", newElement("h2", "", "State"), newPane("state", "State")),
   );
-  const show = (/** @type {ExplorerStep} */ step) => {
-    showLines(outcome, step.outcome ?? "Choose a start.");
-    showLines(state, step.state);
-    showPicture(picture, step);
-    // By then, stateright has listed the whole path.
-    queueMicrotask(tidyPath);
-  };
-  app.selectedStep.subscribe(show);
-  show(app.selectedStep());
+  ko.cleanNode(pagePart(".path-list"));
   picture.addEventListener("scroll", () => keepHeadsInView(picture));
   pagePart("button[type=submit]").addEventListener("click", followSearch, { once: true });
+  window.addEventListener("hashchange", followAddress);
+  app.showPerStateProperties.subscribe(followAddress);
+  followAddress();
 }
 
+// stateright installs and calls its own loader of paths under this name.
+Object.defineProperty(window, "onhashchange", { get: () => () => {}, set: () => {} });
 // stateright would open before the start, where there is no state to show.
 if (location.hash === "") history.replaceState(null, "", "#/steps/0");
 document.addEventListener("DOMContentLoaded", arrangePage);

@@ -33,13 +33,21 @@ impl<'a> Walk<'a> {
         })
     }
 
-    /// The path with this address, if there is one.
-    pub(super) fn at(model: &'a WorldModel, address: &str) -> Option<Walk<'a>> {
-        let mut indices = indices(address)?.into_iter();
-        let mut walk = Walk::starts(model).nth(indices.next()?)?;
-        for index in indices {
-            let action = walk.enabled().into_iter().nth(index)?;
-            walk.push(index, action)?;
+    /// The path with these indices, if there is one. `known` has its first states, if any, so that
+    /// only the steps after them are taken.
+    pub(super) fn at(
+        model: &'a WorldModel,
+        indices: &[usize],
+        known: &[(World, Option<Transition>)],
+    ) -> Option<Walk<'a>> {
+        let mut walk = match known.len() {
+            0 => Walk::starts(model).nth(*indices.first()?)?,
+            length => Walk { model, indices: indices[..length].to_vec(), path: known.to_vec() },
+        };
+        walk.path.last_mut()?.1 = None;
+        for index in &indices[walk.indices.len()..] {
+            let action = walk.enabled().into_iter().nth(*index)?;
+            walk.push(*index, action)?;
         }
         Some(walk)
     }
@@ -78,6 +86,11 @@ impl<'a> Walk<'a> {
     pub(super) fn last_step(&self) -> Option<(&World, &Transition)> {
         let (before, action) = self.path.iter().nth_back(1)?;
         Some((before, action.as_ref()?))
+    }
+
+    /// Whether time passes in the last step.
+    pub(super) fn ends_in_tick(&self) -> bool {
+        self.last_step().is_some_and(|(_, action)| matches!(action.kind, TransitionKind::Tick(_)))
     }
 
     /// The last step in words. Consecutive ticks are added up, as in listings and diagrams.

@@ -1,0 +1,34 @@
+//! What the explorer shows when it opens.
+
+use std::sync::Arc;
+
+use crate::world::{Finding, Instance};
+
+/// A scenario's world, and the run at whose last step the explorer opens.
+pub(crate) struct Opening {
+    /// The name of the scenario.
+    pub(crate) name: String,
+    pub(crate) instance: Arc<Instance>,
+    /// The run, as `AnyScenario::locate_with_numbers` gives it. It is empty if there is none.
+    pub(crate) steps: String,
+    /// What the run violates. Its last state need not show that, as with a liveness property.
+    pub(crate) violation: Option<Finding>,
+    /// The number of steps before the cycle, if the run is a lasso.
+    pub(crate) cycle: Option<usize>,
+    /// Which run this is, or why there is none, for people.
+    pub(crate) summary: String,
+}
+
+impl Opening {
+    /// Opens a world at its start.
+    pub(crate) fn new(name: &str, instance: Arc<Instance>) -> Opening {
+        Opening {
+            name: name.to_owned(),
+            instance,
+            steps: String::new(),
+            violation: None,
+            cycle: None,
+            summary: String::new(),
+        }
+    }
+}
