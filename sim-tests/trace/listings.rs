@@ -79,7 +79,11 @@ impl Protocol for Writer {
     fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
         let Call(call, ()) = input else { return };
         self.calls += 1;
-        if self.calls == 1 { ctx.save(5) } else { ctx.sync() }
+        if self.calls == 1 {
+            ctx.save(5)
+        } else {
+            ctx.sync()
+        }
         ctx.reply(call, ());
     }
 }

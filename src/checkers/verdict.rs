@@ -127,8 +127,18 @@ impl Vacuous {
     const ALL: [Vacuous; 12] = {
         use Vacuous::*;
         [
-            NoCall, NoCommit, NoEvidence, NoFinalRead, NoMessage, NoMoney, NoOffset, NoRead,
-            NoTwoIds, NoTwoReads, NoUndisturbedRead, NoVisibleUpdate,
+            NoCall,
+            NoCommit,
+            NoEvidence,
+            NoFinalRead,
+            NoMessage,
+            NoMoney,
+            NoOffset,
+            NoRead,
+            NoTwoIds,
+            NoTwoReads,
+            NoUndisturbedRead,
+            NoVisibleUpdate,
         ]
     };
 

@@ -7,7 +7,9 @@ use crate::run::checked_properties::{checked_properties, quoted};
 use crate::scenario::AnyScenario;
 
 use super::args::List;
-use super::names::{Problem, Summary, Variants, by_protocol, chosen_with_problems, is_broken, properties};
+use super::names::{
+    Problem, Summary, Variants, by_protocol, chosen_with_problems, is_broken, properties,
+};
 use super::{Status, layout, program};
 
 /// Up to this many scenarios fit on a screen, so they need no overview.

@@ -10,8 +10,8 @@ mod agreement;
 pub(crate) mod campaign;
 mod check;
 mod check_report;
-pub(crate) mod clockless;
 pub(crate) mod checked_properties;
+pub(crate) mod clockless;
 mod combined;
 mod explore;
 #[cfg(feature = "cli")]

@@ -349,7 +349,8 @@ impl std::fmt::Display for SimulationReport {
         let [rate, time] = [format!(" ({rate:.0}/s)"), format!(" {:.2} s,", self.seconds)]
             .map(|it| if self.seconds > 0.0 { it } else { String::new() });
         let was_tested = self.refined > 0 || !self.unrefined.is_empty();
-        let refined = if was_tested { format!(" {} refined,", self.refined) } else { String::new() };
+        let refined =
+            if was_tested { format!(" {} refined,", self.refined) } else { String::new() };
         write!(
             f,
             "  seeds {:?}, {}, {}{rate},{refined} digest {},{time} {}",

@@ -226,7 +226,12 @@ impl<'a, P: Protocol> Record<'a, P> {
 
 /// A value in the protocol's words. A `show_` function that panics must not hide the violation, so
 /// the value then has its `Debug` text.
-fn shown(handlers: Option<&dyn Handlers>, sort: Sort, value: &dyn Any, plain: &dyn Debug) -> String {
+fn shown(
+    handlers: Option<&dyn Handlers>,
+    sort: Sort,
+    value: &dyn Any,
+    plain: &dyn Debug,
+) -> String {
     let words = catch(|| by(Author::Scenario, || handlers?.shown(sort, value)));
     words.ok().flatten().map_or_else(|| format!("{plain:?}"), |words| words.to_string())
 }

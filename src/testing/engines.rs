@@ -44,7 +44,7 @@ pub(super) fn checked_by(
     let mut report = Report::new(scenario, &scenario.small_settings());
     let found = match search(&scenario.small_settings()) {
         Ok(found) => found,
-        Err(why) => return report.incomplete(why.to_string()),
+        Err(why) => return report.refused(&why),
     };
     let file = found.counterexample();
     let others = scenario.other_properties(&found, OTHER_STATES_MAX);
@@ -53,6 +53,7 @@ pub(super) fn checked_by(
     report.notes = [found.notes, novelty, others].concat();
     report.verdict = check::Verdict::from(found.verdict).into();
     report.settings = found.settings;
+    report.properties = found.properties;
     let Some(file) = file else { return report };
     report.violated(file)
 }
@@ -102,7 +103,7 @@ fn simulated(
     let mut report = Report::new(scenario, &scenario.large_settings());
     let found = match found {
         Ok(found) => found,
-        Err(why) => return report.incomplete(why.to_string()),
+        Err(why) => return report.refused(&why),
     };
     let runner = if found.runner == Runner::Madsim { " on madsim" } else { "" };
     report.settings.overlay(&found.settings);
@@ -114,6 +115,7 @@ fn simulated(
     }
     report.verdict = check::Verdict::from(found.verdict(report.expect)).into();
     report.notes = found.notes;
+    report.properties = found.properties;
     let (Verdict::Violated(_), Some(failure)) = (&report.verdict, found.violations.first()) else {
         // No property has been checked on a log that is no path of the model.
         let Some((seed, why)) = found.unrefined.first() else { return report };

@@ -166,7 +166,8 @@ impl<'a> List<'a> {
         found.push(case(format!("{name} simulate"), &mut || {
             let report = self.engines.simulated(scenario);
             // If a violation is expected, but no seed has found it, the checker will show it.
-            let is_open = matches!(report.verdict, Verdict::Holds | Verdict::Incomplete(_));
+            let is_open = matches!(report.verdict, Verdict::Holds | Verdict::Incomplete(_))
+                && !report.is_refused;
             if is_open && report.should_fail() { Ok(report.summary()) } else { self.judged(report) }
         })?);
         Some(found)

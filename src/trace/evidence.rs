@@ -5,7 +5,8 @@ use crate::judge::Verdict as HistoryVerdict;
 use crate::protocol::{NodeId, notes};
 use crate::world::panics::catch;
 use crate::world::{
-    Cause, Evaluator, Finding, Kind, Liveness, Property, ROUNDS_TO_SETTLE, Transition, Wording, World,
+    Cause, Evaluator, Finding, Kind, Liveness, Property, ROUNDS_TO_SETTLE, Transition, Wording,
+    World,
 };
 
 /// The most messages of one property that are shown.

@@ -139,8 +139,16 @@ impl Listing {
             changes[*row].results.push(shown);
         }
         let names = path.first().map(|(world, _)| Wording::of(world).names).unwrap_or_default();
-        let mut listing =
-            Listing { diagram, names, changes, outcomes, files, no_return, cycle, ..Listing::default() };
+        let mut listing = Listing {
+            diagram,
+            names,
+            changes,
+            outcomes,
+            files,
+            no_return,
+            cycle,
+            ..Listing::default()
+        };
         if let (Some(violation), Some((last, _))) = (violation, path.last()) {
             listing.cited = listing.diagram.rows_of(&cited_steps(path, violation));
             listing.cited.extend(listing.diagram.no_return);

@@ -6,8 +6,8 @@ use std::fmt::Write;
 use crate::protocol::{CallId, NodeId};
 use crate::world::value::{Value, difference, parse};
 use crate::world::{
-    Client, FileRow, FileRowKind, InFlightMessage, Kind, Monitors, NodeNames, Numbered, Status, Transition,
-    TransitionKind, Wording, Words, World,
+    Client, FileRow, FileRowKind, InFlightMessage, Kind, Monitors, NodeNames, Numbered, Status,
+    Transition, TransitionKind, Wording, Words, World,
 };
 
 use super::unsent;

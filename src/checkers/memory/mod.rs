@@ -36,8 +36,8 @@ pub use labels::{
 };
 pub(crate) use names::{AccessNames, CallNames};
 pub use shrink::{Core, shrink};
-pub(crate) use solver::{bytes_to_solve, solve_with_names};
 pub use solver::{Found, solve};
+pub(crate) use solver::{bytes_to_solve, solve_with_names};
 pub use sources::{CheckResult, MatchingResult, find_matching};
 pub use views::{
     Because, Edge, Mode, View, Views, confirms, neighbours, program_order, real_time, returns,

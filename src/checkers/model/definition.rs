@@ -8,7 +8,8 @@ use seedbed_support::supervision;
 
 use crate::calls::Calls;
 use crate::memory::{
-    self, AccessNames, CallNames, CheckResult, Explanation, Found, MatchingResult, Memory, OrdersOfSessions, Source, Views,
+    self, AccessNames, CallNames, CheckResult, Explanation, Found, MatchingResult, Memory,
+    OrdersOfSessions, Source, Views,
 };
 use crate::verdict::{Core, NO_TIME, Verdict};
 
@@ -215,7 +216,12 @@ impl MemoryModel {
     /// Decides a history of many sessions by one of few, if that is conclusive. The model must not
     /// depend on real time. If a violation is only caused by the joining, the sessions of its core
     /// stay apart in the next attempt.
-    pub(super) fn by_joined_sessions(&self, memory: &Memory, names: Option<CallNames<'_>>, budget: u64) -> Option<Verdict> {
+    pub(super) fn by_joined_sessions(
+        &self,
+        memory: &Memory,
+        names: Option<CallNames<'_>>,
+        budget: u64,
+    ) -> Option<Verdict> {
         let is_unmatched =
             |read: usize| matches!(memory.sources[read], Source::Unclear | Source::Nobody);
         if memory.sessions < MANY_SESSIONS
@@ -341,13 +347,20 @@ impl MemoryModel {
         }
     }
 
-    fn violated(&self, memory: &Memory, names: Option<CallNames<'_>>, algorithm: &'static str, budget: u64) -> Verdict {
+    fn violated(
+        &self,
+        memory: &Memory,
+        names: Option<CallNames<'_>>,
+        algorithm: &'static str,
+        budget: u64,
+    ) -> Verdict {
         supervision::announce_violation(|| NO_ORDER.to_owned());
         let core = memory::shrink(memory, EFFORT, |part| {
             let judged = memory::find_matching(part, budget, |part| self.decide(part, budget).1);
             matches!(judged, MatchingResult::Violated(_))
         });
-        let Explanation { lines: mut explanation, cycle } = self.why_not(&core.memory, names, budget);
+        let Explanation { lines: mut explanation, cycle } =
+            self.why_not(&core.memory, names, budget);
         if !core.minimal {
             explanation.push("The core may not be minimal.".to_owned());
         }

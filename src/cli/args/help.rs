@@ -227,9 +227,8 @@ fn with_examples(
     let summary = command.get_about().map(ToString::to_string).unwrap_or_default();
     let long = command.get_long_about().map(ToString::to_string).unwrap_or_default();
     let details = long.split_once("\n\n").map(|(_, details)| format!("{details}\n"));
-    let line = |(args, what): &Example| {
-        (format!("{program} {}", args.replace("NAME", scenario)), *what)
-    };
+    let line =
+        |(args, what): &Example| (format!("{program} {}", args.replace("NAME", scenario)), *what);
     let examples = Vec::from_iter(examples.iter().map(line));
     let start = format!(
         "{}\n\n{}\n{}",
