@@ -15,10 +15,10 @@ use crate::common::temporary;
 /// Each broken variant of the README, with a failing seed of each runner.
 pub const FAILING_SEEDS: [(&str, [(Runner, u64); 2]); 5] = [
     ("dsm/relies-on-timer", [(Runner::Fast, 18), (Runner::Madsim, 12)]),
-    ("pram/gives-up", [(Runner::Fast, 0), (Runner::Madsim, 0)]),
-    ("eager-release/hasty", [(Runner::Fast, 4), (Runner::Madsim, 0)]),
+    ("pram/gives-up", [(Runner::Fast, 18), (Runner::Madsim, 22)]),
+    ("eager-release/hasty", [(Runner::Fast, 4), (Runner::Madsim, 105)]),
     ("abd/hasty", [(Runner::Fast, 7), (Runner::Madsim, 0)]),
-    ("sentinel/async", [(Runner::Fast, 0), (Runner::Madsim, 0)]),
+    ("sentinel/async", [(Runner::Fast, 33), (Runner::Madsim, 19)]),
 ];
 
 fn in_folder(folder: &Path) -> TestOptions {
