@@ -291,7 +291,7 @@ function showNoStep(text) {
 function wantedStep() {
   const [address, query] = location.hash.replace(/^#(\/steps)?/, "").split("?");
   const path = address.replace(/\/$/, "");
-  const offset = Number(new URLSearchParams(query).get("offset")?.match(/^\d+$/));
+  const offset = Number(new URLSearchParams(query).get("offset")?.match(/^\d+$/) ?? 0);
   return { request: `/.path${path}${listQuery()}`, isEmpty: path === "", offset };
 }
 
