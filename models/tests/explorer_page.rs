@@ -1,16 +1,18 @@
 //! Simulates a user of the explorer in headless Chromium, on a screen of 1366 by 850 pixels. The
 //! user sees the scenario's name, the picture and the state without scrolling, follows a
 //! counterexample in both directions, takes another step, and runs the search. Steps must have the
-//! numbers and the words that `replay` gives them, and no broken variant may look correct. The checks
-//! also have to fail on pages with injected bugs.
+//! numbers and the words that `replay` gives them, and no broken variant may look correct. The
+//! checks also have to fail on pages with injected bugs.
 
 use std::io::{BufRead, BufReader, Read};
 use std::process::{Child, Stdio};
 
+use seedbed::run::Runner;
 use serde_json::json;
 
 use crate::chromium::Browser;
 use crate::common::{command, root, seedbed, temporary};
+use crate::daily_uses::FAILING_SEEDS;
 
 const SCREEN: (u32, u32) = (1366, 850);
 
@@ -283,14 +285,9 @@ fn the_command_says_which_run_it_opens() {
     for (args, summary, path) in [
         ("abd/hasty", "the shortest counterexample violates \"linearizable\" in 9 steps", "/trace"),
         ("abd/single-writer", &format!("{start}; it holds in "), "/"),
-        (
-            "abd/hasty --max-states 10",
-            &format!(
-                "{start}; the check is incomplete: the search stopped at 10 states; {expected}"
-            ),
-            "/",
-        ),
-        ("abd/hasty --seed 7", "the run of seed 7, shrunk from ", "/trace"),
+        ("abd/hasty --max-states 10", &format!("{start}; the check is incomplete: "), "/"),
+        ("abd/hasty --max-states 10", expected, "/"),
+        ("abd/hasty --seed 7", "the shrunk run of seed 7 violates \"linearizable\"", "/trace"),
         ("abd/hasty --seed 7 --no-shrink", "the run of seed 7 violates \"linearizable\"", "/trace"),
         ("abd/hasty --seed 0", "the run of seed 0 violates no property in ", "/trace"),
         ("abd/hasty --seed 0", expected, "/trace"),
@@ -339,23 +336,51 @@ fn the_explorer_opens_the_bug_of_each_consistency_model() {
     let (mut browser, folder) = (Browser::start(), temporary());
     let file = &folder.path().join("run.json").display().to_string();
     for (name, property) in CONSISTENCY_MODELS {
-        let mut opens = |args: &[&str], last| {
-            let explorer = Explorer::of(args);
+        // Returns the number of the last step.
+        let mut opens = |args: &str| {
+            let explorer = Explorer::of(&Vec::from_iter(args.split(' ')));
+            let last = explorer.summary.rsplit(' ').nth(1).and_then(|steps| steps.parse().ok());
+            let last: usize = last.unwrap_or_else(|| panic!("{args}: {}", explorer.summary));
             explorer.open(&mut browser, COUNTING);
             sees_broken(&mut browser, property, last)
                 .and_then(|()| sees_screen(&mut browser, name))
                 .and_then(|()| browser.sees("as few requests for any length", "requests === 5"))
-                .unwrap_or_else(|failure| panic!("{args:?}: {failure}"));
+                .unwrap_or_else(|failure| panic!("{args}: {failure}"));
+            last
         };
-        opens(&[name], saves(&format!("check {name} --save"), file));
-        let whole = saves(&format!("simulate {name} --seeds 0..100 --until-failure --save"), file);
+        assert_eq!(opens(name), saves(&format!("check {name} --save"), file), "{name}");
+        let (_, seeds) = FAILING_SEEDS.iter().find(|it| it.0 == name).expect("it has seeds");
+        for (runner, seed) in seeds {
+            let runner = if *runner == Runner::Madsim { "madsim" } else { "fast" };
+            let run = format!("{name} --runner {runner} --seed {seed}");
+            let whole = saves(&format!("simulate {run} --save"), file);
+            assert_eq!([opens(file), opens(&format!("{run} --no-shrink"))], [whole; 2], "{run}");
+            let shrunk = opens(&run);
+            assert!(shrunk < whole, "{run}: {shrunk} of {whole} steps");
+        }
+    }
+}
+
+/// Opens runs that are very long, need fine ticks, or begin in one of millions of initial states.
+#[test]
+#[ignore = "needs chromium"]
+fn the_explorer_opens_unusual_runs() {
+    let (mut browser, folder) = (Browser::start(), temporary());
+    let file = &folder.path().join("run.json").display().to_string();
+    let is_excerpt = "rows().length === 400 && path().length <= 401 && one('.has-earlier')";
+    let has_many_starts = "verdicts().every((li) => !words(li).includes('Searching'))";
+    for (name, condition) in [
+        ("counter/unsynced", is_excerpt),
+        ("quorum-lock/adds-margin", "words(one('.settings')).includes('scale=100')"),
+        ("lock-row/reversed-test", has_many_starts),
+    ] {
+        let last = saves(&format!("simulate {name} --seeds 0..100 --until-failure --save"), file);
         let trace = seedbed::trace::Trace::read(file.as_ref()).expect("it was saved");
-        let seed = &trace.seed.expect("a seed has found it").to_string();
-        opens(&[file], whole);
-        opens(&[name, "--seed", seed, "--no-shrink"], whole);
-        let shrunk = saves(&format!("shrink {file} --out"), &format!("{file}.min.json"));
-        assert!(shrunk < whole, "{name}: {shrunk} of {whole} steps");
-        opens(&[name, "--seed", seed], shrunk);
+        let explorer = Explorer::of(&[file]);
+        explorer.open(&mut browser, "");
+        sees_broken(&mut browser, &trace.violation.expect("it fails").property, last)
+            .and_then(|()| browser.sees(condition, condition))
+            .unwrap_or_else(|failure| panic!("{name}: {failure}"));
     }
 }
 
@@ -379,6 +404,8 @@ fn shows_liveness(browser: &mut Browser) -> Result<(), String> {
     let explorer = Explorer::of(&[name]);
     explorer.open(browser, "");
     sees_broken(browser, property, 8)?;
+    browser
+        .sees("the cycle", "all('.repeats a').map((a) => parseInt(words(a))).join() === '6,7,8'")?;
     runs_to_completion(browser)?;
     sees_broken(browser, property, 8)?;
     browser.presses("ArrowUp", 38);

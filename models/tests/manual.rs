@@ -2,8 +2,8 @@
 //!
 //! The commands of a page's `sh` and `console` blocks run in the page's order, in a folder that has
 //! only the sample histories. A command must exit with 0, unless its comment says `exit N`. In the
-//! output of a `console` block, a line `...` stands for any lines. `seedbed explore` serves for ever:
-//! it runs on a free port, and is stopped once its address has answered.
+//! output of a `console` block, a line `...` stands for any lines. `seedbed explore` serves for
+//! ever: it runs on a free port, and is stopped once its address has answered.
 
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -71,8 +71,8 @@ fn shell(command: &str, folder: &Path) -> Command {
     shell
 }
 
-/// Runs the explorer until its page has loaded. Returns what it has printed, with the default address
-/// in place of its own.
+/// Runs the explorer until its page has loaded. Returns what it has printed, with the default
+/// address in place of its own.
 fn printed_by_explorer(arguments: &str, folder: &Path) -> Result<String, String> {
     let command = format!("exec 2>&1 {EXPLORE} --address 127.0.0.1:0{arguments}");
     let mut server = shell(&command, folder).stdout(Stdio::piped()).spawn().expect("sh");

@@ -16,6 +16,10 @@ use super::args::Explore;
 use super::seed::Seed;
 use super::{Status, UsageError, of_saved_trace, one};
 
+/// The limits for shrinking a seed's run. They are far below those of `shrink`, so that the page
+/// opens at once.
+const QUICK_SHRINKING: ShrinkOptions = ShrinkOptions { steps_max: 20_000, states_max: 10_000 };
+
 /// Says which run the explorer opens, prints the address of its last step, and serves the explorer.
 pub fn explore(catalogue: &[AnyScenario], options: &Explore) -> Status {
     // An address that is in use is refused before a search, and any other mistake before that.
@@ -66,10 +70,10 @@ fn of_seed(scenario: &AnyScenario, seed: u64, options: &Explore) -> Result<Openi
     let Explore { runner, sampling, .. } = *options;
     let file = Seed { seed, runner, sampling, assignments: &options.set }.trace(scenario)?;
     if file.violation.is_some() && !options.no_shrink {
-        match scenario.shrink_trace(&file, ShrinkOptions::default()) {
+        match scenario.shrink_trace(&file, QUICK_SHRINKING) {
             Ok(shrunk) if shrunk.best().shrunk => {
-                let before = counted(shrunk.before.steps, "step");
-                let subject = format!("the run of seed {seed}, shrunk from {before},");
+                let how = if shrunk.gave_up { "partly shrunk" } else { "shrunk" };
+                let subject = format!("the {how} run of seed {seed}");
                 return Ok(scenario.opening_of(shrunk.best(), &subject)?);
             }
             Ok(_) if file.lacks_clocks() => warn!("the run is not shrunk: {WITHOUT_CLOCKS}"),

@@ -17,7 +17,7 @@ impl AnyScenario {
     /// numbers in the trace: `?numbers=0,1,1,2`.
     pub(crate) fn locate_with_numbers(&self, file: &Trace) -> Result<String, Unsupported> {
         let replayed = self.up_to_violation(file)?;
-        located(&self.explored_world(file, &replayed)?, file, &replayed)
+        located(&self.explored_world(file, &replayed, 1)?, file, &replayed)
     }
 
     /// Replays a trace as far as `replay` lists it.
@@ -31,13 +31,14 @@ impl AnyScenario {
         Ok(replayed)
     }
 
-    /// The world in which the explorer shows a trace. Its tick is one unit of time.
+    /// The world in which the explorer shows a trace. It has `scale` ticks in a unit of time.
     fn explored_world(
         &self,
         file: &Trace,
         replayed: &ReplayedRun,
+        scale: u32,
     ) -> Result<Arc<Instance>, Unsupported> {
-        let world = self.world_of(file, &file.settings.with(|it| it.scale = 1))?;
+        let world = self.world_of(file, &file.settings.with(|it| it.scale = scale))?;
         Ok(world.sharing(&replayed.path[0].0.system.instance))
     }
 
@@ -48,8 +49,12 @@ impl AnyScenario {
     #[cfg(feature = "cli")]
     pub(crate) fn opening_of(&self, file: &Trace, subject: &str) -> Result<Opening, Unsupported> {
         let replayed = self.up_to_violation(file)?;
-        let instance = self.explored_world(file, &replayed)?;
-        let steps = located(&instance, file, &replayed)?;
+        let with_scale = |scale| -> Result<_, Unsupported> {
+            let instance = self.explored_world(file, &replayed, scale)?;
+            Ok((located(&instance, file, &replayed)?, instance))
+        };
+        // Whole units make fewer steps, but with drifting clocks a run may need the finer ticks.
+        let (steps, instance) = with_scale(1).or_else(|_| with_scale(file.settings.scale))?;
         let ReplayedRun { path, violation, cycle, .. } = replayed;
         let length = seedbed_support::plural::counted(path.len() - 1, "step");
         let summary = match &violation {
@@ -94,7 +99,7 @@ fn located(
     replayed: &ReplayedRun,
 ) -> Result<String, Unsupported> {
     let log = replayed.actions();
-    let floored = refine::in_whole_units(&log, file.settings.scale);
+    let floored = refine::in_whole_units(&log, file.settings.scale / instance.settings().scale);
     let refined = refine::refined_path(instance, &floored)
         .map_err(|refused| BadTrace::Disabled { step: refused.step, action: refused.action })?;
     let (start, path) = trace::followed(instance, &refined.path)?;

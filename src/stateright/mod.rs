@@ -29,6 +29,7 @@ use crate::check::{
 use crate::process::{self, Progress};
 use crate::protocol::NodeId;
 use crate::released::replay::current_path;
+use crate::trace::diagram::Diagram;
 use crate::trace::evidence::Evidence;
 use crate::trace::{point_of_no_return, svg};
 use crate::world::{
@@ -75,6 +76,8 @@ pub struct WorldModel {
     /// Whether the explorer gets the changes and the picture of each step from this model, and not
     /// from a proxy.
     describes_steps: bool,
+    /// The most initial states from which the explorer searches.
+    starts_max: usize,
 }
 
 /// A sample of the states that a search expanded, with their steps. They are taken again at the
@@ -138,6 +141,7 @@ impl WorldModel {
             has_endless_queue: AtomicBool::default(),
             audit: Audit::default(),
             describes_steps: true,
+            starts_max: usize::MAX,
         }
     }
 
@@ -148,18 +152,18 @@ impl WorldModel {
         WorldModel { latch: false, ..WorldModel::for_search(instance, stop) }
     }
 
-    /// The space-time diagram of a path. `number` gives the number of the step with an index.
-    fn picture(
+    /// The space-time diagram of a path.
+    fn diagram(
         &self,
         path: &[(World, Option<Transition>)],
         violation: Option<&Finding>,
-        number: impl Fn(usize) -> usize,
-    ) -> String {
-        let (mut diagram, _) =
-            point_of_no_return::diagram_with_point(path, violation, &self.evaluator, EXPLORED_MAX);
-        diagram.rows.iter_mut().for_each(|row| row.step = number(row.step));
+    ) -> Diagram {
+        point_of_no_return::diagram_with_point(path, violation, &self.evaluator, EXPLORED_MAX).0
+    }
+
+    fn picture(&self, diagram: &Diagram) -> String {
         let names = NodeNames::of(&*self.space.instance.machine);
-        svg::draw_named(&diagram, &names, svg::Scale::Step)
+        svg::draw_named(diagram, &names, svg::Scale::Step)
     }
 
     fn violation(&self, path: &[(World, Option<Transition>)]) -> Option<Finding> {
@@ -230,7 +234,7 @@ impl Model for WorldModel {
         if self.latch {
             self.space.initial_states().map(taken).collect()
         } else {
-            World::initial_states(&self.space.instance).map(taken).collect()
+            World::initial_states(&self.space.instance).take(self.starts_max).map(taken).collect()
         }
     }
 
@@ -315,7 +319,7 @@ impl Model for WorldModel {
 
     fn as_svg(&self, path: Path<World, Action>) -> Option<String> {
         let path = self.describes_steps.then(|| current_path(&path.into_vec()))?;
-        Some(self.picture(&path, self.violation(&path).as_ref(), |step| step))
+        Some(self.picture(&self.diagram(&path, self.violation(&path).as_ref())))
     }
 }
 

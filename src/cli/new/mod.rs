@@ -84,7 +84,7 @@ fn for_others(origin: &Origin) -> String {
     let dependency = origin.for_others().map(|it| it.dependency());
     let dependency = dependency.as_deref().unwrap_or("git = \"ADDRESS\", rev = \"REVISION\"");
     format!(
-        "# Only this machine has this folder. For others and for CI, replace it here and below with\n\
+        "# Only this machine has this folder. For others and for CI, replace both paths with\n\
          # {dependency}\n"
     )
 }

@@ -13,6 +13,7 @@
 //! project's own `ui/app.js` would replace stateright's. The proxy therefore fetches these files
 //! once, while the working directory is an empty folder.
 
+mod excerpt;
 mod opening;
 mod status;
 mod steps;
@@ -32,7 +33,7 @@ use crate::world::Instance;
 
 use super::WorldModel;
 pub(crate) use opening::Opening;
-use steps::Steps;
+use steps::{STARTS_MAX, Steps};
 
 /// The path of the short URL, which redirects to the last state of a trace.
 pub const SHORT: &str = "trace";
@@ -94,8 +95,11 @@ pub(crate) fn serve(opening: Opening, listener: TcpListener) -> Result<(), Unbin
         "summary": opening.summary,
         "isViolated": opening.violation.is_some(),
     });
-    let searched =
-        WorldModel { describes_steps: false, ..WorldModel::for_explorer(&opening.instance) };
+    let searched = WorldModel {
+        describes_steps: false,
+        starts_max: STARTS_MAX,
+        ..WorldModel::for_explorer(&opening.instance)
+    };
     // The status says what the search could not decide, and the search's evaluator knows that.
     let evaluator = Arc::clone(&searched.evaluator);
     let steps = Steps::new(

@@ -5,6 +5,9 @@
 /** How often the status is refreshed during a search, in milliseconds. */
 const REFRESH_INTERVAL = 500;
 
+/** How many steps before and after the selected one are listed. A browser lays out each of them. */
+const LISTED_AROUND = 400;
+
 /**
  * The latest status, which has the properties.
  * @type {Pick<StatusAnswer, "properties" | "unchecked">}
@@ -198,10 +201,13 @@ function selectStep(offset) {
   const selected = steps[index];
   entries.forEach((entry, other) => {
     const isSame = other !== index && steps[other].state === selected.state;
-    entry.hidden = other !== index && entry.classList.contains("is-unlisted");
+    const isFar = Math.abs(other - index) > LISTED_AROUND;
+    entry.hidden = isFar || (other !== index && entry.classList.contains("is-unlisted"));
     entry.firstElementChild?.classList.toggle("is-selected-state", other === index);
     entry.firstElementChild?.classList.toggle("is-same-state", isSame);
   });
+  pagePart(".path-list").classList.toggle("has-earlier", index > LISTED_AROUND);
+  pagePart(".path-list").classList.toggle("has-later", offset > LISTED_AROUND);
   app.selectedStep(selected);
   // On a narrow screen the whole page scrolls, and it must stay where it is.
   const { scrollX, scrollY } = window;

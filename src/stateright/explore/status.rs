@@ -9,10 +9,9 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use stateright::Model;
 
-use crate::stateright::WorldModel;
 use crate::world::{Action, CALLS_RETURN, Instance, Kind};
 
-use super::steps::Steps;
+use super::steps::{STARTS_MAX, Steps};
 use super::walk::{self, Walk};
 
 /// A property that the explorer's search does not decide.
@@ -36,6 +35,7 @@ pub(super) fn amend(steps: &Steps, status: &mut Value) {
     let recent = match status["recent_path"].as_str() {
         None => "not started".to_owned(),
         Some(actions) => Walk::starts(&steps.model)
+            .take(STARTS_MAX)
             .find_map(|start| retold(steps, start, actions))
             .unwrap_or_else(|| "searching".to_owned()),
     };
@@ -92,7 +92,7 @@ fn retold(steps: &Steps, mut walk: Walk<'_>, actions: &str) -> Option<String> {
 /// Each property that the search does not decide, once.
 fn unchecked(steps: &Steps) -> Vec<Unchecked> {
     let mut all: Vec<Unchecked> = Vec::new();
-    for property in left_out(&steps.opening.instance).into_iter().chain(undecided(&steps.model)) {
+    for property in left_out(&steps.opening.instance).into_iter().chain(undecided(steps)) {
         if all.iter().all(|earlier| earlier.name != property.name) {
             all.push(property);
         }
@@ -114,27 +114,29 @@ fn left_out(instance: &Instance) -> Vec<Unchecked> {
     let mut all = Vec::new();
     for property in &instance.properties {
         if matches!(property.kind, Kind::Liveness(_)) {
-            all.push(Unchecked::new(property.name, "liveness: only `check` decides it"));
+            all.push(Unchecked::new(property.name, "a liveness property"));
         } else if let Some(setting) = instance.disables(property.kind) {
             all.push(Unchecked::new(property.name, &format!("not evaluated with {setting}")));
         }
     }
     if instance.wants_answers() {
-        all.push(Unchecked::new(CALLS_RETURN, "beyond deadlocks, only `check` decides it"));
+        all.push(Unchecked::new(CALLS_RETURN, "only deadlocks are found"));
     } else if instance.settings().clients > 0 {
-        all.push(Unchecked::new(CALLS_RETURN, "calls may block in this scenario"));
+        all.push(Unchecked::new(CALLS_RETURN, "calls may block"));
     }
     for name in instance.machine.properties_set_aside() {
         if !instance.property_names().contains(&name) {
-            all.push(Unchecked::new(name, "left out here: `check --property` decides it"));
+            all.push(Unchecked::new(name, "left out"));
         }
     }
     all
 }
 
 /// The properties that the search has failed to decide in some state so far.
-fn undecided(model: &WorldModel) -> Vec<Unchecked> {
-    if let Some(doubt) = model.evaluator.doubt() {
+fn undecided(steps: &Steps) -> Vec<Unchecked> {
+    let model = &steps.model;
+    let starts = steps.has_more_starts.then(|| format!("only {STARTS_MAX} starts are searched"));
+    if let Some(doubt) = starts.or_else(|| model.evaluator.doubt()) {
         return model.properties().iter().map(|it| Unchecked::new(it.name, &doubt)).collect();
     }
     let undecided = model.evaluator.undecided();
@@ -149,6 +151,7 @@ mod tests {
     use super::super::opening::Opening;
     use super::*;
     use crate::prelude::*;
+    use crate::stateright::WorldModel;
 
     /// Tosses a coin for each call.
     #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -215,14 +218,15 @@ mod tests {
 
     #[test]
     fn a_property_that_the_settings_disable_is_unchecked() {
-        let scenario = tosses().nodes(1).each_pair("agree", |one, other| one == other);
+        let scenario = tosses().nodes(1).each_pair("agree", |one, other| one.0 == other.0);
         let names = unchecked(&steps_of(scenario, "")).into_iter().map(|it| it.name);
         assert_eq!(Vec::from_iter(names), ["agree", CALLS_RETURN]);
     }
 
     #[test]
     fn a_property_that_panics_does_not_hold() {
-        let panics = |coin: &Coin| coin.0 == "heads" || panic!("it is tails");
+        let panics =
+            |coin: &crate::scenario::Node<'_, Coin>| coin.0 == "heads" || panic!("it is tails");
         let violates = |trace| steps_of(tosses().each_node("heads", panics), trace).trace_violates;
         assert!(violates("0/0").is_empty());
         assert!(!violates("0/1").is_empty());

@@ -1,6 +1,6 @@
 //! Describes the steps of a scenario for the explorer's page.
 //!
-//! stateright formats an action without its state, and does not know the numbers of a trace's steps.
+//! stateright formats an action without its state, and does not know the trace's step numbers.
 //! A list has only the words of its steps, so that a long run opens quickly. The page asks for the
 //! rest when a step is selected.
 
@@ -11,8 +11,16 @@ use crate::stateright::{WorldModel, violation_text};
 use crate::trace::step;
 use crate::world::{Finding, Transition, Wording, World, digest_of};
 
+use super::excerpt::{ROWS_MAX, keep_last_rows};
 use super::opening::Opening;
 use super::walk::{self, Walk};
+
+/// The most initial states from which stateright searches. It makes all of them before it serves
+/// its page, and a large world may have millions.
+pub(super) const STARTS_MAX: usize = 10_000;
+
+/// The most entries in a list of choices.
+const CHOICES_MAX: usize = 1_000;
 
 /// The steps of one scenario, and the trace at whose end the explorer opens.
 pub(super) struct Steps {
@@ -26,6 +34,8 @@ pub(super) struct Steps {
     trace_numbers: Vec<usize>,
     /// The indices of the explorer's properties that the trace violates.
     pub(super) trace_violates: Vec<usize>,
+    /// Whether the world has more than [`STARTS_MAX`] initial states.
+    pub(super) has_more_starts: bool,
 }
 
 impl Steps {
@@ -41,7 +51,16 @@ impl Steps {
         let (trace_indices, trace_path) =
             end.map(|end| (end.indices, end.path)).unwrap_or_default();
         let trace_numbers = numbers.split(',').map_while(|number| number.parse().ok()).collect();
-        Steps { model, opening, trace_indices, trace_path, trace_numbers, trace_violates }
+        let has_more_starts = World::initial_states(&opening.instance).nth(STARTS_MAX).is_some();
+        Steps {
+            model,
+            opening,
+            trace_indices,
+            trace_path,
+            trace_numbers,
+            trace_violates,
+            has_more_starts,
+        }
     }
 
     /// The address of the end of the trace. It is empty if there is no trace.
@@ -57,19 +76,18 @@ impl Steps {
 
     /// The starts, as a list. `judges` says whether it names the properties that each violates.
     pub(super) fn starts(&self, judges: bool) -> Value {
-        Walk::starts(&self.model).map(|start| self.entry(&start, 0, judges)).collect()
+        choices(Walk::starts(&self.model).map(|start| self.entry(&start, 0, judges)))
     }
 
     /// The steps that can follow a path, as a list.
     pub(super) fn next(&self, mut walk: Walk<'_>, judges: bool) -> Value {
-        let mut entries = Vec::new();
-        for (index, action) in walk.enabled().into_iter().enumerate() {
-            if walk.push(index, action).is_some() {
-                entries.push(self.entry(&walk, self.number(&walk.indices), judges));
-                walk.pop();
-            }
-        }
-        entries.into()
+        let enabled = walk.enabled().into_iter().enumerate();
+        choices(enabled.filter_map(|(index, action)| {
+            walk.push(index, action)?;
+            let entry = self.entry(&walk, self.number(&walk.indices), judges);
+            walk.pop();
+            Some(entry)
+        }))
     }
 
     /// The steps of a path, as a list.
@@ -121,8 +139,10 @@ impl Steps {
     /// The diagram of a path.
     pub(super) fn picture(&self, walk: &Walk<'_>) -> String {
         let on_trace = self.steps_on_trace(&walk.indices);
-        let number = |step| self.number_of(step, on_trace);
-        self.model.picture(&walk.path, self.violation(walk).as_ref(), number)
+        let mut diagram = self.model.diagram(&walk.path, self.violation(walk).as_ref());
+        diagram.rows.iter_mut().for_each(|row| row.step = self.number_of(row.step, on_trace));
+        keep_last_rows(&mut diagram, ROWS_MAX);
+        self.model.picture(&diagram)
     }
 
     /// The last step of a path, as the reasons in a listing name it.
@@ -162,6 +182,16 @@ impl Steps {
         let numbered = |shared: usize| Some(self.trace_numbers.get(shared)? + step - shared);
         last_shared.and_then(numbered).unwrap_or(step)
     }
+}
+
+/// A list of choices. If there are too many, its last entry says so.
+fn choices(mut entries: impl Iterator<Item = Value>) -> Value {
+    let mut listed = Vec::from_iter(entries.by_ref().take(CHOICES_MAX));
+    if entries.next().is_some() {
+        listed
+            .push(json!({ "action": format!("only the first {CHOICES_MAX} choices are listed") }));
+    }
+    listed.into()
 }
 
 /// The indices of the explorer's properties that the last state of a path violates.
