@@ -413,7 +413,7 @@ impl Log {
         self.push_without_event(entries, action);
     }
 
-    /// Logs an action that stands for the passing of time or for a partition.
+    /// Logs an action without adding it to the timeline.
     fn push_without_event(&self, entries: &mut Entries, action: Transition) {
         if let Some(sink) = &self.sink {
             sink(&action);
@@ -568,6 +568,8 @@ impl Log {
         let mut entries = self.entries();
         let loss = TransitionKind::Lose(from, to, msg).into();
         if is_cut_off {
+            let index = entries.actions.len();
+            entries.note(Event::CutOff(index));
             self.push_without_event(&mut entries, loss);
         } else {
             entries.spent.losses += 1;

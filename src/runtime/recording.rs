@@ -6,25 +6,36 @@
 //! shrunk, kept or replayed against another variant needs the times of the run.
 //!
 //! The times are rounded down to whole units, which keeps their order and every inclusive bound.
-//! The runtime still differs from the model in two ways. Each effect takes a few milliseconds, so
-//! an event may fall just beyond its bound: it then happens one unit earlier. And a pause may
-//! interrupt a step, whereas the model's steps are atomic: such a step happens wholly before or
-//! wholly after the pause. A path is accepted only if it has the verdict of the run.
+//! The runtime still differs from the model, because its steps and deliveries are not atomic:
+//!
+//! - Each effect takes a few milliseconds, so an event may fall just beyond its bound. It then
+//!   happens one unit earlier.
+//! - A pause may interrupt a step. That step happens wholly before or wholly after the pause.
+//! - A partition spares the messages that have reached their machines. It begins after their
+//!   delivery, or else it is replaced by the losses that it has caused.
+//! - A FIFO link holds its messages during a partition, whatever the scenario's `in_flight` is.
+//!
+//! A path is accepted only if it has the verdict of the run.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::protocol::NodeId;
 use crate::trace::replay_recorded;
 use crate::trace::substitute::take_nearest;
 use crate::world::refine::refined_path;
 use crate::world::{
-    Budget, Budgets, Draws, Evaluator, Finding, Instance, Transition, TransitionKind, World,
+    Budget, Budgets, Draws, Evaluator, Finding, InFlight, Instance, Links, Transition,
+    TransitionKind, World,
 };
 
 use super::hosted::judged;
 use super::madsim::{ClusterRun, run_cluster};
 use super::time::UNIT;
 use super::timeline::{Event, InterruptedStep, TimedEvent};
+
+/// A node that runs takes the messages that have reached its machine within this time.
+const DELIVERY_TIME: Duration = Duration::from_millis(50);
 
 /// One seed on madsim, as a path of a world.
 pub(crate) struct RecordedRun {
@@ -44,6 +55,13 @@ enum Placement {
     AfterPause,
 }
 
+/// How a path shows the partitions of a run.
+#[derive(Clone, Copy, PartialEq)]
+enum Partitions {
+    AsPartitions,
+    AsLosses,
+}
+
 /// An action, and the number of whole time units from the start of the run to it.
 struct TimedAction {
     time: u32,
@@ -54,18 +72,65 @@ struct TimedAction {
 pub(crate) fn record(instance: &Arc<Instance>, seed: u64) -> RecordedRun {
     let cluster = run_cluster(instance, seed);
     let violation = judged(&cluster).finding;
-    let in_own_world = |placement| {
-        let actions = timed_actions(&cluster, placement);
+    let in_own_world = |(partitions, placement)| {
+        let actions = timed_actions(&cluster, &events(&cluster, partitions), placement);
         let world = own_world(&cluster.end.instance, &actions);
         followed(world, &cluster.log[0], &actions, violation.as_ref())
     };
     let placements = [Placement::ByEffects, Placement::BeforePause, Placement::AfterPause];
-    let recorded = placements.into_iter().find_map(in_own_world);
+    let mut forms = vec![Partitions::AsPartitions];
+    if cluster.timeline.iter().any(|it| matches!(it.event, Event::CutOff(_))) {
+        forms.push(Partitions::AsLosses);
+    }
+    let mut attempts = forms.into_iter().flat_map(|form| placements.map(|it| (form, it)));
+    let recorded = attempts.find_map(in_own_world);
     recorded.unwrap_or(RecordedRun { world: cluster.world, actions: cluster.log, violation })
 }
 
-/// The events of a run as actions, without its start.
-fn timed_actions(cluster: &ClusterRun, placement: Placement) -> Vec<TimedAction> {
+/// The events of a run, with either its partitions or the losses that they have caused.
+fn events(cluster: &ClusterRun, partitions: Partitions) -> Vec<TimedEvent> {
+    let mut events = cluster.timeline.clone();
+    events.retain(|it| match it.event {
+        Event::CutOff(_) => partitions == Partitions::AsLosses,
+        Event::Partition(_) | Event::Heal => partitions == Partitions::AsPartitions,
+        _ => true,
+    });
+    let instance = &cluster.end.instance;
+    if in_flight(instance) == InFlight::Delivered {
+        return events;
+    }
+    for begin in (0..events.len()).rev() {
+        let TimedEvent { at, event: Event::Partition(partition) } = events[begin] else { continue };
+        let crosses = |later: &TimedEvent| {
+            let Event::Action(index) = later.event else { return false };
+            let TransitionKind::Deliver(from, to, _) = cluster.log[index].kind else {
+                return false;
+            };
+            partition.blocks(instance.nodes(), from, to)
+        };
+        let is_soon =
+            |it: &&TimedEvent| it.at <= at + DELIVERY_TIME && !matches!(it.event, Event::Heal);
+        let soon = events[begin..].iter().take_while(is_soon).count();
+        if let Some(last) = events[begin..begin + soon].iter().rposition(crosses) {
+            events[begin..=begin + last].rotate_left(1);
+        }
+    }
+    events
+}
+
+/// What a partition does to the messages of the runtime.
+fn in_flight(instance: &Instance) -> InFlight {
+    let settings = instance.settings();
+    let holds = settings.links == Links::Fifo && settings.faults.partitions > 0;
+    if holds { InFlight::Held } else { settings.in_flight }
+}
+
+/// Some events of a run as actions.
+fn timed_actions(
+    cluster: &ClusterRun,
+    events: &[TimedEvent],
+    placement: Placement,
+) -> Vec<TimedAction> {
     let is_deferred = |step: &InterruptedStep| match placement {
         Placement::ByEffects => !step.has_effects,
         Placement::BeforePause => false,
@@ -75,15 +140,15 @@ fn timed_actions(cluster: &ClusterRun, placement: Placement) -> Vec<TimedAction>
         Event::Pause(node, Some(step)) if is_deferred(&step) => Some((node, step.index)),
         _ => None,
     };
-    let all_deferred = Vec::from_iter(cluster.timeline.iter().filter_map(|it| deferred(it.event)));
+    let all_deferred = Vec::from_iter(events.iter().filter_map(|it| deferred(it.event)));
     let mut awaiting_resume: Vec<(NodeId, usize)> = Vec::new();
     let mut actions = Vec::new();
-    for TimedEvent { at, event } in &cluster.timeline {
+    for TimedEvent { at, event } in events {
         let units = at.saturating_duration_since(cluster.born).as_millis() / UNIT.as_millis();
         let time = u32::try_from(units).unwrap_or(u32::MAX);
         let action = match *event {
             Event::Action(index) if all_deferred.iter().any(|(_, it)| *it == index) => continue,
-            Event::Action(index) => cluster.log[index].clone(),
+            Event::Action(index) | Event::CutOff(index) => cluster.log[index].clone(),
             Event::Pause(node, _) => TransitionKind::Pause(node).into(),
             Event::Resume(node) => TransitionKind::Resume(node).into(),
             Event::Partition(partition) => TransitionKind::Partition(partition).into(),
@@ -106,6 +171,7 @@ fn own_world(instance: &Instance, actions: &[TimedAction]) -> Arc<Instance> {
     let spent = Budgets::spent(&Vec::from_iter(actions.iter().map(|it| it.action.clone())));
     let settings = instance.settings().with(|it| {
         it.scale = 1;
+        it.in_flight = in_flight(instance);
         for budget in Budget::ALL {
             *it.faults.of(budget) = it.faults.get(budget).max(spent.get(budget));
         }

@@ -13,12 +13,14 @@ pub(super) struct TimedEvent {
     pub(super) event: Event,
 }
 
-/// An event that the scenario's own world has, too. The log also has clock jumps that stand for the
-/// passing of time, and losses that stand for partitions. Those are not events.
+/// An event of a run. The log also has clock jumps that stand for the passing of time, and those
+/// are not events.
 #[derive(Clone, Copy)]
 pub(super) enum Event {
     /// The action with this index in the log.
     Action(usize),
+    /// The loss with this index in the log, which a partition has caused.
+    CutOff(usize),
     /// A node pauses, perhaps in the middle of a step.
     Pause(NodeId, Option<InterruptedStep>),
     Resume(NodeId),
