@@ -12,6 +12,7 @@ mod libraries;
 mod local;
 mod model_checking;
 mod protocols;
+mod several_protocols;
 mod simulation;
 mod stateright;
 
