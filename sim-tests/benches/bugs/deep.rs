@@ -2,7 +2,7 @@
 //!
 //! The bugs are the guided ones of the catalogue, one of Zab, and those of `held_out`, on which the
 //! search was not tuned. Each trial is a process with one thread, so on an idle machine its seconds
-//! are CPU seconds. A cell has the finds, the trials, and the median seconds of the finds.
+//! are CPU seconds. A cell says how many trials found the bug in time, and their median time.
 
 use std::process::Command;
 use std::sync::Mutex;
@@ -69,7 +69,8 @@ impl Method {
         }
     }
 
-    /// The seconds until a trial has found the bug, if it has.
+    /// The seconds until a trial has found the bug, if it has within its time. A search may overrun
+    /// its limit.
     fn trial(self, bug: &str, seed: u64) -> Option<f64> {
         let output = Command::new(std::env::current_exe().expect("a program has a path"))
             .env(AS_COMMAND, "1")
@@ -79,8 +80,9 @@ impl Method {
             .output()
             .expect("the program can be run");
         let report: Value = serde_json::from_slice(&output.stdout).expect("it writes JSON");
+        let is_in_time = |seconds: &f64| *seconds <= f64::from(self.seconds());
         match output.status.code() {
-            Some(0) => Some(report["seconds"].as_f64().expect("it is a number")),
+            Some(0) => Some(report["seconds"].as_f64().expect("it is a number")).filter(is_in_time),
             Some(3) => None,
             _ => panic!("{bug} has neither its violation nor none: {report}"),
         }
@@ -123,11 +125,11 @@ fn row(bug: &str) -> String {
     let mut cells = vec![format!("`{bug}`")];
     for method in METHODS {
         let (finds, trials) = method.trials(bug);
-        let median = finds.get(finds.len() / 2).map(|seconds| format!("; {seconds:.1}"));
-        cells.push(format!("{}/{trials}{}", finds.len(), median.unwrap_or_default()));
+        let median = finds.get(finds.len() / 2).map(|seconds| format!(" in {seconds:.1} s"));
+        cells.push(format!("{} of {trials}{}", finds.len(), median.unwrap_or_default()));
         if method == Method::Novelty {
             let early = finds.iter().filter(|it| **it <= f64::from(OTHER_SECONDS)).count();
-            cells.push(format!("{early}/{trials}"));
+            cells.push(format!("{early} of {trials}"));
         }
     }
     format!("| {} |", cells.join(" | "))

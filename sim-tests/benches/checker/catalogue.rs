@@ -1,6 +1,6 @@
-//! The speed and the memory of the checker on the large worlds of the catalogue: each whose
-//! recorded proof has more than 100,000 states. All run on one thread, each in a process of its
-//! own, and the fastest of several runs counts.
+//! The speed and the memory of the checker on the catalogue's recorded proofs of more than 100,000
+//! states. All run on one thread, each in a process of its own, and the fastest of several runs
+//! counts.
 //!
 //! `BEFORE` may name the command `seedbed` of an earlier commit, which is then measured in turn.
 
@@ -32,11 +32,11 @@ struct Measurement {
 }
 
 /// The scenarios whose recorded `check` holds in many states.
-fn large_worlds(folder: &Path, names: &mut Vec<String>) {
+fn largest_proofs(folder: &Path, names: &mut Vec<String>) {
     for entry in folder.read_dir().expect("the models can be listed") {
         let path = entry.expect("the models can be listed").path();
         if path.is_dir() {
-            large_worlds(&path, names);
+            largest_proofs(&path, names);
         } else if path.extension().is_some_and(|extension| extension == "txt") {
             let text = std::fs::read_to_string(path).expect("recorded verdicts are text");
             for record in Vec::from_iter(text.lines()).windows(3) {
@@ -105,12 +105,12 @@ fn median(mut values: Vec<f64>) -> f64 {
 
 pub fn table() {
     let mut worlds = Vec::new();
-    large_worlds(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../../models"), &mut worlds);
+    largest_proofs(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../../models"), &mut worlds);
     worlds.sort();
     let own = std::env::current_exe().expect("a program has a path");
     let before = std::env::var_os("BEFORE");
     let programs = Vec::from_iter([own.as_path()].into_iter().chain(before.iter().map(Path::new)));
-    println!("the large worlds on one thread; speeds as ratios to the yardstick and to the others");
+    println!("the largest proofs on one thread; speeds as ratios to the yardstick and the others");
     print!("world                        states   states/s  bytes/state  yardstick  stateright");
     println!("{}", if before.is_some() { "  before  its bytes/state" } else { "" });
     let (mut yardstick, mut speeds) = (None, vec![Vec::new(); programs.len()]);

@@ -2,7 +2,7 @@
 //! stateright is its own `ActorModel`; on that very `ActorModel`, run here, with the property known
 //! to read only the history, and without; on the same world of ours; beside SPIN, on a text of the
 //! yardstick packed by hand; and on a toy whose number of states is known by a formula. And what a
-//! state costs as there are more of them. The last table has the large worlds of the `catalogue`;
+//! state costs as there are more of them. The last table has the `catalogue`'s largest proofs;
 //! `cargo bench --bench checker -- catalogue` prints only that one.
 //!
 //! Each measurement runs in a process of its own, so that its peak of memory is its own. All of a
