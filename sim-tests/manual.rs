@@ -15,6 +15,7 @@ mod protocols;
 mod several_protocols;
 mod simulation;
 mod stateright;
+mod tables;
 
 use crate::house::sources;
 use crate::links::pages;
