@@ -66,3 +66,39 @@ fn links_lead_to_files_and_headings() {
     assert!(!leads_somewhere(&page, "docs/README.md#no-commands"));
     assert!(!leads_somewhere(&page, "docs/missing.md"));
 }
+
+/// Whether a file has the documentation of a module or a type, such as `seedbed::client`.
+fn documents(file: &Path, item: &str) -> bool {
+    match item.rsplit_once("::") {
+        None => file.ends_with("lib.rs"),
+        Some((_, name)) if name.starts_with(char::is_uppercase) => {
+            let code = std::fs::read_to_string(file).expect("it can be read");
+            ["pub struct", "pub enum", "impl<P: Protocol>"]
+                .iter()
+                .any(|keyword| code.contains(&format!("\n{keyword} {name}")))
+        }
+        Some((_, name)) => {
+            file.ends_with(format!("{name}.rs")) || file.ends_with(format!("{name}/mod.rs"))
+        }
+    }
+}
+
+/// GitHub has no rustdoc, so the link leads to the item's source. The site redirects it.
+#[test]
+fn a_mention_of_an_items_rustdoc_links_to_its_source() {
+    let mut mentions = 0;
+    for page in pages().iter().filter(|page| page.starts_with(crate::root().join("docs"))) {
+        let text = Vec::from_iter(prose(page).split_whitespace()).join(" ");
+        assert!(!text.contains("documentation of `"), "{}: write \"rustdoc of\"", page.display());
+        for rest in text.split("rustdoc of ").skip(1) {
+            let link = rest.strip_prefix("[`").and_then(|rest| rest.split_once("`]("));
+            let (item, rest) = link.unwrap_or_else(|| panic!("{}: {rest:.40}", page.display()));
+            let (target, _) = rest.split_once(')').expect("a link ends");
+            assert!(documents(&page.with_file_name(target), item), "{target} lacks {item}");
+            mentions += 1;
+        }
+    }
+    assert!(mentions > 10, "there are {mentions} mentions");
+    let other = crate::root().join("src/library/mod.rs");
+    assert!(!documents(&other, "seedbed::client") && !documents(&other, "seedbed::trace::Trace"));
+}
