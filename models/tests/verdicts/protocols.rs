@@ -3,8 +3,10 @@
 use std::cmp::Reverse;
 use std::path::Path;
 
+use models::overview::consistency_models;
 use models::{families, scenarios};
 use seedbed::judge::plural::counted;
+use seedbed::report::document::Section;
 use seedbed::report::fault_matrix::Fault;
 use seedbed::report::known_bugs::correct_version;
 use seedbed::scenario::{AnyScenario, named};
@@ -72,22 +74,28 @@ pub fn the_summaries_are_current(all: &[Recorded]) {
 
 pub fn the_tables_are_current(all: &[Recorded]) {
     let (catalogue, report) = (scenarios(), read(guarantees::FILE));
-    let (mut tables, mut folder) = (String::new(), None);
+    let (mut tables, mut heading) = (String::new(), None);
     let mut protocols = Vec::from_iter(all.chunk_by(|one, next| one.file == next.file));
-    // A protocol is listed with its family, even if its file is with the protocols that it uses.
-    let families = families();
-    let family_of = |variants: &[Recorded]| {
-        let name = &variants[0].scenario.name;
-        let family = families.iter().find(|(_, scenarios)| named(scenarios, name).is_some());
-        family.expect("each scenario has a family").0
+    // The sections and their order are those of the guarantee matrix.
+    let (families, mut sections) = (families(), consistency_models());
+    sections.extend(families.iter().map(|(problem, scenarios)| Section::of(problem, scenarios)));
+    let place_of = |variants: &[Recorded]| {
+        let protocol = variants[0].scenario.protocol();
+        let mut places = sections.iter().enumerate().filter_map(|(index, section)| {
+            Some((index, section.protocols.iter().position(|it| *it == protocol)?))
+        });
+        places.next().expect("each protocol has a family")
     };
-    protocols.sort_by_key(|variants| (family_of(variants), variants[0].file.file_name()));
+    protocols.sort_by_key(|variants| {
+        let name = &variants[0].scenario.name;
+        (place_of(variants), catalogue.iter().position(|scenario| scenario.name == *name))
+    });
     for variants in protocols {
         let file = variants[0].file.with_extension("rs");
         let path = file.strip_prefix(root().join("models")).expect("it is in there");
-        let family = family_of(variants);
-        if folder.replace(family) != Some(family) {
-            tables += &format!("\n## {family}\n\n{HEAD}");
+        let (section, _) = place_of(variants);
+        if heading.replace(section) != Some(section) {
+            tables += &format!("\n## {}\n\n{HEAD}", sections[section].title);
         }
         let path = path.display();
         let what = summary(&file);
