@@ -1,30 +1,70 @@
 """Usage: links.py FOLDER
 
 Fails unless each relative link of a site leads to one of its files, and to an anchor in that file.
+The site must have the coloured matrix, and the pages that seedbed wrote must link to the manual.
 """
 
 import posixpath
+import re
 import sys
-from html.parser import HTMLParser
+from functools import cache
+from html import unescape
 from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
+import matrix
+import standalone
 
-class Page(HTMLParser):
-    """The links and the anchors of a file."""
+MANUAL = "docs/index.html"
+EXTERNAL = ("https://", "http://", "data:", "javascript:", "mailto:")
+
+# Python's parser of HTML is several times slower than these, and the rustdoc has over 100 MB.
+SCRIPT = re.compile(r"(<script[^>]*>).*?(?:</script>|\Z)", re.DOTALL)
+TAG = re.compile(r"<(?!base\b)[a-z]\w*\s[^>]*>")
+VALUE = r"""("[^"]+"|'[^']+'|[^\s"'>]+)"""
+LINK = re.compile(rf"\s(?:href|src)={VALUE}")
+ANCHOR = re.compile(rf"\sid={VALUE}")
+# In rustdoc's pages of source code, a fragment such as `#12-34` marks a range of lines.
+LINES = re.compile(r"(\d+)-(\d+)")
+
+
+def values(attribute: re.Pattern[str], tags: str) -> list[str]:
+    """The distinct values of an attribute in some tags."""
+    return [unescape(value.strip("\"'")) for value in dict.fromkeys(attribute.findall(tags))]
+
+
+class Page:
+    """The links and the anchors of a file.
+
+    >>> page = Page('<base href="/"><a id=b href="?c&amp;d"> href="e"<script>"<a href="f">"')
+    >>> page.links, page.anchors
+    (['?c&d'], {'b'})
+    """
 
     def __init__(self, html: str = "") -> None:
-        super().__init__()
-        self.links: list[str] = []
-        self.anchors: set[str] = set()
-        self.feed(html)
+        self.is_from_seedbed = bool(standalone.data(html))
+        # The matrix reads a filter from the fragment.
+        self.filters = set(matrix.filters(html).values())
+        tags = "".join(TAG.findall(SCRIPT.sub(r"\1", html)))
+        self.links = values(LINK, tags)
+        self.anchors = self.filters.union(values(ANCHOR, tags))
 
-    def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
-        for name, value in attrs:
-            if value and name in ("href", "src") and tag != "base":
-                self.links.append(value)
-            elif value and name == "id":
-                self.anchors.add(value)
+    def has(self, fragment: str) -> bool:
+        """Whether a link with this fragment leads to a place in the page.
+
+        >>> [Page('<a id="1"><a id="2">').has(fragment) for fragment in ("", "1-2", "1-3", "x")]
+        [True, True, False, False]
+        """
+        lines = LINES.fullmatch(fragment)
+        if lines and self.anchors.issuperset(lines.groups()):
+            return True
+        return not fragment or not self.anchors.isdisjoint((fragment, unquote(fragment)))
+
+
+@cache
+def resolve(folder: str, path: str) -> str:
+    """The file that a path names in a link of a folder's page."""
+    return posixpath.normpath(posixpath.join(folder, unquote(path)))
 
 
 def broken_links(site: dict[str, Page]) -> list[tuple[str, str]]:
@@ -38,16 +78,31 @@ def broken_links(site: dict[str, Page]) -> list[tuple[str, str]]:
     """
     broken = []
     for path, page in site.items():
+        folder = posixpath.dirname(path)
         for link in page.links:
-            address = urlsplit(link)
-            if address.scheme:
+            if link.startswith(EXTERNAL):
                 continue
-            file = posixpath.join(posixpath.dirname(path), unquote(address.path))
-            target = site.get(posixpath.normpath(file)) if address.path else page
-            anchor = unquote(address.fragment)
-            if target is None or (anchor and anchor not in target.anchors):
+            address = urlsplit(link)
+            target = site.get(resolve(folder, address.path)) if address.path else page
+            if target is None or not target.has(address.fragment):
                 broken.append((path, link))
     return broken
+
+
+def dead_ends(site: dict[str, Page]) -> list[str]:
+    """The pages that seedbed wrote, and that have no link to the manual.
+
+    >>> data = '<script type="application/json" id="data">{"scenario": "a/b"}</script>'
+    >>> back = '<a href="../docs/index.html">'
+    >>> dead_ends({"bugs/a.html": Page(data), "bugs/b.html": Page(back + data), "c.png": Page()})
+    ['bugs/a.html']
+    """
+    return [
+        path
+        for path, page in site.items()
+        if page.is_from_seedbed
+        and all(resolve(posixpath.dirname(path), link) != MANUAL for link in page.links)
+    ]
 
 
 def main() -> None:
@@ -62,6 +117,10 @@ def main() -> None:
     }
     if "index.html" not in site:
         raise SystemExit(f"{folder} has no index.html")
+    if not site.get(matrix.PAGE, Page()).filters:
+        raise SystemExit(f"{matrix.PAGE} is not the matrix that `seedbed run` writes")
+    if pages := dead_ends(site):
+        raise SystemExit("\n".join(f"{page} has no link to the manual" for page in pages))
     if broken := broken_links(site):
         raise SystemExit("\n".join(f"{page}: {link} leads nowhere" for page, link in broken))
     links = sum(len(page.links) for page in site.values())

@@ -1,7 +1,10 @@
-"""Usage: pages.py CHECKOUT SEEDBED FOLDER
+"""Usage: pages.py CHECKOUT SEEDBED RUSTDOC FOLDER [SCENARIO...]
 
-Writes the sources of the book: the README and all that its links reach, and the trace pages. A
-source file that a page links to becomes a page, too, so the site needs no other server.
+Writes the sources of the book into FOLDER/src: the README and all that its links reach. A source
+file that a page links to becomes a page, too, so the site needs no other server.
+
+FOLDER/html gets the pages that are not mdBook's: the trace pages, the rustdoc, and the guarantee
+matrix of the given scenarios, or of all.
 """
 
 import posixpath
@@ -11,17 +14,21 @@ import sys
 from pathlib import Path
 
 import bugs
+import matrix
+import protocols
+import rustdoc
+import standalone
 
 CONTENTS = "docs/README.md"
 BUGS = "bugs/index.md"
 # Each broken variant that these pages name gets a trace page.
-OVERVIEWS = ("README.md", "models/README.md")
-# Files that a browser shows as they are.
-ASSETS = (".html", ".png", ".svg")
+OVERVIEWS = ("README.md", protocols.TABLES)
+PICTURES = (".png", ".svg")
 LANGUAGES = {".mjs": "js", ".py": "python", ".rs": "rust", ".yml": "yaml"}
 
 LINK = re.compile(r"\[([^\[\]]*)\]\(([^)#]*)(#[^)]*)?\)")
 SCENARIO = re.compile(r"(?<!\[)`([\w-]+/[\w-]+)`")
+MATRIX_FILE = re.compile(r"(?<!\[)`guarantees\.html`")
 
 
 def scenarios_in(text: str) -> set[str]:
@@ -47,38 +54,98 @@ def place_of(path: str) -> str:
     """Where a file or folder of the repository is in the book."""
     if posixpath.basename(path) == "README.md":
         return resolve(path, "index.md")
-    if path.endswith((".md", *ASSETS)):
+    if path.endswith((".md", ".html", *PICTURES)):
         return path
     # Some servers hide folders such as `.ci`.
     return f"source/{path.removeprefix('.')}.md"
 
 
+def address(place: str) -> str:
+    """The path from the site's root at which mdBook puts a page of the book."""
+    return place.removesuffix(".md") + ".html"
+
+
 class Book:
     """The folder of the book's sources, and the titles of the pages in it."""
 
-    def __init__(self, checkout: Path, folder: Path, found: list[bugs.Bug]) -> None:
+    def __init__(self, checkout: Path, docs: Path, folder: Path, found: list[bugs.Bug]) -> None:
         self.checkout = checkout
-        self.folder = folder
+        self.built_rustdoc = docs
+        self.sources = folder / "src"
+        self.html = folder / "html"
         self.traces = {bug.scenario: f"bugs/{bugs.file_name(bug.scenario)}" for bug in found}
         self.titles: dict[str, str] = {}
 
-    def write(self, place: str, text: str) -> None:
-        """Writes a file of the book."""
-        file = self.folder / place
-        file.parent.mkdir(parents=True, exist_ok=True)
-        file.write_text(text, encoding="utf-8")
+    def write(self, place: str, text: str, title: str = "") -> None:
+        """Writes a page of the book. Its title is its first line, unless it is given."""
+        self.titles[place] = title or text.partition("\n")[0].removeprefix("# ")
+        created(self.sources / place).write_text(text, encoding="utf-8")
 
     def add(self, path: str) -> str:
         """Adds a file or folder of the repository with all that it links to. Returns its place."""
         place, source = place_of(path), self.checkout / path
-        if path.endswith(ASSETS):
-            (self.folder / place).parent.mkdir(parents=True, exist_ok=True)
-            shutil.copyfile(source, self.folder / place)
+        if path.endswith(PICTURES):
+            shutil.copyfile(source, created(self.sources / place))
+        elif path.endswith(".html"):
+            shutil.copyfile(source, created(self.html / place))
         elif place not in self.titles:
             text = folder_page(path, source) if source.is_dir() else file_page(path, source)
-            self.titles[place] = text.partition("\n")[0].removeprefix("# ")
-            self.write(place, self.linked(path, text) if path.endswith(".md") else text)
+            # The pages that this one links to may link back to it.
+            self.write(place, text)
+            if path == protocols.TABLES:
+                text = protocols.with_anchors(text)
+            if path.endswith(".md"):
+                self.write(place, self.linked(path, text))
         return place
+
+    def add_matrix(self, page: str) -> None:
+        """Adds the coloured matrix in the place of the report, and the report beside it."""
+        text = (self.checkout / matrix.REPORT).read_text(encoding="utf-8")
+        # Only a page of the book can be in the contents. The matrix replaces what mdBook makes.
+        self.write(matrix.REPORT, "# Guarantee matrix\n")
+        self.write(matrix.TABLES, self.linked(matrix.REPORT, text), "Guarantee matrix as tables")
+        links = {
+            **self.common_links(),
+            "All protocols": address(self.add(protocols.TABLES)),
+            "As tables, and with all faults together": address(matrix.TABLES),
+        }
+        page = standalone.with_navigation(matrix.PAGE, page, links)
+        created(self.html / matrix.PAGE).write_text(page, encoding="utf-8")
+
+    def common_links(self) -> dict[str, str]:
+        """The links of each page that has no sidebar."""
+        return {"seedbed": address(place_of("README.md")), "Manual": address(place_of(CONTENTS))}
+
+    def link_traces_back(self, filters: dict[str, str]) -> None:
+        """Links each trace page to the manual and its protocol. `filters` are the matrix's."""
+        files = protocols.files(self.checkout)
+        for file in sorted(self.html.rglob("*.html")):
+            place = file.relative_to(self.html).as_posix()
+            if place == matrix.PAGE:
+                continue
+            page = file.read_text(encoding="utf-8")
+            scenario = standalone.data(page)["scenario"]
+            protocol, source = scenario.partition("/")[0], files[scenario]
+            row = f"{address(self.add(protocols.TABLES))}#{protocols.anchor(source)}"
+            links = {
+                **self.common_links(),
+                "How to read this page": address(self.add("docs/counterexamples.md")),
+                "All counterexamples": address(BUGS),
+                f"The protocol {protocol}": row,
+                "Its source": address(self.add(source)),
+            }
+            if protocol in filters:
+                links["Its guarantees under each fault"] = f"{matrix.PAGE}#{filters[protocol]}"
+            file.write_text(standalone.with_navigation(place, page, links), encoding="utf-8")
+
+    def destination(self, page: str, label: str, target: str, anchor: str) -> str:
+        """The place that a link of a page leads to."""
+        if item := rustdoc.item_of(label, target):
+            return rustdoc.place_of(item, self.built_rustdoc)
+        path = resolve(page, target)
+        if path == matrix.REPORT and (anchor or posixpath.basename(path) in label):
+            return matrix.TABLES
+        return self.add(path)
 
     def linked(self, page: str, text: str) -> str:
         """A page whose links lead into the book, and whose broken variants lead to their traces."""
@@ -87,14 +154,19 @@ class Book:
             label, target, anchor = match.groups("")
             if not target or "://" in target:
                 return match[0]
-            return f"[{label}]({relative(page, self.add(resolve(page, target)))}{anchor})"
+            place = self.destination(page, label, target, anchor)
+            return f"[{label}]({relative(page, place)}{anchor})"
 
         def scenario(match: re.Match[str]) -> str:
             trace = self.traces.get(match[1])
             return f"[{match[0]}]({relative(page, trace)})" if trace else match[0]
 
+        def with_links(prose: str) -> str:
+            prose = SCENARIO.sub(scenario, LINK.sub(link, prose))
+            return MATRIX_FILE.sub(rf"[\g<0>]({relative(page, matrix.PAGE)})", prose)
+
         parts = text.split("```")
-        parts[::2] = [SCENARIO.sub(scenario, LINK.sub(link, prose)) for prose in parts[::2]]
+        parts[::2] = map(with_links, parts[::2])
         return "```".join(parts)
 
     def summary(self) -> str:
@@ -105,7 +177,7 @@ class Book:
             own_title = left.pop(place)
             return f"{indent}- [{title or own_title}]({place})"
 
-        lines = [entry("index.md"), entry(place_of(CONTENTS)), entry(BUGS)]
+        lines = [entry("index.md"), entry(place_of(CONTENTS)), entry(BUGS), entry(rustdoc.INDEX)]
         for line in (self.checkout / CONTENTS).read_text(encoding="utf-8").splitlines():
             if line.startswith("## "):
                 lines.append(line[1:])
@@ -116,6 +188,12 @@ class Book:
         lines += [entry(place, "  ") for place in list(left) if place not in sources]
         lines += ["- [Source files]()", *(entry(place, "  ") for place in sources)]
         return "\n".join(lines) + "\n"
+
+
+def created(file: Path) -> Path:
+    """A file whose folder exists."""
+    file.parent.mkdir(parents=True, exist_ok=True)
+    return file
 
 
 def file_page(path: str, file: Path) -> str:
@@ -137,15 +215,20 @@ def folder_page(path: str, folder: Path) -> str:
 
 
 def main() -> None:
-    """Writes the book's sources into a new folder."""
-    checkout, seedbed, folder = sys.argv[1:]
+    """Writes the book's sources, and the pages that are not mdBook's."""
+    checkout, seedbed, docs, folder, *scenarios = sys.argv[1:]
     overviews = "".join(Path(checkout, page).read_text(encoding="utf-8") for page in OVERVIEWS)
-    found = bugs.write_trace_pages(seedbed, Path(folder, BUGS).parent, scenarios_in(overviews))
-    book = Book(Path(checkout), Path(folder), found)
+    traces = Path(folder, "html", BUGS).parent
+    found = bugs.write_trace_pages(seedbed, traces, scenarios_in(overviews))
+    coloured = matrix.compute(seedbed, scenarios)
+    book = Book(Path(checkout), Path(docs), Path(folder), found)
+    book.add_matrix(coloured)
     book.add("README.md")
     book.write(BUGS, bugs.index(found))
-    book.titles[BUGS] = "Counterexamples of all protocols"
-    book.write("SUMMARY.md", book.summary())
+    book.write(rustdoc.INDEX, rustdoc.INTRODUCTION)
+    book.link_traces_back(matrix.filters(coloured))
+    rustdoc.copy(Path(docs), book.html)
+    (book.sources / "SUMMARY.md").write_text(book.summary(), encoding="utf-8")
 
 
 if __name__ == "__main__":

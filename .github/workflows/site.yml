@@ -1,5 +1,5 @@
-# Publishes the manual, the guarantee matrix and the trace pages on GitHub Pages. In the
-# repository's settings, the source of Pages must be "GitHub Actions".
+# Publishes the manual, the rustdoc, the whole guarantee matrix and the trace pages on GitHub Pages.
+# In the repository's settings, the source of Pages must be "GitHub Actions".
 name: site
 on:
   push: { branches: [main] }
