@@ -10,7 +10,7 @@ TITLE = "Rust API"
 INTRODUCTION = f"""\
 # {TITLE}
 
-These crates have a stable interface. The others in the rustdoc's sidebar are internal.
+These crates have a stable interface. The others in the rustdoc's sidebar have none.
 
 | crate | contents |
 |---|---|

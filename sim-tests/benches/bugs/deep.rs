@@ -80,9 +80,11 @@ impl Method {
             .output()
             .expect("the program can be run");
         let report: Value = serde_json::from_slice(&output.stdout).expect("it writes JSON");
-        let is_in_time = |seconds: &f64| *seconds <= f64::from(self.seconds());
         match output.status.code() {
-            Some(0) => Some(report["seconds"].as_f64().expect("it is a number")).filter(is_in_time),
+            Some(0) => {
+                let seconds = report["seconds"].as_f64().expect("it is a number");
+                (seconds <= f64::from(self.seconds())).then_some(seconds)
+            }
             Some(3) => None,
             _ => panic!("{bug} has neither its violation nor none: {report}"),
         }
