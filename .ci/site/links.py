@@ -26,6 +26,8 @@ LINK = re.compile(rf"\s(?:href|src)={VALUE}")
 ANCHOR = re.compile(rf"\sid={VALUE}")
 # In rustdoc's pages of source code, a fragment such as `#12-34` marks a range of lines.
 LINES = re.compile(r"(\d+)-(\d+)")
+# The page of an item's private path redirects to that of its public one, and keeps the fragment.
+REDIRECT = re.compile(r'<meta http-equiv="refresh" content="0;URL=([^"]+)">')
 
 
 def values(attribute: re.Pattern[str], tags: str) -> list[str]:
@@ -46,6 +48,7 @@ class Page:
         # The matrix reads a filter from the fragment.
         self.filters = set(matrix.filters(html).values())
         tags = "".join(TAG.findall(SCRIPT.sub(r"\1", html)))
+        self.redirect: str | None = found[1] if (found := REDIRECT.search(tags)) else None
         self.links = values(LINK, tags)
         self.anchors = self.filters.union(values(ANCHOR, tags))
 
@@ -67,6 +70,20 @@ def resolve(folder: str, path: str) -> str:
     return posixpath.normpath(posixpath.join(folder, unquote(path)))
 
 
+def page_at(site: dict[str, Page], file: str) -> Page | None:
+    """The page that a browser shows for a file.
+
+    >>> moved = Page('<meta http-equiv="refresh" content="0;URL=../c.html">')
+    >>> site = {"a/b.html": moved, "a/b/c.html": moved, "c.html": Page()}
+    >>> page_at(site, "a/b.html") is site["c.html"], page_at(site, "a/b/c.html")
+    (True, None)
+    """
+    page = site.get(file)
+    if page and page.redirect:
+        return site.get(resolve(posixpath.dirname(file), page.redirect))
+    return page
+
+
 def broken_links(site: dict[str, Page]) -> list[tuple[str, str]]:
     """The links that lead nowhere, each after its page. A site may be served below any path.
 
@@ -83,7 +100,7 @@ def broken_links(site: dict[str, Page]) -> list[tuple[str, str]]:
             if link.startswith(EXTERNAL):
                 continue
             address = urlsplit(link)
-            target = site.get(resolve(folder, address.path)) if address.path else page
+            target = page_at(site, resolve(folder, address.path)) if address.path else page
             if target is None or not target.has(address.fragment):
                 broken.append((path, link))
     return broken
