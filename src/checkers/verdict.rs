@@ -124,40 +124,15 @@ pub enum Vacuous {
 }
 
 impl Vacuous {
-    const ALL: [Vacuous; 12] = {
-        use Vacuous::*;
-        [
-            NoCall,
-            NoCommit,
-            NoEvidence,
-            NoFinalRead,
-            NoMessage,
-            NoMoney,
-            NoOffset,
-            NoRead,
-            NoTwoIds,
-            NoTwoReads,
-            NoUndisturbedRead,
-            NoVisibleUpdate,
-        ]
-    };
-
-    /// The reason of a verdict *not applicable*, for a report that says "vacuous" itself.
-    pub fn without_label(reason: &str) -> String {
-        let shortened = |vacuous: Vacuous| {
-            let key = reason.strip_suffix(&vacuous.to_string())?;
-            Some(format!("{key}{}", vacuous.why()))
-        };
-        Vacuous::ALL.into_iter().find_map(shortened).unwrap_or_else(|| reason.to_owned())
-    }
-
     /// The verdict that users see.
     pub fn verdict(self) -> Verdict {
         Verdict::NotApplicable(self.to_string())
     }
+}
 
-    fn why(self) -> &'static str {
-        match self {
+impl fmt::Display for Vacuous {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let why = match self {
             Vacuous::NoCall => "no call returned",
             Vacuous::NoCommit => "no transaction committed",
             Vacuous::NoEvidence => "no call returned a result that could be wrong",
@@ -170,13 +145,8 @@ impl Vacuous {
             Vacuous::NoOffset => "no call returned an offset",
             Vacuous::NoRead => "no read returned",
             Vacuous::NoVisibleUpdate => "no read shows the result of an update",
-        }
-    }
-}
-
-impl fmt::Display for Vacuous {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "vacuous: {}", self.why())
+        };
+        write!(f, "vacuous: {why}")
     }
 }
 

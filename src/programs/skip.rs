@@ -45,6 +45,23 @@ impl Display for Skip {
 }
 
 impl Skip {
+    /// The first line of a report on one run whose check is skipped. The judge's own reason says
+    /// whether the check is vacuous or lacks data, so the line must not say it again.
+    pub fn headline_of_run(self, reason: &str) -> String {
+        match self {
+            Skip::NotApplicable => format!("the run has no verdict: {reason}"),
+            _ => format!("the run is vacuous: {reason}"),
+        }
+    }
+
+    /// The same for a report on a number of runs, such as `3 runs`.
+    pub fn headline_of_test(self, runs: &str, reason: &str) -> String {
+        match self {
+            Skip::NotApplicable => format!("no verdict after {runs}: {reason}"),
+            _ => format!("vacuous after {runs}: {reason}"),
+        }
+    }
+
     /// The reason, with the details of a run.
     pub fn in_run(self, run: &Run) -> String {
         let node = failed_final_read(run).and_then(|call| run.steps[call.invoked].at);

@@ -201,8 +201,7 @@ fn of_model(
             Verdict::Incomplete { reason }
         }
         judge::Verdict::NotApplicable(reason) => {
-            let reason = judge::verdict::Vacuous::without_label(reason);
-            Verdict::Vacuous { reason, kind: Skip::NotApplicable }
+            Verdict::Vacuous { reason: reason.clone(), kind: Skip::NotApplicable }
         }
     }
 }

@@ -4,18 +4,18 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use seedbed_judge::object::kv::Kv;
-use seedbed_judge::verdict::Vacuous;
 use seedbed_judge::{Calls, Core, Model, Verdict, model_named, models};
 
 use crate::litmus::{Litmus, read_folder};
 
 const BUDGET: u64 = 1_000_000;
 
-/// The name that a scenario would give a call: `p1#0` is the first call of process 1.
+/// The name that a scenario would give a call: `p0#0` is the first call of the first process,
+/// which has the number 1 in a litmus test.
 fn name(litmus: &Litmus, index: usize) -> String {
     let calls = litmus.history.calls();
     let earlier = calls[..index].iter().filter(|call| call.process == calls[index].process);
-    format!("p{}#{}", calls[index].process, earlier.count())
+    format!("p{}#{}", calls[index].process - 1, earlier.count())
 }
 
 fn violation(litmus: &Litmus, model: &Model, is_named: bool) -> Option<Core> {
@@ -79,8 +79,8 @@ fn a_reason_says_what_a_read_saw_and_what_it_missed() {
 fn calls_without_names_are_described() {
     assert_eq!(
         explanation("pram", "w x1; w y2 | r y2; r x0", false),
-        "Process 1's read of \"2\" from key y saw process 0's write of \"2\" to key y, but process \
-         1's read of nothing from key x then missed process 0's earlier write of \"1\" to key x: \
+        "Process 2's read of \"2\" from key y saw process 1's write of \"2\" to key y, but process \
+         2's read of nothing from key x then missed process 1's earlier write of \"1\" to key x: \
          it returned the initial value."
     );
 }
@@ -110,14 +110,4 @@ fn every_weak_model_explains_every_litmus_test_by_the_names_of_its_calls() {
         }
     }
     assert_eq!(explained.len(), models().len() - 1, "{explained:?}");
-}
-
-#[test]
-fn a_report_that_says_vacuous_itself_gets_the_reason_without_that_word() {
-    let reason = Vacuous::NoRead.to_string();
-    assert_eq!(Vacuous::without_label(&reason), "no read returned");
-    let of_key = format!("key vacuous: b: {reason}");
-    assert_eq!(Vacuous::without_label(&of_key), "key vacuous: b: no read returned");
-    let other = "key vacuous: b: the history does not say which calls synchronise";
-    assert_eq!(Vacuous::without_label(other), other);
 }

@@ -123,7 +123,7 @@ impl Report<'_> {
             Verdict::Violated(violation) => {
                 format!("seed {} violates \"{}\"", seeds.end - 1, violation.property)
             }
-            Verdict::Vacuous { reason, .. } => format!("vacuous after {runs}: {reason}"),
+            Verdict::Vacuous { reason, kind } => kind.headline_of_test(&runs, &reason),
             Verdict::Incomplete { reason } => format!("incomplete after {runs}: {reason}"),
         };
         format!("{}: {verdict} ({})", name_of(&self.test.settings.workload), self.test.settings)

@@ -173,7 +173,7 @@ fn print(trace: &Trace, notes: &[String], selection: &Selection) {
         Verdict::Violated(violation) => {
             format!("\"{}\" is violated in {steps}", violation.property)
         }
-        Verdict::Vacuous { reason, .. } => format!("the run is vacuous: {reason}"),
+        Verdict::Vacuous { reason, kind } => kind.headline_of_run(reason),
         Verdict::Incomplete { reason } => format!("the run is incomplete: {reason}"),
     };
     let heading = format!("{}: {verdict} ({})", name_of(&trace.settings.workload), trace.from);

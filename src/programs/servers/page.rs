@@ -100,7 +100,7 @@ pub fn verdict(trace: &Trace) -> String {
     match &trace.verdict {
         Verdict::Holds => "no property is violated".to_owned(),
         Verdict::Violated(violation) => format!("\"{}\" is violated", violation.property),
-        Verdict::Vacuous { reason, .. } => format!("the run is vacuous: {reason}"),
+        Verdict::Vacuous { reason, kind } => kind.headline_of_run(reason),
         Verdict::Incomplete { reason } => format!("the run is incomplete: {reason}"),
     }
 }

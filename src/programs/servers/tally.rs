@@ -172,7 +172,7 @@ impl Tally {
                     violation.property
                 )
             }
-            Verdict::Vacuous { reason, .. } => format!("vacuous after {runs}: {reason}"),
+            Verdict::Vacuous { reason, kind } => kind.headline_of_test(&runs, reason),
             Verdict::Incomplete { reason } => format!("incomplete after {runs}: {reason}"),
         }
     }

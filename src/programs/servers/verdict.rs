@@ -205,8 +205,6 @@ fn of_model(result: &ModelResult, history: &History) -> Verdict {
             let reason = format!("{} is unknown: {}", result.model, unknown.explanation);
             Verdict::Incomplete { reason }
         }
-        judge::Verdict::NotApplicable(reason) => {
-            vacuous(Skip::NotApplicable, judge::verdict::Vacuous::without_label(reason))
-        }
+        judge::Verdict::NotApplicable(reason) => vacuous(Skip::NotApplicable, reason.clone()),
     }
 }
