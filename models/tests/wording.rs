@@ -110,8 +110,5 @@ fn a_word_of_a_description_suggests_its_protocol() {
 fn the_summary_of_seeds_counts_only_what_happened() {
     assert!(!printed("simulate abd/hasty --seeds 0..=10", 0).contains("refined"));
     says("simulate abd/hasty --seeds 0..=10 --refine", 0, &[", 11 refined, "]);
-    let faults = &json("simulate abd/hasty --seeds 1000")["faults"];
-    assert_eq!(faults["crashes"], 1, "{faults}");
-    let text = says("simulate abd/hasty --seeds 1000", 0, &[" 1 crash"]);
-    assert!(!text.contains(" 1 crashes"), "{text}");
+    says("simulate abd/hasty --seeds 1000", 3, &[": 1 crash, 3 partitions, 2 pauses\n"]);
 }

@@ -233,6 +233,27 @@ impl SimulationReport {
         if self.faults.is_empty() { "none".to_owned() } else { Vec::from_iter(counts).join(", ") }
     }
 
+    /// Writes the first few seeds that have failed, or have no verdict.
+    fn write_seeds(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let failed = self.violations.len();
+        for failure in self.violations.iter().take(5) {
+            writeln!(f, "  seed {}: {}", failure.seed, failure.violation)?;
+        }
+        if failed > 5 {
+            writeln!(f, "  and {} more", failed - 5)?;
+        }
+        for (seed, reason) in self.undecided.iter().take(5) {
+            writeln!(f, "  seed {seed} is undecided: {reason}")?;
+        }
+        for (seed, reason) in self.unrefined.iter().take(5) {
+            writeln!(f, "  seed {seed} does not refine the model: {reason}")?;
+        }
+        for (seed, event) in self.nondeterministic.iter().take(5) {
+            writeln!(f, "  seed {seed} is not deterministic: {event}")?;
+        }
+        Ok(())
+    }
+
     /// The verdict about these seeds. A violation is that of the first seed that failed.
     pub(crate) fn verdict(&self, expect: Expect) -> CheckOutcome {
         if let Some((seed, event)) = self.nondeterministic.first() {
@@ -306,21 +327,7 @@ impl std::fmt::Display for SimulationReport {
         if failed == 0 && *agreement == Agreement::AsExpected && !self.properties.is_empty() {
             writeln!(f, "  what holds in these runs: {}", quoted(&self.properties))?;
         }
-        for failure in self.violations.iter().take(5) {
-            writeln!(f, "  seed {}: {}", failure.seed, failure.violation)?;
-        }
-        if failed > 5 {
-            writeln!(f, "  and {} more", failed - 5)?;
-        }
-        for (seed, reason) in self.undecided.iter().take(5) {
-            writeln!(f, "  seed {seed} is undecided: {reason}")?;
-        }
-        for (seed, reason) in self.unrefined.iter().take(5) {
-            writeln!(f, "  seed {seed} does not refine the model: {reason}")?;
-        }
-        for (seed, event) in self.nondeterministic.iter().take(5) {
-            writeln!(f, "  seed {seed} is not deterministic: {event}")?;
-        }
+        self.write_seeds(f)?;
         // On madsim a run without the faults would be an unrelated run.
         let mattered = match self.runner {
             Runner::Fast => {
