@@ -39,6 +39,7 @@ fn three_examples_come_first_and_have_known_options() {
             }
         }
     }
+    assert!(help(&["--help"]).contains(".\n\nUsage: "));
     assert_eq!(help(&["help", "check"]), help(&["check", "--help"]));
 }
 

@@ -106,7 +106,7 @@ const PAGES: [Page; 9] = [
     Page {
         command: "explore",
         examples: [
-            ("explore NAME", "a scenario"),
+            ("explore NAME", "its shortest counterexample, if it has one"),
             ("explore NAME --seed 5", "the run of one seed"),
             ("explore bug.json", "a saved trace, at its last step"),
         ],
@@ -226,7 +226,7 @@ fn with_examples(
 ) -> Command {
     let summary = command.get_about().map(ToString::to_string).unwrap_or_default();
     let long = command.get_long_about().map(ToString::to_string).unwrap_or_default();
-    let details = long.split_once("\n\n").map(|(_, details)| format!("{details}\n"));
+    let details = long.split_once("\n\n").map(|(_, details)| details.to_owned());
     let line =
         |(args, what): &Example| (format!("{program} {}", args.replace("NAME", scenario)), *what);
     let examples = Vec::from_iter(examples.iter().map(line));
@@ -237,7 +237,7 @@ fn with_examples(
         layout::commands(&examples, Some(layout::width()))
     );
     let template = format!(
-        "{start}\n\n{{about-with-newline}}{{usage-heading}} {{usage}}\n\n\
+        "{start}\n{{about-section}}\n{{usage-heading}} {{usage}}\n\n\
          {commands}{{all-args}}{{after-help}}"
     );
     let command = command.about(Resettable::Reset).long_about(Resettable::Reset);
