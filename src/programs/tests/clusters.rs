@@ -198,6 +198,12 @@ fn a_run_without_evidence_is_vacuous() {
         let report = report(&folder, &format!("--seeds 0..2 {options}"), 3);
         assert_eq!([&report["verdict"], &report["kind"]], ["vacuous", kind], "{report}");
     }
+    let folder = with_client("kv", &only("write"));
+    for line in ["test c.toml --seeds 0 --save run.json", "replay run.json -- c.toml"] {
+        let printed = folder.expect(line, 3, ": vacuous: no call returned a result");
+        let headline = printed.lines().find(|line| line.contains("vacuous")).unwrap();
+        assert_eq!(headline.matches("vacuous").count(), 1, "{printed}");
+    }
     let lost = "[[client]]\nnames = ['c3']\ncommand = './self cluster-node client localhost'";
     let folder = with_file(&(store("set") + lost));
     folder.expect("test c.toml --seeds 0", 3, "the final read of c3 fails");

@@ -139,9 +139,7 @@ fn a_run_that_its_judge_finds_lacking_is_vacuous() {
     trace["verdict"] = json!({ "incomplete": { "reason": "" } });
     folder.write("run.json", &trace.to_string());
     folder.expect("replay run.json --confirm-command --json", 3, r#""kind":"not-applicable""#);
-    let printed =
-        folder.expect("replay run.json --confirm-command", 3, "has no verdict: vacuous: ");
-    assert_eq!(printed.matches("vacuous").count(), 1, "{printed}");
+    folder.expect("replay run.json --confirm-command", 3, "the run has no verdict: no final read");
 }
 
 fn a_skip_in_some_runs_is_in_the_first_line_and_is_saved() {
