@@ -248,33 +248,48 @@ fn the_readme_describes_the_first_test_correctly() {
     assert!(passed, "the fixed token fails: {output}");
 }
 
-/// The list of scenarios in `docs/tutorial.md` fails with the documented output. The trace becomes
-/// a regression test, and the documented fix makes all tests pass. Only lost saves break it again.
+/// The list of scenarios in `docs/tutorial.md` fails twice with the documented output. Both traces
+/// become regression tests, and the documented fixes make all tests pass. Only lost saves break it
+/// again.
 #[test]
 fn the_tutorial_describes_its_crate_correctly() {
     let docs =
         std::fs::read_to_string(crate::root().join("docs/tutorial.md")).expect("it can be read");
-    let [program, test] = fenced(&docs, "rust")[..] else { panic!("the tutorial has two files") };
-    let [diff] = fenced(&docs, "diff")[..] else { panic!("the tutorial has one fix") };
+    let [program, seed, test] = fenced(&docs, "rust")[..] else { panic!("it has three listings") };
+    let [saves, refuses] = fenced(&docs, "diff")[..] else { panic!("the tutorial has two fixes") };
+    let saving = patched(program, saves);
+    let fixed = patched(&saving, refuses);
     // This builds seedbed first, so that it is built only once.
     programs();
     let files = [("src/lib.rs", ""), ("tests/token.rs", test)];
     let folder = new_crate("walk-through", DOCS_MANIFEST, &files);
+    let [by_check, by_seed] = fenced(&docs, "text")[..] else { panic!("it shows two failures") };
     let (passed, output) = run_tests(&folder, "examples/token.rs", program);
     assert!(!passed, "the test must fail at first: {output}");
-    assert_documented(fenced(&docs, "text")[0], &output);
+    assert_documented(by_check, &output);
     keep(&folder, &output);
-    let (passed, output) = run_tests(&folder, "examples/token.rs", &patched(program, diff));
-    assert!(passed, "the fixed token fails: {output}");
+
+    write_all(&folder, &[("tests/token.rs", &format!("{test}\n{seed}"))]);
+    let (_, output) = run_tests(&folder, "examples/token.rs", &saving);
+    assert!(output.contains("0 passed; 2 failed"), "both tests must find the seed: {output}");
+    assert_documented(by_seed, &output);
+    keep(&folder, "keep it: SEEDBED_KEEP=1 cargo test the_token_is_safe");
+
+    let (passed, output) = run_tests(&folder, "examples/token.rs", &fixed);
+    assert!(passed && !output.contains("seedbed: "), "the fixed token fails: {output}");
     let shown = cargo(&folder, &["test", "--quiet", "--test", "token", "--", "--nocapture"]);
     let shown = String::from_utf8_lossy(&shown.stdout);
-    let line = shown.lines().find(|line| line.starts_with("token/passed holds: "));
-    assert!(line.is_some_and(|line| line.contains(" states; seeds 0..200")), "{shown}");
-    let trace = folder.join("reports/regressions/token-passed-one-token-check.json");
-    assert!(trace.exists(), "the trace was kept");
+    let line = shown.lines().find(|line| line.contains(" states; seeds 0..200"));
+    assert!(line.is_some_and(|line| line.ends_with("2 regression traces replayed")), "{shown}");
+    assert!(shown.contains("what holds: \"one token\""), "{shown}");
+    let forgetting = fixed.replace("ctx.save(true);", "");
+    for undone in [&saving, &forgetting] {
+        let (passed, output) = run_tests(&folder, "examples/token.rs", undone);
+        assert!(!passed && output.contains("regression trace reports/regressions/"), "{output}");
+    }
 
     let main = "fn main() -> std::process::ExitCode { seedbed::main(scenarios()) }";
-    write_all(&folder, &[("examples/token.rs", &(patched(program, diff) + main))]);
+    write_all(&folder, &[("examples/token.rs", &(fixed + main))]);
     for (fault, status) in [("torn=1", 0), ("lost_saves=1", 1)] {
         let check = format!("-- check token/passed --set {fault}");
         assert!(docs.contains(main) && docs.contains(&check), "the tutorial lacks {check}");

@@ -222,7 +222,7 @@ fn words(page: impl AsRef<Path>) -> usize {
 
 #[test]
 fn the_readme_is_short() {
-    assert!(read("README.md").lines().count() <= 175, "a stranger reads no more");
+    assert!(read("README.md").lines().count() <= 150, "a stranger reads no more");
     assert!(words("README.md") <= 1200, "it has {} words", words("README.md"));
 }
 

@@ -8,7 +8,7 @@ use super::simulation::token;
 
 #[test]
 fn a_test_names_its_seeds() {
-    token().simulate_seeds([5, 1684]).assert_violated("one token");
+    token().simulate_seeds([1, 1684]).assert_violated("one token");
 }
 
 #[test]
@@ -16,5 +16,5 @@ fn a_test_chooses_its_runner_and_its_checker() {
     let options = TestOptions::new().runner(Runner::Madsim).checker(Search::StaterightBfs);
     options.check(token()).assert_violated("one token");
     options.clone().seeds(0..100).simulate(token().deployable()).assert_violated("one token");
-    options.fixed_seeds([5]).test([token().deployable().violates("one token")]);
+    options.fixed_seeds([1]).test([token().deployable().violates("one token")]);
 }
