@@ -2,16 +2,26 @@
 
 use std::collections::BTreeMap;
 
-use seedbed::check::Verdict;
+use seedbed::check::{CheckOptions, Verdict};
 use seedbed::report::reduction::{ReducedWorld, Reductions, worlds};
+use seedbed::scenario::AnyScenario;
 
-use crate::common::{assert_current, read};
+use crate::common::{assert_current, read, updates};
 use crate::recorded::{Found, Recorded};
 use crate::tables::{Report, assert_noticed, cells, rows};
 
-/// Worlds with at most this many states are searched again by `cargo test`, and at night.
-const FEW: usize = 130;
-const FEW_AT_NIGHT: usize = 3_000;
+/// Which worlds a test searches again: those with at most so many states in their row.
+#[derive(Clone, Copy)]
+struct Effort {
+    /// With each reduction.
+    measured: usize,
+    /// With the default reduction, if the world has a violation. The recorded verdict of such a
+    /// world has no count of states, and stays the same when the world grows around its run.
+    counted: usize,
+}
+
+const QUICK: Effort = Effort { measured: 130, counted: 10_000 };
+const FULL_SIZE: Effort = Effort { measured: 3_000, counted: usize::MAX };
 
 /// With their dead messages, these worlds are too large for `seedbed reduce`.
 const TOO_LARGE: [&str; 8] = [
@@ -30,24 +40,35 @@ fn assert_order_keeps_states(world: &ReducedWorld) {
     assert_eq!([order.states, both.states], [*states, symmetry.states], "{scenario}");
 }
 
+/// `UPDATE=1` rewrites each row that any test finds stale.
 fn is_current(report: &str, recorded: &Recorded) -> bool {
-    agrees(report, recorded, FEW)
+    agrees(report, recorded, if updates() { FULL_SIZE } else { QUICK })
 }
 
-/// Whether a scenario's rows agree with its recorded verdict, and with new searches if it has at
-/// most `few` states.
-fn agrees(report: &str, Recorded { scenario, found, .. }: &Recorded, few: usize) -> bool {
+/// Whether the default search of a scenario's small world has the count of its row. A scenario may
+/// make the full search its default.
+fn has_count(scenario: &AnyScenario, full: usize, dead: usize) -> bool {
+    let found = scenario.check(&scenario.small, CheckOptions::default());
+    let found = found.expect("it can be searched");
+    found.states == if found.reduction.is_some() { dead } else { full }
+}
+
+/// Whether a scenario's rows agree with its recorded verdict, and with new searches.
+fn agrees(report: &str, Recorded { scenario, found, .. }: &Recorded, effort: Effort) -> bool {
     let (shown, worlds) = (rows(report, 0, &scenario.name), worlds(scenario));
     if TOO_LARGE.contains(&scenario.name.as_str()) {
         return shown.is_empty();
     }
     let fits = |(row, settings): (&&str, &Vec<String>)| {
         let [title, verdict, states, dead, ..] = cells(row)[..] else { return false };
-        let counts = [states, dead].map(|count| count.parse().unwrap_or(0));
+        let [states, dead] = [states, dead].map(|count| count.parse().unwrap_or(0));
         let is_recorded = match *found {
             _ if !settings.is_empty() => title.ends_with(&settings.join(" ")),
-            Found::Holds { states } => (verdict, counts[1]) == ("holds", states),
-            Found::Violates { .. } => verdict == "violated",
+            Found::Holds { states } => (verdict, dead) == ("holds", states),
+            Found::Violates { .. } => {
+                verdict == "violated"
+                    && (states > effort.counted || has_count(scenario, states, dead))
+            }
         };
         let again = || {
             let world = ReducedWorld::measure(scenario, settings, 1).expect("it can be searched");
@@ -57,16 +78,16 @@ fn agrees(report: &str, Recorded { scenario, found, .. }: &Recorded, few: usize)
                 .for_each(assert_order_keeps_states);
             Reductions { reductions: Vec::from_iter(world) }.markdown()
         };
-        is_recorded && !row.contains("!!") && (counts[0] > few || again().contains(row))
+        is_recorded && !row.contains("!!") && (states > effort.measured || again().contains(row))
     };
     shown.len() == worlds.len() && shown.iter().zip(&worlds).all(fits)
 }
 
 pub fn larger_worlds_are_current(all: &[Recorded]) {
     let report = read("reports/reduction.md");
-    for recorded in all {
-        assert!(agrees(&report, recorded, FEW_AT_NIGHT), "{:?} is stale", recorded.scenario);
-    }
+    let stale = all.iter().filter(|recorded| !agrees(&report, recorded, FULL_SIZE));
+    let stale = Vec::from_iter(stale.map(|recorded| &recorded.scenario.name));
+    assert!(stale.is_empty(), "reduction.md: run with UPDATE=1 to rewrite {stale:?}");
 }
 
 pub fn the_report_is_current(all: &[Recorded]) {
@@ -85,9 +106,11 @@ pub fn the_report_is_current(all: &[Recorded]) {
     }
     text.extend(refused.iter().map(|(why, worlds)| format!("- {why}: {}\n", worlds.join(", "))));
     assert_current("reports/reduction.md", &text);
-    for (name, columns) in
-        [("term-election/one-candidate", &[2, 4, 5, 6, 7, 8, 9][..]), ("dsm/ivy", &[1, 3])]
-    {
+    for (name, columns) in [
+        ("term-election/one-candidate", &[2, 4, 5, 6, 7, 8, 9][..]),
+        ("dsm/ivy", &[1, 3]),
+        ("paxos/wrong-proposal", &[1, 3]),
+    ] {
         let recorded = all.iter().find(|it| it.scenario.name == name).expect("it is listed");
         assert_noticed(&text, rows(&text, 0, name)[0], columns, |text| is_current(text, recorded));
     }
