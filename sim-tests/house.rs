@@ -190,19 +190,24 @@ fn no_code_is_unfinished() {
 /// The programs that a test may need. `.ci/run` installs them, and runs these tests.
 const PROGRAMS: [&str; 6] = ["chromium", "etcd", "memcached", "postgresql", "strace", "zookeeper"];
 
+/// The other reasons to ignore a test, each with the word in its name by which commands select it.
+const PREFIXES: [(&str, &str); 3] = [
+    ("full size", "full_size_"),
+    ("nightly", "nightly_"),
+    ("needs SEEDBED_HISTORIES", "external_"),
+];
+
 #[test]
-fn a_test_is_ignored_only_if_it_needs_a_program_or_data_or_runs_at_night() {
+fn a_test_is_ignored_only_if_it_needs_a_program_or_data_or_is_slow() {
     let allowed = PROGRAMS.map(|program| format!("#[ignore = \"needs {program}\"]"));
     for (path, text) in all_sources() {
         let lines = Vec::from_iter(text.lines().map(str::trim));
         for pair in lines.windows(2).filter(|pair| pair[0].starts_with("#[ignore")) {
-            // The nightly workflow selects its tests by this word in their names.
-            let is_nightly =
-                pair[0] == "#[ignore = \"nightly\"]" && pair[1].starts_with("fn nightly_");
-            // The command for all other ignored tests skips these by this word.
-            let is_external = pair[0] == "#[ignore = \"needs SEEDBED_HISTORIES\"]"
-                && pair[1].starts_with("fn external_");
-            let is_allowed = is_nightly || is_external || allowed.iter().any(|it| it == pair[0]);
+            let has_prefix = PREFIXES.iter().any(|(reason, prefix)| {
+                pair[0] == format!("#[ignore = \"{reason}\"]")
+                    && pair[1].starts_with(&format!("fn {prefix}"))
+            });
+            let is_allowed = has_prefix || allowed.iter().any(|it| it == pair[0]);
             assert!(is_allowed, "{} has {}", path.display(), pair[0]);
         }
     }

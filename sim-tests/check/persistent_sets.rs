@@ -118,8 +118,8 @@ fn verdicts_and_traces_are_those_of_the_full_search() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn nightly_more_verdicts_and_traces_are_those_of_the_full_search() {
+#[ignore = "full size"]
+fn full_size_more_verdicts_and_traces_are_those_of_the_full_search() {
     compare_with_the_full_search(200);
 }
 

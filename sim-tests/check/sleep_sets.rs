@@ -97,8 +97,8 @@ fn states_depths_and_traces_are_those_of_full_exploration() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn nightly_more_states_depths_and_traces_are_those_of_full_exploration() {
+#[ignore = "full size"]
+fn full_size_more_states_depths_and_traces_are_those_of_full_exploration() {
     compare_with_full_exploration(150);
 }
 

@@ -43,8 +43,8 @@ fn protocols_with_sockets_have_the_outcomes_of_the_model() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn nightly_more_protocols_with_sockets_have_the_outcomes_of_the_model() {
+#[ignore = "full size"]
+fn full_size_more_protocols_with_sockets_have_the_outcomes_of_the_model() {
     compare_sockets(150, 8);
 }
 
@@ -65,8 +65,8 @@ fn protocols_that_only_send_have_the_outcomes_of_the_model() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn nightly_more_protocols_that_only_send_have_the_outcomes_of_the_model() {
+#[ignore = "full size"]
+fn full_size_more_protocols_that_only_send_have_the_outcomes_of_the_model() {
     compare_senders(30, 3);
 }
 

@@ -97,8 +97,8 @@ fn every_engine_finds_the_same_calls_that_get_stuck() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn nightly_every_engine_finds_the_same_stuck_calls_in_more_worlds() {
+#[ignore = "full size"]
+fn full_size_every_engine_finds_the_same_stuck_calls_in_more_worlds() {
     compare(27, 150, COGS, (25, 100));
 }
 
@@ -108,7 +108,7 @@ fn every_engine_finds_the_same_under_a_schedule() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn nightly_every_engine_finds_the_same_under_more_schedules() {
+#[ignore = "full size"]
+fn full_size_every_engine_finds_the_same_under_more_schedules() {
     compare(63, 100, SCHEDULED, (10, 70));
 }

@@ -211,8 +211,8 @@ fn the_checker_finds_exactly_the_histories_of_the_model() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn nightly_the_checker_finds_the_histories_of_more_cases() {
+#[ignore = "full size"]
+fn full_size_the_checker_finds_the_histories_of_more_cases() {
     compare_histories(200);
 }
 
@@ -361,8 +361,8 @@ fn every_engine_finds_the_same_in_a_symmetric_pair_with_clocks_or_connections() 
 }
 
 #[test]
-#[ignore = "nightly"]
-fn nightly_every_engine_finds_the_same_in_more_symmetric_pairs() {
+#[ignore = "full size"]
+fn full_size_every_engine_finds_the_same_in_more_symmetric_pairs() {
     compare_symmetric_pairs(10);
 }
 

@@ -260,8 +260,8 @@ fn protocols_have_the_same_verdict_and_shortest_counterexample() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn nightly_a_thousand_protocols_have_the_same_verdict_and_shortest_counterexample() {
+#[ignore = "full size"]
+fn full_size_a_thousand_protocols_have_the_same_verdict_and_shortest_counterexample() {
     assert_same_results(1_000);
 }
 
@@ -307,8 +307,8 @@ fn a_view_that_hides_state_never_gives_an_unqualified_pass() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn nightly_more_views_that_hide_state_give_no_unqualified_pass() {
+#[ignore = "full size"]
+fn full_size_more_views_that_hide_state_give_no_unqualified_pass() {
     assert_no_unqualified_pass(300);
 }
 

@@ -50,8 +50,8 @@ fn the_logs_of_every_scheduler_refine_the_model() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn nightly_the_logs_of_more_seeds_refine_the_model() {
+#[ignore = "full size"]
+fn full_size_the_logs_of_more_seeds_refine_the_model() {
     refine_under_all_faults(300);
     refine_under_each_fault(100);
     refine_under_every_scheduler(200);

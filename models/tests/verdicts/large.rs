@@ -1,4 +1,4 @@
-//! The largest proofs. `cargo test` makes the beginning of each search, and the nightly tests make
+//! The largest proofs. `cargo test` makes the beginning of each search, and `.ci/run` also makes
 //! all of it.
 
 use std::path::Path;

@@ -65,7 +65,7 @@ fn main() -> ExitCode {
         };
         trials.push(trial(&name, large::test_file_quickly));
         if large::has_large_proof(&file) {
-            trials.push(trial(&format!("nightly {name}"), test_file).with_ignored_flag(true));
+            trials.push(trial(&format!("full_size {name}"), test_file).with_ignored_flag(true));
         }
     }
     for (protocol, lines) in seeds {
@@ -76,7 +76,7 @@ fn main() -> ExitCode {
             Trial::test(name, move || test_seeds(&catalogue, &protocol, &lines, repeat, &found))
         };
         trials.push(trial("seeds", if updates() { repeat_all } else { repeat_first }));
-        trials.push(trial("nightly seeds", repeat_all).with_ignored_flag(true));
+        trials.push(trial("full_size seeds", repeat_all).with_ignored_flag(true));
     }
     let conclusion = libtest_mimic::run(&Arguments::from_args(), trials);
     if updates() {
@@ -100,7 +100,7 @@ fn reports() -> Vec<Trial> {
     };
     // The longest come first, so that all threads are busy until the end.
     vec![
-        trial("nightly reduction", reduction::larger_worlds_are_current).with_ignored_flag(true),
+        trial("full_size reduction", reduction::larger_worlds_are_current).with_ignored_flag(true),
         trial("nightly stateright", by_stateright::stateright_makes_all_searches)
             .with_ignored_flag(true),
         trial("nightly models", protocols::each_memory_gives_what_it_claims)

@@ -1,7 +1,7 @@
 //! The lines of `seeds.list`: `COMMAND => ALL; FIRST`.
 //!
 //! `ALL` is the result of the command, and `FIRST` that of its first seeds. `cargo test` repeats
-//! only the first seeds, and the nightly tests repeat all. If any seed fails, one of the first
+//! only the first seeds, and `.ci/run` also repeats all. If any seed fails, one of the first
 //! seeds must fail, too. A line without `FIRST` is always repeated as a whole.
 
 use seedbed::scenario::AnyScenario;

@@ -282,8 +282,8 @@ fn random_systems_have_the_states_paths_and_verdicts_of_the_oracle() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn nightly_more_random_systems_agree_with_the_oracle() {
+#[ignore = "full size"]
+fn full_size_more_random_systems_agree_with_the_oracle() {
     compare_with_the_oracle(400);
 }
 

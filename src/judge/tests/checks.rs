@@ -442,8 +442,8 @@ fn every_model_agrees_with_its_definition() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn nightly_every_model_agrees_with_its_definition_in_more_histories() {
+#[ignore = "full size"]
+fn full_size_every_model_agrees_with_its_definition_in_more_histories() {
     compare_every_model(400);
 }
 
@@ -463,8 +463,8 @@ fn fences_and_guards_count_as_the_definitions_say() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn nightly_fences_and_guards_count_as_defined_in_more_histories() {
+#[ignore = "full size"]
+fn full_size_fences_and_guards_count_as_defined_in_more_histories() {
     compare_fences_and_guards(400);
 }
 

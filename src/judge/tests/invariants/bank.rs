@@ -96,8 +96,8 @@ fn a_bank_agrees_with_the_definition() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn nightly_a_bank_agrees_with_the_definition_in_more_histories() {
+#[ignore = "full size"]
+fn full_size_a_bank_agrees_with_the_definition_in_more_histories() {
     compare::<Op>(100_000);
 }
 

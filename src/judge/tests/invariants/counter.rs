@@ -88,7 +88,7 @@ fn a_counter_agrees_with_the_definition() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn nightly_a_counter_agrees_with_the_definition_in_more_histories() {
+#[ignore = "full size"]
+fn full_size_a_counter_agrees_with_the_definition_in_more_histories() {
     compare::<Op>(100_000);
 }

@@ -36,7 +36,7 @@ fn ids_agree_with_the_definition() {
 }
 
 #[test]
-#[ignore = "nightly"]
-fn nightly_ids_agree_with_the_definition_in_more_histories() {
+#[ignore = "full size"]
+fn full_size_ids_agree_with_the_definition_in_more_histories() {
     compare::<Generate>(100_000);
 }
