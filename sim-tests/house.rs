@@ -2,6 +2,7 @@
 
 mod facade;
 mod imports;
+mod nightly_script;
 mod tokens;
 
 use std::collections::BTreeSet;

@@ -1,33 +1,41 @@
-# Writes all reports, and publishes them as the artifact `reports`. It also runs the slowest tests.
-# No push waits for this.
+# Runs each part of .ci/nightly in a job of its own: the slowest tests, and the reports, which it
+# publishes as the artifact `reports`. No push waits for this.
 name: reports
 on:
   schedule: [{ cron: "17 3 * * *" }]
   workflow_dispatch:
 permissions: { contents: read }
 jobs:
-  reports:
+  list:
     runs-on: ubuntu-latest
+    outputs:
+      parts: ${{ steps.list.outputs.parts }}
     steps:
       - uses: actions/checkout@v4
-      - run: for command in run reduce cover shrink; do cargo run --locked --release -- $command --out target/reports; done
+      - id: list
+        run: echo "parts=$(.ci/nightly --list | jq --raw-input . | jq --slurp --compact-output .)" >>"$GITHUB_OUTPUT"
+  nightly:
+    needs: list
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(needs.list.outputs.parts) }}
+    runs-on: ubuntu-latest
+    # Debian has packages of the servers that the tests need, which .ci/nightly installs.
+    container: rust:1.95-bookworm
+    steps:
+      - uses: actions/checkout@v4
+      - run: .ci/nightly ${{ matrix.part }}
       - uses: actions/upload-artifact@v4
         if: always()
-        with: { name: reports, path: target/reports }
-      - name: The committed tables are current
-        # Chance decides between the signs ● and ◎.
-        run: |
-          diff <(sed 's/◎/●/g' reports/guarantees.md) <(sed 's/◎/●/g' target/reports/guarantees.md)
-          diff reports/reduction.md target/reports/reduction.md
-  nightly-tests:
+        with:
+          name: reports-${{ matrix.part }}
+          path: target/reports
+          if-no-files-found: ignore
+  publish:
+    needs: nightly
+    if: ${{ !cancelled() }}
     runs-on: ubuntu-latest
     steps:
-      - uses: actions/checkout@v4
-      - run: sudo apt-get update
-      - run: >-
-          sudo apt-get install -y --no-install-recommends etcd-server memcached redis-server zookeeper
-          python3-etcd3 python3-kazoo python3-pymemcache python3-redis
-      - run: cargo test --locked --tests -- --ignored nightly
-      - run: cargo test --locked --package mutants
-      # A user's first build has none of the features.
-      - run: cargo check --locked --package quickstart --examples
+      - uses: actions/upload-artifact/merge@v4
+        with: { name: reports, pattern: reports-*, delete-merged: true }
