@@ -409,7 +409,7 @@ impl Log {
     }
 
     fn push(&self, entries: &mut Entries, action: Transition) {
-        entries.note(Event::Action(entries.actions.len()));
+        entries.note(Event::Logged(entries.actions.len()));
         self.push_without_event(entries, action);
     }
 

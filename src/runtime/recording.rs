@@ -102,7 +102,7 @@ fn events(cluster: &ClusterRun, partitions: Partitions) -> Vec<TimedEvent> {
     for begin in (0..events.len()).rev() {
         let TimedEvent { at, event: Event::Partition(partition) } = events[begin] else { continue };
         let crosses = |later: &TimedEvent| {
-            let Event::Action(index) = later.event else { return false };
+            let Event::Logged(index) = later.event else { return false };
             let TransitionKind::Deliver(from, to, _) = cluster.log[index].kind else {
                 return false;
             };
@@ -147,8 +147,8 @@ fn timed_actions(
         let units = at.saturating_duration_since(cluster.born).as_millis() / UNIT.as_millis();
         let time = u32::try_from(units).unwrap_or(u32::MAX);
         let action = match *event {
-            Event::Action(index) if all_deferred.iter().any(|(_, it)| *it == index) => continue,
-            Event::Action(index) | Event::CutOff(index) => cluster.log[index].clone(),
+            Event::Logged(index) if all_deferred.iter().any(|(_, it)| *it == index) => continue,
+            Event::Logged(index) | Event::CutOff(index) => cluster.log[index].clone(),
             Event::Pause(node, _) => TransitionKind::Pause(node).into(),
             Event::Resume(node) => TransitionKind::Resume(node).into(),
             Event::Partition(partition) => TransitionKind::Partition(partition).into(),

@@ -18,7 +18,7 @@ pub(super) struct TimedEvent {
 #[derive(Clone, Copy)]
 pub(super) enum Event {
     /// The action with this index in the log.
-    Action(usize),
+    Logged(usize),
     /// The loss with this index in the log, which a partition has caused.
     CutOff(usize),
     /// A node pauses, perhaps in the middle of a step.

@@ -124,6 +124,11 @@ impl Audit {
 }
 
 impl WorldModel {
+    /// The text by which stateright's explorer names a transition in the path of a discovery.
+    fn debug_text(transition: &Transition) -> String {
+        format!("{:?}", Action::from(transition.clone()))
+    }
+
     /// Creates a model for a search. It keeps the first violation, and stops when `stop` is set.
     pub fn for_search(instance: &Arc<Instance>, stop: Arc<AtomicBool>) -> Self {
         let instance = &Instance::entered(instance);

@@ -127,8 +127,9 @@ impl<'a> Claimants<'a> {
         };
         let (named, relation) = (self.named(&file), self.relation(&file));
         let claimant = match (named, relation) {
-            (Some(scenario), _) if has_settings_of(scenario, &file) => Some(scenario),
+            (Some(scenario), Relation::OtherTest) if is_found_by(scenario, &file) => Some(scenario),
             (_, Relation::OtherTest) => return Claim::Foreign,
+            (Some(scenario), _) if has_settings_of(scenario, &file) => Some(scenario),
             (_, Relation::NoTest) => named,
             (_, Relation::ThisTest(_)) if ledger::is_replayed_elsewhere(path, self.position) => {
                 return Claim::Foreign;
@@ -286,7 +287,7 @@ impl<'a> Claimants<'a> {
         Some(source)
     }
 
-    /// Where an assigned trace is written: in place if a test reads that file, or else in the corpus.
+    /// Where an assigned trace is written: in place if tests read that file, else in the corpus.
     fn place_for(&self, source: &Path, trace: &Trace) -> PathBuf {
         let in_root = self.package.in_root(&regressions::default_folder());
         let mut kept = [&self.corpus, &in_root].into_iter().flat_map(|it| regressions::files(it));
@@ -301,6 +302,14 @@ fn has_settings_of(scenario: &AnyScenario, file: &Trace) -> bool {
     file.test.as_ref().is_some_and(|owner| {
         owner.small == scenario.small_settings() && owner.large == scenario.large_settings()
     })
+}
+
+/// Whether a scenario of one test is the one that has found a trace in another. Two protocols may
+/// have the same name and settings, so the scenario must also be able to replay the trace.
+fn is_found_by(scenario: &AnyScenario, file: &Trace) -> bool {
+    has_settings_of(scenario, file)
+        && scenario.read(file).is_ok_and(|run| run.resembles(file))
+        && scenario.reproduce(file).is_ok()
 }
 
 fn is_same_file(one: &Path, other: &Path) -> bool {

@@ -85,7 +85,7 @@ pub(super) fn is_replayed_elsewhere(path: &Path, position: usize) -> bool {
     LEDGER.with_borrow(|ledger| ledger.replayed.get(path).is_some_and(|other| *other != position))
 }
 
-/// Prints a warning when the test ends, unless a test of this process has replayed the file by then.
+/// Prints a warning when the test ends, unless some test of this process has replayed the file.
 pub(super) fn warn_unless_replayed(path: &Path, warning: String) {
     LEDGER.with_borrow_mut(|ledger| ledger.warnings.insert(path.to_owned(), warning));
 }

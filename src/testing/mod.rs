@@ -21,8 +21,8 @@
 //!
 //! The JUnit file has the test cases of every list of scenarios, and one for every `assert_` call
 //! on a report. All tests of one run of `cargo test` or `cargo nextest` add to the same file, and
-//! the next run starts a new one. A test that was killed appears as an error. A relative path begins
-//! at the root of the workspace, so its packages share one file.
+//! the next run starts a new one. A test that was killed appears as an error. A relative path
+//! begins at the root of the workspace, so its packages share one file.
 
 mod annotation;
 mod claims;
@@ -69,7 +69,7 @@ pub struct Suite {
     /// The folder to which the traces of failures are written. The default is `target/seedbed`.
     pub failures: PathBuf,
     /// The folder of the regression traces, by default `reports/regressions`. It need not exist.
-    /// Its subfolders are read, too. With the default, so is that folder in the root of a workspace.
+    /// Its subfolders are read, too. With the default, so is that folder in a workspace's root.
     #[doc(alias = "regression traces")]
     pub corpus: PathBuf,
     /// The command that runs seedbed's command line for these scenarios. Failure messages show it.

@@ -52,7 +52,7 @@ impl TestOptions {
         TestOptions::default()
     }
 
-    /// Simulates this range of seeds. `SEEDBED_SEED`, `SEEDBED_SEEDS` and `SEEDBED_FOR` override it.
+    /// Simulates a range of seeds. `SEEDBED_SEED`, `SEEDBED_SEEDS` and `SEEDBED_FOR` override it.
     pub fn seeds(self, seeds: Range<u64>) -> Self {
         TestOptions { suite: Suite { seeds, ..self.suite }, fixed_seeds: None, ..self }
     }

@@ -28,14 +28,14 @@ pub(crate) enum Outcome {
 pub(crate) enum Stale {
     #[error(transparent)]
     Unsupported(#[from] Unsupported),
-    #[error("the file records {}, but the replay finds {}", described(.recorded), described(.found))]
+    #[error("the file records {}, but the replay finds {}", named(.recorded), named(.found))]
     OtherViolation { recorded: Option<String>, found: Option<String> },
     #[error("{0} can't take a single step of it")]
     NoStep(String),
 }
 
 /// A violated property, or the absence of one, for a message.
-fn described(property: &Option<String>) -> String {
+fn named(property: &Option<String>) -> String {
     property.as_ref().map_or("no violation".to_owned(), |name| format!("a violation of \"{name}\""))
 }
 

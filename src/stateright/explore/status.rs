@@ -9,7 +9,8 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use stateright::Model;
 
-use crate::world::{Action, CALLS_RETURN, Instance, Kind};
+use crate::stateright::WorldModel;
+use crate::world::{CALLS_RETURN, Instance, Kind};
 
 use super::steps::{STARTS_MAX, Steps};
 use super::walk::{self, Walk};
@@ -76,11 +77,7 @@ fn retold(steps: &Steps, mut walk: Walk<'_>, actions: &str) -> Option<String> {
     while !rest.is_empty() {
         let mut enabled = walk.enabled().into_iter().enumerate();
         let (after, index, action) = enabled.find_map(|(index, action)| {
-            Some((
-                rest.strip_prefix(&format!("{:?}", Action::from(action.clone())))?,
-                index,
-                action,
-            ))
+            Some((rest.strip_prefix(&WorldModel::debug_text(&action))?, index, action))
         })?;
         walk.push(index, action)?;
         headings.push(steps.heading(&walk));
@@ -151,7 +148,6 @@ mod tests {
     use super::super::opening::Opening;
     use super::*;
     use crate::prelude::*;
-    use crate::stateright::WorldModel;
 
     /// Tosses a coin for each call.
     #[derive(Clone, Debug, PartialEq, Eq, Hash)]
