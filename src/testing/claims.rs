@@ -47,12 +47,12 @@ pub(super) enum Claim<'a> {
     Foreign,
 }
 
-/// How a trace is related to the running test.
+/// The test that a trace names, as the running test sees it.
 #[derive(Clone, Copy)]
 enum Relation<'a> {
-    ThisTest(&'a Owner),
-    OtherTest,
-    NoTest,
+    Own(&'a Owner),
+    Other,
+    Absent,
 }
 
 impl<'a> Claimants<'a> {
@@ -99,7 +99,7 @@ impl<'a> Claimants<'a> {
         let path = self.package.existing(&requested::replay()?);
         let file = Trace::read(&path).unwrap_or_else(|wrong| panic!("SEEDBED_REPLAY: {wrong}"));
         let found = self.named(&file).or_else(|| match self.relation(&file) {
-            Relation::ThisTest(owner) if owner.position == self.position => self.successor(&file),
+            Relation::Own(owner) if owner.position == self.position => self.successor(&file),
             _ => None,
         });
         // The file may be in the corpus, too, where its warning has another text.
@@ -127,17 +127,17 @@ impl<'a> Claimants<'a> {
         };
         let (named, relation) = (self.named(&file), self.relation(&file));
         let claimant = match (named, relation) {
-            (Some(scenario), Relation::OtherTest) if is_found_by(scenario, &file) => Some(scenario),
-            (_, Relation::OtherTest) => return Claim::Foreign,
+            (Some(scenario), Relation::Other) if is_found_by(scenario, &file) => Some(scenario),
+            (_, Relation::Other) => return Claim::Foreign,
             (Some(scenario), _) if has_settings_of(scenario, &file) => Some(scenario),
-            (_, Relation::NoTest) => named,
-            (_, Relation::ThisTest(_)) if ledger::is_replayed_elsewhere(path, self.position) => {
+            (_, Relation::Absent) => named,
+            (_, Relation::Own(_)) if ledger::is_replayed_elsewhere(path, self.position) => {
                 return Claim::Foreign;
             }
-            (_, Relation::ThisTest(owner)) if owner.position == self.position => {
+            (_, Relation::Own(owner)) if owner.position == self.position => {
                 named.or_else(|| self.successor(&file))
             }
-            (_, Relation::ThisTest(_)) => {
+            (_, Relation::Own(_)) => {
                 self.warn_unless_replayed(path, &file);
                 return Claim::Foreign;
             }
@@ -146,7 +146,7 @@ impl<'a> Claimants<'a> {
             return Claim::Replayed(scenario, Box::new(file));
         }
         let is_missing_from_list = match relation {
-            Relation::ThisTest(_) => true,
+            Relation::Own(_) => true,
             // The corpus of a crate is that of all its lists, and each has its own protocols.
             _ => {
                 file.test.is_none()
@@ -179,9 +179,9 @@ impl<'a> Claimants<'a> {
 
     fn relation<'f>(&self, file: &'f Trace) -> Relation<'f> {
         match &file.test {
-            Some(owner) if Some(&owner.id) == self.test.as_ref() => Relation::ThisTest(owner),
-            Some(owner) if has_test(&self.package, &owner.id) => Relation::OtherTest,
-            _ => Relation::NoTest,
+            Some(owner) if Some(&owner.id) == self.test.as_ref() => Relation::Own(owner),
+            Some(owner) if has_test(&self.package, &owner.id) => Relation::Other,
+            _ => Relation::Absent,
         }
     }
 
