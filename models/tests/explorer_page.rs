@@ -344,7 +344,7 @@ fn the_explorer_opens_the_bug_of_each_consistency_model() {
             explorer.open(&mut browser, COUNTING);
             sees_broken(&mut browser, property, last)
                 .and_then(|()| sees_screen(&mut browser, name))
-                .and_then(|()| browser.sees("as few requests for any length", "requests === 5"))
+                .and_then(|()| browser.sees("as few requests for any length", "requests === 6"))
                 .unwrap_or_else(|failure| panic!("{args}: {failure}"));
             last
         };
@@ -368,7 +368,8 @@ fn the_explorer_opens_unusual_runs() {
     let (mut browser, folder) = (Browser::start(), temporary());
     let file = &folder.path().join("run.json").display().to_string();
     let is_excerpt = "rows().length === 400 && path().length <= 401 && one('.has-earlier')";
-    let has_many_starts = "verdicts().every((li) => !words(li).includes('Searching'))";
+    let has_many_starts = "verdicts().every((li) => !words(li).includes('Searching')) \
+        && location.hash.startsWith('#/steps/10000/')";
     for (name, seeds, condition) in [
         ("counter/unsynced", "0..100", is_excerpt),
         ("quorum-lock/adds-margin", "0..100", "words(one('.settings')).endsWith('scale=10')"),

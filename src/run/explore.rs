@@ -17,7 +17,9 @@ impl AnyScenario {
     /// numbers in the trace: `?numbers=0,1,1,2`.
     pub(crate) fn locate_with_numbers(&self, file: &Trace) -> Result<String, Unsupported> {
         let replayed = self.up_to_violation(file)?;
-        located(&self.explored_world(file, &replayed, 1)?, file, &replayed)
+        let instance = self.explored_world(file, &replayed, 1)?;
+        let run = ExploredRun::of(&instance, file, &replayed)?;
+        Ok(trace::path_in_explorer(&instance, &run.followed) + &run.query)
     }
 
     /// Replays a trace as far as `replay` lists it.
@@ -51,17 +53,22 @@ impl AnyScenario {
         let replayed = self.up_to_violation(file)?;
         let with_scale = |scale| -> Result<_, Unsupported> {
             let instance = self.explored_world(file, &replayed, scale)?;
-            Ok((located(&instance, file, &replayed)?, instance))
+            Ok((ExploredRun::of(&instance, file, &replayed)?, instance))
         };
         // Whole units make fewer steps, but with drifting clocks a run may need the finer ticks.
-        let (steps, instance) = with_scale(1).or_else(|_| with_scale(file.settings.scale))?;
+        let (run, instance) = with_scale(1).or_else(|_| with_scale(file.settings.scale))?;
+        let starts_max = crate::stateright::explore::STARTS_MAX;
+        let start = trace::index_of_start(&instance, &run.followed, starts_max);
+        let further_start = start.is_none().then(|| run.followed.path[0].0.clone());
+        let steps = trace::path_from_start(start.unwrap_or(starts_max), &run.followed) + &run.query;
         let ReplayedRun { path, violation, cycle, .. } = replayed;
         let length = seedbed_support::plural::counted(path.len() - 1, "step");
         let summary = match &violation {
             Some(violation) => format!("{subject} violates \"{}\" in {length}", violation.property),
             None => format!("{subject} violates no property in {length}"),
         };
-        Ok(Opening { steps, violation, cycle, summary, ..Opening::new(&self.name, instance) })
+        let name = self.name.clone();
+        Ok(Opening { name, instance, steps, further_start, violation, cycle, summary })
     }
 
     /// Opens the world with these settings at its start.
@@ -92,25 +99,32 @@ impl AnyScenario {
     }
 }
 
-/// The path of a replayed trace in the explorer's world, with its numbers if they differ.
-fn located(
-    instance: &Arc<Instance>,
-    file: &Trace,
-    replayed: &ReplayedRun,
-) -> Result<String, Unsupported> {
-    let log = replayed.actions();
-    let floored = refine::in_whole_units(&log, file.settings.scale / instance.settings().scale);
-    let refined = refine::refined_path(instance, &floored)
-        .map_err(|refused| BadTrace::Disabled { step: refused.step, action: refused.action })?;
-    let (start, path) = trace::followed(instance, &refined.path)?;
-    let followed = ReplayedRun { start, path, violation: None, cycle: None };
-    let path = trace::path_in_explorer(instance, &followed);
-    let numbers = numbers_in_log(&refined.path, &log);
-    if refined.path == log && numbers.len() == log.len() {
-        return Ok(path);
+/// A replayed trace as a run of the explorer's world.
+struct ExploredRun {
+    followed: ReplayedRun,
+    /// The query with the numbers that its steps have in the trace; empty if they count up.
+    query: String,
+}
+
+impl ExploredRun {
+    fn of(
+        instance: &Arc<Instance>,
+        file: &Trace,
+        replayed: &ReplayedRun,
+    ) -> Result<ExploredRun, Unsupported> {
+        let log = replayed.actions();
+        let floored = refine::in_whole_units(&log, file.settings.scale / instance.settings().scale);
+        let refined = refine::refined_path(instance, &floored)
+            .map_err(|refused| BadTrace::Disabled { step: refused.step, action: refused.action })?;
+        let (start, path) = trace::followed(instance, &refined.path)?;
+        let followed = ReplayedRun { start, path, violation: None, cycle: None };
+        let numbers = numbers_in_log(&refined.path, &log);
+        if refined.path == log && numbers.len() == log.len() {
+            return Ok(ExploredRun { followed, query: String::new() });
+        }
+        let numbers = Vec::from_iter(numbers.iter().map(usize::to_string));
+        Ok(ExploredRun { followed, query: format!("?numbers={}", numbers.join(",")) })
     }
-    let numbers = Vec::from_iter(numbers.iter().map(usize::to_string));
-    Ok(format!("{path}?numbers={}", numbers.join(",")))
 }
 
 /// For each of the explorer's steps along `actions`, the number of that step in `log`. The two runs

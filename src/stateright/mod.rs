@@ -78,6 +78,8 @@ pub struct WorldModel {
     describes_steps: bool,
     /// The most initial states from which the explorer searches.
     starts_max: usize,
+    /// An initial state that the explorer lists after those.
+    further_start: Option<World>,
 }
 
 /// A sample of the states that a search expanded, with their steps. They are taken again at the
@@ -147,6 +149,7 @@ impl WorldModel {
             audit: Audit::default(),
             describes_steps: true,
             starts_max: usize::MAX,
+            further_start: None,
         }
     }
 
@@ -155,6 +158,13 @@ impl WorldModel {
     pub fn for_explorer(instance: &Arc<Instance>) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
         WorldModel { latch: false, ..WorldModel::for_search(instance, stop) }
+    }
+
+    /// The initial states that the explorer lists.
+    fn starts_of_explorer(&self) -> impl Iterator<Item = World> {
+        let first = World::initial_states(&self.space.instance).take(self.starts_max);
+        let starts = first.map(|(world, _)| world).chain(self.further_start.clone());
+        starts.map(|world| self.with_marks_taken(world))
     }
 
     /// The space-time diagram of a path.
@@ -235,11 +245,10 @@ impl Model for WorldModel {
     type Action = Action;
 
     fn init_states(&self) -> Vec<World> {
-        let taken = |(world, _)| self.with_marks_taken(world);
         if self.latch {
-            self.space.initial_states().map(taken).collect()
+            self.space.initial_states().map(|(world, _)| self.with_marks_taken(world)).collect()
         } else {
-            World::initial_states(&self.space.instance).take(self.starts_max).map(taken).collect()
+            self.starts_of_explorer().collect()
         }
     }
 

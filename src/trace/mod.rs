@@ -274,11 +274,25 @@ impl ReplayedRun {
 /// # Panics
 /// If an action of the path is not enabled.
 pub(crate) fn path_in_explorer(instance: &Arc<Instance>, replayed: &ReplayedRun) -> String {
+    let start = index_of_start(instance, replayed, usize::MAX);
+    path_from_start(start.expect("a path begins where a world starts"), replayed)
+}
+
+/// The index of a run's first state, if it is among the first `starts_max` initial states.
+pub(crate) fn index_of_start(
+    instance: &Arc<Instance>,
+    replayed: &ReplayedRun,
+    starts_max: usize,
+) -> Option<usize> {
     let first = &replayed.path[0].0;
-    let start = World::initial_states(instance).position(|(world, _)| world == *first);
-    let mut indices = vec![start.expect("a path begins where a world starts").to_string()];
+    World::initial_states(instance).take(starts_max).position(|(world, _)| world == *first)
+}
+
+/// The path of [`path_in_explorer`], for a run whose start has this index.
+pub(crate) fn path_from_start(start: usize, replayed: &ReplayedRun) -> String {
+    let mut indices = vec![start.to_string()];
     // The explorer keeps all messages, which a replay need not do.
-    let mut world = first.clone();
+    let mut world = replayed.path[0].0.clone();
     for action in replayed.path.iter().filter_map(|(_, action)| action.as_ref()) {
         // The explorer has one step for each tick.
         let (single, times) = match action.kind {

@@ -32,8 +32,8 @@ use crate::judge::report::markup::{self, Assets};
 use crate::world::Instance;
 
 use super::WorldModel;
-pub(crate) use opening::Opening;
-use steps::{STARTS_MAX, Steps};
+pub(crate) use opening::{Opening, STARTS_MAX};
+use steps::Steps;
 
 /// The path of the short URL, which redirects to the last state of a trace.
 pub const SHORT: &str = "trace";
@@ -95,17 +95,16 @@ pub(crate) fn serve(opening: Opening, listener: TcpListener) -> Result<(), Unbin
         "summary": opening.summary,
         "isViolated": opening.violation.is_some(),
     });
-    let searched = WorldModel {
-        describes_steps: false,
-        starts_max: STARTS_MAX,
+    let model = || WorldModel {
+        further_start: opening.further_start.clone(),
         ..WorldModel::for_explorer(&opening.instance)
     };
+    let searched = WorldModel { describes_steps: false, starts_max: STARTS_MAX, ..model() };
     // The status says what the search could not decide, and the search's evaluator knows that.
     let evaluator = Arc::clone(&searched.evaluator);
-    let steps = Steps::new(
-        WorldModel { evaluator, ..WorldModel::for_explorer(&opening.instance) },
-        opening,
-    );
+    // A path from `locate` has the true index of its start, however large that is.
+    let starts_max = if opening.further_start.is_some() { STARTS_MAX } else { usize::MAX };
+    let steps = Steps::new(WorldModel { evaluator, starts_max, ..model() }, opening);
     let additions =
         markup::page_with_assets(include_str!("additions.html"), &[ASSETS], &[], &scenario);
     let elsewhere = Elsewhere::new();
@@ -176,14 +175,18 @@ impl Front {
     }
 
     /// The answer to a request such as `/.step/0/2/1`. With the query `?violated`, each step of a
-    /// list is also judged. `None` for any other request, and if there is no such path.
+    /// list is also judged, and with `?no-return` a picture has its point of no return. `None` for
+    /// any other request, and if there is no such path.
     fn described(&self, request: &str) -> Option<String> {
         let (request, query) = request.split_once('?').unwrap_or((request, ""));
         let request = request.strip_prefix("/.")?;
         let (what, address) = request.split_once('/').unwrap_or((request, ""));
         let (walk, judges) = (|| self.steps.walk(address), query == "violated");
         let described = match what {
-            "picture" => return Some(success("image/svg+xml", &self.steps.picture(&walk()?))),
+            "picture" => {
+                let picture = self.steps.picture(&walk()?, query == "no-return");
+                return Some(success("image/svg+xml", &picture));
+            }
             "step" => self.steps.last(&walk()?),
             "path" => self.steps.all(walk()?, judges),
             "next" if address.is_empty() => self.steps.starts(judges),

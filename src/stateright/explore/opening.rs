@@ -2,7 +2,11 @@
 
 use std::sync::Arc;
 
-use crate::world::{Finding, Instance};
+use crate::world::{Finding, Instance, World};
+
+/// The most initial states from which stateright searches. It makes all of them before it serves
+/// its page, and a large world may have millions.
+pub(crate) const STARTS_MAX: usize = 10_000;
 
 /// A scenario's world, and the run at whose last step the explorer opens.
 pub(crate) struct Opening {
@@ -11,6 +15,9 @@ pub(crate) struct Opening {
     pub(crate) instance: Arc<Instance>,
     /// The run, as `AnyScenario::locate_with_numbers` gives it. It is empty if there is none.
     pub(crate) steps: String,
+    /// The first state of the run, if that is not among the first [`STARTS_MAX`] initial states. It
+    /// then comes straight after those, because to find its own index would take too long.
+    pub(crate) further_start: Option<World>,
     /// What the run violates. Its last state need not show that, as with a liveness property.
     pub(crate) violation: Option<Finding>,
     /// The number of steps before the cycle, if the run is a lasso.
@@ -26,6 +33,7 @@ impl Opening {
             name: name.to_owned(),
             instance,
             steps: String::new(),
+            further_start: None,
             violation: None,
             cycle: None,
             summary: String::new(),

@@ -223,32 +223,32 @@ function selectStep(offset) {
  */
 function showLines(pane, text) {
   const lines = text.trimEnd().split("\n");
-  const isViolation = (/** @type {string} */ line) => line.startsWith('violates "');
-  pane.replaceChildren(
-    ...lines.map((line) => newElement("div", isViolation(line) ? "violation" : "", line)),
-  );
+  pane.replaceChildren(...lines.map((line) => newElement("div", "", line)));
   pane.scrollTop = 0;
 }
 
 /**
- * Shows what a step did, and the state after it.
+ * Shows what a step did, and the state after it. Returns whether a property is violated there.
  * @param {ExplorerStep} step
  */
 async function showStep(step) {
-  /** @type {{ outcome: string, state: string, violated: number[] }} */
-  const { outcome, state, violated } = await (await ask(`/.step${step.path}`)).json();
+  /** @type {{ outcome: string, isViolated: boolean, state: string, violated: number[] }} */
+  const { outcome, isViolated, state, violated } = await (await ask(`/.step${step.path}`)).json();
   showLines(pagePart(".outcome"), outcome);
+  if (isViolated) pagePart(".outcome div").className = "violation";
   showLines(pagePart(".state"), state);
   judge(step, violated);
   app.selectedStep.valueHasMutated();
+  return isViolated;
 }
 
 /**
  * Shows the diagram of the path to a step.
  * @param {ExplorerStep} step
+ * @param {"" | "?no-return"} query whether the server is to search for the point of no return
  */
-async function showPicture(step) {
-  const text = await (await ask(`/.picture${step.path}`)).text();
+async function showPicture(step, query) {
+  const text = await (await ask(`/.picture${step.path}${query}`)).text();
   const pane = pagePart(".picture");
   pane.replaceChildren(new DOMParser().parseFromString(text, "image/svg+xml").documentElement);
   scrollToLastStep(pane);
@@ -309,8 +309,17 @@ async function showWantedStep() {
     if (request !== wantedStep().request) return;
   }
   const step = selectStep(offset);
-  if (step === Step.PRE_INIT) showNoStep("Choose a start.");
-  else await Promise.all([showStep(step), showPicture(step), loadNextSteps(step)]);
+  if (step === Step.PRE_INIT) {
+    showNoStep("Choose a start.");
+    return;
+  }
+  const [isViolated] = await Promise.all([
+    showStep(step),
+    showPicture(step, ""),
+    loadNextSteps(step),
+  ]);
+  // The search for the point of no return may take seconds, so the picture does not wait for it.
+  if (isViolated) await showPicture(step, "?no-return");
 }
 
 /** Shows the step in the page's address. Steps that the user passes meanwhile are not loaded. */

@@ -12,7 +12,8 @@ use stateright::Model;
 use crate::stateright::WorldModel;
 use crate::world::{CALLS_RETURN, Instance, Kind};
 
-use super::steps::{STARTS_MAX, Steps};
+use super::opening::STARTS_MAX;
+use super::steps::Steps;
 use super::walk::{self, Walk};
 
 /// A property that the explorer's search does not decide.
@@ -36,7 +37,7 @@ pub(super) fn amend(steps: &Steps, status: &mut Value) {
     let recent = match status["recent_path"].as_str() {
         None => "not started".to_owned(),
         Some(actions) => Walk::starts(&steps.model)
-            .take(STARTS_MAX)
+            .take(STARTS_MAX + 1)
             .find_map(|start| retold(steps, start, actions))
             .unwrap_or_else(|| "searching".to_owned()),
     };

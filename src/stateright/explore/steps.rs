@@ -8,16 +8,13 @@ use serde_json::{Value, json};
 use stateright::Model;
 
 use crate::stateright::{WorldModel, violation_text};
+use crate::trace::diagram::diagram_of;
 use crate::trace::step;
 use crate::world::{Finding, Transition, Wording, World, digest_of};
 
 use super::excerpt::{ROWS_MAX, keep_last_rows};
-use super::opening::Opening;
+use super::opening::{Opening, STARTS_MAX};
 use super::walk::{self, Walk};
-
-/// The most initial states from which stateright searches. It makes all of them before it serves
-/// its page, and a large world may have millions.
-pub(super) const STARTS_MAX: usize = 10_000;
 
 /// The most entries in a list of choices.
 const CHOICES_MAX: usize = 1_000;
@@ -119,6 +116,7 @@ impl Steps {
     }
 
     /// The last step of a path in full: what it violates, what it changed, and the state after it.
+    /// If `isViolated` is true, the first line of `outcome` names the violation.
     pub(super) fn last(&self, walk: &Walk<'_>) -> Value {
         let changes = match walk.last_step() {
             None => step::start(walk.world()).results,
@@ -129,17 +127,28 @@ impl Steps {
                 changes.all().cloned().chain(marks).collect()
             }
         };
-        let mut outcome = violation_text(&walk.path, self.violation(walk).as_ref());
+        let violation = self.violation(walk);
+        let mut outcome = violation_text(&walk.path, violation.as_ref());
         outcome += &self.heading(walk);
         changes.iter().for_each(|change| outcome += &format!("\n  {change}"));
         let state = format!("{:?}", walk.world());
-        json!({ "outcome": outcome, "state": state, "violated": self.violated(walk) })
+        json!({
+            "outcome": outcome,
+            "isViolated": violation.is_some(),
+            "state": state,
+            "violated": self.violated(walk),
+        })
     }
 
-    /// The diagram of a path.
-    pub(super) fn picture(&self, walk: &Walk<'_>) -> String {
+    /// The diagram of a path. Its point of no return needs a search, which may take seconds.
+    pub(super) fn picture(&self, walk: &Walk<'_>, has_point_of_no_return: bool) -> String {
         let on_trace = self.steps_on_trace(&walk.indices);
-        let mut diagram = self.model.diagram(&walk.path, self.violation(walk).as_ref());
+        let violation = self.violation(walk);
+        let mut diagram = if has_point_of_no_return {
+            self.model.diagram(&walk.path, violation.as_ref())
+        } else {
+            diagram_of(&walk.path, violation.as_ref())
+        };
         diagram.rows.iter_mut().for_each(|row| row.step = self.number_of(row.step, on_trace));
         keep_last_rows(&mut diagram, ROWS_MAX);
         self.model.picture(&diagram)

@@ -27,9 +27,11 @@ pub(super) struct Walk<'a> {
 impl<'a> Walk<'a> {
     /// The paths that have only a start.
     pub(super) fn starts(model: &'a WorldModel) -> impl Iterator<Item = Walk<'a>> {
-        World::initial_states(&model.space.instance).enumerate().map(move |(index, (world, _))| {
-            let path = vec![(model.with_marks_taken(world), None)];
-            Walk { model, indices: vec![index], path }
+        let starts = model.starts_of_explorer().enumerate();
+        starts.map(move |(index, world)| Walk {
+            model,
+            indices: vec![index],
+            path: vec![(world, None)],
         })
     }
 
