@@ -93,3 +93,16 @@ fn on_madsim() {
     let options = TestOptions::new().runner(seedbed::run::Runner::Madsim);
     options.simulate(token("hosted").deployable()).assert_holds();
 }
+
+#[test]
+#[ignore]
+fn slow() {}
+
+#[test]
+#[cfg(target_os = "none")]
+fn never_compiled() {}
+
+mod nested {
+    #[test]
+    fn empty() {}
+}

@@ -113,6 +113,8 @@ fn a_kept_trace_is_replayed_or_the_user_hears_of_it() {
     a_trace_survives_a_renaming(&user);
     an_ambiguous_renaming_fails_with_its_remedy(&user);
     a_trace_belongs_to_its_scenario(&user);
+    a_trace_follows_a_test_that_has_moved(&user);
+    a_trace_of_a_disabled_test_is_named(&user);
     a_trace_is_found_in_subfolders_and_in_the_root(&user);
     a_trace_without_a_test_works_or_is_named(&user);
     a_requested_replay_happens_or_is_named(&user);
@@ -178,6 +180,28 @@ fn a_trace_belongs_to_its_scenario(user: &User) {
     let both = user.tests("FIXED=1", "both_sizes -- --nocapture");
     both.passes_with("0 regression traces").passes_with("1 regression trace ").lacks("seedbed: ");
     user.tests("CALM=1", "both_sizes").fails_with(RETURNS);
+}
+
+/// The module, the test program or the package that the trace names still exists.
+fn a_trace_follows_a_test_that_has_moved(user: &User) {
+    for (key, former) in [("name", "nested::alone"), ("target", "lock"), ("package", "keeping")] {
+        edit(&user.keeps_only("alone"), |trace| trace["test"][key] = former.into());
+        user.tests("CALM=1", "alone").fails_with(RETURNS);
+    }
+}
+
+fn a_trace_of_a_disabled_test_is_named(user: &User) {
+    let path = user.keeps_only("alone");
+    for (test, state) in [("slow", "is ignored"), ("never_compiled", "has a `#[cfg]`")] {
+        edit(&path, |trace| trace["test"]["name"] = test.into());
+        let warning =
+            format!("only the test `{test}` replays {}, and that test {state}", path.display());
+        user.tests("CALM=1", "alone").passes_with(&warning);
+        // With the same settings, this is the scenario that has found the trace.
+        user.tests("", "alone").fails_with(RETURNS);
+    }
+    edit(&path, |trace| trace["test"]["name"] = "slow".into());
+    user.tests("CALM=1", "alone -- --include-ignored").passes_with("1 passed").lacks("seedbed: ");
 }
 
 fn a_trace_is_found_in_subfolders_and_in_the_root(user: &User) {

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use seedbed_support::plural::counted;
 
 use crate::process;
+use crate::report::regressions;
 use crate::run::{Agreement, SeedFailure, SimulationReport};
 use crate::scenario::AnyScenario;
 use crate::simulate::Campaign;
@@ -63,7 +64,7 @@ impl SavedFailure {
         // A trace that can't be shrunk still shows the failure.
         let shrunk = scenario.shrink_trace(&whole, ShrinkOptions::default());
         let trace = shrunk.map_or(whole, |shrunk| shrunk.best().clone());
-        let name = scenario.name.replace(|letter: char| !letter.is_alphanumeric(), "-");
+        let name = regressions::portable(&scenario.name);
         let default = || Path::new(FAILURES).join(format!("{name}-seed-{}.json", failure.seed));
         let path = path.map_or_else(default, Path::to_owned);
         save(&path, &trace)?;

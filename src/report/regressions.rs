@@ -7,6 +7,8 @@
 mod files;
 mod replay;
 
+#[cfg(feature = "cli")]
+pub(crate) use files::portable;
 pub use files::{FOLDER, file_name, files};
 pub(crate) use files::{default_folder, free_path, stem_with_digest};
 pub(crate) use replay::{Outcome, replay};

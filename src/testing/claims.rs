@@ -6,7 +6,7 @@
 //! | this test | else the scenario at the same position in the test, if it can take the steps |
 //! | no test, or one that is gone | every scenario with its name |
 //!
-//! If no scenario replays a trace that names this test or none, the user hears of it.
+//! If no scenario replays a trace, the user hears of it, unless it names another test that runs.
 
 use std::path::{Path, PathBuf};
 
@@ -16,16 +16,16 @@ use crate::trace::file::{Owner, TestId};
 use crate::trace::{BadTrace, Trace};
 use crate::world::Expect;
 
-use super::ledger::{self, Assignment, Fit};
-use super::package::{Package, manifest_has_table, quoted, quoted_path};
+use super::package::{Package, is_locked, manifest_has_table, quoted, quoted_path};
 use super::requested::{self, Keep};
-use super::sources::has_test;
+use super::sources::{self, Declaration};
+use super::test_state::{self, Assignment, Fit};
 
 /// The most scenarios for which a message has a command.
 const SUGGESTIONS_MAX: usize = 4;
 
 /// The scenarios that a test runs together: a list, or a single one.
-pub(super) struct Claimants<'a> {
+pub(super) struct TestScenarios<'a> {
     pub scenarios: &'a [AnyScenario],
     pub package: Package,
     /// The folder in which new traces are kept.
@@ -51,22 +51,33 @@ pub(super) enum Claim<'a> {
 #[derive(Clone, Copy)]
 enum Relation<'a> {
     Own(&'a Owner),
-    Other,
+    /// Another test, which replays the trace itself unless it is disabled.
+    Other(Option<Disabled>),
     Absent,
 }
 
-impl<'a> Claimants<'a> {
+/// Why another test may not run.
+#[derive(Clone, Copy)]
+enum Disabled {
+    Ignored,
+    Conditional,
+}
+
+impl<'a> TestScenarios<'a> {
     /// The scenarios of a list.
     pub fn list(scenarios: &'a [AnyScenario], corpus: &Path) -> Self {
         let package = Package::current();
-        let (test, position) = (package.test_id(), ledger::position_of(scenarios));
+        let (test, position) = (package.test_id(), test_state::position_of(scenarios));
         let corpus = package.in_folder(corpus);
-        Claimants { scenarios, package, corpus, is_list: true, test, position }
+        TestScenarios { scenarios, package, corpus, is_list: true, test, position }
     }
 
     /// A single scenario. The test may run others before and after it.
     pub fn single(scenario: &'a AnyScenario, corpus: &Path) -> Self {
-        Claimants { is_list: false, ..Claimants::list(std::slice::from_ref(scenario), corpus) }
+        TestScenarios {
+            is_list: false,
+            ..TestScenarios::list(std::slice::from_ref(scenario), corpus)
+        }
     }
 
     /// What a new trace of a scenario says about its test.
@@ -98,26 +109,26 @@ impl<'a> Claimants<'a> {
     pub fn requested_replay(&self) -> Option<(&'a AnyScenario, PathBuf, Trace)> {
         let path = self.package.existing(&requested::replay()?);
         let file = Trace::read(&path).unwrap_or_else(|wrong| panic!("SEEDBED_REPLAY: {wrong}"));
-        let found = self.named(&file).or_else(|| match self.relation(&file) {
+        let found = self.named(&file).or_else(|| match self.relation(&path, &file) {
             Relation::Own(owner) if owner.position == self.position => self.successor(&file),
             _ => None,
         });
         // The file may be in the corpus, too, where its warning has another text.
         let key = Path::new("SEEDBED_REPLAY");
         if found.is_some() {
-            ledger::note_replayed(key, self.position);
+            test_state::note_replayed(key, self.position);
         } else {
             let (path, test) = (path.display(), self.test_in_words());
             let reason = format!("{test} has no scenario `{}`", file.scenario);
             let warning = format!("SEEDBED_REPLAY: {path} was not replayed: {reason}");
-            ledger::warn_unless_replayed(key, warning);
+            test_state::warn_unless_replayed(key, warning);
         }
         Some((found?, path, file))
     }
 
     /// Records that a file has been replayed, or has failed the test.
     pub fn note_replayed(&self, path: &Path) {
-        ledger::note_replayed(path, self.position);
+        test_state::note_replayed(path, self.position);
     }
 
     fn claim(&self, path: &Path) -> Claim<'a> {
@@ -125,13 +136,17 @@ impl<'a> Claimants<'a> {
             Ok(file) => file,
             Err(error) => return self.unreadable(path, &error),
         };
-        let (named, relation) = (self.named(&file), self.relation(&file));
-        let claimant = match (named, relation) {
-            (Some(scenario), Relation::Other) if is_found_by(scenario, &file) => Some(scenario),
-            (_, Relation::Other) => return Claim::Foreign,
+        let (named, relation) = (self.named(&file), self.relation(path, &file));
+        let replaying = match (named, relation) {
+            (Some(scenario), Relation::Other(_)) if is_found_by(scenario, &file) => Some(scenario),
+            (_, Relation::Other(None)) => return Claim::Foreign,
+            (_, Relation::Other(Some(reason))) => {
+                test_state::warn_unless_replayed(path, of_disabled_test(path, &file, reason));
+                return Claim::Unclaimed;
+            }
             (Some(scenario), _) if has_settings_of(scenario, &file) => Some(scenario),
             (_, Relation::Absent) => named,
-            (_, Relation::Own(_)) if ledger::is_replayed_elsewhere(path, self.position) => {
+            (_, Relation::Own(_)) if test_state::is_replayed_elsewhere(path, self.position) => {
                 return Claim::Foreign;
             }
             (_, Relation::Own(owner)) if owner.position == self.position => {
@@ -142,7 +157,7 @@ impl<'a> Claimants<'a> {
                 return Claim::Foreign;
             }
         };
-        if let Some(scenario) = claimant {
+        if let Some(scenario) = replaying {
             return Claim::Replayed(scenario, Box::new(file));
         }
         let is_missing_from_list = match relation {
@@ -177,12 +192,32 @@ impl<'a> Claimants<'a> {
         crate::scenario::named(self.scenarios, &file.scenario)
     }
 
-    fn relation<'f>(&self, file: &'f Trace) -> Relation<'f> {
-        match &file.test {
-            Some(owner) if Some(&owner.id) == self.test.as_ref() => Relation::Own(owner),
-            Some(owner) if has_test(&self.package, &owner.id) => Relation::Other,
-            _ => Relation::Absent,
+    fn relation<'f>(&self, path: &Path, file: &'f Trace) -> Relation<'f> {
+        let Some(owner) = &file.test else { return Relation::Absent };
+        if Some(&owner.id) == self.test.as_ref() {
+            return Relation::Own(owner);
         }
+        if owner.id.package != self.package.name {
+            let is_read =
+                is_locked(self.package.root(), &owner.id.package) && !self.package.is_private(path);
+            return if is_read { Relation::Other(None) } else { Relation::Absent };
+        }
+        match sources::declaration(&self.package.folder, &owner.id) {
+            Some(declaration) => Relation::Other(self.disabled(&declaration)),
+            None => Relation::Absent,
+        }
+    }
+
+    /// Why another test of this package may not run, although this one does.
+    fn disabled(&self, other: &Declaration) -> Option<Disabled> {
+        let own = self.test.as_ref().and_then(|id| sources::declaration(&self.package.folder, id));
+        let own = own.unwrap_or_default();
+        let runs_ignored = std::env::args_os().any(|it| it == "--include-ignored");
+        if other.is_ignored && !own.is_ignored && !runs_ignored {
+            return Some(Disabled::Ignored);
+        }
+        let is_compiled = other.conditions.iter().all(|it| own.conditions.contains(it));
+        (!is_compiled).then_some(Disabled::Conditional)
     }
 
     /// The scenarios that are expected to hold, and that can take the steps of a trace.
@@ -236,7 +271,7 @@ impl<'a> Claimants<'a> {
                 file.scenario,
                 self.assigning(path)
             );
-            ledger::warn_unless_replayed(path, warning);
+            test_state::warn_unless_replayed(path, warning);
         }
     }
 
@@ -273,7 +308,7 @@ impl<'a> Claimants<'a> {
         match chosen.and_then(renamed) {
             Some((trace, fit)) => {
                 let destination = self.place_for(&source, &trace);
-                ledger::propose(Assignment { fit, source: source.clone(), destination, trace });
+                test_state::propose(Assignment { fit, source: source.clone(), destination, trace });
             }
             None => {
                 let (path, test) = (source.display(), self.test_in_words());
@@ -281,7 +316,7 @@ impl<'a> Claimants<'a> {
                     "SEEDBED_KEEP: {path} was not assigned to {test}: none of its scenarios can \
                      take the steps, or several can, and SEEDBED_SCENARIO must name one"
                 );
-                ledger::warn_unless_replayed(&source, warning);
+                test_state::warn_unless_replayed(&source, warning);
             }
         }
         Some(source)
@@ -295,6 +330,16 @@ impl<'a> Claimants<'a> {
             regressions::free_path(&self.corpus, &regressions::stem_with_digest(trace), trace)
         })
     }
+}
+
+/// The warning for a trace whose test may not run.
+fn of_disabled_test(path: &Path, file: &Trace, reason: Disabled) -> String {
+    let test = file.test.as_ref().map_or("", |owner| &owner.id.name);
+    let state = match reason {
+        Disabled::Ignored => "is ignored",
+        Disabled::Conditional => "has a `#[cfg]` that may be false",
+    };
+    format!("only the test `{test}` replays {}, and that test {state}", path.display())
 }
 
 /// Whether a scenario has the settings of the one that found a trace.

@@ -7,10 +7,10 @@ use crate::run::clockless::WITHOUT_CLOCKS;
 use crate::scenario::{AnyScenario, named};
 use crate::trace::Trace;
 
-use super::claims::Claimants;
-use super::ledger;
+use super::claims::TestScenarios;
 use super::package::quoted_path;
 use super::report::{Report, Source};
+use super::test_state;
 
 /// What a kept trace says about its scenario.
 pub(super) enum Evidence {
@@ -26,24 +26,24 @@ pub(super) enum Evidence {
 
 /// Replays a file of the corpus with the scenario that has claimed it, and with a `twin`.
 pub(super) fn replay(
-    claimants: &Claimants<'_>,
+    tested: &TestScenarios<'_>,
     (scenario, twin): (&AnyScenario, Option<&AnyScenario>),
     (path, file): (&Path, &Trace),
 ) -> Evidence {
     let replay = match regressions::replay(scenario, twin, file) {
         Ok(replay) => replay,
         Err(stale) => {
-            let (word, test) = (quoted_path(path), claimants.package.test_command());
+            let (word, test) = (quoted_path(path), tested.package.test_command());
             let next = format!("replay: SEEDBED_REPLAY={word} {test}");
             return Evidence::Stale(format!("{}: {stale}\n  {next}", path.display()));
         }
     };
     let report = |run: Trace| {
-        let violator = named(claimants.scenarios, &run.scenario).unwrap_or(scenario);
+        let violator = named(tested.scenarios, &run.scenario).unwrap_or(scenario);
         let mut report = Report::new(violator, &run.settings);
         report.extent = format!("regression trace {}", path.display());
         report.source = Source::Kept;
-        report.notes.extend(change_of_scenario(claimants, scenario, (path, file)));
+        report.notes.extend(change_of_scenario(tested, scenario, (path, file)));
         Box::new(report.violated(Trace { from: "kept".to_owned(), ..run }))
     };
     let is_adapted = replay.is_adapted || scenario.name != file.scenario;
@@ -55,17 +55,17 @@ pub(super) fn replay(
         Outcome::Regression(run) => Evidence::Regression(report(run)),
         Outcome::WithoutClocks => {
             let warning = format!("{} was not judged: {WITHOUT_CLOCKS}", path.display());
-            ledger::warn_unless_replayed(path, warning);
+            test_state::warn_unless_replayed(path, warning);
             return Evidence::Skipped;
         }
     };
-    claimants.note_replayed(path);
+    tested.note_replayed(path);
     evidence
 }
 
 /// A note for a failure, if its trace was kept for a scenario with another name or other settings.
 fn change_of_scenario(
-    claimants: &Claimants<'_>,
+    tested: &TestScenarios<'_>,
     scenario: &AnyScenario,
     (path, file): (&Path, &Trace),
 ) -> Option<String> {
@@ -76,7 +76,7 @@ fn change_of_scenario(
             "the trace was kept for {} ({}); if that is another scenario of this test, run: {}",
             file.scenario,
             owner.small,
-            claimants.assigning(path)
+            tested.assigning(path)
         )
     })
 }

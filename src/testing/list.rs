@@ -13,7 +13,7 @@ use crate::run::Description;
 use crate::scenario::{AnyScenario, named};
 use crate::trace::{Trace, svg};
 
-use super::claims::{Claim, Claimants};
+use super::claims::{Claim, TestScenarios};
 use super::kept::{self, Evidence};
 use super::package::quoted_path;
 use super::report::{Report, Verdict};
@@ -80,7 +80,7 @@ fn timed(name: String, run: &mut dyn FnMut() -> Found) -> (TestCase, Option<Summ
 struct List<'a> {
     suite: &'a Suite,
     engines: &'a dyn Engines,
-    claimants: Claimants<'a>,
+    tested: TestScenarios<'a>,
     /// The regression traces that each scenario has replayed, by its name.
     replayed: BTreeMap<&'a str, Replayed>,
     /// The scenarios whose bugs are back. That their other runs pass would only mislead.
@@ -89,19 +89,19 @@ struct List<'a> {
 
 impl<'a> List<'a> {
     fn new(suite: &'a Suite, engines: &'a dyn Engines, scenarios: &'a [AnyScenario]) -> Self {
-        let claimants = Claimants::list(scenarios, &suite.corpus);
-        List { suite, engines, claimants, replayed: BTreeMap::new(), regressed: BTreeSet::new() }
+        let tested = TestScenarios::list(scenarios, &suite.corpus);
+        List { suite, engines, tested, replayed: BTreeMap::new(), regressed: BTreeSet::new() }
     }
 
     fn each(mut self, case: &mut EachCase<'_>) {
-        let requested = self.claimants.requested_replay();
+        let requested = self.tested.requested_replay();
         let mut unclaimed = Vec::new();
-        for (path, claim) in self.claimants.claims() {
+        for (path, claim) in self.tested.claims() {
             let name = format!("regression {}", path.display());
             match claim {
                 // The requested replay shows the trace in full.
                 Claim::Replayed(..) if requested.as_ref().is_some_and(|it| it.1 == path) => {
-                    self.claimants.note_replayed(&path);
+                    self.tested.note_replayed(&path);
                 }
                 Claim::Replayed(scenario, file) => {
                     case(name, &mut || self.kept(scenario, &path, &file));
@@ -111,7 +111,7 @@ impl<'a> List<'a> {
                 Claim::Foreign => {}
             }
         }
-        for scenario in self.claimants.scenarios {
+        for scenario in self.tested.scenarios {
             let name = &scenario.name;
             let found = match requested.as_ref().filter(|(wanted, ..)| wanted.name == *name) {
                 Some((_, path, file)) => {
@@ -131,14 +131,14 @@ impl<'a> List<'a> {
 
     /// Replays a file of the corpus with its scenario, and with the twin that it names.
     fn kept(&mut self, scenario: &'a AnyScenario, path: &Path, file: &Trace) -> Found {
-        let scenarios = self.claimants.scenarios;
+        let scenarios = self.tested.scenarios;
         let is_broken = scenario.expected(&file.settings).violated().is_some();
         let twin = file.kept_by.as_ref().filter(|_| is_broken).map(|name| {
             let missing =
                 || format!("{}: {}", path.display(), regressions::renamed(scenarios, name));
             named(scenarios, name).ok_or_else(missing)
         });
-        match kept::replay(&self.claimants, (scenario, twin.transpose()?), (path, file)) {
+        match kept::replay(&self.tested, (scenario, twin.transpose()?), (path, file)) {
             Evidence::AsExpected { is_adapted, .. } => {
                 self.replayed.entry(&scenario.name).or_default().count(is_adapted);
             }
@@ -179,7 +179,7 @@ impl<'a> List<'a> {
 
     /// The message for a failure, with the commands that show and keep its trace.
     fn failure_text(&self, report: Report) -> String {
-        let report = report.of_test(&self.claimants, &self.suite.failures).kept_if_requested();
+        let report = report.of_test(&self.tested, &self.suite.failures).kept_if_requested();
         let mut text = report.to_string();
         let (Some(trace), Some(path)) = (&report.counterexample, &report.file) else { return text };
         if let Ok(Description { listing, .. }) = report.scenario.replay_trace(trace)

@@ -30,7 +30,6 @@ mod directed;
 mod engines;
 mod junit;
 mod kept;
-mod ledger;
 mod list;
 mod options;
 mod package;
@@ -41,6 +40,7 @@ pub mod script;
 mod single;
 mod sources;
 mod summary;
+mod test_state;
 
 pub use annotation::annotations;
 pub use directed::{Impossible, Reached};

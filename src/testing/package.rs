@@ -47,6 +47,13 @@ impl Package {
         if path.exists() { self.in_folder(path) } else { self.in_root(path) }
     }
 
+    /// Whether a file is in the folder of this member, where no other package looks for traces.
+    pub fn is_private(&self, file: &Path) -> bool {
+        let is_inside = |(file, folder): (PathBuf, PathBuf)| file.starts_with(folder);
+        let real = file.canonicalize().ok().zip(self.folder.canonicalize().ok());
+        self.workspace.is_some() && real.is_some_and(is_inside)
+    }
+
     /// The folder for the traces of failures.
     pub fn failures(&self) -> PathBuf {
         self.in_root(&Path::new("target").join("seedbed"))
@@ -143,11 +150,8 @@ fn requires_cli(manifest: &str) -> bool {
 
 /// A text as one word of a shell command.
 pub(super) fn quoted(text: &str) -> String {
-    let is_plain = |it: char| it.is_alphanumeric() || "_-./:@+,".contains(it);
-    if !text.is_empty() && text.chars().all(|it| is_plain(it) || cfg!(windows) && it == '\\') {
-        return text.to_owned();
-    }
-    format!("'{}'", text.replace('\'', r"'\''"))
+    let word = shlex::Quoter::new().allow_nul(true).quote(text);
+    word.expect("only a null character is refused").into_owned()
 }
 
 /// A path as one word of a shell command.

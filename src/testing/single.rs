@@ -12,12 +12,12 @@ use crate::scenario::{AnyScenario, Scenario};
 use crate::simulate::Campaign;
 use crate::world::Expect;
 
-use super::claims::{Claim, Claimants};
+use super::claims::{Claim, TestScenarios};
 use super::kept::{self, Evidence};
 use super::package::Package;
 use super::report::Report;
 use super::summary::Replayed;
-use super::{TestCase, engines, junit, ledger};
+use super::{TestCase, engines, junit, test_state};
 
 /// A check that generates more states is incomplete.
 const STATES_MAX: usize = 50_000_000;
@@ -99,12 +99,12 @@ pub(super) fn as_case(
 ) -> Report {
     let (name, begin) = (format!("{} {how}", scenario.name), Instant::now());
     let id = junit::begin(&name);
-    let claimants = Claimants::single(scenario, corpus);
-    let report = match claimants.requested_replay() {
+    let tested = TestScenarios::single(scenario, corpus);
+    let report = match tested.requested_replay() {
         Some((scenario, path, file)) => engines::replay(scenario, &path, file),
-        None => after_kept_traces(&claimants, engine),
+        None => after_kept_traces(&tested, engine),
     };
-    let mut report = report.of_test(&claimants, failures);
+    let mut report = report.of_test(&tested, failures);
     junit::leave_open(id);
     let case = TestCase { name, failure: None, seconds: begin.elapsed().as_secs_f64() };
     report.case = Some((id, case));
@@ -115,10 +115,10 @@ pub(super) fn as_case(
 ///
 /// # Panics
 /// If a file of the corpus is not a trace, or no longer tests a scenario that should hold.
-fn after_kept_traces(claimants: &Claimants<'_>, engine: Engine<'_>) -> Report {
+fn after_kept_traces(tested: &TestScenarios<'_>, engine: Engine<'_>) -> Report {
     let (mut replayed, mut unclaimed) = (Replayed::default(), Vec::new());
     let (mut regression, mut known_violation) = (None, None);
-    for (path, claim) in claimants.claims() {
+    for (path, claim) in tested.claims() {
         let (scenario, file) = match claim {
             Claim::Replayed(scenario, file) => (scenario, file),
             Claim::Fails(message) => panic!("{message}"),
@@ -128,7 +128,7 @@ fn after_kept_traces(claimants: &Claimants<'_>, engine: Engine<'_>) -> Report {
             }
             Claim::Foreign => continue,
         };
-        match kept::replay(claimants, (scenario, None), (&path, &file)) {
+        match kept::replay(tested, (scenario, None), (&path, &file)) {
             Evidence::AsExpected { is_adapted, violation } => {
                 replayed.count(is_adapted);
                 known_violation = known_violation.or(violation);
@@ -138,11 +138,11 @@ fn after_kept_traces(claimants: &Claimants<'_>, engine: Engine<'_>) -> Report {
                 panic!("{message}")
             }
             // The engine still shows the violation of a broken variant.
-            Evidence::Stale(message) => ledger::warn_unless_replayed(&path, message),
+            Evidence::Stale(message) => test_state::warn_unless_replayed(&path, message),
             Evidence::Skipped => unclaimed.push(path),
         }
     }
-    let mut report = regression.map_or_else(|| engine(&claimants.scenarios[0]), |report| *report);
+    let mut report = regression.map_or_else(|| engine(&tested.scenarios[0]), |report| *report);
     (report.replayed, report.unclaimed) = (replayed, unclaimed);
     report.known_violation = known_violation;
     report

@@ -67,7 +67,7 @@ pub(crate) struct Owner {
 }
 
 /// A `#[test]` function.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct TestId {
     pub package: String,
     /// The test program, such as `token` for `tests/token.rs`.

@@ -90,7 +90,7 @@ pub(crate) fn stem_with_digest(trace: &Trace) -> String {
 }
 
 /// A text as the name of a file on any system.
-fn portable(text: &str) -> String {
+pub(crate) fn portable(text: &str) -> String {
     let mut name = text.replace(|letter: char| !letter.is_alphanumeric(), "-");
     name.truncate(name.floor_char_boundary(STEM_MAX));
     name

@@ -1,7 +1,7 @@
 //! What the test of this thread has done with trace files so far.
 //!
 //! A test may run several scenarios, one after another, so only at its end is it known that none of
-//! them has replayed a trace. The ledger is dropped then, with the test's thread. It writes its
+//! them has replayed a trace. This state is dropped then, with the test's thread. It writes its
 //! warnings directly to standard error, because libtest hides what a passing test prints.
 
 use std::cell::RefCell;
@@ -15,14 +15,14 @@ use crate::trace::Trace;
 use crate::world::Settings;
 
 /// The files that some test of this process has replayed, or has warned of.
-static SETTLED: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
+static HANDLED: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
 
 thread_local! {
-    static LEDGER: RefCell<Ledger> = RefCell::default();
+    static STATE: RefCell<TestState> = RefCell::default();
 }
 
 #[derive(Default)]
-struct Ledger {
+struct TestState {
     /// The distinct scenarios and lists that the test has run, in order.
     lists: Vec<Vec<Identity>>,
     /// The files that a scenario has replayed, each with the position of the first list that did.
@@ -66,45 +66,45 @@ pub(super) fn position_of(scenarios: &[AnyScenario]) -> usize {
         large: it.large_settings(),
     };
     let list = Vec::from_iter(scenarios.iter().map(identity));
-    LEDGER.with_borrow_mut(|ledger| {
-        ledger.lists.iter().position(|known| *known == list).unwrap_or_else(|| {
-            ledger.lists.push(list);
-            ledger.lists.len() - 1
+    STATE.with_borrow_mut(|state| {
+        state.lists.iter().position(|known| *known == list).unwrap_or_else(|| {
+            state.lists.push(list);
+            state.lists.len() - 1
         })
     })
 }
 
 /// Records that the list at a position has replayed a file, or has failed because of it.
 pub(super) fn note_replayed(path: &Path, position: usize) {
-    settle(path);
-    LEDGER.with_borrow_mut(|ledger| _ = ledger.replayed.entry(path.to_owned()).or_insert(position));
+    mark_handled(path);
+    STATE.with_borrow_mut(|state| _ = state.replayed.entry(path.to_owned()).or_insert(position));
 }
 
 /// Whether a list of this test other than that at `position` has replayed a file.
 pub(super) fn is_replayed_elsewhere(path: &Path, position: usize) -> bool {
-    LEDGER.with_borrow(|ledger| ledger.replayed.get(path).is_some_and(|other| *other != position))
+    STATE.with_borrow(|state| state.replayed.get(path).is_some_and(|other| *other != position))
 }
 
 /// Prints a warning when the test ends, unless some test of this process has replayed the file.
 pub(super) fn warn_unless_replayed(path: &Path, warning: String) {
-    LEDGER.with_borrow_mut(|ledger| ledger.warnings.insert(path.to_owned(), warning));
+    STATE.with_borrow_mut(|state| state.warnings.insert(path.to_owned(), warning));
 }
 
 /// Proposes a scenario for a trace. The first proposal with the best fit is carried out.
 pub(super) fn propose(assignment: Assignment) {
-    LEDGER.with_borrow_mut(|ledger| {
-        if ledger.assignment.as_ref().is_none_or(|best| best.fit < assignment.fit) {
-            ledger.assignment = Some(assignment);
+    STATE.with_borrow_mut(|state| {
+        if state.assignment.as_ref().is_none_or(|best| best.fit < assignment.fit) {
+            state.assignment = Some(assignment);
         }
     });
 }
 
-/// Returns whether the file was not settled before.
-fn settle(path: &Path) -> bool {
-    SETTLED.lock().unwrap_or_else(PoisonError::into_inner).insert(path.to_owned())
+/// Returns whether the file was not handled before.
+fn mark_handled(path: &Path) -> bool {
+    HANDLED.lock().unwrap_or_else(PoisonError::into_inner).insert(path.to_owned())
 }
 
-impl Drop for Ledger {
+impl Drop for TestState {
     fn drop(&mut self) {
         let mut lines = Vec::new();
         if let Some(Assignment { source, destination, trace, .. }) = &self.assignment {
@@ -117,8 +117,8 @@ impl Drop for Ledger {
                 Err(error) => format!("{file} can't be written: {error}"),
             });
         }
-        let unsettled = self.warnings.iter().filter(|(path, _)| settle(path));
-        lines.extend(unsettled.map(|(_, warning)| warning.clone()));
+        let unhandled = self.warnings.iter().filter(|(path, _)| mark_handled(path));
+        lines.extend(unhandled.map(|(_, warning)| warning.clone()));
         for line in lines {
             // One write, so that the line stays whole among those of other tests.
             let _ = std::io::stderr().write_all(format!("seedbed: {line}\n").as_bytes());
