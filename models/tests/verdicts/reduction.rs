@@ -35,6 +35,9 @@ const TOO_LARGE: [&str; 8] = [
     "raft/shrinks",
 ];
 
+/// These scenarios are searched in full by default, so their recorded count is that of `states`.
+const IN_FULL: [&str; 2] = ["abd/yardstick", "paxos/yardstick"];
+
 fn assert_order_keeps_states(world: &ReducedWorld) {
     let ReducedWorld { scenario, states, symmetry, order, both, .. } = world;
     assert_eq!([order.states, both.states], [*states, symmetry.states], "{scenario}");
@@ -64,7 +67,10 @@ fn agrees(report: &str, Recorded { scenario, found, .. }: &Recorded, effort: Eff
         let [states, dead] = [states, dead].map(|count| count.parse().unwrap_or(0));
         let is_recorded = match *found {
             _ if !settings.is_empty() => title.ends_with(&settings.join(" ")),
-            Found::Holds { states } => (verdict, dead) == ("holds", states),
+            Found::Holds { states: count } => {
+                let is_full = IN_FULL.contains(&scenario.name.as_str());
+                verdict == "holds" && count == if is_full { states } else { dead }
+            }
             Found::Violates { .. } => {
                 verdict == "violated"
                     && (states > effort.counted || has_count(scenario, states, dead))
