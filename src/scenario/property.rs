@@ -232,9 +232,10 @@ impl<P: Protocol> Property<P> {
         + 'static,
         label: impl Fn(&P::Op) -> Option<history::Sync> + Send + Sync + 'static,
     ) -> Self {
+        let timed = model.needs.contains(&Need::Timing);
         let reason = match total_order(model) {
             Some(Order::RealTime) => Reason::Calls,
-            _ => Reason::SentencesAndCalls,
+            _ => Reason::SentencesAndCalls { by_process: !timed },
         };
         let needs_labels = model.needs.contains(&Need::Labels);
         let judge = move |record: &Record<'_, P>| {
@@ -256,7 +257,6 @@ impl<P: Protocol> Property<P> {
             }
             in_record(verdict, &places, reason, &|calls| record.listed(calls))
         };
-        let timed = model.needs.contains(&Need::Timing);
         let form = if timed { HistoryForm::RealTime } else { HistoryForm::ProgramOrder };
         Property::History(model.name, form, Arc::new(judge))
     }
@@ -367,8 +367,9 @@ fn by_invocation<Op, Ret>(
 enum Reason {
     /// Only the calls that contradict each other.
     Calls,
-    /// The judge's sentences, which refer to calls by their names, and then these calls.
-    SentencesAndCalls,
+    /// The judge's sentences, which refer to calls by their names, and then these calls. Without
+    /// times they are listed by process, because any other order would look like a timeline.
+    SentencesAndCalls { by_process: bool },
 }
 
 /// A verdict that names calls by their places in the world's history. `listed` shows the calls at
@@ -383,10 +384,16 @@ fn in_record(
         for calls in [&mut core.calls, &mut core.context, &mut core.free] {
             calls.iter_mut().for_each(|call| *call = places[*call]);
         }
-        let calls = listed(&core.calls);
+        let mut calls = core.calls.clone();
+        if matches!(reason, Reason::SentencesAndCalls { by_process: true }) {
+            calls.compact_sort();
+        }
+        let calls = listed(&calls);
         match reason {
             Reason::Calls => core.explanation = vec![format!("{NO_ORDER} {calls}")],
-            Reason::SentencesAndCalls => core.explanation.push(format!("The calls: {calls}")),
+            Reason::SentencesAndCalls { .. } => {
+                core.explanation.push(format!("The calls: {calls}"))
+            }
         }
         // Their edges are in the explanation.
         (core.cycle, core.stuck) = (Vec::new(), None);

@@ -99,7 +99,7 @@ impl Explainer<'_> {
         let chain = self.chain(view, usize::MAX, seen, stale.missed);
         let (seen, because) = (self.names.of(seen), self.because(&chain));
         self.say(&format!("{missing}: it saw {seen}"));
-        self.say(&format!("That write is older{because}"));
+        self.say(&format!("{seen} is older than {}{because}", self.names.of(stale.missed)));
     }
 
     /// Says that a read missed a write, from which the chain leads to the read.

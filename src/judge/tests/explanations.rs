@@ -48,8 +48,14 @@ fn a_reason_says_what_a_read_saw_and_what_it_missed() {
         (
             "read-your-writes",
             "w x1; w x2; r x1",
-            "p0#2 missed p0#1, an earlier write of the same process: it saw p0#0. That write is \
-             older, because p0#1 followed p0#0 in the same process.",
+            "p0#2 missed p0#1, an earlier write of the same process: it saw p0#0. p0#0 is older \
+             than p0#1, because p0#1 followed p0#0 in the same process.",
+        ),
+        (
+            "pram",
+            "w x1; w x2 | r x2; r x1",
+            "p1#0 saw p0#1, but p1#1 then missed that write: it saw p0#0. p0#0 is older than p0#1, \
+             because p0#1 followed p0#0 in the same process.",
         ),
         (
             "regular",
