@@ -58,7 +58,7 @@ fn nothing_is_said_to_hold_without_evidence() {
 #[test]
 fn a_weak_model_is_explained_by_the_calls_of_the_steps() {
     let reason = "  pram: p1#0 saw p0#1, but p1#1 then missed the earlier p0#0: it returned the \
-                  initial value. The calls: p0#0 Write { var: 0, value: 1 } -> ";
+                  initial value. The calls: p0#0 Write { var: 0, value: 1 } -> Done, p0#1 ";
     says("check pram/gives-up", 0, &[reason]);
     for line in ["simulate eager-release/hasty --seeds 4", "simulate pram/gives-up"] {
         let text = says(line, 0, &[" Write { var: "]);
@@ -86,6 +86,8 @@ fn check_takes_several_names() {
 #[test]
 fn check_sends_seeds_to_simulate() {
     let text = says("check pram/mixed --seeds 0..10", 2, &[" simulate pram/mixed --seeds 0..10`"]);
+    let options = "check abd/hasty --set calls=3 --seeds 0..5";
+    says(options, 2, &[" simulate abd/hasty --set calls=3 --seeds 0..5`"]);
     assert!(!text.contains("--seed ") && !text.contains("--seed'"), "{text}");
     let note = ["`--seed 99` had no effect", " simulate pram/mixed --seed 99`"];
     says("check pram/mixed --seed 99", 0, &note);
@@ -99,7 +101,7 @@ fn check_sends_seeds_to_simulate() {
 
 #[test]
 fn a_word_of_a_description_suggests_its_protocol() {
-    for command in ["list", "check", "simulate", "--only"] {
+    for command in ["list", "check", "simulate", "--only", "explore", "replay --seed 1"] {
         says(&format!("{command} atomic"), 2, &["did you mean `abd`", "`sequencer/not-atomic`"]);
     }
     says("list redlock", 2, &["did you mean `quorum-lock`, whose description has that word"]);

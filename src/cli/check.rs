@@ -34,11 +34,11 @@ pub fn check(catalogue: &[AnyScenario], options: &Check) -> Status {
 fn all(catalogue: &[AnyScenario], options: &Check) -> Status {
     let scenarios = chosen(catalogue, &options.scenarios)?;
     if let (Some(seeds), [first, ..]) = (&options.seeds, &scenarios[..]) {
+        let plain = || format!("{} simulate {}", program(), first.name);
         return Err(UsageError(format!(
             "`check` explores every interleaving, and has no `--seeds`; to run seeds, use `{} \
-             simulate {} --seeds {seeds}`",
-            program(),
-            first.name
+             --seeds {seeds}`",
+            simulation(first, options).unwrap_or_else(plain)
         )));
     }
     let from = options.from.as_deref().map(Trace::read).transpose()?;

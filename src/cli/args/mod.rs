@@ -47,13 +47,18 @@ pub struct Args {
 }
 
 impl Args {
-    /// The arguments that can only be names of scenarios, protocols or problems.
+    /// The arguments that are names of scenarios, protocols or problems, and not of files.
     pub fn names(&self) -> &[String] {
         match &self.command {
             None => &self.overview.only,
             Some(Command::List(options)) => &options.globs,
             Some(Command::Check(options)) => &options.scenarios,
             Some(Command::Simulate(options)) => std::slice::from_ref(&options.job.scenario),
+            Some(Command::Explore(Explore { what, .. }) | Command::Replay(Replay { what, .. }))
+                if !std::path::Path::new(what).exists() =>
+            {
+                std::slice::from_ref(what)
+            }
             Some(Command::Models(many) | Command::Reduce(many)) => &many.globs,
             Some(Command::Run(Run { many, .. }) | Command::Bugs(Bugs { many, .. })) => &many.globs,
             Some(Command::Cover(Cover { many, .. })) => &many.globs,

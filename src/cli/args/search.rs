@@ -41,7 +41,8 @@ pub struct Check {
     /// [default: 0]
     #[arg(long)]
     pub seed: Option<u64>,
-    /// Is refused with a pointer to `simulate`; clap would suggest `--seed`, which is no such seed
+    // Without this option, clap would suggest `--seed`, which is not a seed of the simulator.
+    /// Not for `check`: `simulate` runs seeds
     #[arg(long, hide = true, num_args = 0..=1, default_missing_value = "0..100")]
     pub seeds: Option<String>,
     /// The number of threads; with several, stateright's counterexamples may not be the shortest
