@@ -149,7 +149,10 @@ function cellButton({ key, row, fault, cell }) {
  */
 function lineMatches({ row, cells }, words, shown) {
   const text = [row.scenario, row.about, row.breaks].join(" ").toLowerCase();
-  const otherWords = words.filter((word) => !text.includes(word));
+  // `paxos/` selects that protocol, and not `multi-paxos`.
+  const isInRow = (/** @type {string} */ word) =>
+    word.endsWith("/") ? row.scenario.toLowerCase().startsWith(word) : text.includes(word);
+  const otherWords = words.filter((word) => !isInRow(word));
   return cells.some(
     (placed) =>
       placed !== null &&
