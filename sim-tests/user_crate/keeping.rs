@@ -43,8 +43,10 @@ fn token(name: &'static str) -> Scenario<Token> {
         .named(name)
         .crashes(if variable("CALM").is_some() { 0 } else { 1 })
         .lost_saves(if variable("POWER").is_some() { 1 } else { 0 })
-        .workload(|_| (NodeId(0), ()))
-        .always("one token", |system| system.nodes().filter(|node| node.0).count() <= 1)
+        .workload(|_| (NodeId(if variable("ELSEWHERE").is_some() { 1 } else { 0 }), ()))
+        .always(variable("PROPERTY").unwrap_or("one token"), |system| {
+            system.nodes().filter(|node| node.0).count() <= 1
+        })
 }
 
 /// A scenario of two nodes, whose property fails in any larger world.
@@ -57,7 +59,22 @@ fn pair() -> Scenario<Token> {
 
 #[test]
 fn alone() {
-    token(variable("NAME").unwrap_or("token")).check().assert_holds();
+    if let Some(folder) = variable("FOLDER") {
+        std::env::set_current_dir(folder).unwrap();
+    }
+    if variable("INSERTED").is_some() {
+        let other = Scenario::<Token>::with_config(true).named("token").nodes(2);
+        let other = other.workload(|_| (NodeId(0), ()));
+        other.always("two nodes", |system| system.nodes().count() <= 2).check().assert_holds();
+    }
+    let check = || token(variable("NAME").unwrap_or("token")).check().assert_holds();
+    match variable("THREAD") {
+        None => check(),
+        Some("") => std::thread::spawn(check).join().unwrap(),
+        Some(name) => {
+            std::thread::Builder::new().name(name.into()).spawn(check).unwrap().join().unwrap();
+        }
+    }
 }
 
 #[test]
@@ -96,7 +113,26 @@ fn on_madsim() {
 
 #[test]
 #[ignore]
-fn slow() {}
+fn slow() {
+    token("slow").check().assert_holds();
+}
+
+#[test]
+#[cfg(feature = "gated")]
+fn gated() {
+    token("gated").check().assert_holds();
+}
+
+macro_rules! case {
+    ($name:ident, $scenario:expr) => {
+        #[test]
+        fn $name() {
+            $scenario.check().assert_holds();
+        }
+    };
+}
+
+case!(generated, token("token").clients(1));
 
 #[test]
 #[cfg(target_os = "none")]

@@ -8,6 +8,14 @@ use serde_json::Value;
 
 use super::{DOCS_MANIFEST, new_crate, programs, shell, write_all};
 
+/// A library whose documentation test runs a scenario of `keeping.rs`.
+const DOCUMENTED: &str = "\
+//! ```
+//! include!(concat!(env!(\"CARGO_MANIFEST_DIR\"), \"/tests/keeping.rs\"));
+//! fn main() { token(variable(\"NAME\").unwrap_or(\"documented\")).check().assert_holds(); }
+//! ```
+";
+
 /// The workspace.
 struct User(PathBuf);
 
@@ -27,8 +35,8 @@ impl User {
         let seedbed = crate::root().display().to_string();
         let member = DOCS_MANIFEST.replace("[workspace]", "").replace("SEEDBED", &seedbed);
         let files = [
-            ("Cargo.toml", &*member.replace("NAME", "lock")),
-            ("src/lib.rs", ""),
+            ("Cargo.toml", &*(member.replace("NAME", "lock") + "\n[features]\ngated = []\n")),
+            ("src/lib.rs", DOCUMENTED),
             ("tests/keeping.rs", include_str!("keeping.rs")),
         ];
         write_all(&root.join("crates/my lock"), &files);
@@ -54,8 +62,14 @@ impl User {
 
     /// Empties the corpus, and keeps the failure of a test with the command that it prints.
     fn keeps_only(&self, test: &str) -> PathBuf {
+        self.keeps_failure_of("", &format!("cargo test -q -p lock --test keeping {test}"))
+    }
+
+    /// The same for a command line, with variables that stay set.
+    fn keeps_failure_of(&self, variables: &str, line: &str) -> PathBuf {
         let _ = std::fs::remove_dir_all(self.corpus());
-        let kept = self.types(&self.tests("", test).command("keep it: "));
+        let command = self.types(&format!("{variables} {line}")).command("keep it: ");
+        let kept = self.types(&format!("{variables} {command}"));
         let [path] = &self.kept()[..] else { panic!("no single trace was kept: {}", kept.text) };
         kept.fails_with(&format!("kept as: {}", path.display()));
         path.clone()
@@ -115,10 +129,15 @@ fn a_kept_trace_is_replayed_or_the_user_hears_of_it() {
     a_trace_belongs_to_its_scenario(&user);
     a_trace_follows_a_test_that_has_moved(&user);
     a_trace_of_a_disabled_test_is_named(&user);
+    a_trace_is_not_taken_by_another_scenario(&user);
+    a_trace_that_may_miss_its_bug_is_named(&user);
     a_trace_is_found_in_subfolders_and_in_the_root(&user);
+    a_file_that_is_not_read_is_named(&user);
     a_trace_without_a_test_works_or_is_named(&user);
     a_requested_replay_happens_or_is_named(&user);
     seeds_are_kept_and_fixed(&user);
+    a_documentation_test_keeps_its_trace(&user);
+    a_printed_command_runs_its_test(&user);
 }
 
 fn two_bugs_of_one_property_have_two_files(user: &User) {
@@ -134,12 +153,16 @@ fn a_regression_is_reported_like_any_failure(user: &User) {
     std::fs::remove_dir_all(user.0.join("target/seedbed")).expect("failures are written there");
     let back = user.tests("CALM=1 SEEDBED_JUNIT=target/junit.xml", "listed");
     back.fails_with(RETURNS).fails_with("n0 restarts").lacks("holds").lacks("keep it");
-    back.fails_with("explore: cargo run -p lock -- explore ");
+    back.lacks("explore: ");
     let page = PathBuf::from(back.command("view: "));
     assert!(page.exists() && page.starts_with(user.0.join("target/seedbed")), "{page:?}");
     let junit = std::fs::read_to_string(user.0.join("target/junit.xml")).expect("one report");
     assert!(junit.contains("<failure") && junit.contains("n0 restarts"), "{junit}");
     user.types(&format!("CALM=1 {}", back.command("replay: "))).fails_with("replay of ");
+    let program = user.0.join("crates/my lock/src/main.rs");
+    std::fs::write(&program, "fn main() {}").expect("it can be written");
+    user.tests("CALM=1", "listed").fails_with("explore: cargo run -p lock -- explore ");
+    std::fs::remove_file(program).expect("it was written");
 }
 
 fn a_trace_survives_a_renaming(user: &User) {
@@ -188,6 +211,11 @@ fn a_trace_follows_a_test_that_has_moved(user: &User) {
         edit(&user.keeps_only("alone"), |trace| trace["test"][key] = former.into());
         user.tests("CALM=1", "alone").fails_with(RETURNS);
     }
+    user.keeps_only("alone");
+    user.tests("CALM=1 FOLDER=src", "alone").fails_with(RETURNS);
+    for changed in ["CALM=1 THREAD=", "FIXED=1 NAME=baton THREAD=big_stack"] {
+        user.tests(changed, "alone").passes_with("and not in a thread that it spawns");
+    }
 }
 
 fn a_trace_of_a_disabled_test_is_named(user: &User) {
@@ -204,6 +232,69 @@ fn a_trace_of_a_disabled_test_is_named(user: &User) {
     user.tests("CALM=1", "alone -- --include-ignored").passes_with("1 passed").lacks("seedbed: ");
 }
 
+/// The property "two nodes" fails in the world of each of these traces.
+fn a_trace_is_not_taken_by_another_scenario(user: &User) {
+    let path = user.keeps_only("generated");
+    user.tests("FIXED=1", "of_two_nodes").passes_with("1 passed").lacks("seedbed: ");
+    edit(&path, |trace| trace["test"]["name"] = "former".into());
+    user.tests("FIXED=1", "of_two_nodes").passes_with("did not replay");
+    let back = user.tests("CALM=1", "alone");
+    back.fails_with("in the test `former`; if that is now another test, run it with SEEDBED_KEEP=");
+
+    user.keeps_only("alone");
+    let inserted = user.tests("FIXED=1 INSERTED=1", "alone -- --nocapture");
+    inserted.passes_with("1 regression trace replayed").lacks("seedbed: ");
+
+    // The first failure of this list is kept, and the second is removed.
+    let _ = std::fs::remove_dir_all(user.corpus());
+    user.tests("SEEDBED_KEEP=1 NAMES='lock/one lock/other'", "listed").fails_with("kept as");
+    std::fs::remove_file(&user.kept()[1]).expect("there are two");
+    user.tests("FIXED=1 NAMES=lock/other", "listed").fails_with("there is no scenario `lock/one`");
+    let renamed = user.tests("CALM=1 NAMES='lock/other lock/new'", "listed");
+    renamed.fails_with(&format!("lock/new {RETURNS}"));
+}
+
+fn a_trace_that_may_miss_its_bug_is_named(user: &User) {
+    user.keeps_only("alone");
+    let removed = user.tests("FIXED=1 PROPERTY=other", "alone");
+    removed.passes_with("its scenario no longer has the property \"one token\"");
+    user.tests("PROPERTY=other", "alone").fails_with("violates \"other\": regression trace ");
+    user.tests("ELSEWHERE=1", "alone").passes_with("may no longer detect its bug: the workload");
+    let changed = "FIXED=1 CALM=1 NAME=baton";
+    let taken = user.tests(changed, "alone");
+    taken.passes_with("was kept for `token`, and `baton` has replayed it");
+    user.types(&format!("{changed} {}", taken.command("run: "))).passes_with("is now a");
+    user.tests(changed, "alone").passes_with("1 passed").lacks("seedbed: ");
+}
+
+fn a_file_that_is_not_read_is_named(user: &User) {
+    let path = user.keeps_only("alone");
+    write_all(&user.corpus(), &[("README.md", "The traces of past bugs.")]);
+    std::fs::rename(&path, path.with_extension("json.orig")).expect("it can be renamed");
+    std::os::unix::fs::symlink("nowhere", user.corpus().join("shared")).expect("a link");
+    let said = user.tests("CALM=1", "alone");
+    said.passes_with(".json.orig is not replayed: its name does not end in `.json`");
+    said.passes_with("shared is not replayed: it is a broken symbolic link").lacks("README");
+    std::fs::remove_dir_all(user.corpus()).expect("it is there");
+    std::os::unix::fs::symlink("nowhere", user.corpus()).expect("a link");
+    user.tests("CALM=1", "alone").passes_with("regressions is not replayed: it is a broken");
+    std::fs::remove_file(user.corpus()).expect("it is a link");
+}
+
+fn a_documentation_test_keeps_its_trace(user: &User) {
+    user.keeps_failure_of("", "cargo test -q -p lock --doc");
+    user.types("NAME=baton cargo test -q -p lock --doc").fails_with(&format!("baton {RETURNS}"));
+}
+
+fn a_printed_command_runs_its_test(user: &User) {
+    user.keeps_only("slow -- --ignored");
+    user.keeps_failure_of(
+        "THREAD=big_stack NAME=spawned",
+        "cargo test -p lock --test keeping alone",
+    );
+    user.keeps_only("gated --features gated");
+}
+
 fn a_trace_is_found_in_subfolders_and_in_the_root(user: &User) {
     let mut path = user.keeps_only("listed");
     for folder in [user.corpus().join("issue-12/old"), user.0.join("reports/regressions")] {
@@ -215,7 +306,11 @@ fn a_trace_is_found_in_subfolders_and_in_the_root(user: &User) {
         path = moved;
     }
     std::fs::write(&path, "<<<<<<< HEAD").expect("it can be written");
-    user.tests("FIXED=1", "listed").fails_with("restore it from version control");
+    let corrupt = user.tests("FIXED=1", "listed");
+    corrupt
+        .fails_with("Kept.JSON: line 1: not a trace file")
+        .fails_with("restore it")
+        .lacks("holds");
     std::fs::remove_dir_all(user.0.join("reports")).expect("it was made");
 }
 
@@ -238,6 +333,7 @@ fn a_requested_replay_happens_or_is_named(user: &User) {
     let relative = path.strip_prefix(&user.0).expect("it is in the workspace").display();
     let replay = format!("SEEDBED_REPLAY='{relative}'");
     user.tests(&replay, "alone").fails_with("replay of ");
+    user.tests(&format!("FIXED=1 {replay}"), "alone").passes_with("n0 restarts");
     let other = user.tests(&format!("FIXED=1 {replay}"), "listed");
     other.passes_with("was not replayed: the test `listed` has no scenario `token`");
 }

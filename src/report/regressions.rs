@@ -10,8 +10,8 @@ mod replay;
 #[cfg(feature = "cli")]
 pub(crate) use files::portable;
 pub use files::{FOLDER, file_name, files};
-pub(crate) use files::{default_folder, free_path, stem_with_digest};
-pub(crate) use replay::{Outcome, replay};
+pub(crate) use files::{contents, default_folder, free_path, stem_with_digest};
+pub(crate) use replay::{Gap, Outcome, replay};
 
 use std::path::Path;
 

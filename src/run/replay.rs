@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::scenario::AnyScenario;
 use crate::simulate::{self, Scheduler};
-use crate::trace::adapted::Adapted;
+use crate::trace::adapted::{self, Adapted};
 use crate::trace::ending::is_judged_at_rest;
 use crate::trace::feasible::{self, Feasibility};
 use crate::trace::lenient_replay::{LenientRun, replay_leniently};
@@ -258,15 +258,21 @@ impl AnyScenario {
         self.reproduced(file).map(|(again, _)| again)
     }
 
-    /// The result of [`reproduce`](Self::reproduce), and whether the trace was adapted.
-    pub(crate) fn reproduced(&self, file: &Trace) -> Result<(Option<Trace>, bool), Unsupported> {
+    /// The result of [`reproduce`](Self::reproduce), and the run that the trace has become.
+    pub(crate) fn reproduced(&self, file: &Trace) -> Result<(Option<Trace>, Adapted), Unsupported> {
         let run = self.read(file)?;
         let violation = run.replay(file.violation.as_ref())?.violation;
         if violation.is_none() && run.kept.is_little() {
             return Err(Unsupported::Outdated);
         }
         let again = violation.map(|it| Trace { violation: Some(it), ..run.file(file) });
-        Ok((again, run.change.is_some()))
+        Ok((again, run))
+    }
+
+    /// Whether this scenario has the property that a trace violates, in the trace's world.
+    pub(crate) fn has_violated_property(&self, file: &Trace) -> bool {
+        let world = self.world_of(file, &file.settings);
+        world.is_ok_and(|world| adapted::has_violated_property(&world, file))
     }
 
     /// Exports a trace's states in the Informal Trace Format. The trace of a liveness violation is

@@ -4,7 +4,8 @@
 //! |---|---|
 //! | any test | a scenario with the name and the settings of the one that found it |
 //! | this test | else the scenario at the same position in the test, if it can take the steps |
-//! | no test, or one that is gone | every scenario with its name |
+//! | a test that is gone | else a scenario with its name and its property, if no other one fails |
+//! | no test | every scenario with its name |
 //!
 //! If no scenario replays a trace, the user hears of it, unless it names another test that runs.
 
@@ -14,26 +15,16 @@ use crate::report::regressions;
 use crate::scenario::AnyScenario;
 use crate::trace::file::{Owner, TestId};
 use crate::trace::{BadTrace, Trace};
-use crate::world::Expect;
 
-use super::package::{Package, is_locked, manifest_has_table, quoted, quoted_path};
-use super::requested::{self, Keep};
+use super::assignment::is_same_file;
+use super::commands::{quoted, quoted_path};
+use super::package::{self, is_locked, manifest_has_table};
 use super::sources::{self, Declaration};
-use super::test_state::{self, Assignment, Fit};
+use super::test_scenarios::{TestScenarios, has_settings_of};
+use super::{requested, test_state};
 
 /// The most scenarios for which a message has a command.
 const SUGGESTIONS_MAX: usize = 4;
-
-/// The scenarios that a test runs together: a list, or a single one.
-pub(super) struct TestScenarios<'a> {
-    pub scenarios: &'a [AnyScenario],
-    pub package: Package,
-    /// The folder in which new traces are kept.
-    pub corpus: PathBuf,
-    is_list: bool,
-    test: Option<TestId>,
-    position: usize,
-}
 
 /// What becomes of a file of the corpus.
 pub(super) enum Claim<'a> {
@@ -51,55 +42,46 @@ pub(super) enum Claim<'a> {
 #[derive(Clone, Copy)]
 enum Relation<'a> {
     Own(&'a Owner),
-    /// Another test, which replays the trace itself unless it is disabled.
-    Other(Option<Disabled>),
-    Absent,
+    /// This or another documentation test of the package. They can't be told apart.
+    Documentation,
+    /// Another test, which replays the trace itself unless there is a doubt.
+    Other(Option<Doubt>),
+    /// A test that no longer exists.
+    Gone,
+    /// The trace names no test.
+    Nobody,
 }
 
-/// Why another test may not run.
+/// Why another test may not replay its trace.
 #[derive(Clone, Copy)]
-enum Disabled {
+enum Doubt {
     Ignored,
     Conditional,
+    /// The running thread is not that of a test, so the other test may have spawned it.
+    Spawned,
 }
 
 impl<'a> TestScenarios<'a> {
-    /// The scenarios of a list.
-    pub fn list(scenarios: &'a [AnyScenario], corpus: &Path) -> Self {
-        let package = Package::current();
-        let (test, position) = (package.test_id(), test_state::position_of(scenarios));
-        let corpus = package.in_folder(corpus);
-        TestScenarios { scenarios, package, corpus, is_list: true, test, position }
-    }
-
-    /// A single scenario. The test may run others before and after it.
-    pub fn single(scenario: &'a AnyScenario, corpus: &Path) -> Self {
-        TestScenarios {
-            is_list: false,
-            ..TestScenarios::list(std::slice::from_ref(scenario), corpus)
-        }
-    }
-
-    /// What a new trace of a scenario says about its test.
-    pub fn owner(&self, scenario: &AnyScenario) -> Option<Owner> {
-        let (small, large) = (scenario.small_settings(), scenario.large_settings());
-        Some(Owner { id: self.test.clone()?, position: self.position, small, large })
-    }
-
     /// Each file of the corpus, and what becomes of it. A member of a workspace also reads the
     /// corpus in the root.
     pub fn claims(&self) -> Vec<(PathBuf, Claim<'a>)> {
         let assigned = self.assign_requested();
-        let mut files = regressions::files(&self.corpus);
-        let default = regressions::default_folder();
-        if self.package.workspace.is_some() && self.corpus == self.package.in_folder(&default) {
-            files.extend(regressions::files(&self.package.in_root(&default)));
+        let (mut folders, default) = (vec![self.corpus.clone()], regressions::default_folder());
+        if self.package.workspace.is_some() && self.corpus == self.package.folder.join(&default) {
+            folders.push(self.package.in_root(&default));
         }
-        files.retain(|path| !assigned.as_ref().is_some_and(|other| is_same_file(path, other)));
-        Vec::from_iter(files.into_iter().map(|path| {
-            let claim = self.claim(&path);
-            (path, claim)
-        }))
+        let mut claims = Vec::new();
+        for folder in folders {
+            let contents = regressions::contents(&folder);
+            contents.others.iter().for_each(|path| warn_if_overlooked(path));
+            for path in contents.traces {
+                if !assigned.as_ref().is_some_and(|other| is_same_file(&path, other)) {
+                    let claim = self.claim(&path);
+                    claims.push((path, claim));
+                }
+            }
+        }
+        claims
     }
 
     /// The scenario that replays the file which `SEEDBED_REPLAY` names, with that file.
@@ -126,9 +108,9 @@ impl<'a> TestScenarios<'a> {
         Some((found?, path, file))
     }
 
-    /// Records that a file has been replayed, or has failed the test.
-    pub fn note_replayed(&self, path: &Path) {
-        test_state::note_replayed(path, self.position);
+    /// Whether a trace names the running test.
+    pub fn owns(&self, file: &Trace) -> bool {
+        file.test.as_ref().is_some_and(|owner| Some(&owner.id) == self.test.as_ref())
     }
 
     fn claim(&self, path: &Path) -> Claim<'a> {
@@ -140,22 +122,23 @@ impl<'a> TestScenarios<'a> {
         let replaying = match (named, relation) {
             (Some(scenario), Relation::Other(_)) if is_found_by(scenario, &file) => Some(scenario),
             (_, Relation::Other(None)) => return Claim::Foreign,
-            (_, Relation::Other(Some(reason))) => {
-                test_state::warn_unless_replayed(path, of_disabled_test(path, &file, reason));
-                return Claim::Unclaimed;
-            }
+            (_, Relation::Other(Some(doubt))) => return self.doubted(path, &file, doubt),
             (Some(scenario), _) if has_settings_of(scenario, &file) => Some(scenario),
-            (_, Relation::Absent) => named,
+            (_, Relation::Nobody) => named,
+            (_, Relation::Gone) => named.filter(|it| may_have_found(it, &file)),
+            (_, Relation::Documentation) => self.likely_finder(&file),
             (_, Relation::Own(_)) if test_state::is_replayed_elsewhere(path, self.position) => {
                 return Claim::Foreign;
             }
-            (_, Relation::Own(owner)) if owner.position == self.position => {
-                named.or_else(|| self.successor(&file))
-            }
-            (_, Relation::Own(_)) => {
+            (_, Relation::Own(owner)) if owner.position != self.position => {
                 self.warn_unless_replayed(path, &file);
                 return Claim::Foreign;
             }
+            // The scenarios of a list have different names, but single ones often have the same.
+            (Some(scenario), Relation::Own(_)) => {
+                Some(scenario).filter(|it| self.is_list || it.has_violated_property(&file))
+            }
+            (None, Relation::Own(_)) => self.successor(&file),
         };
         if let Some(scenario) = replaying {
             return Claim::Replayed(scenario, Box::new(file));
@@ -163,11 +146,11 @@ impl<'a> TestScenarios<'a> {
         let is_missing_from_list = match relation {
             Relation::Own(_) => true,
             // The corpus of a crate is that of all its lists, and each has its own protocols.
-            _ => {
-                file.test.is_none()
-                    && path.starts_with(&self.corpus)
+            Relation::Nobody => {
+                path.starts_with(&self.corpus)
                     && regressions::has_protocol_of(self.scenarios, &file)
             }
+            _ => false,
         };
         if self.is_list && is_missing_from_list {
             return Claim::Fails(self.without_scenario(path, &file));
@@ -188,52 +171,61 @@ impl<'a> TestScenarios<'a> {
         Claim::Fails(regressions::unreadable(path, error).to_string())
     }
 
-    fn named(&self, file: &Trace) -> Option<&'a AnyScenario> {
-        crate::scenario::named(self.scenarios, &file.scenario)
+    /// The scenario that may have found a trace, if either its name or its settings have changed.
+    fn likely_finder(&self, file: &Trace) -> Option<&'a AnyScenario> {
+        match self.named(file) {
+            Some(named) => Some(named).filter(|it| may_have_found(it, file)),
+            None => self.successor(file).filter(|it| has_settings_of(it, file)),
+        }
     }
 
     fn relation<'f>(&self, path: &Path, file: &'f Trace) -> Relation<'f> {
-        let Some(owner) = &file.test else { return Relation::Absent };
-        if Some(&owner.id) == self.test.as_ref() {
-            return Relation::Own(owner);
+        let Some(owner) = &file.test else { return Relation::Nobody };
+        if self.owns(file) {
+            return if package::is_doctest() {
+                Relation::Documentation
+            } else {
+                Relation::Own(owner)
+            };
         }
         if owner.id.package != self.package.name {
             let is_read =
                 is_locked(self.package.root(), &owner.id.package) && !self.package.is_private(path);
-            return if is_read { Relation::Other(None) } else { Relation::Absent };
+            return if is_read { Relation::Other(None) } else { Relation::Gone };
         }
         match sources::declaration(&self.package.folder, &owner.id) {
-            Some(declaration) => Relation::Other(self.disabled(&declaration)),
-            None => Relation::Absent,
+            Some(declaration) => Relation::Other(self.doubt(&owner.id, &declaration)),
+            None => Relation::Gone,
         }
     }
 
-    /// Why another test of this package may not run, although this one does.
-    fn disabled(&self, other: &Declaration) -> Option<Disabled> {
+    /// Why another test of this package may not replay its traces, although this one runs.
+    fn doubt(&self, other: &TestId, declared: &Declaration) -> Option<Doubt> {
         let own = self.test.as_ref().and_then(|id| sources::declaration(&self.package.folder, id));
+        let is_spawned = own.is_none() && other.target == package::target_name();
         let own = own.unwrap_or_default();
         let runs_ignored = std::env::args_os().any(|it| it == "--include-ignored");
-        if other.is_ignored && !own.is_ignored && !runs_ignored {
-            return Some(Disabled::Ignored);
+        if declared.is_ignored && !own.is_ignored && !runs_ignored {
+            return Some(Doubt::Ignored);
         }
-        let is_compiled = other.conditions.iter().all(|it| own.conditions.contains(it));
-        (!is_compiled).then_some(Disabled::Conditional)
+        if !declared.conditions.iter().all(|it| own.conditions.contains(it)) {
+            return Some(Doubt::Conditional);
+        }
+        is_spawned.then_some(Doubt::Spawned)
     }
 
-    /// The scenarios that are expected to hold, and that can take the steps of a trace.
-    fn candidates(&self, file: &Trace) -> Vec<&'a AnyScenario> {
-        let fits = |scenario: &&AnyScenario| {
-            scenario.effective_settings(&file.settings).is_ok()
-                && scenario.expected(&file.settings) == Expect::Holds
-                && scenario.reproduce(file).is_ok()
+    /// Warns of a trace that its own test may not replay.
+    fn doubted(&self, path: &Path, file: &Trace, doubt: Doubt) -> Claim<'a> {
+        let state = match doubt {
+            Doubt::Ignored => "that test is ignored",
+            Doubt::Conditional => "that test has a `#[cfg]` that may be false",
+            Doubt::Spawned if self.likely_finder(file).is_none() => return Claim::Foreign,
+            Doubt::Spawned => "not in a thread that it spawns",
         };
-        Vec::from_iter(self.scenarios.iter().filter(fits))
-    }
-
-    /// The scenario that a trace's scenario has been renamed to, if only one can be that.
-    fn successor(&self, file: &Trace) -> Option<&'a AnyScenario> {
-        let [only] = self.candidates(file)[..] else { return None };
-        Some(only)
+        let test = file.test.as_ref().map_or("", |owner| &owner.id.name);
+        let warning = format!("only the test `{test}` replays {}, and {state}", path.display());
+        test_state::warn_unless_replayed(path, warning);
+        Claim::Unclaimed
     }
 
     /// The failure for a trace whose scenario is not in the list, with the commands that mend it.
@@ -250,11 +242,6 @@ impl<'a> TestScenarios<'a> {
                 &format!("\n  if it was renamed: SEEDBED_SCENARIO=NAME {}", self.assigning(path));
         }
         text + &format!("\n  if it was removed: rm {}", quoted_path(path))
-    }
-
-    /// The command that assigns a trace to the running test.
-    pub fn assigning(&self, path: &Path) -> String {
-        format!("SEEDBED_KEEP={} {}", quoted_path(path), self.package.test_command())
     }
 
     fn warn_unless_replayed(&self, path: &Path, file: &Trace) {
@@ -274,79 +261,18 @@ impl<'a> TestScenarios<'a> {
             test_state::warn_unless_replayed(path, warning);
         }
     }
-
-    fn test_in_words(&self) -> String {
-        let named = |test: &TestId| format!("the test `{}`", test.name);
-        self.test.as_ref().map_or("this program".to_owned(), named)
-    }
-
-    /// Proposes a scenario for the file that `SEEDBED_KEEP` names, and returns that file.
-    ///
-    /// # Panics
-    /// If the file is not a trace.
-    fn assign_requested(&self) -> Option<PathBuf> {
-        let Keep::File(path) = requested::keep() else { return None };
-        let source = self.package.existing(&path);
-        let file = Trace::read(&source).unwrap_or_else(|wrong| {
-            panic!("SEEDBED_KEEP must be 1, or the path of a trace file: {wrong}")
-        });
-        let named = match requested::scenario() {
-            Some(name) => crate::scenario::named(self.scenarios, &name),
-            None => self.named(&file),
-        };
-        let chosen = match named {
-            Some(it) if has_settings_of(it, &file) => Some((it, Fit::NameAndSettings)),
-            Some(it) => Some((it, Fit::Name)),
-            None if requested::scenario().is_some() => None,
-            None => self.successor(&file).map(|it| (it, Fit::Steps)),
-        };
-        let renamed = |(scenario, fit): (&AnyScenario, Fit)| {
-            let (name, test) = (scenario.name.clone(), self.owner(scenario));
-            let trace = Trace { scenario: name, test, ..file.clone() };
-            scenario.reproduce(&trace).is_ok().then_some((trace, fit))
-        };
-        match chosen.and_then(renamed) {
-            Some((trace, fit)) => {
-                let destination = self.place_for(&source, &trace);
-                test_state::propose(Assignment { fit, source: source.clone(), destination, trace });
-            }
-            None => {
-                let (path, test) = (source.display(), self.test_in_words());
-                let warning = format!(
-                    "SEEDBED_KEEP: {path} was not assigned to {test}: none of its scenarios can \
-                     take the steps, or several can, and SEEDBED_SCENARIO must name one"
-                );
-                test_state::warn_unless_replayed(&source, warning);
-            }
-        }
-        Some(source)
-    }
-
-    /// Where an assigned trace is written: in place if tests read that file, else in the corpus.
-    fn place_for(&self, source: &Path, trace: &Trace) -> PathBuf {
-        let in_root = self.package.in_root(&regressions::default_folder());
-        let mut kept = [&self.corpus, &in_root].into_iter().flat_map(|it| regressions::files(it));
-        kept.find(|path| is_same_file(path, source)).unwrap_or_else(|| {
-            regressions::free_path(&self.corpus, &regressions::stem_with_digest(trace), trace)
-        })
-    }
 }
 
-/// The warning for a trace whose test may not run.
-fn of_disabled_test(path: &Path, file: &Trace, reason: Disabled) -> String {
-    let test = file.test.as_ref().map_or("", |owner| &owner.id.name);
-    let state = match reason {
-        Disabled::Ignored => "is ignored",
-        Disabled::Conditional => "has a `#[cfg]` that may be false",
+/// Warns of a file of the corpus that is not read as a trace, if it is one or may lead to some.
+fn warn_if_overlooked(path: &Path) {
+    let reason = if !path.exists() {
+        "it is a broken symbolic link"
+    } else if path.is_file() && Trace::read(path).is_ok() {
+        "its name does not end in `.json`"
+    } else {
+        return;
     };
-    format!("only the test `{test}` replays {}, and that test {state}", path.display())
-}
-
-/// Whether a scenario has the settings of the one that found a trace.
-fn has_settings_of(scenario: &AnyScenario, file: &Trace) -> bool {
-    file.test.as_ref().is_some_and(|owner| {
-        owner.small == scenario.small_settings() && owner.large == scenario.large_settings()
-    })
+    test_state::warn_unless_replayed(path, format!("{} is not replayed: {reason}", path.display()));
 }
 
 /// Whether a scenario of one test is the one that has found a trace in another. Two protocols may
@@ -357,6 +283,12 @@ fn is_found_by(scenario: &AnyScenario, file: &Trace) -> bool {
         && scenario.reproduce(file).is_ok()
 }
 
-fn is_same_file(one: &Path, other: &Path) -> bool {
-    same_file::is_same_file(one, other).unwrap_or(false)
+/// Whether a scenario with other settings may be the one that has found a trace. If the trace
+/// violates another of its properties, the scenario was probably not made for the trace's world.
+fn may_have_found(scenario: &AnyScenario, file: &Trace) -> bool {
+    let recorded = file.violation.as_ref().map(|it| it.property.as_str());
+    let known = [recorded, scenario.expected(&file.settings).violated()];
+    let found = scenario.reproduce(file).ok().flatten().and_then(|run| run.violation);
+    scenario.has_violated_property(file)
+        && found.is_none_or(|found| known.contains(&Some(found.property.as_str())))
 }

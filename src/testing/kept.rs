@@ -2,14 +2,15 @@
 
 use std::path::Path;
 
-use crate::report::regressions::{self, Outcome};
+use crate::report::regressions::{self, Gap, Outcome};
 use crate::run::clockless::WITHOUT_CLOCKS;
 use crate::scenario::{AnyScenario, named};
 use crate::trace::Trace;
+use crate::trace::adapted::ChangedCall;
 
-use super::claims::TestScenarios;
-use super::package::quoted_path;
+use super::commands::quoted_path;
 use super::report::{Report, Source};
+use super::test_scenarios::{TestScenarios, has_settings_of};
 use super::test_state;
 
 /// What a kept trace says about its scenario.
@@ -33,7 +34,7 @@ pub(super) fn replay(
     let replay = match regressions::replay(scenario, twin, file) {
         Ok(replay) => replay,
         Err(stale) => {
-            let (word, test) = (quoted_path(path), tested.package.test_command());
+            let (word, test) = (quoted_path(path), tested.command());
             let next = format!("replay: SEEDBED_REPLAY={word} {test}");
             return Evidence::Stale(format!("{}: {stale}\n  {next}", path.display()));
         }
@@ -47,6 +48,10 @@ pub(super) fn replay(
         Box::new(report.violated(Trace { from: "kept".to_owned(), ..run }))
     };
     let is_adapted = replay.is_adapted || scenario.name != file.scenario;
+    let doubt = matches!(replay.outcome, Outcome::Fixed).then(|| {
+        let of_scenario = || change_of_name_and_settings(tested, scenario, (path, file));
+        replay.gap.map(|gap| of_gap(path, &gap)).or_else(of_scenario)
+    });
     let evidence = match replay.outcome {
         Outcome::Fixed => Evidence::AsExpected { is_adapted, violation: None },
         Outcome::StillBroken(run) => {
@@ -59,8 +64,43 @@ pub(super) fn replay(
             return Evidence::Skipped;
         }
     };
-    tested.note_replayed(path);
+    match doubt.flatten() {
+        Some(warning) => test_state::note_doubtful(path, tested.position, warning),
+        None => test_state::note_replayed(path, tested.position),
+    }
     evidence
+}
+
+/// The warning for a trace that passes, but that would perhaps pass with its bug, too.
+fn of_gap(path: &Path, gap: &Gap) -> String {
+    let (reason, remedy) = match gap {
+        Gap::Property(name) => (
+            format!("its scenario no longer has the property \"{name}\""),
+            "if that was renamed, write the new name into the file",
+        ),
+        Gap::Call(ChangedCall { was, is }) => (
+            format!("the workload has changed, and `{was}` is now `{is}`"),
+            "to renew the trace, remove the file, undo the fix, and keep the failure",
+        ),
+    };
+    format!("{} may no longer detect its bug: {reason}; {remedy}", path.display())
+}
+
+/// The warning for a trace that a scenario has replayed only because of its position in the test.
+fn change_of_name_and_settings(
+    tested: &TestScenarios<'_>,
+    scenario: &AnyScenario,
+    (path, file): (&Path, &Trace),
+) -> Option<String> {
+    (scenario.name != file.scenario && !has_settings_of(scenario, file)).then(|| {
+        format!(
+            "{} was kept for `{}`, and `{}` has replayed it; if that is right, run: {}",
+            path.display(),
+            file.scenario,
+            scenario.name,
+            tested.assigning(path)
+        )
+    })
 }
 
 /// A note for a failure, if its trace was kept for a scenario with another name or other settings.
@@ -71,12 +111,20 @@ fn change_of_scenario(
 ) -> Option<String> {
     let owner = file.test.as_ref()?;
     let is_same = scenario.name == file.scenario && owner.small == scenario.small_settings();
-    (!is_same).then(|| {
+    if is_same {
+        return None;
+    }
+    let origin = format!("the trace was kept for {} ({})", file.scenario, owner.small);
+    Some(if tested.owns(file) {
         format!(
-            "the trace was kept for {} ({}); if that is another scenario of this test, run: {}",
-            file.scenario,
-            owner.small,
+            "{origin}; if that is another scenario of this test, run: {}",
             tested.assigning(path)
+        )
+    } else {
+        let (former, word) = (&owner.id.name, quoted_path(path));
+        format!(
+            "{origin} in the test `{former}`; if that is now another test, run it with \
+             SEEDBED_KEEP={word}"
         )
     })
 }

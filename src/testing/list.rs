@@ -13,12 +13,13 @@ use crate::run::Description;
 use crate::scenario::{AnyScenario, named};
 use crate::trace::{Trace, svg};
 
-use super::claims::{Claim, TestScenarios};
+use super::claims::Claim;
+use super::commands::{self, quoted_path};
 use super::kept::{self, Evidence};
-use super::package::quoted_path;
 use super::report::{Report, Verdict};
 use super::summary::{self, Replayed, Summary};
-use super::{Suite, TestCase, annotation, engines, junit};
+use super::test_scenarios::TestScenarios;
+use super::{Suite, TestCase, annotation, engines, junit, test_state};
 
 /// The checker and the simulator of a test.
 pub(super) trait Engines {
@@ -83,7 +84,7 @@ struct List<'a> {
     tested: TestScenarios<'a>,
     /// The regression traces that each scenario has replayed, by its name.
     replayed: BTreeMap<&'a str, Replayed>,
-    /// The scenarios whose bugs are back. That their other runs pass would only mislead.
+    /// The scenarios whose bugs are back. They are not checked or simulated.
     regressed: BTreeSet<String>,
 }
 
@@ -95,18 +96,21 @@ impl<'a> List<'a> {
 
     fn each(mut self, case: &mut EachCase<'_>) {
         let requested = self.tested.requested_replay();
-        let mut unclaimed = Vec::new();
+        // After the failure of a file, a line with `holds` would only mislead.
+        let (mut unclaimed, mut has_failed) = (Vec::new(), false);
         for (path, claim) in self.tested.claims() {
             let name = format!("regression {}", path.display());
             match claim {
                 // The requested replay shows the trace in full.
                 Claim::Replayed(..) if requested.as_ref().is_some_and(|it| it.1 == path) => {
-                    self.tested.note_replayed(&path);
+                    test_state::note_replayed(&path, self.tested.position);
                 }
                 Claim::Replayed(scenario, file) => {
-                    case(name, &mut || self.kept(scenario, &path, &file));
+                    has_failed |= case(name, &mut || self.kept(scenario, &path, &file)).is_none();
                 }
-                Claim::Fails(message) => _ = case(name, &mut || Err(message.clone())),
+                Claim::Fails(message) => {
+                    has_failed |= case(name, &mut || Err(message.clone())).is_none()
+                }
                 Claim::Unclaimed => unclaimed.push(path),
                 Claim::Foreign => {}
             }
@@ -121,7 +125,7 @@ impl<'a> List<'a> {
                 None if self.regressed.contains(name) => None,
                 None => self.check_and_simulate(scenario, case),
             };
-            if let Some(found) = found.filter(|_| !self.regressed.contains(name)) {
+            if let Some(found) = found.filter(|_| !has_failed) {
                 let replayed = self.replayed.get(name.as_str()).copied().unwrap_or_default();
                 summary::tell(name, &found, replayed);
             }
@@ -174,7 +178,11 @@ impl<'a> List<'a> {
     }
 
     fn judged(&self, report: Report) -> Found {
-        if report.is_expected() { Ok(report.summary()) } else { Err(self.failure_text(report)) }
+        if !report.is_expected() {
+            return Err(self.failure_text(report));
+        }
+        report.list_if_requested();
+        Ok(report.summary())
     }
 
     /// The message for a failure, with the commands that show and keep its trace.
@@ -191,7 +199,10 @@ impl<'a> List<'a> {
                 let _ = write!(text, "\n  picture: {}", picture.display());
             }
         }
-        let _ = write!(text, "\n  explore: {} explore {}", self.suite.command, quoted_path(path));
+        let (package, command) = (&self.tested.package, &self.suite.command);
+        if commands::has_program(package) || *command != commands::run_command(package) {
+            let _ = write!(text, "\n  explore: {command} explore {}", quoted_path(path));
+        }
         text
     }
 }

@@ -25,7 +25,9 @@
 //! begins at the root of the workspace, so its packages share one file.
 
 mod annotation;
+mod assignment;
 mod claims;
+mod commands;
 mod directed;
 mod engines;
 mod junit;
@@ -40,6 +42,7 @@ pub mod script;
 mod single;
 mod sources;
 mod summary;
+mod test_scenarios;
 mod test_state;
 
 pub use annotation::annotations;
@@ -74,7 +77,7 @@ pub struct Suite {
     pub corpus: PathBuf,
     /// The command that runs seedbed's command line for these scenarios. Failure messages show it.
     /// The default is `cargo run --` for the crate's program or its only example, with
-    /// `--features cli` if that needs it.
+    /// `--features cli` if that needs it. A crate without a program gets no such line.
     pub command: String,
 }
 
@@ -86,7 +89,7 @@ impl Default for Suite {
             states_max: 2_000_000,
             failures: package.failures(),
             corpus: regressions::default_folder(),
-            command: package.run_command(),
+            command: commands::run_command(&package),
         }
     }
 }

@@ -1,30 +1,38 @@
-//! The package whose test is running: its folders, its workspace, and the commands that rerun the
-//! test.
+//! The package whose test is running: its folders and its workspace.
 //!
 //! A test runs in the folder of its package, but the user of a workspace may be in any of its
-//! folders. So the commands for a member have `-p`, and absolute paths.
+//! folders. So the paths of a member are absolute, as are those of a test that has changed its
+//! working directory.
 
 use std::path::{Path, PathBuf};
 
+use crate::report::regressions;
 use crate::trace::file::TestId;
 
 /// The package of this test program.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Package {
     /// Empty if cargo has not started the program.
     pub name: String,
     pub folder: PathBuf,
     /// The root of the workspace, if the package is a member in another folder.
     pub workspace: Option<PathBuf>,
+    working_directory: PathBuf,
 }
 
 impl Package {
     pub fn current() -> Package {
         let name = std::env::var("CARGO_PKG_NAME").unwrap_or_default();
-        let folder = std::env::current_dir().unwrap_or_default();
+        let working_directory = std::env::current_dir().unwrap_or_default();
+        let of_cargo = std::env::var_os("CARGO_MANIFEST_DIR").filter(|_| is_test_program());
+        let is_other = |folder: &PathBuf| {
+            same_file::is_same_file(folder, &working_directory).is_ok_and(|is_same| !is_same)
+        };
+        let folder = of_cargo.map(PathBuf::from).filter(is_other);
+        let folder = folder.unwrap_or_else(|| working_directory.clone());
         let root = folder.ancestors().find(|folder| manifest_has_table(folder, "workspace"));
         let root = root.filter(|root| *root != folder && is_locked(root, &name));
-        Package { workspace: root.map(Path::to_owned), name, folder }
+        Package { workspace: root.map(Path::to_owned), name, folder, working_directory }
     }
 
     /// The root of the workspace, or the folder of the package if it has none.
@@ -32,19 +40,33 @@ impl Package {
         self.workspace.as_ref().unwrap_or(&self.folder)
     }
 
-    /// A path from the root. It stays relative unless the package is a member.
+    /// A path from the root. It stays relative if the test runs there.
     pub fn in_root(&self, path: &Path) -> PathBuf {
-        self.workspace.as_ref().map_or_else(|| path.to_owned(), |root| root.join(path))
+        if self.runs_in_root() { path.to_owned() } else { self.root().join(path) }
     }
 
-    /// A path from the package's folder, in a form that holds where the user is.
-    pub fn in_folder(&self, path: &Path) -> PathBuf {
-        if self.workspace.is_some() { self.folder.join(path) } else { path.to_owned() }
+    /// A path from the test's working directory, in a form that holds where the user is.
+    pub fn for_user(&self, path: &Path) -> PathBuf {
+        if self.runs_in_root() { path.to_owned() } else { self.working_directory.join(path) }
+    }
+
+    fn runs_in_root(&self) -> bool {
+        self.root() == self.working_directory
+    }
+
+    /// The folder of a test's regression traces. The default is that of the package, unless the
+    /// test has changed into a directory that has one.
+    pub fn corpus(&self, path: &Path) -> PathBuf {
+        let has_left = self.folder != self.working_directory;
+        if has_left && path == regressions::default_folder() && !path.exists() {
+            return self.folder.join(path);
+        }
+        self.for_user(path)
     }
 
     /// The file that the user means by a path: that of the package, or else that of the root.
     pub fn existing(&self, path: &Path) -> PathBuf {
-        if path.exists() { self.in_folder(path) } else { self.in_root(path) }
+        if path.exists() { self.for_user(path) } else { self.in_root(path) }
     }
 
     /// Whether a file is in the folder of this member, where no other package looks for traces.
@@ -59,49 +81,22 @@ impl Package {
         self.in_root(&Path::new("target").join("seedbed"))
     }
 
-    /// The argument that selects this package, if it is a member.
-    fn selection(&self) -> String {
-        self.workspace.as_ref().map_or(String::new(), |_| format!(" -p {}", quoted(&self.name)))
-    }
-
-    /// The command that runs the current test again.
-    pub fn test_command(&self) -> String {
-        let program = std::env::current_exe().unwrap_or_default();
-        let is_test_program = program.parent().is_some_and(|folder| folder.ends_with("deps"));
-        let is_doctest = program.file_stem().is_some_and(|name| name == "rust_out");
-        match test_name() {
-            Some(test) => format!("cargo test{} {test}", self.selection()),
-            None if is_test_program || is_doctest => format!("cargo test{}", self.selection()),
-            None => {
-                let words = std::env::args_os().map(|word| quoted(&word.to_string_lossy()));
-                Vec::from_iter(words).join(" ")
-            }
-        }
-    }
-
-    /// The command that runs the package's binary. If there is no `src/main.rs` and only one
-    /// example, it runs the example.
-    pub fn run_command(&self) -> String {
-        let examples = std::fs::read_dir(self.folder.join("examples")).into_iter().flatten();
-        let mut examples: Vec<_> = examples
-            .filter_map(|entry| {
-                Some(entry.ok()?.path().file_stem()?.to_string_lossy().into_owned())
-            })
-            .collect();
-        let features = if requires_cli(&manifest(&self.folder)) { " --features cli" } else { "" };
-        let run = format!("cargo run{}{features}", self.selection());
-        match examples.pop() {
-            Some(only) if examples.is_empty() && !self.folder.join("src/main.rs").exists() => {
-                format!("{run} --example {} --", quoted(&only))
-            }
-            _ => format!("{run} --"),
-        }
-    }
-
-    /// The test that this thread runs, if it runs one.
+    /// The test that this thread runs, if it runs one. Every documentation test is a `main`.
     pub fn test_id(&self) -> Option<TestId> {
-        Some(TestId { name: test_name()?, package: self.name.clone(), target: target_name() })
+        let name = if is_doctest() { "main".to_owned() } else { test_name()? };
+        Some(TestId { name, package: self.name.clone(), target: target_name() })
     }
+}
+
+/// Whether cargo has built this program for `cargo test`.
+pub(super) fn is_test_program() -> bool {
+    let program = std::env::current_exe().unwrap_or_default();
+    is_doctest() || program.parent().is_some_and(|folder| folder.ends_with("deps"))
+}
+
+/// Whether rustdoc has built this program from the examples in the documentation.
+pub(super) fn is_doctest() -> bool {
+    target_name() == "rust_out"
 }
 
 /// The path of the `#[test]` function that this thread runs. libtest names the thread after it.
@@ -130,6 +125,7 @@ pub(super) fn manifest(folder: &Path) -> String {
 pub(super) fn manifest_has_table(folder: &Path, table: &str) -> bool {
     manifest(folder).trim_start_matches('\u{feff}').lines().any(|line| {
         let header = line.trim_start().strip_prefix('[').unwrap_or_default();
+        let header = header.trim_start_matches('[');
         header.split(['.', ']']).next().is_some_and(|name| name.trim() == table)
     })
 }
@@ -138,37 +134,4 @@ pub(super) fn manifest_has_table(folder: &Path, table: &str) -> bool {
 pub(super) fn is_locked(root: &Path, package: &str) -> bool {
     let lock = std::fs::read_to_string(root.join("Cargo.lock")).unwrap_or_default();
     lock.contains(&format!("\nname = \"{package}\""))
-}
-
-/// Whether a manifest has a program that needs the feature `cli`, as that of `seedbed new` does.
-fn requires_cli(manifest: &str) -> bool {
-    manifest.lines().filter_map(|line| line.split_once('=')).any(|(key, features)| {
-        let mut features = features.split(['"', '\'']);
-        key.trim() == "required-features" && features.any(|feature| feature == "cli")
-    })
-}
-
-/// A text as one word of a shell command.
-pub(super) fn quoted(text: &str) -> String {
-    let word = shlex::Quoter::new().allow_nul(true).quote(text);
-    word.expect("only a null character is refused").into_owned()
-}
-
-/// A path as one word of a shell command.
-pub(super) fn quoted_path(path: &Path) -> String {
-    quoted(&path.to_string_lossy())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_shell_reads_a_quoted_text_as_it_was() {
-        for text in ["a/b-1.json", "", "my crate/it's $HOME", "`x`; *", "größe"] {
-            let command = format!("printf %s {}", quoted(text));
-            let output = std::process::Command::new("sh").args(["-c", &command]).output();
-            assert_eq!(output.expect("there is a shell").stdout, text.as_bytes());
-        }
-    }
 }

@@ -2,7 +2,7 @@
 //! process, and under nextest each test is. The processes of one run, and no others, descend from
 //! the same `cargo` process.
 
-use sysinfo::{Pid, ProcessRefreshKind, ProcessesToUpdate, System};
+use sysinfo::{Pid, ProcessRefreshKind, ProcessesToUpdate, System, UpdateKind};
 
 /// How many ancestors are searched for `cargo`. Windows reuses the id of a parent that has ended,
 /// so the chain of parents may be a cycle there.
@@ -15,6 +15,7 @@ struct Process {
     /// When it started, in seconds since 1970.
     start_time: u64,
     name: String,
+    arguments: Vec<String>,
 }
 
 /// The name of this run: no other run has it, on no machine.
@@ -22,14 +23,25 @@ pub(super) fn name() -> String {
     if let Ok(run) = std::env::var("NEXTEST_RUN_ID") {
         return run;
     }
+    let lineage = lineage();
+    let starter = cargo_in(&lineage).or(lineage.get(1)).or(lineage.first());
+    starter.map(|it| format!("{} {}", it.pid, start_of(it))).unwrap_or_default()
+}
+
+/// The command line of the `cargo` that has started this run; empty if there is none.
+pub(super) fn cargo_arguments() -> Vec<String> {
+    cargo_in(&lineage()).map(|cargo| cargo.arguments.clone()).unwrap_or_default()
+}
+
+/// This process and its ancestors, the nearest first.
+fn lineage() -> Vec<Process> {
     let own = sysinfo::get_current_pid().ok().and_then(process);
-    let parent = |child: &Process| child.parent.and_then(process);
-    let ancestors: Vec<_> =
-        std::iter::successors(own.as_ref().and_then(parent), parent).take(DEPTH_MAX).collect();
-    // Documentation tests have another parent: rustdoc, which comes from the same cargo.
-    let cargo = ancestors.iter().find(|ancestor| ancestor.name.starts_with("cargo"));
-    let Some(starter) = cargo.or(ancestors.first()).or(own.as_ref()) else { return String::new() };
-    format!("{} {}", starter.pid, start_of(starter))
+    std::iter::successors(own, |child| child.parent.and_then(process)).take(DEPTH_MAX).collect()
+}
+
+/// The parent of a documentation test is rustdoc, so `cargo` may be any ancestor.
+fn cargo_in(lineage: &[Process]) -> Option<&Process> {
+    lineage.iter().skip(1).find(|ancestor| ancestor.name.starts_with("cargo"))
 }
 
 /// Identifies the machine and the time at which a process started.
@@ -45,11 +57,12 @@ fn start_of(process: &Process) -> String {
 /// Looks up a process, if it runs and the system reports it.
 fn process(pid: Pid) -> Option<Process> {
     let mut system = System::new().ok()?;
-    let basics = ProcessRefreshKind::nothing().without_tasks();
+    let basics = ProcessRefreshKind::nothing().without_tasks().with_cmd(UpdateKind::Always);
     system.refresh_processes_specifics(ProcessesToUpdate::Some(&[pid]), false, basics);
     let found = system.process(pid)?;
     let name = found.name().to_string_lossy().into_owned();
-    Some(Process { pid, parent: found.parent(), start_time: found.start_time(), name })
+    let arguments = found.cmd().iter().map(|word| word.to_string_lossy().into_owned()).collect();
+    Some(Process { pid, parent: found.parent(), start_time: found.start_time(), name, arguments })
 }
 
 #[cfg(test)]

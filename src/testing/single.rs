@@ -12,11 +12,12 @@ use crate::scenario::{AnyScenario, Scenario};
 use crate::simulate::Campaign;
 use crate::world::Expect;
 
-use super::claims::{Claim, TestScenarios};
+use super::claims::Claim;
 use super::kept::{self, Evidence};
 use super::package::Package;
 use super::report::Report;
 use super::summary::Replayed;
+use super::test_scenarios::TestScenarios;
 use super::{TestCase, engines, junit, test_state};
 
 /// A check that generates more states is incomplete.

@@ -30,6 +30,7 @@ struct TestState {
     /// The warning for each file, in case no scenario replays it.
     warnings: BTreeMap<PathBuf, String>,
     assignment: Option<Assignment>,
+    said: BTreeSet<String>,
 }
 
 /// What distinguishes the scenarios of one test.
@@ -80,6 +81,15 @@ pub(super) fn note_replayed(path: &Path, position: usize) {
     STATE.with_borrow_mut(|state| _ = state.replayed.entry(path.to_owned()).or_insert(position));
 }
 
+/// Records that the list at a position has replayed a file, but perhaps in vain. The warning is
+/// printed when the test ends, unless another scenario has replayed the file without a doubt.
+pub(super) fn note_doubtful(path: &Path, position: usize, warning: String) {
+    STATE.with_borrow_mut(|state| {
+        state.replayed.entry(path.to_owned()).or_insert(position);
+        state.warnings.insert(path.to_owned(), warning);
+    });
+}
+
 /// Whether a list of this test other than that at `position` has replayed a file.
 pub(super) fn is_replayed_elsewhere(path: &Path, position: usize) -> bool {
     STATE.with_borrow(|state| state.replayed.get(path).is_some_and(|other| *other != position))
@@ -87,7 +97,23 @@ pub(super) fn is_replayed_elsewhere(path: &Path, position: usize) -> bool {
 
 /// Prints a warning when the test ends, unless some test of this process has replayed the file.
 pub(super) fn warn_unless_replayed(path: &Path, warning: String) {
-    STATE.with_borrow_mut(|state| state.warnings.insert(path.to_owned(), warning));
+    STATE.with_borrow_mut(|state| {
+        if !state.replayed.contains_key(path) {
+            state.warnings.insert(path.to_owned(), warning);
+        }
+    });
+}
+
+/// Prints a text now, unless this test has printed it before.
+pub(super) fn say_once(text: &str) {
+    if STATE.with_borrow_mut(|state| state.said.insert(text.to_owned())) {
+        say(text);
+    }
+}
+
+/// Prints a text with one write, so that it stays whole among the lines of other tests.
+fn say(text: &str) {
+    let _ = std::io::stderr().write_all(format!("seedbed: {text}\n").as_bytes());
 }
 
 /// Proposes a scenario for a trace. The first proposal with the best fit is carried out.
@@ -119,9 +145,6 @@ impl Drop for TestState {
         }
         let unhandled = self.warnings.iter().filter(|(path, _)| mark_handled(path));
         lines.extend(unhandled.map(|(_, warning)| warning.clone()));
-        for line in lines {
-            // One write, so that the line stays whole among those of other tests.
-            let _ = std::io::stderr().write_all(format!("seedbed: {line}\n").as_bytes());
-        }
+        lines.iter().for_each(|line| say(line));
     }
 }

@@ -57,6 +57,12 @@ impl fmt::Display for Change {
     }
 }
 
+/// A call of a saved trace that now goes to another node, or has another of the trace's operations.
+pub(crate) struct ChangedCall {
+    pub(crate) was: String,
+    pub(crate) is: String,
+}
+
 /// A saved trace as the actions that a world can take now.
 pub(crate) struct Adapted {
     /// The world.
@@ -69,6 +75,8 @@ pub(crate) struct Adapted {
     pub(crate) change: Option<Change>,
     /// How much of the saved trace is left, if something had to change.
     pub(crate) kept: Kept,
+    /// The first call that a change of the workload has replaced.
+    pub(crate) changed_call: Option<ChangedCall>,
 }
 
 impl Adapted {
@@ -79,8 +87,8 @@ impl Adapted {
         if let Ok((start, path)) = followed(&instance, &file.trace) {
             let steps = path.into_iter().filter_map(|(_, action)| action);
             let actions = std::iter::once(start).chain(steps).collect();
-            let kept = Kept::default();
-            return Adapted { instance, actions, cycle: file.cycle, change: None, kept };
+            let (cycle, kept) = (file.cycle, Kept::default());
+            return Adapted { instance, actions, cycle, change: None, kept, changed_call: None };
         }
         let recorded = file.violation.as_ref();
         // The recorded violation is best, and any other is better than none.
@@ -98,7 +106,7 @@ impl Adapted {
     /// change, most of their names must be left.
     pub(crate) fn resembles(&self, file: &Trace) -> bool {
         let recorded = file.violation.as_ref();
-        let has_property = recorded.is_none_or(|violation| self.has_property(&violation.property));
+        let has_property = has_violated_property(&self.instance, file);
         let violates = || self.replay(recorded).is_ok_and(|run| run.violation.is_some());
         if self.change.is_none() {
             // Every protocol has a start, and the same steps may violate a renamed property.
@@ -110,11 +118,6 @@ impl Adapted {
             Ordering::Equal => has_property && violates(),
             Ordering::Less => false,
         }
-    }
-
-    fn has_property(&self, property: &str) -> bool {
-        let common = [NO_DEADLOCK, WELL_FORMED, CALLS_RETURN];
-        common.contains(&property) || self.instance.property_names().contains(&property)
     }
 
     /// Replays the actions, and looks for the recorded violation first.
@@ -130,6 +133,14 @@ impl Adapted {
             ..saved.clone()
         }
     }
+}
+
+/// Whether a world has the property that a saved trace violates, if that violates one.
+pub(crate) fn has_violated_property(instance: &Instance, file: &Trace) -> bool {
+    let Some(Finding { property, .. }) = &file.violation else { return true };
+    let (common, property) = ([NO_DEADLOCK, WELL_FORMED, CALLS_RETURN], property.as_str());
+    common.contains(&instance.current_property(property))
+        || instance.property_names().contains(&property)
 }
 
 /// One way to follow a saved trace.
@@ -160,7 +171,7 @@ impl Attempt {
             steps_left: if detours { STEPS_MAX } else { 0 },
         };
         let (mut cycle, mut left_out, mut change) = (None, 0, None);
-        let mut kept = Kept::default();
+        let (mut kept, mut changed_call) = (Kept::default(), None);
         for (step, was) in file.trace.iter().enumerate().skip(1) {
             if file.cycle == Some(step - 1) {
                 cycle = Some(attempt.taken.len() - 1);
@@ -169,6 +180,7 @@ impl Attempt {
             let is = attempt.follow(was);
             left_out += usize::from(is.is_none());
             kept.count(was, is.is_some());
+            changed_call = changed_call.or_else(|| attempt.changed_call(was, is.as_ref()?));
             let is_same = match &attempt.taken[taken..] {
                 [step] => is.as_ref() == Some(was) || is_former_text(step, was, instance),
                 _ => false,
@@ -183,7 +195,16 @@ impl Attempt {
         });
         let is_all = left_out + 1 >= file.trace.len() && file.trace.len() > 1;
         let change = Some(Change { step, was, is, left_out, is_all });
-        Adapted { instance: Arc::clone(instance), actions: attempt.taken, cycle, change, kept }
+        let (instance, actions) = (Arc::clone(instance), attempt.taken);
+        Adapted { instance, actions, cycle, change, kept, changed_call }
+    }
+
+    /// The two steps, if they are different calls. An operation with a new name was only renamed.
+    fn changed_call(&self, was: &str, is: &str) -> Option<ChangedCall> {
+        let [old, new] = [was, is].map(|step| Outline::parse(step)?.name);
+        let is_other_operation = old != new && new.is_some_and(|it| self.names.contains(&it));
+        let is_changed = saved::callee(was)? != saved::callee(is)? || is_other_operation;
+        is_changed.then(|| ChangedCall { was: was.to_owned(), is: is.to_owned() })
     }
 
     /// Takes the step that a saved one has become, and returns it in words.

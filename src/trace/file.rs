@@ -64,6 +64,9 @@ pub(crate) struct Owner {
     pub small: Settings,
     /// The settings of the scenario's large world.
     pub large: Settings,
+    /// The names of the other scenarios of this protocol in the list.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub siblings: Vec<String>,
 }
 
 /// A `#[test]` function.
@@ -248,9 +251,8 @@ impl BadTrace {
                 "the trace has version {found}, but this seedbed reads up to version {VERSION}"
             ),
             BadTrace::Params { reason, .. } => format!("the parameters are not valid: {reason}"),
-            BadTrace::Malformed { .. } | BadTrace::Disabled { .. } | BadTrace::Start(_) => {
-                self.to_string()
-            }
+            BadTrace::Malformed { line, reason, .. } => format!("line {line}: {reason}"),
+            BadTrace::Disabled { .. } | BadTrace::Start(_) => self.to_string(),
         }
     }
 }

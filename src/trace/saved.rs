@@ -204,6 +204,19 @@ pub(super) fn restarted(words: &str) -> Option<NodeId> {
     node.parse().ok().map(NodeId).filter(|_| !details.contains(", and crashes after "))
 }
 
+/// The node at which a step makes a call.
+pub(super) fn callee(words: &str) -> Option<NodeId> {
+    let Frame::Call(_) = Outline::parse(words)?.frame else { return None };
+    event(words).rsplit_once(" at n")?.1.parse().ok().map(NodeId)
+}
+
+/// A step without its choices, its injected faults and its crash point.
+fn event(words: &str) -> &str {
+    let event = words.rsplit_once(", and crashes after ").map_or(words, |(event, _)| event);
+    let event = event.split_once(", injecting ").map_or(event, |(event, _)| event);
+    event.rsplit_once(", choosing ").map_or(event, |(event, _)| event)
+}
+
 /// The name of a message, a timer or an operation. Each sort has its own.
 pub(super) type Name = (Sort, String);
 
@@ -248,12 +261,8 @@ impl Outline {
 
     /// The outline of a saved step.
     pub(super) fn parse(words: &str) -> Option<Outline> {
-        let torn = words.rsplit_once(", and crashes after ");
-        let event = torn.map_or(words, |(event, _)| event);
-        let event = event.split_once(", injecting ").map_or(event, |(event, _)| event);
-        let event = event.rsplit_once(", choosing ").map_or(event, |(event, _)| event);
         let node = |name: &str| name.strip_prefix('n')?.parse().ok().map(NodeId);
-        let (first, rest) = event.split_once(' ')?;
+        let (first, rest) = event(words).split_once(' ')?;
         let (frame, value) = match (first, rest.split_once(' ')?) {
             ("lost:" | "duplicated:", _) => {
                 let (from, to) = rest.rsplit_once(" from ")?.1.split_once(" to ")?;
@@ -278,7 +287,7 @@ impl Outline {
             }
             _ => return None,
         };
-        Some(Outline::new(frame, value, torn.is_some()))
+        Some(Outline::new(frame, value, words.contains(", and crashes after ")))
     }
 
     fn new(frame: Frame, value: &str, is_torn: bool) -> Outline {

@@ -24,7 +24,19 @@ pub(crate) fn default_folder() -> PathBuf {
 ///
 /// A folder that can't be listed is in the result, so that reading it as a trace reports the error.
 pub fn files(folder: &Path) -> Vec<PathBuf> {
-    let (mut files, mut visited) = (Vec::new(), Vec::new());
+    contents(folder).traces
+}
+
+/// What a folder and its subfolders contain.
+pub(crate) struct Contents {
+    /// The result of [`files`].
+    pub traces: Vec<PathBuf>,
+    /// The files with other endings, and the symbolic links that lead to no folder.
+    pub others: Vec<PathBuf>,
+}
+
+pub(crate) fn contents(folder: &Path) -> Contents {
+    let (mut files, mut others, mut visited) = (Vec::new(), Vec::new(), Vec::new());
     let mut folders = vec![folder.to_owned()];
     while let Some(folder) = folders.pop() {
         // A symbolic link may lead to a folder that has been listed.
@@ -39,7 +51,15 @@ pub fn files(folder: &Path) -> Vec<PathBuf> {
                 files.push(folder);
                 continue;
             }
-            Err(_) => continue,
+            Err(_) => {
+                others.extend(
+                    folder
+                        .ancestors()
+                        .find(|it| it.is_symlink() && !it.exists())
+                        .map(Path::to_owned),
+                );
+                continue;
+            }
         };
         paths.compact_sort();
         for path in paths.into_iter().rev().filter(|path| !is_metadata(path)) {
@@ -47,11 +67,13 @@ pub fn files(folder: &Path) -> Vec<PathBuf> {
                 folders.push(path);
             } else if path.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("json")) {
                 files.push(path);
+            } else {
+                others.push(path);
             }
         }
     }
     files.compact_sort();
-    files
+    Contents { traces: files, others }
 }
 
 /// Whether a file is one that macOS or an editor keeps beside another.

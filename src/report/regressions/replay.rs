@@ -3,6 +3,7 @@
 use crate::run::Unsupported;
 use crate::scenario::AnyScenario;
 use crate::trace::Trace;
+use crate::trace::adapted::ChangedCall;
 use crate::world::{Finding, Settings};
 
 /// What the replay of a regression trace has found.
@@ -10,6 +11,14 @@ pub(crate) struct Replay {
     pub outcome: Outcome,
     /// Whether steps of the trace had to change, because the protocol has.
     pub is_adapted: bool,
+    pub gap: Option<Gap>,
+}
+
+/// A change of a scenario after which a trace may pass although its bug is back.
+pub(crate) enum Gap {
+    /// The scenario no longer has this property, which the trace violates.
+    Property(String),
+    Call(ChangedCall),
 }
 
 pub(crate) enum Outcome {
@@ -51,13 +60,15 @@ pub(crate) fn replay(
     // A test also keeps the failure of a variant that violates another property than its own.
     let is_past_bug = expected.is_none() || file.test.is_some() && recorded.as_deref() != expected;
     if is_past_bug {
-        let (again, is_adapted) = scenario.reproduced(file)?;
+        let (again, run) = scenario.reproduced(file)?;
         let outcome = match again.filter(|again| property(&again.violation).as_deref() != expected)
         {
             None => Outcome::Fixed,
             Some(again) => regression(scenario, again),
         };
-        return Ok(Replay { outcome, is_adapted });
+        let missing = recorded.filter(|_| !scenario.has_violated_property(file));
+        let gap = missing.map(Gap::Property).or(run.changed_call.map(Gap::Call));
+        return Ok(Replay { outcome, is_adapted: run.change.is_some(), gap });
     }
     let described = scenario.replay_trace(file)?;
     let found = described.violation.map(|violation| violation.property);
@@ -69,7 +80,7 @@ pub(crate) fn replay(
         let world = world_of_twin(scenario, twin, &file.settings);
         let followed = twin.lenient_trace((scenario, file), &world)?;
         if followed.violation.is_some() {
-            return Ok(Replay { outcome: regression(twin, followed), is_adapted });
+            return Ok(Replay { outcome: regression(twin, followed), is_adapted, gap: None });
         }
         // The first step is the start.
         if followed.trace.len() < 2 && file.trace.len() >= 2 {
@@ -77,7 +88,7 @@ pub(crate) fn replay(
         }
     }
     let outcome = if found.is_some() { Outcome::StillBroken(file.clone()) } else { Outcome::Fixed };
-    Ok(Replay { outcome, is_adapted })
+    Ok(Replay { outcome, is_adapted, gap: None })
 }
 
 /// The outcome of a run in which a scenario that should hold violates a property.

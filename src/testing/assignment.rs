@@ -1,0 +1,69 @@
+//! `SEEDBED_KEEP=FILE`: finds the scenario of the running test that fits a trace best, and the
+//! place of the trace in the corpus.
+
+use std::path::{Path, PathBuf};
+
+use crate::report::regressions;
+use crate::scenario::AnyScenario;
+use crate::trace::Trace;
+
+use super::requested::{self, Keep};
+use super::test_scenarios::{TestScenarios, has_settings_of};
+use super::test_state::{self, Assignment, Fit};
+
+impl TestScenarios<'_> {
+    /// Proposes a scenario for the file that `SEEDBED_KEEP` names, and returns that file.
+    ///
+    /// # Panics
+    /// If the file is not a trace.
+    pub fn assign_requested(&self) -> Option<PathBuf> {
+        let Keep::File(path) = requested::keep() else { return None };
+        let source = self.package.existing(&path);
+        let file = Trace::read(&source).unwrap_or_else(|wrong| {
+            panic!("SEEDBED_KEEP must be 1, or the path of a trace file: {wrong}")
+        });
+        let named = match requested::scenario() {
+            Some(name) => crate::scenario::named(self.scenarios, &name),
+            None => self.named(&file),
+        };
+        let chosen = match named {
+            Some(it) if has_settings_of(it, &file) => Some((it, Fit::NameAndSettings)),
+            Some(it) => Some((it, Fit::Name)),
+            None if requested::scenario().is_some() => None,
+            None => self.successor(&file).map(|it| (it, Fit::Steps)),
+        };
+        let renamed = |(scenario, fit): (&AnyScenario, Fit)| {
+            let (name, test) = (scenario.name.clone(), self.owner(scenario));
+            let trace = Trace { scenario: name, test, ..file.clone() };
+            scenario.reproduce(&trace).is_ok().then_some((trace, fit))
+        };
+        match chosen.and_then(renamed) {
+            Some((trace, fit)) => {
+                let destination = self.place_for(&source, &trace);
+                test_state::propose(Assignment { fit, source: source.clone(), destination, trace });
+            }
+            None => {
+                let (path, test) = (source.display(), self.test_in_words());
+                let warning = format!(
+                    "SEEDBED_KEEP: {path} was not assigned to {test}: none of its scenarios can \
+                     take the steps, or several can, and SEEDBED_SCENARIO must name one"
+                );
+                test_state::warn_unless_replayed(&source, warning);
+            }
+        }
+        Some(source)
+    }
+
+    /// Where an assigned trace is written: in place if tests read that file, else in the corpus.
+    fn place_for(&self, source: &Path, trace: &Trace) -> PathBuf {
+        let in_root = self.package.in_root(&regressions::default_folder());
+        let mut kept = [&self.corpus, &in_root].into_iter().flat_map(|it| regressions::files(it));
+        kept.find(|path| is_same_file(path, source)).unwrap_or_else(|| {
+            regressions::free_path(&self.corpus, &regressions::stem_with_digest(trace), trace)
+        })
+    }
+}
+
+pub(super) fn is_same_file(one: &Path, other: &Path) -> bool {
+    same_file::is_same_file(one, other).unwrap_or(false)
+}
