@@ -368,12 +368,12 @@ fn the_explorer_opens_unusual_runs() {
     let (mut browser, folder) = (Browser::start(), temporary());
     let file = &folder.path().join("run.json").display().to_string();
     let is_excerpt = "rows().length === 400 && path().length <= 401 && one('.has-earlier')";
-    let has_many_starts = "verdicts().every((li) => !words(li).includes('Searching')) \
-        && location.hash.startsWith('#/steps/10000/')";
+    let has_many_starts = "verdicts().every((li) => !words(li).includes('Searching'))";
     for (name, seeds, condition) in [
         ("counter/unsynced", "0..100", is_excerpt),
         ("quorum-lock/adds-margin", "0..100", "words(one('.settings')).endsWith('scale=10')"),
         ("lock-row/reversed-test", "130", has_many_starts),
+        ("lock-row/reversed-test", "131", "location.hash.startsWith('#/steps/10000/')"),
     ] {
         let last = saves(&format!("simulate {name} --seeds {seeds} --until-failure --save"), file);
         let trace = seedbed::trace::Trace::read(file.as_ref()).expect("it was saved");

@@ -243,12 +243,16 @@ async function showStep(step) {
 }
 
 /**
- * Shows the diagram of the path to a step.
+ * Fetches the diagram of the path to a step, as SVG.
  * @param {ExplorerStep} step
  * @param {"" | "?no-return"} query whether the server is to search for the point of no return
  */
-async function showPicture(step, query) {
-  const text = await (await ask(`/.picture${step.path}${query}`)).text();
+async function pictureOf(step, query) {
+  return (await ask(`/.picture${step.path}${query}`)).text();
+}
+
+/** @param {string} text */
+function showPicture(text) {
   const pane = pagePart(".picture");
   pane.replaceChildren(new DOMParser().parseFromString(text, "image/svg+xml").documentElement);
   scrollToLastStep(pane);
@@ -301,25 +305,25 @@ function wantedStep() {
   return { request: `/.path${path}${listQuery()}`, isEmpty: path === "", offset };
 }
 
+/** Shows the step in the page's address, and returns it if it violates a property. */
 async function showWantedStep() {
   const { request, isEmpty, offset } = wantedStep();
   if (request !== listedPath.request) {
     await Promise.all([refreshStatus(), loadNextSteps(Step.PRE_INIT)]);
     await listPath(request, isEmpty);
-    if (request !== wantedStep().request) return;
+    if (request !== wantedStep().request) return null;
   }
   const step = selectStep(offset);
   if (step === Step.PRE_INIT) {
     showNoStep("Choose a start.");
-    return;
+    return null;
   }
   const [isViolated] = await Promise.all([
     showStep(step),
-    showPicture(step, ""),
+    pictureOf(step, "").then(showPicture),
     loadNextSteps(step),
   ]);
-  // The search for the point of no return may take seconds, so the picture does not wait for it.
-  if (isViolated) await showPicture(step, "?no-return");
+  return isViolated ? step : null;
 }
 
 /** Shows the step in the page's address. Steps that the user passes meanwhile are not loaded. */
@@ -329,14 +333,21 @@ async function followAddress() {
   if (isLoading) return;
   isLoading = true;
   pagePart(".picture").ariaBusy = "true";
-  for (let shown = ""; shown !== JSON.stringify(wantedStep()); ) {
+  let shown = "";
+  let violating = null;
+  while (shown !== JSON.stringify(wantedStep())) {
     shown = JSON.stringify(wantedStep());
-    await showWantedStep().catch((error) =>
-      showNoStep(`The step can't be shown: ${error.message}`),
-    );
+    violating = await showWantedStep().catch((error) => {
+      showNoStep(`The step can't be shown: ${error.message}`);
+      return null;
+    });
   }
-  pagePart(".picture").ariaBusy = "false";
   isLoading = false;
+  // The search for the point of no return may take seconds, and the user may go on meanwhile.
+  const picture = violating && (await pictureOf(violating, "?no-return").catch(() => null));
+  if (isLoading || shown !== JSON.stringify(wantedStep())) return;
+  if (picture) showPicture(picture);
+  pagePart(".picture").ariaBusy = "false";
 }
 
 function arrangePage() {
