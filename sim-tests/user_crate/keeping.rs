@@ -1,4 +1,4 @@
-//! Tests of a user's crate that keep traces. Environment variables stand for the user's edits.
+// Tests of a user's crate that keep traces. Environment variables stand for the user's edits.
 
 use seedbed::prelude::*;
 use seedbed::scenario::AnyScenario;
@@ -63,9 +63,7 @@ fn alone() {
         std::env::set_current_dir(folder).unwrap();
     }
     if variable("INSERTED").is_some() {
-        let other = Scenario::<Token>::with_config(true).named("token").nodes(2);
-        let other = other.workload(|_| (NodeId(0), ()));
-        other.always("two nodes", |system| system.nodes().count() <= 2).check().assert_holds();
+        pair().check().assert_holds();
     }
     let check = || token(variable("NAME").unwrap_or("token")).check().assert_holds();
     match variable("THREAD") {
@@ -133,6 +131,15 @@ macro_rules! case {
 }
 
 case!(generated, token("token").clients(1));
+
+/// The sources don't show that this program has the test `hidden`.
+macro_rules! suite {
+    () => {
+        case!(hidden, token("hidden"));
+    };
+}
+
+suite!();
 
 #[test]
 #[cfg(target_os = "none")]

@@ -211,10 +211,20 @@ fn a_trace_follows_a_test_that_has_moved(user: &User) {
         edit(&user.keeps_only("alone"), |trace| trace["test"][key] = former.into());
         user.tests("CALM=1", "alone").fails_with(RETURNS);
     }
+    // The root's package has no such test, and its corpus is read by every member.
+    let in_root = user.0.join("reports/regressions");
+    let path = user.keeps_only("alone");
+    edit(&path, |trace| trace["test"]["package"] = "keeping".into());
+    write_all(&in_root, &[("moved.json", &std::fs::read_to_string(&path).expect("it was kept"))]);
+    std::fs::remove_file(path).expect("it was kept");
+    user.tests("CALM=1", "alone").fails_with(RETURNS);
+    std::fs::remove_file(in_root.join("moved.json")).expect("it was written");
     user.keeps_only("alone");
-    user.tests("CALM=1 FOLDER=src", "alone").fails_with(RETURNS);
+    for folder in ["src", "../.."] {
+        user.tests(&format!("CALM=1 FOLDER={folder}"), "alone").fails_with(RETURNS);
+    }
     for changed in ["CALM=1 THREAD=", "FIXED=1 NAME=baton THREAD=big_stack"] {
-        user.tests(changed, "alone").passes_with("and not in a thread that it spawns");
+        user.tests(changed, "alone").passes_with("and only in its own thread");
     }
 }
 
@@ -259,7 +269,11 @@ fn a_trace_that_may_miss_its_bug_is_named(user: &User) {
     let removed = user.tests("FIXED=1 PROPERTY=other", "alone");
     removed.passes_with("its scenario no longer has the property \"one token\"");
     user.tests("PROPERTY=other", "alone").fails_with("violates \"other\": regression trace ");
-    user.tests("ELSEWHERE=1", "alone").passes_with("may no longer detect its bug: the workload");
+    let moved = user.tests("ELSEWHERE=1", "alone");
+    moved.passes_with("may no longer detect its bug: the workload");
+    user.types(&format!("ELSEWHERE=1 {}", moved.command("run: "))).passes_with("is now a");
+    user.tests("ELSEWHERE=1", "alone").passes_with("1 passed").lacks("seedbed: ");
+    user.keeps_only("alone");
     let changed = "FIXED=1 CALM=1 NAME=baton";
     let taken = user.tests(changed, "alone");
     taken.passes_with("was kept for `token`, and `baton` has replayed it");
@@ -283,10 +297,13 @@ fn a_file_that_is_not_read_is_named(user: &User) {
 
 fn a_documentation_test_keeps_its_trace(user: &User) {
     user.keeps_failure_of("", "cargo test -q -p lock --doc");
+    user.tests("FIXED=1", "alone").passes_with("1 passed").lacks("seedbed: ");
     user.types("NAME=baton cargo test -q -p lock --doc").fails_with(&format!("baton {RETURNS}"));
 }
 
 fn a_printed_command_runs_its_test(user: &User) {
+    user.keeps_only("hidden");
+    user.tests("FIXED=1", "of_two_nodes").passes_with("1 passed").lacks("seedbed: ");
     user.keeps_only("slow -- --ignored");
     user.keeps_failure_of(
         "THREAD=big_stack NAME=spawned",

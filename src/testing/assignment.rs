@@ -34,7 +34,8 @@ impl TestScenarios<'_> {
         };
         let renamed = |(scenario, fit): (&AnyScenario, Fit)| {
             let (name, test) = (scenario.name.clone(), self.owner(scenario));
-            let trace = Trace { scenario: name, test, ..file.clone() };
+            let trace =
+                with_current_calls(scenario, Trace { scenario: name, test, ..file.clone() });
             scenario.reproduce(&trace).is_ok().then_some((trace, fit))
         };
         match chosen.and_then(renamed) {
@@ -57,11 +58,22 @@ impl TestScenarios<'_> {
     /// Where an assigned trace is written: in place if tests read that file, else in the corpus.
     fn place_for(&self, source: &Path, trace: &Trace) -> PathBuf {
         let in_root = self.package.in_root(&regressions::default_folder());
-        let mut kept = [&self.corpus, &in_root].into_iter().flat_map(|it| regressions::files(it));
+        let mut kept = self.corpora.iter().chain([&in_root]).flat_map(|it| regressions::files(it));
         kept.find(|path| is_same_file(path, source)).unwrap_or_else(|| {
             regressions::free_path(&self.corpus, &regressions::stem_with_digest(trace), trace)
         })
     }
+}
+
+/// A trace with the calls that the scenario's workload makes today. Its other steps stay, because
+/// those that a fix has made impossible are needed when the bug comes back.
+fn with_current_calls(scenario: &AnyScenario, mut file: Trace) -> Trace {
+    for _ in 0..file.trace.len() {
+        let Some(call) = scenario.read(&file).ok().and_then(|run| run.changed_call) else { break };
+        let step = file.trace.iter_mut().find(|step| **step == call.was);
+        *step.expect("the call is a step of the trace") = call.is;
+    }
+    file
 }
 
 pub(super) fn is_same_file(one: &Path, other: &Path) -> bool {

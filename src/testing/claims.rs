@@ -18,10 +18,11 @@ use crate::trace::{BadTrace, Trace};
 
 use super::assignment::is_same_file;
 use super::commands::{quoted, quoted_path};
-use super::package::{self, is_locked, manifest_has_table};
+use super::manifest::{self, Manifest};
+use super::package::{self, is_locked};
 use super::sources::{self, Declaration};
 use super::test_scenarios::{TestScenarios, has_settings_of};
-use super::{requested, test_state};
+use super::{listed_tests, requested, test_state};
 
 /// The most scenarios for which a message has a command.
 const SUGGESTIONS_MAX: usize = 4;
@@ -66,13 +67,9 @@ impl<'a> TestScenarios<'a> {
     /// corpus in the root.
     pub fn claims(&self) -> Vec<(PathBuf, Claim<'a>)> {
         let assigned = self.assign_requested();
-        let (mut folders, default) = (vec![self.corpus.clone()], regressions::default_folder());
-        if self.package.workspace.is_some() && self.corpus == self.package.folder.join(&default) {
-            folders.push(self.package.in_root(&default));
-        }
         let mut claims = Vec::new();
-        for folder in folders {
-            let contents = regressions::contents(&folder);
+        for folder in &self.corpora {
+            let contents = regressions::contents(folder);
             contents.others.iter().for_each(|path| warn_if_overlooked(path));
             for path in contents.traces {
                 if !assigned.as_ref().is_some_and(|other| is_same_file(&path, other)) {
@@ -113,6 +110,11 @@ impl<'a> TestScenarios<'a> {
         file.test.as_ref().is_some_and(|owner| Some(&owner.id) == self.test.as_ref())
     }
 
+    /// Whether a trace names another test that exists.
+    pub fn is_of_other_test(&self, path: &Path, file: &Trace) -> bool {
+        matches!(self.relation(path, file), Relation::Other(_))
+    }
+
     fn claim(&self, path: &Path) -> Claim<'a> {
         let file = match Trace::read(path) {
             Ok(file) => file,
@@ -134,11 +136,10 @@ impl<'a> TestScenarios<'a> {
                 self.warn_unless_replayed(path, &file);
                 return Claim::Foreign;
             }
-            // The scenarios of a list have different names, but single ones often have the same.
-            (Some(scenario), Relation::Own(_)) => {
-                Some(scenario).filter(|it| self.is_list || it.has_violated_property(&file))
-            }
-            (None, Relation::Own(_)) => self.successor(&file),
+            // A single scenario may have been inserted before the one that found the trace.
+            (_, Relation::Own(_)) => named.or_else(|| self.successor(&file)).filter(|it| {
+                self.is_list || has_settings_of(it, &file) || may_have_found(it, &file)
+            }),
         };
         if let Some(scenario) = replaying {
             return Claim::Replayed(scenario, Box::new(file));
@@ -188,39 +189,55 @@ impl<'a> TestScenarios<'a> {
                 Relation::Own(owner)
             };
         }
-        if owner.id.package != self.package.name {
-            let is_read =
-                is_locked(self.package.root(), &owner.id.package) && !self.package.is_private(path);
-            return if is_read { Relation::Other(None) } else { Relation::Gone };
-        }
-        match sources::declaration(&self.package.folder, &owner.id) {
-            Some(declaration) => Relation::Other(self.doubt(&owner.id, &declaration)),
-            None => Relation::Gone,
-        }
+        let (package, id) = (&self.package, &owner.id);
+        let folder = if id.package == package.name {
+            Some(package.folder.clone())
+        } else if is_locked(package.root(), &id.package) && !package.is_private(path) {
+            manifest::folder_of_package(package.root(), &id.package)
+        } else {
+            return Relation::Gone;
+        };
+        let Some(folder) = folder.filter(|_| id.target != package::DOCTEST) else {
+            return Relation::Other(None);
+        };
+        let is_here = id.package == package.name && id.target == package::target_name();
+        let is_listed = is_here.then(|| listed_tests::contains(package, &id.name)).flatten();
+        let declared = match (sources::declaration(&folder, id), is_listed) {
+            (None, None | Some(false)) => return Relation::Gone,
+            (Some(declared), Some(false)) if declared.conditions.is_empty() => {
+                return Relation::Gone;
+            }
+            (declared, _) => declared.unwrap_or_default(),
+        };
+        Relation::Other(self.doubt(&declared, is_listed))
     }
 
-    /// Why another test of this package may not replay its traces, although this one runs.
-    fn doubt(&self, other: &TestId, declared: &Declaration) -> Option<Doubt> {
+    /// Why another test may not replay its traces, although this one runs. `is_listed` says whether
+    /// the running program has that test, if it is the program that the trace names.
+    fn doubt(&self, other: &Declaration, is_listed: Option<bool>) -> Option<Doubt> {
         let own = self.test.as_ref().and_then(|id| sources::declaration(&self.package.folder, id));
-        let is_spawned = own.is_none() && other.target == package::target_name();
         let own = own.unwrap_or_default();
         let runs_ignored = std::env::args_os().any(|it| it == "--include-ignored");
-        if declared.is_ignored && !own.is_ignored && !runs_ignored {
-            return Some(Doubt::Ignored);
+        let has_conditions_of_own =
+            || other.conditions.iter().all(|it| own.conditions.contains(it));
+        let is_test = |id: &TestId| listed_tests::contains(&self.package, &id.name) == Some(true);
+        if other.is_ignored && !own.is_ignored && !runs_ignored {
+            Some(Doubt::Ignored)
+        } else if !is_listed.unwrap_or_else(has_conditions_of_own) {
+            Some(Doubt::Conditional)
+        } else {
+            (is_listed.is_some() && !self.test.as_ref().is_some_and(is_test))
+                .then_some(Doubt::Spawned)
         }
-        if !declared.conditions.iter().all(|it| own.conditions.contains(it)) {
-            return Some(Doubt::Conditional);
-        }
-        is_spawned.then_some(Doubt::Spawned)
     }
 
     /// Warns of a trace that its own test may not replay.
     fn doubted(&self, path: &Path, file: &Trace, doubt: Doubt) -> Claim<'a> {
         let state = match doubt {
             Doubt::Ignored => "that test is ignored",
-            Doubt::Conditional => "that test has a `#[cfg]` that may be false",
+            Doubt::Conditional => "that test has a `#[cfg]` or needs a feature",
             Doubt::Spawned if self.likely_finder(file).is_none() => return Claim::Foreign,
-            Doubt::Spawned => "not in a thread that it spawns",
+            Doubt::Spawned => "only in its own thread",
         };
         let test = file.test.as_ref().map_or("", |owner| &owner.id.name);
         let warning = format!("only the test `{test}` replays {}, and {state}", path.display());
@@ -247,7 +264,7 @@ impl<'a> TestScenarios<'a> {
     fn warn_unless_replayed(&self, path: &Path, file: &Trace) {
         // If the root of the workspace is a package, its own tests answer for its corpus.
         let is_of_root = !path.starts_with(&self.corpus)
-            && manifest_has_table(self.package.root(), "package")
+            && Manifest::of(self.package.root()).has_table("package")
             && file.test.as_ref().is_none_or(|owner| owner.id.package != self.package.name);
         if !is_of_root {
             let warning = format!(

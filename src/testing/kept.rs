@@ -49,8 +49,9 @@ pub(super) fn replay(
     };
     let is_adapted = replay.is_adapted || scenario.name != file.scenario;
     let doubt = matches!(replay.outcome, Outcome::Fixed).then(|| {
+        let gap = replay.gap.filter(|_| !tested.is_of_other_test(path, file));
         let of_scenario = || change_of_name_and_settings(tested, scenario, (path, file));
-        replay.gap.map(|gap| of_gap(path, &gap)).or_else(of_scenario)
+        gap.map(|gap| of_gap(tested, path, &gap)).or_else(of_scenario)
     });
     let evidence = match replay.outcome {
         Outcome::Fixed => Evidence::AsExpected { is_adapted, violation: None },
@@ -72,15 +73,19 @@ pub(super) fn replay(
 }
 
 /// The warning for a trace that passes, but that would perhaps pass with its bug, too.
-fn of_gap(path: &Path, gap: &Gap) -> String {
+fn of_gap(tested: &TestScenarios<'_>, path: &Path, gap: &Gap) -> String {
     let (reason, remedy) = match gap {
         Gap::Property(name) => (
             format!("its scenario no longer has the property \"{name}\""),
-            "if that was renamed, write the new name into the file",
+            format!(
+                "if that was renamed, write the new name into the file; if the trace is another \
+                 test's, run that test with SEEDBED_KEEP={}",
+                quoted_path(path)
+            ),
         ),
         Gap::Call(ChangedCall { was, is }) => (
             format!("the workload has changed, and `{was}` is now `{is}`"),
-            "to renew the trace, remove the file, undo the fix, and keep the failure",
+            format!("if it still fails without the fix, run: {}", tested.assigning(path)),
         ),
     };
     format!("{} may no longer detect its bug: {reason}; {remedy}", path.display())

@@ -26,13 +26,17 @@
 
 mod annotation;
 mod assignment;
+mod cargo_options;
 mod claims;
 mod commands;
+mod conditions;
 mod directed;
 mod engines;
 mod junit;
 mod kept;
 mod list;
+mod listed_tests;
+mod manifest;
 mod options;
 mod package;
 mod report;

@@ -9,6 +9,11 @@ use std::path::{Path, PathBuf};
 use crate::report::regressions;
 use crate::trace::file::TestId;
 
+use super::manifest::Manifest;
+
+/// The name of every program that rustdoc builds from examples.
+pub(super) const DOCTEST: &str = "rust_out";
+
 /// The package of this test program.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Package {
@@ -30,7 +35,7 @@ impl Package {
         };
         let folder = of_cargo.map(PathBuf::from).filter(is_other);
         let folder = folder.unwrap_or_else(|| working_directory.clone());
-        let root = folder.ancestors().find(|folder| manifest_has_table(folder, "workspace"));
+        let root = folder.ancestors().find(|folder| Manifest::of(folder).has_table("workspace"));
         let root = root.filter(|root| *root != folder && is_locked(root, &name));
         Package { workspace: root.map(Path::to_owned), name, folder, working_directory }
     }
@@ -54,14 +59,28 @@ impl Package {
         self.root() == self.working_directory
     }
 
-    /// The folder of a test's regression traces. The default is that of the package, unless the
-    /// test has changed into a directory that has one.
+    /// The folder in which a test keeps new regression traces. The default is that of the package,
+    /// unless the test has changed into a directory that has one.
     pub fn corpus(&self, path: &Path) -> PathBuf {
         let has_left = self.folder != self.working_directory;
         if has_left && path == regressions::default_folder() && !path.exists() {
             return self.folder.join(path);
         }
         self.for_user(path)
+    }
+
+    /// The folders whose traces a test replays. With the default, these are also the one of its
+    /// package, and the one in the root of its workspace.
+    pub fn corpora(&self, path: &Path) -> Vec<PathBuf> {
+        let (default, mut folders) = (regressions::default_folder(), vec![self.corpus(path)]);
+        if path == default || path == self.folder.join(&default) {
+            for folder in [self.folder.as_path(), self.root()].map(|it| it.join(&default)) {
+                if !folders.iter().any(|known| self.working_directory.join(known) == folder) {
+                    folders.push(folder);
+                }
+            }
+        }
+        folders
     }
 
     /// The file that the user means by a path: that of the package, or else that of the root.
@@ -96,7 +115,7 @@ pub(super) fn is_test_program() -> bool {
 
 /// Whether rustdoc has built this program from the examples in the documentation.
 pub(super) fn is_doctest() -> bool {
-    target_name() == "rust_out"
+    target_name() == DOCTEST
 }
 
 /// The path of the `#[test]` function that this thread runs. libtest names the thread after it.
@@ -114,20 +133,6 @@ pub(super) fn target_name() -> String {
         Some((name, hash)) if hash.len() == 16 => name.to_owned(),
         _ => name,
     }
-}
-
-/// The text of a folder's `Cargo.toml`; empty if it has none.
-pub(super) fn manifest(folder: &Path) -> String {
-    std::fs::read_to_string(folder.join("Cargo.toml")).unwrap_or_default()
-}
-
-/// Whether a folder's `Cargo.toml` has a table, or one within it.
-pub(super) fn manifest_has_table(folder: &Path, table: &str) -> bool {
-    manifest(folder).trim_start_matches('\u{feff}').lines().any(|line| {
-        let header = line.trim_start().strip_prefix('[').unwrap_or_default();
-        let header = header.trim_start_matches('[');
-        header.split(['.', ']']).next().is_some_and(|name| name.trim() == table)
-    })
 }
 
 /// Whether the lock file of a workspace has a package.

@@ -12,13 +12,16 @@ use proc_macro2::{Delimiter, Group, TokenStream, TokenTree};
 
 use crate::trace::file::TestId;
 
-use super::package::manifest;
+use super::cargo_options::CargoOptions;
+use super::conditions;
+use super::manifest::{Manifest, is_named};
 
 /// What the attributes of a test and of its modules say about when it runs.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Declaration {
     pub is_ignored: bool,
-    /// The predicates of `#[cfg]`, apart from those that are known to be true.
+    /// The predicates of `#[cfg]`, and the required features of its program, apart from those that
+    /// are known to be true.
     pub conditions: Vec<String>,
 }
 
@@ -30,56 +33,68 @@ pub(super) fn declaration(folder: &Path, test: &TestId) -> Option<Declaration> {
 }
 
 fn search(folder: &Path, test: &TestId) -> Option<Declaration> {
+    let manifest = Manifest::of(folder);
+    let options = CargoOptions::of_this_run(&manifest);
+    let has_feature = &|feature: &str| options.enable(&manifest, feature);
+    let tables = manifest.tables_of_target(&test.target);
+    let required = tables.iter().flat_map(|table| table.strings("required-features"));
+    let missing = required.filter(|feature| !has_feature(feature));
+    let conditions = Vec::from_iter(missing.map(|feature| format!("feature = \"{feature}\"")));
     let path = Vec::from_iter(test.name.split("::"));
-    let in_root = |root: &PathBuf| in_file(root, root.parent()?, &path, Declaration::default());
-    roots(folder, &test.target).iter().find_map(in_root)
+    roots(folder, &manifest, &test.target).iter().find_map(|root| {
+        let outer = Declaration { is_ignored: false, conditions: conditions.clone() };
+        let of_modules = root.parent()?;
+        in_file(root, Place { of_modules, of_paths: of_modules, has_feature }, &path, outer)
+    })
 }
 
 /// The files at which the test program with this name may begin.
-fn roots(folder: &Path, target: &str) -> Vec<PathBuf> {
-    let mut roots = Vec::new();
+fn roots(folder: &Path, manifest: &Manifest, target: &str) -> Vec<PathBuf> {
+    let tables = manifest.tables_of_target(target);
+    let mut roots = Vec::from_iter(tables.iter().flat_map(|table| table.strings("path")));
+    if !tables.is_empty() && roots.is_empty()
+        || manifest.package_name().is_some_and(|it| is_named(it, target))
+    {
+        roots.extend(["src/lib.rs", "src/main.rs"]);
+    }
+    let mut roots = Vec::from_iter(roots.into_iter().map(|file| folder.join(file)));
     for parent in ["tests", "examples", "benches", "src/bin"] {
         for entry in std::fs::read_dir(folder.join(parent)).into_iter().flatten().flatten() {
             let path = entry.path();
-            if path.file_stem().unwrap_or_default().to_string_lossy().replace('-', "_") == target {
+            if is_named(&path.file_stem().unwrap_or_default().to_string_lossy(), target) {
                 roots.push(if path.is_dir() { path.join("main.rs") } else { path });
             }
         }
     }
-    let manifest = manifest(folder);
-    let strings = manifest.split(['"', '\'']);
-    if strings.clone().any(|string| string.replace('-', "_") == target) {
-        let files = strings.filter(|string| string.ends_with(".rs"));
-        roots.extend(files.chain(["src/lib.rs", "src/main.rs"]).map(|file| folder.join(file)));
-    }
     roots
 }
 
-/// The folders in which the items of a module name other files.
+/// What the items of a module refer to: the folders of other files, and the package's features.
 #[derive(Clone, Copy)]
-struct Folders<'a> {
+struct Place<'a> {
     /// Where `mod name;` looks.
     of_modules: &'a Path,
     /// Where `#[path]` begins.
     of_paths: &'a Path,
+    has_feature: &'a dyn Fn(&str) -> bool,
 }
 
 /// Follows a test's path from the top of a file. `outer` has what the enclosing modules declare.
 fn in_file(
     file: &Path,
-    of_modules: &Path,
+    place: Place<'_>,
     path: &[&str],
     outer: Declaration,
 ) -> Option<Declaration> {
     let tokens = std::fs::read_to_string(file).ok()?.parse().ok()?;
-    in_items(tokens, Folders { of_modules, of_paths: file.parent()? }, path, outer)
+    in_items(tokens, Place { of_paths: file.parent()?, ..place }, path, outer)
 }
 
 /// Follows a test's path through the items of a module. A macro such as `rstest` appends the names
 /// of its cases to that of the function, so the path may go on after a function.
 fn in_items(
     items: TokenStream,
-    folders: Folders<'_>,
+    place: Place<'_>,
     path: &[&str],
     mut outer: Declaration,
 ) -> Option<Declaration> {
@@ -89,12 +104,12 @@ fn in_items(
     for start in 0..tokens.len() {
         let found = match &tokens[start..] {
             [hash, TokenTree::Group(group), ..] if is(hash, "#") => {
-                attributes.read(group);
+                attributes.read(group, place);
                 None
             }
             [hash, bang, TokenTree::Group(group), ..] if is(hash, "#") && is(bang, "!") => {
                 let mut inner = Attributes::default();
-                inner.read(group);
+                inner.read(group, place);
                 outer = inner.within(&outer);
                 None
             }
@@ -102,10 +117,10 @@ fn in_items(
                 Some(attributes.within(&outer))
             }
             [keyword, own, body, ..] if is(keyword, "mod") && is(own, name) => {
-                in_module((name, body), &attributes, folders, rest, attributes.within(&outer))
+                in_module((name, body), &attributes, place, rest, attributes.within(&outer))
             }
             [TokenTree::Ident(_), bang, TokenTree::Group(input), ..] if is(bang, "!") => {
-                in_macro(input, folders, path, attributes.within(&outer))
+                in_macro(input, place, path, attributes.within(&outer))
             }
             [TokenTree::Group(body), ..] if body.delimiter() != Delimiter::Brace => None,
             [end, ..] if is(end, ";") || matches!(end, TokenTree::Group(_)) => {
@@ -125,39 +140,47 @@ fn in_items(
 fn in_module(
     (name, body): (&str, &TokenTree),
     attributes: &Attributes,
-    folders: Folders<'_>,
+    place: Place<'_>,
     rest: &[&str],
     outer: Declaration,
 ) -> Option<Declaration> {
-    let own = &folders.of_modules.join(name.trim_start_matches("r#"));
+    let own = &place.of_modules.join(name.trim_start_matches("r#"));
     match (body, &attributes.path) {
         (TokenTree::Group(items), _) => {
-            in_items(items.stream(), Folders { of_modules: own, of_paths: own }, rest, outer)
+            in_items(items.stream(), Place { of_modules: own, of_paths: own, ..place }, rest, outer)
         }
         (_, Some(path)) => {
-            let file = folders.of_paths.join(path);
-            in_file(&file, file.parent()?, rest, outer)
+            let file = place.of_paths.join(path);
+            in_file(&file, Place { of_modules: file.parent()?, ..place }, rest, outer)
         }
         _ => {
             let files = [own.with_extension("rs"), own.join("mod.rs")];
-            in_file(files.iter().find(|file| file.exists())?, own, rest, outer)
+            in_file(
+                files.iter().find(|file| file.exists())?,
+                Place { of_modules: own, ..place },
+                rest,
+                outer,
+            )
         }
     }
 }
 
-/// Looks for a test in the input of a macro. If that has no items, as in `tests!(first, second)`,
-/// the macro is taken to make a test or a module of each name.
+/// Looks for a test in the input of a macro. The macro is taken to make a test of each function.
+/// If it has no items, as in `tests!(first, second)`, it is taken to make one of each name.
 fn in_macro(
     input: &Group,
-    folders: Folders<'_>,
+    place: Place<'_>,
     path: &[&str],
     outer: Declaration,
 ) -> Option<Declaration> {
-    let has = |word: &str| input.stream().into_iter().any(|token| is(&token, word));
-    if has("fn") || has("mod") {
-        return in_items(input.stream(), folders, path, outer);
+    let (name, tokens) = (path.first()?, Vec::from_iter(input.stream()));
+    if tokens.iter().any(|token| is(token, "fn") || is(token, "mod")) {
+        let has_function = tokens.windows(2).any(|pair| is(&pair[0], "fn") && is(&pair[1], name));
+        let declared = in_items(input.stream(), place, path, outer.clone());
+        return declared.or(has_function.then_some(outer));
     }
-    has(path.first()?).then_some(outer)
+    let is_called = |n: usize| matches!(tokens.get(n + 1), Some(TokenTree::Group(_)));
+    (0..tokens.len()).any(|n| is(&tokens[n], name) && !is_called(n)).then_some(outer)
 }
 
 /// Whether a token is this word or this punctuation mark.
@@ -181,22 +204,24 @@ struct Attributes {
 
 impl Attributes {
     /// Adds the attribute between these brackets.
-    fn read(&mut self, brackets: &Group) {
+    fn read(&mut self, brackets: &Group, place: Place<'_>) {
         match &Vec::from_iter(brackets.stream())[..] {
             [name, ..] if is(name, "ignore") => self.own.is_ignored = true,
             [name, _, file] if is(name, "path") => {
                 self.path = Some(file.to_string().trim_matches('"').to_owned());
             }
             [name, TokenTree::Group(predicate)] if is(name, "cfg") => {
-                let condition = predicate.stream().to_string();
-                if !is_true(&condition) {
-                    self.own.conditions.push(condition);
+                let tokens = Vec::from_iter(predicate.stream());
+                if conditions::value(&tokens, place.has_feature) != Some(true) {
+                    self.own.conditions.push(predicate.stream().to_string());
                 }
             }
             [name, TokenTree::Group(arguments)] if is(name, "cfg_attr") => {
-                let has = |word| arguments.stream().into_iter().any(|token| is(&token, word));
-                // Miri, which can't run a search, is the usual reason for `ignore`.
-                self.own.is_ignored |= has("ignore") && !has("miri");
+                if let [predicate, attributes @ ..] = &conditions::operands(arguments.stream())[..]
+                {
+                    self.own.is_ignored |= attributes.iter().any(|it| is(&it[0], "ignore"))
+                        && conditions::value(predicate, place.has_feature) != Some(false);
+                }
             }
             tokens => {
                 let mut words = tokens.iter().filter(|it| matches!(it, TokenTree::Ident(_)));
@@ -211,17 +236,6 @@ impl Attributes {
             is_ignored: outer.is_ignored || self.own.is_ignored,
             conditions: [&outer.conditions[..], &self.own.conditions].concat(),
         }
-    }
-}
-
-/// Whether a predicate of `#[cfg]` is true for every test program of this build.
-fn is_true(condition: &str) -> bool {
-    match condition {
-        "test" => true,
-        "madsim" => cfg!(madsim),
-        "unix" => cfg!(unix),
-        "windows" => cfg!(windows),
-        _ => false,
     }
 }
 
@@ -245,14 +259,17 @@ mod tests {
     #[test]
     fn a_test_is_found_only_at_its_own_path() {
         let files = [
-            ("Cargo.toml", "name = 'my-lock'\n[[test]]\nname = \"odd\"\npath = \"other/x.rs\""),
+            (
+                "Cargo.toml",
+                "[package]\nname = 'my-lock'\n[[test]]\nname = \"odd\"\npath = \"other/x.rs\"",
+            ),
             ("src/lib.rs", "\u{feff}#[cfg(test)]\r\nmod tests { #[test] fn unit() {} }"),
             ("other/x.rs", "#[tokio::test] async fn far() {}"),
             ("tests/first-one.rs", "#[test] pub fn top() {} #[path = \"../other/x.rs\"] mod x;"),
-            ("tests/second/main.rs", "mod outer; mod r#loop; cases!(made, too: 2);"),
+            ("tests/second/main.rs", "mod outer; mod r#loop; cases!(made, too: called());"),
             ("tests/second/outer.rs", "mod inline { mod leaf; }"),
             ("tests/second/outer/inline/leaf.rs", "#[rstest] #[case(1)] fn deep(n: u8) {}"),
-            ("tests/second/loop/mod.rs", "proptest! { #[test] fn any(n in 0..9) {} }"),
+            ("tests/second/loop/mod.rs", "own! { fn any(n in 0..9) {} }"),
             ("tests/second/undeclared.rs", "#[test] fn orphan() {}"),
         ];
         let present = [
@@ -272,6 +289,8 @@ mod tests {
             "my_lock unit",
             "first_one tests::top",
             "second top",
+            "second called",
+            "my_lock far",
             "second deep",
             "second r#loop::n",
             "second undeclared::orphan",

@@ -17,6 +17,8 @@ pub(super) struct TestScenarios<'a> {
     pub package: Package,
     /// The folder in which new traces are kept.
     pub corpus: PathBuf,
+    /// The folders whose traces are replayed.
+    pub corpora: Vec<PathBuf>,
     pub is_list: bool,
     pub test: Option<TestId>,
     /// How many other scenarios, or lists of them, the test has run before these.
@@ -28,8 +30,8 @@ impl<'a> TestScenarios<'a> {
     pub fn list(scenarios: &'a [AnyScenario], corpus: &Path) -> Self {
         let package = Package::current();
         let (test, position) = (package.test_id(), test_state::position_of(scenarios));
-        let corpus = package.corpus(corpus);
-        TestScenarios { scenarios, package, corpus, is_list: true, test, position }
+        let (corpus, corpora) = (package.corpus(corpus), package.corpora(corpus));
+        TestScenarios { scenarios, package, corpus, corpora, is_list: true, test, position }
     }
 
     /// A single scenario. The test may run others before and after it.
@@ -80,12 +82,13 @@ impl<'a> TestScenarios<'a> {
 
     /// The command that runs the test again.
     pub fn command(&self) -> TestCommand {
-        TestCommand { package: self.package.clone(), test: self.test.clone() }
+        TestCommand { package: self.package.clone(), test: self.test.clone(), is_exact: false }
     }
 
     /// The command that assigns a trace to the running test.
     pub fn assigning(&self, path: &Path) -> String {
-        format!("SEEDBED_KEEP={} {}", quoted_path(path), self.command())
+        let command = TestCommand { is_exact: true, ..self.command() };
+        format!("SEEDBED_KEEP={} {command}", quoted_path(path))
     }
 
     pub fn test_in_words(&self) -> String {

@@ -138,9 +138,11 @@ impl Adapted {
 /// Whether a world has the property that a saved trace violates, if that violates one.
 pub(crate) fn has_violated_property(instance: &Instance, file: &Trace) -> bool {
     let Some(Finding { property, .. }) = &file.violation else { return true };
-    let (common, property) = ([NO_DEADLOCK, WELL_FORMED, CALLS_RETURN], property.as_str());
+    let common = [NO_DEADLOCK, WELL_FORMED, CALLS_RETURN];
+    // A history that a model can't judge violates a property whose name extends the model's.
+    let is_meant = |name: &&str| property == name || *property == format!("{name} can be judged");
     common.contains(&instance.current_property(property))
-        || instance.property_names().contains(&property)
+        || instance.property_names().iter().any(is_meant)
 }
 
 /// One way to follow a saved trace.
