@@ -1,4 +1,4 @@
-// Tests of a user's crate that keep traces. Environment variables stand for the user's edits.
+//! Tests of a user's crate that keep traces. Environment variables stand for the user's edits.
 
 use seedbed::prelude::*;
 use seedbed::scenario::AnyScenario;

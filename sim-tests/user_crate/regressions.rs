@@ -11,7 +11,7 @@ use super::{DOCS_MANIFEST, new_crate, programs, shell, write_all};
 /// A library whose documentation test runs a scenario of `keeping.rs`.
 const DOCUMENTED: &str = "\
 //! ```
-//! include!(concat!(env!(\"CARGO_MANIFEST_DIR\"), \"/tests/keeping.rs\"));
+//! include!(concat!(env!(\"CARGO_MANIFEST_DIR\"), \"/scenarios.rs\"));
 //! fn main() { token(variable(\"NAME\").unwrap_or(\"documented\")).check().assert_holds(); }
 //! ```
 ";
@@ -34,10 +34,13 @@ impl User {
         let root = new_crate("keeping", &manifest, &[("src/lib.rs", "")]);
         let seedbed = crate::root().display().to_string();
         let member = DOCS_MANIFEST.replace("[workspace]", "").replace("SEEDBED", &seedbed);
+        let tests = include_str!("keeping.rs");
         let files = [
             ("Cargo.toml", &*(member.replace("NAME", "lock") + "\n[features]\ngated = []\n")),
             ("src/lib.rs", DOCUMENTED),
-            ("tests/keeping.rs", include_str!("keeping.rs")),
+            ("tests/keeping.rs", tests),
+            // `include!` refuses the documentation at the top of a file.
+            ("scenarios.rs", tests.trim_start_matches(|it| it != '\n')),
         ];
         write_all(&root.join("crates/my lock"), &files);
         User(root)

@@ -48,7 +48,8 @@ impl fmt::Display for TestCommand {
         };
         words.extend(CargoOptions::of_this_run(&Manifest::of(&package.folder)).words());
         words.extend((!for_libtest.is_empty()).then(|| "--".to_owned()));
-        if let Ok(flags) = std::env::var("RUSTFLAGS") {
+        // The test may exist only with `--cfg madsim`, which the user may have set for one command.
+        if let Some(flags) = std::env::var("RUSTFLAGS").ok().filter(|it| it.contains("--cfg")) {
             write!(f, "RUSTFLAGS={} ", quoted(&flags))?;
         }
         write!(f, "cargo test{}", selection(package))?;

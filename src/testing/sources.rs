@@ -318,8 +318,9 @@ mod tests {
 
     #[test]
     fn a_test_has_the_attributes_of_its_modules() {
-        let source = "#![cfg(feature = \"all\")] #[cfg(test)] #[cfg(slow)] mod big { \
-            #[ignore = \"slow\"] #[test] fn ignored() {} #[test] #[cfg(any())] fn never() {} }";
+        let source = "#![cfg(feature = \"all\")] #[cfg(test)] #[cfg(slow)] \
+            mod big { #[ignore = \"slow\"] #[test] fn ignored() {} \
+            #[test] #[cfg(any())] fn never() {} }";
         let files = [("tests/a.rs", source)];
         let conditions = vec!["feature = \"all\"".to_owned(), "slow".to_owned()];
         let ignored = Declaration { is_ignored: true, conditions };
