@@ -65,7 +65,13 @@ fn holds_on_each_kind_of_link(numbers: u16) {
         scenario.clone().losses(1).check().assert_holds();
         scenario.clone().fifo().check().assert_holds();
         let is_answered = |system: &System<'_, _>| system.last(0).is_some();
-        scenario.in_the_end("it is answered", is_answered).check().assert_holds();
+        // In a fair run, every attempt may time out, so only safety is proved.
+        let report = scenario.in_the_end("it is answered", is_answered).check();
+        let seedbed::testing::Verdict::Incomplete(why) = &report.verdict else {
+            panic!("{report}")
+        };
+        assert!(why.starts_with("safety holds in every state"), "{why}");
+        assert!(why.ends_with("bound its attempts"), "{why}");
     }
 }
 

@@ -243,10 +243,11 @@ fn a_final_call_without_a_result_is_in_the_first_line_and_has_a_trace() {
         for search in [Search::Compact, Search::StaterightBfs] {
             let report = searched(&scenario, search);
             let text = report.to_string();
-            assert!(
-                text.contains(": holds, some runs skip \"final calls\", as expected"),
-                "{text}"
-            );
+            let livelocks =
+                if search == Search::Compact { "" } else { ", livelocks are not ruled out" };
+            let verdict =
+                format!(": holds, some runs skip \"final calls\"{livelocks}, as expected");
+            assert!(text.contains(&verdict), "{text}");
             let trace = report.skipping_trace().expect("it has a run");
             assert!(trace.trace.last().unwrap().contains("calls Read"), "{text}");
             assert_eq!(scenario.replay(&trace.into()).unwrap().violation, None);

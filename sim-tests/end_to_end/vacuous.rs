@@ -120,3 +120,12 @@ fn a_history_without_an_answer_shows_nothing() {
     let text = judged.to_string();
     assert!(text.contains("Vacuous: no call returned."), "{text}");
 }
+
+#[test]
+fn a_goal_that_holds_at_the_start_is_vacuous() {
+    let has_called = |system: &System<'_, Toy>| system.clients[0].made > 0;
+    calling().eventually("it calls", has_called).check().assert_holds();
+    let report = calling().eventually("it is idle", move |system| !has_called(system)).check();
+    let Verdict::Vacuous(reason) = &report.verdict else { panic!("{report}") };
+    assert!(reason.contains("holds at the start") && reason.contains("`in_the_end`"), "{reason}");
+}

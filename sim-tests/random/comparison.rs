@@ -134,9 +134,7 @@ impl Comparison<'_> {
             CheckOutcome::Vacuous { .. } if self.case.has(Prompt) => {}
             CheckOutcome::Holds => {
                 require!(expected.violated.is_empty(), "a pass has no violation", "{both}");
-                // Without a bound on messages, the search for a livelock may give up with a note.
-                let may_give_up = !expected.is_complete && !expected.lacks_final_calls;
-                require!(!lacks_end || may_give_up, "every run of a pass has its end", "{both}");
+                require!(!lacks_end, "every run of a pass has its end", "{both}");
                 self.evidence.extend(expected.is_complete.then_some(Evidence::Proof));
                 self.evidence.extend(report.has_standing.then_some(Evidence::EndlessProof));
             }

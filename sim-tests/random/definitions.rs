@@ -16,7 +16,7 @@ pub struct Expected {
     /// Whether a fair run stays for ever in a state that violates `in_the_end`, although another
     /// run from there goes on. Whether that is quiescence depends on the schedule of the rounds.
     pub may_end_badly: bool,
-    /// Whether a fair run changes a node for ever, although no client can go on, and
+    /// Whether a fair run changes a node for ever, although no client has a call to make, and
     /// something waits for quiescence.
     pub has_livelock: bool,
     /// Whether some world has no run without faults that makes all final calls.
@@ -96,12 +96,17 @@ impl<'a> Definitions<'a> {
             && !self.clients_differ(from, edge.to)
     }
 
-    /// Whether each client is done, has a call that may block, or waits for a node to join.
-    fn clients_rest(&self, world: usize) -> bool {
+    /// Whether each client is done, has an open call, or waits for a node to join.
+    fn makes_no_call(&self, world: usize) -> bool {
         let system = &self.graph.worlds[world].system;
         let mut callees = (0..system.clients.len()).filter_map(|client| system.next_node(client));
         callees.all(|node| system.nodes[node.index()].status == Status::Absent)
-            && (self.case.has(Blocking) || !system.is_called())
+    }
+
+    /// The same, but an open call must be one that may block.
+    fn clients_rest(&self, world: usize) -> bool {
+        self.makes_no_call(world)
+            && (self.case.has(Blocking) || !self.graph.worlds[world].system.is_called())
     }
 
     fn has_timelock(&self) -> bool {
@@ -141,7 +146,7 @@ impl<'a> Definitions<'a> {
 
     fn has_livelock(&self) -> bool {
         let matters = |world: usize| self.case.has(InTheEnd) || self.finals_left[world] > 0;
-        let stays = |from: usize, _: &Edge| self.clients_rest(from) && matters(from);
+        let stays = |from: usize, _: &Edge| self.makes_no_call(from) && matters(from);
         let ends = self.graph.fair_ends(&stays, &|_| true);
         ends.iter().any(|end| end.iter().any(|world| self.nodes_differ(end[0], *world)))
     }

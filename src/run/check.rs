@@ -23,7 +23,7 @@ use super::check_report::{Report, agreement_of_check};
 use super::checked_properties::checked_properties;
 use super::vacuity::{
     all_disabled, always_skipped, beyond_horizon, clocks_in_vain, clocks_in_vain_in_runs, disabled,
-    idle_partitions, missing_faults, one_schedule, uncovered,
+    goal_at_the_start, idle_partitions, missing_faults, one_schedule, uncovered,
 };
 use super::{Unsupported, library};
 
@@ -76,9 +76,22 @@ impl AnyScenario {
         scale: &Scale,
     ) -> Result<Report, Unsupported> {
         let check = |instance: &Arc<Instance>, options| model_check_with(instance, options, scale);
-        let steps = steps.unwrap_or(&self.guide);
-        let mut report = self.checked_by((&check, true), (settings, steps), self.own(options))?;
-        report.notes.extend(scale.stale());
+        self.model_check_by(
+            (&check, Some(scale)),
+            (settings, steps.unwrap_or(&self.guide)),
+            options,
+        )
+    }
+
+    /// Model-checks the runs that begin with some steps, by an engine that may use a `Scale`.
+    pub(super) fn model_check_by(
+        &self,
+        (check, scale): (Engine<'_>, Option<&Scale>),
+        start: (&Settings, &[String]),
+        options: CheckOptions,
+    ) -> Result<Report, Unsupported> {
+        let mut report = self.checked_by((check, scale.is_some()), start, self.own(options))?;
+        report.notes.extend(scale.into_iter().flat_map(Scale::stale));
         Ok(report)
     }
 
@@ -146,15 +159,7 @@ impl AnyScenario {
         let missing: Vec<_> =
             instance.covers.iter().copied().filter(|mark| !found.marks.contains(mark)).collect();
         let holds = matches!(found.verdict, CheckOutcome::Holds | CheckOutcome::Vacuous { .. });
-        let idle = found.depth == 1 && found.exhausted;
-        let reason = instance
-            .vacuous()
-            .or_else(|| missing.first().map(|mark| uncovered(mark)))
-            .or_else(|| idle.then(|| "no node and no client does anything".to_owned()))
-            .or_else(|| always_skipped(&found.evidence))
-            .or_else(|| all_disabled(instance))
-            .filter(|_| instance.expect == Expect::Holds)
-            .or_else(|| found.exhausted.then(|| clocks_in_vain(instance)).flatten());
+        let reason = holds.then(|| why_vacuous(instance, &found, &missing)).flatten();
         let verdict = match (found.verdict.clone(), reason) {
             (CheckOutcome::Holds, Some(reason)) => CheckOutcome::Vacuous { reason },
             (verdict, _) => verdict,
@@ -166,6 +171,9 @@ impl AnyScenario {
         };
         let skips_final_calls = verdict == CheckOutcome::Holds
             && found.evidence.final_calls == Some(Skip::MissingFinalResult);
+        let may_livelock = verdict == CheckOutcome::Holds
+            && instance.needs_quiescence()
+            && !found.always_quiescent;
         let skipping_run = skips_final_calls.then(|| steps_of(instance, &found.evidence));
 
         // A lasso has its ending.
@@ -195,6 +203,7 @@ impl AnyScenario {
             marks: found.marks,
             evidence: if holds { found.evidence.properties } else { Vec::new() },
             skipping_run,
+            may_livelock,
             missing_marks: if holds { missing } else { Vec::new() },
             settings: instance.settings().clone(),
             seconds: found.seconds,
@@ -240,6 +249,20 @@ impl AnyScenario {
             self.checked_by((&crate::stateright::search, false), (settings, &self.guide), options)?;
         Ok(report.difference(&found))
     }
+}
+
+/// Why a search without a violation is vacuous, if it is. `missing` has the marks that no run has.
+fn why_vacuous(instance: &Arc<Instance>, found: &SearchResult, missing: &[&str]) -> Option<String> {
+    let idle = found.depth == 1 && found.exhausted;
+    instance
+        .vacuous()
+        .or_else(|| missing.first().map(|mark| uncovered(mark)))
+        .or_else(|| idle.then(|| "no node and no client does anything".to_owned()))
+        .or_else(|| always_skipped(&found.evidence))
+        .or_else(|| all_disabled(instance))
+        .or_else(|| goal_at_the_start(instance))
+        .filter(|_| instance.expect == Expect::Holds)
+        .or_else(|| found.exhausted.then(|| clocks_in_vain(instance)).flatten())
 }
 
 /// The notes on what a pass does not cover.

@@ -62,6 +62,10 @@ pub struct Report {
     /// They are empty if the search has found it only in an abstraction.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub skipping_run: Option<Vec<String>>,
+    /// Whether a pass has left out the search for a livelock, as stateright's searches and those on
+    /// disk or in several processes do.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub may_livelock: bool,
     /// Whether the result is the one that the scenario expects.
     pub agreement: Agreement,
     /// The settings. JSON also has the released key `params`.
@@ -187,7 +191,8 @@ impl std::fmt::Display for Report {
         let (verdict, agreement) = (self.verdict.word(), self.agreement);
         let skips =
             self.skipping_run.as_ref().map(|_| format!(", some runs skip \"{FINAL_CALLS}\""));
-        let skips = skips.unwrap_or_default();
+        let livelocks = if self.may_livelock { ", livelocks are not ruled out" } else { "" };
+        let skips = skips.unwrap_or_default() + livelocks;
         writeln!(f, "{}: {verdict}{skips}{agreement} ({})", self.scenario, self.settings)?;
         if self.verdict == CheckOutcome::Holds && !self.properties.is_empty() {
             writeln!(f, "  what holds: {}", quoted(&self.properties))?;

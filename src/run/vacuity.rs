@@ -10,8 +10,8 @@ use crate::check::SearchEvidence;
 use crate::protocol::files::POWER_LOSS;
 use crate::simulate::{self, Simulation};
 use crate::world::{
-    Budget, Budgets, ClockUse, FINAL_CALLS, Instance, Kind, Partition, PartitionKind, Settings,
-    Skip, refine,
+    Budget, Budgets, ClockUse, FINAL_CALLS, Instance, Kind, Liveness, Partition, PartitionKind,
+    Settings, Skip, World, refine,
 };
 
 /// With fewer events on average, a run has only its start and one step.
@@ -50,6 +50,19 @@ fn skipped_by_all(found: &Simulation) -> Option<String> {
         let reason = same().map(|it| it.reason).max().filter(|_| is_all)?;
         Some(never_evaluated(&first.property, reason))
     })
+}
+
+/// The reason for a vacuous pass in which a run need not do anything to reach its goal.
+pub(super) fn goal_at_the_start(instance: &Arc<Instance>) -> Option<String> {
+    let mut goals = instance.liveness().filter(|it| it.2 == Liveness::Eventually);
+    let (_, name, _) = goals.find(|(goal, ..)| {
+        let mut starts = World::initial_states(instance).filter(|(_, start)| !start.is_fault());
+        starts.all(|(world, _)| instance.machine.holds(*goal, &world.system))
+    })?;
+    Some(format!(
+        "the goal of \"{name}\" holds at the start, so every run has reached it; to require it \
+         later, use `in_the_end` or `leads_to`"
+    ))
 }
 
 /// A note for each property that the settings disable.

@@ -2,6 +2,7 @@
 //! come after the last state that a search has judged, such as the arrival of a late message. If
 //! the world never becomes quiescent, the run ends in the cycle that it repeats.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use crate::world::{
@@ -68,27 +69,62 @@ impl Ending {
         }
     }
 
-    /// The shortest stem and cycle that give the same endless run as these.
-    fn lasso(world: &World, mut actions: Vec<Transition>, mut stem: usize) -> Ending {
-        let mut worlds = vec![world.clone()];
-        for (n, action) in actions.iter().enumerate() {
-            worlds.push(worlds[n].next_state(action).expect("an enabled action can be done"));
+    /// A lasso with the same steps in its cycle as this one, without repetitions.
+    fn lasso(world: &World, actions: Vec<Transition>, stem: usize) -> Ending {
+        let mut steps = Edge::all(world, actions);
+        let mut cycle = without_repeated_loops(steps.split_off(stem));
+        let mut stem: Vec<Edge> = Vec::new();
+        for step in steps {
+            if let Some(entry) = cycle.iter().position(|it| it.from == step.from) {
+                cycle.rotate_left(entry);
+                break;
+            }
+            let loop_begins = stem.iter().position(|it| it.from == step.from);
+            stem.truncate(loop_begins.unwrap_or(stem.len()));
+            stem.push(step);
         }
-        let cycle = &actions[stem..];
-        let is_period = |length: &usize| {
-            worlds[stem + length] == worlds[stem]
-                && cycle.chunks(*length).all(|it| it == &cycle[..*length])
-        };
-        let length = (1..cycle.len()).find(is_period).unwrap_or(cycle.len());
-        while let Some(before) = stem.checked_sub(1)
-            && actions[before] == actions[before + length]
-            && worlds[before] == worlds[before + length]
-        {
-            stem = before;
-        }
-        actions.truncate(stem + length);
-        Ending { actions, cycle: Some(stem) }
+        let actions = stem.iter().chain(&cycle).map(|step| step.action.clone()).collect();
+        Ending { actions, cycle: Some(stem.len()) }
     }
+}
+
+/// An action between two worlds, which are given by their numbers.
+#[derive(PartialEq)]
+struct Edge {
+    from: usize,
+    to: usize,
+    action: Transition,
+}
+
+impl Edge {
+    /// The edges of a path that begins in a world.
+    #[expect(clippy::mutable_key_type, reason = "the read set is no part of a world")]
+    fn all(world: &World, actions: Vec<Transition>) -> Vec<Edge> {
+        let (mut world, mut from) = (world.clone(), 0);
+        let mut numbers = HashMap::from([(world.clone(), 0)]);
+        Vec::from_iter(actions.into_iter().map(|action| {
+            world = world.next_state(&action).expect("an enabled action can be done");
+            let new = numbers.len();
+            let to = *numbers.entry(world.clone()).or_insert(new);
+            Edge { from: std::mem::replace(&mut from, to), to, action }
+        }))
+    }
+}
+
+/// A cycle without each loop whose edges it has taken before. It has all the edges that it had, so
+/// it is as fair.
+fn without_repeated_loops(cycle: Vec<Edge>) -> Vec<Edge> {
+    let mut kept: Vec<Edge> = Vec::new();
+    for edge in cycle {
+        let end = edge.to;
+        kept.push(edge);
+        if let Some(begin) = kept.iter().rposition(|it| it.from == end)
+            && kept[begin..].iter().all(|it| kept[..begin].contains(it))
+        {
+            kept.truncate(begin);
+        }
+    }
+    kept
 }
 
 /// The fewest steps, of those that lead to the quiescent state, after which all nodes are as they

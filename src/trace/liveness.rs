@@ -57,13 +57,13 @@ pub(crate) fn violated_by(
 }
 
 /// The violation of a property of the quiescent state by a lasso: its cycle is fair, changes a
-/// node, and has no client that can go on.
+/// node, and has no client with a call to make.
 pub(crate) fn livelock(path: &Path, stem: usize, name: &str) -> Option<Finding> {
     let cycle = &path[stem..];
     let system = &cycle[0].0.system;
     let mut properties = system.instance.properties.iter();
     let is_of_quiescence = properties.any(|it| it.name == name && it.kind == Kind::Quiescent);
-    let goes_on = system.has_client_to_go_on(system.instance.calls_must_return());
+    let goes_on = system.may_call();
     let contents = |world: &World| Vec::from_iter(world.system.nodes.iter().map(Node::contents));
     let changes = cycle.iter().any(|(world, _)| contents(world) != contents(&cycle[0].0));
     let shown = is_of_quiescence && !goes_on && changes && is_fair(cycle) && repeats(cycle);

@@ -64,11 +64,10 @@ pub fn has_violating_scc<'a>(shared: &'a Shared, graph: &'a Graph<'a>) -> bool {
         || checkers.any(|checker| checker.fair_sccs().iter().any(|scc| *scc > 0))
 }
 
-/// A fair run in which the nodes change for ever, although no client can go on.
+/// A fair run in which the nodes change for ever, although no client has a call to make.
 pub fn livelock<'a>(shared: &'a Shared, graph: &'a Graph<'a>, sought: Livelock) -> Option<Lasso> {
     let open = graph.labels(|World { system, .. }| {
-        let goes_on = system.has_client_to_go_on(sought.calls_must_return);
-        !goes_on && (sought.property.is_some() || system.has_final_calls_left())
+        !system.may_call() && (sought.property.is_some() || system.has_final_calls_left())
     });
     let numbers = RefCell::new(HashMap::new());
     let contents = graph.labels(|world| {

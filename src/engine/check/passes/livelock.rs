@@ -2,7 +2,8 @@
 //!
 //! A search brings each of its states to quiescence on one fair schedule. Under another one, such
 //! as a slow network, the nodes may change for ever. Such a *livelock* is a fair cycle of the state
-//! graph in which some node's state or disk changes, while no client can go on.
+//! graph in which some node's state or disk changes, while no client has a call to make. Calls may
+//! be open: that some other run answers them does not end this one.
 //!
 //! Most worlds can't have one, because no node returns to an earlier state, and the first search
 //! shows that. The others get a second search, with counted copies and without reductions.
@@ -13,7 +14,7 @@ use crate::check::reduce::Reduce;
 use crate::check::space::{Livelock, Queues, Space};
 use crate::check::{CheckOptions, CheckOutcome, SearchResult, Stop};
 use crate::protocol::Retries;
-use crate::world::{Cause, Instance, Kind, MissingFinalCalls};
+use crate::world::{Cause, Finding, Instance, Kind, Limit, MissingFinalCalls};
 
 use super::common::Search;
 use super::{fifo, horizon};
@@ -23,8 +24,7 @@ use super::{fifo, horizon};
 const GROWTH_MAX: usize = 8;
 const TRANSITIONS_MIN: usize = 500_000;
 
-/// Adds the verdict on livelocks to a result. If that remains open, a pass stays one, and is not
-/// marked as [`always_quiescent`](SearchResult::always_quiescent).
+/// Adds the verdict on livelocks to a result. If that remains open, the result is incomplete.
 pub(in crate::check) fn decided(
     first: SearchResult,
     instance: &Arc<Instance>,
@@ -38,27 +38,39 @@ pub(in crate::check) fn decided(
         return first;
     }
     let property = instance.properties.iter().find(|it| it.kind == Kind::Quiescent);
-    let livelock = Livelock {
-        property: property.map(|it| it.name),
-        calls_must_return: instance.calls_must_return(),
-    };
+    let livelock = Livelock { property: property.map(|it| it.name) };
     // A client that retries for ever then ends the search at once.
     let watched = instance.with_retries(Retries::Watched);
     let space = Space::for_livelock(watched.as_ref().unwrap_or(instance), livelock);
     let own_limit = TRANSITIONS_MIN.max(first.transitions.saturating_mul(GROWTH_MAX));
-    let states_max = options.states_max.or(Some(own_limit));
+    let states_max = Some(options.states_max.map_or(own_limit, |limit| limit.min(own_limit)));
     let mut second = search(&space, CheckOptions { reduce: Reduce::None, states_max, ..options });
     let first = SearchResult { seconds: first.seconds + second.seconds, ..first };
     if second.verdict == CheckOutcome::Holds {
         return SearchResult { always_quiescent: true, ..first };
     } else if !is_real(&mut second, &space) {
-        return first;
+        let before = "safety holds in every state, but a fair run may never become quiescent: ";
+        let reason = why_open(&second).explained(before, "");
+        return SearchResult { verdict: CheckOutcome::Incomplete { reason }, ..first };
     } else if property.is_none() {
         let reason = Stop::Undecided(MissingFinalCalls::NeverQuiescent.to_string());
         return SearchResult { verdict: CheckOutcome::Incomplete { reason }, ..first };
     }
     let SearchResult { verdict, trace, cycle, .. } = second.with_arrivals(instance);
     SearchResult { verdict, trace, cycle, ..first }
+}
+
+/// Why a search for a livelock has neither found one nor ruled one out.
+fn why_open(found: &SearchResult) -> Stop {
+    let remedy = "; fewer nodes, or `clocks` with a bound on `delay`, make that search smaller";
+    match (&found.verdict, found.verdict.violation().and_then(Finding::limit)) {
+        (CheckOutcome::Incomplete { reason }, _) => reason.clone().explained("", remedy),
+        (_, Some(Limit::ManyRetries)) => {
+            Stop::Limit(Limit::ManyRetries).explained("", "; bound its attempts")
+        }
+        (_, Some(limit)) => Stop::Limit(limit),
+        _ => Stop::Unconfirmed("no concrete run reproduces its cycle".to_owned()),
+    }
 }
 
 /// Whether a search has found a livelock that is a run of the world.

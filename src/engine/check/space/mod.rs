@@ -72,8 +72,6 @@ pub(crate) enum Queues {
 pub(super) struct Livelock {
     /// The property that such a run violates. Without one, it only matters before a final call.
     pub property: Option<&'static str>,
-    /// Whether a run with an open call has yet to go on, because the call must return.
-    pub calls_must_return: bool,
 }
 
 /// The states and transitions that a search explores.
