@@ -80,6 +80,7 @@ fn messages_that_pile_up_without_a_change_end_the_search() {
         let report = checked(scenario, 1);
         assert!(matches!(report.verdict.stop(), Some(Stop::UnboundedMessages { .. })), "{report}");
         assert!(report.states < 30_000, "{report}");
+        assert!(report.to_string().contains("`delay`"), "{report}");
     }
 }
 
@@ -100,4 +101,44 @@ fn many_equal_messages_that_end_are_searched_to_the_end() {
     let report = checked(echoes(Traffic::Burst(40)), 1);
     assert_eq!(report.verdict, CheckOutcome::Holds, "{report}");
     assert!(report.states * 80 * 80 > 2_000_000, "the search has examined them: {report}");
+}
+
+/// Node 0 counts its calls, and repeats the count to the others in each unit of time.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Replica(u8);
+
+impl Protocol for Replica {
+    types!(Msg = u8);
+
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        if ctx.me == NodeId(0) {
+            ctx.arm((), 1);
+        }
+        Replica(0)
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        match input {
+            Call(call, ()) => {
+                self.0 += 1;
+                ctx.reply(call, ());
+            }
+            Fired(()) => {
+                ctx.broadcast(ctx.others(), self.0);
+                ctx.arm((), 1);
+            }
+            Recv(_, count) => self.0 = count,
+            Cancel(_) => {}
+        }
+    }
+}
+
+#[test]
+fn messages_that_wait_for_the_end_of_a_bounded_pause_are_searched_to_the_end() {
+    let world = Scenario::<Replica>::new().clients(1).calls(2).workload(|_| (NodeId(0), ()));
+    let world = world.clocks(Clocks::Perfect).delay(1..=2).fifo().pauses(1).pause(20);
+    let agree = |system: &System<'_, Replica>| {
+        system.nodes().all(|node| Some(node.state()) == system.state(NodeId(0)))
+    };
+    world.in_the_end("agree", agree).check().assert_holds();
 }

@@ -9,7 +9,8 @@ use std::collections::HashSet;
 
 use crate::check::Stop;
 use crate::check::state::ids::id_at;
-use crate::world::World;
+use crate::protocol::NodeId;
+use crate::world::{Status, World};
 
 use super::Search;
 use super::states::States;
@@ -95,7 +96,8 @@ impl Search<'_> {
         };
         let links = after.waiting.flights.iter().map(|flight| (flight.from, flight.to));
         let (from, to) = links.max_by_key(|link| (on(after, *link) - on(before, *link), *link))?;
-        Some(Stop::UnboundedMessages { from: from.0, to: to.0 })
+        let stop = Stop::UnboundedMessages { from: from.0, to: to.0 };
+        Some(stop.explained("", &format!(", or {}", bounding_setting(after, to))))
     }
 
     /// The states of a level with the most messages in flight, in all processes.
@@ -118,14 +120,31 @@ impl Search<'_> {
     }
 }
 
+/// The setting that bounds the time in which messages wait for a node.
+fn bounding_setting(world: &World, receiver: NodeId) -> &'static str {
+    let system = &world.system;
+    if !system.instance.timed() {
+        "their time in flight with `clocks` and `delay`"
+    } else if system.node(receiver).status == Status::Paused {
+        "the length of a pause with `pause`"
+    } else if system.partition.is_some() {
+        "what a partition holds with `in_flight=dropped`"
+    } else {
+        "their time in flight with `delay`"
+    }
+}
+
 /// Whether a later world differs from an earlier one only by further copies of its messages. A
-/// message with another remaining time is no copy: it may be one of few within a long delay.
+/// message with another remaining time is no copy: it may be one of few within a long delay. Nor
+/// does a world repeat while a pause or the patience of a client runs out.
 fn repeats_with_more(earlier: &World, later: &World) -> bool {
     let (fewer, more) = (&earlier.waiting.flights, &later.waiting.flights);
     let copies = |all: &[_], one| all.iter().filter(|other| *other == one).count();
     fewer.len() < more.len()
         && earlier.system == later.system
         && earlier.waiting.timers == later.waiting.timers
+        && earlier.waiting.pauses == later.waiting.pauses
+        && earlier.waiting.patience == later.waiting.patience
         && more.iter().all(|flight| fewer.contains(flight))
         && fewer.iter().all(|flight| copies(fewer, flight) <= copies(more, flight))
 }
