@@ -152,3 +152,17 @@ fn a_second_ctrl_c_kills() {
     let status = running.end().status;
     assert!(matches!(status.code(), Some(130 | 3)), "{status}");
 }
+
+/// A process that is stopped stands for one that a busy machine does not run.
+#[test]
+fn a_search_gives_its_partial_report_although_it_is_not_run_for_a_while() {
+    let folder = temporary();
+    let args = ["check", "abd/multi-writer", "--set", "calls=4", "--set", "clients=4"];
+    let running = Running::start(&args, folder.path());
+    sleep(Duration::from_millis(300));
+    let id = running.0.as_ref().expect("it was started").id();
+    let signals = format!("kill -INT {id}; sleep 0.03; kill -STOP {id}; sleep 2; kill -CONT {id}");
+    Command::new("sh").args(["-c", &signals]).status().expect("there is a shell");
+    let text = String::from_utf8(running.end().stdout).expect("it prints text");
+    assert!(text.contains("it was interrupted; states beyond depth "), "{text}");
+}

@@ -17,9 +17,16 @@ pub use crate::released::checking::within_budget;
 
 static INTERRUPTED: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
 
+/// Whether a search has left the user's code after Ctrl-C.
+static IS_ENDING: AtomicBool = AtomicBool::new(false);
+
 /// How long a command may take to end in order after Ctrl-C.
 #[cfg(feature = "cli")]
 const GRACE: Duration = Duration::from_millis(1_500);
+
+/// How much longer it may take if a search has stopped, and has yet to describe and free its states.
+#[cfg(feature = "cli")]
+const GRACE_OF_SEARCH: Duration = Duration::from_secs(60);
 
 /// How often a thread looks for Ctrl-C. A signal handler may only set a flag.
 #[cfg(feature = "cli")]
@@ -43,10 +50,21 @@ pub fn watch_for_interrupts() {
             std::thread::sleep(POLLING_INTERVAL);
         }
         seedbed_support::limit::give_up();
-        std::thread::sleep(GRACE);
+        // Short sleeps leave out the time in which the machine has not run this process at all.
+        for _ in 0..GRACE.as_millis() / POLLING_INTERVAL.as_millis() {
+            std::thread::sleep(POLLING_INTERVAL);
+        }
+        if IS_ENDING.load(Ordering::Relaxed) {
+            std::thread::sleep(GRACE_OF_SEARCH);
+        }
         let _ = writeln!(stderr(), "seedbed: interrupted, and ended without a result");
         std::process::exit(NO_RESULT);
     });
+}
+
+/// Says that a search has stopped for Ctrl-C, so that the command gets time for its report.
+pub(crate) fn note_orderly_end() {
+    IS_ENDING.store(true, Ordering::Relaxed);
 }
 
 /// Whether Ctrl-C was pressed. Every loop that may take longer than a second asks this, and ends;

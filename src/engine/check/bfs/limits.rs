@@ -58,6 +58,9 @@ impl Bfs {
     /// The reason to stop after the last level, or in the middle of it, if there is one. Then
     /// nothing that was found there counts.
     pub fn cut_short(&mut self, worker: &impl Worker, found: &mut Found) -> Option<Stop> {
+        if process::interrupted() {
+            process::note_orderly_end();
+        }
         let depth = self.depth();
         let mut reason = self.nondeterminism(worker);
         if reason.is_none()
