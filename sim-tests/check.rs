@@ -9,6 +9,7 @@ mod guided;
 mod liveness;
 mod novelty;
 mod persistent_sets;
+mod portfolio;
 mod reductions;
 mod scale;
 mod search;

@@ -94,3 +94,43 @@ fn a_quiescent_state_that_depends_on_the_order_of_names_is_judged_without_symmet
         assert!(refused.iter().any(|why| why.starts_with("symmetry: ")), "{refused:?}");
     }
 }
+
+/// Node 0 counts its timeouts, and sends each count with a coin to node 1, which ignores both.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Reporter(u8);
+
+impl Protocol for Reporter {
+    types!(Msg = (u8, u32));
+
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        if ctx.me == NodeId(0) {
+            ctx.arm((), 1);
+        }
+        Reporter(0)
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        if let Fired(()) = input {
+            self.0 += 1;
+            let coin = ctx.choose(2);
+            ctx.send(NodeId(1), (self.0, coin));
+            if self.0 < 20 {
+                ctx.arm((), 1);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_violation_stays_if_the_search_with_all_messages_meets_a_limit() {
+    let scenario = Scenario::<Reporter>::new().nodes(2).clients(1).calls(1).may_block();
+    let scenario = scenario.workload(|_| (NodeId(1), ()));
+    let scenario = scenario.always("it counts to 19", |it| it.nodes().all(|node| node.0 < 20));
+    let verdict = |scenario: Scenario<Reporter>, reduce| {
+        let options = CheckOptions { reduce, states_max: Some(2_000), ..CheckOptions::default() };
+        check(&scenario.instance(), options).verdict.word()
+    };
+    let with_an_end = scenario.in_the_end("it ends", |_| true);
+    assert_eq!(verdict(with_an_end.clone(), Reduce::None), "incomplete");
+    assert_eq!(verdict(with_an_end, Reduce::Dead), "violated");
+}

@@ -262,31 +262,32 @@ fn one(
     Ok(report)
 }
 
-/// Searches breadth-first, and also by novelty if memory or time may not suffice.
+/// Searches breadth-first, and also with seeds and by novelty if that takes long.
 fn searched(
     scenario: &AnyScenario,
     (settings, steps): (&Settings, Option<&[String]>),
     (options, time): (&Check, Option<Duration>),
     scale: Option<&Scale>,
 ) -> Result<Report, UsageError> {
-    let search = || match (scale, steps) {
+    let plain = || match (scale, steps) {
         (Some(scale), _) => scenario.model_check_with((settings, steps), how(options), scale),
         (None, Some(steps)) => scenario.model_check_from(settings, steps, how(options)),
         (None, None) => scenario.model_check(settings, how(options)),
     };
-    // A search by novelty would ignore a depth bound. A check with a checkpoint is meant to be
+    // The other searches would ignore a depth bound. A check with a checkpoint is meant to be
     // resumed instead.
     let has_checkpoint = options.scale.checkpoint.is_some() || options.scale.resume.is_some();
     let is_first = options.scale.process.unwrap_or(0) == 0;
     if options.max_depth.is_some() || has_checkpoint || !is_first {
-        return Ok(time.map_or_else(search, |time| process::within_time(time, search))?);
+        return Ok(time.map_or_else(plain, |time| process::within_time(time, plain))?);
     }
+    let start = (settings, steps.unwrap_or(&scenario.guide));
+    let search = || scenario.model_check_with_tries(start, how(options), scale);
     let (begin, budget) = (Instant::now(), novelty(options, cores()));
     let report = match time {
         Some(time) => {
             let idle_cores = cores().saturating_sub(how(options).threads * options.scale.processes);
             let beside = budget.threads(budget.threads.min(idle_cores));
-            let start = (settings, steps.unwrap_or(&scenario.guide));
             scenario.beside_novelty(search, start, (time, beside))?
         }
         None => search()?,

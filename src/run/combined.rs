@@ -59,20 +59,25 @@ impl AnyScenario {
     }
 
     /// If a breadth-first search has run out of memory, goes on by novelty. Without a time in its
-    /// budget, that gets as long as the first search has taken.
+    /// budget, that gets as long as the first search has taken. With one, it also goes on after a
+    /// stop for messages that grow without bound.
     pub(crate) fn followed_by_novelty(
         &self,
         report: Report,
         steps: Option<&[String]>,
         budget: Novelty,
     ) -> Report {
-        let Some(Stop::Shortage(shortage)) = report.verdict.stop() else { return report };
-        if matches!(shortage, Shortage::Time | Shortage::Interrupted) {
+        let goes_on = match report.verdict.stop() {
+            Some(Stop::Shortage(it)) => !matches!(it, Shortage::Time | Shortage::Interrupted),
+            Some(Stop::UnboundedMessages { .. }) => budget.time.is_some(),
+            _ => false,
+        };
+        if !goes_on {
             return report;
         }
         let as_long = Duration::from_secs_f64(report.seconds).max(FOLLOW_UP_MIN);
-        // A search beside the first one has used the seed already.
-        let seed = budget.seed.wrapping_add(report.novelty.is_some().into());
+        // Earlier searches by novelty have used the first seeds.
+        let seed = budget.seed.wrapping_add(report.novelty.map_or(0, |it| it.searches));
         let budget = Novelty { time: budget.time.or(Some(as_long)), seed, ..budget };
         let start: Start<'_> = (&report.settings, steps.unwrap_or(&self.guide));
         let found = self.search_by_novelty_from(start, budget).expect("it was searched before");
@@ -81,7 +86,7 @@ impl AnyScenario {
     }
 
     /// The report of a breadth-first search, with what the search by novelty has found.
-    fn merged(&self, mut report: Report, found: Report) -> Report {
+    pub(super) fn merged(&self, mut report: Report, found: Report) -> Report {
         report.peak_bytes = peak_bytes();
         let is_open = matches!(report.verdict, CheckOutcome::Incomplete { .. });
         if report.verdict.violation().is_some() || !is_open && !decides(&found.verdict) {

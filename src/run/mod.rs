@@ -20,6 +20,7 @@ mod library;
 mod novelty;
 mod novelty_summary;
 mod other_properties;
+mod portfolio;
 mod replay;
 mod runner;
 mod settings;

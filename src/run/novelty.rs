@@ -261,7 +261,7 @@ impl AnyScenario {
     }
 
     /// The report with its counterexample shrunk, if it has one.
-    fn shrunk(&self, report: Report) -> Report {
+    pub(super) fn shrunk(&self, report: Report) -> Report {
         let steps = report.trace.len() as u64;
         let steps_max = (REPLAYS_PER_STEP * steps * steps).min(SHRINKING_STEPS_MAX);
         // The world is too large to search it for a shortest run.

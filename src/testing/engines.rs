@@ -26,7 +26,7 @@ const NAMED_SEEDS_MAX: usize = 8;
 pub(super) fn check(scenario: &AnyScenario, search: Search, states_max: usize) -> Report {
     let options = CheckOptions { search, states_max: Some(states_max), ..CheckOptions::default() };
     let mut report = checked_by(scenario, |settings| {
-        let found = scenario.model_check(settings, options)?;
+        let found = scenario.model_check_with_tries((settings, &scenario.guide), options, None)?;
         let budget = Novelty { time: None, ..Novelty::lasting(Duration::ZERO) };
         Ok(scenario.followed_by_novelty(found, None, budget))
     });

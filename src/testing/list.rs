@@ -163,9 +163,17 @@ impl<'a> List<'a> {
     ) -> Option<Vec<Summary>> {
         let (name, mut found) = (&scenario.name, Vec::new());
         if scenario.checkable() && self.suite.states_max > 0 {
-            // After a failure, seeds of the large world would show what the small one has shown.
-            let check = &mut || self.judged(self.engines.checked(scenario));
-            found.push(case(format!("{name} check"), check)?);
+            let mut is_incomplete = false;
+            let checked = case(format!("{name} check"), &mut || {
+                let report = self.engines.checked(scenario);
+                is_incomplete = matches!(report.verdict, Verdict::Incomplete(_));
+                self.judged(report)
+            });
+            // After a verdict, seeds of the large world would show what the small one has shown.
+            if checked.is_none() && !is_incomplete {
+                return None;
+            }
+            found.push(checked);
         }
         found.push(case(format!("{name} simulate"), &mut || {
             let report = self.engines.simulated(scenario);
@@ -173,8 +181,8 @@ impl<'a> List<'a> {
             let is_open = matches!(report.verdict, Verdict::Holds | Verdict::Incomplete(_))
                 && !report.is_refused;
             if is_open && report.should_fail() { Ok(report.summary()) } else { self.judged(report) }
-        })?);
-        Some(found)
+        }));
+        found.into_iter().collect()
     }
 
     fn judged(&self, report: Report) -> Found {

@@ -27,8 +27,9 @@ impl<P: Protocol> Scenario<P> {
     /// Model-checks the scenario: explores every interleaving of its small world.
     ///
     /// The scenario's regression traces in `reports/regressions` are replayed first. A search that
-    /// generates more than 50 million states is incomplete. [`TestOptions`](super::TestOptions)
-    /// selects stateright as the checker.
+    /// generates more than a million states also tries seeds and the search by novelty, so its
+    /// counterexample may not be a shortest one. With more than 50 million, it is incomplete.
+    /// [`TestOptions`](super::TestOptions) selects stateright as the checker.
     #[doc(alias("model check", "verify"))]
     pub fn check(&self) -> Report {
         let check = |scenario: &AnyScenario| engines::check(scenario, Search::Compact, STATES_MAX);

@@ -209,8 +209,7 @@ pub struct CountedCopies {
 /// If the options select one of stateright's searches. `seedbed::stateright::check` runs those.
 #[doc(hidden)]
 pub fn model_check(instance: &Arc<Instance>, options: CheckOptions) -> SearchResult {
-    let found = passes::decided(instance, options, search_space);
-    passes::livelock::decided(found, instance, options, &search_space)
+    model_check_watched(instance, options, None, &|_| false)
 }
 
 /// Model-checks an instance with the disk, checkpoint or other processes that `scale` provides.
@@ -225,10 +224,36 @@ pub fn model_check_with(
     options: CheckOptions,
     scale: &scale::Scale,
 ) -> SearchResult {
+    model_check_watched(instance, options, Some(scale), &|_| false)
+}
+
+/// Is called between two levels of each search of a check, with the transitions of the last one.
+/// Returns whether the search is to end, with [`Stop::Superseded`].
+#[doc(hidden)]
+pub type Watch<'a> = &'a dyn Fn(usize) -> bool;
+
+/// [`model_check`], or with a `scale` [`model_check_with`], for a caller that may end it early.
+///
+/// # Panics
+/// As these do.
+#[doc(hidden)]
+pub fn model_check_watched(
+    instance: &Arc<Instance>,
+    options: CheckOptions,
+    scale: Option<&scale::Scale>,
+    watch: Watch<'_>,
+) -> SearchResult {
+    let Some(scale) = scale else {
+        let search = |space: &space::Space, options| {
+            search::search_with(space, options, &scale::Scale::default(), watch)
+        };
+        let found = passes::decided(instance, options, search);
+        return passes::livelock::decided(found, instance, options, &search);
+    };
     assert_eq!(options.refuses_scale(), None, "this option needs an in-memory search");
     scale::resume::with_checkpoint(scale, instance, |instance| {
         passes::decided(instance, options, |space, options| {
-            search::search_with(space, options, scale)
+            search::search_with(space, options, scale, watch)
         })
     })
 }

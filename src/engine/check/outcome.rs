@@ -147,6 +147,9 @@ pub enum Stop {
     /// A search by novelty has expanded every state that it has reached.
     #[error("a search by novelty proves nothing, but it has run out of states: try a plain check")]
     NoNewStates,
+    /// The caller has ended the search between two levels.
+    #[error("the search was ended, because another one has found a violation")]
+    Superseded,
 }
 
 impl Stop {

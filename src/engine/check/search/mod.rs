@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::check::Stop;
 use crate::process;
-use crate::world::World;
+use crate::world::{Evaluator, World};
 
 use super::bfs::{Bfs, Counts, Found, omission};
 use super::canonical::dead::{Dead, Proof};
@@ -35,7 +35,7 @@ use super::scale::peers::{self, Peers};
 use super::space::{Queues, Space};
 use super::state::shared::Shared;
 use super::worker::Worker;
-use super::{CheckOptions, CheckOutcome, SearchResult, passes};
+use super::{CheckOptions, CheckOutcome, SearchResult, Watch, passes};
 use conclusion::{Conclusion, Levels};
 use pile_up::Inboxes;
 use whole_runs::UNCHECKED;
@@ -71,6 +71,7 @@ struct Search<'a> {
     inboxes: Inboxes,
     /// Whether every state was explored.
     exhausted: bool,
+    watch: Watch<'a>,
 }
 
 /// Searches every state of one space, unless a limit stops it. The trace is a path of that space.
@@ -79,29 +80,47 @@ struct Search<'a> {
 /// # Panics
 /// If the options name one of stateright's searches.
 pub fn search_space(space: &Space, options: CheckOptions) -> SearchResult {
-    search_with(space, options, &Scale::default())
+    search_with(space, options, &Scale::default(), &|_| false)
 }
 
-/// Runs [`search`] with more than the memory of one process.
-pub(super) fn search_with(space: &Space, options: CheckOptions, scale: &Scale) -> SearchResult {
+/// Runs [`search_space`] with more than the memory of one process, or with a watch.
+pub(super) fn search_with(
+    space: &Space,
+    options: CheckOptions,
+    scale: &Scale,
+    watch: Watch<'_>,
+) -> SearchResult {
     assert_eq!(options.search, super::Search::Compact, "this search belongs to stateright");
     let begin = Instant::now();
     let mut given_up = GivenUp::default();
+    // A violation that the next search is to show by a better trace, if it gets that far.
+    let mut earlier = None;
     let found = loop {
         let mut shared = Shared::new(space, options);
         given_up.apply(&mut shared.reductions);
-        let (found, has_dropped) = search_once(&shared, options, scale);
+        let (found, has_dropped) = search_once(&shared, options, scale, watch);
         let Some(found) = found else { break None };
         let reductions = &shared.reductions;
         if process::interrupted() || !given_up.grows(space, reductions, &found.verdict, has_dropped)
         {
-            break Some(SearchResult { verdict: given_up.verdict(found.verdict), ..found });
+            let found = SearchResult { verdict: given_up.verdict(found.verdict), ..found };
+            break earlier.filter(|_| found.verdict.stop().is_some()).or(Some(found));
         }
+        earlier = Some(found).filter(|found| ends_in_violation(found, space)).or(earlier);
     };
     // Fingerprints can't be traced back, so an exact search finds the violation again.
-    let found = found
-        .unwrap_or_else(|| search_space(space, CheckOptions { fingerprints: false, ..options }));
+    let exact = CheckOptions { fingerprints: false, ..options };
+    let found = found.unwrap_or_else(|| search_space(space, exact));
     SearchResult { seconds: begin.elapsed().as_secs_f64(), ..found }
+}
+
+/// Whether the interpreter confirms that the last state of a counterexample has its violation.
+fn ends_in_violation(found: &SearchResult, space: &Space) -> bool {
+    found.verdict.violation().is_some_and(|violation| {
+        let end = space.last_state(&found.trace);
+        end.and_then(|end| Evaluator::new(&space.instance).examine(&end)).as_ref()
+            == Some(violation)
+    })
 }
 
 /// The result of one search, or `None` for a violation by fingerprint; and whether it has dropped
@@ -110,6 +129,7 @@ fn search_once(
     shared: &Shared,
     options: CheckOptions,
     scale: &Scale,
+    watch: Watch<'_>,
 ) -> (Option<SearchResult>, bool) {
     let starts: Vec<_> = shared.space.initial_states().map(|(world, _)| world).collect();
     let marks = starts.iter().flat_map(|world| world.waiting.marks.iter());
@@ -133,6 +153,7 @@ fn search_once(
         starts,
         inboxes: Inboxes::default(),
         exhausted: false,
+        watch,
     };
     let levels = search.run(options);
     let has_dropped = search.proof.has_dropped;
@@ -217,6 +238,7 @@ impl Search<'_> {
     fn run(&mut self, options: CheckOptions) -> Levels {
         let (mut candidates, by_fingerprint) = (self.begin(options), options.fingerprints);
         loop {
+            let before = self.counts.transitions;
             let mut found = self.peers.expand(&self.bfs, &mut self.workers);
             let stopped = self.cut_short(&mut found);
             if self.bfs.is_whole() && !self.proves_dead() {
@@ -247,6 +269,10 @@ impl Search<'_> {
             } else if is_done {
                 self.exhausted = !by_fingerprint && !self.resends.gives_up;
                 return self.verdict_on_states(by_fingerprint);
+            }
+            let is_superseded = (self.watch)(self.counts.transitions.saturating_sub(before));
+            if self.peers.scale.all(is_superseded).contains(&true) {
+                return Levels::Stopped(Stop::Superseded);
             }
             self.bfs.next_level();
             candidates = found.ahead;

@@ -176,8 +176,9 @@ impl Search<'_> {
         let (space, scale) = (&self.shared.space, self.peers.scale);
         self.bfs = Bfs::new(CheckOptions { progress: false, ..options }, []);
         let own = (scale.place().0 == 0).then(|| {
-            let found =
-                search_once(self.shared, options, &Scale::default()).0.expect("it has states");
+            let found = search_once(self.shared, options, &Scale::default(), &|_| false)
+                .0
+                .expect("it has states");
             let verdict = match found.verdict {
                 CheckOutcome::Incomplete { reason } if !found.exhausted => {
                     let reason =

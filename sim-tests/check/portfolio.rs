@@ -1,0 +1,97 @@
+//! A long check tries seeds and the search by novelty, and a short or plain one does not.
+
+use seedbed::check::{CheckOptions, Stop};
+use seedbed::prelude::*;
+use seedbed::scenario::{AnyScenario, catalogue, named};
+use seedbed::testing::Suite;
+
+/// Each node counts its timeouts up to `Config`.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Counter(u8);
+
+impl Protocol for Counter {
+    types!(Config = u8);
+
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        ctx.arm((), 1);
+        Counter(0)
+    }
+
+    fn step(&mut self, _: Input<Self>, ctx: &mut Context<Self>) {
+        self.0 += 1;
+        if self.0 < *ctx.config {
+            ctx.arm((), 1);
+        }
+    }
+}
+
+const BELOW: &str = "some node is below the limit";
+
+/// The counters are independent, so only the last of `(limit + 1) ^ nodes` states is wrong.
+fn counters(nodes: u32, limit: u8) -> Scenario<Counter> {
+    Scenario::<Counter>::with_config(limit)
+        .nodes(nodes)
+        .clients(0)
+        .always(BELOW, move |system| system.nodes().any(|node| node.0 < limit))
+}
+
+/// The text of each failed test case of a list, with the case's name.
+fn failures(scenario: impl Into<AnyScenario>, suite: &Suite) -> Vec<(String, String)> {
+    let cases = suite.run(&catalogue([scenario.into()]));
+    cases.into_iter().filter_map(|case| Some((case.name, case.failure?))).collect()
+}
+
+#[test]
+fn a_long_check_finds_a_bug_that_lies_too_deep_and_says_that_its_run_may_not_be_shortest() {
+    let report = counters(12, 4).check();
+    report.assert_violated(BELOW);
+    assert!(report.to_string().contains("a shorter run may exist"), "{report}");
+    assert_eq!(report.steps.len(), 48, "{report}");
+}
+
+#[test]
+fn a_check_with_options_tries_nothing() {
+    let scenario = AnyScenario::from(counters(12, 4));
+    let options = CheckOptions { states_max: Some(1_500_000), ..CheckOptions::default() };
+    let report = scenario.model_check(&scenario.small_settings(), options).expect("it is checked");
+    assert_eq!(report.verdict.stop(), Some(&Stop::MaxStates(1_500_000)), "{report}");
+    assert_eq!(report.novelty, None);
+}
+
+#[test]
+fn a_long_proof_keeps_its_counts() {
+    let scenario = Scenario::<Counter>::with_config(3).nodes(9).clients(0).always("any", |_| true);
+    let report = scenario.check();
+    report.assert_holds();
+    assert!(report.to_string().contains(&format!("holds: {} states", 4_u32.pow(9))), "{report}");
+}
+
+#[test]
+fn the_seeds_of_a_list_run_after_an_incomplete_check() {
+    let suite = Suite { states_max: 1_000, seeds: 0..5, ..Suite::default() };
+    let [(_, check), (name, seeds)] = &failures(counters(12, 4), &suite)[..] else {
+        panic!("the check and the seeds must fail")
+    };
+    assert!(check.contains("is incomplete"), "{check}");
+    assert!(name.ends_with("simulate") && seeds.contains(BELOW), "{name}: {seeds}");
+}
+
+#[test]
+#[ignore = "nightly"]
+fn nightly_a_plain_test_finds_the_deep_bugs_without_their_guides() {
+    let names = [
+        "kafka/truncates-once",
+        "raft/drops-all",
+        "raft/transfers-early",
+        "raft/trusts-timer",
+        "raft/votes-during-lease",
+        "sentinel/keeps-votes",
+        "swim/no-lifeguard",
+    ];
+    let all = models::scenarios();
+    for name in names {
+        // A broken variant fails its test unless the check shows its violation.
+        let scenario = named(&all, name).expect("it is in the catalogue").without_guide();
+        assert_eq!(failures(scenario, &Suite { seeds: 0..1, ..Suite::default() }), [], "{name}");
+    }
+}

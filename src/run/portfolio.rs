@@ -1,0 +1,217 @@
+//! A long breadth-first search that also tries seeds and the search by novelty, which reach deep
+//! bugs sooner.
+//!
+//! The tries run between two levels, on the thread of the search, and their budgets are counted in
+//! transitions. The levels are the same with any number of threads, and so the result is, too.
+
+use std::cell::RefCell;
+use std::sync::Arc;
+
+use crate::check::scale::Scale;
+use crate::check::{CheckOptions, CheckOutcome, Search, Stop, model_check_watched};
+use crate::process;
+use crate::scenario::AnyScenario;
+use crate::simulate::{Campaign, Scheduler};
+use crate::trace::Trace;
+use crate::world::{CALLS_RETURN, Finding, Instance};
+
+use super::Unsupported;
+use super::campaign::Sizes;
+use super::check_report::Report;
+use super::novelty::{Novelty, Start};
+use super::novelty_summary::NoveltySummary;
+
+/// A search is long from so many transitions on, which take about a second.
+const LONG: u64 = 1_000_000;
+
+/// The tries between the levels get one part in so many of the search's work.
+const SHARE: u64 = 10;
+
+/// How many transitions of a breadth-first search take as long as one of the search by novelty, or
+/// as one event of a seed. Both are rounded up.
+const NOVELTY_COST: u64 = 20;
+const EVENT_COST: u64 = 10;
+
+/// Seeds get one part in so many of the work of a try.
+const SEEDS_SHARE: u64 = 4;
+
+/// Before a search gives up, the last try gets so many times its work, up to the second number.
+const LAST_FACTOR: u64 = 10;
+const LAST_WORK_MAX: u64 = 50_000_000;
+
+/// A violation that a try has found.
+enum Find {
+    ByNovelty(Box<Report>),
+    BySeed(Box<Trace>),
+}
+
+/// The tries of one check. Work is counted in transitions of the breadth-first search.
+struct Tries<'a> {
+    scenario: &'a AnyScenario,
+    start: Start<'a>,
+    bytes_max: Option<u64>,
+    /// The work of the breadth-first searches so far, and their work at the last try.
+    searched: u64,
+    searched_before: u64,
+    next_seed: u64,
+    /// The searches by novelty so far. Their number is the seed of the next one.
+    novelty: Option<NoveltySummary>,
+    find: Option<Find>,
+}
+
+impl AnyScenario {
+    /// Model-checks the runs that begin with some steps, like [`model_check`](Self::model_check).
+    /// If that takes long, a try may find a counterexample that is not a shortest one.
+    ///
+    /// # Errors
+    /// If the scenario can only be simulated, or a step is not possible.
+    pub(crate) fn model_check_with_tries(
+        &self,
+        start: Start<'_>,
+        options: CheckOptions,
+        scale: Option<&Scale>,
+    ) -> Result<Report, Unsupported> {
+        let tries = RefCell::new(Tries::new(self, start, options));
+        let watch = |transitions: usize| tries.borrow_mut().after_level(transitions as u64);
+        let engine = |instance: &Arc<Instance>, options| {
+            model_check_watched(instance, options, scale, &watch)
+        };
+        let report = match options.search {
+            Search::Compact => self.model_check_by((&engine, scale), start, options)?,
+            _ => self.model_check_from(start.0, start.1, options)?,
+        };
+        Ok(tries.into_inner().conclude(report))
+    }
+
+    /// The report of a breadth-first search, with the violation in a seed's run.
+    fn with_run_of_seed(&self, report: Report, run: Trace) -> Report {
+        let Trace { violation, seed, settings, trace, cycle, .. } = run;
+        let verdict = CheckOutcome::Violated(violation.expect("the seed has failed"));
+        let found = self.shrunk(Report { verdict, settings, trace, cycle, ..report.clone() });
+        let mut report = self.merged(report, found);
+        let seed = seed.expect("it is the run of a seed");
+        report.notes.push(format!(
+            "a random walk with seed {seed} found this violation; a shorter run may exist"
+        ));
+        report
+    }
+}
+
+impl<'a> Tries<'a> {
+    fn new(scenario: &'a AnyScenario, start: Start<'a>, options: CheckOptions) -> Self {
+        Tries {
+            scenario,
+            start,
+            bytes_max: options.bytes_max,
+            searched: 0,
+            searched_before: 0,
+            next_seed: 0,
+            novelty: None,
+            find: None,
+        }
+    }
+
+    /// Counts the transitions of a level, and makes a try each time that the search has doubled.
+    /// Returns whether a try has found a violation.
+    fn after_level(&mut self, transitions: u64) -> bool {
+        self.searched += transitions;
+        if self.find.is_none() && self.searched >= LONG.max(2 * self.searched_before) {
+            let new = self.searched - std::mem::replace(&mut self.searched_before, self.searched);
+            self.spend(new / SHARE);
+        }
+        self.find.is_some()
+    }
+
+    /// The report of the check, after a last try if the search has ended without a verdict.
+    fn conclude(mut self, mut report: Report) -> Report {
+        let Some(stop) = report.verdict.stop() else { return report };
+        let searched = self.searched.max(report.transitions as u64);
+        if self.find.is_none() && searched >= LONG && may_go_on_after(stop) {
+            let begin = std::time::Instant::now();
+            self.spend(LAST_WORK_MAX.min(searched.saturating_mul(LAST_FACTOR)));
+            report.seconds += begin.elapsed().as_secs_f64();
+        }
+        match self.find {
+            Some(Find::ByNovelty(found)) => {
+                self.scenario.merged(Report { novelty: self.novelty, ..report }, *found)
+            }
+            Some(Find::BySeed(run)) => self.scenario.with_run_of_seed(report, *run),
+            None => Report { novelty: self.novelty, ..report },
+        }
+    }
+
+    /// Makes one try with this much work.
+    fn spend(&mut self, work: u64) {
+        let for_seeds = if self.seeds_stay_in_world() { work / SEEDS_SHARE } else { 0 };
+        self.find = self
+            .by_seeds(for_seeds / EVENT_COST)
+            .or_else(|| self.by_novelty((work - for_seeds) / NOVELTY_COST));
+    }
+
+    /// Whether each simulated run is one that the search covers. The simulator follows no guide,
+    /// has no prompt servers, and does not stop its clocks at the horizon.
+    fn seeds_stay_in_world(&self) -> bool {
+        let (settings, steps) = self.start;
+        steps.is_empty() && !settings.prompt && settings.horizon == 0
+    }
+
+    /// Takes random walks of about so many events in all.
+    fn by_seeds(&mut self, events_max: u64) -> Option<Find> {
+        let sizes = Sizes { small: None, large: self.start.0.clone() };
+        let (mut events, mut runs) = (0, 0);
+        while events < events_max && !process::interrupted() {
+            // The runs so far tell how many more fit, but a few runs tell little.
+            let batch = (runs * (events_max - events) / events.max(1)).clamp(1, 4 * runs + 1);
+            let seeds = self.next_seed..self.next_seed + batch;
+            let campaign = Campaign::of_seeds(seeds).scheduler(Scheduler::Walk).jobs(1);
+            let found = self.scenario.campaign_in(&sizes, &campaign).ok()?;
+            let failure = found.violations.first();
+            self.next_seed = failure.map_or(self.next_seed + batch, |it| it.seed + 1);
+            runs += batch;
+            events += batch.max(found.events + found.events_afterwards);
+            if let Some(failure) = failure.filter(|it| self.is_violation_in_search(&it.violation)) {
+                let run = failure.counterexample(&self.scenario.name);
+                let again = self.scenario.reproduce(&run).ok().flatten();
+                return again
+                    .filter(|it| it.violation == run.violation)
+                    .map(|_| Find::BySeed(Box::new(run)));
+            }
+        }
+        None
+    }
+
+    /// Whether the search would count a seed's violation, too. A finite run does not show that a
+    /// call can never return, or that a goal is never reached.
+    fn is_violation_in_search(&self, violation: &Finding) -> bool {
+        let world = self.scenario.instantiate(self.start.0);
+        let is_liveness = world.liveness().any(|(_, name, _)| name == violation.property);
+        !is_liveness && violation.property != CALLS_RETURN && self.is_wanted(violation)
+    }
+
+    /// A broken variant may violate several properties, and must show the one that it declares.
+    fn is_wanted(&self, violation: &Finding) -> bool {
+        let expected = self.scenario.expected(self.start.0).violated();
+        expected.is_none_or(|property| property == violation.property)
+    }
+
+    fn by_novelty(&mut self, transitions: u64) -> Option<Find> {
+        let seed = self.novelty.map_or(0, |summary| summary.searches);
+        let budget = Novelty::of_transitions(transitions).seed(seed);
+        let budget = Novelty { bytes_max: self.bytes_max, yields_memory: true, ..budget };
+        let found = self.scenario.search_by_novelty_from(self.start, budget).ok()?;
+        if found.verdict.violation().is_some_and(|it| self.is_wanted(it)) {
+            return Some(Find::ByNovelty(Box::new(found)));
+        }
+        let summary = found.novelty.map(|it| NoveltySummary { has_violation: false, ..it });
+        self.novelty = summary.map(|summary| summary.after(self.novelty));
+        None
+    }
+}
+
+/// Whether a try makes sense after a search has stopped. A shortage of memory is followed by a
+/// search by novelty with a budget of time, and the other shortages end all searches.
+fn may_go_on_after(stop: &Stop) -> bool {
+    let is_broken_model =
+        matches!(stop, Stop::NondeterministicLibrary(_) | Stop::InconsistentTraits(_));
+    !matches!(stop, Stop::Shortage(_) | Stop::Io(_)) && !stop.is_impurity() && !is_broken_model
+}
