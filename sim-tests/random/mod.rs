@@ -11,6 +11,7 @@ mod definitions;
 mod evidence;
 mod features;
 mod graph;
+mod laws;
 mod mix;
 mod table;
 
