@@ -87,7 +87,7 @@ fn check_takes_several_names() {
 fn check_sends_seeds_to_simulate() {
     let text = says("check pram/mixed --seeds 0..10", 2, &[" simulate pram/mixed --seeds 0..10`"]);
     let options = "check abd/hasty --set calls=3 --seeds 0..5";
-    says(options, 2, &[" simulate abd/hasty --set calls=3 --seeds 0..5`"]);
+    says(options, 2, &[" simulate abd/hasty --set 'calls=3' --seeds 0..5`"]);
     assert!(!text.contains("--seed ") && !text.contains("--seed'"), "{text}");
     let note = ["`--seed 99` had no effect", " simulate pram/mixed --seed 99`"];
     says("check pram/mixed --seed 99", 0, &note);
