@@ -21,6 +21,7 @@
 //! - *G1c*: transactions poll each other's messages in a cycle, possibly through real-time order.
 //! - *Unseen message*, only under `eventual`: no poll returns an acknowledged message, although a
 //!   final poll returned: one that follows all sends, and the `quiescence` event if there is one.
+//!   A message counts as acknowledged once a poll has returned another of its transaction.
 //!
 //! A process keeps its position in the keys that an `assign` keeps, unless the event has
 //! `:seek-to-beginning? true`. It may continue at any offset after a `crash` or a poll of unknown
@@ -42,7 +43,7 @@ use super::findings::listed;
 use crate::coverage::{Coverage, Skip};
 use crate::verdict::{Vacuous, Verdict};
 use messages::Logs;
-use report::{LogHistory, Report};
+use report::{LogHistory, Message, Report};
 
 pub static INVARIANT: Invariant = Invariant {
     name: "log-offsets",
@@ -75,8 +76,21 @@ pub fn judge(
     let final_poll = (first_final..calls.len())
         .rfind(|call| calls[*call].returned.is_some() && calls[*call].op.polls());
     if let (Check::Eventual, Some(poll)) = (check, final_poll) {
-        for (message, send) in unseen.drain(..) {
-            let why = "is acknowledged, and in no poll by the end of the final polls";
+        // A transaction of unknown outcome may commit as late as the poll that reveals it.
+        let is_due = |(message, send): &mut (Message<'_>, u32)| {
+            logs.revealing_polls.get(send).map(|first| *first as usize).is_none_or(|first| {
+                let has_key = calls[poll].op.batches().any(|batch| batch.key == *message.key);
+                calls[first].precedes(&calls[poll]) || first == poll && has_key
+            })
+        };
+        for (message, send) in unseen.extract_if(.., is_due) {
+            let why = match calls[send as usize].returned {
+                Some(_) => "is acknowledged, and in no poll by the end of the final polls",
+                None => {
+                    "is in no poll by the end of the final polls, but another message of its \
+                         transaction is"
+                }
+            };
             report.message("Unseen messages", message, &|| why.to_owned(), &[send, poll as u32]);
         }
     }

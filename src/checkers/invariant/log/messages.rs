@@ -1,5 +1,7 @@
 //! Matches each polled message with its send.
 
+use std::collections::BTreeMap;
+
 use seedbed_histories::history::Outcome;
 use seedbed_histories::object::log::{Atom, Batch, Op, Step};
 use seedbed_support::interner::Interner;
@@ -38,6 +40,8 @@ pub struct Logs<'a> {
     pub dependencies: Vec<Dependency<'a>>,
     /// For each call that did not fail, whether it is known to have committed.
     pub has_committed: Vec<bool>,
+    /// For each call without an `ok`, the first poll that shows that it has committed.
+    pub revealing_polls: BTreeMap<u32, u32>,
     pub has_polled_messages: bool,
     /// The number of messages that a poll with an `ok` has returned.
     pub delivered: usize,
@@ -78,6 +82,7 @@ impl<'a> Logs<'a> {
             messages: Vec::new(),
             dependencies: Vec::new(),
             has_committed: calls.iter().map(|call| call.returned.is_some()).collect(),
+            revealing_polls: BTreeMap::new(),
             has_polled_messages: false,
             delivered: 0,
         };
@@ -151,6 +156,9 @@ impl<'a> Logs<'a> {
                 continue;
             }
             let (send, _) = report.call(writer);
+            if sends == 1 && source == Source::Poll && send.returned.is_none() {
+                self.revealing_polls.entry(writer).or_insert(reader);
+            }
             if is_timed && poll.precedes(send) {
                 let why = || "is polled before its send is invoked".to_owned();
                 report.message("Polls from the future", message, &why, &[reader, writer]);

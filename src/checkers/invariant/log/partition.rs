@@ -70,7 +70,7 @@ impl Partition {
     }
 
     /// Reports unexpected, duplicate and lost messages, and frees the sightings, which are sorted
-    /// by offset. Returns the acknowledged messages that no poll has passed, each with its send.
+    /// by offset. Returns the committed messages that no poll has passed, each with its send.
     pub fn check_messages<'a>(
         &mut self,
         messages: &[Message<'a>],
@@ -112,7 +112,7 @@ impl Partition {
                     let why =
                         || "is lost: the polls have passed its offset, and none has it".into();
                     report.message("Lost messages", message, &why, &[send.call, poll.call]);
-                } else if send.source == Source::AcknowledgedSend {
+                } else {
                     unseen.push((message, send.call));
                 }
             }
