@@ -38,11 +38,6 @@ impl Import for CheckedBank {
     }
 
     /// The first read only says what the balances are. One that stands for `--initial` counts.
-    fn has_evidence(&self, calls: &[Call<Self::Op, Self::Ret>]) -> bool {
-        let mut reads = calls.iter().filter_map(|call| call.ret.as_ref()?.balances());
-        reads.clone().nth(1).is_some() && reads.any(|balances| !balances.is_empty())
-    }
-
     fn ignores_result(op: &Self::Op, event: &Event) -> bool {
         event.value != Form::Boolean(false) && is_other_transfer(&op.plain, event)
     }
@@ -101,10 +96,6 @@ impl Import for SummingCounter {
             Some(Some(sum)) if op.returns_sum => EncodedCall::with("add", Form::Integer(*sum)),
             _ => Counter::encoded(&op.plain, ret),
         }
-    }
-
-    fn has_evidence(&self, calls: &[Call<Self::Op, Self::Ret>]) -> bool {
-        calls.iter().any(|call| call.ret.flatten().is_some())
     }
 
     fn in_words(&self, op: &Self::Op, ret: Option<&Self::Ret>) -> (String, Option<String>) {

@@ -1,11 +1,12 @@
 //! The encoding in history files of calls on a set that can be read as a whole, and on an unordered
 //! queue. `docs/objects.md` documents it for users.
 
-use super::Call;
 use super::edn::{Form, emit_str};
 use super::event::{EncodedCall, Event, Value};
 use super::import::{Import, NilReads};
+use super::text::Fault;
 use super::vocabulary::{each, mismatch, unknown_function};
+use super::{Call, batches};
 use crate::object::{Set, UnorderedQueue, WholeSet, unordered_queue, whole_set};
 
 /// The values that a call returns together, in their order.
@@ -86,12 +87,20 @@ impl Import for UnorderedQueue<Value> {
         })))
     }
 
-    fn has_evidence(&self, calls: &[Call<Self::Op, Self::Ret>]) -> bool {
-        calls.iter().any(|call| call.op.taken().is_some())
-    }
-
     fn ignores_result(op: &Self::Op, event: &Event) -> bool {
         matches!(op, unordered_queue::Op::Put(value) if *value != Value::from(&event.value))
+    }
+
+    fn check_encoding(calls: &[Call<Self::Op, Self::Ret>]) -> Result<(), Fault> {
+        let mut put = calls.iter().filter_map(|call| match &call.op {
+            unordered_queue::Op::Put(value) => Some(value),
+            _ => None,
+        });
+        let mut taken = calls.iter().filter_map(|call| match &call.op {
+            unordered_queue::Op::Take(Some(Some(value))) => Some((value, call.return_line)),
+            _ => None,
+        });
+        batches::refuse("dequeue", &mut put, &mut taken)
     }
 
     fn complete(op: &mut Self::Op, ret: &Self::Ret) {

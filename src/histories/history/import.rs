@@ -220,13 +220,16 @@ pub trait Import: Object {
         None
     }
 
+    /// Refuses calls that only all calls together show to be encoded in an unsupported way.
+    #[doc(hidden)]
+    fn check_encoding(_calls: &[Call<Self::Op, Self::Ret>]) -> Result<(), Fault> {
+        Ok(())
+    }
+
     /// Whether some response of these calls could be wrong. The acknowledgement of a write can't.
     #[doc(hidden)]
     fn has_evidence(&self, calls: &[Call<Self::Op, Self::Ret>]) -> bool {
-        calls.iter().any(|call| {
-            let op = call.ret.as_ref().map(|ret| self.abstract_op(&call.op, Some(ret)));
-            op.is_some_and(|op| !matches!(op, AbstractOp::Write(_) | AbstractOp::Put(_)))
-        })
+        self.could_be_wrong(calls)
     }
 
     /// The calls that take the object from its default initial state to the state that `--initial`
@@ -403,7 +406,7 @@ pub fn read<O: Import>(
     format: Format,
 ) -> Result<History<O::Op, O::Ret>, Fault> {
     let reading = Reading::default();
-    let unnumbered = Unnumbered::default();
+    let unnumbered = Unnumbered::of_stream();
     let mut reader = Reader::<O>::new(format, false, &reading, None, &unnumbered);
     let sink: Sink<'_> = &mut |event| reader.take(event);
     events(&mut input, (format, &mut Watch::default()), sink)?;

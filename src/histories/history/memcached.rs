@@ -5,7 +5,6 @@ use super::edn::{Form, emit_str};
 use super::event::{EncodedCall, Event, Value};
 use super::import::{Import, NilReads};
 use super::vocabulary::each_entry;
-use crate::call::Call;
 use crate::object::memcached::{Command, Memcached, Op, Reply};
 use crate::object::recorded_memcached::{self as recorded, RecordedMemcached};
 
@@ -86,24 +85,8 @@ fn basic_op(event: &Event, further: &str) -> Result<Op, String> {
     Ok(Op { key: key.ok_or("a command of memcached needs a key")?, command, shown: None })
 }
 
-/// Whether a reply shows that an item was there. Any other is always legal, since items may vanish.
-fn shows_item(command: &Command, reply: &Reply) -> bool {
-    match reply {
-        Reply::NotFound => false,
-        Reply::NotStored => matches!(command, Command::Add(..)),
-        Reply::Done => !matches!(command, Command::Set(..) | Command::Add(..) | Command::FlushAll),
-        _ => true,
-    }
-}
-
 impl Import for Memcached {
     const HAS_KEYS: bool = true;
-
-    fn has_evidence(&self, calls: &[Call<Op, Reply>]) -> bool {
-        calls
-            .iter()
-            .any(|call| call.ret.as_ref().is_some_and(|it| shows_item(&call.op.command, it)))
-    }
 
     fn op(event: &Event) -> Result<Op, String> {
         basic_op(event, "")
@@ -212,13 +195,6 @@ impl Import for RecordedMemcached {
             return Ok(Some(recorded::Reply::Refusal(text(&event.value))));
         }
         Ok(Memcached::ret(&op.basic, event, nil)?.map(recorded::Reply::Basic))
-    }
-
-    fn has_evidence(&self, calls: &[Call<Self::Op, Self::Ret>]) -> bool {
-        calls.iter().any(|call| match &call.ret {
-            Some(recorded::Reply::Basic(reply)) => shows_item(&call.op.basic.command, reply),
-            Some(recorded::Reply::Refusal(_)) | None => false,
-        })
     }
 
     /// A proxy also reports a timeout as a `SERVER_ERROR`.

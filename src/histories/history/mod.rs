@@ -10,6 +10,7 @@
 //! unknown outcome stays pending: it may take effect at any time after its invocation, or never.
 
 mod accounts;
+mod batches;
 #[doc(hidden)]
 pub mod checked_accounts;
 mod clock;

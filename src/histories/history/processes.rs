@@ -1,7 +1,7 @@
 //! Numbers for the clients that have a name instead, or no `process` at all.
 //!
-//! A process with a name is a client if it makes calls on the object, and otherwise a source of
-//! faults. Its number must differ from all numbers in the history. Both facts need a *survey*: an
+//! A process with a name is a client if it invokes anything but a fault, and otherwise a source
+//! of faults. Its number must differ from all numbers in the history. Both facts need a *survey*: an
 //! extra pass over the history, which is made only after such a call has been found.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,11 +10,35 @@ use clojure_reader::edn::Edn;
 use seedbed_support::markup::shortened;
 
 use super::edn::{Form, emit_str};
-use super::event::{Kind, Process};
+use super::event::{Event, Kind, Process};
 use super::long_integers::is_long;
 
 /// The greatest number of names in a note.
 const NAMES_SHOWN: usize = 10;
+
+/// The words with which the names of faults begin or end, as in `start-partition`.
+const FAULTS: [&str; 14] = [
+    "quiescence",
+    "start",
+    "stop",
+    "kill",
+    "crash",
+    "restart",
+    "pause",
+    "resume",
+    "partition",
+    "isolate",
+    "heal",
+    "clock",
+    "skew",
+    "fault",
+];
+
+/// Whether an event is an invocation, of a function that is not named like a fault.
+pub(super) fn invokes_no_fault(event: &Event) -> bool {
+    let is_fault = |word: &str| FAULTS.iter().any(|fault| fault.eq_ignore_ascii_case(word));
+    event.kind == Kind::Invoke && !event.function.split(['-', '_']).any(is_fault)
+}
 
 /// Decodes a process. A number above 32 bits, such as the id of a thread, counts as a name.
 pub(super) fn decode(value: &Form) -> Result<Process, String> {
@@ -109,9 +133,12 @@ impl Processes {
         Processes { can_survey: true, is_survey: true, ..Processes::default() }
     }
 
-    /// Ends a survey, in which the processes with these provisional numbers have made calls.
-    pub fn into_names(self, callers: &BTreeSet<u32>) -> Names {
-        let clients = self.names.0.iter().filter(|(_, number)| callers.contains(number));
+    /// Ends a survey, in which the processes with these provisional numbers have made calls on
+    /// the object, or have invoked other functions.
+    pub fn into_names(self, callers: &BTreeSet<u32>, invokers: &BTreeSet<u32>) -> Names {
+        let clients = self.names.0.iter().filter(|(name, number)| {
+            callers.contains(number) || invokers.contains(number) && !name.contains("nemesis")
+        });
         Names::numbered(clients.map(|(name, _)| name.as_str()).collect(), self.taken)
     }
 

@@ -1,7 +1,6 @@
 //! The encoding in history files of calls on a key-value store with revisions. `docs/objects.md`
 //! documents it for users.
 
-use super::Call;
 use super::edn::{Form, emit_str};
 use super::event::{EncodedCall, Event, Value};
 use super::import::{Import, NilReads};
@@ -56,13 +55,6 @@ impl Import for RevisionKv<Value> {
             (_, Form::Nil | Form::Boolean(true)) => Ret::Written(None),
             (_, written) => Ret::Written(Some(versioned(written)?.1)),
         }))
-    }
-
-    fn has_evidence(&self, calls: &[Call<Op<Value>, Ret<Value>>]) -> bool {
-        calls.iter().any(|call| match &call.ret {
-            Some(Ret::Written(None)) => matches!(call.op.act, Act::Put(Some(_), _)),
-            ret => ret.is_some(),
-        })
     }
 
     fn complete(op: &mut Op<Value>, ret: &Ret<Value>) {

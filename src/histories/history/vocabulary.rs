@@ -1,19 +1,25 @@
 //! The encoding of each object's calls in history files of all formats: a function, a value, and a
 //! key if the object has keys. `docs/objects.md` documents it for users.
 
-use super::Call;
 use super::edn::{Form, emit_str};
 use super::event::{EncodedCall, Event, Value};
 use super::import::{Import, NilReads};
 use super::long_integers::is_long;
+use super::text::Fault;
+use super::{Call, batches};
 use crate::object::{
     ANYONE, CasRegister, Channel, Kv, Mutex, PriorityQueue, Queue, Register, RwLock, Semaphore,
     Set, Stack, cas_register, channel, kv, mutex, pool, register, rw_lock, semaphore, set,
 };
 
-/// Checks that a write returns either its own value or nothing.
+/// Whether a response says only that its call succeeded.
+fn is_bare_success(value: &Form) -> bool {
+    matches!(value, Form::Nil | Form::Boolean(true))
+}
+
+/// Checks that a write returns its own value, `true` or nothing.
 fn echoes<O: Import>(op: &O::Op, event: &Event, returned: O::Op) -> Result<(), String> {
-    if event.value == Form::Nil || *op == returned {
+    if is_bare_success(&event.value) || *op == returned {
         return Ok(());
     }
     let [call, returned] = [op, &returned].map(|op| O::encoded(op, None));
@@ -125,7 +131,7 @@ impl Import for CasRegister<Value> {
             }
             (Op::Cas { .. }, "cas") => {
                 let done = event.value != Form::Boolean(false);
-                if done && event.value != Form::Nil {
+                if done && !is_bare_success(&event.value) {
                     echoes::<Self>(op, event, Self::op(event)?)?;
                 }
                 Ok(Some(Ret::Swapped(done)))
@@ -204,7 +210,7 @@ impl Import for Kv {
             return Err(format!("the call was {call}, but the response is for the key {key:?}"));
         }
         let echoes = || match &event.value {
-            Form::Nil => Ok(()),
+            Form::Nil | Form::Boolean(true) => Ok(()),
             _ => {
                 let key = Some(Form::String(op.key.clone()));
                 echoes::<Self>(op, event, Self::op(&Event { key, ..event.clone() })?)
@@ -220,10 +226,6 @@ impl Import for Kv {
             | (kv::Act::Append(_), "append") => echoes().map(|()| Some(kv::Ret::Done)),
             _ => mismatch::<Self, _>(op, event),
         }
-    }
-
-    fn has_evidence(&self, calls: &[Call<Self::Op, Self::Ret>]) -> bool {
-        calls.iter().any(|call| !matches!(call.ret, None | Some(kv::Ret::Done)))
     }
 
     fn ignores_result(op: &Self::Op, event: &Event) -> bool {
@@ -324,6 +326,18 @@ macro_rules! import_pool {
                 encode_pool($functions, op, ret)
             }
 
+            fn check_encoding(calls: &[Call<Self::Op, Self::Ret>]) -> Result<(), Fault> {
+                let mut put = calls.iter().filter_map(|call| match &call.op {
+                    pool::Op::Put(value) => Some(value),
+                    pool::Op::Take => None,
+                });
+                let mut taken = calls.iter().filter_map(|call| match &call.ret {
+                    Some(pool::Ret::Taken(Some(value))) => Some((value, call.return_line)),
+                    _ => None,
+                });
+                batches::refuse($functions[1], &mut put, &mut taken)
+            }
+
             fn leading_to(state: &Form) -> Option<Vec<(EncodedCall, Form)>> {
                 each($functions[0], state)
             }
@@ -400,7 +414,7 @@ fn is_done<O: Import>(op: &O::Op, event: &Event) -> Result<bool, String> {
     let is_for_anyone = O::holder(&mut op.clone()).is_some_and(|who| *who == ANYONE);
     match &event.value {
         _ if event.function != encoded.function => mismatch::<O, _>(op, event),
-        Form::Boolean(false) => Ok(false),
+        Form::Boolean(done) => Ok(*done),
         Form::Integer(_) if is_for_anyone => Ok(true),
         value if *value == Form::Nil || *value == encoded.value => Ok(true),
         value => {
@@ -422,6 +436,10 @@ impl Import for Mutex {
             "release" => who(event).map(mutex::Op::Unlock),
             _ => unknown_function(event, "acquire and release"),
         }
+    }
+
+    fn ignores_result(op: &Self::Op, event: &Event) -> bool {
+        *op == mutex::Op::Lock(ANYONE) && matches!(event.value, Form::Integer(..=0))
     }
 
     fn ret(op: &Self::Op, event: &Event, _nil: NilReads) -> Result<Option<Self::Ret>, String> {
@@ -517,10 +535,6 @@ fn says_closed(value: &Form) -> bool {
 
 /// The response `false` means that the channel was full (for a send) or empty (for a receive).
 impl Import for Channel<Value> {
-    fn has_evidence(&self, calls: &[Call<Self::Op, Self::Ret>]) -> bool {
-        calls.iter().any(|call| !matches!(call.ret, None | Some(channel::Ret::Done)))
-    }
-
     fn op(event: &Event) -> Result<Self::Op, String> {
         match (event.function.as_str(), &event.value) {
             ("send", Form::Nil | Form::Boolean(false)) => {

@@ -60,6 +60,10 @@ impl<A: Value> Object for Bank<A> {
         matches!(op, Op::Read(_)).then(|| state.clone())?
     }
 
+    fn could_be_wrong(&self, calls: &[Call<Self::Op, Self::Ret>]) -> bool {
+        calls.iter().filter(|call| matches!(call.ret, Some(Some(_)))).nth(1).is_some()
+    }
+
     fn reads(&self, op: &Op<A>) -> bool {
         *op == Op::Read(None)
     }

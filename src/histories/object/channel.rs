@@ -9,6 +9,7 @@ use std::collections::VecDeque;
 use serde::{Deserialize, Serialize};
 
 use super::{AbstractOp, Object, Value};
+use crate::call::Call;
 
 /// A bounded FIFO channel that is initially empty and open.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -87,6 +88,10 @@ impl<V: Value> Object for Channel<V> {
 
     fn state_in_words(Contents { items, closed }: &Contents<V>) -> String {
         format!("{items:?}{}", if *closed { ", closed" } else { "" })
+    }
+
+    fn could_be_wrong(&self, calls: &[Call<Self::Op, Self::Ret>]) -> bool {
+        calls.iter().any(|call| !matches!(call.ret, None | Some(Ret::Done)))
     }
 
     fn reads(&self, _op: &Op<V>) -> bool {

@@ -124,6 +124,11 @@ impl Object for CheckedBank {
         }
     }
 
+    fn could_be_wrong(&self, calls: &[Call<Self::Op, Self::Ret>]) -> bool {
+        let mut reads = calls.iter().filter_map(|call| call.ret.as_ref()?.balances());
+        reads.clone().nth(1).is_some() && reads.any(|balances| !balances.is_empty())
+    }
+
     fn reads(&self, op: &Op) -> bool {
         op.is_refused || Bank::default().reads(&op.plain)
     }

@@ -43,6 +43,10 @@ impl Object for Counter {
         None
     }
 
+    fn could_be_wrong(&self, calls: &[Call<Self::Op, Self::Ret>]) -> bool {
+        calls.iter().any(|call| call.ret.flatten().is_some())
+    }
+
     fn reads(&self, op: &Op) -> bool {
         matches!(op, Op::Read | Op::Add(0))
     }

@@ -38,6 +38,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::Object;
+use crate::call::Call;
 
 /// A memcached server that is initially empty.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -176,6 +177,16 @@ fn may_be_too_large(key: &str, command: &Command, item: Option<&Item>) -> bool {
     item.is_some_and(|(value, _)| key.len() + value.len() + more.len() > ALWAYS_FITS)
 }
 
+/// Whether a reply shows that an item was there. Any other is always legal, since items may vanish.
+pub(super) fn shows_item(command: &Command, reply: &Reply) -> bool {
+    match reply {
+        Reply::NotFound => false,
+        Reply::NotStored => matches!(command, Command::Add(..)),
+        Reply::Done => !matches!(command, Command::Set(..) | Command::Add(..) | Command::FlushAll),
+        _ => true,
+    }
+}
+
 impl Object for Memcached {
     type State = BTreeMap<String, Item>;
     type Op = Op;
@@ -216,6 +227,12 @@ impl Object for Memcached {
         let reply = command.apply(&mut item, UNSEEN);
         items.extend(item.map(|item| (key.clone(), item)));
         reply
+    }
+
+    fn could_be_wrong(&self, calls: &[Call<Self::Op, Self::Ret>]) -> bool {
+        calls
+            .iter()
+            .any(|call| call.ret.as_ref().is_some_and(|it| shows_item(&call.op.command, it)))
     }
 
     fn reads(&self, op: &Op) -> bool {

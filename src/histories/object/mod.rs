@@ -151,6 +151,15 @@ pub trait Object: Clone + Debug + Send + Sync + 'static {
         self.reads(op)
     }
 
+    /// Whether some response of these calls could be wrong. The acknowledgement of a write can't.
+    #[doc(hidden)]
+    fn could_be_wrong(&self, calls: &[Call<Self::Op, Self::Ret>]) -> bool {
+        calls.iter().any(|call| {
+            let op = call.ret.as_ref().map(|ret| self.abstract_op(&call.op, Some(ret)));
+            op.is_some_and(|op| !matches!(op, AbstractOp::Write(_) | AbstractOp::Put(_)))
+        })
+    }
+
     /// The independent part of the object that an operation touches, such as the key of a map. An
     /// object with parts names the part of every operation that touches only one. If any operation
     /// of a history names no part, the history is not partitioned.

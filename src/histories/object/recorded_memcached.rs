@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Object;
 use super::memcached::{self, Command, Expiry, Memcached};
+use crate::call::Call;
 
 /// The object behind `--object memcached`.
 #[derive(Clone, Copy, Debug)]
@@ -66,6 +67,13 @@ impl Object for RecordedMemcached {
             items.remove(&op.basic.key);
         }
         Reply::Basic(reply)
+    }
+
+    fn could_be_wrong(&self, calls: &[Call<Self::Op, Self::Ret>]) -> bool {
+        calls.iter().any(|call| match &call.ret {
+            Some(Reply::Basic(reply)) => memcached::shows_item(&call.op.basic.command, reply),
+            Some(Reply::Refusal(_)) | None => false,
+        })
     }
 
     fn reads(&self, op: &Op) -> bool {

@@ -12,6 +12,7 @@ use std::marker::PhantomData;
 use serde::{Deserialize, Serialize};
 
 use super::{Object, Value};
+use crate::call::Call;
 
 /// A key-value store with revisions that is initially empty.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -124,6 +125,13 @@ impl<V: Value + Default> Object for RevisionKv<V> {
         let can = keys.entry(op.key.clone()).or_default().apply(op);
         keys.retain(|_, entry| *entry != Entry::default());
         op.ret.clone().filter(|_| can).unwrap_or(Ret::Other)
+    }
+
+    fn could_be_wrong(&self, calls: &[Call<Self::Op, Self::Ret>]) -> bool {
+        calls.iter().any(|call| match &call.ret {
+            Some(Ret::Written(None)) => matches!(call.op.act, Act::Put(Some(_), _)),
+            ret => ret.is_some(),
+        })
     }
 
     /// A read of a value may settle a revision that was unknown.

@@ -161,6 +161,10 @@ impl Object for SummingCounter {
         }
     }
 
+    fn could_be_wrong(&self, calls: &[Call<Self::Op, Self::Ret>]) -> bool {
+        calls.iter().any(|call| call.ret.flatten().is_some())
+    }
+
     fn reads(&self, op: &Op) -> bool {
         Counter.reads(&op.plain)
     }

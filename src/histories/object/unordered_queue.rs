@@ -78,6 +78,10 @@ impl<V: Value> Object for UnorderedQueue<V> {
         Some(taken.to_vec())
     }
 
+    fn could_be_wrong(&self, calls: &[Call<Self::Op, Self::Ret>]) -> bool {
+        calls.iter().any(|call| call.op.taken().is_some())
+    }
+
     fn reads(&self, _: &Op<V>) -> bool {
         false
     }

@@ -9,7 +9,7 @@ use super::{Files, ImportError, Sink, Source, events};
 use crate::history::event::{Event, Kind, Process};
 use crate::history::jepsen_log::Skipped;
 use crate::history::operations::SkippedEvents;
-use crate::history::processes::Processes;
+use crate::history::processes::{Processes, invokes_no_fault};
 use crate::history::records::{self, Fields, Records};
 use crate::history::text::{Fault, faulty};
 use crate::history::times;
@@ -46,21 +46,22 @@ impl Files {
         let mut watch = Watch::new(self.parts, &self.operations);
         watch.processes = Processes::survey();
         let mut callers = BTreeSet::new();
+        let mut invokers = BTreeSet::new();
         let sink: Sink<'_> = &mut |event| {
             if let Process::Client(process) = event.process
                 && event.kind != Kind::Info
                 && !callers.contains(&process)
                 && !self.operations.skips(&event)
-                && is_call(&event)
             {
-                callers.insert(process);
+                callers.extend(is_call(&event).then_some(process));
+                invokers.extend(invokes_no_fault(&event).then_some(process));
             }
             Ok(())
         };
         for source in &self.sources {
             source.preview(self.format, &mut watch, sink);
         }
-        *self.names() = watch.processes.into_names(&callers);
+        *self.names() = watch.processes.into_names(&callers, &invokers);
     }
 
     /// Notes on the files of the folders that are not read.

@@ -11,6 +11,7 @@ use crate::history::edn::{Form, emit_str};
 use crate::history::event::{Event, Kind, Process};
 use crate::history::field_names;
 use crate::history::files::Format;
+use crate::history::processes::invokes_no_fault;
 use crate::history::text::{Fault, faulty};
 use crate::history::times::Times;
 use crate::history::{Call, HistoryError, Recorder, SystemEvent};
@@ -102,7 +103,7 @@ impl<'a, O: Import> Reader<'a, O> {
             }
         }
         record::<O>(calls, &event, *nil, unknown, self.unnumbered)
-            .map_err(|reason| fault(explained(reason, &event)))?;
+            .map_err(|reason| fault(explained(reason, &event, is_draining::<O>(calls, &event))))?;
         if let (Some(keys), Process::Client(process), Kind::Invoke) =
             (keys, event.process, event.kind)
         {
@@ -131,6 +132,7 @@ impl<'a, O: Import> Reader<'a, O> {
         }
         self.times.check()?;
         let mut history = self.calls.finish().map_err(|it| faulty(self.last, it.to_string()))?;
+        O::check_encoding(history.calls())?;
         if names_holders::<O>(&mut history) {
             name_holders::<O>(&mut history, |call| call.process);
         }
@@ -180,9 +182,20 @@ fn as_nil(absent: &Form, event: &mut Event) -> Result<(), String> {
     Ok(())
 }
 
+const EXHAUSTING_DRAIN: &str = "a drain that logs its own dequeues and returns :exhausted is not \
+    supported: leave out those dequeues, and let the drain return the list of their values";
+
+/// Whether the process of an event has a pending drain.
+fn is_draining<O: Import>(calls: &Recorder<O::Op, O::Ret>, event: &Event) -> bool {
+    let Process::Client(process) = event.process else { return false };
+    calls.open(process).is_ok_and(|call| O::encoded(&call.op, None).function == "drain")
+}
+
 /// The reason why an event is refused, unless it belongs to another kind of history.
-fn explained(reason: String, event: &Event) -> String {
+fn explained(reason: String, event: &Event, is_draining: bool) -> String {
     match event.function.as_str() {
+        "dequeue" if is_draining => EXHAUSTING_DRAIN.to_owned(),
+        "drain" if event.value.name() == "exhausted" => EXHAUSTING_DRAIN.to_owned(),
         "txn" => {
             "this is a transaction: use `--object list-append` or `--object rw-register`".to_owned()
         }
@@ -250,12 +263,20 @@ pub(super) fn is_call<O: Import>(event: &Event) -> bool {
 #[derive(Default)]
 pub struct Unnumbered {
     has_called: Cell<bool>,
+    /// Whether the history is read only once, so that its clients can't be numbered.
+    is_stream: bool,
 }
 
 impl Unnumbered {
+    pub(super) fn of_stream() -> Unnumbered {
+        Unnumbered { is_stream: true, ..Unnumbered::default() }
+    }
+
     /// Refuses a call of a process without a number, which would else be taken for a fault.
     pub fn refuse_call(&self, event: &Event, is_call: fn(&Event) -> bool) -> Result<(), String> {
-        if event.kind != Kind::Info && is_call(event) {
+        // Once the clients are numbered, only a nemesis is left to invoke other functions.
+        let may_be_client = !self.is_stream && !self.has_called() && invokes_no_fault(event);
+        if may_be_client || event.kind != Kind::Info && is_call(event) {
             self.has_called.set(true);
             let call = &event.function;
             return Err(format!("a process that makes calls, such as {call}, must be a number"));
