@@ -20,6 +20,7 @@ pub static INVARIANT: Invariant = Invariant {
     about: "every read of a bank has the same total, and no balance is negative unless allowed",
     about_eventual: "a bank satisfies bank-total, and its final reads agree",
     implied_by: &["linearizable", "sequential", "eventual"],
+    is_eventual_implied: true,
     needs_timing: false,
     has_specification: true,
 };

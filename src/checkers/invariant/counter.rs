@@ -27,6 +27,7 @@ pub static INVARIANT: Invariant = Invariant {
     about: "every read of a counter lies within the bounds of the completed and the invoked adds",
     about_eventual: "a counter invents nothing, and its final reads agree on the sum of the adds",
     implied_by: &["linearizable"],
+    is_eventual_implied: true,
     needs_timing: true,
     has_specification: true,
 };

@@ -17,6 +17,8 @@ pub struct Invariant {
     pub about_eventual: &'static str,
     /// The models that imply this one.
     pub implied_by: &'static [&'static str],
+    /// Whether linearizability implies this object's `eventual`.
+    pub is_eventual_implied: bool,
     /// Whether the checks need the real-time order.
     pub needs_timing: bool,
     /// Whether the object has a sequential specification, which the general models need.

@@ -16,6 +16,7 @@ pub static INVARIANT: Invariant = Invariant {
     about: ABOUT,
     about_eventual: ABOUT,
     implied_by: &["eventual"],
+    is_eventual_implied: true,
     needs_timing: false,
     has_specification: false,
 };

@@ -51,6 +51,7 @@ pub static INVARIANT: Invariant = Invariant {
     about: "a log keeps each message at one offset, and polls return committed messages in order",
     about_eventual: "a log satisfies log-offsets, and the final polls leave no message unseen",
     implied_by: &["eventual"],
+    is_eventual_implied: true,
     needs_timing: false,
     has_specification: false,
 };

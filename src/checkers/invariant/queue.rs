@@ -21,6 +21,8 @@ pub static INVARIANT: Invariant = Invariant {
     about: ABOUT,
     about_eventual: ABOUT,
     implied_by: &["eventual"],
+    // In a linearization, a dequeue of unknown outcome may take a value that is lost here.
+    is_eventual_implied: false,
     needs_timing: true,
     has_specification: true,
 };

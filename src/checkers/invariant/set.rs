@@ -42,6 +42,7 @@ pub static INVARIANT: Invariant = Invariant {
     about: "a set loses no element and invents none, but its reads may be stale",
     about_eventual: "a set loses no element and invents none, and its final reads agree",
     implied_by: &["linearizable", "eventual"],
+    is_eventual_implied: true,
     needs_timing: true,
     has_specification: true,
 };

@@ -244,6 +244,8 @@ impl<'a, 'b> Schedule<'a, 'b> {
             let result = &self.judgement.models[decided];
             match (&result.verdict, method) {
                 _ if !self.is_open(index) => (),
+                // An object's own checks need no search, and each knows best when it is vacuous.
+                (_, Method::Own(_)) if name != LINEARIZABLE => (),
                 (Verdict::Holds(_), Method::General(_) | Method::Own(_))
                     if self.judgement.implies(name, other) =>
                 {

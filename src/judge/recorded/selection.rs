@@ -60,6 +60,7 @@ fn own_method(invariant: &Invariant, check: Check, is_timed: bool) -> Method {
 
 fn general(model: &'static Model, own: Option<&Invariant>, is_timed: bool) -> Selected {
     let mut implies = Vec::from_iter(model.implied().iter().map(|weaker| weaker.name));
+    implies.retain(|weaker| *weaker != "eventual" || own.is_none_or(|own| own.is_eventual_implied));
     implies.extend(own.filter(|own| own.implied_by.contains(&model.name)).map(|own| own.name));
     let (about, method) = match own {
         Some(own) if model.name == "eventual" => {

@@ -232,3 +232,15 @@ fn a_model_that_is_named_must_be_applicable() {
         assert_eq!(status("w(1,1,0,0)\nr(1,1,1,1)\n", "rw-register", models), expected, "{models}");
     }
 }
+
+/// Scenarios ask the object itself.
+#[test]
+fn a_counter_with_only_adds_has_no_evidence() {
+    use seedbed_judge::history::Call;
+    use seedbed_judge::object::{Counter, Object, counter::Op};
+
+    let calls =
+        [Call::done(0, Op::Add(1), Some(None), 1, 2), Call::done(0, Op::Read, Some(Some(1)), 3, 4)];
+    assert!(!Counter.could_be_wrong(&calls[..1]));
+    assert!(Counter.could_be_wrong(&calls));
+}

@@ -13,6 +13,7 @@ mod fuzz;
 mod history;
 mod implications;
 mod import;
+mod inference;
 mod invariants;
 mod isolation;
 mod limits;
