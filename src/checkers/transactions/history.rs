@@ -7,6 +7,7 @@ use std::path::PathBuf;
 
 use seedbed_histories::history::Outcome;
 use seedbed_histories::history::edn::{Form, emit_str};
+use seedbed_histories::history::files::InventedClients;
 use seedbed_support::interner::{Interner, Mix};
 
 pub(super) type Map<K, V> = HashMap<K, V, BuildHasherDefault<Mix>>;
@@ -57,6 +58,8 @@ pub struct History {
     pub(super) kind: Keys,
     /// Whether its format has sessions and nothing else. Then every model respects them.
     pub(super) is_of_sessions: bool,
+    /// Why its processes are not the real clients, if that is so.
+    pub(super) invented_clients: Option<InventedClients>,
     /// In the order in which they ended.
     pub(super) transactions: Vec<Transaction>,
     pub(super) steps: Vec<Step>,
@@ -86,6 +89,7 @@ impl History {
             file,
             kind,
             is_of_sessions: false,
+            invented_clients: None,
             transactions,
             steps,
             values,

@@ -95,6 +95,7 @@ impl History {
         }));
         let others = events.finish().map_err(|fault| files.error(fault))?;
         notes.extend(others.notes("which is no transaction"));
+        self.invented_clients = files.invented_clients().cloned();
         Ok(())
     }
 }

@@ -233,6 +233,10 @@ impl Model {
         self.order == Order::RealTime
     }
 
+    pub(super) fn needs_sessions(&self) -> bool {
+        self.order == Order::Sessions
+    }
+
     /// What it forbids. In a history of sessions the definitions are those of Biswas and Enea.
     pub(super) fn level(&self, is_of_sessions: bool) -> Level {
         let in_sessions = self.order.max(Order::Sessions);

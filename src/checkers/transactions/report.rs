@@ -105,6 +105,10 @@ impl History {
             let (model, started) = (judgement.models[at].model, Instant::now());
             supervision::begin_model(Some(model));
             let finding = judge.judge(level);
+            if let Some(why) = self.lack_of_sessions(level, &finding) {
+                judgement.models[at].verdict = Verdict::NotApplicable(why.to_owned());
+                continue;
+            }
             let (verdict, core) = self.verdict(level, &finding);
             let seconds = started.elapsed().as_secs_f64();
             match finding {
@@ -143,6 +147,14 @@ impl History {
         all.add_each(Skip::UnreadKey, &is_read);
         let holding = judgement.models.iter().filter(|it| matches!(it.verdict, Verdict::Holds(_)));
         holding.map(|result| Coverage { model: result.model, ..all.clone() }).collect()
+    }
+
+    /// Why a finding says nothing about the real sessions. A violation counts if the processes
+    /// only split those.
+    fn lack_of_sessions(&self, level: &Model, finding: &Finding) -> Option<&str> {
+        let invented = self.invented_clients.as_ref().filter(|_| level.needs_sessions())?;
+        let is_real = matches!(finding, Finding::Violated(_)) && !invented.may_be_joined;
+        (!is_real).then_some(&invented.reason)
     }
 
     fn has_committed_reads(&self) -> bool {

@@ -30,16 +30,18 @@ pub struct Judge {
     #[arg(long)]
     pub untimed: bool,
     /// The file's format: json-lines, jepsen-edn or jepsen-log. By default it is detected, and so
-    /// are files with one record for each call
+    /// are files with one record for each call, in JSON, CSV or TSV
     #[arg(long)]
     pub format: Option<String>,
     /// Maps roles to field names in a file with one record for each call, as in
-    /// `call=Start,f=Input.Op:get/put/append`. The roles are process, call, return, f, key, value,
-    /// from, to, result, ok, exists and unknown
+    /// `call=Start,f=Input.Op:get/put/append`. The roles are process, call, return, duration, f,
+    /// key, value, from, to, result, ok, exists, unknown, missing and refused
     ///
     /// A dot selects a field of a nested object, and the names after the colon are those of the
     /// operation codes 0, 1 and 2. Field names are case-insensitive. With `unknown=NAME`, only that
-    /// field marks unknown outcomes, and errors don't.
+    /// field marks unknown outcomes, and errors don't. The roles ok, unknown, missing and refused
+    /// take the values that have that meaning, as in `missing=status:404/410`. The roles call and
+    /// duration take a unit, as in `duration=latency:ms`.
     #[arg(long, value_name = "ROLE=NAME,..")]
     pub fields: Option<judge::history::records::Fields>,
     /// Gives operations the names that the object has for them, as in `lookup=read,store=write`

@@ -87,6 +87,10 @@ impl Form {
         Some(map.iter().map(|(key, value)| (key.clone().into(), value.clone().into())).collect())
     }
 
+    pub(super) fn is_map(&self) -> bool {
+        matches!(self, Form::Other(Edn::Map(_)))
+    }
+
     /// The value that a map has for the keyword `name`.
     pub fn field(&self, name: &str) -> Option<Form> {
         let Form::Other(Edn::Map(map)) = self else { return None };

@@ -22,8 +22,8 @@ pub(super) const OBSERVING: [&str; 8] =
     ["get", "gets", "read", "dequeue", "pop", "delete-min", "drain", "receive"];
 
 /// What the name of a field lets its value say.
-#[derive(Clone, Copy)]
-enum Role {
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
     Result,
     /// Any value but an empty one is an error.
     Error,
@@ -31,30 +31,32 @@ enum Role {
     Failure,
     /// `false` is an error.
     Success,
-    /// Some words and numbers are errors.
+    /// Any value that is not known as a success is an error.
     Status,
+    /// Some words and numbers are errors, and others may mean anything.
+    Kind,
     /// The positions of a log's consumer have moved.
     Position,
 }
 
-fn role(name: &str) -> Option<Role> {
-    let role = match letters(name).as_str() {
+pub(super) fn purpose(name: &str) -> Option<Purpose> {
+    let purpose = match letters(name).as_str() {
         "result" | "results" | "res" | "ret" | "retval" | "returnvalue" | "returned" | "return"
         | "response" | "resp" | "reply" | "output" | "out" | "val" | "value" | "values"
         | "answer" | "got" | "read" | "readvalue" | "observed" | "data" | "item" | "swapped"
-        | "applied" | "sum" | "balances" => Role::Result,
-        "err" | "errno" | "errmsg" | "errcode" | "failure" => Role::Error,
+        | "applied" | "sum" | "balances" => Purpose::Result,
+        "err" | "errno" | "errmsg" | "errcode" | "failure" => Purpose::Error,
         "timeout" | "timedout" | "fail" | "failed" | "aborted" | "cancelled" | "canceled"
-        | "unknown" | "indeterminate" => Role::Failure,
-        "ok" | "success" | "succeeded" | "committed" => Role::Success,
-        "status" | "statuscode" | "httpstatus" | "code" | "outcome" | "state" | "type" => {
-            Role::Status
-        }
-        "seektobeginning" | "rebalancelog" => Role::Position,
-        other if other.contains("error") || other.contains("exception") => Role::Error,
+        | "unknown" | "indeterminate" => Purpose::Failure,
+        "ok" | "success" | "succeeded" | "committed" => Purpose::Success,
+        "status" | "statuscode" | "httpstatus" | "code" | "outcome" | "state" => Purpose::Status,
+        "type" => Purpose::Kind,
+        "seektobeginning" | "rebalancelog" => Purpose::Position,
+        other if other.ends_with("status") => Purpose::Status,
+        other if other.contains("error") || other.contains("exception") => Purpose::Error,
         _ => return None,
     };
-    Some(role)
+    Some(purpose)
 }
 
 /// A name in lower case, without the marks between its words.
@@ -65,18 +67,24 @@ fn letters(name: &str) -> String {
 
 /// Whether a field with this name can have a meaning.
 pub(super) fn may_matter(name: &str) -> bool {
-    role(name).is_some()
+    purpose(name).is_some()
 }
 
 /// What a field seems to say, if anything.
 pub(super) fn meaning(name: &str, value: &Form) -> Option<Meaning> {
-    let is_error = match role(name)? {
-        Role::Result => return (!is_empty(value)).then_some(Meaning::Result),
-        Role::Error => is_set(value),
-        Role::Position => false,
-        Role::Failure => *value == Form::Boolean(true),
-        Role::Success => *value == Form::Boolean(false),
-        Role::Status => matches!(value, Form::Integer(400..600)) || says_failure(value),
+    meaning_of(purpose(name)?, value)
+}
+
+/// The same for a field whose name has this purpose.
+pub(super) fn meaning_of(purpose: Purpose, value: &Form) -> Option<Meaning> {
+    let is_error = match purpose {
+        Purpose::Result => return (!is_empty(value)).then_some(Meaning::Result),
+        Purpose::Error => is_set(value),
+        Purpose::Position => false,
+        Purpose::Failure => truth(value) == Some(true),
+        Purpose::Success => truth(value) == Some(false),
+        Purpose::Status => !is_empty(value) && !says_success(value),
+        Purpose::Kind => matches!(value, Form::Integer(400..600)) || says_failure(value),
     };
     is_error.then_some(Meaning::Error)
 }
@@ -117,6 +125,30 @@ fn has_any(value: &Form, parts: &[&str]) -> bool {
 pub(super) fn is_acknowledgement(value: &Form) -> bool {
     let words = ["ok", "done", "success", "stored", "ack"];
     *value == Form::Boolean(true) || word(value).is_some_and(|word| words.contains(&&*word))
+}
+
+/// The value of a flag, in any of the usual ways to write one.
+pub(super) fn truth(value: &Form) -> Option<bool> {
+    match value {
+        Form::Boolean(truth) => Some(*truth),
+        Form::Integer(number @ (0 | 1)) => Some(*number == 1),
+        Form::String(text) => match text.to_ascii_lowercase().as_str() {
+            "true" | "yes" | "1" => Some(true),
+            "false" | "no" | "0" => Some(false),
+            _ => None,
+        },
+        _ => None,
+    }
+}
+
+/// Whether a status says that its call is done. HTTP's 202 only says that it has begun, and 0 is a
+/// success for some programs and a failure for others.
+pub(super) fn says_success(status: &Form) -> bool {
+    let words =
+        ["succeeded", "successful", "completed", "committed", "true", "200", "201", "204", "200ok"];
+    matches!(status, Form::Integer(200 | 201 | 204))
+        || is_acknowledgement(status)
+        || word(status).is_some_and(|word| words.contains(&&*word))
 }
 
 /// Whether a value is a word for a failure or a time-out.

@@ -31,10 +31,13 @@ use super::event::Event;
 use super::jepsen_log::Skipped;
 use super::operations::Operations;
 use super::processes::{Names, Processes};
-use super::records::{self, Fields};
+use super::records::{self, Fields, Table};
 use super::text::{Fault, faulty, is_comment, skip_to_line_end, unreadable};
 use super::watch::Watch;
 use super::{jepsen_edn, jepsen_log, json_lines};
+
+#[doc(hidden)]
+pub use super::processes::InventedClients;
 
 /// An error that prevents a file from being read as a history.
 #[derive(Debug, Error)]
@@ -206,6 +209,20 @@ impl Source {
         Format::detect(self.text()?).map_err(|error| self.error(unreadable(0, &error)))
     }
 
+    fn is_named_as_table(&self) -> bool {
+        let name = self.path.to_string_lossy().to_lowercase();
+        [".csv", ".tsv"].iter().any(|end| name.trim_end_matches(".gz").ends_with(end))
+    }
+
+    /// How it is written, if it is a table in CSV or TSV.
+    fn table(&self, format: Option<Format>, fields: &Fields) -> Result<Option<Table>, ImportError> {
+        // A text that is neither JSON nor EDN counts as a log.
+        if format.is_some() || self.format()? != Format::JepsenLog {
+            return Ok(None);
+        }
+        Ok(Table::detect(&mut self.text()?, fields, self.is_named_as_table()))
+    }
+
     /// What its first events show of its times.
     fn first_times(&self, format: Option<Format>) -> Watch {
         let (mut watch, mut first) = (Watch::default(), 0..FIRST_EVENTS);
@@ -259,6 +276,8 @@ pub struct Files {
     of_runs: Vec<PathBuf>,
     /// The clients with names that have been found.
     names: Mutex<Names>,
+    /// Why the processes that were read are not the real clients, if that is so.
+    invented: OnceLock<InventedClients>,
     /// Of several files that were read: each process with each file that has events of it.
     homes: OnceLock<BTreeSet<(u32, usize)>>,
 }
@@ -307,7 +326,10 @@ impl Files {
             return Err(ImportError { file: PathBuf::new(), line: 0, reason: "no file".into() });
         };
         let first = format.map_or_else(|| source.format(), Ok)?;
-        let has_records = first == Format::JsonLines && records::begin(source.text()?);
+        let has_records = match first {
+            Format::JsonLines => records::begins_with_record(&mut source.text()?),
+            _ => source.table(format, &Fields::default())?.is_some(),
+        };
         let fields = fields.or(has_records.then(Fields::default));
         let parts = if fields.is_none() { parts_of_times(&sources, format) } else { None };
         Ok(Files {
@@ -320,6 +342,7 @@ impl Files {
             hidden: Vec::new(),
             of_runs: Vec::new(),
             names: Mutex::default(),
+            invented: OnceLock::new(),
             homes: OnceLock::new(),
         })
     }
@@ -340,12 +363,23 @@ impl Files {
             hidden: Vec::new(),
             of_runs: Vec::new(),
             names: Mutex::default(),
+            invented: OnceLock::new(),
             homes,
         }
     }
 
     pub fn format(&self) -> Format {
         self.first
+    }
+
+    /// Why the processes that were read are not the real clients, if that is so.
+    pub fn invented_clients(&self) -> Option<&InventedClients> {
+        self.invented.get()
+    }
+
+    /// Whether an acquire returns a fencing token.
+    pub(super) fn has_tokens(&self) -> bool {
+        self.operations.has_tokens
     }
 
     /// Whether a path refers to one of the input files.

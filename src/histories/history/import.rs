@@ -363,8 +363,13 @@ fn read_numbered<O: Import>(
     unnumbered: &Unnumbered,
     notes: &mut Vec<String>,
 ) -> Result<Recorded<O::Op, O::Ret>, ImportError> {
-    let keys = reading.keys.unwrap_or_else(|| has_keys(files, O::HAS_KEYS));
-    let new_reader = || Reader::<O>::new(files.format(), keys, reading, absent, unnumbered);
+    let keys =
+        reading.keys.unwrap_or_else(|| files.may_have_pairs() && has_keys(files, O::HAS_KEYS));
+    let new_reader = || {
+        let mut reader = Reader::<O>::new(files.format(), keys, reading, absent, unnumbered);
+        reader.has_tokens = files.has_tokens();
+        reader
+    };
     let mut reader = new_reader();
     let mut of_files = files.events(&mut |event| reader.take(event))?;
     if let Some(reason) = reader.times.reason_to_sort() {

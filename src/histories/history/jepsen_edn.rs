@@ -22,12 +22,17 @@ use super::{Sync, SyncKind, processes};
 const FIELDS: [&str; 11] =
     ["process", "type", "f", "value", "index", "time", "key", "session", "node", "sync", "final?"];
 
+/// The index of `value` in [`FIELDS`].
+const VALUE: usize = 3;
+
 /// The fields of an event.
 #[derive(Default)]
 struct Fields {
     known: [Option<Form>; FIELDS.len()],
     /// Those that look like a result or an error.
     others: Vec<OtherField>,
+    /// If there is no `:value`: the names of all fields that are not read.
+    other_names: Vec<String>,
 }
 
 /// Parses EDN text and passes every event to `sink`, in order.
@@ -89,6 +94,9 @@ fn plain_fields(text: &[u8]) -> Option<(Fields, usize)> {
         });
         fields.known[place].replace(value?).is_none().then_some(())?;
     }
+    if fields.known[VALUE].is_none() {
+        fields.other_names = other_names.iter().map(|name| name.to_string()).collect();
+    }
     // The parser refuses a repeated field.
     repeated(&other_names).is_none().then_some((fields, plain.at + 1))
 }
@@ -103,7 +111,9 @@ fn parsed_fields(line: usize, text: &str) -> Result<Fields, Fault> {
         let name = Form::from(name.clone()).name();
         may_matter(&name).then(|| OtherField { name, value: value.clone().into() })
     });
-    Ok(Fields { known, others: others.collect() })
+    let names = map.keys().filter(|_| known[VALUE].is_none());
+    let other_names = names.map(|name| Form::from(name.clone()).name()).collect();
+    Ok(Fields { known, others: others.collect(), other_names })
 }
 
 /// Passes the event with these fields to `sink`.
@@ -120,6 +130,7 @@ fn emit(
     let process = process.transpose().map_err(fault)?;
     let lacking = |name| missing(if process.is_some() { name } else { "process" });
     let kind = kind(line, &what.ok_or_else(|| lacking("type"))?)?;
+    let in_place_of_value = value.is_none().then_some(fields.other_names);
     let value = value.unwrap_or(Form::Nil);
     let function = match f {
         Some(Form::Keyword(name)) if !name.contains('/') => Some(name),
@@ -141,6 +152,7 @@ fn emit(
         sync: label.map(|label| sync(line, label.into())).transpose()?,
     };
     let mut event = Event { line, process, kind, function, key, value, labels };
+    watch.other_fields.check_argument(&event, in_place_of_value)?;
     watch.other_fields.take(&mut event, fields.others);
     if let Some(quiescence) = watch.quiescence_before(&event, is_final) {
         sink(quiescence)?;

@@ -13,6 +13,7 @@
 //! - A read without a `value` takes its result from the field `result`, `ret` or `output`. A write
 //!   that is invoked without a value takes the value of its `info` event. A returned `value` that
 //!   the object does not use causes a warning.
+//! - A `put`, an `append` or a `write` with a key is an error if none of its events has a `value`.
 //! - A repeated field is an error. So is a field that looks like a misspelling of a missing
 //!   `value`, `key` or `time`.
 //! - Integers and fractions in a `value` keep all their digits.
@@ -76,6 +77,9 @@ struct Line<V> {
     is_final: Option<Form>,
     #[serde(skip)]
     other_fields: Vec<OtherField>,
+    /// If there is no `value`: the names of all fields that the format does not define.
+    #[serde(skip)]
+    in_place_of_value: Option<Vec<String>>,
 }
 
 #[derive(Clone, Copy, Debug, Deserialize, Serialize)]
@@ -138,6 +142,7 @@ fn emit(
     let labels = Labels { time: watch.time(index, time), session, node, sync };
     let mut event =
         Event { line, process, kind, function, key: key.map(|key| key.0), value, labels };
+    watch.other_fields.check_argument(&event, fields.in_place_of_value)?;
     watch.other_fields.take(&mut event, fields.other_fields);
     if let Some(quiescence) = watch.quiescence_before(&event, fields.is_final) {
         sink(quiescence)?;
@@ -147,7 +152,7 @@ fn emit(
 
 /// A text that is copied only if it has escapes.
 #[derive(Deserialize)]
-struct Name<'a>(#[serde(borrow)] Cow<'a, str>);
+pub(super) struct Name<'a>(#[serde(borrow)] pub Cow<'a, str>);
 
 /// Other fields are ignored, unless one looks like a result, an error, or a typing error for a
 /// field that is not there.
@@ -186,6 +191,10 @@ impl<'a> Visitor<'a> for Line<AsEdn> {
         if let Some(name) = field_names::repeated(&names) {
             return Err(repeated(name));
         }
+        if self.value.is_none() {
+            self.in_place_of_value =
+                Some(others.iter().map(|(name, _)| name.to_string()).collect());
+        }
         let absent = [("value", &self.value), ("time", &self.time), ("key", &self.key)];
         for (name, _) in others {
             let absent =
@@ -200,7 +209,7 @@ impl<'a> Visitor<'a> for Line<AsEdn> {
     }
 }
 
-fn repeated<E: de::Error>(name: &str) -> E {
+pub(super) fn repeated<E: de::Error>(name: &str) -> E {
     E::custom(format!("the field `{}` is repeated", shortened(name, 60)))
 }
 
@@ -313,6 +322,7 @@ pub(super) fn write(event: &ExportedEvent<'_>, out: &mut impl Write) -> io::Resu
         index: None,
         is_final: None,
         other_fields: Vec::new(),
+        in_place_of_value: None,
     };
     serde_json::to_writer(&mut *out, &line)?;
     writeln!(out)

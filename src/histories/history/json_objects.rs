@@ -96,21 +96,6 @@ impl Scan {
     }
 }
 
-/// The number of fields in a valid text, at any depth.
-pub(super) fn count_fields(json: &str) -> usize {
-    let (mut fields, mut quoted, mut escaped) = (0, false, false);
-    for byte in json.bytes() {
-        match byte {
-            _ if escaped => escaped = false,
-            b'"' => quoted = !quoted,
-            b'\\' => escaped = true,
-            b':' if !quoted => fields += 1,
-            _ => (),
-        }
-    }
-    fields
-}
-
 /// An error of the parser in an object that begins on this line.
 pub fn not_parsed(line: usize, what: &str, error: &serde_json::Error) -> Fault {
     let text = error.to_string();

@@ -13,6 +13,8 @@ pub struct Operations {
     pub renamed: Vec<(String, String)>,
     /// The operations whose events are left out, after the renaming.
     pub skipped: Vec<String>,
+    /// Whether an acquire returns a fencing token, and not a status.
+    pub has_tokens: bool,
 }
 
 impl Operations {

@@ -5,10 +5,13 @@
 
 use std::collections::BTreeMap;
 
+use seedbed_support::markup::shortened;
+
 use super::edn::Form;
 use super::event::{Event, Kind, Process};
 use super::field_names::{self, Meaning, OBSERVING};
 use super::log_fields;
+use super::text::{Fault, faulty};
 
 /// A field whose name [may matter](field_names::may_matter).
 #[derive(Debug, PartialEq)]
@@ -20,6 +23,20 @@ pub(super) struct OtherField {
 /// The names under which a read without a `value` surely has its result.
 const RESULTS: [&str; 5] = ["result", "ret", "retval", "output", "val"];
 
+/// The functions for which an absent `value` would mean `nil`, or an amount of 1.
+const TAKE_A_VALUE: [&str; 10] = [
+    "put",
+    "write",
+    "append",
+    "add",
+    "remove",
+    "contains",
+    "incr",
+    "decr",
+    "increment",
+    "decrement",
+];
+
 /// Watches the other fields of a history's events.
 #[derive(Debug, Default)]
 pub(super) struct OtherFields {
@@ -27,11 +44,49 @@ pub(super) struct OtherFields {
     pub file: Option<String>,
     /// For each process the other fields of its last invocation.
     invoked: BTreeMap<u32, Vec<OtherField>>,
+    /// For each process whose pending call has no `value`: its line, and its other fields.
+    without_value: BTreeMap<u32, (usize, Vec<String>)>,
     /// Each note, with the place that caused it first.
     notes: BTreeMap<String, String>,
 }
 
 impl OtherFields {
+    /// Refuses a write of a key whose events have no `value`, which would else delete that key. An
+    /// event without one comes with the names of its `other` fields.
+    pub fn check_argument(
+        &mut self,
+        event: &Event,
+        other: Option<Vec<String>>,
+    ) -> Result<(), Fault> {
+        let Process::Client(process) = event.process else { return Ok(()) };
+        let function = event.function.as_str();
+        let invocation = self.without_value.remove(&process);
+        if event.kind == Kind::Invoke {
+            let other = other.filter(|_| TAKE_A_VALUE.contains(&function));
+            self.without_value.extend(other.map(|names| (process, (event.line, names))));
+            return Ok(());
+        }
+        let is_late = event.kind == Kind::Info && event.value != Form::Nil;
+        let Some((line, names)) = invocation.filter(|_| event.kind != Kind::Fail && !is_late)
+        else {
+            return Ok(());
+        };
+        let names = Vec::from_iter(names.iter().map(|name| format!("`{}`", shortened(name, 60))));
+        let only = if names.is_empty() { "" } else { ", only " };
+        let lack = format!("a `{function}` has no `value`{only}{}", names.join(", "));
+        // A register's write of nil is exported without a value.
+        if ["put", "append"].contains(&function) || function == "write" && event.key.is_some() {
+            return Err(faulty(line, format!("{lack}: put its argument into `value`")));
+        }
+        if !names.is_empty() {
+            self.note(
+                format!("Warning: {lack}. If that is its argument, put it into `value`."),
+                line,
+            );
+        }
+        Ok(())
+    }
+
     /// Takes a read's result from another field if necessary, and notes the fields that are
     /// ignored.
     pub fn take(&mut self, event: &mut Event, fields: Vec<OtherField>) {

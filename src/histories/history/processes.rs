@@ -1,8 +1,8 @@
 //! Numbers for the clients that have a name instead, or no `process` at all.
 //!
 //! A process with a name is a client if it invokes anything but a fault, and otherwise a source
-//! of faults. Its number must differ from all numbers in the history. Both facts need a *survey*: an
-//! extra pass over the history, which is made only after such a call has been found.
+//! of faults. Its number must differ from all numbers in the history. Both facts need a *survey*:
+//! an extra pass over the history, which is made only after such a call has been found.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -65,6 +65,19 @@ pub(super) fn decode_in_range(value: &Form) -> Result<Process, String> {
         }
     };
     Ok(number.map_or(Process::Other, Process::Client))
+}
+
+/// Says that the processes of a history are not its real clients, so they show no sessions.
+#[derive(Clone, Debug)]
+#[doc(hidden)]
+#[non_exhaustive]
+pub struct InventedClients {
+    /// Why, in a clause.
+    pub reason: String,
+    /// Whether every call has an argument, which for a lock is its holder.
+    pub have_arguments: bool,
+    /// Whether calls of different real clients may have the same process.
+    pub may_be_joined: bool,
 }
 
 /// The numbers of the clients that have names.
@@ -175,6 +188,13 @@ impl Processes {
         self.anonymous += u32::from(!self.is_pending);
         self.is_pending = kind == Kind::Invoke;
         Ok(Process::Client(self.anonymous - 1))
+    }
+
+    /// Says so if transactions without a process have been given one.
+    pub fn invented(&self) -> Option<InventedClients> {
+        let reason = "the transactions have no `process`, so the history has no sessions".into();
+        let invented = InventedClients { reason, have_arguments: true, may_be_joined: false };
+        (self.anonymous > 0).then_some(invented)
     }
 
     /// What the user should know about transactions without a process.

@@ -414,7 +414,7 @@ fn is_done<O: Import>(op: &O::Op, event: &Event) -> Result<bool, String> {
     let is_for_anyone = O::holder(&mut op.clone()).is_some_and(|who| *who == ANYONE);
     match &event.value {
         _ if event.function != encoded.function => mismatch::<O, _>(op, event),
-        Form::Boolean(done) => Ok(*done),
+        Form::Boolean(false) => Ok(false),
         Form::Integer(_) if is_for_anyone => Ok(true),
         value if *value == Form::Nil || *value == encoded.value => Ok(true),
         value => {

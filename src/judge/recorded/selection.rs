@@ -76,6 +76,22 @@ fn general(model: &'static Model, own: Option<&Invariant>, is_timed: bool) -> Se
 }
 
 impl Selection {
+    /// Makes the models inapplicable that are about sessions, or all of them if the object itself
+    /// `needs_clients`.
+    pub fn without_sessions(&mut self, why: &str, needs_clients: bool) {
+        for Selected { method, .. } in &mut self.models {
+            let is_of_time = |need: &Need| matches!(need, Need::Timing | Need::Quiescence);
+            let needs_sessions = match method {
+                Method::General(model) => needs_clients || !model.needs.iter().any(is_of_time),
+                Method::Own(_) => needs_clients,
+                Method::Inapplicable(_) => false,
+            };
+            if needs_sessions {
+                *method = Method::Inapplicable(why.to_owned());
+            }
+        }
+    }
+
     /// The models and measures with these names, each once. `all` includes the object's `own`
     /// model, but not those of other objects.
     pub fn of(names: &[String], own: Option<&Invariant>, is_timed: bool) -> Selection {

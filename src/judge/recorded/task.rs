@@ -156,7 +156,7 @@ impl Task<'_> {
     ) -> Result<Judgement, JudgeError> {
         let options = &self.request.options;
         let invariant = own.as_ref().map(|own| own.invariant);
-        let chosen = Selection::of(&self.request.models, invariant, !options.assumptions.untimed);
+        let chosen = self.selection(invariant);
         let mut read = Read { notes, is_primed: !first.is_empty() };
         // The object's own checks say more than its summary.
         let has_own = chosen.models.iter().any(|model| matches!(model.method, Method::Own(_)));
@@ -214,6 +214,19 @@ impl Task<'_> {
             }
         });
         self.judge_parts(&part.collect::<Vec<_>>(), &chosen, read, &edn)
+    }
+
+    /// The models and measures of the request, as they apply to the history that was read.
+    fn selection(&self, own: Option<&Invariant>) -> Selection {
+        let is_timed = !self.request.options.assumptions.untimed;
+        let mut selection = Selection::of(&self.request.models, own, is_timed);
+        if let Some(invented) = self.files.invented_clients() {
+            let has_owner = ["owned-", "reentrant-", "fenced-"].map(|it| self.name.starts_with(it));
+            let needs_clients =
+                self.name == "kafka" || has_owner.contains(&true) && !invented.have_arguments;
+            selection.without_sessions(&invented.reason, needs_clients);
+        }
+        selection
     }
 
     fn limited<'a>(&self, calls: Calls<'a>) -> Calls<'a> {

@@ -65,8 +65,11 @@ pub(super) fn watched(
     let counted = Arc::clone(&coverage);
     let finished = watcher.run(until, move || {
         let files = Files::open(&own.files, own.options.reading.format, own.fields.clone())?;
-        let files =
-            files.with(Operations { renamed: own.rename.clone(), skipped: own.skip.clone() });
+        let files = files.with(Operations {
+            renamed: own.rename.clone(),
+            skipped: own.skip.clone(),
+            has_tokens: name.contains("fenced"),
+        });
         whole(
             &Task { request: &own, files, name: &name, until, known: &shared, coverage: &counted },
             judge,

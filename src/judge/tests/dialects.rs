@@ -107,7 +107,8 @@ fn a_transaction_without_a_process_is_a_session_of_its_own() {
     for (text, field) in [(edn(calls), ":process 0"), (json(calls), "\"process\":0,")] {
         let anonymous = text.replace(field, "");
         let recording = Recording::of(&anonymous).models("strong-session-serializable");
-        recording.assert_says("list-append", &["2 processes", ": holds"]);
+        recording.assert_says("list-append", &["2 processes", ": not applicable"]);
+        transactions(&anonymous).assert_says("list-append", &[": holds"]);
         recording.models("strict-serializable").assert_says("list-append", &["violated"]);
         transactions(&text.replacen(field, "", 1)).assert_says("list-append", &[":2: some tran"]);
         transactions(&anonymous.replace(":ok", ":invoke").replace("\"ok", "\"invoke"))

@@ -2,6 +2,7 @@
 //! recorded histories, and of their parts.
 
 mod accounts;
+mod advice;
 mod brute;
 mod checks;
 mod common;
@@ -36,6 +37,7 @@ mod sorting;
 mod sources;
 mod staleness;
 mod stream;
+mod tables;
 mod told;
 mod transaction_reports;
 mod transactions;

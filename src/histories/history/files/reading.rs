@@ -24,10 +24,12 @@ impl Files {
     /// Passes every event to `sink`, in order. Returns notes and warnings for the user.
     pub fn events(&self, sink: Sink<'_>) -> Result<Vec<String>, ImportError> {
         let mut notes = Vec::new();
-        if self.sources.len() == 1 && self.fields.is_none() {
+        if let Some(fields) = &self.fields {
+            self.hand_over(&mut self.read_records(fields, &mut notes)?, sink)?;
+        } else if self.sources.len() == 1 {
             self.read_events(&mut |_, event| sink(event), &mut notes)?;
         } else {
-            self.hand_over(self.collected(&mut notes)?, sink)?;
+            self.hand_over(&mut self.collected(&mut notes)?.into_iter(), sink)?;
         }
         Ok(notes)
     }
@@ -37,7 +39,7 @@ impl Files {
         let mut notes = Vec::new();
         let mut collected = self.collected(&mut notes)?;
         times::sort(&mut collected);
-        self.hand_over(collected, sink)?;
+        self.hand_over(&mut collected.into_iter(), sink)?;
         Ok(notes)
     }
 
@@ -84,7 +86,7 @@ impl Files {
 
     fn collected(&self, notes: &mut Vec<String>) -> Result<Collected, ImportError> {
         if let Some(fields) = &self.fields {
-            return self.read_records(fields, notes);
+            return Ok(self.read_records(fields, notes)?.collect());
         }
         let mut collected = Vec::new();
         let mut keep = |file, event| {
@@ -98,33 +100,58 @@ impl Files {
         Ok(collected)
     }
 
-    fn hand_over(&self, collected: Collected, sink: Sink<'_>) -> Result<(), ImportError> {
-        if self.sources.len() > 1 {
-            let home = |(file, event): &(usize, Event)| match event.process {
-                Process::Client(process) => Some((process, *file)),
-                Process::Other => None,
-            };
-            self.homes.get_or_init(|| collected.iter().filter_map(home).collect());
-        }
-        for (file, event) in collected {
+    fn hand_over(
+        &self,
+        events: &mut dyn Iterator<Item = (usize, Event)>,
+        sink: Sink<'_>,
+    ) -> Result<(), ImportError> {
+        let mut homes = BTreeSet::new();
+        for (file, event) in events {
+            if let (Process::Client(process), 2..) = (event.process, self.sources.len()) {
+                homes.insert((process, file));
+            }
             sink(event).map_err(|fault| self.sources[file].error(fault))?;
         }
+        self.homes.get_or_init(|| homes);
         Ok(())
+    }
+
+    /// Whether the values may be pairs of a key and a value. Records are read as a whole, so the
+    /// first of them decides whether that is worth it.
+    pub(in crate::history) fn may_have_pairs(&self) -> bool {
+        let Some(fields) = &self.fields else { return true };
+        self.sources.iter().any(|source| match (source.text(), source.table(self.format, fields)) {
+            (Ok(mut text), Ok(table)) => records::begin_with_list(&mut text, table, fields),
+            _ => false,
+        })
     }
 
     fn read_records(
         &self,
         fields: &Fields,
         notes: &mut Vec<String>,
-    ) -> Result<Collected, ImportError> {
-        let mut calls = Records::default();
-        for (file, source) in self.sources.iter().enumerate() {
-            let read = fields.read(source.text()?, file, &self.operations, &mut calls);
-            read.map_err(|fault| source.error(fault))?;
+    ) -> Result<impl Iterator<Item = (usize, Event)> + use<>, ImportError> {
+        let read = |uses_durations| {
+            let mut records = Records::new(fields, &self.operations, uses_durations);
+            for (file, source) in self.sources.iter().enumerate() {
+                let table = source.table(self.format, fields)?;
+                records.read(&mut source.text()?, table, file).map_err(|it| source.error(it))?;
+            }
+            Ok(records)
+        };
+        let mut records = read(false)?;
+        if records.need_durations() {
+            drop(records);
+            records = read(true)?;
         }
-        notes.extend(fields.doubts(&calls).map_err(|why| self.error(faulty(0, why)))?);
-        notes.extend(calls.skipped.notes(AS_ASKED));
-        Ok(records::events(calls, &mut self.names(), notes))
+        notes.extend(records.finish().map_err(|why| self.error(faulty(0, why)))?);
+        let (clients, events) = records.into_events();
+        *self.names() = clients.names;
+        if clients.are_renumbered {
+            notes.push("Calls of one client overlap, so the processes are renumbered.".to_owned());
+        }
+        clients.invented.into_iter().for_each(|invented| _ = self.invented.set(invented));
+        Ok(events)
     }
 
     /// Hands the events of one file after the other to `sink`, each with the number of its file.
@@ -145,6 +172,10 @@ impl Files {
         let mut skipped_lines = 0;
         for (file, source) in self.sources.iter().enumerate() {
             let format = self.format.map_or_else(|| source.format(), Ok)?;
+            if has_several && source.table(self.format, &Fields::default())?.is_some() {
+                let reason = "this table has records, which can't be merged with files of events";
+                return Err(source.error(faulty(0, reason)));
+            }
             watch.begin_file();
             watch.other_fields.file = has_several.then(|| source.path.display().to_string());
             let mut has_events = false;
@@ -163,6 +194,10 @@ impl Files {
                     let file = source.path.display();
                     format!("Warning: line {line} of {file} has no line end, and may be cut off.")
                 }));
+            } else if !has_several && skipped.lines > 0 && source.is_named_as_table() {
+                let reason = "CSV needs a header that names at least three fields, such as \
+                              `client,op,value,result,start,end`, and no `--format`";
+                return Err(source.error(faulty(0, reason)));
             } else {
                 notes.extend(without_events(source, &skipped)?);
             }
@@ -170,6 +205,7 @@ impl Files {
         notes.extend(unwanted.notes(AS_ASKED));
         notes.extend(watch.other_fields.notes());
         notes.extend(watch.processes.note());
+        watch.processes.invented().into_iter().for_each(|it| _ = self.invented.set(it));
         if skipped_lines > 0 {
             let lines = counted_as(
                 skipped_lines,

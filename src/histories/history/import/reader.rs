@@ -21,6 +21,8 @@ pub(super) struct Reader<'a, O: Import> {
     calls: Recorder<O::Op, O::Ret>,
     keys: Option<Keys>,
     pub times: Times,
+    /// Whether a number that an acquire returns is a fencing token.
+    pub has_tokens: bool,
     reading: &'a Reading,
     nil: NilReads,
     absent: Option<&'a Form>,
@@ -48,6 +50,7 @@ impl<'a, O: Import> Reader<'a, O> {
             calls,
             keys,
             times: Times::default(),
+            has_tokens: false,
             reading,
             nil,
             absent,
@@ -97,6 +100,7 @@ impl<'a, O: Import> Reader<'a, O> {
                 take_late_value::<O>(op, &event, has_pairs);
             } else if event.kind == Kind::Ok
                 && says_more(&event.value)
+                && !(self.has_tokens && matches!(event.value, Form::Integer(_)))
                 && O::ignores_result(op, &event)
             {
                 self.ignored.entry(event.function.clone()).or_insert(event.line);

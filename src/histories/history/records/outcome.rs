@@ -1,28 +1,19 @@
 //! The outcome of a per-call record: its result, or an unknown outcome.
-//!
-//! A record with an error has an unknown outcome, which contradicts nothing. Every other field that
-//! looks like a result or an error is either used or named in a warning.
 
-use std::collections::BTreeMap;
-
-use serde::Deserialize;
-use serde_json::Value as Json;
-
-use super::{Fields, Record, Roles, SILENT, lacks};
+use super::advice::{Notes, lacks};
+use super::columns::{Cell, Columns, Row};
+use super::roles::Role;
+use super::status::{Status, Statuses};
 use crate::history::edn::Form;
-use crate::history::field_names::{self, Meaning, OBSERVING};
-use crate::history::json_lines::AsEdn;
-use crate::history::text::{Fault, faulty};
+use crate::history::field_names::{self, OBSERVING, Purpose, truth};
 
-/// The end of a call.
-pub(super) enum Outcome {
-    /// It returned this, or `nil` for nothing.
-    Returned(Form),
-    Unknown,
-}
+/// The functions that return nothing, whatever a record has as their output.
+pub(super) const SILENT: [&str; 8] =
+    ["put", "write", "append", "delete", "enqueue", "push", "insert", "transfer"];
 
-/// What the user should know, each note with the first line that caused it.
-pub(super) type Notes = BTreeMap<String, usize>;
+/// The functions whose result says whether they succeeded.
+const ATTEMPTS: [&str; 7] =
+    ["cas", "acquire", "acquire-read", "acquire-write", "lock", "release", "unlock"];
 
 /// What the reads of one file have in place of a result. It counts if none of them has a result.
 #[derive(Default)]
@@ -31,147 +22,109 @@ pub(super) struct Reads {
     /// The first line with a read that has no result.
     pub first_without_result: Option<usize>,
     /// The `value` of each read that has one, by its place among the records.
-    values: Vec<(usize, Form)>,
+    pub values: Vec<(usize, Form)>,
     /// Whether some of these is more than an input that was never set.
-    have_values: bool,
-    /// The first other field that looks like a result, with its line.
-    candidate: Option<(String, usize)>,
+    pub have_values: bool,
+    /// The first other column that looks like a result, with its line.
+    pub candidate: Option<(usize, usize)>,
 }
 
-impl Reads {
-    /// Takes the results of the reads from their `value`, if they have no other.
-    pub fn complete(self, records: &mut [Record], notes: &mut Notes) -> Result<(), Fault> {
-        if self.have_results {
-            return Ok(());
-        }
-        if let Some((name, line)) = self.candidate {
-            let reason = format!(
-                "no read has a field for `result`, but this one has `{name}`: if that is what it \
-                 returned, use `--fields result={name}`"
-            );
-            return Err(faulty(line, reason));
-        }
-        for (place, value) in self.values.into_iter().filter(|_| self.have_values) {
-            let record = &mut records[place];
-            if let Some((_, result)) = &mut record.returned {
-                *result = value;
-                let note = "Reads have no `result`, so their `value` is used as the result.";
-                notes.entry(note.to_owned()).or_insert(record.invocation.line);
-            }
-        }
-        Ok(())
-    }
-
-    /// Whether the reads say in some way what they returned.
-    pub fn are_answered(&self) -> bool {
-        self.have_results || self.have_values
-    }
-}
-
-/// The fields of one record that has a time of return.
-pub(super) struct Ending<'a> {
-    pub fields: &'a Fields,
-    pub json: &'a Json,
-    pub roles: &'a Roles<'a>,
+/// One record that has a time of return.
+pub(super) struct Ending<'a, 'b> {
+    pub columns: &'a mut Columns<'b>,
+    pub row: &'a Row,
     pub function: &'a str,
-    pub line: usize,
+    pub status: Status,
+    /// Whether an acquire returns a fencing token.
+    pub has_tokens: bool,
+    pub statuses: &'a mut Statuses,
     pub notes: &'a mut Notes,
 }
 
-fn as_form(json: &Json) -> Form {
-    AsEdn::deserialize(json).map_or(Form::Nil, |converted| converted.0)
-}
-
-impl<'a> Ending<'a> {
-    /// The outcome of the call, which will have this place among the records.
-    pub fn outcome(mut self, place: usize, reads: &mut Reads) -> Result<Outcome, String> {
+impl Ending<'_, '_> {
+    /// What the call returned, or `None` if its outcome is unknown. The call will have this place
+    /// among the records.
+    pub fn outcome(mut self, place: usize, reads: &mut Reads) -> Result<Option<Form>, String> {
+        if self.status == Status::Unknown {
+            return Ok(None);
+        }
         let observes = OBSERVING.contains(&self.function);
-        if self.form("unknown").is_some_and(|flag| field_names::is_set(&flag)) {
-            return Ok(Outcome::Unknown);
-        }
-        let mut candidates = Vec::new();
-        for (name, value, meaning) in self.other_fields() {
-            match meaning {
-                Meaning::Result => candidates.push((name, value)),
-                Meaning::Error if observes && field_names::says_missing(&value) => {
-                    return Ok(Outcome::Returned(Form::Nil));
-                }
-                Meaning::Error if self.fields.paths.contains_key("unknown") => self.warn(&format!(
-                    "records have an error in `{name}`, which is ignored because `--fields` names \
-                     another field for `unknown`."
-                )),
-                Meaning::Error => {
-                    return Ok(self.unknown(&format!(
-                        "records have an error in `{name}`, so their outcome is treated as \
-                         unknown. `--fields unknown={name}` does the same without this warning."
-                    )));
-                }
+        let outcome = match self.status {
+            Status::Missing if observes => return Ok(Some(Form::Nil)),
+            _ if observes => self.of_read(place, reads)?,
+            _ => self.of_update(),
+        };
+        for Cell { column: index, value } in self.row.others() {
+            let is_input = self.is_input(*index);
+            let column = &mut self.columns.all[*index];
+            if field_names::is_empty(value) || is_input || column.is_nested && value.is_map() {
+                continue;
             }
-        }
-        let outcome = if observes { self.of_read(place, reads)? } else { self.of_update() };
-        for (name, value) in candidates {
-            if observes && reads.candidate.is_none() {
-                reads.candidate = Some((name.clone(), self.line));
-            }
-            let is_known = matches!(&outcome, Outcome::Returned(result) if *result == value);
-            if !is_known && !field_names::is_acknowledgement(&value) {
-                self.warn(&format!(
-                    "records have a field `{name}`, which is ignored. If that is what the call \
-                     returned, use `--fields result={name}`."
-                ));
+            if column.purpose == Some(Purpose::Result) && column.declared.is_empty() {
+                if observes {
+                    reads.candidate.get_or_insert((*index, self.row.line));
+                }
+                if outcome.as_ref() != Some(value) && !field_names::is_acknowledgement(value) {
+                    column.suggestion = Some(Role::Result);
+                }
+            } else if *value == Form::Boolean(false) && ATTEMPTS.contains(&self.function) {
+                column.suggestion.get_or_insert(Role::Ok);
             }
         }
         Ok(outcome)
     }
 
-    fn of_read(&mut self, place: usize, reads: &mut Reads) -> Result<Outcome, String> {
-        if self.is_false("exists") {
-            return Ok(Outcome::Returned(Form::Nil));
-        }
-        if self.is_false("ok") {
+    fn of_read(&mut self, place: usize, reads: &mut Reads) -> Result<Option<Form>, String> {
+        let row = self.row;
+        if self.status == Status::Refused {
             return Ok(self.unknown(
                 "reads have `ok` false, so their outcome is treated as unknown. If they found \
                  nothing, name that field with `--fields exists=NAME`.",
             ));
         }
         if self.envelope().is_some() && ["get", "read"].contains(&self.function) {
-            return Err(lacks("result", "a value"));
+            return Err(lacks(Role::Result, "a value", self.columns, row));
         }
-        let result = self.form("result");
-        let value = self.form("value").filter(|_| result.is_none());
-        let is_input = || self.input().zip(self.find("value")).is_some_and(has_field);
-        if self.find("result").is_some() {
+        let result = row.get(Role::Result);
+        if row.cell(Role::Result).is_some() {
             reads.have_results = true;
         } else {
-            reads.first_without_result.get_or_insert(self.line);
+            reads.first_without_result.get_or_insert(row.line);
         }
-        if let Some(value) = value {
-            let is_set = !field_names::is_zero(&value);
-            reads.have_values |= is_set || !is_input();
-            if reads.have_results && is_set && !is_input() {
-                self.warn(
+        if let Some(value) = row.get(Role::Value).filter(|_| result.is_none()) {
+            let is_input = row.cell(Role::Value).is_some_and(|cell| self.is_input(cell.column));
+            let is_set = !field_names::is_zero(value);
+            reads.have_values |= is_set || !is_input;
+            if reads.have_results && is_set && !is_input {
+                let advice = self.columns.fields.advice("result=value");
+                self.warn(&format!(
                     "reads have a `value`, which is ignored, and no `result`. If they returned \
-                     that value, use `--fields result=value`.",
-                );
+                     that value, use {advice}."
+                ));
             }
-            reads.values.push((place, value));
+            reads.values.push((place, value.clone()));
         }
-        Ok(Outcome::Returned(result.unwrap_or(Form::Nil)))
+        Ok(Some(result.cloned().unwrap_or(Form::Nil)))
     }
 
-    fn of_update(&mut self) -> Outcome {
-        let function = self.function;
+    fn of_update(&mut self) -> Option<Form> {
+        let (function, row) = (self.function, self.row);
         // An `Output` without a value holds flags and errors, unless the call returns a map.
-        let is_bare = |fields: &serde_json::Map<String, Json>| {
-            fields.keys().all(|name| field_names::may_matter(name))
+        let is_bare = |fields: Vec<(Form, Form)>| {
+            fields.iter().all(|(name, _)| field_names::may_matter(&name.name()))
         };
-        let result = self.form("result").filter(|_| !self.envelope().is_some_and(is_bare));
-        let result = result.unwrap_or(Form::Nil);
+        let result = row.get(Role::Result).filter(|_| !self.envelope().is_some_and(is_bare));
+        let result = result.unwrap_or(&Form::Nil);
         let is_silent = SILENT.contains(&function) && function != "transfer";
         let answers = ["add", "remove", "contains"].contains(&function);
-        let is_refused = self.is_false("ok") || result == Form::Boolean(false) && !answers;
-        let says_failure =
-            field_names::says_failure(&result) && Some(&result) != self.form("value").as_ref();
+        // A table has no booleans, and spreadsheets write `FALSE`.
+        let flag = truth(result).filter(|_| result.name().parse::<i64>().is_err());
+        let is_refused = self.status == Status::Refused
+            || self.status == Status::Missing && function != "delete"
+            || flag == Some(false) && !answers && self.status != Status::Succeeded
+            || *result == Form::Boolean(false) && !answers;
+        let is_echo = [Role::Value, Role::From, Role::To].map(|it| row.get(it) == Some(result));
+        let says_failure = field_names::says_failure(result) && !is_echo[0];
         if is_refused && (is_silent || answers) || says_failure && (is_silent || function == "cas")
         {
             return self.unknown(&format!(
@@ -180,92 +133,89 @@ impl<'a> Ending<'a> {
             ));
         }
         if is_refused {
-            return Outcome::Returned(Form::Boolean(false));
+            return Some(Form::Boolean(false));
         }
         if answers {
-            return Outcome::Returned(result);
+            return Some(flag.map_or_else(|| result.clone(), Form::Boolean));
         }
-        if field_names::is_acknowledgement(&result) {
-            return Outcome::Returned(Form::Nil);
+        let is_acquire = function.starts_with("acquire") || function == "lock";
+        if field_names::is_acknowledgement(result) {
+            Some(Form::Nil)
+        } else if is_acquire && (self.has_tokens || result.is_map()) {
+            Some(result.clone())
+        } else if ATTEMPTS.contains(&function) {
+            self.of_attempt(result, is_echo.contains(&true), is_acquire)
+        } else if is_silent {
+            self.of_write(result, is_echo[0])
+        } else {
+            Some(result.clone())
         }
-        if !is_silent && !["cas", "release"].contains(&function) {
-            return Outcome::Returned(result);
-        }
-        let is_echo =
-            ["value", "from", "to"].iter().any(|role| self.form(role).as_ref() == Some(&result));
-        if !field_names::is_zero(&result) && !is_echo {
-            self.warn(&format!(
-                "the `result` of a `{function}` is ignored. If it says whether the call \
-                 succeeded, record `true` or `false` instead."
-            ));
-        }
-        Outcome::Returned(Form::Nil)
     }
 
-    /// The fields without a role that have a meaning, each with its path. They are the record's
-    /// own, or those of an object in it other than the input.
-    fn other_fields(&self) -> Vec<(String, Form, Meaning)> {
-        let envelope = self.envelope().and(self.find("result"));
-        let input = self.input();
-        let is = |one: Option<&Json>, field: &Json| one.is_some_and(|one| std::ptr::eq(one, field));
-        let has_role = |field: &Json| self.roles.has(field) && !is(envelope, field);
-        let mut found = Vec::new();
-        let mut look = |parent: &str, name: &str, field: &Json| {
-            if !has_role(field) && field_names::may_matter(name) {
-                let value = as_form(field);
-                let meaning = field_names::meaning(name, &value);
-                found.extend(meaning.map(|meaning| (format!("{parent}{name}"), value, meaning)));
-            }
+    /// The outcome of an attempt whose result is neither `true` nor `false`.
+    fn of_attempt(&mut self, result: &Form, is_echo: bool, is_acquire: bool) -> Option<Form> {
+        let cell = self.row.cell(Role::Result);
+        let Some(cell) = cell.filter(|_| !field_names::is_empty(result)) else {
+            return Some(Form::Nil);
         };
-        for (name, field) in self.json.as_object().into_iter().flatten() {
-            let is_error = || field_names::meaning(name, &as_form(field)) == Some(Meaning::Error);
-            match field.as_object() {
-                _ if is(input, field) => (),
-                Some(inner) if !has_role(field) && !is_error() => {
-                    let parent = format!("{name}.");
-                    inner.iter().for_each(|(name, field)| look(&parent, name, field));
-                }
-                _ => look("", name, field),
-            }
+        let column = &self.columns.all[cell.column];
+        let is_declared = !column.declared.is_empty();
+        let has_flag = self.row.get(Role::Ok).is_some() || is_declared;
+        // A lock without fences ignores a token.
+        let is_token = is_acquire && !is_declared && matches!(result, Form::Integer(1..));
+        let is_ambiguous = *result == Form::Integer(0) && self.function == "cas";
+        if self.status == Status::Succeeded && has_flag || is_token || is_echo && !is_ambiguous {
+            return Some(Form::Nil);
         }
-        found
+        self.statuses.doubt(cell, self.row.line, true);
+        None
     }
 
-    /// The object in the record that holds the function, if there is one.
-    fn input(&self) -> Option<&'a Json> {
-        let function = self.find("f")?;
-        self.json.as_object()?.values().find(|object| has_field((object, function)))
+    /// The outcome of a write that has a result. That may be a status, or the previous value.
+    fn of_write(&mut self, result: &Form, is_echo: bool) -> Option<Form> {
+        let cell = self.row.cell(Role::Result);
+        let says_more =
+            !field_names::is_zero(result) && !is_echo && self.status == Status::Unstated;
+        match cell.filter(|_| says_more) {
+            Some(cell) if !self.columns.all[cell.column].declared.is_empty() => {
+                self.statuses.doubt(cell, self.row.line, true);
+                return None;
+            }
+            Some(cell) => {
+                let path = &self.columns.all[cell.column].path;
+                let advice = self.columns.fields.advice(&format!("ok={path}:VALUE"));
+                self.warn(&format!(
+                    "the `result` of a `{}` is ignored. If it is a status, name the values that \
+                     mean success, as in {advice}.",
+                    self.function
+                ));
+            }
+            None => (),
+        }
+        Some(Form::Nil)
     }
 
-    /// The record's `Output`, if that is an object without a field for the result.
-    fn envelope(&self) -> Option<&'a serde_json::Map<String, Json>> {
-        let result = self.find("result").filter(|_| !self.fields.paths.contains_key("result"))?;
-        result.as_object().filter(|_| has_field((self.json, result)))
+    /// Whether a column is in the object that holds the function.
+    fn is_input(&self, column: usize) -> bool {
+        let parent = |column: usize| self.columns.all[column].parent;
+        let input = self.row.cell(Role::Function).and_then(|cell| parent(cell.column));
+        input.is_some() && parent(column) == input
     }
 
-    fn find(&self, role: &str) -> Option<&'a Json> {
-        self.roles.get(role)
-    }
-
-    fn form(&self, role: &str) -> Option<Form> {
-        self.find(role).filter(|field| !field.is_null()).map(as_form)
-    }
-
-    fn is_false(&self, role: &str) -> bool {
-        self.find(role).is_some_and(|field| *field == false)
+    /// The fields of the record's `Output`, if that is an object without a field for the result.
+    fn envelope(&self) -> Option<Vec<(Form, Form)>> {
+        let cell = self.row.cell(Role::Result)?;
+        let is_named = self.columns.fields.named(Role::Result).is_some();
+        let is_outermost = self.columns.all[cell.column].parent.is_none();
+        (!is_named && is_outermost).then(|| cell.value.entries())?
     }
 
     fn warn(&mut self, warning: &str) {
-        self.notes.entry(format!("Warning: {warning}")).or_insert(self.line);
+        self.notes.warn(warning, self.row.line);
     }
 
-    fn unknown(&mut self, warning: &str) -> Outcome {
+    fn unknown(&mut self, warning: &str) -> Option<Form> {
         self.warn(warning);
-        Outcome::Unknown
+        None
     }
-}
-
-/// Whether this very field is one of an object's own.
-fn has_field((object, field): (&Json, &Json)) -> bool {
-    object.as_object().is_some_and(|fields| fields.values().any(|own| std::ptr::eq(own, field)))
 }

@@ -1,0 +1,84 @@
+//! What the user is told about fields that are absent or have no role.
+
+use std::collections::BTreeMap;
+
+use seedbed_support::markup::shortened;
+
+use super::columns::{Column, Columns, Row};
+use super::roles::Role;
+
+/// Warnings and notes, each with the first line that caused it.
+#[derive(Default)]
+pub(super) struct Notes(BTreeMap<String, usize>);
+
+impl Notes {
+    pub fn add(&mut self, note: &str, line: usize) {
+        if !self.0.contains_key(note) {
+            self.0.insert(note.to_owned(), line);
+        }
+    }
+
+    pub fn warn(&mut self, warning: &str, line: usize) {
+        self.add(&format!("Warning: {warning}"), line);
+    }
+
+    pub fn texts(&self) -> impl Iterator<Item = String> {
+        self.0.iter().map(|(note, line)| format!("{note} The first is on line {line}."))
+    }
+}
+
+/// So many fields are named. More are rather the keys of a map.
+const MOST_NAMED: usize = 30;
+
+/// Why a record is refused that lacks `what` for a role, and which option may supply it.
+pub(super) fn lacks(role: Role, what: &str, columns: &Columns<'_>, row: &Row) -> String {
+    let name = role.name();
+    let lack = format!("the record has no field for `{name}` that is {what}");
+    let others = row.others().map(|cell| &columns.all[cell.column]);
+    let others = Vec::from_iter(others.filter(|column| column.first_line.is_some()));
+    let suggested = |role: Role| {
+        let is_open = row.cell(role).is_none() && columns.fields.named(role).is_none();
+        let column = match others[..] {
+            [only] if matches!(role, Role::Value | Role::From | Role::To) => Some(only),
+            _ => others.iter().copied().find(|column| column.hint == Some(role)),
+        };
+        column.filter(|_| is_open).map(|column| format!("{}={}", role.name(), column.path))
+    };
+    let Some(own) = suggested(role) else {
+        let paths = others.iter().take(MOST_NAMED).map(|column| format!("`{}`", column.path));
+        let paths = Vec::from_iter(paths).join(", ");
+        let unused = if paths.is_empty() { "" } else { ". These fields have no role: " };
+        return format!("{lack}: name it with `--fields {name}=NAME`{unused}{paths}");
+    };
+    let needed = [Role::Process, Role::Function, Role::Call, Role::Return];
+    let mut mappings = vec![own];
+    if needed.contains(&role) {
+        mappings = needed.into_iter().filter_map(suggested).collect();
+        let has_end = row.cell(Role::Return).is_some() || suggested(Role::Return).is_some();
+        mappings.extend(suggested(Role::Duration).filter(|_| !has_end));
+    }
+    format!("{lack}: if the names mean that, use {}", columns.fields.advice(&mappings.join(",")))
+}
+
+/// One note for each field that had no role in any record.
+pub(super) fn on_unused_fields(columns: &Columns<'_>) -> Vec<String> {
+    let has_return = columns.all.iter().any(|it| it.is_used && it.can_have(Role::Return));
+    let note = |column: &Column| {
+        let line = column.first_line.filter(|_| !column.is_used)?;
+        let path = shortened(&column.path, 200);
+        let ignored = format!("field `{path}` has no role and is ignored, first on line {line}");
+        let advice = |role: &str| columns.fields.advice(&format!("{role}={path}"));
+        Some(match column.suggestion.filter(|role| *role != Role::Duration || !has_return) {
+            Some(role) => {
+                let role = role.name();
+                format!("Warning: the {ignored}. If it is the `{role}`, use {}.", advice(role))
+            }
+            None => format!("The {ignored}. {} gives it a role.", advice("ROLE")),
+        })
+    };
+    let mut all = columns.all.iter().filter_map(note);
+    let mut notes = Vec::from_iter(all.by_ref().take(MOST_NAMED));
+    let more = all.count();
+    notes.extend((more > 0).then(|| format!("Further fields without a role are ignored: {more}.")));
+    notes
+}

@@ -1,0 +1,172 @@
+//! The fields of records in any format. Looking a name up is slow, so it is done once for each
+//! *column*: all fields with the same path.
+
+use std::collections::BTreeMap;
+
+use super::fields::{Fields, is_same, plain};
+use super::roles::{ROLES, Role};
+use crate::history::edn::Form;
+use crate::history::field_names::{self, Purpose};
+use crate::history::text::Fault;
+
+/// What is known of the fields with one path.
+pub(super) struct Column {
+    /// The path, as `--fields` accepts it.
+    pub path: String,
+    pub parent: Option<usize>,
+    children: BTreeMap<String, usize>,
+    /// The roles that it can have. Of several fields of a record, the lowest rank gets a role.
+    ranks: Vec<(Role, usize)>,
+    /// The values that `--fields` lists for it, each with its role.
+    pub declared: Vec<(Role, String)>,
+    /// What its name says about the outcome of a call, and which role the name suggests.
+    pub purpose: Option<Purpose>,
+    pub hint: Option<Role>,
+    /// Whether the fields of an object in it are columns, too.
+    pub is_nested: bool,
+    /// Whether `--fields` names something inside it, which may be an element of an array.
+    pub has_named_part: bool,
+    /// The first line on which it has a value.
+    pub first_line: Option<usize>,
+    /// Whether it has had a role, or has said how a call ended.
+    pub is_used: bool,
+    /// A role that it may be meant to have, because some record with it lacks that role.
+    pub suggestion: Option<Role>,
+}
+
+impl Column {
+    pub fn can_have(&self, role: Role) -> bool {
+        self.ranks.iter().any(|(own, _)| *own == role)
+    }
+
+    /// A role that it can have, or else the one that its name suggests.
+    pub fn likely_role(&self) -> Option<Role> {
+        self.ranks.first().map(|(role, _)| *role).or(self.hint)
+    }
+}
+
+/// The columns of a history, in order of appearance.
+pub(super) struct Columns<'a> {
+    pub fields: &'a Fields,
+    pub all: Vec<Column>,
+    outermost: BTreeMap<String, usize>,
+}
+
+/// One field of a record.
+pub(super) struct Cell {
+    pub column: usize,
+    pub value: Form,
+}
+
+/// The fields of one record.
+#[derive(Default)]
+pub(super) struct Row {
+    pub line: usize,
+    pub cells: Vec<Cell>,
+    /// For each role the index of its cell.
+    roles: [Option<usize>; ROLES.len()],
+}
+
+/// What takes the records of a file.
+pub(super) type RowSink<'a> = &'a mut dyn FnMut(&mut Columns<'_>, &Row) -> Result<(), Fault>;
+
+impl Row {
+    pub fn cell(&self, role: Role) -> Option<&Cell> {
+        self.roles[role as usize].map(|index| &self.cells[index])
+    }
+
+    /// The value for a role, unless it is absent or `null`.
+    pub fn get(&self, role: Role) -> Option<&Form> {
+        self.cell(role).map(|cell| &cell.value).filter(|value| **value != Form::Nil)
+    }
+
+    /// The cells that have no role.
+    pub fn others(&self) -> impl Iterator<Item = &Cell> {
+        let cells = self.cells.iter().enumerate();
+        cells.filter(|(index, _)| !self.roles.contains(&Some(*index))).map(|(_, cell)| cell)
+    }
+}
+
+impl<'a> Columns<'a> {
+    pub fn new(fields: &'a Fields) -> Self {
+        Columns { fields, all: Vec::new(), outermost: BTreeMap::new() }
+    }
+
+    /// The index of the column with this name, in a record or in another column.
+    pub fn find(&mut self, parent: Option<usize>, name: &str) -> usize {
+        let siblings = parent.map_or(&self.outermost, |parent| &self.all[parent].children);
+        if let Some(index) = siblings.get(name) {
+            return *index;
+        }
+        let index = self.all.len();
+        self.all.push(self.column(parent, name));
+        let siblings = parent.map_or(&mut self.outermost, |parent| &mut self.all[parent].children);
+        siblings.insert(name.to_owned(), index);
+        index
+    }
+
+    fn column(&self, parent: Option<usize>, name: &str) -> Column {
+        let prefix = parent.map(|parent| format!("{}.", self.all[parent].path));
+        let path = prefix.unwrap_or_default() + &plain(name);
+        let rank = |(role, _, defaults): &(Role, &str, &[&str])| match self.fields.named(*role) {
+            Some(mapping) => is_same(&mapping.path, &path).then_some((*role, 0)),
+            None => Some((*role, defaults.iter().position(|it| it.eq_ignore_ascii_case(&path))?)),
+        };
+        let ranks = Vec::from_iter(ROLES.iter().filter_map(rank));
+        let mut declared = Vec::new();
+        let mut has_named_part = false;
+        for mapping in &self.fields.mappings {
+            if mapping.lists_values() && is_same(&mapping.path, &path) {
+                declared.extend(mapping.details.iter().map(|value| (mapping.role, value.clone())));
+            }
+            let mut dots = mapping.path.match_indices('.');
+            has_named_part |= dots.any(|(dot, _)| is_same(&mapping.path[..dot], &path));
+        }
+        let leaf = name.rsplit('.').next().unwrap_or(name);
+        let purpose = field_names::purpose(leaf);
+        let is_output = |role: Role| role == Role::Result && self.fields.named(role).is_none();
+        let is_group = parent.is_none()
+            && purpose != Some(Purpose::Error)
+            && ranks.iter().all(|(role, _)| is_output(*role));
+        Column {
+            path,
+            parent,
+            children: BTreeMap::new(),
+            ranks,
+            declared,
+            purpose,
+            hint: Role::suggested_by(leaf),
+            is_nested: is_group || has_named_part,
+            has_named_part,
+            first_line: None,
+            is_used: false,
+            suggestion: None,
+        }
+    }
+
+    /// Gives the cells of a complete row their roles.
+    pub fn assign_roles(&mut self, row: &mut Row) {
+        let mut best = [usize::MAX; ROLES.len()];
+        row.roles = Default::default();
+        for (index, cell) in row.cells.iter().enumerate() {
+            for &(role, rank) in &self.all[cell.column].ranks {
+                if rank < best[role as usize] {
+                    best[role as usize] = rank;
+                    row.roles[role as usize] = Some(index);
+                }
+            }
+        }
+        for index in row.roles.into_iter().flatten() {
+            self.all[row.cells[index].column].is_used = true;
+        }
+        for cell in row.others().filter(|cell| !field_names::is_empty(&cell.value)) {
+            let column = &mut self.all[cell.column];
+            if column.is_nested && cell.value.is_map() || column.has_named_part {
+                continue;
+            }
+            column.first_line.get_or_insert(row.line);
+            let lacking = column.hint.filter(|role| row.get(*role).is_none());
+            column.suggestion = column.suggestion.or(lacking);
+        }
+    }
+}

@@ -1,0 +1,122 @@
+//! The times of a record: when its call was invoked, and when it returned.
+
+use clojure_reader::edn::Edn;
+
+use super::advice::lacks;
+use super::columns::{Cell, Columns, Row};
+use super::fields::unit;
+use super::roles::{Role, words};
+use crate::history::edn::Form;
+use crate::history::{fractions, iso_time};
+
+/// Times count in billionths, since some recorders write seconds with a fraction.
+pub(super) const FINE: i128 = 1_000_000_000;
+
+/// The return of a call that has none.
+const NEVER: i128 = i64::MAX as i128 * FINE;
+
+const RETURNS_TOO_EARLY: &str = "the call returns before it is invoked";
+
+/// Reads the times of a history's records.
+#[derive(Default)]
+pub(super) struct Intervals {
+    /// Whether the times so far were dates.
+    has_dates: Option<bool>,
+    /// The last columns of a call and of a duration, with the units that are stated for them.
+    units: Option<([usize; 2], [Option<i128>; 2])>,
+    /// Whether a duration and its call both had no unit.
+    pub assumes_unit: bool,
+}
+
+impl Intervals {
+    /// The time of the call, and that of its `return` if it has one.
+    pub fn read(
+        &mut self,
+        columns: &Columns<'_>,
+        row: &Row,
+    ) -> Result<(i128, Option<i128>), String> {
+        let mut time = |role| {
+            let text = row.get(role);
+            let date = text.and_then(date);
+            let time = date.map(|date| (date * FINE).min(NEVER)).or_else(|| number(text?));
+            let time = time.ok_or_else(|| lacks(role, "a time", columns, row))?;
+            let is_set = role == Role::Call || time > 0 && time != NEVER;
+            if is_set && *self.has_dates.get_or_insert(date.is_some()) != date.is_some() {
+                return Err(iso_time::MIXED.to_owned());
+            }
+            Ok(time)
+        };
+        let invoked = time(Role::Call)?;
+        if invoked.abs() >= NEVER {
+            return Err("the time of the call has more than 63 bits".to_owned());
+        }
+        let returned = row.get(Role::Return).map(|_| time(Role::Return)).transpose()?;
+        let returned = returned.filter(|time| (*time > 0 || *time >= invoked) && *time != NEVER);
+        if returned.is_some_and(|returned| returned < invoked) {
+            return Err(RETURNS_TOO_EARLY.to_owned());
+        }
+        Ok((invoked, returned))
+    }
+
+    /// The time at which the `duration` of a record ends.
+    pub fn end(&mut self, columns: &Columns<'_>, row: &Row, invoked: i128) -> Result<i128, String> {
+        let no_duration = || lacks(Role::Duration, "a duration", columns, row);
+        let (call, duration) =
+            row.cell(Role::Call).zip(row.cell(Role::Duration)).ok_or_else(no_duration)?;
+        let (length, own_unit) = with_unit(&duration.value).ok_or_else(no_duration)?;
+        if length < 0 {
+            return Err(RETURNS_TOO_EARLY.to_owned());
+        }
+        let stated = |role, cell: &Cell| {
+            let named = columns.fields.named(role).and_then(|mapping| mapping.details.first());
+            unit(named.or(words(&columns.all[cell.column].path).last())?)
+        };
+        let both = [call.column, duration.column];
+        let known = self.units.filter(|(last, _)| *last == both).map(|(_, units)| units);
+        let units =
+            known.unwrap_or_else(|| [stated(Role::Call, call), stated(Role::Duration, duration)]);
+        self.units = Some((both, units));
+        let without_unit = |role: Role, cell: &Cell| {
+            let path = &columns.all[cell.column].path;
+            let advice = columns.fields.advice(&format!("{}={path}:ms", role.name()));
+            format!("the unit of `{path}` is not known: give it as in {advice}, or ns, us or s")
+        };
+        let of_call = if self.has_dates == Some(true) { Some(1) } else { units[0] };
+        let length = match (of_call, own_unit.or(units[1])) {
+            (Some(of_call), Some(of_duration)) => length * of_duration / of_call,
+            (None, Some(_)) => return Err(without_unit(Role::Call, call)),
+            (Some(_), None) => return Err(without_unit(Role::Duration, duration)),
+            (None, None) => {
+                self.assumes_unit = true;
+                length
+            }
+        };
+        Ok((invoked + length).min(NEVER))
+    }
+}
+
+fn date(value: &Form) -> Option<i128> {
+    if let Form::String(text) = value { iso_time::nanoseconds(text) } else { None }
+}
+
+fn number(value: &Form) -> Option<i128> {
+    let parts = match value {
+        Form::Integer(number) => Some(i128::from(*number) * FINE),
+        // A spreadsheet rounds a long timestamp to such a text as `1.77E+18`.
+        Form::String(text) if text.contains('+') => None,
+        Form::String(text) => fractions::in_parts(text.trim(), FINE as u64),
+        Form::Other(Edn::Double(number)) => fractions::in_parts(&number.0.to_string(), FINE as u64),
+        Form::Other(Edn::Symbol(digits)) => fractions::in_parts(digits, FINE as u64),
+        _ => None,
+    };
+    parts.map(|parts| parts.clamp(-NEVER, NEVER))
+}
+
+/// A number, and the nanoseconds of its unit if it is written like `1.5ms`.
+fn with_unit(value: &Form) -> Option<(i128, Option<i128>)> {
+    let Form::String(text) = value else { return Some((number(value)?, None)) };
+    let digits = text.trim_end_matches(char::is_alphabetic);
+    let name = &text[digits.len()..];
+    let unit = if name.is_empty() { None } else { Some(unit(name)?) };
+    Some((number(&Form::String(digits.to_owned()))?, unit))
+}

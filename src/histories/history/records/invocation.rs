@@ -1,0 +1,73 @@
+//! The function and the argument of a record.
+
+use super::advice::{Notes, lacks};
+use super::columns::{Columns, Row};
+use super::roles::Role;
+use crate::history::edn::Form;
+use crate::history::field_names::OBSERVING;
+use crate::history::operations::Operations;
+
+/// The functions that mean nothing without a value.
+const NEED_A_VALUE: [&str; 9] =
+    ["put", "write", "append", "enqueue", "push", "insert", "transfer", "remove", "contains"];
+
+/// Whether a function takes no value, whatever a record has as its input.
+pub(super) fn takes_no_value(function: &str) -> bool {
+    function == "delete" || OBSERVING.contains(&function)
+}
+
+/// The function of a record. The case of its letters does not matter.
+pub(super) fn function(
+    columns: &Columns<'_>,
+    row: &Row,
+    operations: &Operations,
+) -> Result<String, String> {
+    let of_code = |code: Option<usize>| {
+        let names = columns.fields.named(Role::Function).map(|mapping| &mapping.details);
+        let taken = "name the functions in their order, as in `--fields f=Input.Op:get/put/append`";
+        let name = code.and_then(|code| names?.get(code).cloned());
+        name.ok_or_else(|| format!("the function is a number that has no name: {taken}"))
+    };
+    let name = match row.get(Role::Function) {
+        None => return Err(lacks(Role::Function, "a function", columns, row)),
+        Some(Form::String(name)) => name.to_lowercase(),
+        Some(Form::Boolean(truth)) => of_code(Some(usize::from(*truth)))?,
+        Some(Form::Integer(code)) => of_code(usize::try_from(*code).ok())?,
+        Some(_) => of_code(None)?,
+    };
+    let renamed = operations.renamed.iter().find(|(old, _)| old.eq_ignore_ascii_case(&name));
+    Ok(renamed.map_or(name, |(_, new)| new.clone()))
+}
+
+/// The argument of a record. Only an explicit `null` writes `nil`.
+pub(super) fn argument(
+    function: &str,
+    columns: &Columns<'_>,
+    row: &Row,
+    notes: &mut Notes,
+) -> Result<Form, String> {
+    let find = |role| row.cell(role).map(|cell| cell.value.clone());
+    let need = |role, what: &str| {
+        find(role)
+            .ok_or_else(|| lacks(role, &format!("the {what} of its {function}"), columns, row))
+    };
+    match (function, row.get(Role::Value)) {
+        ("cas", Some(pair @ Form::Vector(_))) => Ok(pair.clone()),
+        ("cas", _) => {
+            let is_named = row.others().any(|it| columns.all[it.column].hint == Some(Role::From));
+            let from = match need(Role::From, "expected value") {
+                Err(_) if !is_named => {
+                    let warning = "a `cas` has no `from`, so it is taken to expect nil. \
+                                   `--fields from=NAME` names the field.";
+                    notes.warn(warning, row.line);
+                    Form::Nil
+                }
+                from => from?,
+            };
+            Ok(Form::Vector(vec![from, need(Role::To, "new value")?]))
+        }
+        _ if takes_no_value(function) => Ok(Form::Nil),
+        (_, None) if NEED_A_VALUE.contains(&function) => need(Role::Value, "argument"),
+        (_, value) => Ok(value.cloned().unwrap_or(Form::Nil)),
+    }
+}

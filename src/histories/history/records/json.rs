@@ -1,0 +1,94 @@
+//! Records in JSON: one object for each call.
+
+use std::borrow::Cow;
+use std::fmt;
+use std::io::BufRead;
+
+use serde::Deserializer;
+use serde::de::{MapAccess, Visitor};
+
+use super::columns::{Cell, Columns, Row, RowSink};
+use super::fields::Fields;
+use super::roles::Role;
+use crate::history::edn::Form;
+use crate::history::json_lines::{AsEdn, Name, repeated};
+use crate::history::json_objects::{not_parsed, objects};
+use crate::history::text::{Fault, faulty};
+use crate::history::{field_names, long_integers};
+
+/// Passes each record of a text to `sink`.
+pub(super) fn rows(
+    text: &mut dyn BufRead,
+    columns: &mut Columns<'_>,
+    sink: RowSink<'_>,
+) -> Result<(), Fault> {
+    let mut row = Row::default();
+    objects(text, &mut |line, text| {
+        row.line = line;
+        row.cells.clear();
+        let text = long_integers::protected(text);
+        let parsed = serde_json::Deserializer::from_str(&text)
+            .deserialize_map(Object { columns, cells: &mut row.cells });
+        parsed.map_err(|error| not_parsed(line, "record", &error))?;
+        columns.assign_roles(&mut row);
+        sink(columns, &row)
+    })
+}
+
+/// Whether JSON begins with a record, and not with an event.
+pub(in crate::history) fn begins_with_record(text: &mut dyn BufRead) -> bool {
+    let mut is_record = false;
+    let _ = rows(text, &mut Columns::new(&Fields::default()), &mut |columns, row| {
+        let field = |name| row.cells.iter().find(|cell| columns.all[cell.column].path == name);
+        let kind = field("type").map(|cell| cell.value.name());
+        let is_event = kind.is_some_and(|kind| ["invoke", "ok", "fail", "info"].contains(&&*kind));
+        let suggests_record = |cell: &Cell| match columns.all[cell.column].hint {
+            Some(Role::Call | Role::Return | Role::Duration) => true,
+            hint => hint == Some(Role::Function) && field("type").is_none(),
+        };
+        let has_time = row.cell(Role::Call).is_some();
+        is_record = !is_event && (has_time || row.cells.iter().any(suggests_record));
+        Err(faulty(row.line, "the first is enough"))
+    });
+    is_record
+}
+
+/// Collects the fields of one object.
+struct Object<'a, 'b> {
+    columns: &'a mut Columns<'b>,
+    cells: &'a mut Vec<Cell>,
+}
+
+impl Object<'_, '_> {
+    fn add(&mut self, parent: Option<usize>, name: &str, value: Form) {
+        let column = self.columns.find(parent, name);
+        let mut parts = Vec::new();
+        if self.columns.all[column].is_nested {
+            parts = value.entries().unwrap_or_default();
+        }
+        if let (true, Some(items)) = (self.columns.all[column].has_named_part, value.items()) {
+            parts = (0..).map(Form::Integer).zip(items.into_owned()).collect();
+        }
+        self.cells.push(Cell { column, value });
+        for (name, part) in parts {
+            self.add(Some(column), &name.name(), part);
+        }
+    }
+}
+
+impl<'de> Visitor<'de> for Object<'_, '_> {
+    type Value = ();
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an object")
+    }
+
+    fn visit_map<M: MapAccess<'de>>(mut self, mut map: M) -> Result<(), M::Error> {
+        let mut names: Vec<Cow<'de, str>> = Vec::with_capacity(12);
+        while let Some((Name(name), AsEdn(value))) = map.next_entry()? {
+            self.add(None, &name, value);
+            names.push(name);
+        }
+        field_names::repeated(&names).map_or(Ok(()), |name| Err(repeated(name)))
+    }
+}

@@ -1,0 +1,205 @@
+//! What the flags, statuses and errors of a record say about its call.
+//!
+//! A status is a success only if it is known to be one. Any other status makes the outcome unknown,
+//! which contradicts nothing, and a warning says how to declare its meaning.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::columns::{Cell, Columns, Row};
+use super::fields::{is_same, plain};
+use super::roles::Role;
+use crate::history::edn::Form;
+use crate::history::field_names::{self, Meaning, Purpose, truth};
+
+/// What a record says about the end of its call. Of several statements, the greatest counts.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Status {
+    Unstated,
+    Succeeded,
+    Refused,
+    Missing,
+    Unknown,
+}
+
+/// The values of a column that were not understood.
+#[derive(Default)]
+struct Doubt {
+    first_line: usize,
+    /// Some of the values. It is empty if they are errors.
+    values: BTreeSet<String>,
+    /// Whether the column was a result, which other calls may use for something else.
+    is_result: bool,
+}
+
+/// So many values of a column are listed.
+const MOST_VALUES: usize = 12;
+
+/// Reads the statuses of a history's records.
+#[derive(Default)]
+pub(super) struct Statuses {
+    doubts: BTreeMap<usize, Doubt>,
+}
+
+impl Statuses {
+    /// What the fields other than the result say. The call `observes` if it is a read.
+    pub fn read(&mut self, columns: &mut Columns<'_>, row: &Row, observes: bool) -> Status {
+        let column_of = |role| row.cell(role).map(|cell| cell.column);
+        let input = column_of(Role::Function).and_then(|column| columns.all[column].parent);
+        let mut status = Status::Unstated;
+        for cell in row.cells.iter().filter(|cell| !field_names::is_empty(&cell.value)) {
+            let has = |role| column_of(role) == Some(cell.column);
+            let column = &columns.all[cell.column];
+            // What a read returns may equal what means success or refusal for an update.
+            let is_data = observes && has(Role::Result);
+            let declared = column.declared.iter().find(|(role, value)| {
+                !(is_data && matches!(role, Role::Ok | Role::Refused))
+                    && is_same(value, &cell.value.name())
+            });
+            let is_missing = || observes && field_names::says_missing(&cell.value);
+            let said = match declared {
+                Some((Role::Ok, _)) => Status::Succeeded,
+                Some((Role::Refused, _)) => Status::Refused,
+                Some((Role::Missing, _)) => Status::Missing,
+                Some(_) => Status::Unknown,
+                None if has(Role::Unknown) && is_missing() => Status::Missing,
+                None if has(Role::Unknown) && field_names::is_set(&cell.value) => Status::Unknown,
+                None if has(Role::Exists) && observes => match truth(&cell.value) {
+                    Some(true) => Status::Unstated,
+                    Some(false) => Status::Missing,
+                    None => self.doubt(cell, row.line, false),
+                },
+                None if has(Role::Ok) && !is_data => match truth(&cell.value) {
+                    Some(true) => Status::Succeeded,
+                    Some(false) => Status::Refused,
+                    None => self.of_status(cell, row.line, observes),
+                },
+                None if column.purpose.is_none() && column.declared.is_empty() => continue,
+                None if input.is_some() && column.parent == input => continue,
+                None if !row.others().any(|other| other.column == cell.column) => continue,
+                None => match self.of_other(columns, cell, row.line, observes) {
+                    Some(said) => said,
+                    None => continue,
+                },
+            };
+            columns.all[cell.column].is_used = true;
+            status = status.max(said);
+        }
+        status
+    }
+
+    /// What a field without a role says, if it is about the outcome.
+    fn of_other(
+        &mut self,
+        columns: &Columns<'_>,
+        cell: &Cell,
+        line: usize,
+        observes: bool,
+    ) -> Option<Status> {
+        let column = &columns.all[cell.column];
+        let is_error =
+            |purpose| field_names::meaning_of(purpose, &cell.value) == Some(Meaning::Error);
+        let said = match column.purpose {
+            _ if column.is_nested && cell.value.is_map() => return None,
+            Some(purpose @ (Purpose::Error | Purpose::Failure | Purpose::Kind)) => {
+                if !is_error(purpose) {
+                    let denies = purpose == Purpose::Error || truth(&cell.value) == Some(false);
+                    return denies.then_some(Status::Unstated);
+                } else if observes && field_names::says_missing(&cell.value) {
+                    return Some(Status::Missing);
+                }
+                self.doubts
+                    .entry(cell.column)
+                    .or_insert(Doubt { first_line: line, ..Doubt::default() });
+                Status::Unknown
+            }
+            Some(Purpose::Success) if truth(&cell.value) == Some(true) => Status::Succeeded,
+            Some(Purpose::Success | Purpose::Status) => self.of_status(cell, line, observes),
+            _ if column.declared.is_empty() => return None,
+            _ => self.of_status(cell, line, observes),
+        };
+        let is_overruled = said == Status::Unknown && is_overruled(columns, cell.column);
+        Some(if is_overruled { Status::Unstated } else { said })
+    }
+
+    fn of_status(&mut self, cell: &Cell, line: usize, observes: bool) -> Status {
+        if field_names::says_success(&cell.value) {
+            Status::Succeeded
+        } else if observes && field_names::says_missing(&cell.value) {
+            Status::Missing
+        } else {
+            self.doubt(cell, line, false)
+        }
+    }
+
+    /// Remembers a value that is not understood, for a warning.
+    pub fn doubt(&mut self, cell: &Cell, first_line: usize, is_result: bool) -> Status {
+        let new = Doubt { first_line, is_result, ..Doubt::default() };
+        let values = &mut self.doubts.entry(cell.column).or_insert(new).values;
+        if values.len() <= MOST_VALUES {
+            values.insert(plain(&cell.value.name()));
+        }
+        Status::Unknown
+    }
+
+    /// One warning for each column with errors, or with values that were not understood.
+    pub fn warnings(&self, columns: &Columns<'_>) -> Vec<String> {
+        let warning = |(column, doubt): (&usize, &Doubt)| {
+            let path = &columns.all[*column].path;
+            let values = Vec::from_iter(doubt.values.iter().take(MOST_VALUES).map(String::as_str));
+            let what = if values.is_empty() { "an error".to_owned() } else { values.join(" or ") };
+            let found =
+                format!("records have {what} in `{path}`, first on line {}", doubt.first_line);
+            if is_overruled(columns, *column) {
+                let why = "`--fields` names another field for `unknown`";
+                return format!("Warning: {found}. That is ignored, because {why}.");
+            }
+            let advice = self.advice(columns, *column, doubt);
+            format!("Warning: {found}, so their outcome is treated as unknown. {advice}")
+        };
+        self.doubts.iter().map(warning).collect()
+    }
+
+    fn advice(&self, columns: &Columns<'_>, column: usize, doubt: &Doubt) -> String {
+        let path = &columns.all[column].path;
+        let option =
+            |role: &str, values: &str| columns.fields.advice(&format!("{role}={path}{values}"));
+        let values = Vec::from_iter(doubt.values.iter().map(String::as_str));
+        let is_flag = |value: &&str| truth(&Form::String((*value).to_owned())).is_some();
+        let is_success = doubt.is_result || columns.all[column].purpose == Some(Purpose::Success);
+        let Some(first) = values.first() else {
+            let effect = match self.doubts.len() {
+                1 => "does the same without this warning",
+                _ => "lets only this field mark unknown outcomes",
+            };
+            return format!("{} {effect}.", option("unknown", ""));
+        };
+        if is_success && values.iter().all(is_flag) {
+            let meaning = "true or 1 means that the call succeeded, and false or 0 that it did not";
+            return format!("If {meaning}, use {}.", option("ok", ""));
+        }
+        let declaring = |role, likely: &[&str]| {
+            let value = values.iter().find(|value| likely.contains(value)).unwrap_or(first);
+            option(role, &format!(":{value}"))
+        };
+        let mut advice = format!(
+            "Use {} if that value means a missing key, {} for a refused attempt, or {} for a \
+             success.",
+            declaring("missing", &["404"]),
+            declaring("refused", &["409", "412"]),
+            declaring("ok", &["0"]),
+        );
+        if !doubt.is_result && values.len() <= MOST_VALUES {
+            let same = option("unknown", &format!(":{}", values.join("/")));
+            advice += &format!(" {same} does the same as now without this warning.");
+        }
+        advice
+    }
+}
+
+/// Whether the errors in a column don't count, because only another one marks unknown outcomes.
+fn is_overruled(columns: &Columns<'_>, column: usize) -> bool {
+    let column = &columns.all[column];
+    columns.fields.named(Role::Unknown).is_some()
+        && column.declared.is_empty()
+        && ![Role::Ok, Role::Exists, Role::Result].into_iter().any(|role| column.can_have(role))
+}

@@ -1,0 +1,227 @@
+//! The reader of a history does not guess. Each test follows the advice that it is given.
+
+use crate::common::{Recording, edn, json};
+
+/// One record for each text of fields, one after the other. `'` stands for `"`.
+fn records(calls: &[&str]) -> Recording {
+    let record = |(n, fields): (usize, &&str)| {
+        format!("{{'client':{n},'start':{},'end':{},{fields}}}\n", 2 * n + 1, 2 * n + 2)
+    };
+    Recording::of(&String::from_iter(calls.iter().enumerate().map(record)).replace('\'', "\""))
+}
+
+/// The same recording with an option that its output must have advised.
+#[track_caller]
+pub fn advised(recording: Recording, object: &str, fields: &str) -> Recording {
+    recording.assert_says(object, &[&format!("`--fields {fields}`")]);
+    recording.fields(fields)
+}
+
+const PUT: &str = "'op':'put','key':'k','value':'a'";
+const GET: &str = "'op':'get','key':'k'";
+const WRITE: &str = "'op':'write','value':5";
+const READ: &str = "'op':'read','result':5";
+
+#[test]
+fn an_argument_under_another_name_is_never_nil() {
+    let lost = records(&["'op':'put','key':'k','arg':'a'", &format!("{GET},'result':null")]);
+    lost.assert_says("kv", &["refused: history:1"]);
+    advised(lost, "kv", "value=arg").assert_says("kv", &[": violated", "!Warning"]);
+    for (cas, fields) in [("'expect':5,'value':6", "from=expect"), ("'from':5,'next':6", "to=next")]
+    {
+        let swap = records(&[WRITE, &format!("'op':'cas',{cas},'ok':true")]);
+        advised(swap, "cas-register", fields).assert_says("cas-register", &[": holds", "!Warning"]);
+    }
+    let counter = records(&["'op':'add','delta':5", READ]);
+    advised(counter, "counter", "value=delta").assert_says("counter", &[": holds", "!Warning"]);
+    let deleted = [PUT, "'op':'put','key':'k','value':null", "'op':'get','key':'k','result':null"];
+    records(&deleted).assert_says("kv", &[": holds", "!Warning"]);
+}
+
+#[test]
+fn an_event_without_a_value_deletes_nothing() {
+    let calls = "0 put \"a\"; 1 get";
+    let in_json = json(calls).replace('{', "{\"key\":1,");
+    for text in [in_json, edn(calls).replace('{', "{:key 1 ")] {
+        let renamed = Recording::of(&text.replacen("value", "arg", 2));
+        renamed.assert_says("kv", &["refused: history:1", "only `arg`", "into `value`"]);
+        Recording::of(&text).assert_says("kv", &[": violated"]);
+    }
+    Recording::of(&json("0 add 5; 1 read -> 5").replacen("value", "delta", 2))
+        .assert_says("counter", &["Warning: a `add` has no `value`, only `delta`"]);
+}
+
+#[test]
+fn each_field_without_a_role_is_named_once() {
+    let keyed = records(&[&format!("{WRITE},'host':1"), "'op':'read','result':null,'host':2"]);
+    assert_eq!(keyed.says("register").matches("`host`").count(), 1);
+    keyed.assert_says("register", &[": violated", "`--fields ROLE=host`", "!Warning"]);
+    keyed.fields("key=host").assert_says("register", &[": holds", "!`host`"]);
+}
+
+#[test]
+fn a_flag_may_be_a_number_or_a_word() {
+    for [yes, no] in [["1", "0"], ["'TRUE'", "'FALSE'"], ["'yes'", "'no'"]] {
+        let cas = |ok| format!("'op':'cas','from':4,'to':7,'ok':{ok}");
+        records(&[WRITE, &cas(no), READ]).assert_says("cas-register", &[": holds", "!Warning"]);
+        records(&[WRITE, &cas(yes), READ]).assert_says("cas-register", &[": violated"]);
+        records(&[PUT, &format!("{GET},'result':'a','found':{no}")])
+            .assert_says("kv", &[": violated"]);
+    }
+    let omitted = [WRITE, "'op':'cas','from':5,'to':6,'ok':true", "'op':'cas','from':5,'to':7"];
+    records(&omitted).assert_says("cas-register", &[": holds", "others have no status"]);
+}
+
+#[test]
+fn advice_on_a_flag_keeps_its_meaning() {
+    for (name, [yes, no]) in [("succeeded", ["true", "false"]), ("result", ["1", "0"])] {
+        for (from, verdict) in [(5, ": holds"), (6, ": violated")] {
+            let first = format!("'op':'cas','from':5,'to':6,'{name}':{yes}");
+            let second = format!("'op':'cas','from':{from},'to':7,'{name}':{no}");
+            let swaps = records(&[WRITE, &first, &second, "'op':'read','result':6"]);
+            swaps.assert_says("cas-register", &[": holds", "!unknown="]);
+            advised(swaps, "cas-register", &format!("ok={name}"))
+                .assert_says("cas-register", &[verdict, "!Warning"]);
+        }
+    }
+}
+
+#[test]
+fn zero_grants_no_lock() {
+    let lock = || records(&["'op':'acquire','result':1", "'op':'acquire','result':0"]);
+    lock().assert_says("mutex", &[": holds"]);
+    advised(lock(), "mutex", "ok=result").assert_says("mutex", &[": holds", "!Warning"]);
+    let tokens = records(&["'op':'acquire','result':0", "'op':'acquire','result':1"]);
+    tokens.assert_says("fenced-mutex", &[": violated", "!Warning"]);
+    for object in ["mutex", "reentrant-mutex"] {
+        Recording::of(&edn("1 acquire -> 1; 2 acquire -> 0")).assert_says(object, &["line 4. If"]);
+    }
+    Recording::of(&edn("1 acquire -> 0")).assert_says("fenced-mutex", &[": holds", "!Warning"]);
+}
+
+#[test]
+fn an_unknown_status_is_no_success() {
+    for (fine, status, value) in
+        [("200", "404", "404"), ("'ok'", "'not leader'", "not_leader"), ("'OK'", "0", "0")]
+    {
+        let history = || {
+            let found = format!("{GET},'result':'a','status':{fine}");
+            records(&[
+                &format!("{PUT},'status':{fine}"),
+                &found,
+                &format!("{GET},'status':{status}"),
+            ])
+        };
+        history().assert_says("kv", &[": holds", "Warning"]);
+        for (role, verdict) in
+            [("unknown", ": holds"), ("missing", ": violated"), ("ok", ": violated")]
+        {
+            advised(history(), "kv", &format!("{role}=status:{value}"))
+                .assert_says("kv", &[verdict, "!Warning"]);
+        }
+    }
+    let refused = records(&[WRITE, "'op':'cas','from':5,'to':6,'status':409", READ]);
+    advised(refused.fields("f=op"), "cas-register", "f=op,refused=status:409")
+        .assert_says("cas-register", &[": violated", "!Warning"]);
+}
+
+#[test]
+fn advice_on_an_error_keeps_its_meaning() {
+    let missing = format!("{GET},'error':'ErrNoKey'");
+    for (put, verdict) in
+        [(PUT.to_owned(), ": violated"), (format!("{PUT},'error':'eof'"), ": holds")]
+    {
+        let history = records(&[&put, &format!("{PUT},'error':'timeout'"), &missing]);
+        history.assert_says("kv", &[verdict]);
+        advised(history, "kv", "unknown=error").assert_says("kv", &[verdict, "!Warning"]);
+    }
+    let put = |result| format!("{PUT},'result':'{result}'");
+    let history = records(&[&put("redirect"), &format!("{GET},'result':null")]);
+    history.assert_says("kv", &["`--fields ok=result:VALUE`"]);
+    history.fields("ok=result:written").assert_says("kv", &[": holds", "redirect in `result`"]);
+}
+
+#[test]
+fn times_under_other_names_are_advised_together() {
+    let text = r#"{"client":1,"op":"write","value":1,"start_time":1,"end_time":2}
+        {"client":2,"op":"read","result":null,"start_time":3,"end_time":4}"#;
+    advised(Recording::of(text), "register", "call=start_time,return=end_time")
+        .assert_says("register", &[": violated", "!Warning"]);
+}
+
+#[test]
+fn invented_clients_prove_no_session_guarantee() {
+    let text = r#"{"worker":1,"op":"put","key":"x","value":"a","start":1,"end":4}
+        {"worker":2,"op":"put","key":"y","value":"b","start":2,"end":3}
+        {"worker":1,"op":"get","key":"x","result":null,"start":5,"end":8}
+        {"worker":2,"op":"get","key":"y","result":null,"start":6,"end":7}"#;
+    let history = |text: &str| Recording::of(text).models("read-your-writes");
+    history(text).assert_says("kv", &[": not applicable"]);
+    advised(history(text), "kv", "process=worker").assert_says("kv", &[": violated"]);
+    Recording::of(text).assert_says("kv", &["linearizable: violated"]);
+    let overlapping = text.replace("\"worker\"", "\"client\":0,\"n\"");
+    history(&overlapping).assert_says("kv", &[": not applicable", "overlap"]);
+    let locks = r#"{"op":"acquire","start":1,"end":2} {"op":"acquire","start":3,"end":4}"#;
+    Recording::of(locks).assert_says("reentrant-mutex", &[": not applicable"]);
+    Recording::of(locks).assert_says("mutex", &[": violated"]);
+    let (first, second) = locks.split_once(' ').unwrap();
+    Recording::of_files(&[("a", first), ("b", second)])
+        .assert_says("reentrant-mutex", &[": violated"]);
+}
+
+#[test]
+fn a_named_client_with_an_unknown_operation_is_no_nemesis() {
+    let calls = r#""writer" write 1; "nemesis" bump 1; "reader" lookup -> 2"#;
+    for text in [edn(calls), json(calls)] {
+        let mut history = Recording::of(&text);
+        history
+            .assert_says("register", &["refused: history:5", "no operation lookup", "`--rename`"]);
+        history.request.rename = vec![("lookup".to_owned(), "read".to_owned())];
+        history.assert_says("register", &["2 calls", ": violated"]);
+    }
+    Recording::of(&edn("0 write 1; :reader lookup -> 2")).assert_says("register", &["refused"]);
+}
+
+#[test]
+fn a_successful_call_may_return_true() {
+    let calls = "0 write 1 -> true; 0 cas [1,2] -> true; 1 cas [1,3] -> false";
+    Recording::of(&json(calls)).assert_says("cas-register", &[": holds", "!Warning"]);
+    let keyed = |calls: &str| Recording::of(&json(calls).replace('{', "{\"key\":1,"));
+    keyed(calls).assert_says("kv", &[": holds"]);
+    keyed(&calls.replace("false", "true")).assert_says("kv", &[": violated"]);
+}
+
+#[test]
+fn batches_and_exhausting_drains_are_refused_with_that_cause() {
+    for object in ["queue", "unordered-queue"] {
+        let says = |calls, text| Recording::of(&edn(calls)).assert_says(object, &[text]);
+        says("0 enqueue 1; 0 enqueue 2; 1 dequeue -> [1 2]", ":6: this dequeue returns a batch");
+        says("0 enqueue 1; 0 enqueue 2; 1 dequeue -> 1; 2 dequeue -> 2", ": holds");
+        says("0 enqueue [1 2]; 1 dequeue -> [1 2]", ": holds");
+        says("0 enqueue [1 2]; 1 dequeue -> [1 3]", ": violated");
+        says("1 dequeue -> :exhausted", "record nil for an empty queue");
+    }
+    let drain = edn("1 drain -> :exhausted");
+    let (begin, end) = drain.split_once('\n').unwrap();
+    let dequeue = edn("1 dequeue -> 1");
+    for inner in ["", &dequeue, dequeue.split_once('\n').unwrap().1] {
+        Recording::of(&format!("{}{begin}\n{inner}{end}", edn("0 enqueue 1")))
+            .assert_says("unordered-queue", &["refused", "returns :exhausted"]);
+    }
+    Recording::of(&edn("0 enqueue 1; 1 drain -> [1]")).assert_says("unordered-queue", &[": holds"]);
+}
+
+#[test]
+fn a_polled_send_commits_its_whole_transaction() {
+    let sends = "0 txn [[:send :a 1] [:send :b 2]] -> ?nil";
+    for (polls, verdict) in [
+        (&["{:a [[0 1]] :b []}"][..], ": violated"),
+        (&["{:a [[0 1]]}", "{}"], ": violated"),
+        (&["{:a [[0 1]]}"], ": not applicable"),
+        (&["{:a [[0 1]] :b [[0 2]]}"], ": holds"),
+    ] {
+        let polls = polls.iter().map(|poll| format!("; 1 poll [[:poll]] -> [[:poll {poll}]]"));
+        let history = Recording::of(&edn(&format!("{sends}{}", String::from_iter(polls))));
+        history.models("eventual").assert_says("kafka", &[verdict]);
+    }
+}

@@ -1,0 +1,124 @@
+//! Records in CSV and TSV as people save them, and records with a duration in place of an end.
+
+use std::fmt::Write;
+
+use crate::advice::advised;
+use crate::common::Recording;
+
+/// A stale read.
+const CSV: &str = "client,op,key,value,result,start,end
+c1,put,x,a,,10.5,12
+c1,put,x,b,,13,15
+c2,get,x,,a,16,17
+";
+
+#[test]
+fn every_way_to_save_a_table_gives_its_verdict() {
+    let quoted = CSV.lines().map(|line| format!("\"{}\"\r\n", line.replace(',', "\",\"")));
+    let (header, rows) = CSV.split_once('\n').unwrap();
+    for (text, line) in [
+        (CSV.to_owned(), 4),
+        (CSV.trim_end().to_owned(), 4),
+        (CSV.replace(',', "\t"), 4),
+        (CSV.replace(',', ", "), 4),
+        (CSV.replace('\n', "\r"), 4),
+        (CSV.replace('\n', ",\n"), 4),
+        (CSV.replace(header, &header.to_uppercase()), 4),
+        (format!("\u{feff}{}", CSV.replace('\n', "\r\n")), 4),
+        (format!("sep=;\n{}", CSV.replace(',', ";").replace('.', ",")), 5),
+        (String::from_iter(quoted), 4),
+        (CSV.replace(",a,", ",\"a,\"\"\n1\","), 5),
+        (CSV.replace('\n', "\r\n\r\n,,,,,,\r\n"), 10),
+        (format!("Calls of run 7, start 10:00, by client,,,,\n\n{CSV}"), 6),
+        (format!("[run 7] nightly\n{CSV}"), 5),
+        (format!("# exported\n{header}\n{header}\n{rows}"), 6),
+    ] {
+        for name in ["history", "calls.csv"] {
+            let judged = Recording::of_files(&[(name, &text)]).judged("kv");
+            let lines = Vec::from_iter(judged.models[0].core.iter().map(|call| call.line));
+            assert_eq!((lines.len(), lines.last()), (3, Some(&Some(line))), "{text:?}\n{judged}");
+            assert_eq!(judged.notes.len(), 1, "only the names of the clients: {text:?}\n{judged}");
+        }
+    }
+}
+
+#[test]
+fn a_broken_table_is_refused_with_its_cause() {
+    for (text, cause) in [
+        (CSV.replace(",16,17", ",16"), ":4: the row has 6 cells, but the header has 7"),
+        (CSV.replace(",b,", ",b,c,"), ":3: the row has 8 cells"),
+        (CSV.replace(",12", ",\"12"), "a quote in this row is not closed"),
+        (CSV.replace("result", "key"), ":1: the header has the field `key` twice"),
+        (CSV.replace(",b,", ",,"), ":3: the record has no field for `value`"),
+        (CSV.replace("13,", "1.77E+18,"), ":3: the record has no field for `call` that is a time"),
+        ("process,type,f,value\n0,invoke,put,1\n".to_owned(), "one row for each event"),
+    ] {
+        Recording::of(&text).assert_says("kv", &["refused", cause]);
+    }
+}
+
+#[test]
+fn columns_with_other_names_are_advised() {
+    let text =
+        CSV.replace("client,op", "Thread,Method").replace("start,end", "Start Time,End Time");
+    let fields = "process=Thread,f=Method,call=Start_Time,return=End_Time";
+    advised(Recording::of(&text), "kv", fields).assert_says("kv", &[": violated", "!Warning"]);
+    let headless = Recording::of_files(&[("a.csv", CSV.split_once('\n').unwrap().1)]);
+    headless.assert_says("kv", &["refused: a.csv: CSV needs a header"]);
+    let unnamed = Recording::of_files(&[("a.csv", "a,b,c,d\nread,1,2,5\n")]);
+    unnamed.assert_says("register", &["`--fields f=NAME`", "`a`, `b`, `c`, `d`"]);
+    unnamed.fields("f=a,call=b,return=c,result=d").assert_says("register", &[": violated"]);
+}
+
+#[test]
+fn cells_keep_their_text() {
+    for (written, read, verdict) in [
+        ("007", "7", ": violated"),
+        ("1e3", "1000", ": violated"),
+        ("5", "5.0", ": holds"),
+        ("\"[1,2]\"", "\"[1, 2]\"", ": holds"),
+        ("12345678901234567890123", "12345678901234567890124", ": violated"),
+    ] {
+        let text = format!("op,value,result,start,end\nwrite,{written},,1,2\nread,,{read},3,4");
+        Recording::of(&text).assert_says("register", &[verdict]);
+    }
+}
+
+#[test]
+fn a_duration_stands_for_an_end() {
+    let dates = ["2026-03-01T10:00:00Z", "2026-03-01T10:00:02Z"];
+    let table = |header: &str, [first, second]: [&str; 2], length: &str| {
+        Recording::of(&format!(
+            "op,value,result,{header}\nwrite,1,,{first},{length}\nread,,,{second},{length}"
+        ))
+    };
+    for (header, starts, [short, long]) in [
+        ("start,duration", ["10", "12"], ["1.9", "2"]),
+        ("start,duration_ms", dates, ["1999", "2000"]),
+        ("start,duration", dates, ["1999.9ms", "2s"]),
+    ] {
+        table(header, starts, short).assert_says("register", &[": violated", "!Warning"]);
+        table(header, starts, long).assert_says("register", &[": holds", "!Warning"]);
+    }
+    let named = advised(table("start,latency", dates, "1999"), "register", "duration=latency");
+    advised(named, "register", "duration=latency:ms").assert_says("register", &[": violated"]);
+    let seconds = table("start,duration_s", ["1000", "3000"], "1");
+    advised(seconds, "register", "call=start:ms").assert_says("register", &[": violated"]);
+    let timed_out = r#"{"op":"write","value":1,"start":1,"duration":1}
+        {"op":"read","result":null,"start":3,"end":4,"duration":1}"#;
+    Recording::of(timed_out).assert_says("register", &[": holds"]);
+}
+
+#[test]
+fn many_records_are_put_in_order() {
+    for (stale, verdict) in [(None, ": holds"), (Some(7_001), ": violated")] {
+        let mut text = "client,op,key,value,result,start,end\n".to_owned();
+        for call in (0..10_000).rev() {
+            let value = call / 2 - if stale == Some(call) { 200 } else { 0 };
+            let what = if call % 2 == 0 { format!("{value},") } else { format!(",{value}") };
+            let (op, key, start) = (["put", "get"][call % 2], call / 2 % 100, call * 10);
+            writeln!(text, "c{},{op},k{key},{what},{start},{}", call % 10, start + 25).unwrap();
+        }
+        Recording::of(&text).assert_says("kv", &["10000 calls", verdict, "!Warning"]);
+    }
+}
