@@ -270,6 +270,8 @@ pub struct Files {
     operations: Operations,
     /// See [`parts_of_times`].
     parts: Option<u64>,
+    /// Whether the history has further files.
+    is_part: bool,
     /// The hidden files and folders in the folders, which are not read.
     hidden: Vec<PathBuf>,
     /// The histories that stand for the folders of Jepsen's runs.
@@ -308,7 +310,8 @@ impl Files {
 
     /// The history of some of the files.
     pub fn part(&self, sources: Vec<Source>) -> Result<Files, ImportError> {
-        Ok(Files::of_sources(sources, self.format, None)?.with(self.operations.clone()))
+        let part = Files::of_sources(sources, self.format, None)?;
+        Ok(Files { is_part: true, ..part.with(self.operations.clone()) })
     }
 
     /// Renames and skips these operations in all later readings.
@@ -339,6 +342,7 @@ impl Files {
             fields,
             operations: Operations::default(),
             parts,
+            is_part: false,
             hidden: Vec::new(),
             of_runs: Vec::new(),
             names: Mutex::default(),
@@ -360,6 +364,7 @@ impl Files {
             fields: None,
             operations: Operations::default(),
             parts,
+            is_part: false,
             hidden: Vec::new(),
             of_runs: Vec::new(),
             names: Mutex::default(),

@@ -194,7 +194,11 @@ impl Files {
                     let file = source.path.display();
                     format!("Warning: line {line} of {file} has no line end, and may be cut off.")
                 }));
-            } else if !has_several && skipped.lines > 0 && source.is_named_as_table() {
+            } else if !has_several
+                && !self.is_part
+                && skipped.lines > 0
+                && source.is_named_as_table()
+            {
                 let reason = "CSV needs a header that names at least three fields, such as \
                               `client,op,value,result,start,end`, and no `--format`";
                 return Err(source.error(faulty(0, reason)));
