@@ -2,6 +2,7 @@
 
 use seedbed::check::{CheckOptions, Stop};
 use seedbed::prelude::*;
+use seedbed::protocol::NamedFault;
 use seedbed::scenario::{AnyScenario, catalogue, named};
 use seedbed::testing::Suite;
 
@@ -58,12 +59,44 @@ fn a_check_with_options_tries_nothing() {
     assert_eq!(report.novelty, None);
 }
 
+const OVERFLOWS: NamedFault = NamedFault::new("overflows", "an overflow");
+
+/// A counter up to 3 that also counts the overflows at node 0.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Overflowing {
+    count: u8,
+    overflows: u8,
+}
+
+impl Protocol for Overflowing {
+    types!();
+
+    fn boot(ctx: &mut Context<Self>) -> Self {
+        ctx.arm((), 1);
+        Overflowing { count: 0, overflows: 0 }
+    }
+
+    fn step(&mut self, _: Input<Self>, ctx: &mut Context<Self>) {
+        self.count += 1;
+        self.overflows += u8::from(ctx.me == NodeId(0) && ctx.fails(OVERFLOWS));
+        if self.count < 3 {
+            ctx.arm((), 1);
+        }
+    }
+}
+
 #[test]
-fn a_long_proof_keeps_its_counts() {
-    let scenario = Scenario::<Counter>::with_config(3).nodes(9).clients(0).always("any", |_| true);
+fn a_long_proof_keeps_its_counts_and_its_tries_stay_in_its_world() {
+    let world = Scenario::<Overflowing>::new().nodes(9).clients(0).large(|small| small);
+    let world = world.fault_budget(OVERFLOWS, 1).large_fault_budget(OVERFLOWS, 3);
+    let scenario = world.always("one overflow", |it| it.nodes().all(|node| node.overflows < 2));
+    scenario.simulate(0..200).assert_violated("one overflow");
     let report = scenario.check();
     report.assert_holds();
-    assert!(report.to_string().contains(&format!("holds: {} states", 4_u32.pow(9))), "{report}");
+    assert!(
+        report.to_string().contains(&format!("holds: {} states", 7 * 4_u32.pow(8))),
+        "{report}"
+    );
 }
 
 #[test]

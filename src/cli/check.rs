@@ -340,7 +340,11 @@ fn next_after_check(catalogue: &[AnyScenario], report: &Report, options: &Check)
     let set = set + &from.unwrap_or_default() + &focus::repeated(options.property.as_deref());
     let is_guided = named(catalogue, name).is_some_and(AnyScenario::is_guided);
     let by_novelty = report.novelty.map(|found| repeating(found, is_guided, options));
-    let by_novelty = by_novelty.unwrap_or_default();
+    // The limit decides when the last try of a long search is made.
+    let is_of_try = report.walk_seed.is_some()
+        || report.novelty.is_some() && is_guided && !options.novelty && options.from.is_none();
+    let limit = options.max_states.filter(|_| is_of_try).map(|it| format!(" --max-states {it}"));
+    let by_novelty = by_novelty.unwrap_or_default() + &limit.unwrap_or_default();
     match (&report.verdict, &options.save) {
         (CheckOutcome::Holds, _) => simulation(named(catalogue, name)?, options),
         (CheckOutcome::Violated(_), Some(file)) => {

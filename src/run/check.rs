@@ -212,6 +212,7 @@ impl AnyScenario {
             cycle: found.cycle.or(cycle),
             in_time: None,
             novelty: None,
+            walk_seed: None,
             notes,
         }
     }

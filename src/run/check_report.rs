@@ -93,6 +93,9 @@ pub struct Report {
     /// What the search by novelty has done, if there was one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub novelty: Option<NoveltySummary>,
+    /// The seed of the random walk that has found the violation, if one has.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub walk_seed: Option<u64>,
     /// Remarks on the result, such as settings that were ignored.
     /// They are for people: no result depends on them.
     pub notes: Vec<String>,

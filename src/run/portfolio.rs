@@ -11,15 +11,15 @@ use crate::check::scale::Scale;
 use crate::check::{CheckOptions, CheckOutcome, Search, Stop, model_check_watched};
 use crate::process;
 use crate::scenario::AnyScenario;
-use crate::simulate::{Campaign, Scheduler};
+use crate::simulate::{self, Campaign, Effort, Scheduler};
 use crate::trace::Trace;
-use crate::world::{CALLS_RETURN, Finding, Instance};
+use crate::world::{CALLS_RETURN, Finding, Ignored, Instance};
 
 use super::Unsupported;
-use super::campaign::Sizes;
 use super::check_report::Report;
 use super::novelty::{Novelty, Start};
 use super::novelty_summary::NoveltySummary;
+use super::runner::Runner;
 
 /// A search is long from so many transitions on, which take about a second.
 const LONG: u64 = 1_000_000;
@@ -35,11 +35,14 @@ const EVENT_COST: u64 = 10;
 /// Seeds get one part in so many of the work of a try.
 const SEEDS_SHARE: u64 = 4;
 
+/// So many seeds run between two looks at the time and at Ctrl-C.
+const BATCH_MAX: u64 = 256;
+
 /// Before a search gives up, the last try gets so many times its work, up to the second number.
 const LAST_FACTOR: u64 = 10;
 const LAST_WORK_MAX: u64 = 50_000_000;
 
-/// A violation that a try has found.
+/// A violation that a try has found, or a step with two outcomes.
 enum Find {
     ByNovelty(Box<Report>),
     BySeed(Box<Trace>),
@@ -71,15 +74,16 @@ impl AnyScenario {
         options: CheckOptions,
         scale: Option<&Scale>,
     ) -> Result<Report, Unsupported> {
+        // stateright is a second opinion, which must not show what seedbed has found.
+        if options.search != Search::Compact {
+            return self.model_check_from(start.0, start.1, options);
+        }
         let tries = RefCell::new(Tries::new(self, start, options));
         let watch = |transitions: usize| tries.borrow_mut().after_level(transitions as u64);
         let engine = |instance: &Arc<Instance>, options| {
             model_check_watched(instance, options, scale, &watch)
         };
-        let report = match options.search {
-            Search::Compact => self.model_check_by((&engine, scale), start, options)?,
-            _ => self.model_check_from(start.0, start.1, options)?,
-        };
+        let report = self.model_check_by((&engine, scale), start, options)?;
         Ok(tries.into_inner().conclude(report))
     }
 
@@ -90,6 +94,7 @@ impl AnyScenario {
         let found = self.shrunk(Report { verdict, settings, trace, cycle, ..report.clone() });
         let mut report = self.merged(report, found);
         let seed = seed.expect("it is the run of a seed");
+        report.walk_seed = Some(seed);
         report.notes.push(format!(
             "a random walk with seed {seed} found this violation; a shorter run may exist"
         ));
@@ -126,7 +131,9 @@ impl<'a> Tries<'a> {
     fn conclude(mut self, mut report: Report) -> Report {
         let Some(stop) = report.verdict.stop() else { return report };
         let searched = self.searched.max(report.transitions as u64);
-        if self.find.is_none() && searched >= LONG && may_go_on_after(stop) {
+        if is_nondeterminism(stop) {
+            return report;
+        } else if self.find.is_none() && searched >= LONG && has_given_up(&report, stop) {
             let begin = std::time::Instant::now();
             self.spend(LAST_WORK_MAX.min(searched.saturating_mul(LAST_FACTOR)));
             report.seconds += begin.elapsed().as_secs_f64();
@@ -142,39 +149,43 @@ impl<'a> Tries<'a> {
 
     /// Makes one try with this much work.
     fn spend(&mut self, work: u64) {
-        let for_seeds = if self.seeds_stay_in_world() { work / SEEDS_SHARE } else { 0 };
+        let world = self.scenario.instantiate(self.start.0);
+        let for_seeds = if self.can_simulate(&world) { work / SEEDS_SHARE } else { 0 };
         self.find = self
-            .by_seeds(for_seeds / EVENT_COST)
+            .by_seeds(&world, for_seeds / EVENT_COST)
             .or_else(|| self.by_novelty((work - for_seeds) / NOVELTY_COST));
     }
 
     /// Whether each simulated run is one that the search covers. The simulator follows no guide,
-    /// has no prompt servers, and does not stop its clocks at the horizon.
-    fn seeds_stay_in_world(&self) -> bool {
-        let (settings, steps) = self.start;
-        steps.is_empty() && !settings.prompt && settings.horizon == 0
+    /// knows neither prompt servers nor deferred messages, and stops no clock at the horizon.
+    fn can_simulate(&self, world: &Instance) -> bool {
+        let settings = world.settings();
+        self.start.1.is_empty()
+            && !settings.prompt
+            && settings.ignored != Ignored::Deferred
+            && settings.horizon == 0
     }
 
     /// Takes random walks of about so many events in all.
-    fn by_seeds(&mut self, events_max: u64) -> Option<Find> {
-        let sizes = Sizes { small: None, large: self.start.0.clone() };
+    fn by_seeds(&mut self, world: &Arc<Instance>, events_max: u64) -> Option<Find> {
         let (mut events, mut runs) = (0, 0);
-        while events < events_max && !process::interrupted() {
+        while events < events_max && process::check_resources(self.bytes_max, 0).is_ok() {
             // The runs so far tell how many more fit, but a few runs tell little.
-            let batch = (runs * (events_max - events) / events.max(1)).clamp(1, 4 * runs + 1);
-            let seeds = self.next_seed..self.next_seed + batch;
-            let campaign = Campaign::of_seeds(seeds).scheduler(Scheduler::Walk).jobs(1);
-            let found = self.scenario.campaign_in(&sizes, &campaign).ok()?;
+            let fitting = runs * (events_max - events) / events.max(1);
+            let batch = fitting.clamp(1, BATCH_MAX.min(4 * runs + 1));
+            let seeds = Campaign::of_seeds(self.next_seed..self.next_seed + batch).jobs(1).options;
+            let walk = |seed| simulate::run_scheduled(world, seed, Scheduler::Walk);
+            let (found, _) = simulate::simulate_seeds(world, &seeds, Effort::default(), walk);
+            let found = self.scenario.report_of(world, Runner::Fast, found);
             let failure = found.violations.first();
             self.next_seed = failure.map_or(self.next_seed + batch, |it| it.seed + 1);
             runs += batch;
             events += batch.max(found.events + found.events_afterwards);
-            if let Some(failure) = failure.filter(|it| self.is_violation_in_search(&it.violation)) {
+            if let Some(failure) = failure.filter(|it| self.is_conclusive(world, &it.violation)) {
                 let run = failure.counterexample(&self.scenario.name);
                 let again = self.scenario.reproduce(&run).ok().flatten();
-                return again
-                    .filter(|it| it.violation == run.violation)
-                    .map(|_| Find::BySeed(Box::new(run)));
+                let is_confirmed = again.is_some_and(|it| it.violation == run.violation);
+                return is_confirmed.then(|| Find::BySeed(Box::new(run)));
             }
         }
         None
@@ -182,8 +193,7 @@ impl<'a> Tries<'a> {
 
     /// Whether the search would count a seed's violation, too. A finite run does not show that a
     /// call can never return, or that a goal is never reached.
-    fn is_violation_in_search(&self, violation: &Finding) -> bool {
-        let world = self.scenario.instantiate(self.start.0);
+    fn is_conclusive(&self, world: &Instance, violation: &Finding) -> bool {
         let is_liveness = world.liveness().any(|(_, name, _)| name == violation.property);
         !is_liveness && violation.property != CALLS_RETURN && self.is_wanted(violation)
     }
@@ -199,7 +209,8 @@ impl<'a> Tries<'a> {
         let budget = Novelty::of_transitions(transitions).seed(seed);
         let budget = Novelty { bytes_max: self.bytes_max, yields_memory: true, ..budget };
         let found = self.scenario.search_by_novelty_from(self.start, budget).ok()?;
-        if found.verdict.violation().is_some_and(|it| self.is_wanted(it)) {
+        let is_wanted = found.verdict.violation().is_some_and(|it| self.is_wanted(it));
+        if is_wanted || found.verdict.stop().is_some_and(is_nondeterminism) {
             return Some(Find::ByNovelty(Box::new(found)));
         }
         let summary = found.novelty.map(|it| NoveltySummary { has_violation: false, ..it });
@@ -208,10 +219,14 @@ impl<'a> Tries<'a> {
     }
 }
 
-/// Whether a try makes sense after a search has stopped. A shortage of memory is followed by a
-/// search by novelty with a budget of time, and the other shortages end all searches.
-fn may_go_on_after(stop: &Stop) -> bool {
-    let is_broken_model =
-        matches!(stop, Stop::NondeterministicLibrary(_) | Stop::InconsistentTraits(_));
-    !matches!(stop, Stop::Shortage(_) | Stop::Io(_)) && !stop.is_impurity() && !is_broken_model
+/// Whether a search has left states out that a try may reach. A shortage of memory is followed by a
+/// search by novelty with a budget of time instead, and the other shortages end all searches.
+fn has_given_up(report: &Report, stop: &Stop) -> bool {
+    !report.exhausted && !matches!(stop, Stop::Shortage(_) | Stop::Io(_) | Stop::Undecided(_))
+}
+
+/// Whether the user's code is such that no search can be trusted.
+fn is_nondeterminism(stop: &Stop) -> bool {
+    stop.is_impurity()
+        || matches!(stop, Stop::NondeterministicLibrary(_) | Stop::InconsistentTraits(_))
 }

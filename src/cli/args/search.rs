@@ -37,8 +37,8 @@ pub struct Check {
     #[arg(long)]
     #[arg(conflicts_with_all = ["engine", "max_depth", "fingerprints", "reduce", "ScaleArgs"])]
     pub novelty: bool,
-    /// The seed of the search by novelty; to run a seed of the simulator, use `simulate`
-    /// [default: 0]
+    /// The seed of the search by novelty, except in the tries of a long check; to run a seed of the
+    /// simulator, use `simulate` [default: 0]
     #[arg(long)]
     pub seed: Option<u64>,
     // Without this option, clap would suggest `--seed`, which is not a seed of the simulator.
@@ -49,7 +49,8 @@ pub struct Check {
     /// [default: 1, and all cores for a search by novelty]
     #[arg(long, visible_alias = "jobs", value_name = "N", value_parser = threads)]
     pub threads: Option<usize>,
-    /// Stops after generating this many states, including duplicates
+    /// Stops after generating this many states, including duplicates; after a million or more,
+    /// seeds and the search by novelty get a last try
     #[arg(long)]
     pub max_states: Option<usize>,
     /// Stops at this depth of the search
