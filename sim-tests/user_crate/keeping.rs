@@ -109,8 +109,9 @@ fn on_madsim() {
     options.simulate(token("hosted").deployable()).assert_holds();
 }
 
+/// The ignored test of a user. `regressions.rs` runs it with `--ignored`.
 #[test]
-#[ignore]
+#[cfg_attr(test, ignore)]
 fn slow() {
     token("slow").check().assert_holds();
 }

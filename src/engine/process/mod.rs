@@ -24,7 +24,7 @@ static IS_ENDING: AtomicBool = AtomicBool::new(false);
 #[cfg(feature = "cli")]
 const GRACE: Duration = Duration::from_millis(1_500);
 
-/// How much longer it may take if a search has stopped, and has yet to describe and free its states.
+/// How much longer a command may take if its search has stopped, but has yet to free its states.
 #[cfg(feature = "cli")]
 const GRACE_OF_SEARCH: Duration = Duration::from_secs(60);
 
