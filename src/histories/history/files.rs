@@ -216,11 +216,27 @@ impl Source {
 
     /// How it is written, if it is a table in CSV or TSV.
     fn table(&self, format: Option<Format>, fields: &Fields) -> Result<Option<Table>, ImportError> {
-        // A text that is neither JSON nor EDN counts as a log.
-        if format.is_some() || self.format()? != Format::JepsenLog {
+        self.table_if(format, fields, self.is_named_as_table())
+    }
+
+    /// The same. Unless a table `is_expected`, its header must name three roles.
+    fn table_if(
+        &self,
+        format: Option<Format>,
+        fields: &Fields,
+        is_expected: bool,
+    ) -> Result<Option<Table>, ImportError> {
+        // A text that is neither JSON nor EDN counts as a log, and one that begins with `#` as EDN.
+        let may_be_table = format.is_none()
+            && match self.format()? {
+                Format::JepsenLog => true,
+                Format::JepsenEdn => is_expected,
+                Format::JsonLines => false,
+            };
+        if !may_be_table {
             return Ok(None);
         }
-        Ok(Table::detect(&mut self.text()?, fields, self.is_named_as_table()))
+        Ok(Table::detect(&mut self.text()?, fields, is_expected))
     }
 
     /// What its first events show of its times.
@@ -331,7 +347,10 @@ impl Files {
         let first = format.map_or_else(|| source.format(), Ok)?;
         let has_records = match first {
             Format::JsonLines => records::begins_with_record(&mut source.text()?),
-            _ => source.table(format, &Fields::default())?.is_some(),
+            _ => {
+                let are_tables = sources.iter().all(Source::is_named_as_table);
+                source.table_if(format, &Fields::default(), are_tables)?.is_some()
+            }
         };
         let fields = fields.or(has_records.then(Fields::default));
         let parts = if fields.is_none() { parts_of_times(&sources, format) } else { None };

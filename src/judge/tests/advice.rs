@@ -225,3 +225,29 @@ fn a_polled_send_commits_its_whole_transaction() {
         history.models("eventual").assert_says("kafka", &[verdict]);
     }
 }
+
+#[test]
+fn a_flag_for_unknown_outcomes_may_say_no() {
+    let history =
+        |flag| records(&[&format!("{WRITE},'unknown':'{flag}'"), "'op':'read','result':null"]);
+    history("no").assert_says("register", &[": violated"]);
+    history("yes").assert_says("register", &[": holds"]);
+}
+
+#[test]
+fn advice_on_the_type_of_a_record_names_its_value() {
+    let stale = "'op':'read','result':null,'type':'response'";
+    let calls =
+        [&format!("{WRITE},'type':'response'"), &format!("{WRITE},'type':'timeout'"), stale];
+    advised(records(&calls), "register", "unknown=type:timeout")
+        .assert_says("register", &[": violated", "!Warning"]);
+}
+
+#[test]
+fn a_response_that_denies_an_attempt_is_no_success() {
+    for denial in ["'False'", "0"] {
+        let second = format!("'op':'acquire','ok':true,'result':{denial}");
+        records(&["'op':'acquire','ok':true", &second])
+            .assert_says("mutex", &[": holds", "Warning"]);
+    }
+}

@@ -51,6 +51,7 @@ fn a_broken_table_is_refused_with_its_cause() {
         (CSV.replace("result", "key"), ":1: the header has the field `key` twice"),
         (CSV.replace(",b,", ",,"), ":3: the record has no field for `value`"),
         (CSV.replace("13,", "1.77E+18,"), ":3: the record has no field for `call` that is a time"),
+        (format!("c0,put,x,z,,1,2\n{CSV}"), ":1: this call stands above the header"),
         ("process,type,f,value\n0,invoke,put,1\n".to_owned(), "one row for each event"),
     ] {
         Recording::of(&text).assert_says("kv", &["refused", cause]);
@@ -121,4 +122,21 @@ fn many_records_are_put_in_order() {
         }
         Recording::of(&text).assert_says("kv", &["10000 calls", verdict, "!Warning"]);
     }
+}
+
+#[test]
+fn a_table_is_told_from_edn_and_from_a_table_of_other_things() {
+    let titled = format!("(run 7)\n{CSV}");
+    Recording::of_files(&[("calls.csv", &titled)]).assert_says("kv", &[": violated"]);
+    let events = crate::common::json("0 write 1; 1 read -> 2");
+    for name in ["metrics.csv", "stats.csv"] {
+        Recording::of_files(&[("node.jsonl", &events), (name, "time,cpu,mem\n1,2,3\n")])
+            .assert_says("register", &[": violated"]);
+    }
+}
+
+#[test]
+fn an_empty_value_is_not_sought_in_another_column() {
+    Recording::of("op,key,value,start,end,host\nput,x,,1,2,a\n")
+        .assert_says("kv", &["refused", "!value=host"]);
 }

@@ -172,7 +172,7 @@ impl Files {
         let mut skipped_lines = 0;
         for (file, source) in self.sources.iter().enumerate() {
             let format = self.format.map_or_else(|| source.format(), Ok)?;
-            if has_several && source.table(self.format, &Fields::default())?.is_some() {
+            if has_several && source.table_if(self.format, &Fields::default(), false)?.is_some() {
                 let reason = "this table has records, which can't be merged with files of events";
                 return Err(source.error(faulty(0, reason)));
             }

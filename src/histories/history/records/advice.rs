@@ -36,10 +36,16 @@ pub(super) fn lacks(role: Role, what: &str, columns: &Columns<'_>, row: &Row) ->
     let lack = format!("the record has no field for `{name}` that is {what}");
     let others = row.others().map(|cell| &columns.all[cell.column]);
     let others = Vec::from_iter(others.filter(|column| column.first_line.is_some()));
+    // If there is a column for values, this record's cell is only empty.
+    let may_be_argument = |column: &Column, role: Role| {
+        matches!(role, Role::Value | Role::From | Role::To)
+            && column.purpose.is_none()
+            && !(role == Role::Value && columns.all.iter().any(|it| it.can_have(role)))
+    };
     let suggested = |role: Role| {
         let is_open = row.cell(role).is_none() && columns.fields.named(role).is_none();
         let column = match others[..] {
-            [only] if matches!(role, Role::Value | Role::From | Role::To) => Some(only),
+            [only] if may_be_argument(only, role) => Some(only),
             _ => others.iter().copied().find(|column| column.hint == Some(role)),
         };
         column.filter(|_| is_open).map(|column| format!("{}={}", role.name(), column.path))

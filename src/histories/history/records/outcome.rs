@@ -160,7 +160,9 @@ impl Ending<'_, '_> {
         };
         let column = &self.columns.all[cell.column];
         let is_declared = !column.declared.is_empty();
-        let has_flag = self.row.get(Role::Ok).is_some() || is_declared;
+        // Beside a result that denies the attempt, `ok` may only say that a response has come.
+        let denies = truth(result) == Some(false) && (is_acquire || *result != Form::Integer(0));
+        let has_flag = self.row.get(Role::Ok).is_some() && !denies || is_declared;
         // A lock without fences ignores a token.
         let is_token = is_acquire && !is_declared && matches!(result, Form::Integer(1..));
         let is_ambiguous = *result == Form::Integer(0) && self.function == "cas";

@@ -56,13 +56,14 @@ impl Statuses {
                     && is_same(value, &cell.value.name())
             });
             let is_missing = || observes && field_names::says_missing(&cell.value);
+            let is_set = || truth(&cell.value).unwrap_or_else(|| field_names::is_set(&cell.value));
             let said = match declared {
                 Some((Role::Ok, _)) => Status::Succeeded,
                 Some((Role::Refused, _)) => Status::Refused,
                 Some((Role::Missing, _)) => Status::Missing,
                 Some(_) => Status::Unknown,
                 None if has(Role::Unknown) && is_missing() => Status::Missing,
-                None if has(Role::Unknown) && field_names::is_set(&cell.value) => Status::Unknown,
+                None if has(Role::Unknown) && is_set() => Status::Unknown,
                 None if has(Role::Exists) && observes => match truth(&cell.value) {
                     Some(true) => Status::Unstated,
                     Some(false) => Status::Missing,
@@ -106,6 +107,10 @@ impl Statuses {
                     return denies.then_some(Status::Unstated);
                 } else if observes && field_names::says_missing(&cell.value) {
                     return Some(Status::Missing);
+                }
+                // A field such as `type` is set in every record, so the advice names its values.
+                if purpose == Purpose::Kind {
+                    self.doubt(cell, line, false);
                 }
                 self.doubts
                     .entry(cell.column)

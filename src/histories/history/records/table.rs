@@ -103,10 +103,22 @@ impl Table {
         };
         let mut header = ByteRecord::new();
         let mut row = Row::default();
+        let mut title = Vec::new();
         for _ in 0..=self.rows_before_header {
+            title.push((row.line, header.clone()));
             row.line = next(&mut header)?.unwrap_or(0);
         }
         let indices = columns_of(&header, columns).map_err(|why| faulty(row.line, why))?;
+        let has_time = |cells: &ByteRecord| {
+            let mut times =
+                cells.iter().zip(&indices).filter(|(_, it)| columns.all[**it].can_have(Role::Call));
+            times.any(|(cell, _)| cell.trim_ascii().first().is_some_and(u8::is_ascii_digit))
+        };
+        if let Some((line, _)) =
+            title.iter().find(|(_, it)| it.len() == header.len() && has_time(it))
+        {
+            return Err(faulty(*line, "this call stands above the header: move the header up"));
+        }
         let is_padded = header.iter().skip(1).any(|name| name.starts_with(b" "));
         let mut record = ByteRecord::new();
         while let Some(line) = next(&mut record)? {
