@@ -42,8 +42,8 @@ fn the_engines_agree_under_each_kind_of_fault() {
 }
 
 #[test]
-#[ignore = "full size"]
-fn full_size_the_engines_agree_under_each_kind_of_fault_in_each_model_of_time() {
+#[ignore = "nightly"]
+fn nightly_the_engines_agree_under_each_kind_of_fault_in_each_model_of_time() {
     compare_under_each_fault(|_| 4);
 }
 
@@ -64,8 +64,8 @@ fn the_engines_agree_under_all_faults_at_once() {
 }
 
 #[test]
-#[ignore = "full size"]
-fn full_size_the_engines_agree_on_longer_runs_under_all_faults() {
+#[ignore = "nightly"]
+fn nightly_the_engines_agree_on_longer_runs_under_all_faults() {
     compare_under_all_faults(4);
 }
 
