@@ -29,6 +29,7 @@ mod replaced_timers;
 mod resends;
 mod skipped;
 mod standstill;
+mod unknown_outcomes;
 mod vacuous;
 mod well_formed;
 mod workload_choices;

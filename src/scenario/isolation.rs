@@ -91,8 +91,9 @@ impl<P: Protocol> Scenario<P> {
         let form =
             if level.needs_real_time() { HistoryForm::RealTime } else { HistoryForm::ProgramOrder };
         let judge_record = move |record: &Record<'_, P>| {
-            let calls = record.entries().map(|entry| Transaction {
+            let calls = record.entries().enumerate().map(|(place, entry)| Transaction {
                 call: entry.call,
+                process: record.process(place, entry.call),
                 micro_ops: micro_ops(entry.op, entry.ret),
                 invoked: entry.invoked,
                 returned: entry.returned,
@@ -120,6 +121,7 @@ fn level_named(name: &str) -> &'static Model {
 /// A call of a world's history. Its times are epochs.
 struct Transaction {
     call: CallId,
+    process: u32,
     micro_ops: Vec<MicroOp>,
     invoked: u32,
     returned: Option<u32>,
@@ -187,7 +189,7 @@ fn events(form: HistoryForm, calls: &[Transaction]) -> Vec<Event> {
 fn line(event: &Event, transaction: &Transaction) -> String {
     let kind = if event.is_commit { "ok" } else { "invoke" };
     let value = Vec::from_iter(transaction.micro_ops.iter().map(MicroOp::edn)).join(" ");
-    let process = transaction.call.process.0;
+    let process = transaction.process;
     format!("{{:process {process}, :type :{kind}, :f :txn, :value [{value}]}}\n")
 }
 

@@ -159,7 +159,12 @@ impl<P: Protocol> Property<P> {
     /// The property that every history is linearizable with respect to `object`.
     ///
     /// `as_object` converts an operation and its return value to those of the object. Calls for
-    /// which it returns `None` are left out of the history.
+    /// which it returns `None` are left out of the history, as if they had no effect.
+    ///
+    /// If a call has returned and `as_object` gives it no result, as in `Some((op, None))`, the
+    /// call *has taken effect* before its return, and any result is legal. For a reply that leaves
+    /// the outcome open, such as a timeout, use
+    /// [`Scenario::unknown_if`](super::Scenario::unknown_if).
     pub fn linearizable<O: Object>(
         object: O,
         as_object: impl Fn(&P::Op, Option<&P::Ret>) -> Option<(O::Op, Option<O::Ret>)>
@@ -185,6 +190,8 @@ impl<P: Protocol> Property<P> {
 
     /// The property that every history satisfies a consistency model, which is named as on the
     /// command line.
+    ///
+    /// `as_object` is that of [`linearizable`](Self::linearizable).
     ///
     /// If the history records only program order and the model needs more, the verdict is *not
     /// applicable*, and the engines report a violation.
@@ -341,7 +348,7 @@ fn to_history<P: Protocol, Op, Ret>(
     let timed = record.form() == HistoryForm::RealTime;
     let calls = record.entries().enumerate().filter_map(|(place, entry)| {
         let (op, ret) = as_object(entry.op, entry.ret)?;
-        let process = u32::from(entry.call.process.0);
+        let process = record.process(place, entry.call);
         let own = u32::from(entry.call.number);
         let epoch = |epoch: u32| 2 * u64::from(if timed { epoch } else { own });
         let call = Call::open(process, op, epoch(entry.invoked));

@@ -46,6 +46,8 @@ pub struct Record<'a, P: Protocol> {
     pub(super) skip: Option<&'a OnceLock<Skip>>,
     /// What shows operations and results in the protocol's words.
     pub(super) handlers: Option<&'a dyn Handlers>,
+    /// The places of the calls whose replies mean an unknown outcome.
+    pub(super) unknown: &'a [usize],
     protocol: PhantomData<fn(P) -> P>,
 }
 
@@ -171,7 +173,18 @@ impl<'a, P: Protocol> Record<'a, P> {
         values: &'a Values,
         second_judge: Option<&'a SecondJudge>,
     ) -> Self {
-        Record { plain, values, second_judge, skip: None, handlers: None, protocol: PhantomData }
+        let (skip, handlers, protocol) = (None, None, PhantomData);
+        Record { plain, values, second_judge, skip, handlers, unknown: &[], protocol }
+    }
+
+    /// The same history, in which the calls at these places are pending.
+    pub(super) fn with_unknown(&self, unknown: &'a [usize]) -> Self {
+        Record { unknown, ..*self }
+    }
+
+    /// The process under which the judges know the call at a place of the history.
+    pub(super) fn process(&self, place: usize, call: CallId) -> u32 {
+        judged_process(self.plain, self.unknown, place, call)
     }
 
     /// Notes why the judge has nothing to compare in this history, if that is so.
@@ -210,18 +223,36 @@ impl<'a, P: Protocol> Record<'a, P> {
     pub fn entries(&self) -> impl Iterator<Item = Entry<'a, P>> + use<'a, P> {
         let kept = self.plain.form() != HistoryForm::None;
         assert!(kept, "no history is kept: add `.history(HistoryForm::RealTime)` to the scenario");
-        let Record { plain, values, .. } = *self;
+        let Record { plain, values, unknown, .. } = *self;
         let ret = |ret: &world::Ret| values.rets.get(ret.0);
-        plain.entries().map(move |entry| Entry {
+        with_outcomes(plain, unknown).map(move |(entry, is_known)| Entry {
             call: entry.call,
             node: entry.node,
             op: values.ops.get(entry.op.0),
-            ret: entry.ret.as_ref().map(ret),
+            ret: if is_known { entry.ret.as_ref().map(ret) } else { None },
             items: entry.items.iter().map(ret).collect(),
             invoked: entry.invoked,
-            returned: entry.returned,
+            returned: if is_known { entry.returned } else { None },
         })
     }
+}
+
+/// The calls of a history, each with whether its reply, if it has one, tells its outcome.
+fn with_outcomes<'a>(
+    plain: &'a world::Record,
+    unknown: &'a [usize],
+) -> impl Iterator<Item = (&'a world::Entry, bool)> {
+    plain.entries().enumerate().map(|(place, entry)| (entry, !unknown.contains(&place)))
+}
+
+/// A process has one pending call at most. So a call whose reply means an unknown outcome gets a
+/// process of its own, because its client goes on.
+fn judged_process(plain: &world::Record, unknown: &[usize], place: usize, call: CallId) -> u32 {
+    let Some(rank) = unknown.iter().position(|other| *other == place) else {
+        return call.process.0.into();
+    };
+    let last = plain.entries().last().map_or(0, |entry| entry.call.process.0);
+    u32::from(last) + 1 + rank as u32
 }
 
 /// A value in the protocol's words. A `show_` function that panics must not hide the violation, so
