@@ -24,13 +24,13 @@ use models_parts::{settings, switches};
 use seedbed::judge::object::{Kv, Object};
 use seedbed::prelude::*;
 use seedbed::scenario::Assumption::NoDroppingPartition;
-use seedbed::scenario::CALLS_RETURN;
+use seedbed::scenario::{CALLS_RETURN, Clocks};
 use seedbed::{Shown, holds, show};
 
 use crate::consensus::synod::{self, Acceptor, Reaction, Rules, Synod};
 use crate::consensus::words;
-use crate::parts::recovery;
 use crate::parts::words::map;
+use crate::parts::{recovery, worlds};
 
 use super::sessions::{Sessions, SessionsOf};
 use super::words::{Requester, request};
@@ -253,7 +253,10 @@ pub fn scenarios() -> Vec<Scenario<Node<Replicated<Kv>>>> {
     let all = correct
         .variant("replicated-all-faults")
         .about("A map on five servers stays linearizable under all faults together.")
-        .small(|world| world.calls(1).losses(0).duplicates(1).crashes(1).torn(1).lost_saves(1))
+        // Clocks leave room for the read: without them, this world has millions of transitions.
+        .small(|world| worlds::timed(world).losses(0).duplicates(1))
+        .small(|world| world.crashes(1).torn(1).lost_saves(1))
+        .large(|world| Params { clocks: Clocks::Asynchronous, delay: None, ..world })
         .large(|world| all_faults(world).nodes(8).calls(3))
         .always(DURABLE, decisions_are_durable);
     vec![

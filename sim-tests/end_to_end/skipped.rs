@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use seedbed::check::{CheckOptions, Search};
-use seedbed::judge::object::Register;
 use seedbed::judge::object::register::{Op, Ret};
+use seedbed::judge::object::{Counter, Register, counter};
 use seedbed::prelude::*;
 use seedbed::protocol::ProcessId;
 use seedbed::run::{Agreement, Report, Runner, SimulationReport};
@@ -168,6 +168,14 @@ fn a_history_without_a_read_is_no_pass() {
     assert_vacuous_everywhere(transactions(write), &reason("serializable"));
     let read = transactions(MicroOp::Read { key: 0, value: None });
     assert_eq!(checked(&read.into()).verdict.word(), "holds");
+}
+
+#[test]
+fn a_counter_that_nobody_reads_is_no_pass() {
+    let add = |_: &Op<u8>, ret: Option<&Ret<u8>>| Some((counter::Op::Add(1), ret.map(|_| None)));
+    let reason =
+        "\"linearizable\" is never evaluated, because no call returns a result that could be wrong";
+    assert_vacuous_everywhere(store(Service::Answers).linearizable_as(Counter, add), reason);
 }
 
 #[test]

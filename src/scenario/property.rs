@@ -7,7 +7,7 @@ use std::sync::Arc;
 use seedbed_support::sorting::CompactSort;
 
 use crate::judge::history::{self, Call, History};
-use crate::judge::object::{AbstractOp, Object};
+use crate::judge::object::Object;
 use crate::judge::{Assumptions, BUDGET, Calls, Model, Need, Verdict, linearizable, model_named};
 use crate::protocol::Protocol;
 use crate::world::second_judge::Order;
@@ -330,11 +330,9 @@ fn total_order(model: &Model) -> Option<Order> {
     }
 }
 
-/// The reason to skip a history in which only writes have returned.
+/// The reason to skip a history in which no response could be wrong.
 fn without_read<O: Object>(object: &O, history: &History<O::Op, O::Ret>) -> Option<Skip> {
-    let returned = history.calls().iter().filter(|call| call.ret.is_some());
-    let mut ops = returned.map(|call| object.abstract_op(&call.op, call.ret.as_ref()));
-    ops.all(|op| matches!(op, AbstractOp::Write(_) | AbstractOp::Put(_))).then_some(Skip::NoRead)
+    (!object.could_be_wrong(history.calls())).then_some(Skip::NoRead)
 }
 
 /// Converts a world's history to a history for the judges. Each epoch becomes two points in time:

@@ -393,7 +393,7 @@ fn diverged() -> Variant {
     ];
     map(timed("diverged", &[]), Reads::Index)
         .about("Guided: a leader backs up past a follower's conflicting entries, and repairs them.")
-        .small(|world| worlds::cut(world).crashes(1))
+        .small(|world| worlds::cut(world).calls(2).crashes(1))
         .partition_kinds([PartitionKind::Isolate])
         .large(|world| world.clients(2).losses(0).partitions(3))
         .nodes_min(3)

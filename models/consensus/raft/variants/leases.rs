@@ -121,7 +121,7 @@ fn later_term() -> Variant {
     properties::backed_leases(map(timed("later-term", &[]), Reads::Lease))
         .about("Guided: a follower learns of a later term, and still grants no vote in a lease.")
         .links(Links::Unordered)
-        .small(|world| world.partitions(1).in_flight(InFlight::Held).losses(1))
+        .small(|world| world.calls(2).partitions(1).in_flight(InFlight::Held).losses(1))
         .partition_kinds([PartitionKind::Isolate])
         .large(|world| world.in_flight(InFlight::Dropped).partitions(3).clients(2))
         .workload(append_and_read)
