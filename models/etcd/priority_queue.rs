@@ -228,13 +228,16 @@ fn corrected() -> Scenario<Node> {
             Some((client.node(), AnyValue::new(op)))
         })
         .linearizable_as(priority_queue::PriorityQueue::<u64>::default(), |op, ret| {
-            // No call is cancelled here, so none fails.
-            let ret = ret.and_then(|ret| ret.get::<Ret>().ok());
             Some(match op.get() {
                 Op::Enqueue(item) => (pool::Op::Put(*item), ret.map(|_| pool::Ret::Done)),
-                Op::Dequeue => (pool::Op::Take, ret.map(pool::Ret::Taken)),
+                // A Dequeue that returns an error delivers no item, so it must not remove one.
+                Op::Dequeue => {
+                    let taken = ret.map(|ret| *ret.get::<Ret>()).transpose().ok()?;
+                    (pool::Op::Take, taken.map(pool::Ret::Taken))
+                }
             })
         })
+        .unknown_if(|op, ret| !op.is(&Op::Dequeue) && ret.get::<Ret>().is_err())
         .covers([ENQUEUES_AGAIN, DEQUEUES_AGAIN])
         .deployable()
 }

@@ -306,7 +306,7 @@ pub fn scenarios() -> Vec<Scenario<Node>> {
 fn current() -> Scenario<Node> {
     scenario(Queue::default(), Config { keeps_past: true, ..Config::default() })
         .named("etcd-queue/current")
-        .assumes("linearizable", &[NoCancel])
+        .assumes(LINEARIZABLE, &[NoCancel])
         .about("As long as no call is cancelled, etcd's queue is linearizable.")
         .small(|world| world.nodes(3).clients(2).calls(3))
         .large(|world| world.nodes(4).clients(3).calls(10))
@@ -320,15 +320,16 @@ fn current() -> Scenario<Node> {
             };
             (client.node(), AnyValue::new(op))
         })
-        .linearizable_as(queue::Queue::<u16>::default(), |op, ret| {
-            // No call is cancelled here, so none fails.
-            let ret = ret.and_then(|ret| ret.get::<Ret>().ok());
-            match op.get() {
-                Op::Enqueue(item) => Some((pool::Op::Put(*item), ret.map(|_| pool::Ret::Done))),
-                Op::EnqueueElsewhere(_) | Op::Compact => None,
-                Op::Dequeue => Some((pool::Op::Take, ret.map(pool::Ret::Taken))),
+        .linearizable_as(queue::Queue::<u16>::default(), |op, ret| match op.get() {
+            Op::Enqueue(item) => Some((pool::Op::Put(*item), ret.map(|_| pool::Ret::Done))),
+            Op::EnqueueElsewhere(_) | Op::Compact => None,
+            // A Dequeue that returns an error delivers no item, so it must not remove one.
+            Op::Dequeue => {
+                let taken = ret.map(|ret| *ret.get::<Ret>()).transpose().ok()?;
+                Some((pool::Op::Take, taken.map(pool::Ret::Taken)))
             }
         })
+        .unknown_if(|op, ret| !op.is(&Op::Dequeue) && ret.get::<Ret>().is_err())
         .always(NO_CRASH, |system| {
             clients::<Queue>(system).all(|(client, queue, _)| {
                 holds!(!queue.crashed, "{client} has panicked in Dequeue")
