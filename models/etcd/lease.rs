@@ -18,8 +18,12 @@
 //!   time bound allows for no message delays, so this scenario does not suit madsim.
 //! - Without faults, every renewal is answered, and `Close` ends the lease at once (`renewed`).
 //!
-//! Tolerates: delays, loss, partitions, skew, jumps. A lost revocation is not retransmitted, so
-//! leases are only sure to end if no message is lost.
+//! Raft retransmits until a server has each committed entry, and a leader repeats the revocation of
+//! an expired lease. So a world that loses messages spares the links between node 0 and the
+//! servers, also from its partitions. A client does not repeat its revocation: if that is lost, the
+//! lease lasts until it expires.
+//!
+//! Tolerates: delays, loss, partitions, skew, jumps.
 
 mod scenarios;
 mod words;

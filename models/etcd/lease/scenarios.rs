@@ -6,10 +6,11 @@
 
 use std::collections::BTreeSet;
 
+use models_parts::worlds;
 use seedbed::holds;
 use seedbed::prelude::*;
 use seedbed::scenario::Assumption::{NoLoss, NoPartition};
-use seedbed::scenario::{Clocks, InFlight, PartitionKind};
+use seedbed::scenario::{Clocks, InFlight, Link, PartitionKind};
 
 use super::{
     Bug, CHECKPOINT, CLOSES, Config, DONE, EXPIRES, EtcdLease, LEADS, LeaseId, OUTLIVES, Op, RAFT,
@@ -74,6 +75,16 @@ struct Leadership {
     renewed: BTreeSet<LeaseId>,
 }
 
+/// Spares the links of Raft in a world that loses messages. Other worlds may delay them by a
+/// partition.
+fn with_reliable_consensus(scenario: Scenario<EtcdLease>) -> Scenario<EtcdLease> {
+    if !worlds::loses(&scenario.params.clone().crashes(0)) {
+        return scenario;
+    }
+    let links = [leader(0), leader(1)].map(|server| Link::between(RAFT, server));
+    scenario.schedule(|schedule| schedule.spared_links(links))
+}
+
 /// Sessions of one client. The last one is orphaned, the one before it is closed, and so on.
 fn sessions() -> Scenario<EtcdLease> {
     let first_term = Leadership { term: 0, leader: leader(0), renewed: BTreeSet::new() };
@@ -84,6 +95,7 @@ fn sessions() -> Scenario<EtcdLease> {
         })
         .servers(3)
         .fifo()
+        .adapt(with_reliable_consensus)
         .small(|world| world.nodes(4).clients(1).clocks(Clocks::Perfect).delay(0..=0))
         .large(|world| world.nodes(5).clients(2).calls(4))
         .configure(|config, world| {
@@ -129,7 +141,6 @@ fn sessions() -> Scenario<EtcdLease> {
 fn deadline() -> Scenario<EtcdLease> {
     sessions()
         .named("etcd-lease/deadline")
-        .assumes(ENDS, &[NoLoss])
         .about("A client counts the TTL from its request, so its session ends before its lease.")
         .with(|config| config.renewals = 2)
         .small(|world| world.delay(0..=1).partitions(1))
@@ -160,7 +171,7 @@ fn fenced() -> Scenario<EtcdLease> {
 fn checkpoints() -> Scenario<EtcdLease> {
     sessions()
         .named("etcd-lease/checkpoints")
-        .assumes(ENDS, &[NoLoss, NoPartition])
+        .assumes(ENDS, &[NoPartition])
         .about("A new leader takes the remaining TTL from a checkpoint, so the lease expires.")
         .with(|config| {
             config.renewals = 1;
@@ -219,7 +230,6 @@ fn all_faults() -> Scenario<EtcdLease> {
 fn renewed() -> Scenario<EtcdLease> {
     sessions()
         .named("etcd-lease/renewed")
-        .assumes(ENDS, &[NoLoss])
         .assumes(CLOSED, &[NoLoss, NoPartition])
         .assumes(ANSWERED, &[NoLoss, NoPartition])
         .about("Without faults every renewal is answered, and only an orphaned lease expires.")
