@@ -26,6 +26,7 @@ mod prompt;
 mod random;
 mod reachable;
 mod replaced_timers;
+mod reported_breaks;
 mod resends;
 mod skipped;
 mod standstill;

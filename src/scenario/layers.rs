@@ -8,7 +8,7 @@ use seedbed_engine::model::{Values, downcast};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::protocol::connections::{BREAKS, Notice, SocketEvent};
+use crate::protocol::connections::{BREAKS, ConnectionId, Notice, SocketEvent};
 use crate::protocol::files::{self, FileDisk, Files, RecordCodec};
 use crate::protocol::layers::{ConnectionSettings, DeclaredFault};
 use crate::protocol::{Layers, NamedFault, NodeId, Protocol, Value, recover_files};
@@ -109,11 +109,33 @@ impl<P: Protocol> Scenario<P> {
         self.declare().hooks.socket_event = Some(socket_event::<P, M>);
         self.fifo()
     }
+
+    /// Tells a protocol without sockets when one of its connections has broken or was refused, so
+    /// that it can send again what may be lost. The node receives the connection's identifier as a
+    /// message from its peer. This has no effect in a world without connections.
+    ///
+    /// Each connection carries messages one way, from its `client`. The sender learns of a break
+    /// at once, or in a timed world possibly only after a further message. The receiver may never.
+    #[doc(alias("reconnect", "disconnect"))]
+    pub fn report_breaks(mut self) -> Self
+    where
+        P::Msg: From<ConnectionId>,
+    {
+        let declared = self.declare();
+        declared.hooks.socket_event = Some(reported_break::<P>);
+        declared.faults.push(BREAKS);
+        self
+    }
 }
 
 impl Declared {
     pub(super) fn has_connections(&self) -> bool {
-        self.hooks.socket_event.is_some() || self.schedule.settings().connections == Some(true)
+        self.has_sockets() || self.schedule.settings().connections == Some(true)
+    }
+
+    /// A protocol also gets events without sockets, if it has `BREAKS` among its own faults.
+    fn has_sockets(&self) -> bool {
+        self.hooks.socket_event.is_some() && !self.faults.contains(&BREAKS)
     }
 
     fn add_fault(&mut self, fault: NamedFault) {
@@ -133,12 +155,13 @@ impl Declared {
         let unsteady = self.steady()..params.nodes;
         let positive = |value: Option<u32>| value.filter(|value| *value > 0);
         let connections = self.has_connections().then(|| ConnectionSettings {
-            is_explicit: self.hooks.socket_event.is_some(),
+            is_explicit: self.has_sockets(),
             window: positive(schedule.window),
             keep_alive: positive(schedule.keep_alive),
         });
         let of_files = files::FAULTS.into_iter().filter(|_| has_files);
-        let faults = of_files.chain(connections.map(|_| BREAKS)).chain(self.faults.clone());
+        let own = self.faults.iter().copied().filter(|fault| *fault != BREAKS);
+        let faults = of_files.chain(connections.map(|_| BREAKS)).chain(own);
         let declared = |fault: NamedFault| DeclaredFault {
             fault,
             is_possible: positive(schedule.budget(fault.name)).is_some(),
@@ -188,6 +211,14 @@ impl Declared {
 /// The message in which a protocol with sockets receives a notice.
 fn socket_event<P: Protocol<Msg = SocketEvent<M>>, M>(values: &Values, notice: Notice) -> Msg {
     intern_msg::<P>(values, notice.event())
+}
+
+/// The message in which a protocol without sockets learns that a connection has ended.
+fn reported_break<P: Protocol<Msg: From<ConnectionId>>>(values: &Values, notice: Notice) -> Msg {
+    let Notice::Closed(connection) = notice else {
+        unreachable!("only sockets are accepted without a message, or have a window")
+    };
+    intern_msg::<P>(values, connection.into())
 }
 
 /// In this function, the compiler knows that a message is a value, even if its type is given.
