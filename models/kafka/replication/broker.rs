@@ -11,7 +11,7 @@ use seedbed::prelude::*;
 
 use super::log::{self, LeaderEpoch, LogEnd, Record};
 use super::messages::{BrokerEpoch, Fetch, IsrChange, Metadata, Msg};
-use super::{Bug, CONTROLLER, Kafka, TRUNCATES, Timer};
+use super::{Bug, CONTROLLER, Kafka, TRUNCATES, Timer, brokers};
 
 /// A broker's persistent state. It is synced only at a start.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -134,7 +134,23 @@ impl Broker {
                 self.produce(sequence, value, ctx);
             }
             Msg::ConsumerFetch { offset } => self.consumer_fetch = Some(offset),
+            Msg::FetchSessionError if Some(from) == self.leader() => self.send_fetch(ctx),
+            Msg::Disconnected(_) => self.reconnect(from, ctx),
             _ => {}
+        }
+    }
+
+    /// Repeats what a broken connection to or from this peer may have lost.
+    fn reconnect(&self, peer: NodeId, ctx: &mut Context<Kafka>) {
+        if peer == CONTROLLER {
+            self.send_heartbeat(ctx);
+            self.send_pending_change(ctx);
+        } else if Some(peer) == self.leader() {
+            self.send_fetch(ctx);
+        }
+        // The peer may follow this broker before this broker knows that it leads.
+        if brokers(ctx).any(|broker| broker == peer) {
+            ctx.send(peer, Msg::FetchSessionError);
         }
     }
 

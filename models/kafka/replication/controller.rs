@@ -49,6 +49,11 @@ impl Controller {
                     ctx.send(client, Msg::MetadataResponse { leader });
                 }
             }
+            Recv(peer, Msg::Disconnected(connection))
+                if connection.client == ctx.me && brokers(ctx).any(|broker| broker == peer) =>
+            {
+                ctx.send(peer, Msg::Metadata(before.clone()));
+            }
             Fired(Timer::Session(broker)) => {
                 self.metadata.fenced.insert(broker);
                 if !ctx.has(Bug::FencedStaysInIsr) {

@@ -7,6 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use seedbed::connections::ConnectionId;
 use seedbed::prelude::*;
 
 use super::log::{LeaderEpoch, LogEnd, Record};
@@ -69,6 +70,17 @@ pub enum Msg {
         offset: usize,
         records: Vec<Record>,
     },
+    /// A connection to the receiver has ended, so its latest fetch or the response may be lost, or
+    /// overtaken by an older one. A follower then fetches again.
+    FetchSessionError,
+    /// From the node's own network layer: this connection has broken, or was refused.
+    Disconnected(ConnectionId),
+}
+
+impl From<ConnectionId> for Msg {
+    fn from(connection: ConnectionId) -> Msg {
+        Msg::Disconnected(connection)
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

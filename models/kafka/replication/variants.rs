@@ -41,8 +41,9 @@ fn timers_are_faults(scenario: Scenario<Kafka>) -> Scenario<Kafka> {
 }
 
 /// The replicas of an asynchronous world agree, unless a heartbeat would have to repeat a message.
+/// After a break, the brokers and the controller connect again without one.
 fn agreeing(scenario: Scenario<Kafka>) -> Scenario<Kafka> {
-    scenario.in_the_end(AGREE, replicas_agree).assumes(AGREE, &[NoLoss, NoCrash, No(BREAKS)])
+    scenario.report_breaks().in_the_end(AGREE, replicas_agree).assumes(AGREE, &[NoLoss, NoCrash])
 }
 
 /// Two brokers and one record, without faults. In an asynchronous world, a call may block.

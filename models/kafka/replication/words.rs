@@ -41,6 +41,7 @@ pub fn message(msg: &Msg) -> Shown {
         Msg::DivergingEpoch { epoch_end, .. } => {
             show!(DivergingEpoch { epoch: epoch_end.epoch, end_offset: epoch_end.offset })
         }
+        Msg::Disconnected(connection) => show!(Disconnected { connection }),
         _ => Shown::debug(msg),
     }
 }
