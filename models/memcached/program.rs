@@ -17,9 +17,7 @@
 use seedbed::client::{AnyValue, Recipe, Unanswered};
 use seedbed::judge::object::{Register, register};
 use seedbed::prelude::*;
-use seedbed::scenario::Assumption::{
-    NoCancel, NoCrash, NoDroppingPartition, NoDuplication, NoLoss,
-};
+use seedbed::scenario::Assumption::{NoCrash, NoDroppingPartition, NoDuplication, NoLoss};
 use seedbed::scenario::CALLS_RETURN;
 use seedbed::{Shown, show};
 
@@ -169,12 +167,14 @@ pub fn scenarios() -> Vec<Scenario<Node>> {
         drops(crashes("emptied"))
             .about("A crash loses the item between set and get, and the miss is ignored."),
         volatile("room-for-two", 0, Op::Crowd)
-            .assumes(GOES_ON, &[NoLoss, NoCrash, NoCancel])
+            .assumes(GOES_ON, &[NoCrash])
             .about("An item without an expiry stays as long as the server has room for it.")
             .with(|config| config.service.1.capacity = 2)
             .calls(2)
             .workload(|it| {
-                let own = if it.number == 0 { Op::Both(0) } else { Op::Get };
+                // A set with an unknown outcome may have stored nothing.
+                let is_stored = matches!(it.last, Some((_, Outcome::Ok(_))));
+                let own = if is_stored { Op::Get } else { Op::Both(0) };
                 (it.node(), AnyValue::new(if it.id == 0 { own } else { Op::Crowd }))
             }),
         volatile("program-all-faults", 5, Op::Crowd)

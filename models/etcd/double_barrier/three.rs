@@ -55,7 +55,6 @@ fn three_clients() -> Scenario<Node> {
     barrier_for_three()
         .variant("three-clients")
         .assumes(CALLS_RETURN, &[NoCancel])
-        .assumes(TOGETHER, &[NoCancel])
         .about("Three clients enter and leave together, and every call succeeds.")
         .needs("three clients, which the barrier is for", |_, it| it.clients as usize == COUNT)
         .calls(2)
@@ -66,8 +65,10 @@ fn three_clients() -> Scenario<Node> {
                 Event::Called(call, ..) => {
                     numbers.insert(call.process, call.number);
                 }
-                // Every second call of a client is a Leave, unless it has cancelled one.
-                Event::Ended(call, _) if call.number % 2 == 1 => {
+                // Every second call of a client is a Leave, since it stops after an error.
+                Event::Ended(call, Outcome::Ok(ret))
+                    if call.number % 2 == 1 && ret.is(&SUCCESS) =>
+                {
                     let leaving = numbers.values().filter(|number| **number >= call.number).count();
                     if leaving < COUNT {
                         return Err(format!(
