@@ -383,7 +383,7 @@ fn one_leader() -> Scenario<MultiPaxos> {
     Scenario::<MultiPaxos>::new()
         .named("multi-paxos/one-leader")
         .assumes(CALLS_RETURN, &[NoLoss, NoCrash])
-        .assumes(SUCCEEDS, &[NoLoss, NoCrash, NoCancel])
+        .assumes(SUCCEEDS, &[NoCrash, NoCancel])
         .about("Without faults or a rival, every call returns the slot that is chosen for it.")
         .nodes_min(2)
         .small(|world| world.nodes(2).clients(3))

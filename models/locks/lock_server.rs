@@ -331,7 +331,7 @@ fn base() -> Scenario<LockServer> {
 fn released() -> Scenario<LockServer> {
     base()
         .named("lock-server/released")
-        .assumes(CALLS_RETURN, &[NoLoss, NoCrash])
+        .assumes(CALLS_RETURN, &[NoLoss])
         .about("The lock is held until it is released, and no other client uses it meanwhile.")
         .small(|world| world.nodes(3).calls(5).duplicates(1))
         .large(|world| world.calls(30).scale(10).duplicates(3))
@@ -385,7 +385,7 @@ fn is_free(system: &System<'_, LockServer>) -> bool {
 fn alone_released() -> Scenario<LockServer> {
     alone(base(), script)
         .named("lock-server/alone")
-        .assumes(CALLS_RETURN, &[NoLoss, NoCrash])
+        .assumes(CALLS_RETURN, &[NoLoss])
         .assumes(EXPECTED, &[NoCrash, NoCancel])
         .assumes(FREE, &[NoLoss, NoCrash, NoCancel])
         .about("A lone client gets the lock and can use it, and its release frees the lock.")
@@ -403,7 +403,7 @@ fn leased(config: &mut Config) {
 fn alone_leased() -> Scenario<LockServer> {
     alone(without_timers(base()), script)
         .named("lock-server/alone-leased")
-        .assumes(CALLS_RETURN, &[NoLoss, NoCrash])
+        .assumes(CALLS_RETURN, &[NoLoss])
         .assumes(EXPECTED, &[NoCrash, NoCancel])
         .about("A lone client gets a lease, and can use the lock until it releases the lease.")
         .with(leased)

@@ -14,7 +14,7 @@ use std::ops::ControlFlow::{Break, Continue};
 
 use seedbed::client::{AnyValue, Recipe};
 use seedbed::prelude::*;
-use seedbed::scenario::Assumption::{NoCrash, NoDroppingPartition, NoLoss};
+use seedbed::scenario::Assumption::{NoDroppingPartition, NoLoss};
 use seedbed::scenario::CALLS_RETURN;
 use seedbed::{Shown, show};
 
@@ -88,7 +88,7 @@ pub fn scenarios() -> Vec<Scenario<Node>> {
         })
         .covers([RETRIES.name]);
     vec![
-        cas.clone().assumes(CALLS_RETURN, &[NoLoss, NoCrash]),
+        cas.clone().assumes(CALLS_RETURN, &[NoLoss]),
         cas.breaks(Bug::GetAndSet, ALL_COUNT)
             .about("With `get` and `set`, two clients read the same count, and an update is lost."),
         cas.variant("counter-all-faults")

@@ -133,7 +133,7 @@ fn lock(name: &str, others: &'static [Op]) -> Scenario<Node> {
     contended(name, others)
         .steady_servers()
         .monitor(ORDER, 0, |newest, event| follows(newest, event, false))
-        .assumes(CALLS_RETURN, &[NoLoss, NoCrash])
+        .assumes(CALLS_RETURN, &[NoLoss])
         .adapt(|mut scenario| {
             if scenario.params.faults.duplicates == 0 {
                 return scenario;

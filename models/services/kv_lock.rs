@@ -168,7 +168,7 @@ fn more_on_server() -> [Scenario<Node<OneServer<Kv>>>; 3] {
     };
     let alone = alone(base.clone(), script)
         .named("kv-lock/alone")
-        .assumes(CALLS_RETURN, &[NoLoss])
+        .assumes(CALLS_RETURN, &[NoDroppingPartition])
         .assumes(EXPECTED, &[NoLoss, NoCrash, NoCancel])
         .about("A lone client gets the lock, and gets it again after its release.")
         .small(|world| world.nodes(2).calls(4))

@@ -83,9 +83,8 @@ fn failovers(semi_sync: &Scenario<MasterSlave>) -> Scenario<MasterSlave> {
 
 /// A replica may be isolated forever, so the replicas need not agree.
 fn unreachable(semi_sync: &Scenario<MasterSlave>) -> Scenario<MasterSlave> {
-    let mut unreachable = semi_sync.variant("unreachable");
-    unreachable.properties.retain(|property| property.name() != AGREE);
-    unreachable
+    semi_sync
+        .variant("unreachable")
         .about("A failover completes although one replica never responds.")
         .small(|world| world.cancels(0).joins(0).partitions(1).lasting(true))
         .large(|world| world.joins(0).partitions(1).partition_kinds([PartitionKind::Isolate]))
@@ -120,12 +119,12 @@ fn has_reads(world: &Params) -> bool {
     world.clients > 1 || world.calls > 1
 }
 
-/// The properties of every mode. A client goes from one initial replica to the next.
-fn agree() -> Scenario<MasterSlave> {
+/// The properties of every mode, except that the replicas agree. A client goes from one initial
+/// replica to the next.
+fn base() -> Scenario<MasterSlave> {
     let semi_sync = Config::of(0, Mode::SemiSync, 1, Promotes::MostAdvanced);
     Scenario::<MasterSlave>::with_config(semi_sync)
         .named("master-slave/async")
-        .assumes(AGREE, &[NoLoss])
         .assumes(COMPLETE, &[NoLoss])
         .assumes(CALLS_RETURN, &[NoLoss])
         .servers(1)
@@ -146,10 +145,18 @@ fn agree() -> Scenario<MasterSlave> {
         })
         .each_pair(ONE_MASTER, one_master_per_epoch)
         .each_pair(PREFIXES, logs_are_prefixes)
-        .in_the_end(AGREE, replicas_agree)
         .in_the_end(COMPLETE, failovers_complete)
         .covers(COVERS)
         .deployable()
+}
+
+fn semi_sync(base: &Scenario<MasterSlave>) -> Scenario<MasterSlave> {
+    base.variant("semi-sync")
+        .about("The master waits for one slave: no acknowledged write is lost.")
+        .linearizable_as(Register { initial: 0 }, as_register)
+        .always(SURVIVE, acknowledged_writes_survive)
+        .always(DURABLE, responses_are_durable)
+        .history(HistoryForm::RealTime)
 }
 
 /// The scenarios, in which calls wait for no slave, for one or for all. The broken variants show
@@ -157,14 +164,9 @@ fn agree() -> Scenario<MasterSlave> {
 /// because a second client makes them too large to explore exhaustively. `two-clients` and
 /// `crashes` have two clients and no late replica.
 pub fn scenarios() -> Vec<Scenario<MasterSlave>> {
-    let agree = agree();
-    let semi_sync = agree
-        .variant("semi-sync")
-        .about("The master waits for one slave: no acknowledged write is lost.")
-        .linearizable_as(Register { initial: 0 }, as_register)
-        .always(SURVIVE, acknowledged_writes_survive)
-        .always(DURABLE, responses_are_durable)
-        .history(HistoryForm::RealTime);
+    let agree = base().in_the_end(AGREE, replicas_agree).assumes(AGREE, &[NoLoss]);
+    let unreachable = unreachable(&semi_sync(&base()));
+    let semi_sync = semi_sync(&agree);
     let asynchronous = agree
         .about("The master acknowledges immediately, and the replicas eventually agree.")
         .with(|config| config.mode = Mode::Async)
@@ -213,7 +215,7 @@ pub fn scenarios() -> Vec<Scenario<MasterSlave>> {
             .with(|config| config.mode = Mode::SemiSync)
             .violates(ALL_COPIES),
         failovers(&semi_sync),
-        unreachable(&semi_sync),
+        unreachable,
         no_failover.clone(),
         no_failover
             .variant("needless-failover")
