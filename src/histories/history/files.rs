@@ -253,6 +253,7 @@ impl Source {
 
     /// Passes events to `sink` up to the first error, which comes again when the file is read.
     fn preview(&self, format: Option<Format>, watch: &mut Watch, sink: Sink<'_>) {
+        watch.is_preview = true;
         if let (Ok(format), Ok(mut text)) = (format.map_or_else(|| self.format(), Ok), self.text())
         {
             let _ = events(&mut text, (format, watch), sink);

@@ -414,6 +414,8 @@ pub fn read<O: Import>(
     let unnumbered = Unnumbered::of_stream();
     let mut reader = Reader::<O>::new(format, false, &reading, None, &unnumbered);
     let sink: Sink<'_> = &mut |event| reader.take(event);
-    events(&mut input, (format, &mut Watch::default()), sink)?;
+    let mut watch = Watch::default();
+    events(&mut input, (format, &mut watch), sink)?;
+    watch.other_fields.check_pending().map_err(|(_, fault)| fault)?;
     reader.finish().map(|recorded| recorded.history)
 }

@@ -152,8 +152,7 @@ fn emit(
         sync: label.map(|label| sync(line, label.into())).transpose()?,
     };
     let mut event = Event { line, process, kind, function, key, value, labels };
-    watch.other_fields.check_argument(&event, in_place_of_value)?;
-    watch.other_fields.take(&mut event, fields.others);
+    watch.check(&mut event, fields.others, in_place_of_value)?;
     if let Some(quiescence) = watch.quiescence_before(&event, is_final) {
         sink(quiescence)?;
     }

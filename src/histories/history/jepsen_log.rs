@@ -150,7 +150,7 @@ fn event(line: usize, mut rest: &str, watch: &mut Watch) -> Result<Event, Fault>
     let mut event = Event { line, process, kind, function, key: None, value, labels };
     let error = (!error.is_empty())
         .then(|| OtherField { name: "error".to_owned(), value: Form::String(error.to_owned()) });
-    watch.other_fields.take(&mut event, Vec::from_iter(error));
+    watch.check(&mut event, Vec::from_iter(error), None)?;
     Ok(event)
 }
 

@@ -13,7 +13,9 @@
 //! - A read without a `value` takes its result from the field `result`, `ret` or `output`. A write
 //!   that is invoked without a value takes the value of its `info` event. A returned `value` that
 //!   the object does not use causes a warning.
-//! - A `put`, an `append` or a `write` with a key is an error if none of its events has a `value`.
+//! - A `put`, an `append` or a `write` with a key is an error if it has no `value`, also if it is
+//!   pending, but not if it has failed or is skipped. A `write` without a key then writes `nil`,
+//!   with a warning.
 //! - A repeated field is an error. So is a field that looks like a misspelling of a missing
 //!   `value`, `key` or `time`.
 //! - Integers and fractions in a `value` keep all their digits.
@@ -142,8 +144,7 @@ fn emit(
     let labels = Labels { time: watch.time(index, time), session, node, sync };
     let mut event =
         Event { line, process, kind, function, key: key.map(|key| key.0), value, labels };
-    watch.other_fields.check_argument(&event, fields.in_place_of_value)?;
-    watch.other_fields.take(&mut event, fields.other_fields);
+    watch.check(&mut event, fields.other_fields, fields.in_place_of_value)?;
     if let Some(quiescence) = watch.quiescence_before(&event, fields.is_final) {
         sink(quiescence)?;
     }

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use seedbed_support::markup::shortened;
+use seedbed_support::sorting::CompactSort;
 
 use super::edn::Form;
 use super::event::{Event, Kind, Process};
@@ -37,15 +38,37 @@ const TAKE_A_VALUE: [&str; 10] = [
     "decrement",
 ];
 
+/// Whether the value of an `info` event is what its call has written, and not what went wrong.
+pub(super) fn is_late_value(function: &str, value: &Form) -> bool {
+    ["write", "put", "append", "add"].contains(&function)
+        && !matches!(value, Form::Nil | Form::Keyword(_))
+        && !field_names::says_failure(value)
+}
+
+/// An invocation that takes a `value`, and has none.
+#[derive(Debug)]
+struct WithoutValue {
+    file: usize,
+    line: usize,
+    function: String,
+    has_key: bool,
+    other_names: Vec<String>,
+}
+
+/// A fault, with the index of its file.
+type FaultInFile = (usize, Fault);
+
 /// Watches the other fields of a history's events.
 #[derive(Debug, Default)]
 pub(super) struct OtherFields {
-    /// The file that is being read, if the history has several.
-    pub file: Option<String>,
+    /// The index of the file that is being read.
+    pub file: usize,
+    /// The names of the files, if the history has several.
+    pub file_names: Vec<String>,
     /// For each process the other fields of its last invocation.
     invoked: BTreeMap<u32, Vec<OtherField>>,
-    /// For each process whose pending call has no `value`: its line, and its other fields.
-    without_value: BTreeMap<u32, (usize, Vec<String>)>,
+    /// For each process whose pending call has no `value`, that call.
+    without_value: BTreeMap<u32, WithoutValue>,
     /// Each note, with the place that caused it first.
     notes: BTreeMap<String, String>,
 }
@@ -59,31 +82,60 @@ impl OtherFields {
         other: Option<Vec<String>>,
     ) -> Result<(), Fault> {
         let Process::Client(process) = event.process else { return Ok(()) };
-        let function = event.function.as_str();
         let invocation = self.without_value.remove(&process);
-        if event.kind == Kind::Invoke {
-            let other = other.filter(|_| TAKE_A_VALUE.contains(&function));
-            self.without_value.extend(other.map(|names| (process, (event.line, names))));
-            return Ok(());
-        }
-        let is_late = event.kind == Kind::Info && event.value != Form::Nil;
-        let Some((line, names)) = invocation.filter(|_| event.kind != Kind::Fail && !is_late)
-        else {
-            return Ok(());
+        let may_write_nil = match event.kind {
+            Kind::Invoke | Kind::Ok => true,
+            Kind::Info => !is_late_value(&event.function, &event.value),
+            Kind::Fail => false,
         };
-        let names = Vec::from_iter(names.iter().map(|name| format!("`{}`", shortened(name, 60))));
+        if let Some(call) = invocation.filter(|_| may_write_nil) {
+            let has_key = call.has_key || event.kind != Kind::Invoke && event.key.is_some();
+            self.refuse_or_warn(WithoutValue { has_key, ..call })?;
+        }
+        if event.kind == Kind::Invoke
+            && let Some(other_names) = other.filter(|_| TAKE_A_VALUE.contains(&&*event.function))
+        {
+            let call = WithoutValue {
+                file: self.file,
+                line: event.line,
+                function: event.function.clone(),
+                has_key: event.key.is_some(),
+                other_names,
+            };
+            self.without_value.insert(process, call);
+        }
+        Ok(())
+    }
+
+    /// Checks the arguments of the calls that are still pending at the end of the history.
+    pub fn check_pending(&mut self) -> Result<(), FaultInFile> {
+        let pending = std::mem::take(&mut self.without_value).into_values();
+        let mut pending = Vec::from_iter(pending);
+        pending.compact_sort_by_key(|call| (call.file, call.line));
+        pending.into_iter().try_for_each(|call| {
+            let file = call.file;
+            self.refuse_or_warn(call).map_err(|fault| (file, fault))
+        })
+    }
+
+    fn refuse_or_warn(&mut self, call: WithoutValue) -> Result<(), Fault> {
+        let WithoutValue { file, line, function, has_key, other_names } = call;
+        let names = other_names.iter().map(|name| format!("`{}`", shortened(name, 60)));
+        let names = Vec::from_iter(names);
         let only = if names.is_empty() { "" } else { ", only " };
         let lack = format!("a `{function}` has no `value`{only}{}", names.join(", "));
         // A register's write of nil is exported without a value.
-        if ["put", "append"].contains(&function) || function == "write" && event.key.is_some() {
+        if ["put", "append"].contains(&&*function) || function == "write" && has_key {
             return Err(faulty(line, format!("{lack}: put its argument into `value`")));
         }
-        if !names.is_empty() {
-            self.note(
-                format!("Warning: {lack}. If that is its argument, put it into `value`."),
-                line,
-            );
-        }
+        let advice = if !names.is_empty() {
+            ". If that is its argument, put it into `value`."
+        } else if function == "write" {
+            ", so it is taken to write nil. Otherwise put its argument into `value`."
+        } else {
+            return Ok(());
+        };
+        self.note(format!("Warning: {lack}{advice}"), file, line);
         Ok(())
     }
 
@@ -99,7 +151,7 @@ impl OtherFields {
                 let invoked = self.invoked.remove(&process).unwrap_or_default();
                 for field in fields.into_iter().filter(|field| !invoked.contains(field)) {
                     if let Some(note) = use_or_warn(event, field) {
-                        self.note(note, event.line);
+                        self.note(note, self.file, event.line);
                     }
                 }
             }
@@ -107,8 +159,8 @@ impl OtherFields {
         }
     }
 
-    fn note(&mut self, note: String, line: usize) {
-        let file = self.file.as_deref();
+    fn note(&mut self, note: String, file: usize, line: usize) {
+        let file = self.file_names.get(file);
         let of_file = file.map(|file| format!(" of {file}")).unwrap_or_default();
         self.notes.entry(note).or_insert_with(|| format!("line {line}{of_file}"));
     }

@@ -6,8 +6,9 @@ use clojure_reader::edn::Edn;
 use super::edn::{Form, emit_str};
 use super::event::{Event, Kind, Labels, Process};
 use super::operations::Operations;
-use super::other_fields::OtherFields;
+use super::other_fields::{OtherField, OtherFields};
 use super::processes::Processes;
+use super::text::Fault;
 use super::{fractions, iso_time};
 
 /// Reads the times of events, and compares them with their order. The workers of a test may have
@@ -26,6 +27,8 @@ pub(super) struct Watch {
     pub other_fields: OtherFields,
     pub processes: Processes,
     pub operations: Operations,
+    /// Whether the events are read again later, which is when their fields are checked.
+    pub is_preview: bool,
     /// Whether the times so far were dates.
     has_dates: Option<bool>,
     /// Whether some event was a transaction.
@@ -45,6 +48,24 @@ impl Watch {
         self.index = None;
         self.time = 0;
         self.is_quiescent = false;
+    }
+
+    /// Checks the fields of an event, unless its operation is skipped. An event without a `value`
+    /// comes with the names of the fields that it has `in_place_of_value`.
+    pub fn check(
+        &mut self,
+        event: &mut Event,
+        other_fields: Vec<OtherField>,
+        in_place_of_value: Option<Vec<String>>,
+    ) -> Result<(), Fault> {
+        if self.operations.skips(event) {
+            return Ok(());
+        }
+        if !self.is_preview {
+            self.other_fields.check_argument(event, in_place_of_value)?;
+        }
+        self.other_fields.take(event, other_fields);
+        Ok(())
     }
 
     /// The event that precedes one with the field `final?`: Maelstrom begins its final reads once

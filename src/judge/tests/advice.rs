@@ -1,5 +1,9 @@
 //! The reader of a history does not guess. Each test follows the advice that it is given.
 
+use seedbed_judge::history::Value;
+use seedbed_judge::history::import::{Format, read};
+use seedbed_judge::object::{Kv, Register};
+
 use crate::common::{Recording, edn, json};
 
 /// One record for each text of fields, one after the other. `'` stands for `"`.
@@ -250,4 +254,77 @@ fn a_response_that_denies_an_attempt_is_no_success() {
         records(&["'op':'acquire','ok':true", &second])
             .assert_says("mutex", &[": holds", "Warning"]);
     }
+}
+
+/// A lost put of the key 1 in EDN and in JSON, after events of process 2 with these types. They
+/// have the function `f` and the key, but no value.
+fn lost_put_after(f: &str, types: &[&str]) -> [(String, Format); 2] {
+    let calls = "0 put \"a\"; 1 get";
+    let in_edn = types.iter().map(|kind| format!("{{:process 2 :type :{kind} :f :{f}}}\n"));
+    let in_edn = String::from_iter(in_edn) + &edn(calls);
+    let in_json =
+        types.iter().map(|kind| format!("{{\"process\":2,\"type\":\"{kind}\",\"f\":\"{f}\"}}\n"));
+    let in_json = String::from_iter(in_json) + &json(calls);
+    [
+        (in_edn.replace('{', "{:key 1 "), Format::JepsenEdn),
+        (in_json.replace('{', "{\"key\":1,"), Format::JsonLines),
+    ]
+}
+
+#[test]
+fn an_event_without_a_value_deletes_nothing_whatever_its_outcome() {
+    for f in ["put", "write", "append"] {
+        for types in [&["invoke"][..], &["invoke", "info"], &["invoke", "ok"]] {
+            for (text, format) in lost_put_after(f, types) {
+                Recording::of(&text).assert_says("kv", &["refused: history:1", "no `value`"]);
+                assert_eq!(read::<Kv>(text.as_bytes(), format).unwrap_err().line, 1);
+            }
+        }
+        for (text, _) in lost_put_after(f, &["invoke", "fail"]) {
+            Recording::of(&text).assert_says("kv", &[": violated", "!Warning"]);
+        }
+    }
+    let [(pending, _), _] = lost_put_after("write", &["invoke"]);
+    for (end, verdict) in [
+        ("", "refused"),
+        (":value :timed-out", "refused"),
+        (":value \"timeout\"", "refused"),
+        (":value \"b\"", ": violated"),
+    ] {
+        Recording::of(&format!("{pending}{{:process 2 :type :info :f :write {end}}}"))
+            .assert_says("kv", &[verdict]);
+    }
+    Recording::of(&pending.replacen(":write", ":write :value nil", 1))
+        .assert_says("kv", &[": holds", "!Warning"]);
+    let with_later = |text| Recording::of_files(&[("a", &pending), ("b", text)]);
+    with_later("{:process 3 :type :invoke :f :get :key 1}").assert_says("kv", &["refused: a:1"]);
+    with_later("{:process 2 :type :fail :f :write}").assert_says("kv", &[": violated"]);
+}
+
+#[test]
+fn a_pending_write_of_a_register_without_a_value_is_named() {
+    for (fields, warning) in [("", "taken to write nil"), (",\"arg\":2", "only `arg`")] {
+        let pending = format!("{{\"process\":2,\"type\":\"invoke\",\"f\":\"write\"{fields}}}\n");
+        let text = pending + &json("0 write 1; 1 read");
+        Recording::of(&text).assert_says("register", &[warning, "line 1."]);
+        assert!(read::<Register<Value>>(text.as_bytes(), Format::JsonLines).is_ok());
+    }
+}
+
+#[test]
+fn a_skipped_write_needs_no_value() {
+    for types in [&["invoke"][..], &["invoke", "info"], &["invoke", "ok"]] {
+        for (text, _) in lost_put_after("write", types) {
+            let mut history = Recording::of(&text);
+            history.request.skip = vec!["write".to_owned()];
+            history.assert_says("kv", &["2 calls", ": violated", "!Warning"]);
+        }
+    }
+    // The look at the first timestamps goes past the skipped call, and finds the fraction.
+    let [(text, _), _] = lost_put_after("write", &["invoke", "ok"]);
+    let times = ["1", "2", "3.5", "4", "5", "6"];
+    let timed = |(line, time): (&str, &str)| line.replace('}', &format!(" :time {time}}}\n"));
+    let mut history = Recording::of(&String::from_iter(text.lines().zip(times).map(timed)));
+    history.request.skip = vec!["write".to_owned()];
+    history.assert_says("kv", &[": violated"]);
 }

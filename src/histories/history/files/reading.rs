@@ -154,6 +154,17 @@ impl Files {
         Ok(events)
     }
 
+    /// The state with which a reading of all events begins.
+    fn watch(&self) -> Watch {
+        let mut watch = Watch::new(self.parts, &self.operations);
+        watch.processes = Processes::named(self.names().clone());
+        if self.sources.len() > 1 {
+            let names = self.sources.iter().map(|source| source.path.display().to_string());
+            watch.other_fields.file_names = names.collect();
+        }
+        watch
+    }
+
     /// Hands the events of one file after the other to `sink`, each with the number of its file.
     fn read_events(
         &self,
@@ -167,8 +178,7 @@ impl Files {
         }
         let has_several = self.sources.len() > 1;
         let mut unwanted = SkippedEvents::default();
-        let mut watch = Watch::new(self.parts, &self.operations);
-        watch.processes = Processes::named(self.names().clone());
+        let mut watch = self.watch();
         let mut skipped_lines = 0;
         for (file, source) in self.sources.iter().enumerate() {
             let format = self.format.map_or_else(|| source.format(), Ok)?;
@@ -177,7 +187,7 @@ impl Files {
                 return Err(source.error(faulty(0, reason)));
             }
             watch.begin_file();
-            watch.other_fields.file = has_several.then(|| source.path.display().to_string());
+            watch.other_fields.file = file;
             let mut has_events = false;
             let skipped = events(&mut source.text()?, (format, &mut watch), &mut |event| {
                 has_events = true;
@@ -206,6 +216,7 @@ impl Files {
                 notes.extend(without_events(source, &skipped)?);
             }
         }
+        watch.other_fields.check_pending().map_err(|(file, it)| self.sources[file].error(it))?;
         notes.extend(unwanted.notes(AS_ASKED));
         notes.extend(watch.other_fields.notes());
         notes.extend(watch.processes.note());

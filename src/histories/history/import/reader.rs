@@ -11,6 +11,7 @@ use crate::history::edn::{Form, emit_str};
 use crate::history::event::{Event, Kind, Process};
 use crate::history::field_names;
 use crate::history::files::Format;
+use crate::history::other_fields::is_late_value;
 use crate::history::processes::invokes_no_fault;
 use crate::history::text::{Fault, faulty};
 use crate::history::times::Times;
@@ -152,20 +153,15 @@ fn says_more(value: &Form) -> bool {
 /// Gives a write that was invoked without a value the one that its `info` has, unless that says
 /// what went wrong.
 fn take_late_value<O: Import>(op: &mut O::Op, event: &Event, has_pairs: bool) {
-    if !["write", "put", "append", "add"].contains(&event.function.as_str()) {
-        return;
-    }
-    let invoked = O::encoded(op, None);
     let value = if has_pairs {
         key_and_value(event).map(|(_, value)| value)
     } else {
         Some(event.value.clone())
     };
-    let is_error =
-        |value: &Form| matches!(value, Form::Keyword(_)) || field_names::says_failure(value);
-    if let Some(value) = value.filter(|value| *value != Form::Nil && !is_error(value))
-        && (invoked.value == Form::Nil
-            || event.function == "append" && field_names::is_empty(&invoked.value))
+    let Some(value) = value.filter(|value| is_late_value(&event.function, value)) else { return };
+    let invoked = O::encoded(op, None);
+    if (invoked.value == Form::Nil
+        || event.function == "append" && field_names::is_empty(&invoked.value))
         && let Ok(written) = O::op(&Event { key: invoked.key, value, ..event.clone() })
     {
         *op = written;
