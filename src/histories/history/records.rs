@@ -14,7 +14,8 @@
 //! - A read with an error such as `ErrNoKey` found nothing.
 //! - If no read in the file has a `result`, the `value` of a read is its result. It is an error if
 //!   another field looks like one.
-//! - A write without a `value` is an error. Only `null` writes `nil`.
+//! - A write without a `value` is an error. Only `null` writes `nil`, with a warning if the
+//!   outcome is unknown.
 //! - A `duration` that `--fields` does not name counts only if no record has a `return`. Its unit
 //!   and that of `call` come from `--fields`, or from a name such as `duration_ms`, or from a value
 //!   such as `"1.5ms"`. If neither has a unit, they have the same.
@@ -307,6 +308,13 @@ impl Calls<'_> {
             && row.get(Role::Result).is_some_and(is_number_or_text)
         {
             self.endless.get_or_insert(row.line);
+        }
+        if result.is_none() && value == Form::Nil && ["put", "write"].contains(&&*function) {
+            let warning = format!(
+                "a `{function}` with an unknown outcome has the `value` null, so it may delete \
+                 the value. If it was to write another, record that one."
+            );
+            self.notes.warn(&warning, row.line);
         }
         self.all.push(Record {
             file,

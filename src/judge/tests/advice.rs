@@ -328,3 +328,24 @@ fn a_skipped_write_needs_no_value() {
     history.request.skip = vec!["write".to_owned()];
     history.assert_says("kv", &[": violated"]);
 }
+
+#[test]
+fn a_record_without_a_value_deletes_nothing_whatever_its_outcome() {
+    let lost = format!("{GET},'result':null");
+    let timed_out = |value| format!("'op':'put','key':'k','error':'timeout'{value}");
+    records(&[PUT, &timed_out(""), &lost]).assert_says("kv", &["refused: history:2"]);
+    records(&[PUT, &timed_out(",'value':null"), &lost])
+        .assert_says("kv", &[": holds", "has the `value` null"]);
+    for (put, verdict) in [
+        (",3,", "refused: history:3"),
+        (",3,4", "refused: history:3"),
+        ("null,3,", "has the `value` null"),
+        ("null,3,4", ": holds"),
+        ("b,3,", ": violated"),
+    ] {
+        let table = format!("client,op,key,value,start,end\n1,put,k,a,1,2\n2,put,k,{put}\n");
+        Recording::of(&(table + "3,get,k,,5,6\n"))
+            .fields("result=value")
+            .assert_says("kv", &[verdict]);
+    }
+}

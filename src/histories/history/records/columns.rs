@@ -63,6 +63,8 @@ pub(super) struct Cell {
 pub(super) struct Row {
     pub line: usize,
     pub cells: Vec<Cell>,
+    /// The columns whose cell in a table is empty. Some roles read such a cell as `null`.
+    pub empty_columns: Vec<usize>,
     /// For each role the index of its cell.
     roles: [Option<usize>; ROLES.len()],
 }

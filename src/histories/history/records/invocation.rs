@@ -1,7 +1,7 @@
 //! The function and the argument of a record.
 
 use super::advice::{Notes, lacks};
-use super::columns::{Columns, Row};
+use super::columns::{Cell, Columns, Row};
 use super::roles::Role;
 use crate::history::edn::Form;
 use crate::history::field_names::OBSERVING;
@@ -46,7 +46,12 @@ pub(super) fn argument(
     row: &Row,
     notes: &mut Notes,
 ) -> Result<Form, String> {
-    let find = |role| row.cell(role).map(|cell| cell.value.clone());
+    let find = |role| {
+        // The column of an argument may also be that of the results.
+        let is_given =
+            |cell: &&Cell| role == Role::From || !row.empty_columns.contains(&cell.column);
+        row.cell(role).filter(is_given).map(|cell| cell.value.clone())
+    };
     let need = |role, what: &str| {
         find(role)
             .ok_or_else(|| lacks(role, &format!("the {what} of its {function}"), columns, row))

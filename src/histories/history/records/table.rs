@@ -127,6 +127,7 @@ impl Table {
             }
             row.line = line;
             row.cells.clear();
+            row.empty_columns.clear();
             self.check_shape(&record, header.len()).map_err(|why| faulty(line, why))?;
             for (bytes, &column) in record.iter().zip(&indices) {
                 let text = str::from_utf8(bytes).map_err(|_| faulty(line, NOT_UTF_8))?;
@@ -134,6 +135,7 @@ impl Table {
                 if text == "invoke" && columns.all[column].path == "type" {
                     return Err(faulty(line, OF_EVENTS));
                 }
+                row.empty_columns.extend(text.is_empty().then_some(column));
                 let value = self.value(text, &columns.all[column]);
                 row.cells.extend(value.map(|value| Cell { column, value }));
             }
