@@ -16,6 +16,7 @@ use std::path::Path;
 use super::edn::{Form, emit_str};
 use super::event::{EncodedCall, Event, Kind, Labels, Process};
 use super::files::{Files, Sink, events};
+use super::processes::Processes;
 use super::text::{Fault, faulty};
 use super::watch::Watch;
 use super::{Call, History, HistoryError};
@@ -406,6 +407,9 @@ fn has_keys(files: &Files, needs_keys: bool) -> bool {
 }
 
 /// Reads a history from text in a given format.
+///
+/// The text is read only once, so its clients must have numbers. A process with a name is refused
+/// if it invokes anything but a fault, unless it is a `nemesis`. [`read_file`] accepts names.
 pub fn read<O: Import>(
     mut input: impl BufRead,
     format: Format,
@@ -415,6 +419,7 @@ pub fn read<O: Import>(
     let mut reader = Reader::<O>::new(format, false, &reading, None, &unnumbered);
     let sink: Sink<'_> = &mut |event| reader.take(event);
     let mut watch = Watch::default();
+    watch.processes = Processes::of_stream();
     events(&mut input, (format, &mut watch), sink)?;
     watch.other_fields.check_pending().map_err(|(_, fault)| fault)?;
     reader.finish().map(|recorded| recorded.history)

@@ -40,6 +40,10 @@ pub(super) fn invokes_no_fault(event: &Event) -> bool {
     event.kind == Kind::Invoke && !event.function.split(['-', '_']).any(is_fault)
 }
 
+fn is_nemesis(name: &str) -> bool {
+    name.contains("nemesis")
+}
+
 /// Decodes a process. A number above 32 bits, such as the id of a thread, counts as a name.
 pub(super) fn decode(value: &Form) -> Result<Process, String> {
     let is_large = matches!(value, Form::Integer(number) if *number > u32::MAX.into());
@@ -129,6 +133,10 @@ pub(super) struct Processes {
     /// In a survey, every process gets a provisional number, and `taken` collects the real numbers.
     is_survey: bool,
     taken: BTreeSet<u32>,
+    /// Whether the history is read only once, so that its clients can't be numbered.
+    is_stream: bool,
+    /// In a stream, the name of the last event's process, unless that is a nemesis.
+    unnumbered: Option<String>,
     has_clients: bool,
     /// The number of transactions without a process, and whether the last of them is pending.
     anonymous: u32,
@@ -142,6 +150,10 @@ impl Processes {
         Processes { names, can_survey: true, ..Processes::default() }
     }
 
+    pub fn of_stream() -> Processes {
+        Processes { is_stream: true, ..Processes::default() }
+    }
+
     pub fn survey() -> Processes {
         Processes { can_survey: true, is_survey: true, ..Processes::default() }
     }
@@ -150,7 +162,7 @@ impl Processes {
     /// the object, or have invoked other functions.
     pub fn into_names(self, callers: &BTreeSet<u32>, invokers: &BTreeSet<u32>) -> Names {
         let clients = self.names.0.iter().filter(|(name, number)| {
-            callers.contains(number) || invokers.contains(number) && !name.contains("nemesis")
+            callers.contains(number) || invokers.contains(number) && !is_nemesis(name)
         });
         Names::numbered(clients.map(|(name, _)| name.as_str()).collect(), self.taken)
     }
@@ -170,11 +182,28 @@ impl Processes {
             }
             Process::Other => self.names.number(&field.name()),
         };
+        self.unnumbered = (self.is_stream && number.is_none())
+            .then(|| field.name())
+            .filter(|name| !is_nemesis(name));
         self.has_clients |= number.is_some();
         if self.has_clients && self.anonymous > 0 {
             return Err(SOME_ANONYMOUS.to_owned());
         }
         Ok(number.map_or(Process::Other, Process::Client))
+    }
+
+    /// Refuses the last event of a stream if a survey would find that its named process is a
+    /// client.
+    pub fn refuse_named_client(&mut self, event: &Event) -> Result<(), String> {
+        match self.unnumbered.take().filter(|_| invokes_no_fault(event)) {
+            Some(name) => Err(format!(
+                "a process that makes calls, such as {}, must be a number. If {:?} only injects \
+                 faults, name it `nemesis`",
+                event.function,
+                shortened(&name, 60)
+            )),
+            None => Ok(()),
+        }
     }
 
     /// The process of an event of a transaction that names none. Each transaction gets its own.

@@ -8,7 +8,7 @@ use super::event::{Event, Kind, Labels, Process};
 use super::operations::Operations;
 use super::other_fields::{OtherField, OtherFields};
 use super::processes::Processes;
-use super::text::Fault;
+use super::text::{Fault, faulty};
 use super::{fractions, iso_time};
 
 /// Reads the times of events, and compares them with their order. The workers of a test may have
@@ -50,8 +50,8 @@ impl Watch {
         self.is_quiescent = false;
     }
 
-    /// Checks the fields of an event, unless its operation is skipped. An event without a `value`
-    /// comes with the names of the fields that it has `in_place_of_value`.
+    /// Checks the process and the fields of an event, unless its operation is skipped. An event
+    /// without a `value` comes with the names of the fields that it has `in_place_of_value`.
     pub fn check(
         &mut self,
         event: &mut Event,
@@ -61,6 +61,7 @@ impl Watch {
         if self.operations.skips(event) {
             return Ok(());
         }
+        self.processes.refuse_named_client(event).map_err(|why| faulty(event.line, why))?;
         if !self.is_preview {
             self.other_fields.check_argument(event, in_place_of_value)?;
         }

@@ -349,3 +349,27 @@ fn a_record_without_a_value_deletes_nothing_whatever_its_outcome() {
             .assert_says("kv", &[verdict]);
     }
 }
+
+#[test]
+fn a_stream_takes_no_named_client_for_a_nemesis() {
+    for (call, is_refused) in [
+        (r#""reader" lookup -> 2"#, true),
+        (r#""reader" read -> 2"#, true),
+        (r#""nemesis" bump 1"#, false),
+        (r#""nemesis-2" bump 1"#, false),
+        (r#""chaos" start-partition"#, false),
+    ] {
+        let calls = format!("0 write 1; {call}; 1 read -> 1");
+        let log = [":process ", ":type ", ":f ", ":value ", "{", "}"];
+        let log = log.iter().fold(edn(&calls), |text, word| text.replace(word, ""));
+        for (text, format) in [
+            (edn(&calls), Format::JepsenEdn),
+            (json(&calls), Format::JsonLines),
+            (log, Format::JepsenLog),
+        ] {
+            let history = read::<Register<Value>>(text.as_bytes(), format);
+            let calls = history.map(|history| history.calls().len()).map_err(|fault| fault.line);
+            assert_eq!(calls, if is_refused { Err(3) } else { Ok(2) }, "{text}");
+        }
+    }
+}
