@@ -127,6 +127,11 @@ pub(super) fn is_acknowledgement(value: &Form) -> bool {
     *value == Form::Boolean(true) || word(value).is_some_and(|word| words.contains(&&*word))
 }
 
+/// Whether a function acquires a lock.
+pub(super) fn is_acquire(function: &str) -> bool {
+    function.starts_with("acquire") || function == "lock"
+}
+
 /// The value of a flag, in any of the usual ways to write one.
 pub(super) fn truth(value: &Form) -> Option<bool> {
     match value {

@@ -49,11 +49,10 @@ impl Import for Lock<Value> {
         let (Op::Acquire(who, _) | Op::Share(who) | Op::Release(who)) = op;
         let token = ["token", "fence"].iter().find_map(|name| event.value.field(name));
         match token.as_ref().unwrap_or(&event.value) {
-            // Without fences, such a number may well mean a refusal.
-            Form::Integer(number @ ..=0) => {
-                matches!(op, Op::Acquire(..)) && *who != Value::Number(*number)
-            }
-            Form::Nil | Form::Integer(_) | Form::Boolean(_) => false,
+            Form::Integer(1..) if token.is_some() => false,
+            // Without fences, a number may well be a status that means a refusal.
+            Form::Integer(number) => *who != Value::Number(*number),
+            Form::Nil | Form::Boolean(_) => false,
             _ => token.is_some() || owner(event) != *who,
         }
     }

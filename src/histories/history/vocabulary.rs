@@ -424,6 +424,11 @@ fn is_done<O: Import>(op: &O::Op, event: &Event) -> Result<bool, String> {
     }
 }
 
+/// Whether a call on a lock returns a number that is not its holder, such as a status.
+fn returns_other_number<O: Import>(op: &O::Op, event: &Event) -> bool {
+    matches!(event.value, Form::Integer(_)) && event.value != O::encoded(op, None).value
+}
+
 /// Encodes a call that was done or refused.
 fn done_or_refused(encoded: EncodedCall, done: bool) -> EncodedCall {
     if done { encoded } else { EncodedCall::refused(encoded.function) }
@@ -439,7 +444,7 @@ impl Import for Mutex {
     }
 
     fn ignores_result(op: &Self::Op, event: &Event) -> bool {
-        *op == mutex::Op::Lock(ANYONE) && matches!(event.value, Form::Integer(..=0))
+        returns_other_number::<Self>(op, event)
     }
 
     fn ret(op: &Self::Op, event: &Event, _nil: NilReads) -> Result<Option<Self::Ret>, String> {
@@ -475,6 +480,10 @@ impl Import for RwLock {
             "release" => who(event).map(rw_lock::Op::Leave),
             _ => unknown_function(event, "acquire-read, acquire-write and release"),
         }
+    }
+
+    fn ignores_result(op: &Self::Op, event: &Event) -> bool {
+        returns_other_number::<Self>(op, event)
     }
 
     fn ret(op: &Self::Op, event: &Event, _nil: NilReads) -> Result<Option<Self::Ret>, String> {

@@ -373,3 +373,30 @@ fn a_stream_takes_no_named_client_for_a_nemesis() {
         }
     }
 }
+
+#[test]
+fn a_number_that_is_taken_for_a_grant_is_named() {
+    let statuses = || records(&["'op':'acquire','result':200", "'op':'acquire','result':409"]);
+    statuses().assert_says("mutex", &[": violated", "for a grant", "`--fields ok=result:VALUE`"]);
+    statuses().assert_says("fenced-mutex", &["!Warning"]);
+    advised(statuses().fields("ok=result:200"), "mutex", "ok=result:200,refused=result:409")
+        .assert_says("mutex", &[": holds", "!Warning"]);
+    records(&["'op':'acquire','result':7,'ok':true"]).assert_says("mutex", &["!Warning"]);
+    for (object, acquire) in [
+        ("mutex", "acquire"),
+        ("owned-mutex", "acquire"),
+        ("reentrant-mutex", "acquire"),
+        ("rw-lock", "acquire-read"),
+        ("rw-lock", "acquire-write"),
+    ] {
+        let says = |calls: String, text| Recording::of(&edn(&calls)).assert_says(object, &[text]);
+        says(format!("1 {acquire} -> 409"), "positive number, first on line 2");
+        says(format!("1 {acquire} -> 0"), "is ignored, first on line 2");
+        says(format!("1 {acquire}; 1 release -> 0"), "is ignored, first on line 4");
+        says(format!("1 {acquire} 7; 1 release 7; 2 {acquire} -> false"), "!Warning");
+    }
+    for token in ["409", "{:token 409}"] {
+        Recording::of(&edn(&format!("1 acquire -> {token}")))
+            .assert_says("fenced-mutex", &[": holds", "!Warning"]);
+    }
+}

@@ -32,6 +32,8 @@ pub(super) struct Reader<'a, O: Import> {
     last: usize,
     /// For each function whose result was ignored, the first line with one.
     ignored: BTreeMap<String, usize>,
+    /// The same for the positive numbers that acquires return, which count as grants.
+    granted: BTreeMap<String, usize>,
 }
 
 impl<'a, O: Import> Reader<'a, O> {
@@ -58,6 +60,7 @@ impl<'a, O: Import> Reader<'a, O> {
             unnumbered,
             last: 0,
             ignored: BTreeMap::new(),
+            granted: BTreeMap::new(),
         }
     }
 
@@ -104,7 +107,10 @@ impl<'a, O: Import> Reader<'a, O> {
                 && !(self.has_tokens && matches!(event.value, Form::Integer(_)))
                 && O::ignores_result(op, &event)
             {
-                self.ignored.entry(event.function.clone()).or_insert(event.line);
+                let is_grant = field_names::is_acquire(&event.function)
+                    && matches!(event.value, Form::Integer(1..));
+                let lines = if is_grant { &mut self.granted } else { &mut self.ignored };
+                lines.entry(event.function.clone()).or_insert(event.line);
             }
         }
         record::<O>(calls, &event, *nil, unknown, self.unnumbered)
@@ -127,7 +133,14 @@ impl<'a, O: Import> Reader<'a, O> {
                  `fail` or `info`."
             )
         });
-        self.times.note().into_iter().chain(ignored)
+        let granted = self.granted.iter().map(|(function, line)| {
+            format!(
+                "Warning: the `value` that `{function}` returns is taken for a grant if it is a \
+                 positive number, first on line {line}. If it means a refusal, record `false`. If \
+                 it is the fencing token of a mutex, `--object fenced-mutex` checks it."
+            )
+        });
+        self.times.note().into_iter().chain(ignored).chain(granted)
     }
 
     pub fn finish(self) -> Result<Recorded<O::Op, O::Ret>, Fault> {

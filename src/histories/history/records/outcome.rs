@@ -138,7 +138,7 @@ impl Ending<'_, '_> {
         if answers {
             return Some(flag.map_or_else(|| result.clone(), Form::Boolean));
         }
-        let is_acquire = function.starts_with("acquire") || function == "lock";
+        let is_acquire = field_names::is_acquire(function);
         if field_names::is_acknowledgement(result) {
             Some(Form::Nil)
         } else if is_acquire && (self.has_tokens || result.is_map()) {
@@ -166,7 +166,18 @@ impl Ending<'_, '_> {
         // A lock without fences ignores a token.
         let is_token = is_acquire && !is_declared && matches!(result, Form::Integer(1..));
         let is_ambiguous = *result == Form::Integer(0) && self.function == "cas";
-        if self.status == Status::Succeeded && has_flag || is_token || is_echo && !is_ambiguous {
+        if self.status == Status::Succeeded && has_flag || is_echo && !is_ambiguous {
+            return Some(Form::Nil);
+        }
+        if is_token {
+            let path = &column.path;
+            let advice = self.columns.fields.advice(&format!("ok={path}:VALUE"));
+            self.warn(&format!(
+                "a positive number that `{}` returns in `{path}` is taken for a grant. If it is \
+                 a status, name the values that mean a grant, as in {advice}. If it is the \
+                 fencing token of a mutex, `--object fenced-mutex` checks it.",
+                self.function
+            ));
             return Some(Form::Nil);
         }
         self.statuses.doubt(cell, self.row.line, true);
