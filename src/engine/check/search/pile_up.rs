@@ -3,14 +3,16 @@
 //! Such a search has no end, and each state takes longer than the one before it. Many equal
 //! messages alone are no reason to stop, because a node may send them once. So the search also
 //! needs what Karp and Miller's construction for Petri nets looks for: a path that comes back to
-//! the same nodes and timers with the same messages in flight, and more.
+//! the same nodes and timers with the same messages in flight, and more. The steps in between must
+//! be possible again and again, which a bound on a queue, a delay or a bandwidth would prevent.
 
 use std::collections::HashSet;
 
 use crate::check::Stop;
+use crate::check::space::Space;
 use crate::check::state::ids::id_at;
 use crate::protocol::NodeId;
-use crate::world::{Status, World};
+use crate::world::{Status, Transition, TransitionKind, World};
 
 use super::Search;
 use super::states::States;
@@ -21,9 +23,6 @@ const COPIES_MIN: usize = 4;
 /// The work of a search is estimated by its states times the square of its longest inbox. This much
 /// takes about a second, in which it may still find a violation.
 const WORK_MIN: usize = 2_000_000;
-
-/// So many times as long takes a state if a final phase waits for quiescence, which no cache helps.
-const FINAL_PHASE_COST: usize = 10;
 
 /// How often the path must come back with more messages.
 const RETURNS_MIN: usize = 2;
@@ -66,8 +65,7 @@ impl Search<'_> {
             return None;
         }
         let (copies, longest) = self.fullest_inboxes();
-        let cost = if self.shared.instance.has_final_phase() { FINAL_PHASE_COST } else { 1 };
-        let work = self.counts.states.saturating_mul(longest * longest * cost);
+        let work = self.counts.states.saturating_mul(longest * longest);
         // To find a path takes about as long as the search so far.
         let (copies_before, work_before) = self.inboxes.examined;
         if copies < COPIES_MIN.max(copies_before + 1) || work < WORK_MIN.max(2 * work_before) {
@@ -82,13 +80,16 @@ impl Search<'_> {
             worlds.push(space.next_state(worlds.last()?, step).ok()?);
         }
         let (before, after) = worlds.iter().enumerate().find_map(|(n, first)| {
-            let (mut last, mut returns) = (first, 0);
-            for next in &worlds[n..] {
-                if repeats_with_more(last, next) {
-                    (last, returns) = (next, returns + 1);
+            let mut returns = vec![n];
+            for (place, next) in worlds.iter().enumerate().skip(n) {
+                if repeats_with_more(&worlds[*returns.last()?], next) {
+                    returns.push(place);
                 }
             }
-            (returns >= RETURNS_MIN).then_some((first, last))
+            let mut loops = returns.windows(2).filter(|_| returns.len() > RETURNS_MIN);
+            let end =
+                loops.find(|it| is_endless(space, &worlds[it[1]], &path[it[0] + 1..=it[1]]))?;
+            Some((first, &worlds[end[1]]))
         })?;
         // Links are ordered by their nodes, so the same one is named on every run.
         let on = |world: &World, link| {
@@ -120,6 +121,46 @@ impl Search<'_> {
     }
 }
 
+/// Whether the steps of a loop can be taken for ever from the world after it, with more messages
+/// each time.
+///
+/// The repetitions must outlast each bound that could end the growth: the present contents of a
+/// FIFO queue, the longest delay, and the number of copies that a search keeps.
+fn is_endless(space: &Space, after_loop: &World, steps: &[Transition]) -> bool {
+    let (instance, settings) = (&space.instance, space.instance.settings());
+    let bounds = settings.resends + instance.ticks(settings.longest_delay());
+    let repetitions = after_loop.waiting.flights.len() + steps.len() + bounds as usize;
+    let repeated = |before: World, _| {
+        let after =
+            steps.iter().try_fold(before.clone(), |world, step| taken(space, world, step))?;
+        let has_more = after.waiting.flights.len() > before.waiting.flights.len();
+        (has_more && differ_only_in_messages(&before, &after)).then_some(after)
+    };
+    (0..repetitions).try_fold(after_loop.clone(), repeated).is_some()
+}
+
+/// The world after a step of a loop. Before time can pass, the further copies that are due must
+/// arrive, and may change nothing but the messages in flight.
+fn taken(space: &Space, mut world: World, step: &Transition) -> Option<World> {
+    for _ in 0..=world.waiting.flights.len() {
+        let enabled = space.transitions(&world);
+        if enabled.contains(step) {
+            return space.next_state(&world, step).ok();
+        }
+        let is_tick = matches!(step.kind, TransitionKind::Tick(_));
+        let mut flights = world.waiting.flights.iter();
+        let (from, to, msg) = flights.find(|it| is_tick && world.ticks_allowed_by(it) == 0)?.what();
+        let delivery = TransitionKind::Deliver(from, to, msg);
+        let listed = enabled.into_iter().find(|it| it.kind == delivery && !it.is_fault());
+        let next = space.next_state(&world, &listed.or(world.no_op_delivery_of(delivery))?).ok()?;
+        if !differ_only_in_messages(&world, &next) {
+            return None;
+        }
+        world = next;
+    }
+    None
+}
+
 /// The setting that bounds the time in which messages wait for a node.
 fn bounding_setting(world: &World, receiver: NodeId) -> &'static str {
     let system = &world.system;
@@ -141,10 +182,15 @@ fn repeats_with_more(earlier: &World, later: &World) -> bool {
     let (fewer, more) = (&earlier.waiting.flights, &later.waiting.flights);
     let copies = |all: &[_], one| all.iter().filter(|other| *other == one).count();
     fewer.len() < more.len()
-        && earlier.system == later.system
-        && earlier.waiting.timers == later.waiting.timers
-        && earlier.waiting.pauses == later.waiting.pauses
-        && earlier.waiting.patience == later.waiting.patience
+        && differ_only_in_messages(earlier, later)
         && more.iter().all(|flight| fewer.contains(flight))
         && fewer.iter().all(|flight| copies(fewer, flight) <= copies(more, flight))
+}
+
+fn differ_only_in_messages(one: &World, other: &World) -> bool {
+    let (ours, theirs) = (&one.waiting, &other.waiting);
+    one.system == other.system
+        && (&ours.timers, &ours.pauses, &ours.patience)
+            == (&theirs.timers, &theirs.pauses, &theirs.patience)
+        && ours.links.heals == theirs.links.heals
 }
