@@ -86,6 +86,13 @@ fn liveness() {
 }
 
 #[test]
+fn persistence() {
+    let scenario = store(NodeId(0))
+        .eventually_always("the nodes keep 2", |system| system.nodes().all(|node| node.value == 2));
+    holds_unless(&scenario, &scenario.clone().links(Links::Unordered));
+}
+
+#[test]
 fn at_quiescence() {
     let scenario = store(NodeId(0))
         .in_the_end("the nodes converge", |system| system.nodes().all(|node| node.value == 2));
@@ -135,7 +142,7 @@ fn the_page_shows_these_examples() {
     let page = std::fs::read_to_string(crate::root().join("docs/properties.md")).expect("a page");
     let source = plain(include_str!("properties.rs"));
     let blocks: Vec<_> = page.split("```rust\n").skip(1).collect();
-    assert_eq!(blocks.len(), 7, "the store, and six properties");
+    assert_eq!(blocks.len(), 8, "the store, and seven properties");
     for block in blocks {
         let code = block.split("```").next().expect("a fenced block ends");
         assert!(source.contains(&plain(code)), "the test lacks:\n{code}");

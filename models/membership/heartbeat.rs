@@ -7,8 +7,8 @@
 //! delays are bounded.
 //!
 //! Guarantees: the detector is complete. If messages arrive within the bound and nodes run on time,
-//! it suspects no live node. Otherwise it is eventually accurate, because the next heartbeat
-//! withdraws the suspicion.
+//! it suspects no live node. Otherwise it is eventually accurate: the next heartbeat withdraws a
+//! false suspicion, and from some time on there is no further one.
 //!
 //! Tolerates: reordering, delays, loss, duplication, partitions, pauses, crashes.
 
@@ -118,7 +118,9 @@ pub fn scenarios() -> Vec<Scenario<Heartbeat>> {
         .always(RIGHT, detector::is_accurate)
         .assumes(RIGHT, &[NoRandomLoss, NoPause, NoCrash]);
     let pausing = |world: Params| world.pauses(1).pause(2);
-    let paused = detector::accurate(base.variant("paused"))
+    let paused = base
+        .variant("paused")
+        .eventually_always(ACCURATE, detector::is_accurate)
         .about("A paused node is suspected until its next heartbeat.")
         .small(pausing)
         .large(|world| world.pauses(3).pause(10));
@@ -142,5 +144,12 @@ pub fn scenarios() -> Vec<Scenario<Heartbeat>> {
         paused.clone(),
         paused.breaks(Bug::Final, ACCURATE).about("A false suspicion is never withdrawn."),
         all_faults,
+        paused
+            .variant("flapping")
+            .small(|world| world.pauses(0).pause(0))
+            .configure(|timeout, _| *timeout = PERIOD - 1)
+            .violates(ACCURATE)
+            .without("a timeout that is longer than the period")
+            .about("Each false suspicion is withdrawn, but the next one follows, for ever."),
     ]
 }

@@ -23,7 +23,7 @@ use models_parts::{settings, switches};
 use seedbed::client::{self, AnyValue, Connection, Node, Recipe, Unanswered};
 use seedbed::judge::object::{Kv, kv};
 use seedbed::prelude::*;
-use seedbed::scenario::Assumption::{NoCancel, NoCrash, NoDroppingPartition, NoLoss};
+use seedbed::scenario::Assumption::{NoCancel, NoDroppingPartition};
 use seedbed::scenario::{AnyScenario, CALLS_RETURN, any};
 use seedbed::{Shown, holds, show};
 
@@ -169,7 +169,10 @@ fn more_on_server() -> [Scenario<Node<OneServer<Kv>>>; 3] {
     let alone = alone(base.clone(), script)
         .named("kv-lock/alone")
         .assumes(CALLS_RETURN, &[NoDroppingPartition])
-        .assumes(EXPECTED, &[NoLoss, NoCrash, NoCancel])
+        .assumes(EXPECTED, &[NoDroppingPartition, NoCancel])
+        .needs("no loss or crash: a client that retransmits may time out", |_, world| {
+            world.faults.losses + world.faults.crashes == 0
+        })
         .about("A lone client gets the lock, and gets it again after its release.")
         .small(|world| world.nodes(2).calls(4))
         .large(|world| world.calls(10))

@@ -222,6 +222,27 @@ fn liveness_on_random_graphs_agrees_with_brute_force() {
     }
 }
 
+#[test]
+fn eventually_always_on_random_graphs_agrees_with_brute_force() {
+    let mut rng = ChaCha8Rng::seed_from_u64(5);
+    let (cases, mut violated, mut only_persistence) = (1_000 * crate::random_cases::times(), 0, 0);
+    for _ in 0..cases {
+        let (graph, goal) = (random_graph(&mut rng), rng.next_u32() % 64);
+        let (oracle, all) = (Oracle { graph: &graph, zero: true }, (1 << graph.len()) - 1);
+        let reached = oracle.reach(1, all, true);
+        let expected =
+            (1..=all).any(|set| set & !reached == 0 && set & !goal != 0 && oracle.may_stay(set));
+        let scenario = Scenario::<Walker>::with_config(graph.clone())
+            .params(quiet(1))
+            .eventually_always("stays", move |system| goal >> at(system) & 1 == 1);
+        assert_eq!(!holds(scenario), expected, "{graph:?} with the goal {goal:b}");
+        violated += u32::from(expected);
+        only_persistence += u32::from(expected && !oracle.is_violated(!goal, goal));
+    }
+    assert!((cases / 10..cases * 9 / 10).contains(&violated), "{violated} are violated");
+    assert!(only_persistence > cases / 50, "`leads_to` misses only {only_persistence}");
+}
+
 /// The same graph for stateright, with a set of goal states.
 struct Theirs(Graph, u32);
 

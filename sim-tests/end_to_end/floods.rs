@@ -93,7 +93,7 @@ fn the_search_stops_at_the_same_level_on_any_number_of_threads() {
 #[test]
 fn a_flood_on_the_way_to_quiescence_is_named() {
     let report = checked(echoes(Traffic::ToggleAndEcho), 1);
-    assert!(report.to_string().contains("its messages in flight grow without bound"), "{report}");
+    assert!(report.to_string().contains("messages in flight were still growing"), "{report}");
 }
 
 #[test]

@@ -144,7 +144,7 @@ fn a_property_that_the_settings_disable_is_named() {
     assert_eq!(seeds(&alone.clone().into()).vacuous.as_deref(), Some(note));
     let with_another = alone.each_node("sane", |_| true).into();
     let report = checked(&with_another);
-    assert!(report.verdict.word() == "holds" && report.notes == [note], "{report}");
+    assert!(report.verdict.word() == "holds" && report.notes[0] == note, "{report}");
     assert!(seeds(&with_another).notes.iter().any(|it| it == note));
 }
 
@@ -237,7 +237,8 @@ fn with_final_reads(service: Service) -> Scenario<Store> {
 #[test]
 fn a_final_phase_without_a_result_is_no_pass() {
     for service in [Service::Fails, Service::Blocks] {
-        assert_vacuous_everywhere(with_final_reads(service), "no final call returns a result");
+        let scenario = with_final_reads(service).final_calls_may_fail();
+        assert_vacuous_everywhere(scenario, "no final call returns a result");
     }
     let answered = with_final_reads(Service::Answers).into();
     assert_eq!(searched(&answered, Search::Compact).skipping_run, None);
@@ -247,7 +248,7 @@ fn a_final_phase_without_a_result_is_no_pass() {
 #[test]
 fn a_final_call_without_a_result_is_in_the_first_line_and_has_a_trace() {
     for service in [Service::FailsByChance, Service::BlocksByChance] {
-        let scenario = with_final_reads(service).into();
+        let scenario = with_final_reads(service).final_calls_may_fail().into();
         for search in [Search::Compact, Search::StaterightBfs] {
             let report = searched(&scenario, search);
             let text = report.to_string();

@@ -6,7 +6,8 @@ use seedbed::files::Files;
 use seedbed::library::Adapter;
 use seedbed::prelude::*;
 use seedbed::protocol::Checkable;
-use seedbed::scenario::AnyScenario;
+use seedbed::scenario::Assumption::{NoCrash, NoDuplication, NoLoss, NoPartition, NoPause};
+use seedbed::scenario::{AnyScenario, CALLS_RETURN, FINAL_CALLS, Property};
 use seedbed::world::{HistoryForm, World};
 
 use super::automaton::{ALARM, Node, Op, READ, Tabular};
@@ -25,6 +26,7 @@ pub const INVARIANT: &str = "the phases are allowed";
 pub const MONITOR: &str = "no mark is forbidden";
 pub const ENDS_WELL: &str = "it ends well";
 pub const PROGRESS: &str = "some node leaves its first phase";
+pub const STABLE: &str = "a phase is left for good";
 
 /// The phase of each node that runs.
 pub type Phases = [Option<u8>; NODES as usize];
@@ -42,6 +44,11 @@ pub struct Forbidden {
 impl Forbidden {
     pub fn ends_badly(self, phases: Phases) -> bool {
         phases[1] == Some(self.in_the_end)
+    }
+
+    /// Whether the goal of `eventually_always` is false.
+    pub fn is_unstable(self, phases: Phases) -> bool {
+        phases[0] == Some(self.in_the_end % PHASES)
     }
 }
 
@@ -183,6 +190,17 @@ impl Case {
         }
         if self.has(Eventually) {
             scenario = scenario.eventually(PROGRESS, |it| has_progressed(phases(it)));
+        }
+        if self.has(EventuallyAlways) {
+            scenario =
+                scenario.eventually_always(STABLE, move |it| !forbidden.is_unstable(phases(it)));
+        }
+        if self.has(Assumes) {
+            let names = scenario.properties.iter().map(Property::name);
+            for name in Vec::from_iter(names.chain([CALLS_RETURN, FINAL_CALLS])) {
+                scenario =
+                    scenario.assumes(name, &[NoLoss, NoDuplication, NoPartition, NoPause, NoCrash]);
+            }
         }
         if calls_return { scenario.calls_return() } else { scenario }
     }

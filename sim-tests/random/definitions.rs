@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use seedbed::world::{CALLS_RETURN, Node, Status, Transition, TransitionKind, WELL_FORMED};
 
-use super::case::{Case, ENDS_WELL, INVARIANT, PROGRESS, has_progressed};
+use super::case::{Case, ENDS_WELL, INVARIANT, PROGRESS, STABLE, has_progressed};
 use super::features::Feature::*;
 use super::graph::{Edge, Graph};
 
@@ -66,6 +66,7 @@ impl<'a> Definitions<'a> {
             (CALLS_RETURN, !case.has(Blocking) && self.has_stuck_call()),
             (ENDS_WELL, ends && (has_livelock || self.ends_badly())),
             (PROGRESS, case.has(Eventually) && self.may_never_progress()),
+            (STABLE, case.has(EventuallyAlways) && self.may_never_stabilize()),
         ];
         let violated = verdicts.into_iter().filter(|(_, is)| *is).map(|(name, _)| name);
         let broken = graph.worlds.iter().filter_map(|it| Some(it.system.broken.as_ref()?.0));
@@ -158,6 +159,13 @@ impl<'a> Definitions<'a> {
         let ends = graph.fair_ends(&stays, &|_| true).concat();
         let ends = graph.set(|world| waits[world] && ends.contains(&world));
         graph.leading_to(ends, &stays)[..graph.starts].contains(&true)
+    }
+
+    fn may_never_stabilize(&self) -> bool {
+        let is_unstable = |world: &usize| {
+            self.case.forbidden.is_unstable(self.case.phases(&self.graph.worlds[*world]))
+        };
+        self.graph.fair_ends(&|_, _| true, &|_| true).concat().iter().any(is_unstable)
     }
 
     fn reads_too_early(&self) -> bool {

@@ -42,6 +42,11 @@ pub enum Feature {
     /// A second check begins with some given steps.
     Guide,
 
+    // Only tests of their own turn the following two switches on.
+    EventuallyAlways,
+    /// All properties assume that there are no faults of the network or of nodes.
+    Assumes,
+
     // Only a `Mix` turns the following switches on.
     /// Every boot arms a timer.
     Busy,

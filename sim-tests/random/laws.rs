@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use seedbed::check::{CheckOptions, CheckOutcome};
 use seedbed::run::Report;
+use seedbed::world::WELL_FORMED;
 
 use crate::random_cases::is_needed;
 
@@ -68,16 +69,43 @@ fn stays_violated(milder: &Case, stricter: &[Case]) -> bool {
     !reports.is_empty()
 }
 
+/// The case with each of several larger fault budgets.
+fn with_more_faults(case: &Case) -> [Case; 5] {
+    ["crashes=2", "losses=2", "duplicates=2", "pauses=2", "partitions=2"].map(|budget| {
+        let mut case = case.clone();
+        case.settings.push(budget);
+        case
+    })
+}
+
 #[test]
 fn a_larger_fault_budget_never_turns_a_violation_into_a_pass() {
-    for_cases(1, |case| {
-        let larger = |budget: &'static str| {
-            let mut case = case.clone();
-            case.settings.push(budget);
-            case
-        };
-        let budgets = ["crashes=2", "losses=2", "duplicates=2", "pauses=2", "partitions=2"];
-        stays_violated(case, &budgets.map(larger))
+    for_cases(1, |case| stays_violated(case, &with_more_faults(case)));
+}
+
+#[test]
+fn nor_does_a_budget_for_an_excluded_fault() {
+    for_cases(5, |case| {
+        let case = with(case, Assumes);
+        stays_violated(&case, &with_more_faults(&case))
+    });
+}
+
+/// So a claim with assumptions is never violated where the one without them holds.
+#[test]
+fn with_assumptions_only_a_run_without_the_faults_is_a_violation() {
+    for_cases(6, |case| {
+        let case = with(case, Assumes);
+        let is_proved = |case: &Case| checked(case).is_some_and(|it| is_pass(&it));
+        if case.has(Faults) || !is_proved(&case.without(Assumes)) {
+            return false;
+        }
+        for faulty in with_more_faults(&case) {
+            let Some(report) = checked(&faulty) else { continue };
+            let violated = report.verdict.violation().map(|it| it.property.as_str());
+            assert!(matches!(violated, None | Some(WELL_FORMED)), "{report}\n{faulty}");
+        }
+        true
     });
 }
 
@@ -85,7 +113,7 @@ fn a_larger_fault_budget_never_turns_a_violation_into_a_pass() {
 fn a_further_property_never_turns_a_violation_into_a_pass() {
     for_cases(2, |case| {
         let plain = case.without(InTheEnd).without(Eventually).without(Library);
-        stays_violated(&plain, &[InTheEnd, Eventually].map(|it| with(&plain, it)))
+        stays_violated(&plain, &[InTheEnd, Eventually, EventuallyAlways].map(|it| with(&plain, it)))
     });
 }
 

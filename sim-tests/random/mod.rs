@@ -19,8 +19,8 @@ use std::collections::BTreeSet;
 
 use seedbed::world::CALLS_RETURN;
 
-use crate::random_cases::times;
-use case::{Case, ENDS_WELL, INVARIANT, MONITOR, PROGRESS};
+use crate::random_cases::{is_needed, times};
+use case::{Case, ENDS_WELL, INVARIANT, MONITOR, PROGRESS, STABLE};
 use comparison::{Disagreement, compare};
 use evidence::Evidence;
 use features::Feature::*;
@@ -100,7 +100,11 @@ fn compared(number: usize, given: &[Feature]) -> (Features, BTreeSet<Evidence>) 
     let mut dice = Dice::new(number as u64);
     let worlds_max = if number < 2 * CASES { WORLDS_MAX } else { 3 * WORLDS_MAX };
     for _ in 0..DRAWS_MAX {
-        let case = Case::random(&mut dice, given);
+        let mut case = Case::random(&mut dice, given);
+        if given.contains(&EventuallyAlways) {
+            case = case.without(Library).without(InTheEnd);
+            case.features.insert(EventuallyAlways);
+        }
         match compare(&case, worlds_max) {
             Ok(evidence) if evidence.is_empty() => {}
             Ok(evidence) => return (case.features, evidence),
@@ -176,4 +180,22 @@ fn all_engines_agree_with_the_definitions() {
         println!("case {} seeks {what} with {features:?}", results.len());
         results.push(compared(results.len(), &features));
     }
+}
+
+#[test]
+fn eventually_always_agrees_with_its_definition() {
+    let themes: [&[Feature]; 3] =
+        [&[Cycles, Timers], &[Cycles, Resends], &[Cycles, Clocks, Faults]];
+    let (mut proofs, mut violations) = (0, 0);
+    for number in 0.. {
+        if !is_needed(number, 30, proofs >= 3 && violations >= 5) {
+            break;
+        }
+        let given =
+            [themes[number as usize % themes.len()], &[EventuallyAlways, Blocking]].concat();
+        let (_, evidence) = compared(number as usize, &given);
+        proofs += u32::from(evidence.contains(&Evidence::Proof));
+        violations += u32::from(evidence.contains(&Evidence::Violation(STABLE.to_owned())));
+    }
+    assert!(proofs >= 3 && violations >= 5, "{proofs} proofs, {violations} violations");
 }

@@ -27,6 +27,8 @@ struct Run {
     recorded: Option<Option<Violation>>,
     /// What is left of the trace, if that is too little for a run without a violation to be a pass.
     too_little: Option<Kept>,
+    /// A note for each conditional property that the replay does not check.
+    unchecked: Vec<String>,
     /// The command to suggest if the run violates a property.
     next: String,
 }
@@ -61,7 +63,8 @@ fn run(catalogue: &[AnyScenario], options: &Replay) -> Result<Run, UsageError> {
             scenario.name,
             sampling.repeated() + &seed::repeated(runner)
         );
-        return Ok(Run { scenario, settings, description, recorded: None, too_little: None, next });
+        let (recorded, too_little, unchecked) = Default::default();
+        return Ok(Run { scenario, settings, description, recorded, too_little, unchecked, next });
     }
     let file = read(catalogue, &options.what)?;
     let scenario = match &options.against {
@@ -76,6 +79,7 @@ fn run(catalogue: &[AnyScenario], options: &Replay) -> Result<Run, UsageError> {
     }
     let adapted = scenario.read(&file)?;
     let (kept, settings) = (adapted.kept, adapted.instance.settings().clone());
+    let unchecked = crate::run::unchecked_in_replay(&adapted.instance);
     let description = AnyScenario::describe_saved(adapted, &file)?;
     let too_little = (kept.is_little() && description.violation.is_none()).then_some(kept);
     // The replay must violate the property that the file records.
@@ -84,7 +88,7 @@ fn run(catalogue: &[AnyScenario], options: &Replay) -> Result<Run, UsageError> {
     export::html(options.html.as_deref(), &scenario, Some(&file))?;
     let command = if file.is_long() { "shrink" } else { "explore" };
     let next = format!("{} {command} {}", program(), options.what);
-    Ok(Run { scenario, settings, description, recorded, too_little, next })
+    Ok(Run { scenario, settings, description, recorded, too_little, unchecked, next })
 }
 
 /// The settings that say how much time may pass between steps.
@@ -114,7 +118,7 @@ fn bounds(
 
 /// Lists a run, and says why it violates a property.
 pub fn replay(catalogue: &[AnyScenario], options: &Replay) -> Status {
-    let Run { scenario, settings, description, recorded, too_little, next } =
+    let Run { scenario, settings, description, recorded, too_little, unchecked, next } =
         run(catalogue, options)?;
     let Description { listing, trace, violation } = description;
     let within = if options.within.is_empty() {
@@ -151,7 +155,7 @@ pub fn replay(catalogue: &[AnyScenario], options: &Replay) -> Status {
         let selection = selection(&listing, &settings, options)?;
         say!("{}", headline((&scenario.name, &settings), &listing, violation.as_ref(), too_little));
         if violation.is_none() {
-            for note in scenario.unclaimed(&scenario.instantiate(&settings)) {
+            for note in unchecked {
                 say!("  {note}");
             }
         }

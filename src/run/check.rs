@@ -23,7 +23,7 @@ use super::check_report::{Report, agreement_of_check};
 use super::checked_properties::checked_properties;
 use super::vacuity::{
     all_disabled, always_skipped, beyond_horizon, clocks_in_vain, clocks_in_vain_in_runs, disabled,
-    goal_at_the_start, idle_partitions, missing_faults, one_schedule, uncovered,
+    goal_at_the_start, idle_partitions, missing_faults, one_schedule, only_conditional, uncovered,
 };
 use super::{Unsupported, library};
 
@@ -108,16 +108,18 @@ impl AnyScenario {
         (settings, steps): (&Settings, &[String]),
         options: CheckOptions,
     ) -> Result<Report, Unsupported> {
-        let search = |scenario: &AnyScenario, options| {
-            scenario.searched_by(check, (settings, steps), options)
-        };
-        match (self.new_state_classes)() {
-            Some(classes) => {
-                let kind = library::SearchKind { is_scaled, is_guided: !steps.is_empty() };
-                library::check(self, (settings, kind), &*classes, &search, options)
+        self.with_conditional((settings, steps), &|scenario, steps| {
+            let search = |scenario: &AnyScenario, options| {
+                scenario.searched_by(check, (settings, steps), options)
+            };
+            match (self.new_state_classes)() {
+                Some(classes) => {
+                    let kind = library::SearchKind { is_scaled, is_guided: !steps.is_empty() };
+                    library::check(scenario, (settings, kind), &*classes, &search, options)
+                }
+                None => search(scenario, options),
             }
-            None => search(self, options),
-        }
+        })
     }
 
     /// One search of a new instance, for the runs that begin with `steps`.
@@ -171,9 +173,7 @@ impl AnyScenario {
         };
         let skips_final_calls = verdict == CheckOutcome::Holds
             && found.evidence.final_calls == Some(Skip::MissingFinalResult);
-        let may_livelock = verdict == CheckOutcome::Holds
-            && instance.needs_quiescence()
-            && !found.always_quiescent;
+        let may_livelock = verdict == CheckOutcome::Holds && may_livelock(instance, &found);
         let skipping_run = skips_final_calls.then(|| steps_of(instance, &found.evidence));
 
         // A lasso has its ending.
@@ -261,9 +261,15 @@ fn why_vacuous(instance: &Arc<Instance>, found: &SearchResult, missing: &[&str])
         .or_else(|| idle.then(|| "no node and no client does anything".to_owned()))
         .or_else(|| always_skipped(&found.evidence))
         .or_else(|| all_disabled(instance))
+        .or_else(|| only_conditional(instance))
         .or_else(|| goal_at_the_start(instance))
         .filter(|_| instance.expect == Expect::Holds)
         .or_else(|| found.exhausted.then(|| clocks_in_vain(instance)).flatten())
+}
+
+/// Whether quiescence matters, and a search has not ruled out a livelock.
+fn may_livelock(instance: &Instance, found: &SearchResult) -> bool {
+    instance.needs_quiescence() && !found.always_quiescent
 }
 
 /// The notes on what a pass does not cover.
@@ -278,8 +284,8 @@ fn limits_of_pass(
         .flatten()
         .chain(missing_faults(instance, &found.marks))
         .chain(disabled(instance))
-        .chain(scenario.unclaimed(instance))
-        .chain(one_schedule(instance).filter(|_| !found.always_quiescent))
+        .chain(scenario.caveats(instance))
+        .chain(may_livelock(instance, found).then(one_schedule))
         .chain(scenario.faults_of_seeds_only(instance))
         .collect()
 }

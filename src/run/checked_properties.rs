@@ -1,6 +1,6 @@
 //! The names of the properties that a pass is about.
 
-use crate::world::{CALLS_RETURN, Instance, WELL_FORMED};
+use crate::world::{CALLS_RETURN, FINAL_CALLS, Instance, WELL_FORMED};
 
 /// The properties that are evaluated in a world, each once. If the scenario has none of its own,
 /// these are the built-in ones.
@@ -14,6 +14,8 @@ pub(crate) fn checked_properties(instance: &Instance) -> Vec<&'static str> {
     if names.is_empty() {
         names.push(WELL_FORMED);
         names.extend(instance.calls_must_return().then_some(CALLS_RETURN));
+        let needs_result = !instance.machine.annotations().final_calls_may_fail;
+        names.extend((instance.has_final_phase() && needs_result).then_some(FINAL_CALLS));
     }
     names
 }

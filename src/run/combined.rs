@@ -1,7 +1,8 @@
 //! Combines a breadth-first search with the search by novelty.
 //!
-//! The first levels of a world don't tell whether it can be exhausted: they grow in waves. So the
-//! breadth-first search is never given up early, and the search by novelty runs beside it.
+//! These searches by novelty have a budget of time, unlike those of `portfolio`. The first levels
+//! of a world don't tell whether it can be exhausted: they grow in waves. So the breadth-first
+//! search goes on until a limit or a violation, and the search by novelty runs beside it or after.
 
 use std::time::Duration;
 
@@ -101,7 +102,7 @@ impl AnyScenario {
             }
             return report;
         }
-        let Report { verdict, settings, trace, cycle, .. } = found;
+        let Report { verdict, settings, trace, cycle, only_property, .. } = found;
         let agreement = agreement_of_check(self.expected(&report.settings), &verdict);
         let notes = vec![format!(
             "the counts are those of the breadth-first search of {}",
@@ -114,6 +115,7 @@ impl AnyScenario {
             settings,
             trace,
             cycle,
+            only_property,
             notes,
             exhausted,
             evidence,

@@ -8,11 +8,13 @@
 mod adaptation;
 mod agreement;
 pub(crate) mod campaign;
+mod caveats;
 mod check;
 mod check_report;
 pub(crate) mod checked_properties;
 pub(crate) mod clockless;
 mod combined;
+mod conditional;
 mod explore;
 #[cfg(feature = "cli")]
 mod idle_nodes;
@@ -36,6 +38,8 @@ pub use crate::released::reports::{
 };
 pub use crate::released::shrinking::Shrinking;
 pub use agreement::Agreement;
+#[cfg(feature = "cli")]
+pub(crate) use caveats::unchecked_in_replay;
 pub use check_report::Report;
 pub(crate) use check_report::agreement_of_check;
 pub use novelty::Novelty;

@@ -24,6 +24,10 @@ use super::novelty_summary::NoveltySummary;
 /// If memory does not suffice for so many transitions, no further search starts.
 const TRANSITIONS_MIN: u64 = 1_000;
 
+/// A conditional property gets so many transitions if only the deadline of the process ends the
+/// search.
+const CONDITIONAL_TRANSITIONS: u64 = 200_000;
+
 /// Shrinking may replay a counterexample so many times for each of its steps, up to a limit on all
 /// steps. It always spends its budget, so a short run gets a small one.
 const REPLAYS_PER_STEP: u64 = 100;
@@ -153,12 +157,32 @@ impl AnyScenario {
         self.search_by_novelty_from((settings, &[]), budget)
     }
 
-    /// The same for the runs that begin with some steps.
+    /// Searches the runs that begin with some steps by novelty. Each conditional property gets an
+    /// equal share of the budget, and comes first.
     pub(crate) fn search_by_novelty_from(
         &self,
         start: Start<'_>,
         budget: Novelty,
     ) -> Result<Report, Unsupported> {
+        let world = self.instantiate(start.0);
+        let shares = 1 + world.conditional().count() as u32;
+        let time = budget.time.map(|time| time / shares);
+        let transitions = budget.transitions.map(|count| count.div_ceil(shares.into()));
+        let share = Novelty { time, transitions, ..budget };
+        let bounded = transitions.or(time.is_none().then_some(CONDITIONAL_TRANSITIONS));
+        for (_, exclusion) in world.conditional() {
+            let scenario = self.until_excluded_fault(exclusion.property);
+            let found = scenario.by_novelty(start, Novelty { transitions: bounded, ..share });
+            if let Some(found) = found.ok().filter(|it| it.verdict.violation().is_some()) {
+                let agreement = agreement_of_check(world.expect, &found.verdict);
+                return Ok(Report { agreement, ..found }.of_conditional(exclusion));
+            }
+        }
+        self.by_novelty(start, share)
+    }
+
+    /// Searches one instance by novelty.
+    fn by_novelty(&self, start: Start<'_>, budget: Novelty) -> Result<Report, Unsupported> {
         let begin = Instant::now();
         let mut tally = Tally::default();
         let stop = self.rounds(start, budget, &mut tally)?;

@@ -89,9 +89,18 @@ impl AnyScenario {
 
     /// The report of a breadth-first search, with the violation in a seed's run.
     fn with_run_of_seed(&self, report: Report, run: Trace) -> Report {
+        let selecting = run.property.as_ref().and_then(|name| self.with_only_property(name).ok());
+        let only_property = selecting.and_then(|scenario| scenario.property);
         let Trace { violation, seed, settings, trace, cycle, .. } = run;
         let verdict = CheckOutcome::Violated(violation.expect("the seed has failed"));
-        let found = self.shrunk(Report { verdict, settings, trace, cycle, ..report.clone() });
+        let found = self.shrunk(Report {
+            verdict,
+            settings,
+            trace,
+            cycle,
+            only_property,
+            ..report.clone()
+        });
         let mut report = self.merged(report, found);
         let seed = seed.expect("it is the run of a seed");
         report.walk_seed = Some(seed);
@@ -151,8 +160,10 @@ impl<'a> Tries<'a> {
     fn spend(&mut self, work: u64) {
         let world = self.scenario.instantiate(self.start.0);
         let for_seeds = if self.can_simulate(&world) { work / SEEDS_SHARE } else { 0 };
+        // A seed runs once more for each conditional property.
+        let runs_of_seed = 1 + world.conditional().count() as u64;
         self.find = self
-            .by_seeds(&world, for_seeds / EVENT_COST)
+            .by_seeds(&world, for_seeds / EVENT_COST / runs_of_seed)
             .or_else(|| self.by_novelty((work - for_seeds) / NOVELTY_COST));
     }
 

@@ -29,11 +29,14 @@ pub struct Description {
 
 impl AnyScenario {
     /// The scenario against which a trace is replayed. A trace that was found with `--property` is
-    /// checked against that property alone, unless this scenario already selects one.
+    /// checked against that property alone, unless this scenario already selects one. So is one
+    /// that violates a conditional property.
     pub(crate) fn as_checked_for(&self, file: &Trace) -> Cow<'_, AnyScenario> {
         let name = file.property.as_ref().filter(|_| self.property.is_none());
         let focused = name.and_then(|name| self.with_only_property(name).ok());
-        focused.map_or(Cow::Borrowed(self), Cow::Owned)
+        focused
+            .or_else(|| self.for_conditional_violation(file))
+            .map_or(Cow::Borrowed(self), Cow::Owned)
     }
 
     /// A warning for each name in a trace that the scenario does not have, and that a replay

@@ -59,11 +59,12 @@ impl AnyScenario {
         file: &Trace,
         options: ShrinkOptions,
     ) -> Result<ShrunkTrace, Unsupported> {
-        let run = self.read(file)?;
+        let scenario = self.as_checked_for(file);
+        let run = scenario.read(file)?;
         let instance = &run.instance;
         let file = &run.file(file);
         let build = |settings: &Settings| {
-            self.world_of(file, settings).expect("the scenario has a world with other settings")
+            scenario.world_of(file, settings).expect("the scenario has a world with other settings")
         };
         let replayed = replay(&run, file.violation.as_ref())?;
         let broken = replayed.violation.as_ref().map(|violation| violation.property.as_str());
@@ -72,7 +73,9 @@ impl AnyScenario {
         // A call that hangs at the end of a seed's run does so however the run got there.
         let needs_fairness = instance.liveness().any(|(_, name, _)| Some(name) == broken)
             && !replayed.violation.as_ref().is_some_and(Finding::is_deadlock)
-            && replayed.violation != last.calls_that_hang();
+            && replayed.violation != last.calls_that_hang()
+            && (replayed.cycle.is_some()
+                || replayed.violation != broken.and_then(|it| last.never_stabilizes(it)));
         let is_livelock = replayed.cycle.is_some()
             && replayed.violation.as_ref().is_some_and(|it| it.cause == Cause::NeverQuiescent)
             && Evaluator::new(instance).at_rest(last).is_none();

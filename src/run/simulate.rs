@@ -8,15 +8,18 @@ use crate::simulate::{
     self, Campaign, Effort, Run, Scheduler, SimulateOptions, Simulation, Skipped,
 };
 use crate::trace::Trace;
-use crate::world::{BadParam, Group, Instance, Settings, System, USUAL_CALL_INTERVAL};
+use crate::world::{
+    BadParam, CALLS_RETURN, Finding, Group, Instance, Settings, System, USUAL_CALL_INTERVAL,
+};
 
 use super::agreement::Agreement;
+use super::caveats::checked_until_fault;
 use super::checked_properties::checked_properties;
 use super::runner::Runner;
 use super::simulate_report::{Log, SeedFailure, SimulationReport, agreement_of_seeds};
 use super::vacuity::{
     after_the_last_event, clocks_in_vain_in_runs, disabled, idle_partitions, little_happened,
-    look_at_clocks, missing_faults, one_schedule_of_seeds, vacuous,
+    look_at_clocks, missing_faults, one_schedule_for_persistence, one_schedule_of_seeds, vacuous,
 };
 use super::{Unsupported, fine_grained};
 
@@ -118,13 +121,33 @@ impl AnyScenario {
         look_at_clocks(instance, found.seeds.clone());
         let mut report = reported(&self.name, instance, runner, found);
         if report.violations.is_empty() {
-            report.notes.extend(self.unclaimed(instance));
+            for (conditional, exclusion) in instance.conditional() {
+                // Of the liveness properties, seeds test only these.
+                let is_untested = |(index, name, _)| {
+                    name != CALLS_RETURN
+                        && !(runner == Runner::Fast && conditional.is_persistence(index))
+                };
+                match conditional.liveness().any(is_untested) {
+                    true => report.liveness.push(exclusion.property),
+                    false => report.notes.push(checked_until_fault(exclusion)),
+                }
+            }
+            report.notes.extend(self.caveats(instance));
         }
         for failure in &mut report.violations {
-            failure.log.property = self.property;
-            failure.log.on_madsim = (runner == Runner::Madsim).then(|| Arc::clone(instance));
+            let log = &mut failure.log;
+            log.property = self.selected_for(&log.world, Some(&failure.violation));
+            log.on_madsim =
+                (runner == Runner::Madsim).then(|| hosted_instance(instance, &log.world));
         }
         report
+    }
+
+    /// The property that the trace of a run selects. It need not select a conditional property that
+    /// it violates: a replay finds the instance of that.
+    fn selected_for(&self, world: &Instance, violation: Option<&Finding>) -> Option<&'static str> {
+        let Some(exclusion) = world.exclusion() else { return self.property };
+        Some(exclusion.property).filter(|name| violation.is_some_and(|it| it.property != *name))
     }
 
     /// Simulates one seed, and returns its run as a trace file that can be replayed.
@@ -146,7 +169,12 @@ impl AnyScenario {
         match self.hosted_by(settings, Runner::Madsim, &options)? {
             #[cfg(madsim)]
             (instance, ..) => {
-                Ok(Log::trace_on_madsim(&instance, (&self.name, self.property), seed))
+                let has_conditional = instance.conditional().next().is_some();
+                let run = has_conditional.then(|| crate::runtime::hosted(&instance, seed));
+                let (world, finding) =
+                    run.map_or((instance.clone(), None), |it| (it.world, it.finding));
+                let origin = (self.name.as_str(), self.selected_for(&world, finding.as_ref()));
+                Ok(Log::trace_on_madsim(&hosted_instance(&instance, &world), origin, seed))
             }
             #[cfg(not(madsim))]
             _ => Err(Unsupported::NoMadsim),
@@ -162,8 +190,20 @@ impl AnyScenario {
     ) -> Result<Trace, Unsupported> {
         let run = simulate::run_scheduled(&self.searchable(Arc::clone(instance))?, seed, scheduler);
         let mut log = Log::new(Arc::clone(&run.world), run.transitions());
-        (log.scheduler, log.property) = (scheduler, self.property);
+        (log.scheduler, log.property) =
+            (scheduler, self.selected_for(&run.world, run.finding.as_ref()));
         Ok(Trace { violation: run.finding, ..log.file(&self.name, seed) })
+    }
+}
+
+/// The instance that madsim has run for a log in `world`: `instance`, or that of one of its
+/// conditional properties.
+fn hosted_instance(instance: &Arc<Instance>, world: &Instance) -> Arc<Instance> {
+    let property = world.exclusion().map(|exclusion| exclusion.property);
+    let mut all = instance.conditional();
+    match all.find(|(_, exclusion)| Some(exclusion.property) == property) {
+        Some((conditional, _)) => Arc::new(conditional.without_excluded_budgets()),
+        None => Arc::clone(instance),
     }
 }
 
@@ -201,6 +241,7 @@ fn reported(
             notes.extend(found.skipped.iter().map(Skipped::to_string));
             notes.extend(disabled(instance));
             notes.extend(one_schedule_of_seeds(instance));
+            notes.extend(one_schedule_for_persistence(instance).filter(|_| runner == Runner::Fast));
             notes.retain(|_| vacuous.is_none());
             notes.extend(idle_partitions(instance));
             notes.extend(missing_faults(instance, &found.marks));
@@ -210,7 +251,9 @@ fn reported(
         _ => (None, None, Vec::from_iter(clocks_in_vain_in_runs(instance))),
     };
 
-    let mut liveness = Vec::from_iter(instance.liveness().map(|(_, name, _)| name));
+    let is_tested = |index: usize| runner == Runner::Fast && instance.is_persistence(index);
+    let untested = instance.liveness().filter(|(index, ..)| !is_tested(*index));
+    let mut liveness = Vec::from_iter(untested.map(|(_, name, _)| name));
     liveness.dedup();
     let mut properties = checked_properties(instance);
     properties.retain(|name| !liveness.contains(name));

@@ -150,8 +150,8 @@ pub struct SimulationReport {
     pub skipped: Vec<Skipped>,
     /// The properties that were checked: those of the scenario, or else the built-in ones.
     pub properties: Vec<&'static str>,
-    /// The scenario's liveness properties. A finite run can't violate them, so the simulator does
-    /// not check them.
+    /// The liveness properties that the simulator does not check, because a finite run can't
+    /// violate them. It does test those of `eventually_always`.
     pub liveness: Vec<&'static str>,
     /// The number of runs that were tested and found to be paths of the model checker. Its key in
     /// JSON is `lifted`.

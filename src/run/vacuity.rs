@@ -10,8 +10,8 @@ use crate::check::SearchEvidence;
 use crate::protocol::files::POWER_LOSS;
 use crate::simulate::{self, Simulation};
 use crate::world::{
-    Budget, Budgets, ClockUse, FINAL_CALLS, Instance, Kind, Liveness, Partition, PartitionKind,
-    Settings, Skip, World, refine,
+    Budget, Budgets, ClockUse, Exclusion, FINAL_CALLS, Instance, Kind, Liveness, Partition,
+    PartitionKind, Settings, Skip, World, refine,
 };
 
 /// With fewer events on average, a run has only its start and one step.
@@ -42,8 +42,8 @@ pub(super) fn always_skipped(evidence: &SearchEvidence) -> Option<String> {
 
 /// That reason for seeds. They may have skipped one property for several reasons.
 fn skipped_by_all(found: &Simulation) -> Option<String> {
-    let wholly =
-        || found.skipped.iter().filter(|it| !matches!(it.reason, Skip::MissingFinalResult));
+    let is_partial = |skip: Skip| matches!(skip, Skip::MissingFinalResult | Skip::NoCycle);
+    let wholly = || found.skipped.iter().filter(|it| !is_partial(it.reason));
     wholly().find_map(|first| {
         let same = || wholly().filter(|other| other.property == first.property);
         let is_all = same().map(|it| it.runs).sum::<u64>() >= found.seeds.end - found.seeds.start;
@@ -61,7 +61,7 @@ pub(super) fn goal_at_the_start(instance: &Arc<Instance>) -> Option<String> {
     })?;
     Some(format!(
         "the goal of \"{name}\" holds at the start, so every run has reached it; to require it \
-         later, use `in_the_end` or `leads_to`"
+         later, use `in_the_end`, `eventually_always` or `leads_to`"
     ))
 }
 
@@ -76,6 +76,17 @@ pub(super) fn disabled(instance: &Instance) -> impl Iterator<Item = String> {
 /// The reason for a vacuous pass in which that is so for all properties.
 pub(super) fn all_disabled(instance: &Instance) -> Option<String> {
     disabled(instance).next().filter(|_| instance.enabled_properties().next().is_none())
+}
+
+/// The reason for a vacuous pass in which none of the scenario's properties is left after a fault.
+pub(super) fn only_conditional(instance: &Instance) -> Option<String> {
+    let (_, Exclusion { property, assumption, .. }) = instance.conditional().next()?;
+    instance.enabled_properties().next().is_none().then(|| {
+        format!(
+            "no property is left after an excluded fault, since \"{property}\" assumes \
+             {assumption}: add one that holds with such faults, or leave them out"
+        )
+    })
 }
 
 /// Names the kinds of partition of a world that cut none of its links, if it has such kinds.
@@ -153,11 +164,16 @@ pub(super) fn beyond_horizon(instance: &Instance) -> Option<String> {
     })
 }
 
-/// What a search lacks that has not ruled out a livelock, if quiescence matters.
-pub(super) fn one_schedule(instance: &Instance) -> Option<String> {
-    instance.needs_quiescence().then(|| {
-        "quiescence was sought on one schedule from each state; another fair run may never reach it"
-            .to_owned()
+/// What a search lacks that has not ruled out a livelock.
+pub(super) fn one_schedule() -> String {
+    "quiescence was sought on one schedule from each state; another fair run may never reach it"
+        .to_owned()
+}
+
+/// What seeds lack for each `eventually_always` property that they have tested.
+pub(super) fn one_schedule_for_persistence(instance: &Instance) -> impl Iterator<Item = String> {
+    instance.persistence().map(|(_, name)| {
+        format!("\"{name}\" was tested on one fair schedule after each run; another may violate it")
     })
 }
 
@@ -198,7 +214,8 @@ pub(super) fn vacuous(instance: &Instance, found: &Simulation) -> Option<String>
         return Some(reason);
     }
     let runs = found.seeds.end - found.seeds.start;
-    if let Some(reason) = skipped_by_all(found).or_else(|| all_disabled(instance)) {
+    let without_property = || all_disabled(instance).or_else(|| only_conditional(instance));
+    if let Some(reason) = skipped_by_all(found).or_else(without_property) {
         return Some(reason);
     }
     // A single seed is not expected to reach every mark or to have a fault.

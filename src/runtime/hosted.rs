@@ -6,7 +6,7 @@ use std::hash::Hasher;
 use std::sync::Arc;
 
 use crate::protocol::NodeId;
-use crate::simulate::run::Setup;
+use crate::simulate::run::{Setup, with_conditional};
 use crate::simulate::spread::Spread;
 use crate::simulate::{GAVE_UP, Run, outcomes};
 use crate::world::panics::catch;
@@ -25,7 +25,10 @@ use super::madsim::{ACTIONS_WAITED, End};
 /// unrelated. This function therefore does not measure whether faults changed an outcome.
 #[doc(alias = "run on madsim")]
 pub fn hosted(instance: &Arc<Instance>, seed: u64) -> Run {
-    judged(&super::run_cluster(&Instance::entered(instance), seed))
+    // The runtime plans its faults by the settings alone.
+    with_conditional(&Instance::entered(instance), &|instance| {
+        judged(&super::run_cluster(&Arc::new(instance.without_excluded_budgets()), seed))
+    })
 }
 
 /// Checks the scenario's properties on the log of a run.

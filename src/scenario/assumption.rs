@@ -3,7 +3,7 @@
 use std::fmt;
 
 use crate::protocol::NamedFault;
-use crate::world::{InFlight, Links, Settings};
+use crate::world::{Budget, Exclusion, InFlight, Links, Settings};
 
 /// The absence of a kind of fault, which a property may assume. See
 /// [`Scenario::assumes`](super::Scenario::assumes).
@@ -14,73 +14,70 @@ pub enum Assumption {
     NoReordering,
     /// The network loses no message, neither by `losses` nor by a partition.
     NoLoss,
-    /// The budget `losses` is 0.
+    /// No message is lost by the budget `losses`.
     NoRandomLoss,
-    /// A partition holds its messages until it heals.
+    /// No partition begins that drops its messages, instead of holding them until it heals.
     NoDroppingPartition,
-    /// The budget `duplicates` is 0.
+    /// No message is duplicated.
     NoDuplication,
-    /// The budget `partitions` is 0.
+    /// No partition begins.
     NoPartition,
-    /// The budget `pauses` is 0.
+    /// No node pauses.
     NoPause,
-    /// The budget `crashes` is 0.
+    /// No node crashes.
     NoCrash,
-    /// The budget `torn` is 0.
+    /// No node crashes in the middle of a step.
     NoTornStep,
-    /// The budget `cancels` is 0.
+    /// No client cancels a call.
     NoCancel,
-    /// The budget of this named fault is 0.
+    /// This named fault does not happen.
     No(NamedFault),
 }
 
 impl Assumption {
-    fn is_met(self, world: &Settings) -> bool {
-        let faults = &world.faults;
-        match self {
-            Assumption::NoReordering => world.links == Links::Fifo,
-            Assumption::NoLoss => {
-                Assumption::NoRandomLoss.is_met(world)
-                    && Assumption::NoDroppingPartition.is_met(world)
-            }
-            Assumption::NoDroppingPartition => {
-                faults.partitions == 0 || world.in_flight == InFlight::Held
-            }
-            Assumption::NoRandomLoss => faults.losses == 0,
-            Assumption::NoDuplication => faults.duplicates == 0,
-            Assumption::NoPartition => faults.partitions == 0,
-            Assumption::NoPause => faults.pauses == 0,
-            Assumption::NoCrash => faults.crashes == 0,
-            Assumption::NoTornStep => faults.torn == 0,
-            Assumption::NoCancel => faults.cancels == 0,
-            Assumption::No(fault) => world.budget(fault.name).unwrap_or(0) == 0,
-        }
+    /// The budgets of a world that pay for the faults which this excludes, if any is above 0.
+    fn budgets_in(self, world: &Settings) -> impl Iterator<Item = Budget> {
+        let drops = world.in_flight != InFlight::Held;
+        let budgets: &[Budget] = match self {
+            Assumption::NoLoss if drops => &[Budget::Losses, Budget::Partitions],
+            Assumption::NoLoss | Assumption::NoRandomLoss => &[Budget::Losses],
+            Assumption::NoDroppingPartition if !drops => &[],
+            Assumption::NoDroppingPartition | Assumption::NoPartition => &[Budget::Partitions],
+            Assumption::NoDuplication => &[Budget::Duplicates],
+            Assumption::NoPause => &[Budget::Pauses],
+            Assumption::NoCrash => &[Budget::Crashes],
+            Assumption::NoTornStep => &[Budget::Torn],
+            Assumption::NoCancel => &[Budget::Cancels],
+            Assumption::NoReordering | Assumption::No(_) => &[],
+        };
+        budgets.iter().copied().filter(|budget| world.faults.get(*budget) > 0)
     }
 
-    /// What a world must have, in a refusal.
-    pub(super) fn as_requirement(self) -> &'static str {
+    fn is_met(self, world: &Settings) -> bool {
         match self {
-            Assumption::NoReordering => "no reordering",
-            Assumption::NoLoss => "no lost messages",
-            Assumption::NoRandomLoss => "no losses",
-            Assumption::NoDroppingPartition => "no partition that drops messages",
-            Assumption::NoDuplication => "no duplicates",
-            Assumption::NoPartition => "no partitions",
-            Assumption::NoPause => "no pauses",
-            Assumption::NoCrash => "no crashes",
-            Assumption::NoTornStep => "no torn steps",
-            Assumption::NoCancel => "no cancelled calls",
-            Assumption::No(_) => "none of the named faults that its properties exclude",
+            Assumption::NoReordering => world.links == Links::Fifo,
+            Assumption::No(fault) => world.budget(fault.name).unwrap_or(0) == 0,
+            _ => self.budgets_in(world).next().is_none(),
         }
     }
 }
 
 impl fmt::Display for Assumption {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Assumption::No(fault) => write!(f, "no {}", fault.name),
-            _ => f.write_str(self.as_requirement()),
-        }
+        let faults = match self {
+            Assumption::NoReordering => "reordering",
+            Assumption::NoLoss => "lost messages",
+            Assumption::NoRandomLoss => "losses",
+            Assumption::NoDroppingPartition => "partition that drops messages",
+            Assumption::NoDuplication => "duplicates",
+            Assumption::NoPartition => "partitions",
+            Assumption::NoPause => "pauses",
+            Assumption::NoCrash => "crashes",
+            Assumption::NoTornStep => "torn steps",
+            Assumption::NoCancel => "cancelled calls",
+            Assumption::No(fault) => fault.name,
+        };
+        write!(f, "no {faults}")
     }
 }
 
@@ -93,14 +90,35 @@ impl Assumptions {
         self.0.extend(assumptions.iter().map(|assumption| (property, *assumption)));
     }
 
-    /// The properties that are not claimed in a world, each with its first unmet assumption.
-    pub(super) fn unmet(&self, world: &Settings) -> Vec<(&'static str, Assumption)> {
-        let mut unmet: Vec<(&'static str, Assumption)> = Vec::new();
-        for (property, assumption) in &self.0 {
-            if !assumption.is_met(world) && unmet.iter().all(|(other, _)| other != property) {
-                unmet.push((property, *assumption));
-            }
-        }
-        unmet
+    /// The names of the properties that have assumptions, each once.
+    pub(super) fn properties(&self) -> impl Iterator<Item = &'static str> {
+        let is_first = |n: usize, name| self.0[..n].iter().all(|(other, _)| *other != name);
+        let names = self.0.iter().map(|(name, _)| *name).enumerate();
+        names.filter(move |(n, name)| is_first(*n, *name)).map(|(_, name)| name)
+    }
+
+    fn unmet(&self, property: &str, world: &Settings) -> Vec<Assumption> {
+        let own = self.0.iter().filter(|(name, _)| *name == property);
+        own.map(|(_, assumption)| *assumption).filter(|it| !it.is_met(world)).collect()
+    }
+
+    /// Whether a property assumes FIFO links, and the world has none.
+    pub(super) fn needs_fifo(&self, property: &str, world: &Settings) -> bool {
+        self.unmet(property, world).contains(&Assumption::NoReordering)
+    }
+
+    /// The faults of a world that a property excludes; `None` if the world has none of them.
+    pub(super) fn exclusion(&self, property: &'static str, world: &Settings) -> Option<Exclusion> {
+        let unmet = self.unmet(property, world);
+        let named = unmet.iter().filter_map(|assumption| match assumption {
+            Assumption::No(fault) => Some(fault.name),
+            _ => None,
+        });
+        (!unmet.is_empty()).then(|| Exclusion {
+            property,
+            budgets: unmet.iter().flat_map(|assumption| assumption.budgets_in(world)).collect(),
+            named_faults: named.collect(),
+            assumption: Vec::from_iter(unmet.iter().map(Assumption::to_string)).join(" and "),
+        })
     }
 }

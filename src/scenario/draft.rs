@@ -18,7 +18,7 @@ use crate::world::{self, Expect, HistoryForm, Params, Renaming, Schedule};
 
 use super::assumption::Assumptions;
 use super::handlers::Typed;
-use super::{KnownBug, Profile, Scenario};
+use super::{KnownBug, Liveness, Profile, Property, Scenario};
 
 /// Converts the parameters of the small world to those of the large one.
 type Enlarge = Arc<dyn Fn(Params) -> Params + Send + Sync>;
@@ -59,7 +59,13 @@ pub(super) struct Declared {
     pub needs_guide: bool,
     pub node_names: Vec<String>,
     pub may_block: bool,
+    pub final_calls_may_fail: bool,
     pub assumptions: Assumptions,
+    /// The names of all properties that were ever added.
+    pub added: Vec<&'static str>,
+    /// The goals of the leads-to properties that `eventually_always` has added. A [`Liveness`] has
+    /// no variant for these, so they are told by the address of their goal.
+    pub persistence: Vec<Arc<dyn Any + Send + Sync>>,
     pub stopwatches: bool,
     pub history: Option<HistoryForm>,
     /// Whether the scenario has set the budget `rare_timers`.
@@ -70,6 +76,8 @@ pub(super) struct Declared {
     /// The budgets of named faults that are stated for the large world.
     pub large_budgets: Vec<(&'static str, u32)>,
     pub reports_power_loss: bool,
+    /// Whether a protocol without sockets gets a message when a connection breaks.
+    pub reports_breaks: bool,
     pub record_codec: Option<RecordCodec>,
     pub new_state_classes: NewStateClasses,
     /// The classes in which the states of a library are merged.
@@ -95,7 +103,10 @@ impl Declared {
             needs_guide: false,
             node_names: Vec::new(),
             may_block: false,
+            final_calls_may_fail: false,
             assumptions: Assumptions::default(),
+            added: Vec::new(),
+            persistence: Vec::new(),
             stopwatches: false,
             history: None,
             counts_rare: false,
@@ -103,6 +114,7 @@ impl Declared {
             faults: Vec::new(),
             large_budgets: Vec::new(),
             reports_power_loss: false,
+            reports_breaks: false,
             record_codec: None,
             new_state_classes,
             state_classes: None,
@@ -114,6 +126,15 @@ impl Declared {
     #[inline(never)]
     pub(super) fn edit(shared: &mut Arc<Declared>) -> &mut Declared {
         Arc::make_mut(shared)
+    }
+
+    /// Records that a property is added.
+    #[inline(never)]
+    pub(super) fn note_added(shared: &mut Arc<Declared>, name: &'static str) {
+        let declared = Declared::edit(shared);
+        if !declared.added.contains(&name) {
+            declared.added.push(name);
+        }
     }
 
     /// The number of nodes that suffer no faults.
@@ -143,9 +164,18 @@ pub(super) struct Outline {
     pub history: HistoryForm,
     /// The names of those that are set aside.
     pub set_aside: Vec<&'static str>,
+    /// The indices of the checked properties that `eventually_always` has added.
+    pub persistence: Vec<usize>,
 }
 
 impl Outline {
+    /// Notes that the next checked property is a leads-to property with the goal at this address.
+    fn note_goal(&mut self, goal: *const (), declared: &Declared) {
+        if declared.persistence.iter().any(|other| std::ptr::addr_eq(Arc::as_ptr(other), goal)) {
+            self.persistence.push(self.checked.len());
+        }
+    }
+
     fn add_checked(&mut self, property: world::Property, history: HistoryForm) {
         self.checked.push(property);
         self.history = self.history.max(history);
@@ -198,6 +228,9 @@ impl<P: Protocol> Draft for Scenario<P> {
     fn outline(&self) -> Outline {
         let mut outline = Outline::default();
         for property in &self.properties {
+            if let Property::Liveness(_, Liveness::LeadsTo(_, goal)) = property {
+                outline.note_goal(Arc::as_ptr(goal).cast(), &self.declared);
+            }
             outline.add_checked(property.outline(), property.history_form());
         }
         for property in &self.set_aside {

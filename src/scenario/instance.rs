@@ -4,17 +4,18 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use seedbed_engine::model::{Definition, Erased, Interned, Rename, Requirement, home, node_count};
+use seedbed_support::sorting::CompactSort;
+use seedbed_support::spelling::hint;
 
 use crate::judge::Model;
 use crate::protocol::identity::StateClasses;
 use crate::protocol::{NodeId, Protocol};
 use crate::world::panics::{Author, by, catch};
-use crate::world::{FINAL_PHASE, Settings};
+use crate::world::{Annotations, FINAL_CALLS, FINAL_PHASE, Settings};
 
-use super::assumption::Assumptions;
 use super::draft::{Declared, Draft, Fields};
 use super::layers::over_connections;
-use super::{CALLS_RETURN, Expect, Instance, Params, Renaming, Scenario, Schedule, profile};
+use super::{Instance, Params, Renaming, Scenario, Schedule, conditional, profile};
 
 /// What a command changes about a scenario, besides its parameters.
 #[derive(Clone, Copy, Default)]
@@ -23,6 +24,8 @@ pub(super) struct Overrides<'a> {
     pub(super) model: Option<&'static Model>,
     /// The name of the only property that is checked.
     pub(super) property: Option<&'static str>,
+    /// Whether the faults never happen that this property excludes.
+    pub(super) excludes_faults: bool,
     /// Optional settings that replace the scenario's own.
     pub(super) optional: Option<&'a Settings>,
     /// The classes in which the states of a library are merged.
@@ -41,6 +44,9 @@ impl<P: Protocol> Scenario<P> {
     }
 
     /// Instantiates the scenario with the given settings.
+    ///
+    /// The functions that take an instance check a property with [assumptions](Self::assumes) that
+    /// the settings don't meet only in seeds. The methods of a scenario also model-check it.
     ///
     /// If the code that builds the scenario panics, every run of the instance violates the built-in
     /// property *well-formed steps*.
@@ -61,12 +67,12 @@ impl Declared {
     }
 
     /// All settings of a world.
-    fn settings(&self, params: &Params) -> Settings {
+    pub(super) fn settings(&self, params: &Params) -> Settings {
         Settings::from(params).with(|it| it.overlay(self.schedule.settings()))
     }
 
     /// Refuses the world at hand, because it lacks `what`.
-    fn refuse(&mut self, what: &'static str) {
+    pub(super) fn refuse(&mut self, what: &'static str) {
         self.hooks.requirements.push(Requirement { what, is_met: Arc::new(|_, _| false) });
     }
 
@@ -117,77 +123,84 @@ pub(super) fn instance_under(
         true => over_connections(params.clone()),
         false => params.clone(),
     };
-    let adapt = std::mem::take(&mut declared.adapt);
-    let assumptions = std::mem::take(&mut declared.assumptions);
+    let excluding = overrides.property.filter(|_| overrides.excludes_faults);
+    if let Some(property) = excluding {
+        conditional::exclude_reordering(&mut *plain, property);
+    }
     let build = || {
-        let adapted = adapt.iter().fold(plain.copy(), |scenario, change| change(scenario));
-        let mut scenario = overridden(adapted, overrides);
-        set_unclaimed_aside(&mut *scenario, &assumptions, overrides.property);
-        built(scenario)
+        let refusal = misspelt(scenario, &*plain);
+        let mut adapted = adapted(&*plain);
+        let is_whole = overrides.model.is_none() && overrides.property.is_none();
+        let dropped = if is_whole { conditional::dropped(&mut *adapted) } else { Vec::new() };
+        let mut draft = overridden(adapted, overrides);
+        let set_aside = conditional::set_aside(&mut *draft, overrides.property);
+        let of_property = |property| {
+            let overrides =
+                Overrides { property: Some(property), excludes_faults: true, ..overrides };
+            instance_under(scenario, params, overrides)
+        };
+        let has_all = overrides.property.is_none();
+        let conditional = set_aside.into_iter().filter(|_| has_all).map(of_property).collect();
+        let exclusion =
+            excluding.and_then(|it| conditional::exclude_faults(&mut *draft, it, params));
+        built(
+            draft,
+            Annotations { conditional, exclusion, dropped, refusal, ..Annotations::default() },
+        )
     };
     catch(|| by(Author::Scenario, build)).unwrap_or_else(|panic| {
         // These are the functions of the scenario that `built` calls.
         let declared = Declared::edit(plain.fields().declared);
         (declared.symmetry, declared.final_calls) = (None, None);
-        Arc::new(Instance { ill_formed: Some(panic.reason), ..Instance::clone(&built(plain)) })
+        let instance = built(plain, Annotations::default());
+        Arc::new(Instance { ill_formed: Some(panic.reason), ..Instance::clone(&instance) })
     })
+}
+
+/// A copy of a scenario with the changes that depend on its settings.
+fn adapted(scenario: &dyn Draft) -> Box<dyn Draft> {
+    let mut copy = scenario.copy();
+    let changes = std::mem::take(&mut Declared::edit(copy.fields().declared).adapt);
+    changes.iter().fold(copy, |scenario, change| change(scenario))
+}
+
+/// The refusal if `assumes` names a property that the scenario has neither with the settings of
+/// `current`, nor in its two own worlds.
+fn misspelt(own: &dyn Draft, current: &dyn Draft) -> Option<String> {
+    let mut plain = own.copy();
+    let mut known = conditional::known_names(&mut *plain);
+    let Fields { params, declared, .. } = plain.fields();
+    let declared = Arc::clone(declared);
+    let unknown = |known: &[&str]| declared.assumptions.properties().find(|it| !known.contains(it));
+    unknown(&known)?;
+    *params = declared.large_params(params);
+    for scenario in [own, &*plain, current] {
+        known.extend(conditional::known_names(&mut *adapted(scenario)));
+    }
+    let name = unknown(&known)?;
+    known.compact_sort();
+    known.dedup();
+    let hint = hint(name, "properties", known);
+    Some(format!("`assumes` names the unknown property \"{name}\"; {hint}"))
 }
 
 fn overridden(mut scenario: Box<dyn Draft>, overrides: Overrides<'_>) -> Box<dyn Draft> {
     if let Some(model) = overrides.model {
         profile::judge_by(&mut *scenario, model);
     }
-    if let Some(property) = overrides.property {
-        focus_on(&mut *scenario, property);
-    }
     let declared = Declared::edit(scenario.fields().declared);
     if let Some(optional) = overrides.optional {
         declared.schedule.settings_mut().overlay(optional);
     }
     declared.state_classes = overrides.state_classes.cloned();
+    if let Some(property) = overrides.property {
+        conditional::focus_on(&mut *scenario, property);
+    }
     scenario
 }
 
-/// Sets the properties aside whose assumptions the world does not meet, except the selected one.
-fn set_unclaimed_aside(
-    scenario: &mut dyn Draft,
-    assumptions: &Assumptions,
-    selected: Option<&str>,
-) {
-    let Fields { params, expect, declared, .. } = scenario.fields();
-    let (world, expect) = (declared.settings(params), *expect);
-    for (property, assumption) in assumptions.unmet(&world) {
-        if Some(property) == selected || Some(property) == expect.violated() {
-            continue;
-        }
-        scenario.keep(&|name| name != property);
-        let has_properties = !scenario.outline().checked.is_empty();
-        let declared = Declared::edit(scenario.fields().declared);
-        declared.may_block |= property == CALLS_RETURN;
-        if declared.may_block && !has_properties {
-            // Nothing would be checked.
-            declared.refuse(assumption.as_requirement());
-        }
-    }
-}
-
-/// Makes a property the only one, even if it was set aside. It is expected to hold, unless the
-/// scenario expects that it is violated.
-fn focus_on(scenario: &mut dyn Draft, name: &str) {
-    scenario.restore_properties();
-    scenario.keep(&|other| other == name);
-    let is_declared = !scenario.outline().checked.is_empty();
-    let Fields { expect, declared, .. } = scenario.fields();
-    if expect.violated() != Some(name) {
-        *expect = Expect::Holds;
-    }
-    if !is_declared && (name != CALLS_RETURN || declared.may_block) {
-        Declared::edit(declared).refuse("a world in which the selected property is checked");
-    }
-}
-
 /// The instance of a scenario that nothing changes any more.
-fn built(mut scenario: Box<dyn Draft>) -> Arc<Instance> {
+fn built(mut scenario: Box<dyn Draft>, mut annotations: Annotations) -> Arc<Instance> {
     let outline = scenario.outline();
     let Fields { params, covers, expect, declared, .. } = scenario.fields();
     let (params, mut covers, expect) = (params.clone(), covers.clone(), *expect);
@@ -197,6 +210,10 @@ fn built(mut scenario: Box<dyn Draft>) -> Arc<Instance> {
     if !final_calls.is_empty() && declared.schedule.settings().final_phase != Some(false) {
         covers.push(FINAL_PHASE.name);
     }
+    // A broken variant must show the violation that it declares.
+    let expects_other = expect.violated().is_some_and(|property| property != FINAL_CALLS);
+    annotations.final_calls_may_fail = declared.final_calls_may_fail || expects_other;
+    annotations.persistence = outline.persistence;
     let layers = declared.layers(&params);
     let (renamings, rename) = declared.renamings(&params).unzip();
     let settings = Arc::new(declared.settings(&params));
@@ -210,6 +227,7 @@ fn built(mut scenario: Box<dyn Draft>) -> Arc<Instance> {
         node_names: declared.node_names.clone(),
         properties: outline.checked.clone(),
         set_aside: outline.set_aside,
+        annotations,
         final_calls,
         rename,
     });

@@ -123,7 +123,7 @@ impl<P: Protocol> Scenario<P> {
     {
         let declared = self.declare();
         declared.hooks.socket_event = Some(reported_break::<P>);
-        declared.faults.push(BREAKS);
+        declared.reports_breaks = true;
         self
     }
 }
@@ -133,9 +133,8 @@ impl Declared {
         self.has_sockets() || self.schedule.settings().connections == Some(true)
     }
 
-    /// A protocol also gets events without sockets, if it has `BREAKS` among its own faults.
     fn has_sockets(&self) -> bool {
-        self.hooks.socket_event.is_some() && !self.faults.contains(&BREAKS)
+        self.hooks.socket_event.is_some() && !self.reports_breaks
     }
 
     fn add_fault(&mut self, fault: NamedFault) {
@@ -160,8 +159,7 @@ impl Declared {
             keep_alive: positive(schedule.keep_alive),
         });
         let of_files = files::FAULTS.into_iter().filter(|_| has_files);
-        let own = self.faults.iter().copied().filter(|fault| *fault != BREAKS);
-        let faults = of_files.chain(connections.map(|_| BREAKS)).chain(own);
+        let faults = of_files.chain(connections.map(|_| BREAKS)).chain(self.faults.clone());
         let declared = |fault: NamedFault| DeclaredFault {
             fault,
             is_possible: positive(schedule.budget(fault.name)).is_some(),

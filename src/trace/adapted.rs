@@ -12,8 +12,8 @@ use std::fmt;
 use std::sync::Arc;
 
 use crate::world::{
-    CALLS_RETURN, Draws, Finding, Instance, NO_DEADLOCK, Transition, TransitionKind, WELL_FORMED,
-    Work, World,
+    CALLS_RETURN, Draws, FINAL_CALLS, Finding, Instance, NO_DEADLOCK, Transition, TransitionKind,
+    WELL_FORMED, Work, World,
 };
 
 use super::metered::metered;
@@ -138,7 +138,7 @@ impl Adapted {
 /// Whether a world has the property that a saved trace violates, if that violates one.
 pub(crate) fn has_violated_property(instance: &Instance, file: &Trace) -> bool {
     let Some(Finding { property, .. }) = &file.violation else { return true };
-    let common = [NO_DEADLOCK, WELL_FORMED, CALLS_RETURN];
+    let common = [NO_DEADLOCK, WELL_FORMED, CALLS_RETURN, FINAL_CALLS];
     // A history that a model can't judge violates a property whose name extends the model's.
     let is_meant = |name: &&str| property == name || *property == format!("{name} can be judged");
     common.contains(&instance.current_property(property))

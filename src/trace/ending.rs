@@ -1,12 +1,13 @@
 //! The end of a run that violates a property of the quiescent state: the steps that decide it may
 //! come after the last state that a search has judged, such as the arrival of a late message. If
-//! the world never becomes quiescent, the run ends in the cycle that it repeats.
+//! the world never becomes quiescent, the run ends in the cycle that it repeats. So does a seed's
+//! run that violates `eventually_always`.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 
 use crate::world::{
-    Disk, Finding, Instance, Kind, ROUNDS_TO_SETTLE, State, Transition, Work, World,
+    Cause, Disk, Finding, Instance, Kind, ROUNDS_TO_SETTLE, State, Transition, Work, World,
 };
 
 use super::metered::metered;
@@ -29,11 +30,11 @@ pub(crate) fn words_with_ending(
 ) -> (Vec<String>, Option<usize>) {
     let mut words: Vec<_> = run.iter().map(|step| step.text(instance)).collect();
     let mut cycle = None;
-    if violation.is_some_and(|violation| is_judged_at_rest(instance, violation))
+    if let Some(violation) = violation.filter(|violation| has_ending(instance, violation))
         && let Ok((_, path)) = super::followed(instance, run)
         && let Some((end, _)) = path.last()
     {
-        let ending = Ending::of(end);
+        let ending = Ending::of(end, violation);
         cycle = ending.cycle.map(|stem| run.len() - 1 + stem);
         words.extend(instance.stored_steps(&ending.actions));
     }
@@ -44,6 +45,13 @@ pub(crate) fn words_with_ending(
 pub(crate) fn is_judged_at_rest(instance: &Instance, violation: &Finding) -> bool {
     let violated = instance.index_of_violated(violation);
     violated.is_some_and(|index| instance.properties[index].kind == Kind::Quiescent)
+}
+
+/// Whether the steps that decide a violation may come after the end of its run.
+pub(super) fn has_ending(instance: &Instance, violation: &Finding) -> bool {
+    is_judged_at_rest(instance, violation)
+        || violation.cause == Cause::NoProgress
+            && instance.persistence().any(|(_, name)| name == violation.property)
 }
 
 /// The steps that follow the last state of a run.
@@ -57,7 +65,14 @@ pub(super) struct Ending {
 impl Ending {
     /// The steps that decide what becomes of a world without further faults and calls. There are
     /// none if that is not known.
-    pub fn of(world: &World) -> Ending {
+    pub fn of(world: &World, violation: &Finding) -> Ending {
+        if !is_judged_at_rest(&world.system.instance, violation) {
+            return match world.unstable_run(&violation.property) {
+                Some((actions, Some(stem))) => Ending::lasso(world, actions, stem),
+                Some((actions, None)) => Ending { actions, cycle: None },
+                None => Ending::default(),
+            };
+        }
         let mut attempts = world.attempts_to_settle(ROUNDS_TO_SETTLE, |_| false);
         let Some(real) = attempts.find(|attempt| !attempt.depends_on_stopped_clocks) else {
             return Ending::default();

@@ -27,6 +27,13 @@ pub(crate) fn violated_by(
 ) -> Option<Finding> {
     let last = path.len().checked_sub(1)?;
     let begin = cycle.unwrap_or(last);
+    if path[last].0.system.instance.is_persistence(property) {
+        let is_false =
+            |(world, _): &(World, _)| !world.system.instance.machine.holds(property, &world.system);
+        let cycle = &path[begin..];
+        let shown = cycle.iter().any(is_false) && is_fair(cycle) && repeats(cycle);
+        return shown.then(|| Finding::new(name, Cause::NoProgress, repeated(begin, last - begin)));
+    }
     let owed_at = match liveness {
         Liveness::Eventually | Liveness::InfinitelyOften(_) => 0,
         Liveness::LeadsTo => path.iter().rposition(|(world, _)| {

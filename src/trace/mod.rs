@@ -211,9 +211,9 @@ impl ReplayedRun {
             return;
         };
         let instance = Arc::clone(&self.path[0].0.system.instance);
-        if ending::is_judged_at_rest(&instance, violation) {
+        if ending::has_ending(&instance, violation) {
             let mut world = self.path.pop().expect("a path has an end").0;
-            let ending = ending::Ending::of(&world);
+            let ending = ending::Ending::of(&world, violation);
             self.cycle = ending.cycle.map(|stem| self.path.len() + stem);
             for action in ending.actions {
                 let next = world.next_state(&action).expect("an enabled action can be done");
@@ -248,6 +248,9 @@ impl ReplayedRun {
         let found =
             liveness.find_map(|liveness| liveness::violated_by(&self.path, self.cycle, liveness));
         let found = found.or_else(|| liveness::livelock(&self.path, self.cycle?, property));
+        // A run of the simulator ends before the cycle.
+        let end = self.path.last().filter(|_| self.cycle.is_none());
+        let found = found.or_else(|| end?.0.never_stabilizes(property));
         if found.is_some() || property != CALLS_RETURN {
             return found;
         }

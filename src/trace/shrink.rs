@@ -195,6 +195,8 @@ fn violating(instance: &Arc<Instance>, steps: &[impl Step]) -> Result<FailingRun
     let actions = replayed.actions();
     let (end, _) = replayed.path.last().expect("a path has an end");
     let violation = replayed.violation.or_else(|| end.calls_that_hang());
+    let mut persistence = end.system.instance.persistence();
+    let violation = violation.or_else(|| persistence.find_map(|(_, it)| end.never_stabilizes(it)));
     let violation = violation.ok_or(Unshrinkable::NothingBroken)?;
     Ok(FailingRun { settings: instance.settings().clone(), actions, violation })
 }
@@ -430,7 +432,7 @@ impl<'a> Shrinker<'a> {
             Some(violation) => violation,
             None if self.search.bug.property == CALLS_RETURN => end.calls_that_hang()?,
             None if self.search.bug.may_show_at_rest() => self.evaluator.at_rest(end)?,
-            None => return None,
+            None => end.never_stabilizes(&self.search.bug.property)?,
         };
         let is_real = !self.search.worlds.work.is_exceeded();
         (is_real && self.search.bug.is_like(&violation)).then_some(Candidate {

@@ -102,8 +102,8 @@ pub use search::{SearchEvidence, search_space};
 #[cfg_attr(feature = "cli", derive(clap::ValueEnum))]
 #[serde(rename_all = "kebab-case")]
 pub enum Search {
-    /// seedbed's own model checker, breadth-first. Counterexamples are shortest on any number of
-    /// threads.
+    /// seedbed's own model checker, breadth-first. Its counterexamples are shortest on any number
+    /// of threads, unless a report says that a seed or the search by novelty has found one.
     #[default]
     Compact,
     /// stateright's breadth-first search. Counterexamples are shortest on one thread.
@@ -243,6 +243,8 @@ pub fn model_check_watched(
     scale: Option<&scale::Scale>,
     watch: Watch<'_>,
 ) -> SearchResult {
+    // A checkpoint has the values of one instance, and a conditional property has its own.
+    let scale = scale.filter(|it| it.checkpoint.is_none() || instance.exclusion().is_none());
     let Some(scale) = scale else {
         let search = |space: &space::Space, options| {
             search::search_with(space, options, &scale::Scale::default(), watch)

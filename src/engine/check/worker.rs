@@ -6,13 +6,14 @@ use std::ops::Range;
 
 use crate::check::Stop;
 use crate::protocol::NodeId;
-use crate::world::{Fate, InFlight, Part, Topic, TransitionKind};
+use crate::world::{Fate, InFlight, Part, Topic, Transition, TransitionKind, World};
 
 use super::bfs::{self, All, Counts, Sink, Worker as Expands};
 use super::expand::cache::{Enabled, Step, TransitionInfo};
 use super::expand::copies::ResendFlags;
 use super::expand::cycles::LocalStep;
 use super::expand::deltas::{Delta, Subject};
+use super::expand::final_phase::FinalPhase;
 use super::expand::successors::{Source, Successors};
 use super::expand::ticks::Ticks;
 use super::expand::transitions::Steps;
@@ -38,6 +39,7 @@ pub struct Worker<'a> {
     sleep: Option<Sleep>,
     pub persistent: Option<Persistent>,
     quorum: Option<Quorum>,
+    final_phase: Option<FinalPhase>,
     /// Whether the packed state after a simple transition may be a patched copy of the one before
     /// it.
     may_copy: bool,
@@ -77,8 +79,16 @@ impl Expands for Worker<'_> {
             self.expand_uncached(sink);
             return end;
         }
-        let Worker { steps, next, state, .. } = self;
+        let Worker { steps, next, state, final_phase, .. } = self;
         steps.list(&mut next.canonicalizer.tables, state);
+        let tables = &mut next.canonicalizer.tables;
+        let final_calls = final_phase.as_mut().and_then(|it| it.uncached_calls(tables, state));
+        if let Some((world, calls)) = &final_calls
+            && shared.space.has_last_chance_before(world, calls)
+        {
+            self.expand_uncached(sink);
+            return end;
+        }
         // A step that was new may have shown that something is sent again.
         let may_copy = self.may_copy && !shared.sends_again();
         let patch = if may_copy { Patch::of(&packed_states[..end]) } else { None };
@@ -104,6 +114,9 @@ impl Expands for Worker<'_> {
         self.take_no_ops(0..shared.layout.nodes, sink);
         if flags > 0 {
             self.discard_old_copies(sink);
+        }
+        if let Some((world, calls)) = final_calls {
+            self.take_uncached(&world, calls, sink);
         }
         end
     }
@@ -197,6 +210,7 @@ impl<'a> Worker<'a> {
             persistent: reductions.persists().then(Persistent::default),
             quorum: (reductions.proof_only == Some(Reduce::Quorum))
                 .then(|| Quorum::new(shared.layout.vector())),
+            final_phase: FinalPhase::new(shared),
             may_copy: !reductions.sleeps && reductions.renamings.is_empty(),
             state: shared.layout.vector(),
             is_unlisted: false,
@@ -458,21 +472,38 @@ impl<'a> Worker<'a> {
     /// Expands the state with the interpreter alone. That is slow, and rarely needed.
     #[cold]
     fn expand_uncached(&mut self, sink: &mut impl Sink<TransitionInfo>) {
-        let (shared, space) = (self.shared, &self.shared.space);
-        let Successors { canonicalizer, copies, count, .. } = &mut self.next;
-        let flights = canonicalizer.tables.flights_of(&self.state);
-        let world = canonicalizer.tables.world(&self.state.parts, &flights);
+        let (space, tables) = (&self.shared.space, &mut self.next.canonicalizer.tables);
+        let flights = tables.flights_of(&self.state);
+        let world = tables.world(&self.state.parts, &flights);
         // So the property checker is asked whether this is a deadlock.
         self.is_unlisted = true;
-        copies.flags.gives_up |= space.gives_up(&world);
-        for (action, next) in space.successors(&world) {
+        self.next.copies.flags.gives_up |= space.gives_up(&world);
+        self.take_uncached(&world, space.transitions(&world), sink);
+    }
+
+    /// Takes some enabled actions of the state's world with the interpreter.
+    #[cold]
+    fn take_uncached(
+        &mut self,
+        world: &World,
+        actions: Vec<Transition>,
+        sink: &mut impl Sink<TransitionInfo>,
+    ) {
+        let (shared, space) = (self.shared, &self.shared.space);
+        let Successors { canonicalizer, copies, count, .. } = &mut self.next;
+        for action in actions {
+            let next = space.next_state(world, &action).expect("an enabled action can be done");
             if space.gives_up(&next) {
                 copies.flags.gives_up = true;
                 continue;
             }
             copies.flags.has_repeatable |= Space::has_standing(&next);
-            self.steps.observed.note(shared, &world, &action, &next);
-            let is_candidate = shared.evaluator.examine(&next).is_some();
+            self.steps.observed.note(shared, world, &action, &next);
+            // With cached steps, each state is run to quiescence when it is expanded itself.
+            let is_candidate = match self.final_phase {
+                Some(_) => shared.evaluator.so_far(&next).is_some(),
+                None => shared.evaluator.examine(&next).is_some(),
+            };
             let number = shared.interner_mut().step_of(&action, &next);
             let info = TransitionInfo {
                 is_candidate,

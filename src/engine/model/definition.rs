@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::protocol::connections::Notice;
 use crate::protocol::{Attempt, Layers, NamedFault, NodeId};
-use crate::world::{Msg, Property, Renaming, Settings, Sort, State};
+use crate::world::{Annotations, Msg, Property, Renaming, Settings, Sort, State};
 
 use super::handlers::Handlers;
 use super::table::Erased;
@@ -95,6 +95,7 @@ pub struct Definition {
     pub properties: Vec<Property>,
     /// The names of the properties that a variant does not check.
     pub set_aside: Vec<&'static str>,
+    pub annotations: Annotations,
     /// The calls of the final phase, in order.
     pub final_calls: Vec<(NodeId, Box<dyn Erased>)>,
     /// It is there if some nodes are interchangeable.

@@ -8,7 +8,8 @@ use std::sync::Arc;
 use crate::protocol::{Attempt, NodeId, Retries};
 use crate::world::panics::{Author, by};
 use crate::world::{
-    ClockUse, Disk, FinalCall, Machine, Model, Msg, Op, Renaming, Settings, Sort, State, System,
+    Annotations, ClockUse, Disk, FinalCall, Machine, Model, Msg, Op, Renaming, Settings, Sort,
+    State, System,
 };
 
 use super::clock::Clock;
@@ -68,6 +69,10 @@ impl Model for Interned {
 
     fn properties_set_aside(&self) -> Vec<&'static str> {
         self.definition.set_aside.clone()
+    }
+
+    fn annotations(&self) -> &Annotations {
+        &self.definition.annotations
     }
 
     fn node_roles(&self) -> Vec<Option<String>> {

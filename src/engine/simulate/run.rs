@@ -11,8 +11,8 @@ use crate::protocol::named_fault::FaultId;
 use crate::protocol::{Chance, Chooser, NodeId};
 use crate::world::panics::catch;
 use crate::world::{
-    Budget, Digest, Evaluator, Finding, InFlight, Instance, Kind, Machine, Prospect, RunEvidence,
-    Settings, Skip, Status, StepContext, System, Transition, TransitionKind,
+    Budget, Digest, Evaluator, FINAL_CALLS, Finding, InFlight, Instance, Kind, Machine, Prospect,
+    RunEvidence, Settings, Skip, Status, StepContext, System, Transition, TransitionKind,
 };
 
 use super::faults::{Plan, Window};
@@ -186,8 +186,33 @@ pub fn run_seed(instance: &Arc<Instance>, seed: u64) -> Run {
 /// Simulates one seed with the built-in simulator and the given scheduler.
 #[doc(hidden)]
 pub fn run_scheduled(instance: &Arc<Instance>, seed: u64, scheduler: Scheduler) -> Run {
-    let setup = Setup::draw(instance, seed, scheduler.of_seed(seed));
-    Simulator::new(instance, seed, setup, sample_weight(seed) > 0).run()
+    with_conditional(instance, &|instance| {
+        let setup = Setup::draw(instance, seed, scheduler.of_seed(seed));
+        Simulator::new(instance, seed, setup, sample_weight(seed) > 0).run()
+    })
+}
+
+/// Runs a seed in an instance, and again in that of each conditional property. The result is the
+/// first run with a violation, or else the first run with what the others have left open.
+#[doc(hidden)]
+pub fn with_conditional(instance: &Arc<Instance>, run_in: &dyn Fn(&Arc<Instance>) -> Run) -> Run {
+    let mut first = run_in(instance);
+    for (conditional, exclusion) in instance.conditional() {
+        if first.finding.is_some() {
+            break;
+        } else if let Some(what) = conditional.machine.lacks() {
+            let reason = format!("{}the scenario needs {what}", exclusion.context());
+            first.undecided.get_or_insert(reason);
+            continue;
+        }
+        let run = run_in(conditional);
+        if run.finding.is_some() {
+            return run;
+        }
+        first.undecided = first.undecided.or(run.undecided);
+        first.skipped.extend(run.skipped.into_iter().filter(|(name, _)| *name != FINAL_CALLS));
+    }
+    first
 }
 
 /// A bounded walk is abandoned after it has created so many messages, timers and other events.

@@ -56,10 +56,14 @@ pub use base::{
 };
 #[doc(hidden)]
 pub use properties::{AtQuiescence, Evaluator, RunEvidence, no_time_passed};
-pub use properties::{Evaluations, FINAL_CALLS, PropertyEvidence, Unit};
+pub use properties::{Evaluations, PropertyEvidence, Unit};
 #[doc(hidden)]
-pub use quiescence::{Effort, Prospect, ROUNDS_TO_SETTLE, Restless, Time, Work, unanswered_calls};
-pub(crate) use quiescence::{Interpreter, MissingFinalCalls, Point, Scheduler, Settling, Uncached};
+pub use quiescence::{
+    Effort, Persistence, Prospect, ROUNDS_TO_SETTLE, Restless, Time, Work, unanswered_calls,
+};
+pub(crate) use quiescence::{
+    FinalCallDue, Interpreter, MissingFinalCalls, Point, Scheduler, Settling, Uncached,
+};
 #[doc(hidden)]
 pub use settings::{
     BUDGET_MAX, Budget, Budgets, Group, NamedBudgets, Requirement, SETTINGS, SettingRow,
@@ -84,11 +88,11 @@ pub use system::Judged;
 pub use system::Skip;
 #[doc(hidden)]
 pub use system::{
-    Caller, Client, ClockUse, Entry, FaultTimer, FinalCall, Machine, Model, Node, PageCache, Part,
-    Record, Running, Seen, StepEnv, System, Words, exit_index, refusal_of, resets_at_crash,
-    resets_of_closes, second_judge,
+    Annotations, Caller, Client, ClockUse, Entry, Exclusion, FaultTimer, FinalCall, Machine, Model,
+    Node, PageCache, Part, Record, Running, Seen, StepEnv, System, Words, exit_index, refusal_of,
+    resets_at_crash, resets_of_closes, second_judge,
 };
-pub use system::{FINAL_PHASE, HistoryForm, Instance, Status};
+pub use system::{FINAL_CALLS, FINAL_PHASE, HistoryForm, Instance, Status};
 pub(crate) use system::{first_violation, many_later_times, needs_later_horizon, take_remarks};
 #[doc(hidden)]
 pub use text::{FileRow, FileRowKind, NodeNames, Wording, identifiers, value};

@@ -282,6 +282,8 @@ fn status(world: &World, property: usize) -> &'static str {
             }
         }
         world::Kind::History | world::Kind::Events => "holds",
+        // No single state fulfils it.
+        _ if system.instance.is_persistence(property) => "pending",
         world::Kind::Liveness(Liveness::Eventually) if holds() => "holds",
         world::Kind::Liveness(Liveness::LeadsTo) if holds() && !is_owed() => "holds",
         world::Kind::Quiescent | world::Kind::Liveness(_) => "pending",

@@ -4,7 +4,8 @@
 //! local step in the `cache`, and runs the interpreter on a miss. `successors` applies the cached
 //! `deltas` to the state vector, `ticks` caches the passing of time, and `copies` limits the copies
 //! of repeatable messages. The `prefilter` flags candidate violations, with a set of safe `pairs`,
-//! the cached `conditions` on whole systems, and the shared runs to `quiescence`.
+//! the cached `conditions` on whole systems, and the shared runs to `quiescence`. The
+//! `final_phase` finds the states whose final call the cache does not know.
 //!
 //! `observed` collects what else the interpreter has shown. From these local steps, `cycles`
 //! decides whether the state graph may have a cycle.
@@ -15,6 +16,7 @@ pub(super) mod copies;
 pub(super) mod cycles;
 pub(super) mod deltas;
 pub(super) mod enabled;
+pub(super) mod final_phase;
 pub(super) mod observed;
 mod pairs;
 pub(super) mod prefilter;

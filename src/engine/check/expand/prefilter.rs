@@ -109,7 +109,7 @@ impl Prefilter {
     fn flags_end(&mut self, tables: &mut Tables<'_>, state: &StateVector) -> bool {
         let (shared, renamings) = (tables.shared, &tables.shared.reductions.renamings);
         // The way to quiescence goes by the names of nodes, so each image has its own.
-        if shared.knows_local_steps() {
+        if shared.caches_rounds() {
             let new = || Box::new(Quiescence::new(tables.world(&state.parts, &[])));
             if self.quiescence.get_or_insert_with(new).is_fine(tables, state) {
                 return false;

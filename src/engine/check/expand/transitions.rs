@@ -291,7 +291,10 @@ impl Steps {
         before.world.keep_only(subject.map(|id| tables.flight(id).value));
         let world = &before.world;
         let mut actions = Vec::new();
-        world.transitions_about(topic, &mut actions);
+        // The messages in flight are missing here, so `FinalPhase` takes care of such a call.
+        if !matches!(topic, Topic::Call(_)) || !world.system.final_call_depends_on_pending() {
+            world.transitions_about(topic, &mut actions);
+        }
         if let (Topic::Arrival(_), Some(id), Some(first)) = (topic, subject, actions.first())
             && first.choices.is_empty()
             && first.faults.is_empty()

@@ -8,6 +8,9 @@
 //!    search stays near its root.
 //! 2. No triggering state reaches one. These searches follow all steps between open states.
 //!
+//! A persistence property (`eventually_always`) is open in every state, and triggered where its
+//! goal is false. It is violated only by a fair component that itself has a triggering state.
+//!
 //! The obligations that a space holds back are ignored here. That only makes more components fair.
 
 use crate::check::Stop;
@@ -32,6 +35,8 @@ pub struct Property {
     pub number: usize,
     pub name: &'static str,
     pub liveness: Liveness,
+    /// Whether it is `eventually_always`. Its kind is then `LeadsTo`.
+    pub is_persistence: bool,
 }
 
 /// What a property says of one state.
@@ -44,7 +49,12 @@ pub struct Label {
 
 impl Property {
     pub fn all(instance: &Instance) -> impl Iterator<Item = Property> {
-        instance.liveness().map(|(number, name, liveness)| Property { number, name, liveness })
+        instance.liveness().map(|(number, name, liveness)| Property {
+            number,
+            name,
+            liveness,
+            is_persistence: instance.is_persistence(number),
+        })
     }
 
     /// Evaluates its conditions, which may panic.
@@ -56,6 +66,7 @@ impl Property {
             Liveness::InfinitelyOften(_) | Liveness::AlwaysReachable(_) => true,
         };
         let is_open = match self.liveness {
+            _ if self.is_persistence => true,
             Liveness::Eventually | Liveness::LeadsTo => !machine.holds(self.number, system),
             Liveness::InfinitelyOften(_) => true,
             Liveness::AlwaysReachable(_) => (0..system.clients.len()).any(|n| system.unfinished(n)),
@@ -98,6 +109,15 @@ impl FairOpenScc<'_, '_> {
     fn label(&mut self, tables: &mut Tables<'_>, parts: &[ValueId]) -> Option<Label> {
         self.labels.get(tables, parts, |world| catch(|| self.property.label(&world.system)).ok())
     }
+
+    /// Whether a state of a component triggers the property, or its condition panics there.
+    fn is_triggered_in(&mut self, tables: &mut Tables<'_>, scc: Scc<'_>) -> bool {
+        let mut state = self.shared.layout.vector();
+        scc.packed_states().any(|packed| {
+            tables.unpack(packed, &mut state);
+            self.label(tables, &state.parts).is_none_or(|label| label.triggers)
+        })
+    }
 }
 
 impl Query for FairOpenScc<'_, '_> {
@@ -122,10 +142,11 @@ impl Query for FairOpenScc<'_, '_> {
         }
     }
 
-    fn is_goal(&mut self, scc: Scc<'_>) -> bool {
+    fn is_goal(&mut self, tables: &mut Tables<'_>, scc: Scc<'_>) -> bool {
         let fairness = &self.fairness;
         let obligations = scc.enabled().map(|steps| steps.filter_map(|it| fairness.obligation(it)));
         fairness.is_fair(obligations, scc.inner_steps(), self.property.may_end())
+            && (!self.property.is_persistence || self.is_triggered_in(tables, scc))
     }
 }
 
@@ -201,7 +222,7 @@ impl Query for Cycle<'_> {
         if self.0.is_some_and(|it| it.separate(from, to)) { Follow::No } else { Follow::Yes }
     }
 
-    fn is_goal(&mut self, scc: Scc<'_>) -> bool {
+    fn is_goal(&mut self, _: &mut Tables<'_>, scc: Scc<'_>) -> bool {
         scc.inner_steps().next().is_some()
     }
 }

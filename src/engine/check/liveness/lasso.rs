@@ -97,6 +97,8 @@ struct LivenessChecker<'a> {
     mark: u16,
     /// Whether a run that ends fulfils the property.
     may_end: bool,
+    /// Whether only a cycle counts that begins in a triggering state.
+    is_persistence: bool,
     /// The states that trigger the property.
     triggered: Vec<bool>,
     /// The states that do not fulfil it yet.
@@ -124,6 +126,7 @@ impl<'a> LivenessChecker<'a> {
             name: property.name,
             mark: property.mark(shared),
             may_end: property.may_end(),
+            is_persistence: property.is_persistence,
             triggered,
             open: labels.iter().map(|label| label.is_open).collect(),
             contents: None,
@@ -141,6 +144,7 @@ impl<'a> LivenessChecker<'a> {
             name: WELL_FORMED,
             mark: 0,
             may_end: false,
+            is_persistence: false,
             triggered,
             open,
             contents: None,
@@ -166,6 +170,10 @@ impl<'a> LivenessChecker<'a> {
     /// Whether a cycle through these two states has the change of a node that it needs, if any.
     fn changes_enough(&self, one: State, other: State) -> bool {
         self.contents.as_ref().is_none_or(|it| it[one as usize] != it[other as usize])
+    }
+
+    fn may_begin_cycle(&self, state: State) -> bool {
+        !self.is_persistence || self.triggered[state as usize]
     }
 
     fn has_obligation(&self, state: State, obligation: Obligation) -> bool {
@@ -196,7 +204,8 @@ impl<'a> LivenessChecker<'a> {
                 }
                 let stays = |edge: &&Edge| fair_sccs[edge.to as usize] == number && self.goes(edge);
                 let changes = members.iter().any(|state| self.changes_enough(members[0], *state));
-                if !changes || !self.is_fair(members, stays) {
+                let may_begin = members.iter().any(|state| self.may_begin_cycle(*state));
+                if !changes || !may_begin || !self.is_fair(members, stays) {
                     for state in members.iter() {
                         fair_sccs[*state as usize] = 0;
                     }
@@ -217,6 +226,7 @@ impl<'a> LivenessChecker<'a> {
     fn lasso(&self) -> Option<Lasso> {
         let fair_sccs = self.fair_sccs();
         let caught = self.graph.states().filter(|state| fair_sccs[*state as usize] > 0);
+        let caught = caught.filter(|state| self.may_begin_cycle(*state));
         let caught: Vec<_> = caught.map(|state| (0, state)).collect();
         let open = |state: State| self.open[state as usize];
         // Distances after the property was triggered, and before.

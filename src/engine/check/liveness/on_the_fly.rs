@@ -53,7 +53,7 @@ pub trait Query {
     ) -> Follow;
 
     /// Whether a strongly connected component of the followed edges is a goal.
-    fn is_goal(&mut self, _scc: Scc<'_>) -> bool {
+    fn is_goal(&mut self, _tables: &mut Tables<'_>, _scc: Scc<'_>) -> bool {
         false
     }
 }
@@ -67,6 +67,11 @@ pub struct Scc<'s> {
 }
 
 impl<'s> Scc<'s> {
+    /// The members, in their packed form.
+    pub fn packed_states(self) -> impl Iterator<Item = &'s [u8]> {
+        self.members.iter().map(move |member| self.states.key(member.state as usize))
+    }
+
     /// For each member, the steps of all its edges.
     pub fn enabled(self) -> impl Iterator<Item = impl Iterator<Item = StepNumber> + Clone> {
         let edges = self.members.iter().map(move |member| &self.edges[member.edges()]);
@@ -310,7 +315,8 @@ impl<'w, 'a, Q: Query> DepthFirst<'w, 'a, Q> {
         }
         let position = position as usize;
         let members = &self.stack[position..];
-        if self.query.is_goal(Scc { members, edges: &self.edges, states: &self.states }) {
+        let scc = Scc { members, edges: &self.edges, states: &self.states };
+        if self.query.is_goal(self.worker.tables(), scc) {
             return true;
         }
         self.edges.truncate(members[0].edges().start);

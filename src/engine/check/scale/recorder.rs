@@ -230,6 +230,10 @@ impl Model for Recorder {
         self.inner.properties_set_aside()
     }
 
+    fn annotations(&self) -> &crate::world::Annotations {
+        self.inner.annotations()
+    }
+
     fn node_roles(&self) -> Vec<Option<String>> {
         self.inner.node_roles()
     }

@@ -158,7 +158,10 @@ impl Search<'_> {
                     tables.unpack(packed, &mut state);
                     Ok(cache.get(tables, &state.parts, |it| property.is_exercised(&it.system)))
                 })?;
-                Ok((!is_exercised).then(|| format!("no state triggers \"{name}\"")))
+                Ok((!is_exercised).then(|| match property.is_persistence {
+                    true => format!("the goal of \"{name}\" holds in every state: use `always`"),
+                    false => format!("no state triggers \"{name}\""),
+                }))
             }
             Liveness::InfinitelyOften(_) => {
                 let mut search = DepthFirst::new(worker, Cycle(components));

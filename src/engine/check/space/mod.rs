@@ -269,6 +269,11 @@ impl Space {
         actions
     }
 
+    /// Whether some of a state's actions make the search take a no-op delivery before them.
+    pub(super) fn has_last_chance_before(&self, state: &World, actions: &[Transition]) -> bool {
+        self.takes_no_ops && no_op::last_chances(state, actions).into_iter().next().is_some()
+    }
+
     /// The actions that the search holds back in a state, although they are fairness obligations.
     #[doc(hidden)]
     pub fn held_back(&self, state: &World) -> Vec<Transition> {
@@ -389,11 +394,12 @@ impl Space {
     }
 
     /// Whether its steps depend on more than the transition cache knows, so that the interpreter
-    /// has to expand each state.
+    /// has to expand each state. With a final phase that is so only for the search by novelty, which
+    /// judges no cycles: it takes one cached step at a time, and would miss the first final call.
     pub(super) fn needs_interpreter(&self) -> bool {
         self.repeatable.is_some_and(|repeatable| repeatable.together)
             || self.retires
-            || self.instance.has_final_phase()
+            || self.instance.has_final_phase() && !self.judges_cycles
             || matches!(self.queues, Queues::Segments | Queues::Backpressure)
     }
 

@@ -123,8 +123,13 @@ impl Shared {
 
     /// Whether each transition consists of local steps that some worker has observed. With symmetry
     /// reduction it may be a renamed one, and the interpreter alone records none. Connections also
-    /// discard messages, which no local step says.
+    /// discard messages, which no local step says, and so does the first final call.
     pub fn knows_local_steps(&self) -> bool {
+        self.caches_rounds() && !self.instance.has_final_phase()
+    }
+
+    /// Whether the fair rounds on the way to quiescence can be taken from a cache.
+    pub fn caches_rounds(&self) -> bool {
         self.reductions.renamings.is_empty()
             && !self.space.needs_interpreter()
             && !self.has_connections

@@ -53,7 +53,7 @@ impl Simulator {
     pub(super) fn cancel(&mut self, client: usize, number: u16) {
         let Some((call, node)) = self.system.clients[client].open else { return };
         let up = self.system.node(node).status == Status::Up;
-        if call.number != number || !up || self.healed || self.system.budgets().cancels == 0 {
+        if call.number != number || !up || self.healed || self.system.spendable().cancels == 0 {
             return;
         }
         self.rare_step(node, TransitionKind::Cancel(call));

@@ -104,7 +104,7 @@ impl Simulator {
         while self.run.finding.is_none()
             && self.run.events < end
             && self.handled < handled_max
-            && self.plan.has_faults_left(&self.system.budgets())
+            && self.plan.has_faults_left(&self.system.spendable())
             && (self.next() || self.fault_while_idle())
         {}
     }

@@ -33,7 +33,7 @@ impl Simulator {
 
     /// Whether a unit of a budget is left, and the plan has released it.
     pub(super) fn may_spend(&mut self, budget: Budget) -> bool {
-        let left = self.system.budgets().get(budget);
+        let left = self.system.spendable().get(budget);
         let spent = self.instance.budgets().get(budget) - left;
         left > 0 && self.plan.releases.allow(budget, spent, self.position())
     }
@@ -164,7 +164,7 @@ impl Simulator {
         let running = matches!(status, Status::Up | Status::Paused);
         match fault {
             Planned::Crash | Planned::Pause | Planned::Jump if !self.instance.may_fail(node) => {}
-            Planned::Crash if running && self.system.budgets().crashes > 0 => {
+            Planned::Crash if running && self.system.spendable().crashes > 0 => {
                 let loses = self.system.is_exposed_to_power_loss(node) && self.loses_saves();
                 self.crashed(node);
                 self.happen(TransitionKind::Crash(node, loses));
@@ -173,13 +173,13 @@ impl Simulator {
             Planned::Crash if self.system.may_lose_power_while_down(node) => {
                 self.happen(TransitionKind::Crash(node, true));
             }
-            Planned::Pause if status == Status::Up && self.system.budgets().pauses > 0 => {
+            Planned::Pause if status == Status::Up && self.system.spendable().pauses > 0 => {
                 self.happen(TransitionKind::Pause(node));
                 let ticks = pause_ticks(&mut self.faults, &self.instance);
                 self.queue.add(ticks, Due::Resume(node));
             }
             Planned::Partition
-                if self.system.partition.is_none() && self.system.budgets().partitions > 0 =>
+                if self.system.partition.is_none() && self.system.spendable().partitions > 0 =>
             {
                 self.partition();
             }
@@ -194,7 +194,7 @@ impl Simulator {
             }
             Planned::RareTimer => _ = self.overdue_rare_timer(),
             Planned::Cancel => self.cancel_any_call(),
-            Planned::Named(fault) => {
+            Planned::Named(fault) if !self.instance.excludes(fault) => {
                 self.due_faults.push(fault);
                 self.fire_fault_timer();
             }

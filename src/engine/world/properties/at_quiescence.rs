@@ -41,20 +41,15 @@ fn unsettled_after(property: &str, rounds: usize) -> String {
 
 fn flooded(property: &str) -> String {
     format!(
-        "{property}: the world did not become quiescent, and its messages in flight grow without \
-         bound"
+        "{property}: the world did not become quiescent, and its messages in flight were still \
+         growing at the limit: bound their time in flight with `clocks` and `delay`"
     )
 }
 
 impl Evaluator {
     /// Runs the world to quiescence, unless a client goes on, and judges that state.
     pub fn at_rest(&self, world: &World) -> Option<Finding> {
-        if self.instance.has_final_phase()
-            && self.doubt().is_none()
-            && let Some(missing) = world.missing_final_calls()
-        {
-            self.note_doubt(missing.to_string());
-        }
+        self.note_missing_final_calls(world);
         match self.rest(world) {
             AtQuiescence::Holds | AtQuiescence::GoesOn => None,
             AtQuiescence::Breaks(violation) => Some(violation),
@@ -62,6 +57,16 @@ impl Evaluator {
                 self.note_doubt(self.why_unsettled(name));
                 None
             }
+        }
+    }
+
+    /// Notes a doubt if the next final call is never made after this world.
+    pub(crate) fn note_missing_final_calls(&self, world: &World) {
+        if self.instance.has_final_phase()
+            && self.doubt().is_none()
+            && let Some(missing) = world.missing_final_calls()
+        {
+            self.note_doubt(missing.to_string());
         }
     }
 

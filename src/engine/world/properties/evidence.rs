@@ -6,10 +6,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::world::base::{CALLS_RETURN, Kind, Liveness, Property};
-use crate::world::system::{FinalResult, Instance, Skip, System};
-
-/// What a report names as skipped if calls of the final phase have no result.
-pub const FINAL_CALLS: &str = "final calls";
+use crate::world::system::{FINAL_CALLS, FinalResult, Instance, Skip, System};
 
 /// What a search evaluates a property on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]

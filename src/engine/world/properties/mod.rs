@@ -4,7 +4,7 @@ mod at_quiescence;
 mod evidence;
 
 pub use at_quiescence::{AtQuiescence, unsettled};
-pub use evidence::{Evaluations, FINAL_CALLS, PropertyEvidence, RunEvidence, Unit};
+pub use evidence::{Evaluations, PropertyEvidence, RunEvidence, Unit};
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -21,7 +21,9 @@ use crate::world::base::{
 use crate::world::quiescence::{ROUNDS_TO_SETTLE, STEPS_AT_ONCE, Time};
 use crate::world::state::World;
 use crate::world::system::second_judge::SecondJudge;
-use crate::world::system::{HistoryForm, Instance, Judged, Machine, Record, Running, Skip, System};
+use crate::world::system::{
+    FINAL_CALLS, HistoryForm, Instance, Judged, Machine, Record, Running, Skip, System,
+};
 
 /// Judges states, and each distinct history once.
 pub struct Evaluator {
@@ -263,8 +265,9 @@ impl Evaluator {
 
     /// The violation of what every scenario must do, whatever its own properties are.
     pub fn common(&self, world: &World) -> Option<Finding> {
-        let ill_formed = world.system.finding().filter(|it| it.property == WELL_FORMED);
-        ill_formed.or_else(|| self.deadlock(world)).or_else(|| self.standstill(world))
+        let is_built_in = |it: &Finding| matches!(&*it.property, WELL_FORMED | FINAL_CALLS);
+        let by_step = world.system.finding().filter(is_built_in);
+        by_step.or_else(|| self.deadlock(world)).or_else(|| self.standstill(world))
     }
 
     fn standstill(&self, world: &World) -> Option<Finding> {

@@ -9,7 +9,7 @@ use crate::protocol::NodeId;
 use crate::world::base::Interval;
 use crate::world::state::{Draws, Topic, World};
 use crate::world::step::Transition;
-use crate::world::system::{Client, FinalCall};
+use crate::world::system::{Client, FinalCall, System};
 
 use super::interpreter::{Interpreter, Point, Uncached};
 use super::{EXTRA_MESSAGES_MAX, NotQuiescent, ROUNDS_TO_SETTLE, Settling};
@@ -29,8 +29,52 @@ pub(crate) enum MissingFinalCalls {
     MayBeSlow,
     #[error("final calls are not made, because a client waits for a node that does not take calls")]
     ClientWaits,
-    #[error("final calls are not made, because the messages in flight grow without bound")]
+    #[error("final calls are not made, because the messages in flight keep growing")]
     Flooded,
+}
+
+/// What a system alone says about its next final call, for a search that caches its steps.
+#[derive(Clone, Copy)]
+pub(crate) struct FinalCallDue {
+    /// Whether what is pending decides if that call is enabled, or what it does.
+    pub depends_on_pending: bool,
+    /// Whether the call is never made unless the world becomes quiescent.
+    pub needs_quiescence: bool,
+    /// Whether it also matters that a client whose workload makes choices can call then.
+    pub has_chooser: bool,
+    /// Whether the call waits for the end of `final_delay`, and not for quiescence.
+    pub has_countdown: bool,
+}
+
+impl System {
+    /// Whether the next final call may be made whatever is pending, and leaves that as it is.
+    pub(crate) fn is_between_final_calls(&self) -> bool {
+        self.final_calls_made() > 0 && !self.is_called()
+    }
+
+    /// See [`FinalCallDue::depends_on_pending`].
+    pub(crate) fn final_call_depends_on_pending(&self) -> bool {
+        self.next_final_call().is_some() && !self.is_between_final_calls()
+    }
+
+    pub(crate) fn final_call_due(&self) -> FinalCallDue {
+        let is_called = self.is_called();
+        let goes_on = match is_called {
+            true => self.instance.calls_must_return(),
+            false => self.final_calls_made() > 0,
+        };
+        let has_chooser = (0..self.clients.len()).any(|client| self.workload_chooses(client));
+        let has_countdown = !is_called && self.instance.final_delay().is_some();
+        FinalCallDue {
+            depends_on_pending: self.final_call_depends_on_pending(),
+            needs_quiescence: self.has_final_calls_left()
+                && !goes_on
+                && !self.may_call()
+                && (has_chooser || !has_countdown),
+            has_chooser,
+            has_countdown,
+        }
+    }
 }
 
 impl World {
@@ -64,9 +108,10 @@ impl World {
 
     /// A copy that has made all its final calls. A round may list the enabled actions, and a final
     /// call among them would run the rounds again.
-    fn without_final_calls(&self) -> World {
+    pub(crate) fn without_final_calls(&self) -> World {
         let mut copy = self.clone();
-        let final_calls = self.system.instance.machine.final_calls();
+        // With one more than there are, no call of the copy is taken for the last final call.
+        let final_calls = self.system.instance.machine.final_calls() + 1;
         copy.system.clients[0].finals_made = final_calls.try_into().expect("they are few");
         copy
     }
@@ -74,19 +119,12 @@ impl World {
     /// Why the next final call is never made, if no further fault happens and no client goes on.
     pub(crate) fn missing_final_calls(&self) -> Option<MissingFinalCalls> {
         let system = &self.system;
-        let is_called = system.is_called();
-        let goes_on = match is_called {
-            true => system.instance.calls_must_return(),
-            false => system.final_calls_made() > 0,
-        };
-        if !system.has_final_calls_left() || goes_on || system.may_call() {
+        if !system.final_call_due().needs_quiescence {
             return None;
         }
+        let is_called = system.is_called();
         let choosers = (0..system.clients.len()).filter(|client| system.workload_chooses(*client));
         let choosers = Vec::from_iter(choosers);
-        if choosers.is_empty() && !is_called && system.instance.final_delay().is_some() {
-            return None;
-        }
         let begin = self.without_final_calls();
         let has_ended_call = |world: &World| world.system.clients != begin.system.clients;
         let ends = |at: Point<'_>| has_ended_call(at.world);

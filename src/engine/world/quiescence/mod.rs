@@ -11,13 +11,15 @@ mod fair_round;
 mod final_phase;
 mod interpreter;
 mod open_calls;
+mod persistence;
 mod scheduler;
 mod search_budget;
 mod timelock;
 
-pub(crate) use final_phase::MissingFinalCalls;
+pub(crate) use final_phase::{FinalCallDue, MissingFinalCalls};
 pub(crate) use interpreter::{Interpreter, Point, Uncached};
 pub use open_calls::{Prospect, unanswered_calls};
+pub use persistence::Persistence;
 pub(crate) use scheduler::Scheduler;
 pub use search_budget::{Effort, Work};
 pub use timelock::{STEPS_AT_ONCE, Time};
@@ -147,8 +149,8 @@ pub(crate) struct Settling<I> {
     pub extra_messages_max: usize,
     /// At how many more messages in flight the chains of replies may look.
     scans_left: usize,
-    /// The overtime at which the clocks stop.
-    overtime_max: u64,
+    /// The overtime at which the clocks stop, if they do.
+    overtime_max: Option<u64>,
     /// Whether an action of `path` would have had another result at a later time.
     depends_on_stopped_clocks: bool,
 }
@@ -203,8 +205,8 @@ impl World {
         OVERTIMES.into_iter().map(move |units| {
             let mut settling = Settling::new(self.clone(), Uncached::default());
             settling.path = Some(Vec::new());
-            settling.overtime_max +=
-                u64::from(units) * u64::from(self.system.instance.settings().scale);
+            let ticks = u64::from(units) * u64::from(self.system.instance.settings().scale);
+            settling.overtime_max = Some(self.system.overtime + ticks);
             let settled = settling.settle(rounds, |at| ends(at.world));
             let Settling { world, path, cycle, depends_on_stopped_clocks, .. } = settling;
             let path = path.unwrap_or_default();
@@ -275,19 +277,20 @@ impl<I: Interpreter> Settling<I> {
             first_in_flight: 0,
             extra_messages_max: EXTRA_MESSAGES_MAX,
             scans_left: 0,
-            overtime_max: world.system.overtime,
+            overtime_max: Some(world.system.overtime),
             depends_on_stopped_clocks: false,
             world,
         }
     }
 
-    /// How many ticks the nodes' clocks still run.
+    /// How many ticks must pass until the nodes' clocks stop, or else until the horizon.
     fn clock_ticks(&self) -> u32 {
         let system = &self.world.system;
         if !system.instance.timed() {
             return 0;
         }
-        let overtime = u32::try_from(self.overtime_max - system.overtime).unwrap_or(u32::MAX);
+        let overtime = self.overtime_max.map_or(0, |most| most - system.overtime);
+        let overtime = u32::try_from(overtime).unwrap_or(u32::MAX);
         system.ticks_to_horizon().saturating_add(overtime)
     }
 
@@ -401,11 +404,16 @@ impl<I: Interpreter> Settling<I> {
         self.no_ops = NoOps::default();
         // At the end of a run, no old copies of repeatable messages are left.
         self.world.waiting.flights.retain(|flight| !flight.wait.stands());
+        self.world.system.end_faults();
+        self.end_ongoing_faults();
+    }
+
+    /// The part of [`Settling::recover`] that consists of actions of the world.
+    fn end_ongoing_faults(&mut self) {
         let in_flight = self.world.waiting.flights.len();
         self.first_in_flight = in_flight;
         // What is in flight already may be one FIFO queue, and have replies.
         self.scans_left = MESSAGES_SCANNED_MAX + 4 * in_flight * in_flight;
-        self.world.system.end_faults();
         self.heal();
         for node in NodeId::all(self.world.system.instance.nodes()) {
             match self.world.system.node(node).status {
@@ -449,13 +457,16 @@ impl<I: Interpreter> Settling<I> {
             let choices = std::mem::take(&mut action.choices);
             action.choices = self.world.probe(to, Input::Recv(from, msg), choices, &[]).taken;
         }
-        if self.path.is_some() && !self.depends_on_stopped_clocks && self.clock_ticks() == 0 {
+        let have_stopped = || self.overtime_max.is_some() && self.clock_ticks() == 0;
+        if self.path.is_some() && !self.depends_on_stopped_clocks && have_stopped() {
             self.depends_on_stopped_clocks = self.world.depends_on_time(&action);
         }
         if self.interpreter.apply(&mut self.world, &action) {
             self.is_idle = false;
         }
-        self.world.system.overtime = self.world.system.overtime.min(self.overtime_max);
+        if let Some(most) = self.overtime_max {
+            self.world.system.overtime = self.world.system.overtime.min(most);
+        }
         if let Some(path) = &mut self.path {
             path.push(action);
         }

@@ -337,6 +337,11 @@ impl Component {
         }
     }
 
+    /// Whether these are the calls, and the countdown to the final phase has ended.
+    pub(crate) fn has_counted_down(&self) -> bool {
+        matches!(self, Component::Calls(calls) if calls.patience[0].is_some_and(Interval::ready))
+    }
+
     /// Whether a monitor saw a violation.
     pub fn is_broken(&self) -> bool {
         matches!(self, Component::Ghosts(ghosts) if ghosts.broken.is_some())
@@ -425,12 +430,16 @@ impl Calls {
 
     fn feed(&self, machine: &dyn Model, hasher: &mut Digest) {
         let digest = |ret: Ret| machine.digest_of(ret);
-        for Client { process, made, open, last, finals_made, .. } in &self.clients {
+        for client in &self.clients {
+            let Client { process, made, open, last, finals_made, lacks_final_results, .. } = client;
             let last = last.map(|(op, end)| (machine.digest_of(op), end.map(digest)));
             (process, made, open, last).hash(hasher);
             // Checkpoints have the digests of worlds without a final phase.
             if *finals_made > 0 {
                 finals_made.hash(hasher);
+            }
+            if *lacks_final_results {
+                lacks_final_results.hash(hasher);
             }
         }
         self.patience.hash(hasher);

@@ -246,7 +246,7 @@ impl World {
             return;
         }
         system.seen.note(Part::Left);
-        if system.budgets().cancels > 0 && system.node(node).status == Status::Up {
+        if system.spendable().cancels > 0 && system.node(node).status == Status::Up {
             self.add_steps(node, TransitionKind::Cancel(call), Input::Cancel(call), actions);
         }
     }
@@ -292,10 +292,10 @@ impl World {
             return;
         }
         system.seen.note(Part::Left);
-        if system.budgets().losses > 0 {
+        if system.spendable().losses > 0 {
             actions.push(TransitionKind::Lose(from, to, msg).into());
         }
-        if system.budgets().duplicates > 0 {
+        if system.spendable().duplicates > 0 {
             actions.push(TransitionKind::Duplicate(from, to, msg).into());
         }
     }
@@ -307,7 +307,7 @@ impl World {
             return;
         }
         self.system.seen.note(Part::Left);
-        if self.system.budgets().partitions > 0 {
+        if self.system.spendable().partitions > 0 {
             let mut partitions =
                 Partition::all(&instance.settings().partition_kinds, instance.nodes());
             instance.retain_targeted(&mut partitions);
@@ -317,7 +317,7 @@ impl World {
 
     /// Adds a node's crashes, pause, late join, clock jumps and rare timers, within the budgets.
     fn add_node_faults(&self, node: NodeId, actions: &mut impl Listing) {
-        let (system, left) = (&self.system, &self.system.budgets());
+        let (system, left) = (&self.system, &self.system.spendable());
         let Budgets { crashes, pauses, jumps, joins, rare_timers, .. } = system.instance.budgets();
         // Without these budgets, the list does not depend on the state, and no part is noted.
         if crashes | pauses | jumps | joins | rare_timers == 0 && !system.has_layers {

@@ -184,8 +184,12 @@ impl World {
         let World { system, waiting } = self;
         let instance = Arc::clone(&system.instance);
         let out = &mut StepContext::replaying(action);
-        // This is asked first, because the first final call must still end the countdown.
-        let is_before_final_phase = instance.has_final_phase() && system.final_calls_made() == 0;
+        // This is asked first, because the first final call must still end the countdown. Other
+        // steps read the calls only if there is a countdown.
+        let is_before_final_phase = instance.has_final_phase()
+            && (matches!(action.kind, TransitionKind::Call(..))
+                || instance.final_delay().is_some())
+            && system.final_calls_made() == 0;
         waiting.marks.clear();
         waiting.replaced.clear();
         waiting.answers.clear();

@@ -122,6 +122,7 @@ impl World {
         };
         let faults = faults.iter().map(|point| point.fault);
         self.system.seen.note(Part::Left);
-        self.system.named_left.after(faults.chain(timer.and_then(|it| it.fault))).is_some()
+        !faults.clone().any(|fault| self.system.instance.excludes(fault))
+            && self.system.named_left.after(faults.chain(timer.and_then(|it| it.fault))).is_some()
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::protocol::NodeId;
 use crate::world::base::Disk;
+use crate::world::settings::Budgets;
 use crate::world::step::{CrashPoint, StepContext, StepEffect};
 
 use super::layers::exit_index;
@@ -32,7 +33,7 @@ impl System {
 
     /// Whether a node is down, and a power loss within the budgets would matter to its next boot.
     pub(crate) fn may_lose_power_while_down(&self, node: NodeId) -> bool {
-        let (Node { status, shutdown, .. }, left) = (*self.node(node), self.budgets());
+        let (Node { status, shutdown, .. }, left) = (*self.node(node), self.spendable());
         let is_new = match shutdown {
             Shutdown::PowerLoss => false,
             Shutdown::Exit => true,
@@ -111,7 +112,8 @@ impl System {
         if self.instance.budgets().torn > 0 {
             self.seen.note(Part::Left);
         }
-        if self.budgets().crashes == 0 || self.budgets().torn == 0 || !self.instance.may_fail(node)
+        let may_tear = |left: Budgets| left.crashes > 0 && left.torn > 0;
+        if !may_tear(self.budgets()) || !may_tear(self.spendable()) || !self.instance.may_fail(node)
         {
             return Vec::new();
         }

@@ -41,9 +41,9 @@ impl System {
     /// Whether the budgets allow a rare timer or a fault timer to fire.
     pub(crate) fn may_fire_rare(&self, node: NodeId, timer: Timer) -> bool {
         match self.instance.machine.fault_timer(timer) {
-            Some(timer) => {
-                self.instance.fault_of(node, timer).is_some_and(|it| self.named_left.left(it) > 0)
-            }
+            Some(timer) => self.instance.fault_of(node, timer).is_some_and(|fault| {
+                self.named_left.left(fault) > 0 && !self.instance.excludes(fault)
+            }),
             None => self.budgets().rare_timers > 0,
         }
     }

@@ -1,7 +1,7 @@
 //! The calls of the final phase, and the conditions on the system under which they begin.
 
 use crate::protocol::{Marker, Name, NodeId, Outcome};
-use crate::world::base::Kind;
+use crate::world::base::{Cause, Kind};
 use crate::world::step::EffectSink;
 
 use super::instance::Instance;
@@ -12,6 +12,11 @@ use super::{Client, Status, System};
 /// The mark that the first final call emits. Monitors can observe it, and a result is vacuous if no
 /// run has it.
 pub const FINAL_PHASE: Marker<()> = Marker::new("the final phase begins");
+
+/// The name of the built-in property that some call of the final phase returns a result.
+///
+/// A report also names it as skipped if some of these calls have none.
+pub const FINAL_CALLS: &str = "final calls";
 
 /// What has become of a final call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -107,7 +112,38 @@ impl System {
         let is_recovered = |node| self.takes_calls(node) || self.is_absent(node);
         self.clients.iter().all(|client| self.is_idle_or_blocked(client))
             && NodeId::all(self.instance.nodes()).all(is_recovered)
-            && (self.partition.is_none() || self.instance.settings().lasting)
+            && (!self.is_partitioned() || self.instance.settings().lasting)
+    }
+
+    fn is_partitioned(&self) -> bool {
+        if self.instance.budgets().partitions > 0 {
+            self.seen.note(Part::Partition);
+        }
+        self.partition.is_some()
+    }
+
+    /// Records a violation if the last final call has ended, and all of them have failed. That is
+    /// allowed under a fault that never ends: a lasting partition, or a node that does not run.
+    pub(super) fn judge_final_calls(&mut self) {
+        // The calls need not be noted yet: only a step that ends one can make this a violation.
+        if self.clients.iter().all(|client| client.finals_made == 0)
+            || self.instance.machine.annotations().final_calls_may_fail
+            || self.has_final_calls_left()
+            || self.final_result() != Some(FinalResult::Missing)
+            || self.final_calls_made() > 1 && !self.clients[0].lacks_final_results
+        {
+            return;
+        }
+        let is_gone = |node| self.is_absent(node) || self.is_permanently_down(node);
+        if self.is_partitioned() || NodeId::all(self.instance.nodes()).any(is_gone) {
+            return;
+        }
+        self.seen.note(Part::Ghosts);
+        if self.broken.is_none() {
+            let reason = "all faults have ended, but no final call returns a result; if the \
+                          protocol may refuse them, declare `final_calls_may_fail`";
+            (self.broken, self.cause) = (Some((FINAL_CALLS, reason.to_owned())), Cause::Condition);
+        }
     }
 
     /// Whether a client is done, has a call that may block, or waits for a node to join.
@@ -134,6 +170,12 @@ impl System {
         env: &mut StepEnv<'_, impl EffectSink>,
     ) {
         let is_first = self.final_calls_made() == 0;
+        if !is_first && !self.instance.machine.annotations().final_calls_may_fail {
+            let is_second = self.final_calls_made() == 1;
+            self.clients[0].lacks_final_results = (is_second
+                || self.clients[0].lacks_final_results)
+                && self.final_result() == Some(FinalResult::Missing);
+        }
         // This comes first, so that the end of a blocked call does not ask the workload again.
         self.clients[client].finals_made += 1;
         for other in 0..self.clients.len() {

@@ -30,6 +30,8 @@ pub enum Skip {
     NoFinalResult,
     /// A call of the final phase has blocked or failed at a running node.
     MissingFinalResult,
+    /// The goal of `eventually_always` has held for many rounds, but the run has no cycle.
+    NoCycle,
 }
 
 impl std::fmt::Display for Skip {
@@ -45,6 +47,7 @@ impl std::fmt::Display for Skip {
             Skip::NotTriggered => "its condition is false",
             Skip::NoFinalResult => "no final call returns a result",
             Skip::MissingFinalResult => "a final call blocks or fails",
+            Skip::NoCycle => "its goal holds for many rounds, but no state repeats",
         })
     }
 }

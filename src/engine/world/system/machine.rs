@@ -27,7 +27,7 @@ use crate::world::step::{Event, Input, Lane, StepContext};
 use super::history::Record;
 use super::judged::Judged;
 use super::second_judge::SecondJudge;
-use super::{Running, System};
+use super::{Annotations, Running, System};
 
 /// A client at the moment when it is asked for its next call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -248,6 +248,12 @@ pub trait Model: Machine + Send + Sync {
     /// another one.
     fn properties_set_aside(&self) -> Vec<&'static str> {
         Vec::new()
+    }
+
+    /// What the scenario declares about its properties, besides their conditions.
+    #[doc(hidden)]
+    fn annotations(&self) -> &Annotations {
+        Annotations::none()
     }
 
     /// The role of each node that has one.

@@ -5,12 +5,13 @@
 //! crashes do in a scenario with layers.
 //!
 //! A system has an [`Instance`], an instance has a [`Machine`], and a machine judges systems. So
-//! all three are in this folder.
+//! all three are in this folder, and so are a machine's [`Annotations`], which have instances.
 //!
 //! The model checker caches a transition under the parts of the state that it touched. So a method
 //! that reads or writes a part must note that part in [`System::seen`]. A part that can't change in
 //! this configuration need not be noted.
 
+mod annotations;
 mod by_value;
 mod calls;
 mod disks;
@@ -33,8 +34,9 @@ pub mod second_judge;
 mod steps;
 mod targets;
 
-pub use final_calls::FINAL_PHASE;
+pub use annotations::Exclusion;
 pub(crate) use final_calls::FinalResult;
+pub use final_calls::{FINAL_CALLS, FINAL_PHASE};
 pub use history::{Entry, HistoryForm, Record};
 pub(crate) use horizon::{LATER_BY, many_later_times, needs_later_horizon};
 pub use instance::Instance;
@@ -170,6 +172,9 @@ pub struct Client {
     pub(crate) chooses: bool,
     /// How many of its calls belong to the final phase.
     pub(crate) finals_made: u16,
+    /// Whether there were final calls before the latest one, and all of them have failed. Client
+    /// 0 keeps this for all clients, and only if the scenario requires a result.
+    pub(crate) lacks_final_results: bool,
 }
 
 /// Nodes, disks, processes, budgets, history and monitors.
@@ -229,6 +234,7 @@ impl System {
             next: None,
             chooses: false,
             finals_made: 0,
+            lacks_final_results: false,
         };
         let mut system = System::blank(Instance::entered(&instance));
         system.named_left = NamedBudgets::of(instance.layers(), instance.settings());
@@ -453,4 +459,22 @@ impl System {
     pub(crate) fn has_reached_limit(&self) -> bool {
         matches!(self.cause, Cause::Limit(_))
     }
+}
+
+/// The annotations of one instance's properties.
+#[derive(Clone, Default)]
+pub struct Annotations {
+    /// An instance for each conditional property. Each has an [`Exclusion`].
+    pub conditional: Vec<Arc<Instance>>,
+    /// The faults that never happen, if this is the instance of a conditional property.
+    pub exclusion: Option<Exclusion>,
+    /// The indices of the leads-to properties that stand for `eventually_always`. The negation of
+    /// their goal triggers them.
+    pub persistence: Vec<usize>,
+    /// The names of the properties that were added to the scenario, and later removed.
+    pub dropped: Vec<&'static str>,
+    /// Whether it is no violation if all final calls fail.
+    pub final_calls_may_fail: bool,
+    /// Why the scenario is refused in every world, if it is.
+    pub refusal: Option<String>,
 }

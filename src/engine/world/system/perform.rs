@@ -88,6 +88,7 @@ impl System {
         }
         // Otherwise no client can make a call that it could not make before.
         if self.has_calls_to_check {
+            self.judge_final_calls();
             self.make_eager_calls(env);
         }
         Ok(torn)

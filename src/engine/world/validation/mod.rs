@@ -16,6 +16,9 @@ impl Instance {
     /// If the settings contradict each other or the scenario, or there are too few nodes.
     #[doc(hidden)]
     pub fn validate(&self) -> Result<(), BadParam> {
+        if let Some(refusal) = &self.machine.annotations().refusal {
+            return Err(BadParam::Together(refusal.clone()));
+        }
         let Settings { nodes, .. } = *self.settings();
         if nodes < self.nodes_min {
             let least = counted(self.nodes_min, "node");

@@ -1,4 +1,5 @@
-//! Brings the states of a search to quiescence, for the properties of `in_the_end`.
+//! Brings the states of a search to quiescence, for the properties of `in_the_end` and for the
+//! final phase.
 //!
 //! The fair rounds are those of `world::quiescence`, as in every engine. Two things make them fast:
 //!
@@ -51,6 +52,8 @@ pub struct Quiescence {
     has_calls_ahead: Memo<ValueId, bool>,
     /// A copy of [`SharingRuns::clients`], to read while the run has borrowed those.
     clients: Vec<Client>,
+    /// Whether its runs only have to become quiescent, for a final call, and are not judged.
+    is_before_final_call: bool,
 }
 
 /// Where a run is, besides its world.
@@ -70,7 +73,10 @@ struct SharingRuns {
     /// For points of runs, after how many more rounds they were quiescent without a violation.
     results: KeyTable<Option<u16>>,
     key: Key,
-    has_faults: bool,
+    /// Whether a run is looked up before its first round.
+    shares_beginnings: bool,
+    /// Whether a step of the current run has changed a node.
+    has_changed: bool,
     /// The clients at the beginning of the current run.
     clients: Vec<Client>,
     /// The points of the current run, by their number in `results`, each with its round: those
@@ -90,14 +96,37 @@ impl Quiescence {
             steps,
             results: KeyTable::default(),
             key: Key::default(),
-            has_faults: world.system.instance.has_faults(),
+            // Only faults make several states recover to the same world.
+            shares_beginnings: world.system.instance.has_faults(),
+            has_changed: false,
             clients: Vec::new(),
             points: Vec::new(),
             idle_points: Vec::new(),
             remaining: None,
         };
         let settling = Settling::new(world, runs);
-        Quiescence { settling, ids, has_calls_ahead: Memo::default(), clients: Vec::new() }
+        let (has_calls_ahead, clients) = Default::default();
+        Quiescence { settling, ids, has_calls_ahead, clients, is_before_final_call: false }
+    }
+
+    /// Starts with empty caches, for the runs that a final call waits for.
+    pub fn before_final_call(world: World) -> Quiescence {
+        let mut rounds = Quiescence { is_before_final_call: true, ..Quiescence::new(world) };
+        // A run without any step would not show whether a node changes.
+        rounds.settling.interpreter.shares_beginnings = false;
+        rounds
+    }
+
+    /// Whether a state is known to become quiescent, or to end a call on its way there.
+    pub fn settles(&mut self, tables: &mut Tables<'_>, state: &StateVector) -> bool {
+        self.load_parts(tables, &state.parts);
+        self.run(tables, state)
+    }
+
+    /// Whether the last run has changed a node or a client, as far as it was followed.
+    pub fn has_changed(&self) -> bool {
+        let Settling { world, interpreter: runs, .. } = &self.settling;
+        runs.has_changed || world.system.clients != runs.clients
     }
 
     /// Whether a state is known to violate no property of the end.
@@ -112,9 +141,12 @@ impl Quiescence {
             let system = &self.settling.world.system;
             memoize(&mut self.has_calls_ahead, calls, || system.has_calls_ahead());
         }
-        if checker.goes_on(&self.settling.world) {
-            return true;
-        }
+        checker.goes_on(&self.settling.world) || self.run(tables, state)
+    }
+
+    /// Runs the rounds from a state whose parts are loaded. Returns whether they end well.
+    fn run(&mut self, tables: &mut Tables<'_>, state: &StateVector) -> bool {
+        let checker = &tables.shared.evaluator;
         let Settling { world, interpreter: runs, .. } = &mut self.settling;
         world.waiting.flights.clear();
         for (node, local) in state.locals.iter().enumerate() {
@@ -132,8 +164,9 @@ impl Quiescence {
         let Settling { world, interpreter: runs, .. } = &mut self.settling;
         let Ok(rounds) = settled else { return false };
         let rounds = rounds + runs.remaining.unwrap_or(0);
-        let is_fine = rounds <= rounds_max
-            && (runs.remaining.is_some() || checker.is_fine_end(&runs.clients, world));
+        let is_judged = !self.is_before_final_call && runs.remaining.is_none();
+        let is_fine =
+            rounds <= rounds_max && (!is_judged || checker.is_fine_end(&runs.clients, world));
         if is_fine {
             self.share(rounds);
         }
@@ -160,6 +193,10 @@ impl Quiescence {
         for (part, ids) in Part::all(tables.shared.instance.nodes()).zip(&mut self.ids) {
             let id = memoize(ids, parts[part.index()], || match part {
                 Part::Left => steps.intern(part, Component::no_budgets()),
+                Part::Calls if self.is_before_final_call => {
+                    let calls = tables.world(parts, &[]).without_final_calls().component(part);
+                    steps.intern(part, calls)
+                }
                 _ => steps.intern(part, Component::clone(tables.content(parts, part))),
             });
             steps.load(world, part, id);
@@ -183,7 +220,7 @@ impl SharingRuns {
         self.clients.clone_from(&world.system.clients);
         self.points.clear();
         self.idle_points.clear();
-        self.remaining = None;
+        (self.remaining, self.has_changed) = (None, false);
     }
 
     /// Whether an earlier run has gone on from the point with the last key. If not, this run will
@@ -222,12 +259,13 @@ impl Interpreter for SharingRuns {
 
     #[inline]
     fn apply(&mut self, world: &mut World, action: &Transition) -> bool {
-        self.steps.apply(world, action)
+        let changes_node = self.steps.apply(world, action);
+        self.has_changed |= changes_node;
+        changes_node
     }
 
     fn knows_run(&mut self, world: &World) -> bool {
-        // Only faults make several states recover to the same world.
-        if !self.has_faults || world.system.clients != self.clients {
+        if !self.shares_beginnings || world.system.clients != self.clients {
             return false;
         }
         self.key.begin((self.steps.parts(), &world.waiting.flights, Stage::Recovered));
