@@ -155,6 +155,20 @@ fn a_budget_hides_no_violation_without_the_fault() {
 }
 
 #[test]
+fn the_check_of_an_instance_finds_it_too() {
+    let instance = |claim: fn(&System<'_, Echo>) -> bool| {
+        claiming(claim).assumes(CLAIM, &[NoCrash]).crashes(1).instance()
+    };
+    let (broken, correct) = (instance(has_heard_nothing), instance(|_| true));
+    for check in [seedbed::check::check, seedbed::stateright::check] {
+        let found = check(&broken, CheckOptions::default());
+        assert_eq!(found.verdict.violation().map(|it| &*it.property), Some(CLAIM));
+        assert_eq!(broken.trace(&found.trace).last().unwrap(), "n1 gets Number(0) from n0");
+        assert_eq!(check(&correct, CheckOptions::default()).verdict.word(), "holds");
+    }
+}
+
+#[test]
 fn the_search_by_novelty_finds_it_too() {
     let scenario = claiming(has_heard_nothing).assumes(CLAIM, &[NoCrash]).crashes(1);
     scenario.search_by_novelty(Novelty::of_transitions(1_000)).assert_violated(CLAIM);

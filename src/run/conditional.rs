@@ -15,13 +15,16 @@ use super::Unsupported;
 use super::caveats::checked_until_fault;
 use super::check_report::{Report, agreement_of_check};
 
+/// Checks the runs of a scenario that begin with some steps.
+type Check<'a> = &'a dyn Fn(&AnyScenario, &[String]) -> Result<Report, Unsupported>;
+
 impl AnyScenario {
     /// Checks the runs that begin with some steps by `check`, and then does so for each conditional
     /// property.
     pub(super) fn with_conditional(
         &self,
         (settings, steps): (&Settings, &[String]),
-        check: &dyn Fn(&AnyScenario, &[String]) -> Result<Report, Unsupported>,
+        check: Check<'_>,
     ) -> Result<Report, Unsupported> {
         let mut report = check(self, steps)?;
         let instance = self.instantiate(settings);

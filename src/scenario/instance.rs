@@ -45,9 +45,6 @@ impl<P: Protocol> Scenario<P> {
 
     /// Instantiates the scenario with the given settings.
     ///
-    /// The functions that take an instance check a property with [assumptions](Self::assumes) that
-    /// the settings don't meet only in seeds. The methods of a scenario also model-check it.
-    ///
     /// If the code that builds the scenario panics, every run of the instance violates the built-in
     /// property *well-formed steps*.
     pub fn instance_with(&self, params: &Params) -> Arc<Instance> {

@@ -356,7 +356,7 @@ fn violation_text(path: &[(World, Option<Transition>)], violation: Option<&Findi
 /// pass is *holds* only if seedbed's own search, which stores whole states, counts as many.
 /// stateright's testers judge linearizability and sequential consistency beside seedbed's judges.
 pub fn check(instance: &Arc<Instance>, options: CheckOptions) -> Checked {
-    model_check(&Instance::entered(instance), options).into()
+    Checked::by(instance, &|instance| model_check(instance, options))
 }
 
 /// Runs the search that `options` selects.

@@ -222,7 +222,7 @@ impl From<SearchResult> for Checked {
 #[doc(alias("model check", "verify"))]
 #[inline]
 pub fn check(instance: &Arc<Instance>, options: CheckOptions) -> Checked {
-    model_check(&Instance::entered(instance), options).into()
+    Checked::by(instance, &|instance| model_check(instance, options))
 }
 
 /// Model-checks an instance with the disk, checkpoint or other processes that `scale` provides.
@@ -233,7 +233,47 @@ pub fn check(instance: &Arc<Instance>, options: CheckOptions) -> Checked {
 /// If an option is [not supported](CheckOptions::refuses_scale).
 #[inline]
 pub fn check_with(instance: &Arc<Instance>, options: CheckOptions, scale: &Scale) -> Checked {
-    model_check_with(&Instance::entered(instance), options, scale).into()
+    Checked::by(instance, &|instance| model_check_with(instance, options, scale))
+}
+
+impl Checked {
+    /// Searches an instance, and then that of each of its conditional properties. These have the
+    /// scenario's settings, so they are left out if a program has changed the instance's `params`.
+    #[doc(hidden)]
+    pub fn by(instance: &Arc<Instance>, search: &dyn Fn(&Arc<Instance>) -> SearchResult) -> Self {
+        let mut all = search(&Instance::entered(instance));
+        for (conditional, exclusion) in instance.conditional().filter(|_| instance.is_entered()) {
+            if all.verdict.violation().is_some() {
+                break;
+            }
+            let context = exclusion.context();
+            let verdict = match conditional.machine.lacks() {
+                Some(what) => {
+                    let reason = Stop::Undecided(format!("the scenario needs {what}"));
+                    CheckOutcome::Incomplete { reason }
+                }
+                None => match search(conditional) {
+                    found if found.verdict.violation().is_none() => found.verdict,
+                    found => {
+                        let (from, to) = (&*conditional.machine, &*instance.machine);
+                        let trace = found.trace.into_iter().map(|it| it.moved(from, to)).collect();
+                        return SearchResult { trace, ..found }.into();
+                    }
+                },
+            };
+            match verdict {
+                CheckOutcome::Incomplete { reason } if all.verdict.stop().is_none() => {
+                    let reason = reason.explained(&context, "");
+                    (all.verdict, all.exhausted) = (CheckOutcome::Incomplete { reason }, false);
+                }
+                CheckOutcome::Vacuous { reason } if all.verdict == CheckOutcome::Holds => {
+                    all.verdict = CheckOutcome::Vacuous { reason: context + &reason };
+                }
+                _ => {}
+            }
+        }
+        all.into()
+    }
 }
 
 /// Searches every state of one space, unless a limit stops it. The trace is a path of that space.
