@@ -6,8 +6,11 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use seedbed::protocol::{Context, Input};
 use seedbed::scenario::Scenario;
-use seedbed::simulate::{Run, SimulateOptions, Simulated, run, simulate};
-use seedbed::world::{Clocks, Links, Params};
+use seedbed::simulate::{
+    Effort, Run, Scheduler, SimulateOptions, Simulated, Statistics, run, run_measured, simulate,
+    simulate_seeds,
+};
+use seedbed::world::{Cause, Clocks, Finding, Links, Params};
 
 use crate::busy_worlds::{busy_world, kinds_of_time, with_all_faults};
 use crate::toys::{N1, Toy, idle, quiet, toys};
@@ -111,6 +114,43 @@ fn faults_without_effect_on_outcomes_do_not_count() {
     let harmful = simulated(sends(true), &options(200, 1));
     assert_eq!(harmful.changed_by_faults, harmful.faulty, "every loss costs a call");
     assert!(harmful.faulty > 20);
+}
+
+#[test]
+fn a_run_without_statistics_is_the_same_run_and_only_an_audited_one_has_its_digest() {
+    let instance = busiest().instance();
+    for (seed, scheduler) in (0..30).chain(99..102).zip(Scheduler::MIXED.into_iter().cycle()) {
+        let [full, minimal] = [Statistics::Sampled, Statistics::Minimal]
+            .map(|statistics| run_measured(&instance, seed, scheduler, statistics));
+        assert_eq!((log(&full), full.outcomes), (log(&minimal), minimal.outcomes));
+        assert_eq!(full.digest == minimal.digest, seed % 100 == 0, "seed {seed}");
+    }
+}
+
+#[test]
+fn a_test_says_whether_faults_have_changed_an_outcome() {
+    for (wait, words) in [(false, "faults changed no outcome"), (true, "faults changed outcomes")] {
+        let report = sends(wait).always("any", |_| true).simulate(0..200);
+        assert!(report.to_string().contains(words), "{report}");
+    }
+}
+
+#[test]
+fn seeds_end_at_the_wanted_violation_and_not_at_another() {
+    let instance = sends(true).instance();
+    let planted = BTreeMap::from([(3, "another"), (7, "wanted"), (9, "wanted")]);
+    let failing = |seed: u64| {
+        let property = planted.get(&seed);
+        let mut run = run(&instance, seed);
+        run.finding = property.map(|name| Finding::new(name, Cause::Condition, "it is planted"));
+        run
+    };
+    for jobs in [1, 3] {
+        let effort = Effort { until_violated: Some("wanted"), ..Effort::default() };
+        let (found, _) = simulate_seeds(&instance, &options(50, jobs), effort, failing);
+        assert_eq!(Vec::from_iter(found.failures.iter().map(|it| it.seed)), [3, 7]);
+        assert_eq!(found.seeds, 0..8);
+    }
 }
 
 #[test]

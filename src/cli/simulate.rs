@@ -10,7 +10,7 @@ use crate::scenario::AnyScenario;
 use crate::simulate::seeds::ENDLESS;
 use crate::simulate::shard::{Tally, sum};
 use crate::simulate::spread::Spread;
-use crate::simulate::{Campaign, Scheduler, SimulateOptions, WorldSize};
+use crate::simulate::{Campaign, Scheduler, SimulateOptions, Statistics, WorldSize};
 use crate::trace::Trace;
 
 use super::args::{Sampling, Seeds, Shard, Simulate};
@@ -36,7 +36,9 @@ pub fn simulate(catalogue: &[AnyScenario], options: &Simulate) -> Status {
         let count = chosen(catalogue, std::slice::from_ref(&job.scenario))?.len();
         let mut shares = options.budget.map(|budget| TimeShares::new(budget, count));
         let one = |scenario: &AnyScenario, sizes: &Sizes| {
-            let run = |share| scenario.campaign_in(sizes, &campaign_of(options, share));
+            let run = |share| {
+                scenario.campaign_in(sizes, &campaign_of(options, share), Statistics::Sampled)
+            };
             Ok(match &mut shares {
                 Some(shares) => shares.spend(|share| run(Some(share)))?,
                 None if is_campaign => run(None)?,
@@ -73,7 +75,7 @@ pub fn shard_results(
             Tally::of(&instance, &how, host)
         } else {
             let worlds = scenario.campaign_worlds(&sizes, &campaign)?;
-            Tally::of(worlds.large(), &own, |_, seed| worlds.run(seed))
+            Tally::of(worlds.large(), &own, |_, seed| worlds.run(seed, Statistics::Sampled))
         };
         let Some(tally) = tally else { return Ok(None) };
         results.tallies.push(if options.no_time { tally.without_time() } else { tally });
@@ -91,7 +93,12 @@ pub fn merged(catalogue: &[AnyScenario], options: &Simulate, shards: Vec<Vec<Tal
         let campaign = campaign_of(options, None);
         if !campaign.is_plain() {
             let worlds = scenario.campaign_worlds(sizes, &campaign)?;
-            let found = sum(worlds.large(), &campaign.options, |_, seed| worlds.run(seed), tallies);
+            let found = sum(
+                worlds.large(),
+                &campaign.options,
+                |_, seed| worlds.run(seed, Statistics::Sampled),
+                tallies,
+            );
             return Ok(scenario.campaign_report(&worlds, &campaign, found.map_err(refused)?));
         }
         let (instance, how, host) = scenario.hosted_by(&sizes.large, runner, &how(options))?;

@@ -8,7 +8,7 @@ use crate::process::Progress;
 use crate::report::guarantees::Guarantee;
 use crate::run::{Agreement, Runner};
 use crate::scenario::AnyScenario;
-use crate::simulate::SimulateOptions;
+use crate::simulate::{Effort, SimulateOptions, Statistics};
 
 use super::args::Overview;
 use super::bar::Bar;
@@ -69,7 +69,7 @@ fn printed_outcomes<'a>(
     let table = Table::new(protocols, &["caught"], "proved");
     let bar = Bar::start(scenarios.len());
     let work = |index: usize| {
-        let outcome = Outcome::of(scenarios[index]);
+        let outcome = Outcome::of(scenarios[index], options.verbose);
         bar.advance();
         outcome
     };
@@ -144,12 +144,27 @@ fn proved<'a>(outcomes: &'a [Outcome<'_>]) -> Vec<&'a str> {
 }
 
 impl<'a> Outcome<'a> {
-    fn of(scenario: &'a AnyScenario) -> Result<Self, UsageError> {
+    /// Checks and simulates a scenario. Unless its row will be printed, the seeds end at the
+    /// expected violation, and have no statistics.
+    fn of(scenario: &'a AnyScenario, prints_row: bool) -> Result<Self, UsageError> {
         let check = checked(scenario, false)?;
         let refine = if scenario.checkable() { REFINED } else { 0 };
         let how = SimulateOptions { refine, ..SimulateOptions::of(0..SEEDS) };
-        let simulate = scenario.run_seeds(&scenario.large_settings(), Runner::Fast, &how)?;
-        let line = Guarantee::of(scenario, check.as_ref(), &simulate, String::new());
+        let large = scenario.large_settings();
+        let line_of =
+            |simulate: &_| Guarantee::of(scenario, check.as_ref(), simulate, String::new());
+        if !prints_row {
+            let until_violated = scenario.expected(&large).violated();
+            let effort = Effort { budget: None, statistics: Statistics::Minimal, until_violated };
+            let (simulate, _) =
+                scenario.simulate_with_spread(&large, Runner::Fast, &how, effort)?;
+            let line = line_of(&simulate);
+            if line.agreement == Agreement::AsExpected {
+                return Ok(Outcome { scenario, line, reports: Vec::new(), check_differs: false });
+            }
+        }
+        let simulate = scenario.run_seeds(&large, Runner::Fast, &how)?;
+        let line = line_of(&simulate);
         let check = check.filter(|report| report.agreement != Agreement::AsExpected);
         let mut reports = Vec::from_iter(check.as_ref().map(ToString::to_string));
         if line.agreement != Agreement::AsExpected && simulate.agreement != Agreement::AsExpected {
@@ -288,7 +303,8 @@ mod tests {
         let scenarios = crate::scenario::any([counter("toy/good", 1), counter("toy/bad", 0)]);
         let problems = [Problem { name: "", scenarios: &scenarios }];
         let protocols = by_protocol(&problems, &Vec::from_iter(&scenarios));
-        let outcomes: Vec<_> = scenarios.iter().map(|it| super::Outcome::of(it).unwrap()).collect();
+        let outcomes: Vec<_> =
+            scenarios.iter().map(|it| super::Outcome::of(it, false).unwrap()).collect();
         let table = Table::new(&protocols, &["caught"], "proved");
         let text = protocol_text(&table, &protocols[0], &outcomes);
         for part in ["(nothing)", "toy/bad: violated", " calls ", "seed 0: "] {

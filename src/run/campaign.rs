@@ -9,7 +9,7 @@ use seedbed_support::plural::counted;
 use crate::scenario::AnyScenario;
 use crate::simulate::campaign::{Size, medium};
 use crate::simulate::{
-    self, Campaign, Effort, FINDINGS_MAX, Run, Scheduler, Simulation, WorldSize,
+    self, Campaign, Effort, FINDINGS_MAX, Run, Scheduler, Simulation, Statistics, WorldSize,
 };
 use crate::world::{Instance, Settings};
 
@@ -61,9 +61,9 @@ impl Worlds {
         &self.by_size[Size::Large as usize].for_latency
     }
 
-    pub fn run(&self, seed: u64) -> Run {
+    pub fn run(&self, seed: u64, statistics: Statistics) -> Run {
         let (instance, scheduler) = self.of_seed(seed);
-        simulate::run_scheduled(instance, seed, scheduler)
+        simulate::run_measured(instance, seed, scheduler, statistics)
     }
 
     /// Says how many of these seeds each scheduler and each world has had.
@@ -96,11 +96,12 @@ impl AnyScenario {
     /// If the settings of the large world are not valid.
     #[doc(alias("simulate_for", "time budget"))]
     pub fn run_campaign(&self, campaign: &Campaign) -> Result<SimulationReport, Unsupported> {
-        let sizes = Sizes {
-            small: Some(self.small_settings().clone()),
-            large: self.large_settings().clone(),
-        };
-        self.campaign_in(&sizes, campaign)
+        self.campaign_in(&self.sizes(), campaign, Statistics::Sampled)
+    }
+
+    /// The scenario's own small and large settings.
+    pub(crate) fn sizes(&self) -> Sizes {
+        Sizes { small: Some(self.small_settings()), large: self.large_settings() }
     }
 
     /// Runs a campaign with other settings than the scenario's.
@@ -108,10 +109,11 @@ impl AnyScenario {
         &self,
         sizes: &Sizes,
         campaign: &Campaign,
+        statistics: Statistics,
     ) -> Result<SimulationReport, Unsupported> {
         let worlds = self.campaign_worlds(sizes, campaign)?;
-        let effort = Effort { budget: campaign.budget, ..Effort::default() };
-        let run = |seed| worlds.run(seed);
+        let effort = Effort { budget: campaign.budget, statistics, until_violated: None };
+        let run = |seed| worlds.run(seed, statistics);
         let (found, _) = simulate::simulate_seeds(worlds.large(), &campaign.options, effort, run);
         Ok(self.campaign_report(&worlds, campaign, found))
     }

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use crate::scenario::AnyScenario;
 use crate::simulate::spread::Spread;
 use crate::simulate::{
-    self, Campaign, Effort, Run, Scheduler, SimulateOptions, Simulation, Skipped,
+    self, Campaign, Effort, Run, Scheduler, SimulateOptions, Simulation, Skipped, Statistics,
+    run_measured,
 };
 use crate::trace::Trace;
 use crate::world::{
@@ -51,8 +52,11 @@ impl AnyScenario {
         effort: Effort,
     ) -> Result<(SimulationReport, Spread), Unsupported> {
         let (instance, options, host) = self.hosted_by(settings, runner, options)?;
-        let (found, spread) =
-            simulate::simulate_seeds(&instance, &options, effort, |seed| host(&instance, seed));
+        let run = |seed| match runner {
+            Runner::Fast => run_measured(&instance, seed, Scheduler::Latency, effort.statistics),
+            Runner::Madsim => host(&instance, seed),
+        };
+        let (found, spread) = simulate::simulate_seeds(&instance, &options, effort, run);
         Ok((self.report_of(&instance, runner, found), spread))
     }
 
@@ -67,7 +71,8 @@ impl AnyScenario {
         let (instance, options, host) = self.hosted_by(&self.large_settings(), runner, &options)?;
         let seed_at = |index: u64| seeds[usize::try_from(index).expect("it is an index")];
         let run = |index| host(&instance, seed_at(index));
-        let (mut found, _) = simulate::simulate_seeds(&instance, &options, Effort::default(), run);
+        let effort = Effort { statistics: Statistics::Minimal, ..Effort::default() };
+        let (mut found, _) = simulate::simulate_seeds(&instance, &options, effort, run);
         let with_reasons =
             [&mut found.undecided, &mut found.unrefined, &mut found.nondeterministic];
         let indices = with_reasons.into_iter().flatten().map(|(index, _)| index);

@@ -214,7 +214,7 @@ impl SimulationReport {
     }
 
     /// The word before `changed_by_faults`, if that is an estimate.
-    pub(crate) fn about(&self) -> &'static str {
+    fn about(&self) -> &'static str {
         let is_estimate = self.seeds.end > SEEDS_IN_FULL && self.changed_by_faults > 0;
         if is_estimate { "about " } else { "" }
     }

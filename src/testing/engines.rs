@@ -9,7 +9,7 @@ use seedbed_support::plural::counted;
 use crate::check::{self, CheckOptions, Search};
 use crate::run::{self, Novelty, Runner, SimulationReport, Unsupported};
 use crate::scenario::AnyScenario;
-use crate::simulate::{Campaign, Effort, Scheduler, WorldSize};
+use crate::simulate::{Campaign, Effort, Scheduler, Statistics, WorldSize};
 use crate::trace::Trace;
 use crate::world::Settings;
 
@@ -65,12 +65,13 @@ pub(super) fn simulate(scenario: &AnyScenario, runner: Runner, own: Campaign) ->
         // madsim has a scheduler of its own.
         campaign = campaign.scheduler(Scheduler::Latency).size(WorldSize::Large);
     }
+    let statistics = Statistics::Minimal;
     let found = if runner == Runner::Madsim || campaign.is_plain() && campaign.budget.is_none() {
-        let effort = Effort { budget: campaign.budget, ..Effort::default() };
+        let effort = Effort { budget: campaign.budget, statistics, until_violated: None };
         let (large, options) = (&scenario.large_settings(), &campaign.options);
         scenario.simulate_with_spread(large, runner, options, effort).map(|(found, _)| found)
     } else {
-        scenario.run_campaign(&campaign)
+        scenario.campaign_in(&scenario.sizes(), &campaign, statistics)
     };
     let seeds = found.as_ref().map(|found| format!("seeds {:?}", found.seeds)).unwrap_or_default();
     simulated(scenario, found, seeds, |seed| Some(requested::repeating(&campaign, seed)))
@@ -110,8 +111,10 @@ fn simulated(
     report.extent = seeds + runner;
     // On madsim, a run without the faults would be an unrelated run.
     if found.faulty > 0 && found.violations.is_empty() && found.runner == Runner::Fast {
-        let changed = counted(found.changed_by_faults, "run");
-        let _ = write!(report.extent, ", faults changed an outcome in {}{changed}", found.about());
+        report.extent += match found.changed_by_faults {
+            0 => ", faults changed no outcome",
+            _ => ", faults changed outcomes",
+        };
     }
     report.verdict = check::Verdict::from(found.verdict(report.expect)).into();
     report.notes = found.notes;

@@ -26,21 +26,25 @@ struct Details {
 }
 
 impl RunLog {
-    /// Adds the transition that has been taken in a context, and hashes it.
+    /// Adds the transition that has been taken in a context, and hashes it if there is a digest.
     #[inline(always)]
     pub(super) fn record(
         &mut self,
         (kind, torn): (TransitionKind, Option<CrashPoint>),
         ctx: &StepContext,
         machine: &dyn Machine,
-        digest: &mut Digest,
+        digest: Option<&mut Digest>,
     ) {
         if torn.is_none() && ctx.is_plain() {
             self.events.push(kind);
-            kind.feed((&[], None), machine, digest);
-        } else {
+            if let Some(digest) = digest {
+                kind.feed((&[], None), machine, digest);
+            }
+        } else if let Some(digest) = digest {
             // The digest goes by value, so that the usual case can keep it in registers.
             *digest = self.record_details(ctx.transition(kind, torn), machine, *digest);
+        } else {
+            self.push(ctx.transition(kind, torn));
         }
     }
 

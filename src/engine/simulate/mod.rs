@@ -66,7 +66,8 @@
 //! Seeds also test that `Eq`, `Hash` and `Debug` of a protocol's values agree. And a seed is run
 //! again without faults, to see whether they changed the result of a call. That count may be too
 //! high, because a fault also shifts later random numbers. From seed 100 on, only every tenth seed
-//! does both.
+//! does both. A test and the overview print no count and no digest. So they run a seed again only
+//! until faults have changed a result, and hash the states of only one seed in a hundred.
 
 #[doc(hidden)]
 pub mod campaign;
@@ -114,7 +115,7 @@ pub use run::bounded_walk;
 #[doc(hidden)]
 pub use run::{GAVE_UP, events_afterwards, outcomes};
 #[doc(hidden)]
-pub use run::{run_scheduled, run_seed};
+pub use run::{run_measured, run_scheduled, run_seed};
 pub use scheduler::Scheduler;
 pub use seeds::{parse_duration, parse_seeds};
 pub use skipped::Skipped;
@@ -219,8 +220,23 @@ impl SimulateOptions {
 pub struct Effort {
     /// The time after which no further seed begins.
     pub budget: Option<Duration>,
-    /// Whether `changed_by_faults` is counted, and not estimated from a sample.
-    pub compares_all: bool,
+    /// The statistics that somebody will read.
+    pub statistics: Statistics,
+    /// The property whose first violation ends the simulation.
+    pub until_violated: Option<&'static str>,
+}
+
+/// What a simulation measures besides its verdict. No run depends on this.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+#[doc(hidden)]
+pub enum Statistics {
+    /// There is no digest, and `changed_by_faults` is at most 1.
+    Minimal,
+    /// `changed_by_faults` is estimated from a sample.
+    #[default]
+    Sampled,
+    /// `changed_by_faults` is counted.
+    Exact,
 }
 
 /// With a budget of time, a simulation ends after so many seeds that fail or are undecided. It
@@ -237,13 +253,15 @@ pub fn simulate_seeds(
     run_seed: impl Fn(u64) -> Run + Sync,
 ) -> (Simulation, Spread) {
     let begin = Instant::now();
-    let sampler = Sampler::new(instance, options).comparing_all(effort.compares_all);
+    let sampler = Sampler::new(instance, options).measuring(effort.statistics);
     let mut totals = Totals::new(options.seeds.start);
     let one = |seed| sampler.part(seed, || run_seed(seed));
     let cut_short = seeds::run_all(options, effort.budget, one, |part| {
         totals.add(part);
         let found = &totals.simulated;
-        let has_enough = options.until_failure && !found.failures.is_empty()
+        let violated = found.failures.last().map(|failure| &*failure.violation.property);
+        let has_enough = violated.is_some()
+            && (options.until_failure || violated == effort.until_violated)
             || effort.budget.is_some() && found.findings() >= FINDINGS_MAX;
         if has_enough { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
     });

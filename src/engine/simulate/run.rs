@@ -15,6 +15,7 @@ use crate::world::{
     RunEvidence, Settings, Skip, Status, StepContext, System, Transition, TransitionKind,
 };
 
+use super::Statistics;
 use super::faults::{Plan, Window};
 use super::log::RunLog;
 use super::queue::{Due, Entry, Queue};
@@ -186,9 +187,24 @@ pub fn run_seed(instance: &Arc<Instance>, seed: u64) -> Run {
 /// Simulates one seed with the built-in simulator and the given scheduler.
 #[doc(hidden)]
 pub fn run_scheduled(instance: &Arc<Instance>, seed: u64, scheduler: Scheduler) -> Run {
+    run_measured(instance, seed, scheduler, Statistics::Sampled)
+}
+
+/// Like [`run_scheduled`], but the run has a digest only if the statistics or the audit need one.
+#[doc(hidden)]
+pub fn run_measured(
+    instance: &Arc<Instance>,
+    seed: u64,
+    scheduler: Scheduler,
+    statistics: Statistics,
+) -> Run {
     with_conditional(instance, &|instance| {
         let setup = Setup::draw(instance, seed, scheduler.of_seed(seed));
-        Simulator::new(instance, seed, setup, sample_weight(seed) > 0).run()
+        let mut simulator = Simulator::new(instance, seed, setup, sample_weight(seed) > 0);
+        if statistics == Statistics::Minimal && !is_audited(seed) {
+            simulator.hashed = Hashed::Nothing;
+        }
+        simulator.run()
     })
 }
 
@@ -272,6 +288,16 @@ impl Setup {
     }
 }
 
+/// What the digest of a run covers.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Hashed {
+    Nothing,
+    /// The events, and the states of the nodes at the end.
+    LastStates,
+    /// The events, and the state of a node after each of its steps.
+    EachState,
+}
+
 struct Simulator {
     instance: Arc<Instance>,
     machine: Box<dyn Machine>,
@@ -309,8 +335,7 @@ struct Simulator {
     think_ticks: RangeInclusive<u64>,
     /// Whether some links may be exempt from faults.
     targets_links: bool,
-    /// Whether the digest has each state of a node, or only the last ones.
-    hashes_each_state: bool,
+    hashed: Hashed,
     judges_state: bool,
     /// The action that is being performed, until it is in the log.
     doing: Option<TransitionKind>,
@@ -362,7 +387,10 @@ impl Simulator {
                 false => clients::usual_think_ticks(instance),
             },
             targets_links: instance.settings().targets_links(),
-            hashes_each_state: is_by_latency || is_audited(seed),
+            hashed: match is_by_latency || is_audited(seed) {
+                true => Hashed::EachState,
+                false => Hashed::LastStates,
+            },
             judges_state: instance.properties.iter().any(|property| reads_state(property.kind)),
             doing: None,
             audits: if is_audited(seed) { STATES_AUDITED } else { 0 },
@@ -428,7 +456,7 @@ impl Simulator {
     fn panicked(&mut self, panic: Finding) {
         if let Some(kind) = self.doing.take() {
             let event = (kind, self.system.torn().filter(|_| kind != TransitionKind::Start));
-            self.run.log.record(event, &self.out, &*self.machine, &mut self.digest);
+            self.run.log.record(event, &self.out, &*self.machine, Some(&mut self.digest));
             self.run.events += 1;
         }
         self.run.finding = Some(panic);

@@ -12,7 +12,7 @@ use crate::world::{Digest, Instance, Transition};
 
 use super::run::{Run, is_audited, sample_weight};
 use super::spread::Spread;
-use super::{FailedRun, SimulateOptions, Simulation, Skipped};
+use super::{FailedRun, SimulateOptions, Simulation, Skipped, Statistics};
 
 /// The result of one seed.
 pub(super) struct Part {
@@ -28,19 +28,19 @@ pub(super) struct Part {
 pub(super) struct Sampler<'a> {
     instance: &'a Arc<Instance>,
     options: &'a SimulateOptions,
-    /// Whether every run is compared with its fault-free run, and not only a sample.
-    compares_all: bool,
+    statistics: Statistics,
     /// The lowest seed so far in which faults have changed an outcome.
     first_changed: AtomicU64,
 }
 
 impl<'a> Sampler<'a> {
     pub fn new(instance: &'a Arc<Instance>, options: &'a SimulateOptions) -> Self {
-        Sampler { instance, options, compares_all: false, first_changed: AtomicU64::new(u64::MAX) }
+        let first_changed = AtomicU64::new(u64::MAX);
+        Sampler { instance, options, statistics: Statistics::Sampled, first_changed }
     }
 
-    pub fn comparing_all(self, compares_all: bool) -> Self {
-        Sampler { compares_all, ..self }
+    pub fn measuring(self, statistics: Statistics) -> Self {
+        Sampler { statistics, ..self }
     }
 
     /// The result of a seed, which `run_seed` runs.
@@ -64,7 +64,11 @@ impl<'a> Sampler<'a> {
     /// Compares a run with its fault-free run, if the seed is in the sample. Other seeds are
     /// compared only until one differs, so that a total of zero is exact.
     fn changed(&self, seed: u64, run: &Run) -> Option<u64> {
-        let weight = if self.compares_all { 1 } else { sample_weight(seed) };
+        let weight = match self.statistics {
+            Statistics::Minimal => 0,
+            Statistics::Sampled => sample_weight(seed),
+            Statistics::Exact => 1,
+        };
         let is_needed = weight > 0 || seed < self.first_changed.load(Ordering::Relaxed);
         if !is_needed || !run.changed_by_faults() {
             return None;

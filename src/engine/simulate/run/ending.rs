@@ -9,7 +9,7 @@ use crate::world::{
     Time, Words, no_time_passed, timelock,
 };
 
-use super::{Run, Simulator};
+use super::{Hashed, Run, Simulator};
 
 /// If fewer events than this happened since time last passed, it does not stand still.
 const MANY_AT_ONCE: u64 = 50;
@@ -103,7 +103,7 @@ impl Simulator {
         }
         self.run.close();
         self.run.spread = Spread::of(&self.fault_events, self.last_reply, self.run.events);
-        if !self.hashes_each_state && self.run.finding.is_none() {
+        if self.hashed == Hashed::LastStates && self.run.finding.is_none() {
             for node in self.system.running() {
                 self.digest.write_u64(self.machine.digest_of(node.state));
             }

@@ -6,7 +6,7 @@ use crate::protocol::NodeId;
 use crate::simulate::faults::pick;
 use crate::world::{Budget, CrashPoint, Finding, State, StepEnv, Tearing, TransitionKind, Words};
 
-use super::Simulator;
+use super::{Hashed, Simulator};
 
 impl Simulator {
     /// Performs a step of a node and what follows it: the log, the checks, network faults on the
@@ -81,9 +81,10 @@ impl Simulator {
             // No call can change a copy, so it need not be read again after each.
             let mut digest = self.digest;
             self.queue.now.hash(&mut digest);
-            self.run.log.record((kind, torn), &self.out, &*self.machine, &mut digest);
+            let wanted = (self.hashed != Hashed::Nothing).then_some(&mut digest);
+            self.run.log.record((kind, torn), &self.out, &*self.machine, wanted);
             if let Some(state) = node.and_then(|node| self.system.nodes[node.index()].state) {
-                if self.hashes_each_state {
+                if self.hashed == Hashed::EachState {
                     self.machine.digest_of(state).hash(&mut digest);
                 }
                 if self.audits > 0 {
