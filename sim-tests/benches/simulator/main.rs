@@ -13,7 +13,10 @@
 //!
 //! Times are medians; `cargo bench --bench simulator [-- WORD]` prints the table. Nothing asserts
 //! a time, only that every run got every answer.
+//!
+//! A second table has `backups`, a protocol with a log, in which the event loop matters little.
 
+mod backups;
 mod bare;
 mod on_madsim;
 mod on_seedbed;
@@ -85,5 +88,8 @@ fn main() {
             let ratio = messages / *first.get_or_insert(messages);
             println!("  {name:32}{messages:>14.0}{runs:>12.1}{ratio:>9.2}");
         }
+    }
+    if "backups".starts_with(&wanted) {
+        backups::print_table();
     }
 }
