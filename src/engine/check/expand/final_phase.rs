@@ -1,4 +1,4 @@
-//! Finds the few states of a world with a final phase with a step that the transition cache can't know.
+//! Finds the few states with a final call that the transition cache can't know.
 //!
 //! The first final call, and one that gives up a blocked call, is enabled only in a world that has
 //! settled. That depends on all messages in flight. Cached fair rounds show for most states that a

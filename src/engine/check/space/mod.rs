@@ -394,8 +394,8 @@ impl Space {
     }
 
     /// Whether its steps depend on more than the transition cache knows, so that the interpreter
-    /// has to expand each state. With a final phase that is so only for the search by novelty, which
-    /// judges no cycles: it takes one cached step at a time, and would miss the first final call.
+    /// has to expand each state. With a final phase that is so only for the search by novelty,
+    /// which judges no cycles: it takes single cached steps, and would miss the first final call.
     pub(super) fn needs_interpreter(&self) -> bool {
         self.repeatable.is_some_and(|repeatable| repeatable.together)
             || self.retires
