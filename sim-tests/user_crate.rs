@@ -56,8 +56,8 @@ fn profile() -> &'static str {
     &template[template.find("[profile.dev]").expect("it has a profile")..]
 }
 
-/// These tests make only small searches, so they don't wait for the engine to be optimised.
-const UNOPTIMISED: &str = "[profile.dev.package.seedbed-engine]\nopt-level = 0\n";
+/// These tests make only small searches, so they don't wait for any code to be optimised.
+const UNOPTIMISED: &str = "[profile.dev]\nopt-level = 0\npackage.seedbed-engine.opt-level = 0\n";
 
 /// The target folder of users' crates. It is kept between runs.
 fn target() -> PathBuf {
