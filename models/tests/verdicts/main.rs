@@ -100,7 +100,7 @@ fn reports() -> Vec<Trial> {
     };
     // The longest come first, so that all threads are busy until the end.
     vec![
-        trial("full_size reduction", reduction::larger_worlds_are_current).with_ignored_flag(true),
+        trial("nightly reduction", reduction::larger_worlds_are_current).with_ignored_flag(true),
         trial("nightly stateright", by_stateright::stateright_makes_all_searches)
             .with_ignored_flag(true),
         trial("nightly models", protocols::each_memory_gives_what_it_claims)
