@@ -21,6 +21,10 @@ pub(super) enum Meaning {
 pub(super) const OBSERVING: [&str; 8] =
     ["get", "gets", "read", "dequeue", "pop", "delete-min", "drain", "receive"];
 
+/// The functions whose result says whether they succeeded.
+pub(super) const ATTEMPTS: [&str; 7] =
+    ["cas", "acquire", "acquire-read", "acquire-write", "lock", "release", "unlock"];
+
 /// What the name of a field lets its value say.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Purpose {
@@ -167,6 +171,14 @@ pub(super) fn says_failure(value: &Form) -> bool {
 pub(super) fn says_missing(error: &Form) -> bool {
     let is_plain = word(error).is_some_and(|word| ["notfound", "errnotfound"].contains(&&*word));
     is_plain || has_any(error, &["nokey", "nosuchkey", "keynotfound", "keydoesnotexist"])
+}
+
+/// So many fields without a role are named. More are rather the keys of a map.
+pub(super) const MOST_NAMED: usize = 30;
+
+/// The note on the fields without a role that are not named.
+pub(super) fn on_further_fields(count: usize) -> Option<String> {
+    (count > 0).then(|| format!("Further fields without a role are ignored: {count}."))
 }
 
 /// Up to so many names, comparing all pairs is faster than a set.

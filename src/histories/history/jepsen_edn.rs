@@ -4,6 +4,7 @@
 //! The maps are written one per line, or in one or more vectors, with comments anywhere. The text
 //! is split into maps as it is read, so parsing a file of any size needs memory for only one map.
 
+use std::borrow::Cow;
 use std::io::BufRead;
 
 use clojure_reader::edn::Edn;
@@ -11,7 +12,7 @@ use clojure_reader::edn::Edn;
 use super::edn::{self, DEEPEST, Form, Plain, Scanner, Step, emit_str, read_one};
 use super::event::{Event, Kind, Labels, Process};
 use super::field_names::{may_matter, repeated};
-use super::other_fields::OtherField;
+use super::other_fields::{OtherField, Undefined};
 use super::text::{
     Fault, LONGEST, beginning, beginning_after, faulty, line_feeds, skips_comment, unreadable,
 };
@@ -22,17 +23,14 @@ use super::{Sync, SyncKind, processes};
 const FIELDS: [&str; 11] =
     ["process", "type", "f", "value", "index", "time", "key", "session", "node", "sync", "final?"];
 
-/// The index of `value` in [`FIELDS`].
-const VALUE: usize = 3;
-
 /// The fields of an event.
 #[derive(Default)]
 struct Fields {
     known: [Option<Form>; FIELDS.len()],
     /// Those that look like a result or an error.
     others: Vec<OtherField>,
-    /// If there is no `:value`: the names of all fields that are not read.
-    other_names: Vec<String>,
+    /// The names of all fields that are not read.
+    other_names: Vec<Cow<'static, str>>,
 }
 
 /// Parses EDN text and passes every event to `sink`, in order.
@@ -74,12 +72,11 @@ fn plain_fields(text: &[u8]) -> Option<(Fields, usize)> {
     }
     plain.peek().filter(|next| *next == b'{')?;
     plain.at += 1;
-    let mut other_names = Vec::new();
     while plain.peek()? != b'}' {
         let name = plain.word().strip_prefix(b":")?;
         let Some(place) = FIELDS.iter().position(|known| known.as_bytes() == name) else {
             let text = plain.skip()?;
-            other_names.push(String::from_utf8_lossy(name));
+            fields.other_names.push(String::from_utf8_lossy(name).into_owned().into());
             if let Some(name) = str::from_utf8(name).ok().filter(|name| may_matter(name)) {
                 let text = String::from_utf8_lossy(text);
                 let value = edn::parse(0, &text).unwrap_or_else(|_| Form::String(text.into()));
@@ -94,11 +91,8 @@ fn plain_fields(text: &[u8]) -> Option<(Fields, usize)> {
         });
         fields.known[place].replace(value?).is_none().then_some(())?;
     }
-    if fields.known[VALUE].is_none() {
-        fields.other_names = other_names.iter().map(|name| name.to_string()).collect();
-    }
     // The parser refuses a repeated field.
-    repeated(&other_names).is_none().then_some((fields, plain.at + 1))
+    repeated(&fields.other_names).is_none().then_some((fields, plain.at + 1))
 }
 
 fn parsed_fields(line: usize, text: &str) -> Result<Fields, Fault> {
@@ -111,8 +105,7 @@ fn parsed_fields(line: usize, text: &str) -> Result<Fields, Fault> {
         let name = Form::from(name.clone()).name();
         may_matter(&name).then(|| OtherField { name, value: value.clone().into() })
     });
-    let names = map.keys().filter(|_| known[VALUE].is_none());
-    let other_names = names.map(|name| Form::from(name.clone()).name()).collect();
+    let other_names = map.keys().map(|name| Form::from(name.clone()).name().into()).collect();
     Ok(Fields { known, others: others.collect(), other_names })
 }
 
@@ -130,7 +123,11 @@ fn emit(
     let process = process.transpose().map_err(fault)?;
     let lacking = |name| missing(if process.is_some() { name } else { "process" });
     let kind = kind(line, &what.ok_or_else(|| lacking("type"))?)?;
-    let in_place_of_value = value.is_none().then_some(fields.other_names);
+    let other = Undefined {
+        names: fields.other_names,
+        fields: fields.others,
+        is_value_absent: value.is_none(),
+    };
     let value = value.unwrap_or(Form::Nil);
     let function = match f {
         Some(Form::Keyword(name)) if !name.contains('/') => Some(name),
@@ -152,7 +149,7 @@ fn emit(
         sync: label.map(|label| sync(line, label.into())).transpose()?,
     };
     let mut event = Event { line, process, kind, function, key, value, labels };
-    watch.check(&mut event, fields.others, in_place_of_value)?;
+    watch.check(&mut event, other)?;
     if let Some(quiescence) = watch.quiescence_before(&event, is_final) {
         sink(quiescence)?;
     }

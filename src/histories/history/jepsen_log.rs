@@ -15,7 +15,7 @@ use std::io::BufRead;
 use super::edn::{self, Form, Plain};
 use super::event::{Event, Kind, Labels, Process};
 use super::jepsen_edn;
-use super::other_fields::OtherField;
+use super::other_fields::{OtherField, Undefined};
 use super::text::{Fault, LineReader, faulty};
 use super::watch::Watch;
 
@@ -150,7 +150,7 @@ fn event(line: usize, mut rest: &str, watch: &mut Watch) -> Result<Event, Fault>
     let mut event = Event { line, process, kind, function, key: None, value, labels };
     let error = (!error.is_empty())
         .then(|| OtherField { name: "error".to_owned(), value: Form::String(error.to_owned()) });
-    watch.check(&mut event, Vec::from_iter(error), None)?;
+    watch.check(&mut event, Undefined { fields: Vec::from_iter(error), ..Undefined::default() })?;
     Ok(event)
 }
 

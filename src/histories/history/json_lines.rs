@@ -16,6 +16,8 @@
 //! - A `put`, an `append` or a `write` with a key is an error if it has no `value`, also if it is
 //!   pending, but not if it has failed or is skipped. A `write` without a key then writes `nil`,
 //!   with a warning.
+//! - Each other field of a client's events is named once, except for errors and for Jepsen's
+//!   `debug`, `sub-via`, `poll-ms` and `abort?`.
 //! - A repeated field is an error. So is a field that looks like a misspelling of a missing
 //!   `value`, `key` or `time`.
 //! - Integers and fractions in a `value` keep all their digits.
@@ -50,7 +52,7 @@ use super::Sync;
 use super::edn::{Form, emit_str};
 use super::event::{Event, ExportedEvent, Kind, Labels};
 use super::json_objects::{not_parsed, objects};
-use super::other_fields::OtherField;
+use super::other_fields::{OtherField, Undefined};
 use super::text::{Fault, faulty};
 use super::watch::Watch;
 use super::{field_names, fractions, jepsen_edn, long_integers};
@@ -77,11 +79,6 @@ struct Line<V> {
     index: Option<V>,
     #[serde(skip)]
     is_final: Option<Form>,
-    #[serde(skip)]
-    other_fields: Vec<OtherField>,
-    /// If there is no `value`: the names of all fields that the format does not define.
-    #[serde(skip)]
-    in_place_of_value: Option<Vec<String>>,
 }
 
 #[derive(Clone, Copy, Debug, Deserialize, Serialize)]
@@ -119,7 +116,7 @@ fn emit(
 ) -> Result<(), Fault> {
     let text = long_integers::protected(text);
     let fields = serde_json::Deserializer::from_str(&text).deserialize_map(Line::default());
-    let fields = fields.map_err(|error| not_parsed(line, "event", &error))?;
+    let (fields, other) = fields.map_err(|error| not_parsed(line, "event", &error))?;
     let Line { process, r#type, f, key, value, time, session, node, sync, index, .. } = fields;
     let missing = |name| faulty(line, format!("this is not a valid event: missing field `{name}`"));
     let fault = |reason| faulty(line, reason);
@@ -144,7 +141,7 @@ fn emit(
     let labels = Labels { time: watch.time(index, time), session, node, sync };
     let mut event =
         Event { line, process, kind, function, key: key.map(|key| key.0), value, labels };
-    watch.check(&mut event, fields.other_fields, fields.in_place_of_value)?;
+    watch.check(&mut event, other)?;
     if let Some(quiescence) = watch.quiescence_before(&event, fields.is_final) {
         sink(quiescence)?;
     }
@@ -155,17 +152,17 @@ fn emit(
 #[derive(Deserialize)]
 pub(super) struct Name<'a>(#[serde(borrow)] pub Cow<'a, str>);
 
-/// Other fields are ignored, unless one looks like a result, an error, or a typing error for a
-/// field that is not there.
+/// Of other fields only the names are kept, unless one looks like a result or an error. A typing
+/// error for a field that is not there is refused.
 impl<'a> Visitor<'a> for Line<AsEdn> {
-    type Value = Self;
+    type Value = (Self, Undefined<'a>);
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("an object")
     }
 
-    fn visit_map<M: MapAccess<'a>>(mut self, mut map: M) -> Result<Self, M::Error> {
-        let mut others = Vec::new();
+    fn visit_map<M: MapAccess<'a>>(mut self, mut map: M) -> Result<Self::Value, M::Error> {
+        let mut other = Undefined::default();
         let mut names = Vec::with_capacity(8);
         while let Some(Name(name)) = map.next_key()? {
             names.push(name.clone());
@@ -183,30 +180,30 @@ impl<'a> Visitor<'a> for Line<AsEdn> {
                 "final?" | "final" => self.is_final = Some(map.next_value::<AsEdn>()?.0),
                 _ if field_names::may_matter(&name) => {
                     let AsEdn(value) = map.next_value()?;
-                    self.other_fields.push(OtherField { name: name.to_string(), value });
-                    others.push((name, IgnoredAny));
+                    other.fields.push(OtherField { name: name.to_string(), value });
+                    other.names.push(name);
                 }
-                _ => others.push((name, map.next_value::<IgnoredAny>()?)),
+                _ => {
+                    map.next_value::<IgnoredAny>()?;
+                    other.names.push(name);
+                }
             }
         }
         if let Some(name) = field_names::repeated(&names) {
             return Err(repeated(name));
         }
-        if self.value.is_none() {
-            self.in_place_of_value =
-                Some(others.iter().map(|(name, _)| name.to_string()).collect());
-        }
+        other.is_value_absent = self.value.is_none();
         let absent = [("value", &self.value), ("time", &self.time), ("key", &self.key)];
-        for (name, _) in others {
+        for name in &other.names {
             let absent =
                 absent.iter().filter(|(known, it)| it.is_none() && known.len() == name.len());
-            if let Some(meant) = closest(&name, absent.map(|(known, _)| *known)) {
+            if let Some(meant) = closest(name, absent.map(|(known, _)| *known)) {
                 return Err(de::Error::custom(format!(
                     "unknown field `{name}`; did you mean `{meant}`?"
                 )));
             }
         }
-        Ok(self)
+        Ok((self, other))
     }
 }
 
@@ -322,8 +319,6 @@ pub(super) fn write(event: &ExportedEvent<'_>, out: &mut impl Write) -> io::Resu
         sync: event.sync.cloned(),
         index: None,
         is_final: None,
-        other_fields: Vec::new(),
-        in_place_of_value: None,
     };
     serde_json::to_writer(&mut *out, &line)?;
     writeln!(out)

@@ -46,6 +46,7 @@ mod revisions;
 pub mod text;
 #[doc(hidden)]
 pub mod times;
+mod unread_fields;
 mod vocabulary;
 mod watch;
 

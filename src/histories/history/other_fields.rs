@@ -3,6 +3,7 @@
 //! Only the fields of an `ok` event matter. A recorder may copy the fields of an invocation to its
 //! response, so a field that has the same value in both says nothing about the outcome.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use seedbed_support::markup::shortened;
@@ -10,15 +11,27 @@ use seedbed_support::sorting::CompactSort;
 
 use super::edn::Form;
 use super::event::{Event, Kind, Process};
-use super::field_names::{self, Meaning, OBSERVING};
+use super::field_names::{self, ATTEMPTS, Meaning, OBSERVING};
 use super::log_fields;
 use super::text::{Fault, faulty};
+use super::unread_fields::UnreadFields;
 
 /// A field whose name [may matter](field_names::may_matter).
 #[derive(Debug, PartialEq)]
 pub(super) struct OtherField {
     pub name: String,
     pub value: Form,
+}
+
+/// The fields of one event that no format defines.
+#[derive(Default)]
+pub(super) struct Undefined<'a> {
+    /// The names of all of them.
+    pub names: Vec<Cow<'a, str>>,
+    /// Those that look like a result or an error.
+    pub fields: Vec<OtherField>,
+    /// Whether the event has no field `value`.
+    pub is_value_absent: bool,
 }
 
 /// The names under which a read without a `value` surely has its result.
@@ -71,16 +84,12 @@ pub(super) struct OtherFields {
     without_value: BTreeMap<u32, WithoutValue>,
     /// Each note, with the place that caused it first.
     notes: BTreeMap<String, String>,
+    unread: UnreadFields,
 }
 
 impl OtherFields {
-    /// Refuses a write of a key whose events have no `value`, which would else delete that key. An
-    /// event without one comes with the names of its `other` fields.
-    pub fn check_argument(
-        &mut self,
-        event: &Event,
-        other: Option<Vec<String>>,
-    ) -> Result<(), Fault> {
+    /// Refuses a write of a key whose events have no `value`, which would else delete that key.
+    pub fn check_argument(&mut self, event: &Event, other: &Undefined<'_>) -> Result<(), Fault> {
         let Process::Client(process) = event.process else { return Ok(()) };
         let invocation = self.without_value.remove(&process);
         let may_write_nil = match event.kind {
@@ -93,14 +102,15 @@ impl OtherFields {
             self.refuse_or_warn(WithoutValue { has_key, ..call })?;
         }
         if event.kind == Kind::Invoke
-            && let Some(other_names) = other.filter(|_| TAKE_A_VALUE.contains(&&*event.function))
+            && other.is_value_absent
+            && TAKE_A_VALUE.contains(&&*event.function)
         {
             let call = WithoutValue {
                 file: self.file,
                 line: event.line,
                 function: event.function.clone(),
                 has_key: event.key.is_some(),
-                other_names,
+                other_names: other.names.iter().map(|name| name.to_string()).collect(),
             };
             self.without_value.insert(process, call);
         }
@@ -135,14 +145,18 @@ impl OtherFields {
         } else {
             return Ok(());
         };
+        other_names.iter().for_each(|name| self.unread.explain(name));
         self.note(format!("Warning: {lack}{advice}"), file, line);
         Ok(())
     }
 
     /// Takes a read's result from another field if necessary, and notes the fields that are
     /// ignored.
-    pub fn take(&mut self, event: &mut Event, fields: Vec<OtherField>) {
+    pub fn take(&mut self, event: &mut Event, Undefined { names, fields, .. }: Undefined<'_>) {
         let Process::Client(process) = event.process else { return };
+        if !names.is_empty() {
+            self.unread.take(&names, self.file, event.line, lacks_value(event));
+        }
         fields.iter().for_each(|field| log_fields::take(event, &field.name, &field.value));
         match event.kind {
             Kind::Invoke if fields.is_empty() => drop(self.invoked.remove(&process)),
@@ -150,7 +164,8 @@ impl OtherFields {
             Kind::Ok => {
                 let invoked = self.invoked.remove(&process).unwrap_or_default();
                 for field in fields.into_iter().filter(|field| !invoked.contains(field)) {
-                    if let Some(note) = use_or_warn(event, field) {
+                    if let Some(note) = use_or_warn(event, &field) {
+                        self.unread.explain(&field.name);
                         self.note(note, self.file, event.line);
                     }
                 }
@@ -160,20 +175,38 @@ impl OtherFields {
     }
 
     fn note(&mut self, note: String, file: usize, line: usize) {
-        let file = self.file_names.get(file);
-        let of_file = file.map(|file| format!(" of {file}")).unwrap_or_default();
-        self.notes.entry(note).or_insert_with(|| format!("line {line}{of_file}"));
+        if !self.notes.contains_key(&note) {
+            self.notes.insert(note, self.place(file, line));
+        }
+    }
+
+    /// Describes a line, with its file if the history has several.
+    pub fn place(&self, file: usize, line: usize) -> String {
+        let of_file = self.file_names.get(file).map(|file| format!(" of {file}"));
+        format!("line {line}{}", of_file.unwrap_or_default())
     }
 
     /// Notes and warnings for the user.
     pub fn notes(&self) -> impl Iterator<Item = String> {
-        self.notes.iter().map(|(note, place)| format!("{note} The first is on {place}."))
+        let own = self.notes.iter().map(|(note, place)| format!("{note} The first is on {place}."));
+        own.chain(self.unread.notes(&|file, line| self.place(file, line)))
     }
 }
 
+/// Whether an event has `nil` where its function may have an argument or a result.
+fn lacks_value(event: &Event) -> bool {
+    let function = event.function.as_str();
+    event.value == Form::Nil
+        && match event.kind {
+            Kind::Invoke => TAKE_A_VALUE.contains(&function),
+            Kind::Ok => OBSERVING.contains(&function) || ATTEMPTS.contains(&function),
+            Kind::Fail | Kind::Info => false,
+        }
+}
+
 /// Uses a field of an `ok` as its value if that is safe. Returns what the user should know.
-fn use_or_warn(event: &mut Event, OtherField { name, value }: OtherField) -> Option<String> {
-    if field_names::meaning(&name, &value)? == Meaning::Error {
+fn use_or_warn(event: &mut Event, OtherField { name, value }: &OtherField) -> Option<String> {
+    if field_names::meaning(name, value)? == Meaning::Error {
         return Some(format!(
             "Warning: events of type `ok` have an error in `{name}`, which is ignored. If such a \
              call may not have taken effect, give it the type `info`."
@@ -181,17 +214,17 @@ fn use_or_warn(event: &mut Event, OtherField { name, value }: OtherField) -> Opt
     }
     let observes = OBSERVING.contains(&event.function.as_str());
     let answers = observes || ["add", "remove", "contains"].contains(&event.function.as_str());
-    let is_acknowledgement = field_names::is_acknowledgement(&value);
-    if value == event.value || is_acknowledgement && !(answers && value == Form::Boolean(true)) {
+    let is_acknowledgement = field_names::is_acknowledgement(value);
+    if *value == event.value || is_acknowledgement && !(answers && *value == Form::Boolean(true)) {
         return None;
     }
     let is_plain = value.entries().is_none()
         && !matches!(value, Form::Boolean(_))
-        && !field_names::says_failure(&value)
-        && !field_names::says_missing(&value);
+        && !field_names::says_failure(value)
+        && !field_names::says_missing(value);
     if observes && is_plain && event.value == Form::Nil && RESULTS.contains(&&*name.to_lowercase())
     {
-        event.value = value;
+        event.value = value.clone();
         return Some(format!("Reads without a `value` take their result from `{name}`."));
     }
     Some(format!(

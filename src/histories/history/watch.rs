@@ -6,7 +6,7 @@ use clojure_reader::edn::Edn;
 use super::edn::{Form, emit_str};
 use super::event::{Event, Kind, Labels, Process};
 use super::operations::Operations;
-use super::other_fields::{OtherField, OtherFields};
+use super::other_fields::{OtherFields, Undefined};
 use super::processes::Processes;
 use super::text::{Fault, faulty};
 use super::{fractions, iso_time};
@@ -50,22 +50,16 @@ impl Watch {
         self.is_quiescent = false;
     }
 
-    /// Checks the process and the fields of an event, unless its operation is skipped. An event
-    /// without a `value` comes with the names of the fields that it has `in_place_of_value`.
-    pub fn check(
-        &mut self,
-        event: &mut Event,
-        other_fields: Vec<OtherField>,
-        in_place_of_value: Option<Vec<String>>,
-    ) -> Result<(), Fault> {
+    /// Checks the process and the fields of an event, unless its operation is skipped.
+    pub fn check(&mut self, event: &mut Event, other: Undefined<'_>) -> Result<(), Fault> {
         if self.operations.skips(event) {
             return Ok(());
         }
         self.processes.refuse_named_client(event).map_err(|why| faulty(event.line, why))?;
         if !self.is_preview {
-            self.other_fields.check_argument(event, in_place_of_value)?;
+            self.other_fields.check_argument(event, &other)?;
         }
-        self.other_fields.take(event, other_fields);
+        self.other_fields.take(event, other);
         Ok(())
     }
 

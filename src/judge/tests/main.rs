@@ -7,6 +7,7 @@ mod brute;
 mod checks;
 mod common;
 mod dialects;
+mod events;
 mod evidence;
 mod explanations;
 mod files;

@@ -106,7 +106,12 @@ fn every_way_to_save_a_history_gives_its_verdict() {
         assert_eq!(found, (3, 2, 3), "{how}: {judged}");
         let warns = ["times that run", "times with", "a log with blanks", "a file for each"];
         let warns = warns.iter().any(|it| how.starts_with(it));
-        let notes = usize::from(warns) + usize::from(files.len() > 1);
+        let unread = match how {
+            "other fields" => 1,
+            "no EDN in other fields" | "big numbers" => 2,
+            _ => 0,
+        };
+        let notes = usize::from(warns) + usize::from(files.len() > 1) + unread;
         assert_eq!(judged.notes.len(), notes, "{how}: {judged}");
         assert_eq!(judged.to_string().contains("/0, of process 1 in /"), files.len() > 1);
     }

@@ -6,6 +6,7 @@ use seedbed_support::markup::shortened;
 
 use super::columns::{Column, Columns, Row};
 use super::roles::Role;
+use crate::history::field_names::{self, MOST_NAMED};
 
 /// Warnings and notes, each with the first line that caused it.
 #[derive(Default)]
@@ -26,9 +27,6 @@ impl Notes {
         self.0.iter().map(|(note, line)| format!("{note} The first is on line {line}."))
     }
 }
-
-/// So many fields are named. More are rather the keys of a map.
-const MOST_NAMED: usize = 30;
 
 /// Why a record is refused that lacks `what` for a role, and which option may supply it.
 pub(super) fn lacks(role: Role, what: &str, columns: &Columns<'_>, row: &Row) -> String {
@@ -84,7 +82,6 @@ pub(super) fn on_unused_fields(columns: &Columns<'_>) -> Vec<String> {
     };
     let mut all = columns.all.iter().filter_map(note);
     let mut notes = Vec::from_iter(all.by_ref().take(MOST_NAMED));
-    let more = all.count();
-    notes.extend((more > 0).then(|| format!("Further fields without a role are ignored: {more}.")));
+    notes.extend(field_names::on_further_fields(all.count()));
     notes
 }

@@ -5,15 +5,11 @@ use super::columns::{Cell, Columns, Row};
 use super::roles::Role;
 use super::status::{Status, Statuses};
 use crate::history::edn::Form;
-use crate::history::field_names::{self, OBSERVING, Purpose, truth};
+use crate::history::field_names::{self, ATTEMPTS, OBSERVING, Purpose, truth};
 
 /// The functions that return nothing, whatever a record has as their output.
 pub(super) const SILENT: [&str; 8] =
     ["put", "write", "append", "delete", "enqueue", "push", "insert", "transfer"];
-
-/// The functions whose result says whether they succeeded.
-const ATTEMPTS: [&str; 7] =
-    ["cas", "acquire", "acquire-read", "acquire-write", "lock", "release", "unlock"];
 
 /// What the reads of one file have in place of a result. It counts if none of them has a result.
 #[derive(Default)]

@@ -1,0 +1,37 @@
+//! No field and no client of a history of events is dropped without a word.
+
+use crate::common::{Recording, edn, json};
+
+/// Calls in JSON, all on one key.
+fn keyed(calls: &str) -> String {
+    json(calls).replace('{', "{\"key\":\"x\",")
+}
+
+#[test]
+fn each_field_of_an_event_without_a_role_is_named_once() {
+    for (object, text, name) in [
+        ("kv", keyed(r#"0 put nil,"arg":"a"; 1 get"#), "`arg`"),
+        ("kv", keyed(r#"0 put nil,"data":"a"; 1 get"#), "`data`"),
+        ("kv", keyed(r#"0 put "a"; 1 get -> nil,"body":"a""#), "`body`"),
+        ("mutex", json(r#"0 acquire; 1 acquire -> nil,"acquired":false"#), "`acquired`"),
+        ("register", json(r#"0 write 5,"reg":"a"; 1 read nil,"reg":"b""#), "`reg`"),
+        ("register", edn("0 write 5 :reg :a; 1 read nil :reg :b"), "`reg`"),
+        ("register", edn("0 write 5; 1 read -> nil \"body\" 5"), "`body`"),
+        ("register", json(r#"0 write 1; 1 read -> 1,"response":2"#), "`response`"),
+        ("counter", json("0 add 5; 1 read -> 5").replacen("value", "delta", 2), "`delta`"),
+    ] {
+        let said = Recording::of(&text).says(object);
+        assert!(said.matches(name).count() == 1 && said.contains("Warning"), "{said}");
+    }
+    Recording::of(&edn("0 write 1 :host 1; 1 read -> 1"))
+        .assert_says("register", &["field `host` has no role", "line 1", "!Warning"]);
+}
+
+#[test]
+fn the_usual_fields_of_jepsen_are_not_named() {
+    let calls = "0 write 1 :node \"n1\" :debug {:a 1}; 1 write 2 -> ?2 :error :timeout \
+                 :exception {:via []}; :nemesis start -> ?nil :clock-offsets {}; \
+                 2 read nil :final? true -> 1";
+    let notes = Recording::of(&edn(calls)).judged("register").notes;
+    assert!(notes.is_empty(), "{notes:?}");
+}
