@@ -409,7 +409,7 @@ fn has_keys(files: &Files, needs_keys: bool) -> bool {
 /// Reads a history from text in a given format.
 ///
 /// The text is read only once, so its clients must have numbers. A process with a name is refused
-/// if it invokes anything but a fault, unless it is a `nemesis`. [`read_file`] accepts names.
+/// if it makes a call, unless it is a `nemesis`. [`read_file`] accepts names.
 pub fn read<O: Import>(
     mut input: impl BufRead,
     format: Format,
@@ -419,7 +419,7 @@ pub fn read<O: Import>(
     let mut reader = Reader::<O>::new(format, false, &reading, None, &unnumbered);
     let sink: Sink<'_> = &mut |event| reader.take(event);
     let mut watch = Watch::default();
-    watch.processes = Processes::of_stream();
+    watch.processes = Processes::of_stream(is_call::<O>);
     events(&mut input, (format, &mut watch), sink)?;
     watch.other_fields.check_pending().map_err(|(_, fault)| fault)?;
     reader.finish().map(|recorded| recorded.history)

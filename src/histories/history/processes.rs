@@ -1,8 +1,8 @@
 //! Numbers for the clients that have a name instead, or no `process` at all.
 //!
-//! A process with a name is a client if it invokes anything but a fault, and otherwise a source
-//! of faults. Its number must differ from all numbers in the history. Both facts need a *survey*:
-//! an extra pass over the history, which is made only after such a call has been found.
+//! A process with a name is a client if one of its events [suggests that](suggests_client), and
+//! otherwise a source of faults. Its number must differ from all numbers in the history. Both facts
+//! need a *survey*: an extra pass over the history, made only after such an event has been found.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,13 +34,19 @@ const FAULTS: [&str; 14] = [
     "fault",
 ];
 
-/// Whether an event is an invocation, of a function that is not named like a fault.
-pub(super) fn invokes_no_fault(event: &Event) -> bool {
-    let is_fault = |word: &str| FAULTS.iter().any(|fault| fault.eq_ignore_ascii_case(word));
-    event.kind == Kind::Invoke && !event.function.split(['-', '_']).any(is_fault)
+/// Whether a function is named like a fault.
+pub(super) fn is_fault(function: &str) -> bool {
+    let is_known = |word: &str| FAULTS.iter().any(|fault| fault.eq_ignore_ascii_case(word));
+    function.split(['-', '_']).any(is_known)
 }
 
-fn is_nemesis(name: &str) -> bool {
+/// Whether an event makes its process a client, unless that is named as a nemesis. Faults are
+/// usually `info` events, so such an event must be a call on the object.
+pub(super) fn suggests_client(event: &Event, is_call: &dyn Fn(&Event) -> bool) -> bool {
+    !is_fault(&event.function) && (event.kind != Kind::Info || is_call(event))
+}
+
+pub(super) fn is_nemesis(name: &str) -> bool {
     name.contains("nemesis")
 }
 
@@ -133,10 +139,12 @@ pub(super) struct Processes {
     /// In a survey, every process gets a provisional number, and `taken` collects the real numbers.
     is_survey: bool,
     taken: BTreeSet<u32>,
-    /// Whether the history is read only once, so that its clients can't be numbered.
-    is_stream: bool,
-    /// In a stream, the name of the last event's process, unless that is a nemesis.
+    /// If the history is read only once, so that its clients can't be numbered: what tells a call.
+    of_stream: Option<fn(&Event) -> bool>,
+    /// The name of the last event's process, unless that has a number or is a nemesis.
     unnumbered: Option<String>,
+    /// The warning for the first event that counts as a fault, although no name says so.
+    doubtful_fault: Option<String>,
     has_clients: bool,
     /// The number of transactions without a process, and whether the last of them is pending.
     anonymous: u32,
@@ -150,8 +158,8 @@ impl Processes {
         Processes { names, can_survey: true, ..Processes::default() }
     }
 
-    pub fn of_stream() -> Processes {
-        Processes { is_stream: true, ..Processes::default() }
+    pub fn of_stream(is_call: fn(&Event) -> bool) -> Processes {
+        Processes { of_stream: Some(is_call), ..Processes::default() }
     }
 
     pub fn survey() -> Processes {
@@ -182,9 +190,7 @@ impl Processes {
             }
             Process::Other => self.names.number(&field.name()),
         };
-        self.unnumbered = (self.is_stream && number.is_none())
-            .then(|| field.name())
-            .filter(|name| !is_nemesis(name));
+        self.unnumbered = number.is_none().then(|| field.name()).filter(|name| !is_nemesis(name));
         self.has_clients |= number.is_some();
         if self.has_clients && self.anonymous > 0 {
             return Err(SOME_ANONYMOUS.to_owned());
@@ -193,17 +199,24 @@ impl Processes {
     }
 
     /// Refuses the last event of a stream if a survey would find that its named process is a
-    /// client.
-    pub fn refuse_named_client(&mut self, event: &Event) -> Result<(), String> {
-        match self.unnumbered.take().filter(|_| invokes_no_fault(event)) {
-            Some(name) => Err(format!(
-                "a process that makes calls, such as {}, must be a number. If {:?} only injects \
-                 faults, name it `nemesis`",
-                event.function,
-                shortened(&name, 60)
-            )),
-            None => Ok(()),
+    /// client. Notes an event that is taken for a fault, but may be a call.
+    pub fn check_named(&mut self, event: &Event) -> Result<(), String> {
+        let Some(name) = self.unnumbered.take() else { return Ok(()) };
+        let (name, function) = (shortened(&name, 60), &event.function);
+        if self.of_stream.is_some_and(|is_call| suggests_client(event, &is_call)) {
+            return Err(format!(
+                "a process that makes calls, such as {function}, must be a number. If {name:?} \
+                 only injects faults, name it `nemesis`"
+            ));
         }
+        if self.doubtful_fault.is_none() && !is_fault(function) {
+            self.doubtful_fault = Some(format!(
+                "Warning: the `{function}` of {name:?} is taken for a fault, first on line {}. If \
+                 it is a call, record its invocation. Otherwise name the process `nemesis`.",
+                event.line
+            ));
+        }
+        Ok(())
     }
 
     /// The process of an event of a transaction that names none. Each transaction gets its own.
@@ -226,9 +239,10 @@ impl Processes {
         (self.anonymous > 0).then_some(invented)
     }
 
-    /// What the user should know about transactions without a process.
-    pub fn note(&self) -> Option<String> {
+    /// What the user should know about transactions without a process, and about faults.
+    pub fn notes(&self) -> impl Iterator<Item = String> {
         let note = "The transactions have no `process`, so each is a session of its own.";
-        (self.anonymous > 0).then(|| note.to_owned())
+        let anonymous = (self.anonymous > 0).then(|| note.to_owned());
+        anonymous.into_iter().chain(self.doubtful_fault.clone())
     }
 }

@@ -55,7 +55,7 @@ impl Watch {
         if self.operations.skips(event) {
             return Ok(());
         }
-        self.processes.refuse_named_client(event).map_err(|why| faulty(event.line, why))?;
+        self.processes.check_named(event).map_err(|why| faulty(event.line, why))?;
         if !self.is_preview {
             self.other_fields.check_argument(event, &other)?;
         }

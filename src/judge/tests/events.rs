@@ -1,5 +1,8 @@
 //! No field and no client of a history of events is dropped without a word.
 
+use seedbed_judge::history::import::{Format, read};
+use seedbed_judge::object::Kv;
+
 use crate::common::{Recording, edn, json};
 
 /// Calls in JSON, all on one key.
@@ -34,4 +37,26 @@ fn the_usual_fields_of_jepsen_are_not_named() {
                  2 read nil :final? true -> 1";
     let notes = Recording::of(&edn(calls)).judged("register").notes;
     assert!(notes.is_empty(), "{notes:?}");
+}
+
+#[test]
+fn a_named_client_without_an_invocation_is_no_nemesis() {
+    let with = |process: &str, kind: &str, f: &str| {
+        let event = format!("{{'process':'{process}','type':'{kind}','f':'{f}','key':'x'}}\n");
+        keyed(r#"0 put "a"; 0 get -> "a""#) + &event.replace('\'', "\"")
+    };
+    for (kind, f) in [("ok", "lookup"), ("fail", "lookup"), ("info", "put"), ("info", "delete")] {
+        let text = with("ann", kind, f);
+        Recording::of(&text).assert_says("kv", &["refused: history:5"]);
+        assert_eq!(read::<Kv>(text.as_bytes(), Format::JsonLines).unwrap_err().line, 5);
+    }
+    for (process, kind, f) in
+        [("nemesis", "info", "put"), ("nemesis", "ok", "bump"), ("chaos", "ok", "kill")]
+    {
+        let text = with(process, kind, f);
+        Recording::of(&text).assert_says("kv", &["2 calls", ": holds", "!Warning"]);
+        assert!(read::<Kv>(text.as_bytes(), Format::JsonLines).is_ok());
+    }
+    Recording::of(&with("ann", "info", "store"))
+        .assert_says("kv", &[": holds", "`store` of \"ann\" is taken for a fault"]);
 }

@@ -9,7 +9,7 @@ use super::{Files, ImportError, Sink, Source, events};
 use crate::history::event::{Event, Kind, Process};
 use crate::history::jepsen_log::Skipped;
 use crate::history::operations::SkippedEvents;
-use crate::history::processes::{Processes, invokes_no_fault};
+use crate::history::processes::{Processes, suggests_client};
 use crate::history::records::{self, Fields, Records};
 use crate::history::text::{Fault, faulty};
 use crate::history::times;
@@ -51,12 +51,11 @@ impl Files {
         let mut invokers = BTreeSet::new();
         let sink: Sink<'_> = &mut |event| {
             if let Process::Client(process) = event.process
-                && event.kind != Kind::Info
                 && !callers.contains(&process)
                 && !self.operations.skips(&event)
             {
-                callers.extend(is_call(&event).then_some(process));
-                invokers.extend(invokes_no_fault(&event).then_some(process));
+                callers.extend((event.kind != Kind::Info && is_call(&event)).then_some(process));
+                invokers.extend(suggests_client(&event, is_call).then_some(process));
             }
             Ok(())
         };
@@ -219,7 +218,7 @@ impl Files {
         watch.other_fields.check_pending().map_err(|(file, it)| self.sources[file].error(it))?;
         notes.extend(unwanted.notes(AS_ASKED));
         notes.extend(watch.other_fields.notes());
-        notes.extend(watch.processes.note());
+        notes.extend(watch.processes.notes());
         watch.processes.invented().into_iter().for_each(|it| _ = self.invented.set(it));
         if skipped_lines > 0 {
             let lines = counted_as(

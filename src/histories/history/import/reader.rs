@@ -12,7 +12,7 @@ use crate::history::event::{Event, Kind, Process};
 use crate::history::field_names;
 use crate::history::files::Format;
 use crate::history::other_fields::is_late_value;
-use crate::history::processes::invokes_no_fault;
+use crate::history::processes::suggests_client;
 use crate::history::text::{Fault, faulty};
 use crate::history::times::Times;
 use crate::history::{Call, HistoryError, Recorder, SystemEvent};
@@ -288,7 +288,8 @@ impl Unnumbered {
     /// Refuses a call of a process without a number, which would else be taken for a fault.
     pub fn refuse_call(&self, event: &Event, is_call: fn(&Event) -> bool) -> Result<(), String> {
         // Once the clients are numbered, only a nemesis is left to invoke other functions.
-        let may_be_client = !self.is_stream && !self.has_called() && invokes_no_fault(event);
+        let may_be_client =
+            !self.is_stream && !self.has_called() && suggests_client(event, &is_call);
         if may_be_client || event.kind != Kind::Info && is_call(event) {
             self.has_called.set(true);
             let call = &event.function;
