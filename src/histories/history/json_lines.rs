@@ -118,7 +118,7 @@ fn emit(
     let fields = serde_json::Deserializer::from_str(&text).deserialize_map(Line::default());
     let (fields, other) = fields.map_err(|error| not_parsed(line, "event", &error))?;
     let Line { process, r#type, f, key, value, time, session, node, sync, index, .. } = fields;
-    let missing = |name| faulty(line, format!("this is not a valid event: missing field `{name}`"));
+    let missing = |name| faulty(line, lacks_field(name, &other.names));
     let fault = |reason| faulty(line, reason);
     let process = process.map(|AsEdn(process)| watch.processes.of_field(&process));
     let process = process.transpose().map_err(fault)?;
@@ -146,6 +146,17 @@ fn emit(
         sink(quiescence)?;
     }
     sink(event)
+}
+
+/// Why an event is refused that lacks a field, and has some with other names.
+fn lacks_field(name: &str, others: &[Cow<'_, str>]) -> String {
+    let advice = if others.is_empty() {
+        ""
+    } else {
+        ". An event needs `process`, `type` and `f`. If each line is a whole call, name its times \
+         with `--fields call=NAME,return=NAME`"
+    };
+    format!("this is not a valid event: missing field `{name}`{advice}")
 }
 
 /// A text that is copied only if it has escapes.

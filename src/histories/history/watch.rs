@@ -141,7 +141,7 @@ impl Watch {
 }
 
 /// Whether a value is a list of steps, each with a name, a key, and possibly a value.
-fn is_transaction(value: &Form) -> bool {
+pub(super) fn is_transaction(value: &Form) -> bool {
     let is_step = |step: &Form| {
         matches!(step.items().as_deref(), Some([_, _, _] | [Form::Keyword(_) | Form::String(_), _]))
     };

@@ -60,3 +60,24 @@ fn a_named_client_without_an_invocation_is_no_nemesis() {
     Recording::of(&with("ann", "info", "store"))
         .assert_says("kv", &[": holds", "`store` of \"ann\" is taken for a fault"]);
 }
+
+#[test]
+fn a_record_with_a_type_is_no_event() {
+    let text = r#"{"client":1,"op":"write","value":1,"type":"ok","start":1,"end":2}
+        {"client":2,"op":"read","result":null,"type":"ok","start":3,"end":4}"#;
+    for text in [text.to_owned(), text.replace("client", "process").replace("\"op", "\"f")] {
+        Recording::of(&text).assert_says("register", &[": violated", "!Warning"]);
+        for kind in ["fail", "info"] {
+            Recording::of(&text.replacen("ok", kind, 1))
+                .assert_says("register", &[": holds", &format!("have {kind} in `type`")]);
+        }
+    }
+    Recording::of(&text.replace("start", "at"))
+        .assert_says("register", &["missing field `process`", "`--fields call=NAME,return=NAME`"]);
+    let fault = "{\"process\":\"nemesis\",\"type\":\"info\",\"f\":\"bump\",\"start\":1}\n";
+    Recording::of(&(fault.to_owned() + &json("0 write 1; 1 read")))
+        .assert_says("register", &["2 calls", ": violated"]);
+    Recording::of(r#"{"process":0,"type":"ok","f":"txn","value":[["r",1,5]],"start":1,"end":2}"#)
+        .models("serializable")
+        .assert_says("rw-register", &[": violated"]);
+}

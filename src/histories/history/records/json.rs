@@ -14,7 +14,8 @@ use crate::history::edn::Form;
 use crate::history::json_lines::{AsEdn, Name, repeated};
 use crate::history::json_objects::{not_parsed, objects};
 use crate::history::text::{Fault, faulty};
-use crate::history::{field_names, long_integers};
+use crate::history::watch::is_transaction;
+use crate::history::{field_names, long_integers, processes};
 
 /// Passes each record of a text to `sink`.
 pub(super) fn rows(
@@ -41,16 +42,32 @@ pub(in crate::history) fn begins_with_record(text: &mut dyn BufRead) -> bool {
     let _ = rows(text, &mut Columns::new(&Fields::default()), &mut |columns, row| {
         let field = |name| row.cells.iter().find(|cell| columns.all[cell.column].path == name);
         let kind = field("type").map(|cell| cell.value.name());
-        let is_event = kind.is_some_and(|kind| ["invoke", "ok", "fail", "info"].contains(&&*kind));
         let suggests_record = |cell: &Cell| match columns.all[cell.column].hint {
             Some(Role::Call | Role::Return | Role::Duration) => true,
             hint => hint == Some(Role::Function) && field("type").is_none(),
         };
         let has_time = row.cell(Role::Call).is_some();
-        is_record = !is_event && (has_time || row.cells.iter().any(suggests_record));
+        is_record = match kind.as_deref() {
+            Some("invoke") => false,
+            Some("ok" | "fail" | "info") => is_whole_call(columns, row),
+            _ => has_time || row.cells.iter().any(suggests_record),
+        };
         Err(faulty(row.line, "the first is enough"))
     });
     is_record
+}
+
+/// Whether an object with the `type` of a response is a record: a client's call with its start.
+/// Only a fault or a transaction can begin a history of events without an invocation.
+fn is_whole_call(columns: &Columns<'_>, row: &Row) -> bool {
+    let find = |role| {
+        let is_hinted = |cell: &&Cell| columns.all[cell.column].hint == Some(role);
+        row.cell(role).or_else(|| row.cells.iter().find(is_hinted)).map(|cell| cell.value.name())
+    };
+    find(Role::Call).is_some()
+        && find(Role::Function).is_some_and(|name| name != "txn" && !processes::is_fault(&name))
+        && !find(Role::Process).is_some_and(|name| processes::is_nemesis(&name))
+        && !row.get(Role::Value).is_some_and(is_transaction)
 }
 
 /// Collects the fields of one object.
