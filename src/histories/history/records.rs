@@ -45,7 +45,7 @@ use super::field_names::{self, OBSERVING};
 use super::operations::{Operations, SkippedEvents};
 use super::processes::{self, InventedClients, Names};
 use super::text::{Fault, faulty};
-use advice::{Notes, lacks};
+use advice::{Notes, unreadable};
 use columns::{Columns, Row, RowSink};
 use fields::is_same;
 use interval::Intervals;
@@ -349,7 +349,10 @@ impl Calls<'_> {
                 let next = self.client_indices.len() as u32;
                 Ok((*self.client_indices.entry(client.name()).or_insert(next), true))
             }
-            Err(_) => Err(lacks(Role::Process, "a number or a name", columns, row)),
+            Err(_) => {
+                let forms = "a non-negative integer or a name";
+                Err(unreadable(Role::Process, "a client", forms, columns, row))
+            }
         }
     }
 

@@ -16,6 +16,7 @@ mod history;
 mod implications;
 mod import;
 mod inference;
+mod intervals;
 mod invariants;
 mod isolation;
 mod limits;

@@ -50,7 +50,7 @@ fn a_broken_table_is_refused_with_its_cause() {
         (CSV.replace(",12", ",\"12"), "a quote in this row is not closed"),
         (CSV.replace("result", "key"), ":1: the header has the field `key` twice"),
         (CSV.replace(",b,", ",,"), ":3: the record has no field for `value`"),
-        (CSV.replace("13,", "1.77E+18,"), ":3: the record has no field for `call` that is a time"),
+        (CSV.replace("13,", "1.77E+18,"), ":3: `start` is \"1.77E+18\", which is not a time"),
         (format!("c0,put,x,z,,1,2\n{CSV}"), ":1: this call stands above the header"),
         ("process,type,f,value\n0,invoke,put,1\n".to_owned(), "one row for each event"),
     ] {

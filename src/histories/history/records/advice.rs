@@ -6,6 +6,7 @@ use seedbed_support::markup::shortened;
 
 use super::columns::{Column, Columns, Row};
 use super::roles::Role;
+use crate::history::edn::emit_str;
 use crate::history::field_names::{self, MOST_NAMED};
 
 /// Warnings and notes, each with the first line that caused it.
@@ -25,6 +26,28 @@ impl Notes {
 
     pub fn texts(&self) -> impl Iterator<Item = String> {
         self.0.iter().map(|(note, line)| format!("{note} The first is on line {line}."))
+    }
+}
+
+/// Why a record is refused whose field for a role is absent, or is not `what` in a known form.
+pub(super) fn unreadable(
+    role: Role,
+    what: &str,
+    forms: &str,
+    columns: &Columns<'_>,
+    row: &Row,
+) -> String {
+    let Some(cell) = row.cell(role) else { return lacks(role, what, columns, row) };
+    let (path, value) = (&columns.all[cell.column].path, emit_str(&cell.value));
+    let reason =
+        format!("`{path}` is {}, which is not {what}: write {forms}", shortened(&value, 60));
+    let mut others = row.others().map(|cell| &columns.all[cell.column]);
+    match others.find(|column| column.hint == Some(role)) {
+        Some(other) => {
+            let advice = columns.fields.advice(&format!("{}={}", role.name(), other.path));
+            format!("{reason}. If `{}` is the `{}`, use {advice}", other.path, role.name())
+        }
+        None => reason,
     }
 }
 
@@ -49,6 +72,10 @@ pub(super) fn lacks(role: Role, what: &str, columns: &Columns<'_>, row: &Row) ->
         column.filter(|_| is_open).map(|column| format!("{}={}", role.name(), column.path))
     };
     let Some(own) = suggested(role) else {
+        let mut empty = row.empty_columns.iter().map(|column| &columns.all[*column]);
+        if let Some(column) = empty.find(|column| column.can_have(role)) {
+            return format!("{lack}: its cell in `{}` is empty", column.path);
+        }
         let paths = others.iter().take(MOST_NAMED).map(|column| format!("`{}`", column.path));
         let paths = Vec::from_iter(paths).join(", ");
         let unused = if paths.is_empty() { "" } else { ". These fields have no role: " };

@@ -2,7 +2,7 @@
 
 use clojure_reader::edn::Edn;
 
-use super::advice::lacks;
+use super::advice::unreadable;
 use super::columns::{Cell, Columns, Row};
 use super::fields::unit;
 use super::roles::{Role, words};
@@ -16,6 +16,11 @@ pub(super) const FINE: i128 = 1_000_000_000;
 const NEVER: i128 = i64::MAX as i128 * FINE;
 
 const RETURNS_TOO_EARLY: &str = "the call returns before it is invoked";
+
+/// The forms that are accepted.
+const TIMES: &str = "a number with all its digits, such as 1772359200.25, or a date such as \
+                     2026-03-01T10:00:00.25Z";
+const DURATIONS: &str = "one number, such as 62.5, which may end in ns, us, ms or s";
 
 /// Reads the times of a history's records.
 #[derive(Default)]
@@ -39,7 +44,7 @@ impl Intervals {
             let text = row.get(role);
             let date = text.and_then(date);
             let time = date.map(|date| (date * FINE).min(NEVER)).or_else(|| number(text?));
-            let time = time.ok_or_else(|| lacks(role, "a time", columns, row))?;
+            let time = time.ok_or_else(|| unreadable(role, "a time", TIMES, columns, row))?;
             let is_set = role == Role::Call || time > 0 && time != NEVER;
             if is_set && *self.has_dates.get_or_insert(date.is_some()) != date.is_some() {
                 return Err(iso_time::MIXED.to_owned());
@@ -60,7 +65,7 @@ impl Intervals {
 
     /// The time at which the `duration` of a record ends.
     pub fn end(&mut self, columns: &Columns<'_>, row: &Row, invoked: i128) -> Result<i128, String> {
-        let no_duration = || lacks(Role::Duration, "a duration", columns, row);
+        let no_duration = || unreadable(Role::Duration, "a duration", DURATIONS, columns, row);
         let (call, duration) =
             row.cell(Role::Call).zip(row.cell(Role::Duration)).ok_or_else(no_duration)?;
         let (length, own_unit) = with_unit(&duration.value).ok_or_else(no_duration)?;

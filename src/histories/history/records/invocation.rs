@@ -1,6 +1,6 @@
 //! The function and the argument of a record.
 
-use super::advice::{Notes, lacks};
+use super::advice::{Notes, lacks, unreadable};
 use super::columns::{Cell, Columns, Row};
 use super::roles::Role;
 use crate::history::edn::Form;
@@ -33,7 +33,10 @@ pub(super) fn function(
         Some(Form::String(name)) => name.to_lowercase(),
         Some(Form::Boolean(truth)) => of_code(Some(usize::from(*truth)))?,
         Some(Form::Integer(code)) => of_code(usize::try_from(*code).ok())?,
-        Some(_) => of_code(None)?,
+        Some(_) => {
+            let forms = "the name or the number of an operation";
+            return Err(unreadable(Role::Function, "a function", forms, columns, row));
+        }
     };
     let renamed = operations.renamed.iter().find(|(old, _)| old.eq_ignore_ascii_case(&name));
     Ok(renamed.map_or(name, |(_, new)| new.clone()))

@@ -1,0 +1,25 @@
+//! The times of records: their units, their durations, and values that are no times.
+
+use crate::common::Recording;
+
+#[test]
+fn an_unreadable_value_is_shown_with_the_accepted_forms() {
+    let date = "a date such as 2026";
+    let unit = "ns, us, ms or s";
+    for (end, cells, shown, forms) in [
+        ("end", "1\t3/1/2026 10:00:00\t2", "`start` is \"3/1/2026 10:00:00\"", date),
+        ("end", "1\t1.77236E+12\t2", "`start` is \"1.77236E+12\"", "all its digits"),
+        ("end", "1\t0,1\t0,2", "`start` is \"0,1\"", date),
+        ("end", "1\t1\tnever", "`end` is \"never\"", date),
+        ("end", "1\t\t2", "cell in `start` is empty", "a time"),
+        ("end", "-1\t1\t2", "`client` is -1", "integer or a name"),
+        ("duration", "1\t1\t1m2s", "`duration` is \"1m2s\"", unit),
+        ("duration", "1\t1\t00:00:00.012", "`duration` is \"00:00:00.012\"", unit),
+        ("duration", "1\t1\t0 days 00:00:01", "`duration` is \"0 days 00:00:01\"", unit),
+    ] {
+        Recording::of(&format!("op\tvalue\tclient\tstart\t{end}\nwrite\t1\t{cells}\n"))
+            .assert_says("register", &["refused: history:2", shown, forms, "!--fields"]);
+    }
+    Recording::of(r#"{"op":"write","value":1,"call":"rpc","begin":1,"end":2}"#)
+        .assert_says("register", &["`call` is \"rpc\"", "`--fields call=begin`"]);
+}
