@@ -19,6 +19,7 @@
 //! - A `duration` that `--fields` does not name counts only if no record has a `return`. Its unit
 //!   and that of `call` come from `--fields`, or from a name such as `duration_ms`, or from a value
 //!   such as `"1.5ms"`. If neither has a unit, they have the same.
+//! - A `return` is converted if `--fields` or the names give it another unit than `call`.
 //! - Mapping a role to a field that no record has is an error, or a warning if the role is
 //!   optional.
 //! - In a table, the header must be among the first 30 rows. A cell that is a decimal number,
@@ -200,11 +201,7 @@ impl<'a> Records<'a> {
                  nothing, first on line {line}. `--fields result=NAME` names the field."
             ));
         }
-        if calls.intervals.assumes_unit {
-            let note = "The durations are taken to have the unit of `call`. Otherwise give both \
-                        units, as in `--fields call=start:s,duration=duration:ms`.";
-            notes.push(note.to_owned());
-        }
+        notes.extend(calls.intervals.notes(columns));
         for mapping in &columns.fields.mappings {
             let (role, path) = (mapping.role.name(), &mapping.path);
             if columns.all.iter().any(|column| is_same(&column.path, path)) {

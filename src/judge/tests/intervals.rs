@@ -1,5 +1,6 @@
 //! The times of records: their units, their durations, and values that are no times.
 
+use crate::advice::advised;
 use crate::common::Recording;
 
 #[test]
@@ -22,4 +23,25 @@ fn an_unreadable_value_is_shown_with_the_accepted_forms() {
     }
     Recording::of(r#"{"op":"write","value":1,"call":"rpc","begin":1,"end":2}"#)
         .assert_says("register", &["`call` is \"rpc\"", "`--fields call=begin`"]);
+}
+
+#[test]
+fn a_return_is_converted_to_the_unit_of_its_call() {
+    let table = |header: &str, end: u32| {
+        let rows = format!("write,1,,1000,{end}\nread,,,2000,2002000\n");
+        Recording::of(&format!("op,value,result,{header}\n{rows}"))
+    };
+    for (end, verdict) in [(1_999_999, ": violated"), (2_000_000, ": holds")] {
+        for (call, returned) in [("start_ms", "end_us"), ("startMicros", "endNanos")] {
+            let fields = format!("call={call},return={returned}");
+            advised(table(&format!("{call},{returned}"), end), "register", &fields)
+                .assert_says("register", &[verdict, "!unit"]);
+        }
+        let plain = table("start,end", end).fields("call=start:ms,return=end:us");
+        plain.assert_says("register", &[verdict, "!unit"]);
+    }
+    let one_unit = table("start,end_ms", 1_002_000).fields("return=end_ms");
+    one_unit.assert_says("register", &[": holds", "taken to have the same unit"]);
+    advised(one_unit, "register", "call=start:s,return=end_ms:ms")
+        .assert_says("register", &[": violated"]);
 }

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use super::fields::{Fields, is_same, plain};
-use super::roles::{ROLES, Role};
+use super::fields::{Fields, is_same, plain, unit};
+use super::roles::{ROLES, Role, words};
 use crate::history::edn::Form;
 use crate::history::field_names::{self, Purpose};
 use crate::history::text::Fault;
@@ -22,6 +22,8 @@ pub(super) struct Column {
     /// What its name says about the outcome of a call, and which role the name suggests.
     pub purpose: Option<Purpose>,
     pub hint: Option<Role>,
+    /// The nanoseconds of the unit that `--fields` or its name states for its times.
+    pub unit: Option<i128>,
     /// Whether the fields of an object in it are columns, too.
     pub is_nested: bool,
     /// Whether `--fields` names something inside it, which may be an element of an array.
@@ -130,6 +132,9 @@ impl<'a> Columns<'a> {
         let is_group = parent.is_none()
             && purpose != Some(Purpose::Error)
             && ranks.iter().all(|(role, _)| is_output(*role));
+        let times = ranks.iter().filter(|(role, _)| role.is_time());
+        let mut units = times.filter_map(|(role, _)| self.fields.named(*role)?.details.first());
+        let unit = units.next().or(words(&path).last()).and_then(|name| unit(name));
         Column {
             path,
             parent,
@@ -138,6 +143,7 @@ impl<'a> Columns<'a> {
             declared,
             purpose,
             hint: Role::suggested_by(leaf),
+            unit,
             is_nested: is_group || has_named_part,
             has_named_part,
             first_line: None,

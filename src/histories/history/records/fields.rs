@@ -9,9 +9,9 @@ use super::roles::{ROLES, Role};
 /// A mapping from roles to the field names of per-call records, as given by `--fields`.
 ///
 /// Its text form is `f=Input.Op:get/put/append,call=Start`. A dot selects a field of a nested
-/// object. After a colon, `f` takes the names of the operation codes 0, 1 and 2; `call` and
-/// `duration` take a unit; and `ok`, `unknown`, `missing` and `refused` take the values with which
-/// the field has that role, as in `missing=status:404`.
+/// object. After a colon, `f` takes the names of the operation codes 0, 1 and 2; `call`,
+/// `return` and `duration` take a unit; and `ok`, `unknown`, `missing` and `refused` take the
+/// values with which the field has that role, as in `missing=status:404`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Fields {
     pub(super) mappings: Vec<Mapping>,
@@ -36,10 +36,10 @@ impl Mapping {
 /// The nanoseconds of a unit of time.
 pub(super) fn unit(name: &str) -> Option<i128> {
     match name {
-        "ns" | "nanos" => Some(1),
-        "us" | "µs" | "μs" | "micros" => Some(1_000),
-        "ms" | "millis" => Some(1_000_000),
-        "s" | "sec" | "seconds" => Some(1_000_000_000),
+        "ns" | "nsec" | "nano" | "nanos" | "nanoseconds" => Some(1),
+        "us" | "µs" | "μs" | "usec" | "micro" | "micros" | "microseconds" => Some(1_000),
+        "ms" | "msec" | "milli" | "millis" | "milliseconds" => Some(1_000_000),
+        "s" | "sec" | "secs" | "seconds" => Some(1_000_000_000),
         _ => None,
     }
 }
@@ -67,7 +67,7 @@ impl FromStr for Fields {
                 return Err(format!("no field has the role `{name}`; {hint}"));
             };
             let has_details = |(_, details): &(&str, &str)| match role {
-                Role::Call => unit(details).is_some(),
+                Role::Call | Role::Return => unit(details).is_some(),
                 _ => role.takes_values() || matches!(role, Role::Function | Role::Duration),
             };
             let (path, details) = match path.split_once(':').filter(has_details) {

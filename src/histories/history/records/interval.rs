@@ -5,7 +5,7 @@ use clojure_reader::edn::Edn;
 use super::advice::unreadable;
 use super::columns::{Cell, Columns, Row};
 use super::fields::unit;
-use super::roles::{Role, words};
+use super::roles::Role;
 use crate::history::edn::Form;
 use crate::history::{fractions, iso_time};
 
@@ -27,10 +27,10 @@ const DURATIONS: &str = "one number, such as 62.5, which may end in ns, us, ms o
 pub(super) struct Intervals {
     /// Whether the times so far were dates.
     has_dates: Option<bool>,
-    /// The last columns of a call and of a duration, with the units that are stated for them.
-    units: Option<([usize; 2], [Option<i128>; 2])>,
     /// Whether a duration and its call both had no unit.
-    pub assumes_unit: bool,
+    assumes_unit: bool,
+    /// The columns of a call and its return, if only one of them has a unit.
+    with_one_unit: Option<[usize; 2]>,
 }
 
 impl Intervals {
@@ -56,11 +56,43 @@ impl Intervals {
             return Err("the time of the call has more than 63 bits".to_owned());
         }
         let returned = row.get(Role::Return).map(|_| time(Role::Return)).transpose()?;
+        let returned = returned.filter(|time| *time != NEVER);
+        let returned = returned.map(|time| self.in_unit_of_call(time, columns, row));
         let returned = returned.filter(|time| (*time > 0 || *time >= invoked) && *time != NEVER);
         if returned.is_some_and(|returned| returned < invoked) {
             return Err(RETURNS_TOO_EARLY.to_owned());
         }
         Ok((invoked, returned))
+    }
+
+    /// Converts the time of a record's `return`, if its unit differs from that of the call.
+    fn in_unit_of_call(&mut self, time: i128, columns: &Columns<'_>, row: &Row) -> i128 {
+        let both = row.cell(Role::Call).zip(row.cell(Role::Return));
+        let Some((call, end)) = both.filter(|_| self.has_dates != Some(true)) else { return time };
+        match (columns.all[call.column].unit, columns.all[end.column].unit) {
+            (Some(of_call), Some(of_end)) if of_call != of_end => {
+                return (time * of_end / of_call).min(NEVER);
+            }
+            (Some(_), None) | (None, Some(_)) => {
+                self.with_one_unit = Some([call.column, end.column]);
+            }
+            _ => (),
+        }
+        time
+    }
+
+    /// Notes on the units that were assumed.
+    pub fn notes(&self, columns: &Columns<'_>) -> impl Iterator<Item = String> {
+        let of_durations = "The durations are taken to have the unit of `call`. Otherwise give \
+                            both units, as in `--fields call=start:s,duration=duration:ms`.";
+        let of_returns = self.with_one_unit.map(|both| {
+            let [call, end] = both.map(|column| &columns.all[column].path);
+            format!(
+                "`{call}` and `{end}` are taken to have the same unit. Otherwise give both units, \
+                 as in `--fields call={call}:s,return={end}:ms`."
+            )
+        });
+        self.assumes_unit.then(|| of_durations.to_owned()).into_iter().chain(of_returns)
     }
 
     /// The time at which the `duration` of a record ends.
@@ -72,15 +104,7 @@ impl Intervals {
         if length < 0 {
             return Err(RETURNS_TOO_EARLY.to_owned());
         }
-        let stated = |role, cell: &Cell| {
-            let named = columns.fields.named(role).and_then(|mapping| mapping.details.first());
-            unit(named.or(words(&columns.all[cell.column].path).last())?)
-        };
-        let both = [call.column, duration.column];
-        let known = self.units.filter(|(last, _)| *last == both).map(|(_, units)| units);
-        let units =
-            known.unwrap_or_else(|| [stated(Role::Call, call), stated(Role::Duration, duration)]);
-        self.units = Some((both, units));
+        let units = [call, duration].map(|cell| columns.all[cell.column].unit);
         let without_unit = |role: Role, cell: &Cell| {
             let path = &columns.all[cell.column].path;
             let advice = columns.fields.advice(&format!("{}={path}:ms", role.name()));

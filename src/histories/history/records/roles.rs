@@ -67,6 +67,11 @@ impl Role {
         matches!(self, Role::Ok | Role::Unknown | Role::Missing | Role::Refused)
     }
 
+    /// Whether a field with this role has a time or a duration.
+    pub fn is_time(self) -> bool {
+        matches!(self, Role::Call | Role::Return | Role::Duration)
+    }
+
     /// The role that the name of a field suggests.
     pub fn suggested_by(name: &str) -> Option<Role> {
         let words = words(name);
