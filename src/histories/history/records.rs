@@ -16,9 +16,10 @@
 //!   another field looks like one.
 //! - A write without a `value` is an error. Only `null` writes `nil`, with a warning if the
 //!   outcome is unknown.
-//! - A `duration` that `--fields` does not name counts only if no record has a `return`. Its unit
-//!   and that of `call` come from `--fields`, or from a name such as `duration_ms`, or from a value
-//!   such as `"1.5ms"`. If neither has a unit, they have the same.
+//! - A `duration` that `--fields` does not name counts only if no record has a `return`, because a
+//!   call with only a duration may have timed out. Such a call causes a warning.
+//! - The units of `duration` and `call` come from `--fields`, or from a name such as `duration_ms`,
+//!   or from a value such as `"1.5ms"`. If neither has a unit, they have the same.
 //! - A `return` is converted if `--fields` or the names give it another unit than `call`.
 //! - Mapping a role to a field that no record has is an error, or a warning if the role is
 //!   optional.
@@ -116,6 +117,10 @@ struct Calls<'a> {
     has_clients: bool,
     lacks_clients: bool,
     uses_durations: bool,
+    /// Whether some record has a `return`.
+    has_returns: bool,
+    /// The first duration that is ignored in a record without a `return`: its column and line.
+    ignored_duration: Option<(usize, usize)>,
 }
 
 impl<'a> Records<'a> {
@@ -138,6 +143,8 @@ impl<'a> Records<'a> {
             has_answered_reads: false,
             has_clients: false,
             lacks_clients: false,
+            has_returns: false,
+            ignored_duration: None,
             uses_durations: uses_durations || fields.named(Role::Duration).is_some(),
         };
         Records { columns: Columns::new(fields), calls }
@@ -145,8 +152,7 @@ impl<'a> Records<'a> {
 
     /// Whether the records have to be read again, because they have durations and no returns.
     pub fn need_durations(&self) -> bool {
-        let has = |role| self.columns.all.iter().any(|column| column.can_have(role));
-        !self.calls.uses_durations && has(Role::Duration) && !has(Role::Return)
+        self.calls.ignored_duration.is_some() && !self.calls.has_returns
     }
 
     /// Reads the records of one file.
@@ -191,6 +197,15 @@ impl<'a> Records<'a> {
             format!(
                 "Warning: a record has a result but no return time, first on line {line}. Its \
                  outcome is treated as unknown."
+            )
+        }));
+        notes.extend(calls.ignored_duration.map(|(column, line)| {
+            let path = &columns.all[column].path;
+            format!(
+                "Warning: some records have a return time, and others only `{path}`, first on line \
+                 {line}. The outcome of those is treated as unknown. If they did not time out, \
+                 use {}.",
+                columns.fields.advice(&format!("duration={path}"))
             )
         }));
         notes.extend(calls.statuses.warnings(columns));
@@ -277,11 +292,7 @@ impl Calls<'_> {
             return Ok(());
         }
         let (process, is_named) = self.client(columns, row, file)?;
-        let (invoked, mut returned) = self.intervals.read(columns, row)?;
-        let lacks_return = row.cell(Role::Return).is_none();
-        if lacks_return && self.uses_durations && row.get(Role::Duration).is_some() {
-            returned = Some(self.intervals.end(columns, row, invoked)?);
-        }
+        let (invoked, returned) = self.interval(columns, row)?;
         let value = invocation::argument(&function, columns, row, &mut self.notes)?;
         let index = self.function_index(&function);
         let place = self.all.len();
@@ -300,7 +311,8 @@ impl Calls<'_> {
             {
                 self.unconfirmed.push(place);
             }
-        } else if lacks_return
+        } else if row.cell(Role::Return).is_none()
+            && row.get(Role::Duration).is_none()
             && row.get(Role::Unknown) != Some(&Form::Boolean(true))
             && row.get(Role::Result).is_some_and(is_number_or_text)
         {
@@ -326,6 +338,25 @@ impl Calls<'_> {
             result: result.unwrap_or(Form::Nil),
         });
         Ok(())
+    }
+
+    /// The time of a record's call, and that of its return if it has one.
+    fn interval(
+        &mut self,
+        columns: &Columns<'_>,
+        row: &Row,
+    ) -> Result<(i128, Option<i128>), String> {
+        let (invoked, mut returned) = self.intervals.read(columns, row)?;
+        if row.get(Role::Return).is_some() {
+            self.has_returns = true;
+        } else if let Some(cell) = row.cell(Role::Duration).filter(|it| it.value != Form::Nil) {
+            if self.uses_durations {
+                returned = Some(self.intervals.end(columns, row, invoked)?);
+            } else {
+                self.ignored_duration.get_or_insert((cell.column, row.line));
+            }
+        }
+        Ok((invoked, returned))
     }
 
     /// The number of a record's client, or the index of its name; and whether it has a name.

@@ -45,3 +45,18 @@ fn a_return_is_converted_to_the_unit_of_its_call() {
     advised(one_unit, "register", "call=start:s,return=end_ms:ms")
         .assert_says("register", &[": violated"]);
 }
+
+#[test]
+fn a_duration_beside_ends_is_used_or_named() {
+    let text = r#"{"op":"write","value":1,"start":1,"duration":1}
+        {"op":"read","result":null,"start":5,"duration":1}
+        {"op":"read","result":1,"start":8,"end":9}"#;
+    let table = "op,value,result,start,end,duration\nwrite,1,,1,,1\nread,,,5,,1\n";
+    let null_ends = text.replace("\"duration", "\"end\":null,\"duration");
+    for text in [text, &null_ends, &format!("{table}read,,1,8,9,\n")] {
+        Recording::of(text).assert_says("register", &["others only `duration`"]);
+        advised(Recording::of(text), "register", "duration=duration")
+            .assert_says("register", &[": violated", "!Warning"]);
+    }
+    Recording::of(table).assert_says("register", &[": violated", "!Warning"]);
+}
