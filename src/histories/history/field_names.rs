@@ -25,6 +25,9 @@ pub(super) const OBSERVING: [&str; 8] =
 pub(super) const ATTEMPTS: [&str; 7] =
     ["cas", "acquire", "acquire-read", "acquire-write", "lock", "release", "unlock"];
 
+/// The functions of a set, whose result says whether an element was present.
+pub(super) const ANSWERING: [&str; 3] = ["add", "remove", "contains"];
+
 /// What the name of a field lets its value say.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Purpose {

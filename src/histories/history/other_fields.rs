@@ -11,7 +11,7 @@ use seedbed_support::sorting::CompactSort;
 
 use super::edn::Form;
 use super::event::{Event, Kind, Process};
-use super::field_names::{self, ATTEMPTS, Meaning, OBSERVING};
+use super::field_names::{self, ANSWERING, ATTEMPTS, Meaning, OBSERVING};
 use super::log_fields;
 use super::text::{Fault, faulty};
 use super::unread_fields::UnreadFields;
@@ -213,7 +213,7 @@ fn use_or_warn(event: &mut Event, OtherField { name, value }: &OtherField) -> Op
         ));
     }
     let observes = OBSERVING.contains(&event.function.as_str());
-    let answers = observes || ["add", "remove", "contains"].contains(&event.function.as_str());
+    let answers = observes || ANSWERING.contains(&event.function.as_str());
     let is_acknowledgement = field_names::is_acknowledgement(value);
     if *value == event.value || is_acknowledgement && !(answers && *value == Form::Boolean(true)) {
         return None;

@@ -9,7 +9,9 @@
 //!   such as `ok`, and a read or an unconditional write whose `ok` is false. If the role `unknown`
 //!   is mapped to a whole field, only that field marks unknown outcomes.
 //! - If some calls of a function say that they succeeded, those that say nothing have an unknown
-//!   outcome, because many recorders omit a field that is false.
+//!   outcome, because many recorders omit a field that is false. So does a call of any function
+//!   whose status is empty, if other records state a success or a status of HTTP in that field. A
+//!   call with a result has succeeded in both cases.
 //! - A flag may be `true` or `false`, 1 or 0, or `yes` or `no`.
 //! - A read with an error such as `ErrNoKey` found nothing.
 //! - If no read in the file has a `result`, the `value` of a read is its result. It is an error if
@@ -37,13 +39,14 @@ mod outcome;
 mod roles;
 mod status;
 mod table;
+mod unconfirmed;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io::BufRead;
 
 use super::edn::Form;
 use super::event::{Event, Process};
-use super::field_names::{self, OBSERVING};
+use super::field_names;
 use super::operations::{Operations, SkippedEvents};
 use super::processes::{self, InventedClients, Names};
 use super::text::{Fault, faulty};
@@ -54,7 +57,8 @@ use interval::Intervals;
 use order::Record;
 use outcome::{Ending, Reads, SILENT};
 use roles::Role;
-use status::{Status, Statuses};
+use status::Statuses;
+use unconfirmed::Unconfirmed;
 
 pub use fields::Fields;
 pub(super) use json::begins_with_record;
@@ -105,9 +109,7 @@ struct Calls<'a> {
     intervals: Intervals,
     statuses: Statuses,
     notes: Notes,
-    /// The functions of which some call says that it succeeded, and the calls that say nothing.
-    confirmed: BTreeSet<usize>,
-    unconfirmed: Vec<usize>,
+    unconfirmed: Unconfirmed,
     /// The first line with a result and no return.
     endless: Option<usize>,
     /// The first line with a read that has no result, and whether any read says what it returned.
@@ -136,8 +138,7 @@ impl<'a> Records<'a> {
             intervals: Intervals::default(),
             statuses: Statuses::default(),
             notes: Notes::default(),
-            confirmed: BTreeSet::new(),
-            unconfirmed: Vec::new(),
+            unconfirmed: Unconfirmed::default(),
             endless: None,
             read_without_result: None,
             has_answered_reads: false,
@@ -192,7 +193,7 @@ impl<'a> Records<'a> {
     /// Ends the reading, and returns what the user should know.
     pub fn finish(&mut self) -> Result<Vec<String>, String> {
         let Records { columns, calls } = self;
-        calls.doubt_unconfirmed();
+        calls.unconfirmed.doubt(&mut calls.all, &calls.functions, columns, &mut calls.notes);
         let mut notes = Vec::from_iter(calls.endless.map(|line| {
             format!(
                 "Warning: a record has a result but no return time, first on line {line}. Its \
@@ -298,19 +299,13 @@ impl Calls<'_> {
         let place = self.all.len();
         let mut result = None;
         if returned.is_some() {
-            let status = self.statuses.read(columns, row, OBSERVING.contains(&&*function));
+            let status = self.statuses.read(columns, row, &function);
             let Calls { statuses, notes, operations, .. } = self;
             let has_tokens = operations.has_tokens;
             let ending =
                 Ending { columns, row, function: &function, status, has_tokens, statuses, notes };
             result = ending.outcome(place, reads)?;
-            if status == Status::Succeeded {
-                self.confirmed.insert(index);
-            } else if status == Status::Unstated
-                && row.get(Role::Result).is_none_or(field_names::is_empty)
-            {
-                self.unconfirmed.push(place);
-            }
+            self.unconfirmed.take(place, index, status, columns, row);
         } else if row.cell(Role::Return).is_none()
             && row.get(Role::Duration).is_none()
             && row.get(Role::Unknown) != Some(&Form::Boolean(true))
@@ -390,21 +385,6 @@ impl Calls<'_> {
             self.functions.push(function.to_owned());
             self.functions.len() - 1
         })
-    }
-
-    /// Forgets the outcome of each call that lacks the status which others of its function have.
-    fn doubt_unconfirmed(&mut self) {
-        for place in &self.unconfirmed {
-            let record = &mut self.all[*place];
-            if self.confirmed.contains(&record.function) && record.returned.take().is_some() {
-                let warning = format!(
-                    "some records of `{}` say that they succeeded, and others have no status and \
-                     no result. The outcome of those is treated as unknown.",
-                    self.functions[record.function]
-                );
-                self.notes.warn(&warning, record.line);
-            }
-        }
     }
 }
 

@@ -7,7 +7,7 @@ use seedbed_judge::object::{Kv, Register};
 use crate::common::{Recording, edn, json};
 
 /// One record for each text of fields, one after the other. `'` stands for `"`.
-fn records(calls: &[&str]) -> Recording {
+pub fn records(calls: &[&str]) -> Recording {
     let record = |(n, fields): (usize, &&str)| {
         format!("{{'client':{n},'start':{},'end':{},{fields}}}\n", 2 * n + 1, 2 * n + 2)
     };

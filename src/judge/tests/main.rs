@@ -38,6 +38,7 @@ mod shortcuts;
 mod sorting;
 mod sources;
 mod staleness;
+mod statuses;
 mod stream;
 mod tables;
 mod told;

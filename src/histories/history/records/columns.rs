@@ -32,6 +32,10 @@ pub(super) struct Column {
     pub first_line: Option<usize>,
     /// Whether it has had a role, or has said how a call ended.
     pub is_used: bool,
+    /// Whether it has stated the success of some call, or has had a status of HTTP.
+    pub states_outcomes: bool,
+    /// Whether it does so for calls of any function, and not only for attempts such as a `cas`.
+    pub states_all_outcomes: bool,
     /// A role that it may be meant to have, because some record with it lacks that role.
     pub suggestion: Option<Role>,
 }
@@ -39,6 +43,13 @@ pub(super) struct Column {
 impl Column {
     pub fn can_have(&self, role: Role) -> bool {
         self.ranks.iter().any(|(own, _)| *own == role)
+    }
+
+    /// Whether its name or `--fields` says that it has statuses, or flags for success.
+    pub fn has_statuses(&self) -> bool {
+        let is_status = matches!(self.purpose, Some(Purpose::Status | Purpose::Success));
+        (is_status || !self.declared.is_empty() || self.can_have(Role::Ok))
+            && !self.can_have(Role::Result)
     }
 
     /// A role that it can have, or else the one that its name suggests.
@@ -148,6 +159,8 @@ impl<'a> Columns<'a> {
             has_named_part,
             first_line: None,
             is_used: false,
+            states_outcomes: false,
+            states_all_outcomes: false,
             suggestion: None,
         }
     }

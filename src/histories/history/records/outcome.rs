@@ -5,7 +5,7 @@ use super::columns::{Cell, Columns, Row};
 use super::roles::Role;
 use super::status::{Status, Statuses};
 use crate::history::edn::Form;
-use crate::history::field_names::{self, ATTEMPTS, OBSERVING, Purpose, truth};
+use crate::history::field_names::{self, ANSWERING, ATTEMPTS, OBSERVING, Purpose, truth};
 
 /// The functions that return nothing, whatever a record has as their output.
 pub(super) const SILENT: [&str; 8] =
@@ -112,7 +112,7 @@ impl Ending<'_, '_> {
         let result = row.get(Role::Result).filter(|_| !self.envelope().is_some_and(is_bare));
         let result = result.unwrap_or(&Form::Nil);
         let is_silent = SILENT.contains(&function) && function != "transfer";
-        let answers = ["add", "remove", "contains"].contains(&function);
+        let answers = ANSWERING.contains(&function);
         // A table has no booleans, and spreadsheets write `FALSE`.
         let flag = truth(result).filter(|_| result.name().parse::<i64>().is_err());
         let is_refused = self.status == Status::Refused

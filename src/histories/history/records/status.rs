@@ -5,11 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::columns::{Cell, Columns, Row};
+use super::columns::{Cell, Column, Columns, Row};
 use super::fields::{is_same, plain};
 use super::roles::Role;
 use crate::history::edn::Form;
-use crate::history::field_names::{self, Meaning, Purpose, truth};
+use crate::history::field_names::{self, ANSWERING, ATTEMPTS, Meaning, OBSERVING, Purpose, truth};
 
 /// What a record says about the end of its call. Of several statements, the greatest counts.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,8 +41,9 @@ pub(super) struct Statuses {
 }
 
 impl Statuses {
-    /// What the fields other than the result say. The call `observes` if it is a read.
-    pub fn read(&mut self, columns: &mut Columns<'_>, row: &Row, observes: bool) -> Status {
+    /// What the fields other than the result say about a call of this function.
+    pub fn read(&mut self, columns: &mut Columns<'_>, row: &Row, function: &str) -> Status {
+        let observes = OBSERVING.contains(&function);
         let column_of = |role| row.cell(role).map(|cell| cell.column);
         let input = column_of(Role::Function).and_then(|column| columns.all[column].parent);
         let mut status = Status::Unstated;
@@ -82,7 +83,7 @@ impl Statuses {
                     None => continue,
                 },
             };
-            columns.all[cell.column].is_used = true;
+            note_use(&mut columns.all[cell.column], &cell.value, said, function);
             status = status.max(said);
         }
         status
@@ -198,6 +199,18 @@ impl Statuses {
             advice += &format!(" {same} does the same as now without this warning.");
         }
         advice
+    }
+}
+
+/// Notes that a value in a column has `said` how a call of a function ended.
+fn note_use(column: &mut Column, value: &Form, said: Status, function: &str) {
+    column.is_used = true;
+    let is_status = column.purpose == Some(Purpose::Status);
+    let is_http = is_status && matches!(value, Form::Integer(100..600));
+    if !column.states_all_outcomes && (said == Status::Succeeded || is_http) {
+        column.states_outcomes = true;
+        column.states_all_outcomes =
+            is_status || !ATTEMPTS.contains(&function) && !ANSWERING.contains(&function);
     }
 }
 

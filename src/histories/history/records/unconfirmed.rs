@@ -1,0 +1,83 @@
+//! Calls whose records don't say that they succeeded. Only the other records show whether that
+//! means an unknown outcome.
+
+use std::collections::BTreeSet;
+
+use super::advice::Notes;
+use super::columns::{Columns, Row};
+use super::order::Record;
+use super::roles::Role;
+use super::status::Status;
+use crate::history::field_names::is_empty;
+
+/// A call without a status in one column.
+struct Gap {
+    /// The call's place among the records.
+    place: usize,
+    column: usize,
+}
+
+/// What the records so far have left unsaid.
+#[derive(Default)]
+pub(super) struct Unconfirmed {
+    /// The functions of which some call says that it succeeded.
+    confirmed: BTreeSet<usize>,
+    /// The places of the calls that have neither a status nor a result.
+    silent: Vec<usize>,
+    /// Those of them that have a field for a status, which is empty.
+    empty: Vec<Gap>,
+}
+
+impl Unconfirmed {
+    /// Notes the status of the call at a place, whose function has this index.
+    pub fn take(
+        &mut self,
+        place: usize,
+        function: usize,
+        status: Status,
+        columns: &Columns<'_>,
+        row: &Row,
+    ) {
+        if status == Status::Succeeded {
+            self.confirmed.insert(function);
+        } else if status == Status::Unstated && row.get(Role::Result).is_none_or(is_empty) {
+            self.silent.push(place);
+            let cells = row.cells.iter().filter(|cell| is_empty(&cell.value));
+            let empty = cells.map(|cell| cell.column).chain(row.empty_columns.iter().copied());
+            let statuses = empty.filter(|column| columns.all[*column].has_statuses());
+            self.empty.extend(statuses.map(|column| Gap { place, column }));
+        }
+    }
+
+    /// Forgets the outcome of each call that lacks the status which comparable calls have.
+    pub fn doubt(
+        &self,
+        records: &mut [Record],
+        functions: &[String],
+        columns: &Columns<'_>,
+        notes: &mut Notes,
+    ) {
+        for place in &self.silent {
+            let record = &mut records[*place];
+            if self.confirmed.contains(&record.function) && record.returned.take().is_some() {
+                let warning = format!(
+                    "some records of `{}` say that they succeeded, and others have no status and \
+                     no result. The outcome of those is treated as unknown.",
+                    functions[record.function]
+                );
+                notes.warn(&warning, record.line);
+            }
+        }
+        for gap in &self.empty {
+            let (record, column) = (&mut records[gap.place], &columns.all[gap.column]);
+            if column.states_all_outcomes && record.returned.take().is_some() {
+                let warning = format!(
+                    "some records state their outcome in `{}`, and others have nothing there and \
+                     no result. The outcome of those is treated as unknown.",
+                    column.path
+                );
+                notes.warn(&warning, record.line);
+            }
+        }
+    }
+}

@@ -1,0 +1,39 @@
+//! Statuses, flags and results of records that may or may not mean a success.
+
+use crate::advice::records;
+use crate::common::Recording;
+
+/// A table of calls one after the other. Each row has the cells `op,from,to,value,result`, and then
+/// those of the `further` columns.
+pub fn table(further: &str, rows: &[&str]) -> Recording {
+    let row = |(n, cells): (usize, &&str)| format!("{n},{},{},{cells}\n", 2 * n + 1, 2 * n + 2);
+    let rows = String::from_iter(rows.iter().enumerate().map(row));
+    Recording::of(&format!("client,start,end,op,from,to,value,result{further}\n{rows}"))
+}
+
+#[test]
+fn an_empty_status_is_no_success() {
+    for (name, fine) in [("status", "200"), ("outcome", "ok"), ("ok", "true")] {
+        let (write, read) = (format!("write,,,1,,{fine}"), format!("read,,,,1,{fine}"));
+        for silent in ["cas,5,6,,,", "read,,,,,"] {
+            table(&format!(",{name}"), &[&write, silent, &read])
+                .assert_says("cas-register", &[": holds", "treated as unknown", "line 3"]);
+        }
+    }
+    for empty in ["null", "''"] {
+        let read = format!("'op':'read','result':null,'status':{empty}");
+        records(&["'op':'write','value':1,'status':200", &read])
+            .assert_says("register", &[": not applicable", "outcome in `status`"]);
+    }
+    table(",status", &["write,,,1,,", "read,,,,,404"])
+        .fields("missing=status:404")
+        .assert_says("register", &[": holds", "outcome in `status`"]);
+}
+
+#[test]
+fn a_field_that_only_some_calls_need_may_be_empty() {
+    table(",ok", &["write,,,1,,", "cas,1,2,,,true", "read,,,,,"])
+        .assert_says("cas-register", &[": violated", "!Warning"]);
+    table(",status", &["write,,,1,,", "write,,,2,,timeout", "read,,,,,"])
+        .assert_says("register", &[": violated"]);
+}
