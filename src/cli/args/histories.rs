@@ -38,10 +38,11 @@ pub struct Judge {
     /// key, value, from, to, result, ok, exists, unknown, missing and refused
     ///
     /// A dot selects a field of a nested object, and the names after the colon are those of the
-    /// operation codes 0, 1 and 2. Field names are case-insensitive. With `unknown=NAME`, only that
-    /// field marks unknown outcomes, and errors don't. The roles ok, unknown, missing and refused
-    /// take the values that have that meaning, as in `missing=status:404/410`. The roles call,
-    /// return and duration take a unit, as in `duration=latency:ms`.
+    /// operation codes 0, 1 and 2. Field names are case-insensitive. With `unknown=NAME`, that
+    /// field marks unknown outcomes, and errors in other fields don't; a status such as 503 still
+    /// does. The roles ok, unknown, missing and refused take the values that have that meaning, as
+    /// in `missing=status:404/410`. The roles call, return and duration take a unit, as in
+    /// `duration=latency:ms`.
     #[arg(long, value_name = "ROLE=NAME,..")]
     pub fields: Option<judge::history::records::Fields>,
     /// Gives operations the names that the object has for them, as in `lookup=read,store=write`

@@ -7,7 +7,8 @@
 //! - A record with an error, such as `"Err":"timeout"`, has an unknown outcome, and causes a
 //!   warning. So does a `status`, `code`, `outcome` or `state` other than 200, 201, 204 or a word
 //!   such as `ok`, and a read or an unconditional write whose `ok` is false. If the role `unknown`
-//!   is mapped to a whole field, only that field marks unknown outcomes.
+//!   is mapped to a whole field, other fields mark unknown outcomes only if they also state
+//!   successes, or have statuses of HTTP.
 //! - If some calls of a function say that they succeeded, those that say nothing have an unknown
 //!   outcome, because many recorders omit a field that is false. So does a call of any function
 //!   whose status is empty, if other records state a success or a status of HTTP in that field. A
@@ -306,6 +307,7 @@ impl Calls<'_> {
                 Ending { columns, row, function: &function, status, has_tokens, statuses, notes };
             result = ending.outcome(place, reads)?;
             self.unconfirmed.take(place, index, status, columns, row);
+            self.unconfirmed.take_overruled(place, &self.statuses.overruled);
         } else if row.cell(Role::Return).is_none()
             && row.get(Role::Duration).is_none()
             && row.get(Role::Unknown) != Some(&Form::Boolean(true))

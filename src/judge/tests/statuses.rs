@@ -1,6 +1,6 @@
 //! Statuses, flags and results of records that may or may not mean a success.
 
-use crate::advice::records;
+use crate::advice::{advised, records};
 use crate::common::Recording;
 
 /// A table of calls one after the other. Each row has the cells `op,from,to,value,result`, and then
@@ -36,4 +36,17 @@ fn a_field_that_only_some_calls_need_may_be_empty() {
         .assert_says("cas-register", &[": violated", "!Warning"]);
     table(",status", &["write,,,1,,", "write,,,2,,timeout", "read,,,,,"])
         .assert_says("register", &[": violated"]);
+}
+
+#[test]
+fn a_field_for_unknown_outcomes_makes_no_status_a_success() {
+    let rows = ["write,,,2,,503,", "write,,,1,,200,", "write,,,3,,,timeout", "read,,,,2,200,"];
+    let history = advised(table(",status,error", &rows), "register", "unknown=error");
+    history.assert_says("register", &[": holds", "503 in `status`", "!is ignored"]);
+    assert_eq!(history.judged("register").notes.len(), 1);
+    advised(history, "register", "unknown=error,unknown=status:503")
+        .assert_says("register", &[": holds", "!Warning"]);
+    table(",state,error", &["write,,,1,,leader,", "read,,,,,leader,"])
+        .fields("unknown=error")
+        .assert_says("register", &[": violated", "That is ignored", "!treated as unknown"]);
 }

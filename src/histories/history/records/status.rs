@@ -38,6 +38,9 @@ const MOST_VALUES: usize = 12;
 #[derive(Default)]
 pub(super) struct Statuses {
     doubts: BTreeMap<usize, Doubt>,
+    /// The columns of the last record that would have made its outcome unknown, had `--fields` not
+    /// named another field for that.
+    pub overruled: Vec<usize>,
 }
 
 impl Statuses {
@@ -47,6 +50,7 @@ impl Statuses {
         let column_of = |role| row.cell(role).map(|cell| cell.column);
         let input = column_of(Role::Function).and_then(|column| columns.all[column].parent);
         let mut status = Status::Unstated;
+        self.overruled.clear();
         for cell in row.cells.iter().filter(|cell| !field_names::is_empty(&cell.value)) {
             let has = |role| column_of(role) == Some(cell.column);
             let column = &columns.all[cell.column];
@@ -123,8 +127,11 @@ impl Statuses {
             _ if column.declared.is_empty() => return None,
             _ => self.of_status(cell, line, observes),
         };
-        let is_overruled = said == Status::Unknown && is_overruled(columns, cell.column);
-        Some(if is_overruled { Status::Unstated } else { said })
+        if said == Status::Unknown && is_overruled(columns, cell.column) {
+            self.overruled.push(cell.column);
+            return Some(Status::Unstated);
+        }
+        Some(said)
     }
 
     fn of_status(&mut self, cell: &Cell, line: usize, observes: bool) -> Status {
@@ -173,9 +180,12 @@ impl Statuses {
         let is_flag = |value: &&str| truth(&Form::String((*value).to_owned())).is_some();
         let is_success = doubt.is_result || columns.all[column].purpose == Some(Purpose::Success);
         let Some(first) = values.first() else {
-            let effect = match self.doubts.len() {
-                1 => "does the same without this warning",
-                _ => "lets only this field mark unknown outcomes",
+            let is_lost =
+                |other: &usize| *other != column && can_be_overruled(&columns.all[*other]);
+            let effect = if self.doubts.keys().any(is_lost) {
+                "lets only this field mark unknown outcomes"
+            } else {
+                "does the same without this warning"
             };
             return format!("{} {effect}.", option("unknown", ""));
         };
@@ -216,8 +226,12 @@ fn note_use(column: &mut Column, value: &Form, said: Status, function: &str) {
 
 /// Whether the errors in a column don't count, because only another one marks unknown outcomes.
 fn is_overruled(columns: &Columns<'_>, column: usize) -> bool {
-    let column = &columns.all[column];
-    columns.fields.named(Role::Unknown).is_some()
+    columns.fields.named(Role::Unknown).is_some() && can_be_overruled(&columns.all[column])
+}
+
+/// A column that states successes always counts, because its other values can't be successes too.
+fn can_be_overruled(column: &Column) -> bool {
+    !column.states_outcomes
         && column.declared.is_empty()
         && ![Role::Ok, Role::Exists, Role::Result].into_iter().any(|role| column.can_have(role))
 }

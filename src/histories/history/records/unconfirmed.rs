@@ -26,6 +26,8 @@ pub(super) struct Unconfirmed {
     silent: Vec<usize>,
     /// Those of them that have a field for a status, which is empty.
     empty: Vec<Gap>,
+    /// The calls with a status that is ignored, unless its column turns out to state outcomes.
+    overruled: Vec<Gap>,
 }
 
 impl Unconfirmed {
@@ -49,6 +51,11 @@ impl Unconfirmed {
         }
     }
 
+    /// Notes the columns in which the call at a place has an overruled status.
+    pub fn take_overruled(&mut self, place: usize, columns: &[usize]) {
+        self.overruled.extend(columns.iter().map(|&column| Gap { place, column }));
+    }
+
     /// Forgets the outcome of each call that lacks the status which comparable calls have.
     pub fn doubt(
         &self,
@@ -57,6 +64,10 @@ impl Unconfirmed {
         columns: &Columns<'_>,
         notes: &mut Notes,
     ) {
+        // The warning on the values of such a column covers these calls.
+        for gap in self.overruled.iter().filter(|gap| columns.all[gap.column].states_outcomes) {
+            records[gap.place].returned = None;
+        }
         for place in &self.silent {
             let record = &mut records[*place];
             if self.confirmed.contains(&record.function) && record.returned.take().is_some() {
