@@ -14,6 +14,8 @@
 //!   whose status is empty, if other records state a success or a status of HTTP in that field. A
 //!   call with a result has succeeded in both cases.
 //! - A flag may be `true` or `false`, 1 or 0, or `yes` or `no`.
+//! - A `cas` that returns its expected value has succeeded. One that returns its new value may have
+//!   found it, so its outcome is unknown.
 //! - A read with an error such as `ErrNoKey` found nothing.
 //! - If no read in the file has a `result`, the `value` of a read is its result. It is an error if
 //!   another field looks like one.

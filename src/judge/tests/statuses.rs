@@ -50,3 +50,18 @@ fn a_field_for_unknown_outcomes_makes_no_status_a_success() {
         .fields("unknown=error")
         .assert_says("register", &[": violated", "That is ignored", "!treated as unknown"]);
 }
+
+#[test]
+fn a_cas_that_returns_its_new_value_may_have_found_it() {
+    for new in [1, 2] {
+        let (write, read) = (format!("write,,,{new},"), format!("read,,,,{new}"));
+        for cas in [format!("cas,5,{new},,{new}"), format!("cas,5,,{new},{new}")] {
+            table("", &[&write, &cas, &read])
+                .assert_says("cas-register", &[": holds", "treated as unknown"]);
+        }
+    }
+    for cas in ["cas,5,2,,5,", "cas,5,2,,2,true", "cas,,,\"[5,2]\",\"[5,2]\","] {
+        table(",ok", &["write,,,2,,", cas])
+            .assert_says("cas-register", &[": violated", "!Warning"]);
+    }
+}

@@ -140,7 +140,11 @@ impl Ending<'_, '_> {
         } else if is_acquire && (self.has_tokens || result.is_map()) {
             Some(result.clone())
         } else if ATTEMPTS.contains(&function) {
-            self.of_attempt(result, is_echo.contains(&true), is_acquire)
+            // A `cas` that fails may return the value that it found, which may equal the new one.
+            let is_scalar_cas =
+                function == "cas" && !matches!(row.get(Role::Value), Some(Form::Vector(_)));
+            let confirms = if is_scalar_cas { is_echo[1] } else { is_echo.contains(&true) };
+            self.of_attempt(result, confirms, is_acquire)
         } else if is_silent {
             self.of_write(result, is_echo[0])
         } else {
@@ -175,6 +179,13 @@ impl Ending<'_, '_> {
                 self.function
             ));
             return Some(Form::Nil);
+        }
+        let is_new_value = self.function == "cas" && self.row.get(Role::To) == Some(result);
+        if is_new_value && !is_declared && truth(result).is_none() {
+            return self.unknown(
+                "a `cas` returns its new value, which it may have written or only found, so its \
+                 outcome is treated as unknown. Record whether it succeeded in a field `ok`.",
+            );
         }
         self.statuses.doubt(cell, self.row.line, true);
         None
