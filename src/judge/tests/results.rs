@@ -175,7 +175,7 @@ fn a_result_of_a_record_is_used_or_named() {
     nowhere.assert_says("register", &["no read has a `result`"]);
     let swap = r#""f":"cas","from":1,"to":2"#;
     let swapped = records(&[write, &format!(r#"{swap},"swapped":false"#)]);
-    swapped.assert_says("cas-register", &["`--fields result=swapped`"]);
+    swapped.assert_says("cas-register", &["`--fields ok=swapped`"]);
     let refused = records(&[write, &format!(r#"{swap},"ok":false"#)]);
     refused.assert_says("cas-register", &[": violated"]);
 }

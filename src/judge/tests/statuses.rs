@@ -65,3 +65,23 @@ fn a_cas_that_returns_its_new_value_may_have_found_it() {
             .assert_says("cas-register", &[": violated", "!Warning"]);
     }
 }
+
+#[test]
+fn advice_takes_no_field_away_from_other_records() {
+    for no in ["0", "false", "FALSE"] {
+        for (from, verdict) in [(5, ": holds"), (1, ": violated")] {
+            let cas = format!("cas,{from},6,,,200,{no}");
+            let swaps = table(",status,swapped", &["write,,,1,,200,", &cas, "read,,,,1,200,"]);
+            advised(swaps, "cas-register", "ok=swapped")
+                .assert_says("cas-register", &[verdict, "!Warning"]);
+        }
+    }
+    table(",reply", &["write,,,1,,", "cas,5,6,,,7", "read,,,,1,"])
+        .assert_says("cas-register", &["move it into `result`", "!result=reply"]);
+    table(",delta", &["add,,,2,,", "add,,,,,3", "read,,,,5,"])
+        .assert_says("counter", &["move it into `value`", "!value=delta"]);
+    table("", &["write,,,1,", "read,,,,1", "read,,,1,"])
+        .assert_says("register", &["move it into", "!result=value"]);
+    advised(table("", &["write,,,1,", "read,,,1,"]), "register", "result=value")
+        .assert_says("register", &[": holds", "!Warning"]);
+}

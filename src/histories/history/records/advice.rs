@@ -101,8 +101,11 @@ pub(super) fn on_unused_fields(columns: &Columns<'_>) -> Vec<String> {
         let advice = |role: &str| columns.fields.advice(&format!("{role}={path}"));
         Some(match column.suggestion.filter(|role| *role != Role::Duration || !has_return) {
             Some(role) => {
-                let role = role.name();
-                format!("Warning: the {ignored}. If it is the `{role}`, use {}.", advice(role))
+                let remedy = match columns.displaced_by(column, role) {
+                    Some(other) => format!("move it into `{}`, as in other records", other.path),
+                    None => format!("use {}", advice(role.name())),
+                };
+                format!("Warning: the {ignored}. If it is the `{}`, {remedy}.", role.name())
             }
             None => format!("The {ignored}. {} gives it a role.", advice("ROLE")),
         })

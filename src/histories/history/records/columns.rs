@@ -38,6 +38,10 @@ pub(super) struct Column {
     pub states_all_outcomes: bool,
     /// A role that it may be meant to have, because some record with it lacks that role.
     pub suggestion: Option<Role>,
+    /// Whether it looks like the result of some read.
+    pub is_read: bool,
+    /// For `result` and the role of its `hint`: how many records fill both it and that role.
+    shared: [usize; ROLES.len()],
 }
 
 impl Column {
@@ -63,6 +67,8 @@ pub(super) struct Columns<'a> {
     pub fields: &'a Fields,
     pub all: Vec<Column>,
     outermost: BTreeMap<String, usize>,
+    /// For each role the number of records with a value in it.
+    filled: [usize; ROLES.len()],
 }
 
 /// One field of a record.
@@ -104,7 +110,14 @@ impl Row {
 
 impl<'a> Columns<'a> {
     pub fn new(fields: &'a Fields) -> Self {
-        Columns { fields, all: Vec::new(), outermost: BTreeMap::new() }
+        Columns { fields, all: Vec::new(), outermost: BTreeMap::new(), filled: Default::default() }
+    }
+
+    /// The column whose values some records would lose if `column` got its role.
+    pub fn displaced_by(&self, column: &Column, role: Role) -> Option<&Column> {
+        // A field such as `ok` still counts by its name after it has lost its role.
+        let is_lost = role != Role::Ok && self.filled[role as usize] > column.shared[role as usize];
+        self.all.iter().find(|other| is_lost && other.is_used && other.can_have(role))
     }
 
     /// The index of the column with this name, in a record or in another column.
@@ -162,6 +175,8 @@ impl<'a> Columns<'a> {
             states_outcomes: false,
             states_all_outcomes: false,
             suggestion: None,
+            is_read: false,
+            shared: Default::default(),
         }
     }
 
@@ -177,8 +192,12 @@ impl<'a> Columns<'a> {
                 }
             }
         }
-        for index in row.roles.into_iter().flatten() {
-            self.all[row.cells[index].column].is_used = true;
+        let mut is_filled = [false; ROLES.len()];
+        for (role, index) in row.roles.into_iter().enumerate() {
+            let Some(cell) = index.map(|index| &row.cells[index]) else { continue };
+            self.all[cell.column].is_used = true;
+            is_filled[role] = !field_names::is_empty(&cell.value);
+            self.filled[role] += usize::from(is_filled[role]);
         }
         for cell in row.others().filter(|cell| !field_names::is_empty(&cell.value)) {
             let column = &mut self.all[cell.column];
@@ -186,6 +205,9 @@ impl<'a> Columns<'a> {
                 continue;
             }
             column.first_line.get_or_insert(row.line);
+            for role in column.hint.into_iter().chain([Role::Result]) {
+                column.shared[role as usize] += usize::from(is_filled[role as usize]);
+            }
             let lacking = column.hint.filter(|role| row.get(*role).is_none());
             column.suggestion = column.suggestion.or(lacking);
         }

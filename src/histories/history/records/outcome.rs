@@ -23,6 +23,27 @@ pub(super) struct Reads {
     pub have_values: bool,
     /// The first other column that looks like a result, with its line.
     pub candidate: Option<(usize, usize)>,
+    /// Whether some read has a result other than `null`.
+    have_found: bool,
+    /// The first line with a read whose `value` is ignored.
+    ignored_value: Option<usize>,
+}
+
+impl Reads {
+    /// Warns of reads with a `value` in a file that has a field for results.
+    pub fn warn_of_values(&self, columns: &Columns<'_>, notes: &mut Notes) {
+        let Some(line) = self.ignored_value else { return };
+        let remedy = if self.have_found {
+            "move it into the field that has the results of other reads".to_owned()
+        } else {
+            format!("use {}", columns.fields.advice("result=value"))
+        };
+        let warning = format!(
+            "reads have a `value`, which is ignored, and no `result`. If they returned that value, \
+             {remedy}."
+        );
+        notes.warn(&warning, line);
+    }
 }
 
 /// One record that has a time of return.
@@ -60,8 +81,14 @@ impl Ending<'_, '_> {
                 if observes {
                     reads.candidate.get_or_insert((*index, self.row.line));
                 }
+                column.is_read |= observes && !field_names::is_zero(value);
                 if outcome.as_ref() != Some(value) && !field_names::is_acknowledgement(value) {
-                    column.suggestion = Some(Role::Result);
+                    // A flag says whether an attempt succeeded, whatever other calls leave in it.
+                    let is_flag = truth(value).is_some()
+                        && !column.is_read
+                        && (ATTEMPTS.contains(&self.function)
+                            || column.suggestion == Some(Role::Ok));
+                    column.suggestion = Some(if is_flag { Role::Ok } else { Role::Result });
                 }
             } else if *value == Form::Boolean(false) && ATTEMPTS.contains(&self.function) {
                 column.suggestion.get_or_insert(Role::Ok);
@@ -82,6 +109,7 @@ impl Ending<'_, '_> {
             return Err(lacks(Role::Result, "a value", self.columns, row));
         }
         let result = row.get(Role::Result);
+        reads.have_found |= result.is_some();
         if row.cell(Role::Result).is_some() {
             reads.have_results = true;
         } else {
@@ -92,11 +120,7 @@ impl Ending<'_, '_> {
             let is_set = !field_names::is_zero(value);
             reads.have_values |= is_set || !is_input;
             if reads.have_results && is_set && !is_input {
-                let advice = self.columns.fields.advice("result=value");
-                self.warn(&format!(
-                    "reads have a `value`, which is ignored, and no `result`. If they returned \
-                     that value, use {advice}."
-                ));
+                reads.ignored_value.get_or_insert(row.line);
             }
             reads.values.push((place, value.clone()));
         }
