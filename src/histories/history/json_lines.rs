@@ -15,7 +15,7 @@
 //!   the object does not use causes a warning.
 //! - A `put`, an `append` or a `write` with a key is an error if it has no `value`, also if it is
 //!   pending, but not if it has failed or is skipped. A `write` without a key then writes `nil`,
-//!   with a warning.
+//!   with a warning. A call on an element of a set needs a `value` as a `put` does.
 //! - Each other field of a client's events is named once, except for errors and for Jepsen's
 //!   `debug`, `sub-via`, `poll-ms` and `abort?`.
 //! - A repeated field is an error. So is a field that looks like a misspelling of a missing

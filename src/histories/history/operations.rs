@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use seedbed_support::plural::counted_as;
 
 use super::event::Event;
+use super::field_names::ANSWERING;
 
 /// What becomes of the operations with some names.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -15,6 +16,30 @@ pub struct Operations {
     pub skipped: Vec<String>,
     /// Whether an acquire returns a fencing token, and not a status.
     pub has_tokens: bool,
+    /// What the object does with the values of its calls.
+    pub values: Values,
+}
+
+/// What the values of an object's calls are.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Values {
+    /// Values of any type, or nothing is known about them.
+    #[default]
+    Any,
+    /// Strings, as in a key-value store.
+    Texts,
+    /// The elements of a set.
+    Elements,
+    /// The amounts of a counter, which are 1 by default.
+    Amounts,
+}
+
+impl Values {
+    /// Whether a function is a call on one element of a set, which it must name.
+    pub(super) fn needs_element(self, function: &str) -> bool {
+        self == Values::Elements && (ANSWERING.contains(&function) || function == "broadcast")
+    }
 }
 
 impl Operations {

@@ -13,6 +13,7 @@ use super::edn::Form;
 use super::event::{Event, Kind, Process};
 use super::field_names::{self, ANSWERING, ATTEMPTS, Meaning, OBSERVING};
 use super::log_fields;
+use super::operations::Values;
 use super::text::{Fault, faulty};
 use super::unread_fields::UnreadFields;
 
@@ -78,6 +79,7 @@ pub(super) struct OtherFields {
     pub file: usize,
     /// The names of the files, if the history has several.
     pub file_names: Vec<String>,
+    pub values: Values,
     /// For each process the other fields of its last invocation.
     invoked: BTreeMap<u32, Vec<OtherField>>,
     /// For each process whose pending call has no `value`, that call.
@@ -103,7 +105,8 @@ impl OtherFields {
         }
         if event.kind == Kind::Invoke
             && other.is_value_absent
-            && TAKE_A_VALUE.contains(&&*event.function)
+            && (TAKE_A_VALUE.contains(&&*event.function)
+                || self.values.needs_element(&event.function))
         {
             let call = WithoutValue {
                 file: self.file,
@@ -135,7 +138,10 @@ impl OtherFields {
         let only = if names.is_empty() { "" } else { ", only " };
         let lack = format!("a `{function}` has no `value`{only}{}", names.join(", "));
         // A register's write of nil is exported without a value.
-        if ["put", "append"].contains(&&*function) || function == "write" && has_key {
+        if ["put", "append"].contains(&&*function)
+            || function == "write" && has_key
+            || self.values.needs_element(&function)
+        {
             return Err(faulty(line, format!("{lack}: put its argument into `value`")));
         }
         let advice = if !names.is_empty() {

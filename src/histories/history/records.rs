@@ -19,8 +19,8 @@
 //! - A read with an error such as `ErrNoKey` found nothing.
 //! - If no read in the file has a `result`, the `value` of a read is its result. It is an error if
 //!   another field looks like one.
-//! - A write without a `value` is an error. Only `null` writes `nil`, with a warning if the
-//!   outcome is unknown.
+//! - A write or a call on an element of a set is an error without a `value`. Only `null` writes
+//!   `nil`, with a warning if the outcome is unknown.
 //! - A `duration` that `--fields` does not name counts only if no record has a `return`, because a
 //!   call with only a duration may have timed out. Such a call causes a warning.
 //! - The units of `duration` and `call` come from `--fields`, or from a name such as `duration_ms`,
@@ -298,7 +298,8 @@ impl Calls<'_> {
         }
         let (process, is_named) = self.client(columns, row, file)?;
         let (invoked, returned) = self.interval(columns, row)?;
-        let value = invocation::argument(&function, columns, row, &mut self.notes)?;
+        let value =
+            invocation::argument(&function, self.operations.values, columns, row, &mut self.notes)?;
         let index = self.function_index(&function);
         let place = self.all.len();
         let mut result = None;

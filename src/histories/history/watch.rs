@@ -40,7 +40,9 @@ pub(super) struct Watch {
 impl Watch {
     /// For times that count in so many parts of their unit, or are whole.
     pub fn new(parts: Option<u64>, operations: &Operations) -> Watch {
-        Watch { parts, operations: operations.clone(), ..Watch::default() }
+        let mut watch = Watch { parts, operations: operations.clone(), ..Watch::default() };
+        watch.other_fields.values = operations.values;
+        watch
     }
 
     /// Forgets the times of the previous file.

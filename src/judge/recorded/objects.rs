@@ -9,6 +9,7 @@ use super::request::JudgeError;
 use super::task::Task;
 use crate::history::Value;
 use crate::history::import::Import;
+use crate::history::operations::Values;
 use crate::judgement::Judgement;
 use crate::object::recorded_memcached::RecordedMemcached;
 use crate::object::{
@@ -67,6 +68,16 @@ pub fn default_model(object: &str) -> &'static str {
         "unique-ids" => "unique-ids",
         "broadcast" | "g-set" | "g-counter" | "pn-counter" | "kafka" => "eventual",
         _ => "linearizable",
+    }
+}
+
+/// What the values in the calls on an object are.
+pub(super) fn values_of(object: &str) -> Values {
+    match object {
+        "kv" | "memcached" => Values::Texts,
+        "set" | "g-set" | "broadcast" => Values::Elements,
+        "counter" | "g-counter" | "pn-counter" => Values::Amounts,
+        _ => Values::Any,
     }
 }
 

@@ -69,6 +69,7 @@ pub(super) fn watched(
             renamed: own.rename.clone(),
             skipped: own.skip.clone(),
             has_tokens: name.contains("fenced"),
+            values: super::objects::values_of(&name),
         });
         whole(
             &Task { request: &own, files, name: &name, until, known: &shared, coverage: &counted },

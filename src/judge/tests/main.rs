@@ -4,6 +4,7 @@
 mod accounts;
 mod advice;
 mod brute;
+mod cells;
 mod checks;
 mod common;
 mod dialects;

@@ -5,11 +5,21 @@ use super::columns::{Cell, Columns, Row};
 use super::roles::Role;
 use crate::history::edn::Form;
 use crate::history::field_names::OBSERVING;
-use crate::history::operations::Operations;
+use crate::history::operations::{Operations, Values};
 
 /// The functions that mean nothing without a value.
 const NEED_A_VALUE: [&str; 9] =
     ["put", "write", "append", "enqueue", "push", "insert", "transfer", "remove", "contains"];
+
+/// The further commands of memcached that store a value.
+const STORE_A_TEXT: [&str; 4] = ["set", "add", "replace", "prepend"];
+
+/// Whether a function of an object with these values means nothing without one.
+fn needs_value(function: &str, values: Values) -> bool {
+    NEED_A_VALUE.contains(&function)
+        || values.needs_element(function)
+        || values == Values::Texts && STORE_A_TEXT.contains(&function)
+}
 
 /// Whether a function takes no value, whatever a record has as its input.
 pub(super) fn takes_no_value(function: &str) -> bool {
@@ -45,6 +55,7 @@ pub(super) fn function(
 /// The argument of a record. Only an explicit `null` writes `nil`.
 pub(super) fn argument(
     function: &str,
+    values: Values,
     columns: &Columns<'_>,
     row: &Row,
     notes: &mut Notes,
@@ -75,7 +86,13 @@ pub(super) fn argument(
             Ok(Form::Vector(vec![from, need(Role::To, "new value")?]))
         }
         _ if takes_no_value(function) => Ok(Form::Nil),
-        (_, None) if NEED_A_VALUE.contains(&function) => need(Role::Value, "argument"),
+        (_, None) if needs_value(function, values) => need(Role::Value, "argument"),
+        ("add", None) if values == Values::Amounts => {
+            if row.empty_columns.iter().any(|column| columns.all[*column].can_have(Role::Value)) {
+                notes.warn("an `add` has an empty `value`, so it is taken to add 1.", row.line);
+            }
+            Ok(Form::Nil)
+        }
         (_, value) => Ok(value.cloned().unwrap_or(Form::Nil)),
     }
 }
