@@ -115,7 +115,7 @@ pub(super) fn is_zero(value: &Form) -> bool {
 
 /// Whether the value of a field for errors says that there was one.
 pub(super) fn is_set(value: &Form) -> bool {
-    let denies = |word: String| ["nil", "null", "none", "noerror", "false"].contains(&&*word);
+    let denies = |word: String| ["nil", "null", "none", "noerror", "false", "f"].contains(&&*word);
     *value == Form::Boolean(true)
         || !(is_zero(value) || is_acknowledgement(value) || word(value).is_some_and(denies))
 }
@@ -145,8 +145,8 @@ pub(super) fn truth(value: &Form) -> Option<bool> {
         Form::Boolean(truth) => Some(*truth),
         Form::Integer(number @ (0 | 1)) => Some(*number == 1),
         Form::String(text) => match text.to_ascii_lowercase().as_str() {
-            "true" | "yes" | "1" => Some(true),
-            "false" | "no" | "0" => Some(false),
+            "true" | "t" | "yes" | "1" => Some(true),
+            "false" | "f" | "no" | "0" => Some(false),
             _ => None,
         },
         _ => None,

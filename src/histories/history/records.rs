@@ -13,7 +13,8 @@
 //!   outcome, because many recorders omit a field that is false. So does a call of any function
 //!   whose status is empty, if other records state a success or a status of HTTP in that field. A
 //!   call with a result has succeeded in both cases.
-//! - A flag may be `true` or `false`, 1 or 0, or `yes` or `no`.
+//! - A flag may be `true` or `false`, `t` or `f`, 1 or 0, or `yes` or `no`. So may the answer of a
+//!   set, unless it repeats the argument.
 //! - A `cas` that returns its expected value has succeeded. One that returns its new value may have
 //!   found it, so its outcome is unknown.
 //! - A read with an error such as `ErrNoKey` found nothing.
@@ -306,9 +307,8 @@ impl Calls<'_> {
         if returned.is_some() {
             let status = self.statuses.read(columns, row, &function);
             let Calls { statuses, notes, operations, .. } = self;
-            let has_tokens = operations.has_tokens;
             let ending =
-                Ending { columns, row, function: &function, status, has_tokens, statuses, notes };
+                Ending { columns, row, function: &function, status, operations, statuses, notes };
             result = ending.outcome(place, reads)?;
             self.unconfirmed.take(place, index, status, columns, row);
             self.unconfirmed.take_overruled(place, &self.statuses.overruled);

@@ -24,3 +24,27 @@ fn an_operation_without_its_argument_is_refused() {
     table("", &["add,,,,", "read,,,,1"]).assert_says("counter", &[": holds", "taken to add 1"]);
     table("", &["incr,,,,", "read,,,,1"]).assert_says("counter", &[": holds", "!Warning"]);
 }
+
+#[test]
+fn a_flag_may_be_a_letter_and_an_answer_a_digit() {
+    for (read, verdict) in [("read,,,,1,t,f", ": holds"), ("read,,,,6,t,f", ": violated")] {
+        table(",ok,error", &["write,,,1,,t,f", "cas,5,6,,,f,f", read])
+            .assert_says("cas-register", &[verdict, "!Warning"]);
+    }
+    for [yes, no] in [["t", "f"], ["1", "0"]] {
+        for (element, answer, verdict) in
+            [(1, no, ": violated"), (7, no, ": violated"), (7, yes, ": holds")]
+        {
+            table(
+                "",
+                &[&format!("add,,,{element},{yes}"), &format!("contains,,,{element},{answer}")],
+            )
+            .assert_says("set", &[verdict, "!Warning"]);
+        }
+    }
+    table("", &["add,,,7,0"]).assert_says("set", &["0 of `add` is read as false"]);
+    table("", &["write,,,f,f", "read,,,,"]).assert_says("register", &[": violated", "!Warning"]);
+    table("", &["add,,,2,2", "add,,,-2,0"]).assert_says("counter", &[": holds", "!Warning"]);
+    table(",ok", &["write,,,1,,Y", "cas,5,6,,,N"])
+        .assert_says("cas-register", &["N or Y", "`--fields ok=ok:VALUE`", "!ok=ok:N"]);
+}

@@ -6,6 +6,7 @@ use super::roles::Role;
 use super::status::{Status, Statuses};
 use crate::history::edn::Form;
 use crate::history::field_names::{self, ANSWERING, ATTEMPTS, OBSERVING, Purpose, truth};
+use crate::history::operations::Operations;
 
 /// The functions that return nothing, whatever a record has as their output.
 pub(super) const SILENT: [&str; 8] =
@@ -52,8 +53,7 @@ pub(super) struct Ending<'a, 'b> {
     pub row: &'a Row,
     pub function: &'a str,
     pub status: Status,
-    /// Whether an acquire returns a fencing token.
-    pub has_tokens: bool,
+    pub operations: &'a Operations,
     pub statuses: &'a mut Statuses,
     pub notes: &'a mut Notes,
 }
@@ -137,8 +137,7 @@ impl Ending<'_, '_> {
         let result = result.unwrap_or(&Form::Nil);
         let is_silent = SILENT.contains(&function) && function != "transfer";
         let answers = ANSWERING.contains(&function);
-        // A table has no booleans, and spreadsheets write `FALSE`.
-        let flag = truth(result).filter(|_| result.name().parse::<i64>().is_err());
+        let flag = self.flag(result);
         let is_refused = self.status == Status::Refused
             || self.status == Status::Missing && function != "delete"
             || flag == Some(false) && !answers && self.status != Status::Succeeded
@@ -161,7 +160,7 @@ impl Ending<'_, '_> {
         let is_acquire = field_names::is_acquire(function);
         if field_names::is_acknowledgement(result) {
             Some(Form::Nil)
-        } else if is_acquire && (self.has_tokens || result.is_map()) {
+        } else if is_acquire && (self.operations.has_tokens || result.is_map()) {
             Some(result.clone())
         } else if ATTEMPTS.contains(&function) {
             // A `cas` that fails may return the value that it found, which may equal the new one.
@@ -174,6 +173,27 @@ impl Ending<'_, '_> {
         } else {
             Some(result.clone())
         }
+    }
+
+    /// The result of an update as a flag. A table has no booleans: spreadsheets write `FALSE`,
+    /// psql `f`, and Redis 0. A letter or a digit may be a value instead, except in a set's answer.
+    fn flag(&mut self, result: &Form) -> Option<bool> {
+        let flag = truth(result)?;
+        if result.name().len() > 1 {
+            return Some(flag);
+        }
+        let is_echo = self.row.get(Role::Value) == Some(result);
+        if is_echo || !self.operations.values.needs_element(self.function) {
+            return None;
+        }
+        if *result == Form::Integer(0) && self.function != "contains" {
+            self.warn(&format!(
+                "the `result` 0 of `{}` is read as false: the call did not change the set. If it \
+                 is a status, move it into a field `status`.",
+                self.function
+            ));
+        }
+        Some(flag)
     }
 
     /// The outcome of an attempt whose result is neither `true` nor `false`.

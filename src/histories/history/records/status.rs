@@ -194,7 +194,9 @@ impl Statuses {
             return format!("If {meaning}, use {}.", option("ok", ""));
         }
         let declaring = |role, likely: &[&str]| {
-            let value = values.iter().find(|value| likely.contains(value)).unwrap_or(first);
+            // Of several values, an arbitrary one may mean the opposite.
+            let fallback = if values.len() == 1 { first } else { &"VALUE" };
+            let value = values.iter().find(|value| likely.contains(value)).unwrap_or(fallback);
             option(role, &format!(":{value}"))
         };
         let mut advice = format!(
