@@ -223,6 +223,9 @@ impl<'a> Records<'a> {
             ));
         }
         notes.extend(calls.intervals.notes(columns));
+        notes.extend(columns.first_null.map(|line| {
+            format!("Cells with `NULL` or `\\N` are read as empty, first on line {line}.")
+        }));
         for mapping in &columns.fields.mappings {
             let (role, path) = (mapping.role.name(), &mapping.path);
             if columns.all.iter().any(|column| is_same(&column.path, path)) {

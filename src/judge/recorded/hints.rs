@@ -20,6 +20,7 @@ pub(super) enum Hint {
     InitialOfKeys { value: String },
     InitialSum { sum: String },
     InitialValue { value: String, option: String },
+    NoElement { value: String },
     OtherType { read: String, written: String },
     Overdraft,
     SeveralConsumers,
@@ -33,7 +34,10 @@ impl Hint {
             | Hint::InitialOfKeys { .. }
             | Hint::InitialSum { .. }
             | Hint::InitialValue { .. } => true,
-            Hint::OtherType { .. } | Hint::Overdraft | Hint::SeveralConsumers => false,
+            Hint::NoElement { .. }
+            | Hint::OtherType { .. }
+            | Hint::Overdraft
+            | Hint::SeveralConsumers => false,
         }
     }
 }
@@ -59,6 +63,9 @@ impl fmt::Display for Hint {
                 "{value} is read before it is written. If it is the initial value, or stands for \
                  a missing value, use `--initial {option}`."
             ),
+            Hint::NoElement { value } => {
+                write!(f, "if {value} means that the call found nothing, record `null` instead.")
+            }
             Hint::OtherType { read, written } => write!(
                 f,
                 "{read} is read and {written} is written: they differ only by their type."
@@ -97,6 +104,21 @@ fn bare(word: &str) -> String {
     word.trim_matches(['"', ':']).trim_end_matches(".0").to_owned()
 }
 
+/// Whether a word is what some language or tool prints for a missing value.
+fn looks_like_null(word: &str) -> bool {
+    let letters = word.trim_matches(|letter: char| !letter.is_alphanumeric()).to_lowercase();
+    ["null", "nil", "none", "nan", "na", "n/a", "undefined"].contains(&&*letters)
+}
+
+/// The hint for an element that is found, but that no call has added.
+fn of_foreign_element(value: String) -> Hint {
+    if value.starts_with(['"', ':']) && looks_like_null(&value) {
+        Hint::NoElement { value }
+    } else {
+        Hint::InitialElement { value }
+    }
+}
+
 /// Says so if one of the written values differs from one that is read only by its type.
 fn of_types(word: &str, mut written: impl Iterator<Item = String>) -> Option<Hint> {
     let other = written.find(|it| it != word && bare(it) == bare(word))?;
@@ -122,7 +144,7 @@ fn of_a_collection(subject: &dyn Subject, core: &Core) -> Option<Hint> {
         }
     };
     let word = core.calls.iter().filter_map(found).flatten().find(|it| !written.contains(it))?;
-    of_types(&word, written.into_iter()).or(Some(Hint::InitialElement { value: word }))
+    of_types(&word, written.into_iter()).or(Some(of_foreign_element(word)))
 }
 
 /// A transfer can only be stuck because it would overdraw its account.
@@ -175,14 +197,15 @@ fn of_values(object: &str, subject: &dyn Subject, core: &Core) -> Option<Hint> {
         let word =
             if object == "kv" && bare(word).parse::<i64>().is_ok() { &bare(word) } else { word };
         let option = if word.contains('"') { format!("'{word}'") } else { word.to_owned() };
-        return (is_mark || before.count() == 0)
+        let is_null = looks_like_null(word) && !is_written[value as usize];
+        return (is_mark || is_null || before.count() == 0)
             .then(|| Hint::InitialValue { value: word.to_owned(), option });
     }
     let takes =
         (0..subject.size()).filter(|call| matches!(history.calls[*call].op, AbstractOp::Take(_)));
     let consumers = BTreeSet::from_iter(takes.map(|call| subject.span(call).process)).len();
     if !is_written[value as usize] {
-        Some(Hint::InitialElement { value: word })
+        Some(of_foreign_element(word))
     } else {
         (object == "queue" && consumers > 1).then_some(Hint::SeveralConsumers)
     }

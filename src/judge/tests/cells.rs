@@ -48,3 +48,24 @@ fn a_flag_may_be_a_letter_and_an_answer_a_digit() {
     table(",ok", &["write,,,1,,Y", "cas,5,6,,,N"])
         .assert_says("cas-register", &["N or Y", "`--fields ok=ok:VALUE`", "!ok=ok:N"]);
 }
+
+#[test]
+fn the_null_of_a_database_is_an_empty_cell() {
+    let deleted =
+        |found| table(",key", &["put,,,a,,x", "delete,,,,,x", &format!("get,,,,{found},x")]);
+    let dequeue = |found| table("", &[&format!("dequeue,,,,{found}")]);
+    for null in ["NULL", "\\N"] {
+        deleted(null).assert_says("kv", &[": holds", "read as empty, first on line 4"]);
+        dequeue(null).assert_says("queue", &[": holds", "!--initial"]);
+        table("", &[&format!("write,,,{null},")])
+            .assert_says("register", &["refused", "is empty or NULL"]);
+    }
+    for word in ["None", "N/A", "(nil)"] {
+        let initial = format!("\"{word}\"");
+        deleted(word).assert_says("kv", &[": violated", &format!("`--initial '{initial}'`")]);
+        deleted(word).initial(&initial).assert_says("kv", &[": holds"]);
+        for object in ["queue", "unordered-queue"] {
+            dequeue(word).assert_says(object, &[": violated", "record `null`", "!--initial"]);
+        }
+    }
+}

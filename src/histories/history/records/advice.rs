@@ -74,7 +74,8 @@ pub(super) fn lacks(role: Role, what: &str, columns: &Columns<'_>, row: &Row) ->
     let Some(own) = suggested(role) else {
         let mut empty = row.empty_columns.iter().map(|column| &columns.all[*column]);
         if let Some(column) = empty.find(|column| column.can_have(role)) {
-            return format!("{lack}: its cell in `{}` is empty", column.path);
+            let or_null = if columns.first_null.is_some() { " or NULL" } else { "" };
+            return format!("{lack}: its cell in `{}` is empty{or_null}", column.path);
         }
         let paths = others.iter().take(MOST_NAMED).map(|column| format!("`{}`", column.path));
         let paths = Vec::from_iter(paths).join(", ");

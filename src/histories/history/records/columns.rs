@@ -69,6 +69,8 @@ pub(super) struct Columns<'a> {
     outermost: BTreeMap<String, usize>,
     /// For each role the number of records with a value in it.
     filled: [usize; ROLES.len()],
+    /// The first line of a table with a cell such as `NULL`.
+    pub first_null: Option<usize>,
 }
 
 /// One field of a record.
@@ -110,7 +112,13 @@ impl Row {
 
 impl<'a> Columns<'a> {
     pub fn new(fields: &'a Fields) -> Self {
-        Columns { fields, all: Vec::new(), outermost: BTreeMap::new(), filled: Default::default() }
+        Columns {
+            fields,
+            all: Vec::new(),
+            outermost: BTreeMap::new(),
+            filled: Default::default(),
+            first_null: None,
+        }
     }
 
     /// The column whose values some records would lose if `column` got its role.

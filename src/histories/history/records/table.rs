@@ -2,8 +2,9 @@
 //!
 //! The header is the row near the beginning that names the most roles. That also decides the
 //! delimiter, and skips a title. An empty cell is an absent field, except that it is `null` as a
-//! `result` or as the `from` of a `cas`. A cell that is a decimal number, `true`, `false`, `null`,
-//! or a list or object in JSON is that value. Every other cell is a text.
+//! `result` or as the `from` of a `cas`. `NULL` and `\N` count as empty. A cell that is a decimal
+//! number, `true`, `false`, `null`, or a list or object in JSON is that value. Every other cell is
+//! a text.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -25,6 +26,9 @@ const FIRST_BYTES: u64 = 1 << 16;
 
 /// A record needs a function, a time of its call, and something else.
 const FEWEST_COLUMNS: usize = 3;
+
+/// What databases export for a cell without a value.
+const SQL_NULLS: [&str; 2] = ["NULL", "\\N"];
 
 /// How a table is written.
 #[derive(Clone, Copy)]
@@ -135,6 +139,9 @@ impl Table {
                 if text == "invoke" && columns.all[column].path == "type" {
                     return Err(faulty(line, OF_EVENTS));
                 }
+                let is_null = SQL_NULLS.contains(&text);
+                columns.first_null = columns.first_null.or(is_null.then_some(line));
+                let text = if is_null { "" } else { text };
                 row.empty_columns.extend(text.is_empty().then_some(column));
                 let value = self.value(text, &columns.all[column]);
                 row.cells.extend(value.map(|value| Cell { column, value }));
