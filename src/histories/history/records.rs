@@ -31,9 +31,13 @@
 //!   optional.
 //! - In a table, the header must be among the first 30 rows. A cell that is a decimal number,
 //!   `true`, `false`, `null`, or a list or object in JSON is that value, and any other is a text.
+//!   `NULL` and `\N` count as empty.
+//! - A key with a dot is a text, and so is such a value of a `kv`. But its value `1.0`, as pandas
+//!   writes it, is `1`, unless the history writes both, or appends other texts with dots.
 
 mod advice;
 mod columns;
+mod decimals;
 mod fields;
 mod interval;
 mod invocation;
@@ -56,6 +60,7 @@ use super::processes::{self, InventedClients, Names};
 use super::text::{Fault, faulty};
 use advice::{Notes, unreadable};
 use columns::{Columns, Row, RowSink};
+use decimals::Decimals;
 use fields::is_same;
 use interval::Intervals;
 use order::Record;
@@ -129,9 +134,17 @@ struct Calls<'a> {
     ignored_duration: Option<(usize, usize)>,
 }
 
+/// How records are read. Only all records together show which way is right.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct Interpretation {
+    /// Whether a duration stands for an absent return. Otherwise the outcome is unknown.
+    uses_durations: bool,
+    /// Whether a value such as `1.0` in a table is a text.
+    keeps_texts: bool,
+}
+
 impl<'a> Records<'a> {
-    /// Unless it `uses_durations`, a record without a return has an unknown outcome.
-    pub fn new(fields: &'a Fields, operations: &'a Operations, uses_durations: bool) -> Self {
+    pub fn new(fields: &'a Fields, operations: &'a Operations, how: Interpretation) -> Self {
         let calls = Calls {
             operations,
             all: Vec::new(),
@@ -150,14 +163,20 @@ impl<'a> Records<'a> {
             lacks_clients: false,
             has_returns: false,
             ignored_duration: None,
-            uses_durations: uses_durations || fields.named(Role::Duration).is_some(),
+            uses_durations: how.uses_durations || fields.named(Role::Duration).is_some(),
         };
-        Records { columns: Columns::new(fields), calls }
+        let mut columns = Columns::new(fields);
+        columns.decimals = Decimals::new(operations.values, how.keeps_texts);
+        Records { columns, calls }
     }
 
-    /// Whether the records have to be read again, because they have durations and no returns.
-    pub fn need_durations(&self) -> bool {
-        self.calls.ignored_duration.is_some() && !self.calls.has_returns
+    /// After a reading with the default interpretation: the one that the records need.
+    pub fn interpretation(&mut self) -> Interpretation {
+        let Records { columns, calls } = self;
+        Interpretation {
+            uses_durations: calls.ignored_duration.is_some() && !calls.has_returns,
+            keeps_texts: columns.decimals.need_texts(calls.function_indices.contains_key("append")),
+        }
     }
 
     /// Reads the records of one file.
@@ -222,6 +241,7 @@ impl<'a> Records<'a> {
                  nothing, first on line {line}. `--fields result=NAME` names the field."
             ));
         }
+        notes.extend(columns.decimals.warnings());
         notes.extend(calls.intervals.notes(columns));
         notes.extend(columns.first_null.map(|line| {
             format!("Cells with `NULL` or `\\N` are read as empty, first on line {line}.")

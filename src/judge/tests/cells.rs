@@ -69,3 +69,38 @@ fn the_null_of_a_database_is_an_empty_cell() {
         }
     }
 }
+
+#[test]
+fn strings_that_look_like_decimals_keep_their_text() {
+    for (f, written, read, verdict) in [
+        ("put", &["1.1", "1.10"][..], "1.1", ": violated"),
+        ("put", &["\"1.1\"", "\"1.10\""], "\"1.10\"", ": holds"),
+        ("put", &["1.10"], "1.1", ": violated"),
+        ("put", &["1.0", "1.00"], "1.0", ": violated"),
+        ("put", &["1", "1.0"], "1", ": violated"),
+        ("put", &["1", "1.0"], "1.0", ": holds"),
+        ("put", &["2.0", "1.0"], "1", ": holds"),
+        ("put", &["2", "1"], "1.0", ": holds"),
+        ("append", &["1.", "10"], "1.10", ": holds"),
+        ("append", &["1.", "0"], "1.0", ": holds"),
+        ("append", &["1.0", "2.0"], "1.02.0", ": holds"),
+        ("append", &["1.0", "2.0"], "12.0", ": holds"),
+    ] {
+        let mut rows = Vec::from_iter(written.iter().map(|value| format!("{f},,,{value},,x")));
+        rows.push(format!("get,,,,{read},x"));
+        let warning = if written == ["1", "1.0"] { "values `1` and `1.0`" } else { "!Warning" };
+        table(",key", &Vec::from_iter(rows.iter().map(String::as_str)))
+            .assert_says("kv", &[verdict, warning]);
+    }
+}
+
+#[test]
+fn a_number_that_is_written_in_two_ways_is_named() {
+    table(",key", &["put,,,a,,1", "get,,,,,1.0"]).assert_says("kv", &["keys `1` and `1.0`"]);
+    table(",key", &["put,,,a,,1.0", "get,,,,,1.0"]).assert_says("kv", &[": violated", "!Warning"]);
+    table("", &["write,,,1.1,", "write,,,1.10,", "read,,,,1.1"])
+        .assert_says("register", &["`1.1` and `1.10` are read as the same number"]);
+    table("", &["write,,,1.50,", "read,,,,1.5"]).assert_says("register", &[": holds", "!Warning"]);
+    table("", &["add,,,1,", "add,,,1.0,", "read,,,,2"])
+        .assert_says("counter", &[": holds", "!Warning"]);
+}

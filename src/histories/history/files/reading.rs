@@ -10,7 +10,7 @@ use crate::history::event::{Event, Kind, Process};
 use crate::history::jepsen_log::Skipped;
 use crate::history::operations::SkippedEvents;
 use crate::history::processes::{Processes, suggests_client};
-use crate::history::records::{self, Fields, Records};
+use crate::history::records::{self, Fields, Interpretation, Records};
 use crate::history::text::{Fault, faulty};
 use crate::history::times;
 use crate::history::watch::Watch;
@@ -130,18 +130,19 @@ impl Files {
         fields: &Fields,
         notes: &mut Vec<String>,
     ) -> Result<impl Iterator<Item = (usize, Event)> + use<>, ImportError> {
-        let read = |uses_durations| {
-            let mut records = Records::new(fields, &self.operations, uses_durations);
+        let read = |interpretation| {
+            let mut records = Records::new(fields, &self.operations, interpretation);
             for (file, source) in self.sources.iter().enumerate() {
                 let table = source.table(self.format, fields)?;
                 records.read(&mut source.text()?, table, file).map_err(|it| source.error(it))?;
             }
             Ok(records)
         };
-        let mut records = read(false)?;
-        if records.need_durations() {
+        let mut records = read(Interpretation::default())?;
+        let needed = records.interpretation();
+        if needed != Interpretation::default() {
             drop(records);
-            records = read(true)?;
+            records = read(needed)?;
         }
         notes.extend(records.finish().map_err(|why| self.error(faulty(0, why)))?);
         let (clients, events) = records.into_events();

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use super::decimals::Decimals;
 use super::fields::{Fields, is_same, plain, unit};
 use super::roles::{ROLES, Role, words};
 use crate::history::edn::Form;
@@ -71,6 +72,7 @@ pub(super) struct Columns<'a> {
     filled: [usize; ROLES.len()],
     /// The first line of a table with a cell such as `NULL`.
     pub first_null: Option<usize>,
+    pub decimals: Decimals,
 }
 
 /// One field of a record.
@@ -118,6 +120,7 @@ impl<'a> Columns<'a> {
             outermost: BTreeMap::new(),
             filled: Default::default(),
             first_null: None,
+            decimals: Decimals::default(),
         }
     }
 

@@ -4,7 +4,7 @@
 //! delimiter, and skips a title. An empty cell is an absent field, except that it is `null` as a
 //! `result` or as the `from` of a `cas`. `NULL` and `\N` count as empty. A cell that is a decimal
 //! number, `true`, `false`, `null`, or a list or object in JSON is that value. Every other cell is
-//! a text.
+//! a text. [`Decimals`] has the exceptions for keys and for objects that hold strings.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -13,6 +13,7 @@ use std::io::{BufRead, Read};
 use csv::{ByteRecord, Reader, ReaderBuilder, Terminator};
 
 use super::columns::{Cell, Column, Columns, Row, RowSink};
+use super::decimals::Decimals;
 use super::fields::{Fields, plain};
 use super::roles::Role;
 use crate::history::edn::Form;
@@ -143,7 +144,7 @@ impl Table {
                 columns.first_null = columns.first_null.or(is_null.then_some(line));
                 let text = if is_null { "" } else { text };
                 row.empty_columns.extend(text.is_empty().then_some(column));
-                let value = self.value(text, &columns.all[column]);
+                let value = self.value(text, &columns.all[column], &mut columns.decimals);
                 row.cells.extend(value.map(|value| Cell { column, value }));
             }
             columns.assign_roles(&mut row);
@@ -168,7 +169,7 @@ impl Table {
         Err(format!("the row has {} cells, but the header has {width}: {cause}", record.len()))
     }
 
-    fn value(self, text: &str, column: &Column) -> Option<Form> {
+    fn value(self, text: &str, column: &Column, decimals: &mut Decimals) -> Option<Form> {
         if text.is_empty() {
             let is_null = column.can_have(Role::Result) || column.can_have(Role::From);
             return is_null.then_some(Form::Nil);
@@ -180,14 +181,25 @@ impl Table {
             return Some(Form::String(text));
         }
         let is_number = text.bytes().all(|byte| byte.is_ascii_digit() || b"-.".contains(&byte));
-        let is_json = match column.can_have(Role::Key) {
-            true => is_number && !text.contains('.'),
-            false => {
-                is_number
-                    || text.starts_with(['[', '{'])
-                    || ["true", "false", "null"].contains(&text)
-            }
+        let is_argument = [Role::Value, Role::From, Role::To].iter().any(|it| column.can_have(*it));
+        let is_key = column.can_have(Role::Key);
+        let is_number = if is_key {
+            is_number && decimals.is_numeric_key(text)
+        } else if is_argument || column.can_have(Role::Result) {
+            decimals.is_numeric_value(text, is_number, is_argument)
+        } else {
+            is_number
         };
+        // Most numbers need no parser of JSON.
+        if is_number
+            && !text.starts_with(['0', '-'])
+            && let Ok(integer) = text.parse()
+        {
+            return Some(Form::Integer(integer));
+        }
+        let is_json = is_number
+            || !is_key
+                && (text.starts_with(['[', '{']) || ["true", "false", "null"].contains(&text));
         let json = is_json.then(|| serde_json::from_str(&long_integers::protected(text)).ok());
         Some(json.flatten().map_or_else(|| Form::String(text.to_owned()), |AsEdn(value)| value))
     }
