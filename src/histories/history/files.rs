@@ -24,10 +24,11 @@ use std::sync::{Mutex, MutexGuard, OnceLock};
 
 use flate2::bufread::MultiGzDecoder;
 use same_file::Handle;
+use seedbed_support::markup::shortened;
 use seedbed_support::sorting::CompactSort;
 use thiserror::Error;
 
-use super::event::Event;
+use super::event::{Event, Process};
 use super::jepsen_log::Skipped;
 use super::operations::Operations;
 use super::processes::{Names, Processes};
@@ -420,6 +421,18 @@ impl Files {
     /// Notes that say where to find these processes: under which names, and in which files.
     pub fn homes_of(&self, processes: &BTreeSet<u32>) -> Vec<String> {
         self.names().note(processes).into_iter().chain(self.files_of(processes)).collect()
+    }
+
+    /// Adds the name of a process to a fault in one of its events, if it has a name.
+    pub(super) fn with_name_of(&self, process: Process, fault: Fault) -> Fault {
+        let Process::Client(number) = process else { return fault };
+        match self.names().name(number) {
+            Some(name) => {
+                let name = shortened(name, 60);
+                faulty(fault.line, format!("{} (process {number} is {name:?})", fault.reason))
+            }
+            None => fault,
+        }
     }
 
     fn names(&self) -> MutexGuard<'_, Names> {

@@ -372,7 +372,10 @@ fn read_numbered<O: Import>(
         reader
     };
     let mut reader = new_reader();
-    let mut of_files = files.events(&mut |event| reader.take(event))?;
+    let mut of_files = files.events(&mut |event| {
+        let process = event.process;
+        reader.take(event).map_err(|fault| files.with_name_of(process, fault))
+    })?;
     if let Some(reason) = reader.times.reason_to_sort() {
         reader = new_reader();
         of_files = files.events_by_time(&mut |event| reader.take(event))?;

@@ -115,6 +115,10 @@ impl Names {
         self.0.get(name).copied()
     }
 
+    pub fn name(&self, number: u32) -> Option<&str> {
+        self.0.iter().find(|(_, own)| **own == number).map(|(name, _)| name.as_str())
+    }
+
     /// A note with the names of these processes, or of all if none is given.
     pub fn note(&self, processes: &BTreeSet<u32>) -> Option<String> {
         let names = self.0.iter().map(|(name, number)| (number, name));

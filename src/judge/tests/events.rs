@@ -47,7 +47,7 @@ fn a_named_client_without_an_invocation_is_no_nemesis() {
     };
     for (kind, f) in [("ok", "lookup"), ("fail", "lookup"), ("info", "put"), ("info", "delete")] {
         let text = with("ann", kind, f);
-        Recording::of(&text).assert_says("kv", &["refused: history:5"]);
+        Recording::of(&text).assert_says("kv", &["refused: history:5", "is \"ann\""]);
         assert_eq!(read::<Kv>(text.as_bytes(), Format::JsonLines).unwrap_err().line, 5);
     }
     for (process, kind, f) in
