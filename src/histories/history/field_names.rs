@@ -47,7 +47,9 @@ pub(super) enum Purpose {
 }
 
 pub(super) fn purpose(name: &str) -> Option<Purpose> {
-    let purpose = match letters(name).as_str() {
+    let is_plain = name.bytes().all(|byte| byte.is_ascii_lowercase());
+    let name = if is_plain { Cow::from(name) } else { letters(name).into() };
+    let purpose = match &*name {
         "result" | "results" | "res" | "ret" | "retval" | "returnvalue" | "returned" | "return"
         | "response" | "resp" | "reply" | "output" | "out" | "val" | "value" | "values"
         | "answer" | "got" | "read" | "readvalue" | "observed" | "data" | "item" | "swapped"

@@ -90,6 +90,8 @@ pub(super) struct Row {
     pub empty_columns: Vec<usize>,
     /// For each role the index of its cell.
     roles: [Option<usize>; ROLES.len()],
+    /// The indices of the cells that have no role.
+    without_role: Vec<usize>,
 }
 
 /// What takes the records of a file.
@@ -107,8 +109,7 @@ impl Row {
 
     /// The cells that have no role.
     pub fn others(&self) -> impl Iterator<Item = &Cell> {
-        let cells = self.cells.iter().enumerate();
-        cells.filter(|(index, _)| !self.roles.contains(&Some(*index))).map(|(_, cell)| cell)
+        self.without_role.iter().map(|index| &self.cells[*index])
     }
 }
 
@@ -203,6 +204,9 @@ impl<'a> Columns<'a> {
                 }
             }
         }
+        row.without_role.clear();
+        row.without_role
+            .extend((0..row.cells.len()).filter(|index| !row.roles.contains(&Some(*index))));
         let mut is_filled = [false; ROLES.len()];
         for (role, index) in row.roles.into_iter().enumerate() {
             let Some(cell) = index.map(|index| &row.cells[index]) else { continue };
