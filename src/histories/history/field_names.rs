@@ -117,9 +117,10 @@ pub(super) fn is_zero(value: &Form) -> bool {
 
 /// Whether the value of a field for errors says that there was one.
 pub(super) fn is_set(value: &Form) -> bool {
-    let denies = |word: String| ["nil", "null", "none", "noerror", "false", "f"].contains(&&*word);
-    *value == Form::Boolean(true)
-        || !(is_zero(value) || is_acknowledgement(value) || word(value).is_some_and(denies))
+    let denies = |word: String| ["nil", "null", "none", "noerror", "false"].contains(&&*word);
+    // psql writes `f` for false.
+    let is_false = word(value).is_some_and(|word| denies(word) || value.name() == "f");
+    *value == Form::Boolean(true) || !(is_zero(value) || is_acknowledgement(value) || is_false)
 }
 
 fn word(value: &Form) -> Option<String> {

@@ -42,6 +42,10 @@ fn a_flag_may_be_a_letter_and_an_answer_a_digit() {
             .assert_says("set", &[verdict, "!Warning"]);
         }
     }
+    table("", &["add,,,0,1", "contains,,,0,0"])
+        .assert_says("set", &["may be its element or false"]);
+    table(",error", &["write,,,1,,F", "read,,,,,"])
+        .assert_says("register", &[": holds", "unknown"]);
     table("", &["add,,,7,0"]).assert_says("set", &["0 of `add` is read as false"]);
     table("", &["write,,,f,f", "read,,,,"]).assert_says("register", &[": violated", "!Warning"]);
     table("", &["add,,,2,2", "add,,,-2,0"]).assert_says("counter", &[": holds", "!Warning"]);
@@ -88,7 +92,11 @@ fn strings_that_look_like_decimals_keep_their_text() {
     ] {
         let mut rows = Vec::from_iter(written.iter().map(|value| format!("{f},,,{value},,x")));
         rows.push(format!("get,,,,{read},x"));
-        let warning = if written == ["1", "1.0"] { "values `1` and `1.0`" } else { "!Warning" };
+        let warning = match written {
+            ["1", "1.0"] => "values `1` and `1.0`",
+            [.., last] if last.contains("1.10") => "values `1.1` and `1.10`",
+            _ => "!Warning",
+        };
         table(",key", &Vec::from_iter(rows.iter().map(String::as_str)))
             .assert_says("kv", &[verdict, warning]);
     }
@@ -97,6 +105,7 @@ fn strings_that_look_like_decimals_keep_their_text() {
 #[test]
 fn a_number_that_is_written_in_two_ways_is_named() {
     table(",key", &["put,,,a,,1", "get,,,,,1.0"]).assert_says("kv", &["keys `1` and `1.0`"]);
+    table(",key", &["put,,,1.5,,x", "get,,,,1.50,x"]).assert_says("kv", &["as different texts"]);
     table(",key", &["put,,,a,,1.0", "get,,,,,1.0"]).assert_says("kv", &[": violated", "!Warning"]);
     table("", &["write,,,1.1,", "write,,,1.10,", "read,,,,1.1"])
         .assert_says("register", &["`1.1` and `1.10` are read as the same number"]);

@@ -66,6 +66,8 @@ pub(super) struct Decimals {
     keeps_texts: bool,
     keys: Spellings,
     arguments: Spellings,
+    /// The arguments and results with a fraction that stay texts.
+    fractions: Spellings,
     /// Whether some value is like `1.0`, and whether some other has a dot.
     has_whole_floats: bool,
     has_other_dots: bool,
@@ -96,6 +98,9 @@ impl Decimals {
         let is_in_doubt = self.values == Values::Texts && text.contains('.');
         if is_in_doubt && !(has_only_digits && is_whole_float(text)) {
             self.has_other_dots = true;
+            if has_only_digits {
+                self.fractions.add(text);
+            }
             return false;
         }
         self.has_whole_floats |= is_in_doubt;
@@ -127,7 +132,8 @@ impl Decimals {
                  are different texts, record them as strings in JSON."
             ),
         });
-        of_keys.into_iter().chain(of_values)
+        let of_fractions = self.fractions.clash().map(|both| as_texts("values", both));
+        of_keys.into_iter().chain(of_values).chain(of_fractions)
     }
 }
 

@@ -183,7 +183,16 @@ impl Ending<'_, '_> {
             return Some(flag);
         }
         let is_echo = self.row.get(Role::Value) == Some(result);
-        if is_echo || !self.operations.values.needs_element(self.function) {
+        if !self.operations.values.needs_element(self.function) {
+            return None;
+        } else if is_echo {
+            if *result == Form::Integer(0) {
+                self.warn(&format!(
+                    "the `result` 0 of `{} 0` may be its element or false, so it is not judged. \
+                     Write `true` or `false`.",
+                    self.function
+                ));
+            }
             return None;
         }
         if *result == Form::Integer(0) && self.function != "contains" {
