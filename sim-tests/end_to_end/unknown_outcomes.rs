@@ -4,7 +4,7 @@ use seedbed::judge::model_named;
 use seedbed::judge::object::Register;
 use seedbed::judge::object::register::{Op, Ret};
 use seedbed::prelude::*;
-use seedbed::scenario::{AnyScenario, MicroOp};
+use seedbed::scenario::{AnyScenario, FINAL_CALLS, MicroOp};
 
 use super::{checked, checked_twice, simulated};
 
@@ -127,4 +127,27 @@ fn the_models_of_a_profile_see_unknown_outcomes() {
     };
     assert_eq!(verdict(plain.clone()), "violated");
     assert_eq!(verdict(with_timeouts(plain)), "holds");
+}
+
+#[test]
+fn a_property_that_is_added_later_sees_unknown_outcomes() {
+    let adding = |it: Scenario<Store>| it.linearizable_as(REGISTER, as_register);
+    assert_eq!(verdict(write_and_reads().adapt(adding)), "violated");
+    assert_eq!(verdict(with_timeouts(write_and_reads()).adapt(adding)), "holds");
+    assert_eq!(verdict(write_and_reads().adapt(adding).adapt(with_timeouts)), "holds");
+}
+
+#[test]
+fn a_final_call_with_an_unknown_outcome_has_no_result() {
+    let violated = |last: &'static [Op<u8>]| {
+        let plain = write_and_reads().linearizable_as(REGISTER, as_register);
+        let scenario = AnyScenario::from(with_timeouts(plain).final_calls(move |_| last.to_vec()));
+        let seeds = simulated(&scenario, 0..10);
+        let found = checked_twice(scenario).verdict.violation().map(|it| it.property.clone());
+        assert_eq!(seeds.violations.first().map(|it| &it.violation.property), found.as_ref());
+        found
+    };
+    assert_eq!(violated(&[Op::Write(1)]).as_deref(), Some(FINAL_CALLS));
+    assert_eq!(violated(&[Op::Write(1), Op::Write(1)]).as_deref(), Some(FINAL_CALLS));
+    assert_eq!(violated(&[Op::Write(1), Op::Read]), None);
 }

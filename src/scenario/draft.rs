@@ -23,6 +23,9 @@ use super::{KnownBug, Liveness, Profile, Property, Scenario};
 /// Converts the parameters of the small world to those of the large one.
 type Enlarge = Arc<dyn Fn(Params) -> Params + Send + Sync>;
 
+/// Changes a scenario after all its properties are known.
+type LastChange = Arc<dyn Fn(&mut dyn Draft) + Send + Sync>;
+
 /// Changes a scenario after its parameters are known.
 type Adapt = Arc<dyn Fn(Box<dyn Draft>) -> Box<dyn Draft> + Send + Sync>;
 
@@ -48,6 +51,7 @@ pub(super) struct Declared {
     pub profile: Option<(Arc<Profile>, JudgeBy)>,
     pub enlarge: Vec<Enlarge>,
     pub adapt: Vec<Adapt>,
+    pub last_changes: Vec<LastChange>,
     pub final_calls: Option<FinalCalls>,
     pub schedule: Schedule,
     pub servers: u32,
@@ -92,6 +96,7 @@ impl Declared {
             profile: None,
             enlarge: Vec::new(),
             adapt: Vec::new(),
+            last_changes: Vec::new(),
             final_calls: None,
             schedule: Schedule::default(),
             servers: 0,

@@ -185,6 +185,9 @@ fn overridden(mut scenario: Box<dyn Draft>, overrides: Overrides<'_>) -> Box<dyn
     if let Some(model) = overrides.model {
         profile::judge_by(&mut *scenario, model);
     }
+    for change in std::mem::take(&mut Declared::edit(scenario.fields().declared).last_changes) {
+        change(&mut *scenario);
+    }
     let declared = Declared::edit(scenario.fields().declared);
     if let Some(optional) = overrides.optional {
         declared.schedule.settings_mut().overlay(optional);

@@ -1,6 +1,9 @@
 //! Replies that mean an unknown outcome, such as an error after a timeout.
 
+use std::any::Any;
 use std::sync::Arc;
+
+use seedbed_engine::model::downcast;
 
 use crate::protocol::Protocol;
 
@@ -14,30 +17,23 @@ impl<P: Protocol> Scenario<P> {
     ///
     /// Every property of the history then sees such a call as pending, and its translation gets no
     /// return value for it. The client's other calls keep their program order, and the call itself
-    /// is ordered only by the time of its invocation. Workloads, monitors and invariants still see
-    /// the reply. A protocol can instead end the call with
-    /// [`give_up`](crate::protocol::Context::give_up).
-    ///
-    /// Call this method outside of [`adapt`](Self::adapt), and after an `adapt` that adds a
-    /// property of the history.
+    /// is ordered only by the time of its invocation. Workloads and monitors still see the reply. A
+    /// [final call](Self::final_calls) with such a reply has no result. A protocol can instead end
+    /// the call with [`give_up`](crate::protocol::Context::give_up).
     #[doc(alias("indeterminate", "info", "timeout"))]
     pub fn unknown_if(
-        self,
+        mut self,
         is_unknown: impl Fn(&P::Op, &P::Ret) -> bool + Send + Sync + 'static,
     ) -> Self {
         let is_unknown: IsUnknown<P> = Arc::new(is_unknown);
-        self.adapt(move |mut scenario| {
-            scenario.hide_replies(&is_unknown);
-            // `NAME@MODEL` replaces the properties later.
-            if let Some((_, judge_by)) = &mut scenario.declare().profile {
-                let (plain, is_unknown) = (Arc::clone(judge_by), Arc::clone(&is_unknown));
-                *judge_by = Arc::new(move |draft, model| {
-                    plain(draft, model);
-                    Self::of_draft(draft).hide_replies(&is_unknown);
-                });
-            }
-            scenario
-        })
+        let (declared, erased) = (self.declare(), Arc::clone(&is_unknown));
+        let for_final_calls =
+            move |op: &dyn Any, ret: &dyn Any| erased(downcast(op), downcast(ret));
+        declared.hooks.unknown_replies.push(Arc::new(for_final_calls));
+        declared.last_changes.push(Arc::new(move |draft| {
+            Self::of_draft(draft).hide_replies(&is_unknown);
+        }));
+        self
     }
 
     /// Makes each property of the history see the calls with these replies as pending.

@@ -25,7 +25,7 @@ use crate::protocol::{Attempt, Chooser, Circumstances, Layers, NodeId, Retries};
 use crate::world::second_judge::SecondJudge;
 use crate::world::{
     Caller, ClockUse, Clocks, Disk, Event, FaultTimer, FinalCall, Input, Judged, Lane, Machine,
-    Model, Monitors, Msg, Op, Record, Renaming, Running, Settings, Sort, State, StepContext,
+    Model, Monitors, Msg, Op, Record, Renaming, Ret, Running, Settings, Sort, State, StepContext,
     System, Timer, first_violation,
 };
 use crate::{delegate, forward_settings, released_steps};
@@ -211,6 +211,7 @@ impl<M: Deref<Target: Machine>> Machine for Connected<M> {
         fn judges_by_clock() -> bool;
         fn next_call(caller: &Caller) -> Option<(NodeId, Op)>;
         fn choose_call(caller: &Caller, chooser: &mut Chooser) -> Option<(NodeId, Op)>;
+        fn means_unknown(op: Op, ret: Ret) -> bool;
         fn holds(property: usize, system: &System) -> bool;
         fn is_owed(property: usize, system: &System) -> bool;
         fn judge(property: usize, history: &Record) -> HistoryVerdict;

@@ -17,6 +17,9 @@ pub type Predicate = Arc<dyn Fn(&dyn Any) -> bool + Send + Sync>;
 /// Renames the value with this id, and returns the id of the result.
 pub type Rename = Arc<dyn Fn(&dyn Handlers, &Values, Sort, u32, &Renaming) -> u32 + Send + Sync>;
 
+/// Whether the reply to an operation means an unknown outcome.
+type IsUnknown = Arc<dyn Fn(&dyn Any, &dyn Any) -> bool + Send + Sync>;
+
 /// The lane of a message.
 type LaneOf = Arc<dyn Fn(&dyn Any) -> u32 + Send + Sync>;
 
@@ -70,6 +73,7 @@ pub struct Hooks {
     /// The named faults that are timers, each with the test for its timers.
     pub fault_timers: Vec<(NamedFault, Predicate)>,
     pub lane: Option<LaneOf>,
+    pub unknown_replies: Vec<IsUnknown>,
     /// Whether no power loss can change the files of a disk, if the scenario has files.
     pub is_durable: Option<fn(&dyn Any) -> bool>,
     /// The message in which a protocol with sockets receives a notice.

@@ -14,8 +14,8 @@ use crate::world::panics::{Author, by, catch};
 use crate::world::second_judge::SecondJudge;
 use crate::world::{
     Caller, Digest, DigestSet, Disk, Event, FaultTimer, Input, Judged, Kind, Lane, Machine, Model,
-    Monitors, Msg, Op, Record, Running, Sort, State, StepContext, System, Timer, many_later_times,
-    take_remarks,
+    Monitors, Msg, Op, Record, Ret, Running, Sort, State, StepContext, System, Timer,
+    many_later_times, take_remarks,
 };
 
 use super::clock::{Clock, LATER, have_same_outline};
@@ -303,6 +303,12 @@ impl Machine for Interned {
             by(Author::Scenario, || is_rare(self.values.timers.erased(timer.0)))
         });
         is_declared || self.fault_timer(timer).is_some()
+    }
+
+    fn means_unknown(&self, op: Op, ret: Ret) -> bool {
+        let (op, ret) = (self.values.ops.erased(op.0), self.values.rets.erased(ret.0));
+        let mut tests = self.definition.hooks.unknown_replies.iter();
+        tests.any(|is_unknown| by(Author::Scenario, || is_unknown(op, ret)))
     }
 
     fn judge(&self, property: usize, history: &Record) -> HistoryVerdict {

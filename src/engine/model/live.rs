@@ -13,7 +13,7 @@ use crate::world::panics::{Author, by};
 use crate::world::second_judge::SecondJudge;
 use crate::world::{
     Caller, Disk, Event, FaultTimer, Input, Judged, Lane, Machine, Model, Monitors, Msg, Op,
-    Record, Running, Sort, State, StepContext, System, Timer,
+    Record, Ret, Running, Sort, State, StepContext, System, Timer,
 };
 use crate::{delegate, released_steps};
 
@@ -125,6 +125,7 @@ impl Machine for Live {
         fn next_call(caller: &Caller) -> Option<(NodeId, Op)>;
         fn choose_call(caller: &Caller, chooser: &mut Chooser) -> Option<(NodeId, Op)>;
         fn is_rare(timer: Timer) -> bool;
+        fn means_unknown(op: Op, ret: Ret) -> bool;
         fn judge(property: usize, history: &Record) -> HistoryVerdict;
         fn judged(property: usize, history: &Record, second: Option<&SecondJudge>) -> Judged;
     }

@@ -51,6 +51,7 @@ pub(super) enum Query {
     FaultTimer { timer: Key },
     Lane { msg: Key },
     Reset { msg: Key },
+    MeansUnknown { op: Key, ret: Key },
 }
 
 /// All that a step of a handler can read.
@@ -338,9 +339,9 @@ pub(super) fn watch_answer(
     answer((keys.key(*monitors), violation))
 }
 
-/// The answer to whether a timer is rare.
-pub(super) fn rare_answer(is_rare: bool) -> Key {
-    answer(is_rare)
+/// The answer to a question of yes or no, such as whether a timer is rare.
+pub(super) fn flag_answer(is_so: bool) -> Key {
+    answer(is_so)
 }
 
 /// The answer to what a message is to the client that it concerns.

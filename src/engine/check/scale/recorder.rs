@@ -18,15 +18,15 @@ use crate::protocol::{Attempt, Chooser, Circumstances, Layers, NodeId, Retries};
 use crate::world::second_judge::SecondJudge;
 use crate::world::{
     Caller, ClockUse, Digest, Disk, Event, FaultTimer, FinalCall, Input, Judged, Lane, Machine,
-    Model, Monitors, Msg, Numbered, Op, Record, Renaming, Running, Sort, State, StepContext,
+    Model, Monitors, Msg, Numbered, Op, Record, Renaming, Ret, Running, Sort, State, StepContext,
     System, Timer, Words, digest_of,
 };
 use crate::{delegate, forward_settings, released_steps};
 
 use super::query::{
     Answered, Key, Keys, PANICKED, Query, SavedCaller, SavedEvent, SavedNode, SavedStep,
-    attempt_answer, call_answer, fault_timer_answer, final_call_answer, lane_answer,
-    layered_answer, rare_answer, reset_answer, step_answer, watch_answer,
+    attempt_answer, call_answer, fault_timer_answer, final_call_answer, flag_answer, lane_answer,
+    layered_answer, reset_answer, step_answer, watch_answer,
 };
 
 /// A model that behaves like another one, and keeps a log.
@@ -194,7 +194,14 @@ impl Machine for Recorder {
     fn is_rare(&self, timer: Timer) -> bool {
         let query = Query::IsRare { timer: self.keys().key(timer) };
         let result = attempt(|| self.inner.is_rare(timer));
-        self.record(query, result, |is_rare| rare_answer(*is_rare))
+        self.record(query, result, |is_rare| flag_answer(*is_rare))
+    }
+
+    fn means_unknown(&self, op: Op, ret: Ret) -> bool {
+        let keys = &mut self.keys();
+        let query = Query::MeansUnknown { op: keys.key(op), ret: keys.key(ret) };
+        let result = attempt(|| self.inner.means_unknown(op, ret));
+        self.record(query, result, |is_unknown| flag_answer(*is_unknown))
     }
 
     delegate! {

@@ -13,7 +13,7 @@ use crate::world::{Digest, Disk, Event, Model, Monitors, Numbered, Sort, digest_
 
 use super::query::{
     Answered, Key, Keys, PANICKED, Query, SavedCaller, StepArguments, Values, attempt_answer,
-    call_answer, fault_timer_answer, final_call_answer, lane_answer, layered_answer, rare_answer,
+    call_answer, fault_timer_answer, final_call_answer, flag_answer, lane_answer, layered_answer,
     reset_answer, step_answer, watch_answer,
 };
 use super::recorder::{Digests, Recorder};
@@ -116,7 +116,10 @@ impl Verifier {
                 let ends = ends.map(|end| end.and_then(|key| self.value(key)));
                 attempt_answer(self, model.attempt(self.value(*msg)?, ends))
             }
-            Query::IsRare { timer } => rare_answer(model.is_rare(self.value(*timer)?)),
+            Query::MeansUnknown { op, ret } => {
+                flag_answer(model.means_unknown(self.value(*op)?, self.value(*ret)?))
+            }
+            Query::IsRare { timer } => flag_answer(model.is_rare(self.value(*timer)?)),
         })
     }
 
@@ -161,6 +164,7 @@ fn difference(query: &Query) -> String {
         Query::Attempt { .. } => "a client now waits for a different request".to_owned(),
         Query::FaultTimer { .. } => "the set of fault timers has changed".to_owned(),
         Query::Lane { .. } | Query::Reset { .. } => "the lane of a message has changed".to_owned(),
+        Query::MeansUnknown { .. } => "other replies now mean an unknown outcome".to_owned(),
         Query::IsRare { .. } => "the set of rare timers has changed".to_owned(),
     }
 }

@@ -441,6 +441,9 @@ impl Calls {
             if *lacks_final_results {
                 lacks_final_results.hash(hasher);
             }
+            if client.has_unknown_reply {
+                "unknown".hash(hasher);
+            }
         }
         self.patience.hash(hasher);
         for entry in self.history.entries() {

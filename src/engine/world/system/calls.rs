@@ -291,6 +291,8 @@ impl System {
             client.process.0 += clients;
         }
         let op = client.asked.take().expect("an open call has an operation");
+        let is_unknown = |ret| client.finals_made > 0 && env.machine.means_unknown(op, ret);
+        client.has_unknown_reply = matches!(outcome, Outcome::Ok(ret) if is_unknown(ret));
         client.last = Some((op, outcome));
         self.plan_next_call(index, env.machine);
     }

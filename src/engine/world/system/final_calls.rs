@@ -80,7 +80,9 @@ impl System {
         let FinalCall { client, node, .. } = self.instance.machine.final_call(latest)?;
         Some(match self.clients[client] {
             Client { open: Some(_), .. } => FinalResult::Open,
-            Client { last: Some((_, Outcome::Ok(_))), .. } => FinalResult::Returned,
+            Client { last: Some((_, Outcome::Ok(_))), has_unknown_reply: false, .. } => {
+                FinalResult::Returned
+            }
             _ if self.is_absent(node) || self.is_permanently_down(node) => FinalResult::NoNode,
             _ => FinalResult::Missing,
         })

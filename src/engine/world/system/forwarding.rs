@@ -38,6 +38,7 @@ macro_rules! forward_queries {
             fn holds(property: usize, system: &System) -> bool;
             fn is_owed(property: usize, system: &System) -> bool;
             fn is_rare(timer: Timer) -> bool;
+            fn means_unknown(op: $crate::world::Op, ret: $crate::world::Ret) -> bool;
             fn judge(property: usize, history: &Record) -> HistoryVerdict;
             fn judged(
                 property: usize,

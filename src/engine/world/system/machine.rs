@@ -186,6 +186,12 @@ pub trait Machine {
     /// Whether the scenario calls this timer rare: it need not fire, and there is a budget for it.
     fn is_rare(&self, timer: Timer) -> bool;
 
+    /// Whether the scenario declares that this reply to an operation means an unknown outcome.
+    #[doc(hidden)]
+    fn means_unknown(&self, _op: Op, _ret: Ret) -> bool {
+        false
+    }
+
     /// The verdict of a history's judge.
     fn judge(&self, property: usize, history: &Record) -> HistoryVerdict;
 

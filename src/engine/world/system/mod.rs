@@ -175,6 +175,8 @@ pub struct Client {
     /// Whether there were final calls before the latest one, and all of them have failed. Client
     /// 0 keeps this for all clients, and only if the scenario requires a result.
     pub(crate) lacks_final_results: bool,
+    /// Whether its last call is a final one, with a reply that means an unknown outcome.
+    pub(crate) has_unknown_reply: bool,
 }
 
 /// Nodes, disks, processes, budgets, history and monitors.
@@ -235,6 +237,7 @@ impl System {
             chooses: false,
             finals_made: 0,
             lacks_final_results: false,
+            has_unknown_reply: false,
         };
         let mut system = System::blank(Instance::entered(&instance));
         system.named_left = NamedBudgets::of(instance.layers(), instance.settings());
