@@ -50,6 +50,46 @@ fn a_long_check_finds_a_bug_that_lies_too_deep_and_says_that_its_run_may_not_be_
     assert_eq!(report.steps.len(), 48, "{report}");
 }
 
+/// Counts the calls, but for the 110th.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Tally {
+    calls: u32,
+    counted: u32,
+}
+
+impl Protocol for Tally {
+    types!();
+
+    fn boot(_: &mut Context<Self>) -> Self {
+        Tally { calls: 0, counted: 0 }
+    }
+
+    fn step(&mut self, input: Input<Self>, ctx: &mut Context<Self>) {
+        if let Call(call, ()) = input {
+            self.calls += 1;
+            self.counted += u32::from(self.calls != 110);
+            ctx.reply(call, ());
+        }
+    }
+}
+
+#[test]
+fn the_counterexample_of_a_try_has_the_clients_and_calls_of_the_checked_world() {
+    let world = Scenario::<Tally>::new().nodes(1).clients(5).calls(24);
+    let all_counted = |system: &System<'_, Tally>| system.nodes().all(|node| node.counted == 120);
+    let report = world.workload(|_| (NodeId(0), ())).in_the_end("all", all_counted).check();
+    report.assert_violated("all");
+    assert!(report.to_string().contains("a shorter run may exist"), "{report}");
+    assert!(report.steps.len() >= 120, "with fewer calls, no counter reaches 120: {report}");
+}
+
+#[test]
+fn a_limit_of_a_million_is_followed_by_a_last_try() {
+    let suite = Suite { states_max: 1_000_000, seeds: 0..1, ..Suite::default() };
+    let failed = failures(counters(12, 4), &suite);
+    assert!(failed[0].0.ends_with("check") && failed[0].1.contains("violates"), "{failed:?}");
+}
+
 #[test]
 fn a_check_with_options_tries_nothing() {
     let scenario = AnyScenario::from(counters(12, 4));

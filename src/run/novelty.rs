@@ -14,7 +14,7 @@ use crate::check::novelty::{self, Round};
 use crate::check::{CheckOptions, CheckOutcome, Stop};
 use crate::process::{self, Progress, Shortage, peak_bytes};
 use crate::scenario::AnyScenario;
-use crate::trace::shrink::ShrinkOptions;
+use crate::trace::shrink::{Least, ShrinkOptions};
 use crate::world::{Instance, Settings};
 
 use super::Unsupported;
@@ -290,7 +290,10 @@ impl AnyScenario {
         let steps_max = (REPLAYS_PER_STEP * steps * steps).min(SHRINKING_STEPS_MAX);
         // The world is too large to search it for a shortest run.
         let options = ShrinkOptions { steps_max, states_max: 0 };
-        let shrunk = report.counterexample().and_then(|it| self.shrink_trace(&it, options).ok());
+        // A property may be meant for just these nodes and calls, and be false with fewer anyway.
+        let least = Least::all_of(&report.settings);
+        let shrunk =
+            report.counterexample().and_then(|it| self.shrink_down_to(&it, least, options).ok());
         let Some(file) = shrunk.map(|it| it.smallest) else { return report };
         let verdict = file.violation.map_or(report.verdict, CheckOutcome::Violated);
         let agreement = agreement_of_check(self.expected(&report.settings), &verdict);

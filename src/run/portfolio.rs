@@ -139,7 +139,9 @@ impl<'a> Tries<'a> {
     /// The report of the check, after a last try if the search has ended without a verdict.
     fn conclude(mut self, mut report: Report) -> Report {
         let Some(stop) = report.verdict.stop() else { return report };
-        let searched = self.searched.max(report.transitions as u64);
+        // The transitions of the level at which a limit has stopped the search are not counted.
+        let limit = if let Stop::MaxStates(limit) = stop { *limit } else { 0 };
+        let searched = self.searched.max(report.transitions.max(limit) as u64);
         if is_nondeterminism(stop) {
             return report;
         } else if self.find.is_none() && searched >= LONG && has_given_up(&report, stop) {

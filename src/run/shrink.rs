@@ -2,7 +2,7 @@
 
 use crate::scenario::AnyScenario;
 use crate::trace::adapted::Adapted;
-use crate::trace::shrink::{self, ShrinkOptions, ShrunkRun, Size};
+use crate::trace::shrink::{self, Least, ShrinkOptions, ShrunkRun, Size};
 use crate::trace::{self, BadTrace, ReplayedRun, Trace};
 use crate::world::{Cause, Evaluator, Finding, Settings};
 
@@ -59,6 +59,17 @@ impl AnyScenario {
         file: &Trace,
         options: ShrinkOptions,
     ) -> Result<ShrunkTrace, Unsupported> {
+        let nodes = self.small_settings().nodes.min(file.settings.nodes);
+        self.shrink_down_to(file, Least::nodes(nodes), options)
+    }
+
+    /// Shrinks a trace in the worlds that have at least a size.
+    pub(super) fn shrink_down_to(
+        &self,
+        file: &Trace,
+        least: Least,
+        options: ShrinkOptions,
+    ) -> Result<ShrunkTrace, Unsupported> {
         let scenario = self.as_checked_for(file);
         let run = scenario.read(file)?;
         let instance = &run.instance;
@@ -83,8 +94,7 @@ impl AnyScenario {
         if is_stuck || needs_fairness || is_livelock || file.lacks_clocks() {
             return Ok(ShrunkTrace::unchanged(file, &replayed));
         }
-        let nodes_min = self.small_settings().nodes.min(file.settings.nodes);
-        let found = shrink::shrink_and_search(instance, &build, &run.actions, nodes_min, options)?;
+        let found = shrink::shrink_and_search(instance, &build, &run.actions, least, options)?;
         let ShrunkRun { smallest, before, after, tried, gave_up } = found.shrunk;
         let saved = |run: shrink::FailingRun, how: &str| {
             let (trace, cycle) = run.words(instance, &build(&run.settings));

@@ -36,6 +36,7 @@ use super::saved::{Step, Successor};
 use super::substitute::take_nearest;
 use super::{BadTrace, lenient_replay};
 use same_bug::Bug;
+pub(crate) use worlds::Least;
 use worlds::Worlds;
 
 pub use crate::released::shrinking::{Broken, Shrunk, shortest, shrink};
@@ -133,7 +134,7 @@ pub(crate) fn shrink_steps(
     options: ShrinkOptions,
 ) -> Result<ShrunkRun, Unshrinkable> {
     let options = ShrinkOptions { states_max: 0, ..options };
-    shrink_and_search(instance, build, steps, nodes_min, options).map(|found| found.shrunk)
+    shrink_and_search(instance, build, steps, Least::nodes(nodes_min), options).map(|it| it.shrunk)
 }
 
 /// The results of all stages.
@@ -148,18 +149,18 @@ pub(crate) fn shrink_and_search(
     instance: &Arc<Instance>,
     build: &dyn Fn(&Settings) -> Arc<Instance>,
     steps: &[impl Step],
-    nodes_min: u32,
+    least: Least,
     options: ShrinkOptions,
 ) -> Result<Found, Unshrinkable> {
     let original = violating(instance, steps)?;
     let before = Size::of_run(&original.settings, &original.actions);
-    let worlds = Worlds::new(instance, build);
+    let worlds = Worlds::new(instance, build, least);
     // The run may resist, and a fresh seed may not. So half of the work is kept for the seeds, and
     // for what the first stage has then left undone.
     let handlers = options.handlers_of_steps(&original.actions);
     worlds.work.grant(handlers - handlers / 2);
     let bug = Bug::of(&worlds, &original.actions, &original.violation);
-    let search = Search { worlds: &worlds, bug: &bug, nodes_min };
+    let search = Search { worlds: &worlds, bug: &bug, nodes_min: least.nodes };
     let mut shrinker = Shrinker::of(search, &worlds.original, original, options.steps_max);
     shrinker.truncate_at_violation();
     shrinker.cut();

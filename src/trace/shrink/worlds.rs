@@ -6,9 +6,30 @@ use std::sync::Arc;
 use crate::trace::metered::metered;
 use crate::world::{Instance, Settings, Work};
 
+/// The size of the smallest world to which a run may move.
+#[derive(Clone, Copy)]
+pub(crate) struct Least {
+    pub(crate) nodes: u32,
+    clients: u32,
+    calls: u32,
+}
+
+impl Least {
+    /// So many nodes, with any workload.
+    pub(crate) fn nodes(nodes: u32) -> Least {
+        Least { nodes, clients: 0, calls: 0 }
+    }
+
+    /// The nodes, clients and calls of these settings.
+    pub(crate) fn all_of(settings: &Settings) -> Least {
+        Least { nodes: settings.nodes, clients: settings.clients, calls: settings.calls }
+    }
+}
+
 /// The worlds that shrinking has visited. Each remembers its steps, and all share one budget.
 pub(super) struct Worlds<'a> {
     build: &'a dyn Fn(&Settings) -> Arc<Instance>,
+    least: Least,
     /// The world of the original run.
     pub(super) original: Arc<Instance>,
     pub(super) work: Arc<Work>,
@@ -24,14 +45,18 @@ struct Visited {
 impl<'a> Worlds<'a> {
     /// The worlds that `build` makes. They have the values of `instance`, since a run moves from
     /// one world to the next. There is no budget yet.
-    pub(super) fn new(instance: &Instance, build: &'a dyn Fn(&Settings) -> Arc<Instance>) -> Self {
+    pub(super) fn new(
+        instance: &Instance,
+        build: &'a dyn Fn(&Settings) -> Arc<Instance>,
+        least: Least,
+    ) -> Self {
         let work = Work::of(0);
         let original = metered(&build(instance.settings()).sharing(instance), &work);
         let first = Visited {
             settings: instance.settings().clone(),
             instance: Some(Arc::clone(&original)),
         };
-        Worlds { build, original, work, visited: RefCell::new(vec![first]) }
+        Worlds { build, least, original, work, visited: RefCell::new(vec![first]) }
     }
 
     /// The world with these settings; `None` if they don't fit the scenario.
@@ -46,6 +71,9 @@ impl<'a> Worlds<'a> {
     }
 
     fn built(&self, settings: &Settings) -> Option<Arc<Instance>> {
+        if settings.clients < self.least.clients || settings.calls < self.least.calls {
+            return None;
+        }
         settings.validate().ok()?;
         let instance = (self.build)(settings).sharing(&self.original);
         // The original itself may not fit, as the world of a log of the runtime.
