@@ -342,3 +342,20 @@ fn a_selected_property_that_a_world_does_not_check_is_refused() {
     let refusal = check(selected.expect("it is built in"), &[]).err();
     assert!(refusal.as_ref().is_some_and(|it| it.contains("selected property")), "{refusal:?}");
 }
+
+#[test]
+fn links_that_defer_messages_cannot_be_assumed_to_keep_their_order() {
+    let scenario = claiming(|_| true).assumes(CLAIM, &[NoReordering]);
+    let verdict = |settings: &[&str]| check(scenario.clone(), settings).expect("it fits").verdict;
+    assert_eq!(verdict(&["links=unordered"]).word(), "holds");
+    let deferring = verdict(&["links=unordered", "ignored=deferred"]);
+    assert!(deferring.stop().is_some() && format!("{deferring:?}").contains("ignored=used-up"));
+}
+
+#[test]
+fn an_incomplete_check_says_that_a_conditional_property_is_open_too() {
+    let scenario = AnyScenario::from(claiming(|_| true).assumes(CLAIM, &[NoCrash]).crashes(1));
+    let options = CheckOptions { states_max: Some(5), ..CheckOptions::default() };
+    let report = scenario.model_check(&scenario.small_settings(), options).expect("it fits");
+    assert!(report.notes.iter().any(|it| it.contains(CLAIM) && it.contains("incomplete")));
+}

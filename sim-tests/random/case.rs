@@ -201,6 +201,8 @@ impl Case {
                 scenario =
                     scenario.assumes(name, &[NoLoss, NoDuplication, NoPartition, NoPause, NoCrash]);
             }
+            // Otherwise no property is left after a fault, and every pass is vacuous.
+            scenario = scenario.always("nothing is assumed", |_| true);
         }
         if calls_return { scenario.calls_return() } else { scenario }
     }

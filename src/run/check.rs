@@ -108,7 +108,9 @@ impl AnyScenario {
         (settings, steps): (&Settings, &[String]),
         options: CheckOptions,
     ) -> Result<Report, Unsupported> {
-        self.with_conditional((settings, steps), &|scenario, steps| {
+        self.with_conditional((settings, steps), &|scenario, steps, limit| {
+            let states_max = [options.states_max, limit].into_iter().flatten().min();
+            let options = CheckOptions { states_max, ..options };
             let search = |scenario: &AnyScenario, options| {
                 scenario.searched_by(check, (settings, steps), options)
             };

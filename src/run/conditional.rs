@@ -14,9 +14,15 @@ use crate::world::{Exclusion, Instance, Settings};
 use super::Unsupported;
 use super::caveats::checked_until_fault;
 use super::check_report::{Report, agreement_of_check};
+use super::vacuity::one_schedule;
 
-/// Checks the runs of a scenario that begin with some steps.
-type Check<'a> = &'a dyn Fn(&AnyScenario, &[String]) -> Result<Report, Unsupported>;
+/// Checks the runs of a scenario that begin with some steps, perhaps with a further limit on the
+/// transitions.
+type Check<'a> = &'a dyn Fn(&AnyScenario, &[String], Option<usize>) -> Result<Report, Unsupported>;
+
+/// A conditional property gets a first search of so many transitions if the search of all runs may
+/// use up the time.
+const EARLY_TRANSITIONS: usize = 100_000;
 
 impl AnyScenario {
     /// Checks the runs that begin with some steps by `check`, and then does so for each conditional
@@ -26,8 +32,21 @@ impl AnyScenario {
         (settings, steps): (&Settings, &[String]),
         check: Check<'_>,
     ) -> Result<Report, Unsupported> {
-        let mut report = check(self, steps)?;
         let instance = self.instantiate(settings);
+        let checked = |conditional, exclusion: &Exclusion, limit| {
+            let scenario = self.until_excluded_fault(exclusion.property);
+            steps_to_check(conditional, steps).map(|steps| check(&scenario, &steps, limit))
+        };
+        let mut early = instance.conditional().filter(|_| process::has_deadline());
+        let early = early.find_map(|(conditional, exclusion)| {
+            let found = checked(conditional, exclusion, Some(EARLY_TRANSITIONS))?.ok()?;
+            found.verdict.violation().is_some().then_some((found, exclusion))
+        });
+        let mut report = check(self, steps, None)?;
+        if let Some((found, exclusion)) = early.filter(|_| report.verdict.violation().is_none()) {
+            let agreement = agreement_of_check(instance.expect, &found.verdict);
+            return Ok(Report { agreement, ..merged(report, found, exclusion) });
+        }
         for (conditional, exclusion) in instance.conditional() {
             let is_over = report.verdict.violation().is_some()
                 || report.verdict.stop() == Some(&Stop::Superseded)
@@ -35,8 +54,7 @@ impl AnyScenario {
             if is_over {
                 break;
             }
-            let scenario = self.until_excluded_fault(exclusion.property);
-            match steps_to_check(conditional, steps).map(|steps| check(&scenario, &steps)) {
+            match checked(conditional, exclusion, None) {
                 None => report.notes.push(checked_until_fault(exclusion)),
                 Some(Ok(found)) => report = merged(report, found, exclusion),
                 Some(Err(refusal)) => {
@@ -95,7 +113,10 @@ fn merged(mut all: Report, found: Report, exclusion: &Exclusion) -> Report {
             (all.may_livelock, all.skipping_run) = (false, None);
         }
         _ => {
-            all.may_livelock |= found.may_livelock && all.verdict == CheckOutcome::Holds;
+            if found.may_livelock && !all.may_livelock && all.verdict == CheckOutcome::Holds {
+                all.may_livelock = true;
+                all.notes.push(exclusion.context() + &one_schedule());
+            }
             all.notes.push(checked_until_fault(exclusion));
         }
     }
@@ -116,9 +137,12 @@ impl Report {
         self
     }
 
-    /// Makes this report incomplete because of a conditional property, unless it already is.
+    /// Makes this report incomplete because of a conditional property, or notes that if it already
+    /// is.
     fn cut_short(&mut self, reason: Stop, exclusion: &Exclusion) {
-        if self.verdict.stop().is_none() {
+        if self.verdict.stop().is_some() {
+            self.notes.push(exclusion.context() + "the search is incomplete, too");
+        } else {
             let reason = reason.explained(&exclusion.context(), "");
             self.verdict = CheckOutcome::Incomplete { reason };
             (self.exhausted, self.may_livelock, self.skipping_run) = (false, false, None);

@@ -1,7 +1,7 @@
 //! Which of its properties a scenario checks in one world: all runs are checked for those whose
 //! assumptions the world meets, and the others are conditional.
 
-use crate::world::{CALLS_RETURN, Exclusion, FINAL_CALLS, Links, Params};
+use crate::world::{CALLS_RETURN, Exclusion, FINAL_CALLS, Ignored, Links, Params};
 
 use super::Expect;
 use super::draft::{Declared, Draft, Fields};
@@ -54,6 +54,10 @@ pub(super) fn exclude_reordering(scenario: &mut dyn Draft, property: &str) {
     let Fields { params, declared, .. } = scenario.fields();
     if declared.assumptions.needs_fifo(property, &declared.settings(params)) {
         params.links = Links::Fifo;
+        if params.ignored == Ignored::Deferred {
+            // Later messages overtake a deferred one, and on a FIFO link it would be lost instead.
+            Declared::edit(declared).refuse("`ignored=used-up`");
+        }
     }
 }
 
