@@ -144,13 +144,32 @@ fn ctrl_c_ends_every_long_command() {
 #[test]
 fn a_second_ctrl_c_kills() {
     let folder = temporary();
-    let running = Running::start(&["run"], folder.path());
-    sleep(Duration::from_millis(50));
-    // Both come before the first is noticed, or else it has ended in order.
-    running.interrupt();
-    running.interrupt();
-    let status = running.end().status;
-    assert!(matches!(status.code(), Some(130 | 3)), "{status}");
+    // Nobody writes into this pipe, so the command can't end in order.
+    let made = Command::new("mkfifo").arg("trace.json").current_dir(folder.path()).status();
+    assert!(made.expect("there is `mkfifo`").success());
+    let running = Running::start(&["shrink", "trace.json"], folder.path());
+    for _ in 0..10 {
+        sleep(Duration::from_millis(100));
+        running.interrupt();
+    }
+    assert_eq!(running.end().status.code(), Some(130));
+}
+
+/// `timeout` sends its signal to the process, and again to its group.
+#[test]
+fn two_signals_at_once_are_one_ctrl_c() {
+    let folder = temporary();
+    let args = ["check", "abd/multi-writer", "--set", "calls=4", "--set", "clients=4"];
+    let has_report = || {
+        let running = Running::start(&args, folder.path());
+        sleep(Duration::from_millis(300));
+        let id = running.0.as_ref().expect("it was started").id();
+        let signals = format!("kill -INT {id}; sleep 0.002; kill -INT {id}");
+        Command::new("sh").args(["-c", &signals]).status().expect("there is a shell");
+        String::from_utf8_lossy(&running.end().stdout).contains("it was interrupted")
+    };
+    // A busy machine may delay the second signal until it counts as another Ctrl-C.
+    assert!((0..5).any(|_| has_report()));
 }
 
 /// A process that is stopped stands for one that a busy machine does not run.

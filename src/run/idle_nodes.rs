@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::process;
 use crate::protocol::NodeId;
 use crate::scenario::AnyScenario;
 use crate::simulate;
@@ -33,7 +34,8 @@ impl AnyScenario {
                     _ => {}
                 }
             }
-            if idle.is_empty() {
+            // After Ctrl-C, a run ends before its first step.
+            if idle.is_empty() || process::interrupted() {
                 return None;
             }
         }

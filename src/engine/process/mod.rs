@@ -41,11 +41,11 @@ const NO_RESULT: i32 = 3;
 #[cfg(feature = "cli")]
 pub fn watch_for_interrupts() {
     use signal_hook::{consts::SIGINT, flag};
-    // Handlers run in this order, so the first Ctrl-C finds the flag unset, and sets it. If no
-    // handler can be registered, Ctrl-C kills at once.
-    let _ = flag::register_conditional_shutdown(SIGINT, 130, INTERRUPTED.clone());
+    // If no handler can be registered, Ctrl-C kills at once.
+    let next_kills = Arc::new(AtomicBool::new(false));
+    let _ = flag::register_conditional_shutdown(SIGINT, 130, Arc::clone(&next_kills));
     let _ = flag::register(SIGINT, INTERRUPTED.clone());
-    std::thread::spawn(|| {
+    std::thread::spawn(move || {
         while !interrupted() {
             std::thread::sleep(POLLING_INTERVAL);
         }
@@ -53,6 +53,8 @@ pub fn watch_for_interrupts() {
         // Short sleeps leave out the time in which the machine has not run this process at all.
         for _ in 0..GRACE.as_millis() / POLLING_INTERVAL.as_millis() {
             std::thread::sleep(POLLING_INTERVAL);
+            // Two signals at once are one Ctrl-C: `timeout` signals a process, and then its group.
+            next_kills.store(true, Ordering::SeqCst);
         }
         if IS_ENDING.load(Ordering::Relaxed) {
             std::thread::sleep(GRACE_OF_SEARCH);
