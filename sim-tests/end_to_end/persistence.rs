@@ -1,6 +1,6 @@
 //! `eventually_always` states convergence for nodes that never become quiescent.
 
-use seedbed::check::CheckOptions;
+use seedbed::check::{CheckOptions, Stop};
 use seedbed::prelude::*;
 use seedbed::run::{Agreement, Report, Runner, SimulationReport};
 use seedbed::scenario::{AnyScenario, Clocks};
@@ -149,4 +149,15 @@ fn a_goal_that_is_never_false_is_vacuous() {
     let report = checked(&replicas(Flaw::None, false).eventually_always(AGREE, |_| true).into());
     assert_eq!(report.verdict.word(), "vacuous");
     assert!(report.to_string().contains("use `always`"), "{report}");
+}
+
+#[test]
+fn gossip_without_a_bound_on_delays_ends_the_search_and_names_that_bound() {
+    let config = Config { flaw: Flaw::None, counts: false };
+    let unbounded = Scenario::<Replica>::with_config(config).clients(0);
+    let scenario = AnyScenario::from(unbounded.eventually_always(AGREE, agree));
+    let options = CheckOptions { states_max: Some(3_000_000), ..CheckOptions::default() };
+    let report = scenario.model_check(&scenario.small_settings(), options).expect("it fits");
+    assert!(matches!(report.verdict.stop(), Some(Stop::UnboundedMessages { .. })), "{report}");
+    assert!(report.to_string().contains("`clocks` and `delay`"), "{report}");
 }

@@ -1,4 +1,5 @@
-//! Ends a search whose messages grow without bound, if it brings its states to quiescence.
+//! Ends a search whose messages grow without bound, if it brings its states to quiescence or has
+//! a property `eventually_always`.
 //!
 //! Such a search has no end, and each state takes longer than the one before it. Many equal
 //! messages alone are no reason to stop, because a node may send them once. So the search also
@@ -61,7 +62,8 @@ impl Search<'_> {
     /// Why the search stops after this level, if its messages pile up.
     pub(super) fn pile_up(&mut self, by_fingerprint: bool) -> Option<Stop> {
         let has_paths = !by_fingerprint && self.shared.reductions.proof_only.is_none();
-        if !self.shared.needs_quiescence || !has_paths {
+        let is_persistent = self.shared.instance.persistence().next().is_some();
+        if !(self.shared.needs_quiescence || is_persistent) || !has_paths {
             return None;
         }
         let (copies, longest) = self.fullest_inboxes();
@@ -168,10 +170,14 @@ fn bounding_setting(world: &World, receiver: NodeId) -> &'static str {
         "their time in flight with `clocks` and `delay`"
     } else if system.node(receiver).status == Status::Paused {
         "the length of a pause with `pause`"
+    } else if system.node(receiver).status == Status::Absent {
+        "the wait for a late node with `joins=0`"
     } else if system.partition.is_some() {
         "what a partition holds with `in_flight=dropped`"
-    } else {
+    } else if system.instance.settings().delay.is_none() {
         "their time in flight with `delay`"
+    } else {
+        "the rate at which nodes send, since `delay` bounds the time in flight already"
     }
 }
 
