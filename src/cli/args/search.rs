@@ -95,7 +95,7 @@ pub struct Check {
     /// Writes the counterexample to this file, as a page that steps through its diagram and states
     #[arg(long, value_name = "FILE", value_parser = page)]
     pub html: Option<PathBuf>,
-    /// Checks only the property with this name, and the built-in ones.
+    /// Checks only the property with this name, that calls return, and that steps are well-formed.
     ///
     /// A broken variant otherwise checks only the property that it is expected to violate; this
     /// option selects any property of its protocol. A saved trace is replayed and shrunk with that

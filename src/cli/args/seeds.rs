@@ -49,7 +49,7 @@ pub struct Simulate {
     /// Writes the first failing run to this file, as a page that steps through it
     #[arg(long, value_name = "FILE", value_parser = page)]
     pub html: Option<PathBuf>,
-    /// Checks only the property with this name, and the built-in ones
+    /// Checks only the property with this name, that calls return, and that steps are well-formed
     #[arg(long, value_name = "NAME")]
     pub property: Option<String>,
     /// Runs shard I of N, counted from 0, and writes a file for `merge`. With N alone, I comes from

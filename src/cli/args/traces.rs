@@ -61,7 +61,7 @@ pub struct Replay {
     /// Writes the run to this file, as a page that steps through its diagram and states
     #[arg(long, value_name = "FILE", value_parser = page)]
     pub html: Option<PathBuf>,
-    /// Checks only the property with this name, and the built-in ones
+    /// Checks only the property with this name, that calls return, and that steps are well-formed
     #[arg(long, value_name = "NAME")]
     pub property: Option<String>,
     /// Changes a setting; needs `--seed`
