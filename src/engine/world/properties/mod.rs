@@ -25,14 +25,17 @@ use crate::world::system::{
     FINAL_CALLS, HistoryForm, Instance, Judged, Machine, Record, Running, Skip, System,
 };
 
+/// What a history violates. One thread judges it, so that it is counted once. Only a thread that
+/// needs the same history waits for that.
+type HistoryResult = Arc<OnceLock<Option<Finding>>>;
+
 /// Judges states, and each distinct history once.
 pub struct Evaluator {
     instance: Arc<Instance>,
     /// What the whole system is judged by, after every step.
     of_system: Vec<(usize, &'static str)>,
-    /// The verdict on each distinct history. Its lock is held while a judge runs, so that no
-    /// history is counted twice as undecided.
-    histories: Mutex<Announcing<HashMap<Arc<Record>, Option<Finding>>>>,
+    /// The verdict on each distinct history.
+    histories: Mutex<Announcing<HashMap<Arc<Record>, HistoryResult>>>,
     /// For each property of histories, by its index, the counts of those that it allows.
     evaluations: Mutex<BTreeMap<usize, Evaluations>>,
     /// Worlds that reach quiescence without a violation, and after how many rounds.
@@ -158,9 +161,12 @@ impl Evaluator {
             return None;
         }
         let mut histories = self.histories.lock().expect("no judge panics");
-        if let Some(known) = histories.get(history) {
-            return known.clone();
-        }
+        let result = Arc::clone(histories.entry(Arc::clone(history)).or_default());
+        drop(histories);
+        result.get_or_init(|| self.judge_history(machine, history)).clone()
+    }
+
+    fn judge_history(&self, machine: &dyn Machine, history: &Arc<Record>) -> Option<Finding> {
         let mut judges = of_kind(&self.instance, Kind::History);
         let judge = |property| {
             let Judged { verdict, skip } =
@@ -193,9 +199,7 @@ impl Evaluator {
             self.note_doubt(disagreement.clone());
             return None;
         }
-        let verdict = judged.unwrap_or_else(Some);
-        histories.insert(Arc::clone(history), verdict.clone());
-        verdict
+        judged.unwrap_or_else(Some)
     }
 
     /// The first property that a state violates, in the order of the scenario.
