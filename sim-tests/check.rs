@@ -16,4 +16,5 @@ mod search;
 mod sleep_sets;
 mod spaces;
 mod symmetry;
+mod threads;
 mod whole_runs;

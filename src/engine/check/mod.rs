@@ -19,8 +19,8 @@
 //!
 //! The interpreter executes a step only once for each state of its node. The result is cached
 //! together with the components that the step read, and successors are assembled from the cached
-//! results. On a sample of the states, an audit compares these successors with those of the
-//! interpreter.
+//! results. All threads share one cache. On a sample of the states, an audit compares these
+//! successors with those of the interpreter.
 //!
 //! The interner follows SPIN's COLLAPSE compression (Holzmann, 1997), and the cache follows
 //! LTSmin's transition cache. The closest published work is Guerraoui and Yabandeh, "Model Checking
@@ -49,6 +49,7 @@
 //   canonical        dead messages and symmetry
 //   store            the visited set
 //   state            interned values, local states and packed states
+//   threads          the division of work among threads
 //   fallback         the reductions that a search gives up
 //   space, reduce    what a search leaves out, and which reductions it applies
 //   scc              strongly connected components
@@ -78,6 +79,7 @@ pub mod space;
 #[doc(hidden)]
 pub mod state;
 mod store;
+mod threads;
 mod worker;
 
 use std::collections::BTreeSet;

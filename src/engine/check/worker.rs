@@ -30,7 +30,7 @@ use super::state::shared::Shared;
 use super::state::tables::Tables;
 use super::state::vector::{Order, Patch, SleepSet, StateVector};
 
-/// Expands states. Each thread has one worker with its own caches.
+/// Expands states. Each thread has one worker, and the workers of a search share their caches.
 pub struct Worker<'a> {
     shared: &'a Shared,
     pub steps: Steps,
@@ -50,6 +50,8 @@ pub struct Worker<'a> {
     later: Vec<ValueId>,
     /// The sleep set of the next state to expand.
     asleep: SleepSet,
+    /// A scratch buffer for the messages that can arrive at a node.
+    ready: Vec<MsgId>,
     /// By the id of a message, the delta that takes it away.
     removals: Memo<MsgId, DeltaId>,
     /// The states and transitions that the expanded states represent.
@@ -100,7 +102,7 @@ impl Expands for Worker<'_> {
                 self.take_listed(&patch, |it| it.guarded.is_none(), |_, _| true, sink);
             }
         } else {
-            steps.list_simple(state);
+            steps.list_simple();
             if self.sleep.is_some() {
                 self.take_awake_steps(flags > 0, sink);
             } else if shared.reductions.proof_only.is_some() && self.takes_reduced_set(&patch, sink)
@@ -119,6 +121,11 @@ impl Expands for Worker<'_> {
             self.take_uncached(&world, calls, sink);
         }
         end
+    }
+
+    fn refresh(&mut self) {
+        self.tables().refresh();
+        self.steps.refresh();
     }
 
     fn set_sleep_set(&mut self, asleep: SleepSet) {
@@ -198,24 +205,52 @@ impl Expands for Worker<'_> {
 impl<'a> Worker<'a> {
     /// A worker with empty caches.
     pub fn new(shared: &'a Shared) -> Self {
+        let (steps, next) = (Steps::new(shared), Successors::new(shared));
+        Worker::with_caches(steps, next, Ticks::new(shared), FinalPhase::new(shared))
+    }
+
+    /// A worker for each of so many threads, and at least one. They share caches that are empty.
+    pub fn for_threads(shared: &'a Shared, threads: usize) -> Vec<Self> {
+        let mut workers = vec![Worker::new(shared)];
+        while workers.len() < threads {
+            let Worker { steps, next, ticks, final_phase, .. } = &workers[0];
+            let final_phase = final_phase.as_ref().map(FinalPhase::sibling);
+            workers.push(Worker::with_caches(
+                steps.sibling(),
+                next.sibling(),
+                ticks.clone(),
+                final_phase,
+            ));
+        }
+        workers
+    }
+
+    fn with_caches(
+        steps: Steps,
+        next: Successors<'a>,
+        ticks: Option<Ticks>,
+        final_phase: Option<FinalPhase>,
+    ) -> Self {
+        let shared = next.canonicalizer.tables.shared;
         let (settings, reductions) = (shared.instance.settings(), &shared.reductions);
         let sleep =
             || Sleep::new(settings.nodes, settings.clients, shared.order, reductions.injected_bug);
         Worker {
             shared,
-            steps: Steps::new(shared),
-            next: Successors::new(shared),
-            ticks: Ticks::new(shared),
+            steps,
+            next,
+            ticks,
             sleep: reductions.sleeps.then(sleep),
             persistent: reductions.persists().then(Persistent::default),
             quorum: (reductions.proof_only == Some(Reduce::Quorum))
                 .then(|| Quorum::new(shared.layout.vector())),
-            final_phase: FinalPhase::new(shared),
+            final_phase,
             may_copy: !reductions.sleeps && reductions.renamings.is_empty(),
             state: shared.layout.vector(),
             is_unlisted: false,
             later: Vec::new(),
             asleep: 0,
+            ready: Vec::new(),
             removals: Memo::default(),
             represented: Counts::default(),
         }
@@ -247,7 +282,7 @@ impl<'a> Worker<'a> {
             state.parts[part] != to && is_wanted(part, state.parts[part], to)
         };
         for node in steps.enabled_sets.with_simple() {
-            let mut simple = steps.enabled_sets.simple(node, state.locals[node]).iter();
+            let mut simple = steps.enabled_sets.simple(node);
             if simple.any(|step| stops(is_wanted((Part::FIXED + node, step.value)))) {
                 return true;
             }
@@ -371,7 +406,7 @@ impl<'a> Worker<'a> {
         self.shared.sends_again()
             && NodeId::all(locals.len() as u8).any(|node| {
                 let part = Part::Node(node).index();
-                let after = steps.changes(node.index(), locals[node.index()]);
+                let after = steps.changes(node.index());
                 after.chain([parts[part]]).any(|id| {
                     with_part(parts, part, id, |parts| {
                         !next
@@ -408,16 +443,20 @@ impl<'a> Worker<'a> {
 
     #[inline(never)]
     fn take_no_ops_at(&mut self, nodes: Range<usize>, sink: &mut impl Sink<TransitionInfo>) {
+        let mut ready = std::mem::take(&mut self.ready);
         for node in nodes {
-            let local = self.state.locals[node];
-            for n in 0..self.next.canonicalizer.tables.inbox(node, local).len() {
-                let tables = &self.next.canonicalizer.tables;
-                let (inbox, id) = (tables.inbox(node, local), tables.inbox(node, local)[n]);
-                if !tables.is_repeatable(id) && !tables.waits(inbox, n) && self.is_last_chance(id) {
+            let tables = &self.next.canonicalizer.tables;
+            let inbox = tables.inbox(node, self.state.locals[node]);
+            let is_ready =
+                |n: &usize| !tables.is_repeatable(inbox.at(*n)) && !tables.waits(inbox, *n);
+            ready.extend((0..inbox.len()).filter(is_ready).map(|n| inbox.at(n)));
+            for id in ready.drain(..) {
+                if self.is_last_chance(id) {
                     self.remove(node, id, sink);
                 }
             }
         }
+        self.ready = ready;
     }
 
     /// Takes the delivery that only takes a message away.
@@ -448,7 +487,7 @@ impl<'a> Worker<'a> {
             Fate::ByChance => true,
             Fate::InVain => {
                 let (part, node) = (flight.receiver(), flight.value.to.index());
-                let mut moves = self.steps.changes(node, self.state.locals[node]);
+                let mut moves = self.steps.changes(node);
                 moves.any(|after| with_part(parts, part, after, &mut is_noticed))
                     || !self.later.is_empty() && is_noticed(&self.later)
             }

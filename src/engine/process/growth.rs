@@ -4,6 +4,7 @@
 use std::collections::{HashMap, HashSet};
 use std::ops::{Deref, DerefMut};
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// The bytes of all announcements in this process.
 static ANNOUNCED: AtomicU64 = AtomicU64::new(0);
@@ -13,7 +14,43 @@ const SMALL: usize = 1 << 10;
 
 /// The bytes that tables are about to allocate.
 pub(super) fn announced() -> u64 {
-    ANNOUNCED.load(Ordering::Relaxed)
+    ANNOUNCED.load(Ordering::Relaxed) + replaced().iter().max().map_or(0, |bytes| *bytes as u64)
+}
+
+/// The size of each table that has announced a [`Replacement`].
+fn replaced() -> MutexGuard<'static, Vec<usize>> {
+    static REPLACED: Mutex<Vec<usize>> = Mutex::new(Vec::new());
+    REPLACED.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// A table that a larger copy may replace at any time, for as long as this exists.
+///
+/// The old table is freed at once, and there are many such tables. So all their increases count,
+/// but of the old tables only the largest.
+pub struct Replacement {
+    old: usize,
+    _increase: Announcement,
+}
+
+impl Replacement {
+    /// For a table of `old` bytes, and a copy of `new` bytes; `None` if the table is small.
+    pub fn of(old: usize, new: usize) -> Option<Replacement> {
+        (old >= SMALL * size_of::<u64>()).then(|| {
+            replaced().push(old);
+            let mut increase = Announcement::default();
+            increase.set(new.saturating_sub(old));
+            Replacement { old, _increase: increase }
+        })
+    }
+}
+
+impl Drop for Replacement {
+    fn drop(&mut self) {
+        let mut all = replaced();
+        if let Some(place) = all.iter().position(|bytes| *bytes == self.old) {
+            all.swap_remove(place);
+        }
+    }
 }
 
 /// The bytes that one table is about to allocate, for as long as this exists.

@@ -4,6 +4,7 @@
 pub(crate) mod growth;
 pub mod parallel;
 
+use std::collections::BTreeMap;
 use std::io::{IsTerminal, Write, stderr};
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -210,6 +211,20 @@ fn address_space_limit() -> Option<u64> {
 #[cfg(not(target_os = "linux"))]
 fn address_space_limit() -> Option<u64> {
     None
+}
+
+/// For each number of threads above 1, how long the searches of this process have run on so many.
+static PARALLEL_TIME: Mutex<BTreeMap<usize, Duration>> = Mutex::new(BTreeMap::new());
+
+pub(crate) fn note_parallel_time(threads: usize, time: Duration) {
+    *PARALLEL_TIME.lock().expect("no thread panics with it").entry(threads).or_default() += time;
+}
+
+/// For each number of threads above 1, how long the searches of this process have run on so many.
+/// The rest of their time is serial.
+#[doc(hidden)]
+pub fn parallel_time() -> BTreeMap<usize, Duration> {
+    PARALLEL_TIME.lock().expect("no thread panics with it").clone()
 }
 
 /// The process's peak memory use in bytes; 0 if the system does not report it.

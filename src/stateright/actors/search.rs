@@ -169,8 +169,7 @@ impl<A: Acting, C: Sync, H: Past> Search<'_, A, C, H> {
         let record_of = |system: &_| shared.record_of(system);
         let level = self.bfs.depth() - 1;
         let path =
-            self.bfs
-                .shortest(&mut self.workers[0], level, goals, steps, record_of, &mut |it| it)?;
+            self.bfs.shortest(&mut self.workers, level, goals, steps, record_of, &mut |it| it)?;
         Some(path.into_iter().flatten().collect())
     }
 }

@@ -15,8 +15,8 @@ const AUDIT_PERIOD: usize = 1_009;
 pub(super) const FULL_AUDIT_TRANSITIONS: usize = 1_000;
 
 impl Bfs {
-    /// Whether a state is audited: the first ones are, and then a sample. `end` is where it ends in
-    /// its shard, and `uncounted` are the transitions that the thread has not yet reported.
+    /// Whether a state is audited: the first ones are, and then a sample. `end` is the position
+    /// after it, and `uncounted` are the transitions that the thread has not yet reported.
     pub(super) fn is_audited(&self, end: usize, uncounted: usize) -> bool {
         end.is_multiple_of(AUDIT_PERIOD)
             || self.transitions.load(Ordering::Relaxed) + uncounted < self.full_audit_transitions

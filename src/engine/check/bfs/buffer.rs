@@ -6,6 +6,7 @@ use std::time::Instant;
 use crate::check::state::vector::hash_of;
 use crate::check::store::{BATCH_BYTES_MAX, Batch, Discovery};
 
+use super::discoveries::{CopiedBlock, Discoveries};
 use super::worker::{Sink, Step};
 use super::{Bfs, Found};
 
@@ -17,6 +18,9 @@ pub(super) struct SuccessorBuffer<'a> {
     worker: usize,
     /// Whether states have sleep sets.
     has_sleep_sets: bool,
+    /// The successors so far, modulo 2³², and those that were new if the search copies them.
+    rank: u32,
+    discoveries: Option<Discoveries>,
     pub found: Found,
     /// The transitions that are not yet in the shared count.
     pub transitions: usize,
@@ -41,6 +45,8 @@ impl<'a> SuccessorBuffer<'a> {
             batches,
             worker,
             has_sleep_sets: bfs.options.reduce.order(),
+            rank: 0,
+            discoveries: bfs.copies.as_ref().map(|_| Discoveries::default()),
             found: Found::default(),
             transitions: 0,
             bytes: 0,
@@ -54,7 +60,8 @@ impl<'a> SuccessorBuffer<'a> {
         let hash = hash_of(packed);
         let shard = self.bfs.store.shard_of(hash);
         let batch = &mut self.batches[shard];
-        batch.push(hash, packed);
+        batch.push(hash, packed, self.rank);
+        self.rank = self.rank.wrapping_add(1);
         if self.has_sleep_sets {
             batch.push_sleep_set(step.asleep());
         }
@@ -87,12 +94,17 @@ impl<'a> SuccessorBuffer<'a> {
         }
         let mut shard = match store.try_shard(n) {
             Some(shard) => shard,
-            None if may_wait && batch.can_wait() => return,
+            None if may_wait && batch.can_wait(store.shards()) => return,
             None => store.shard(n),
         };
         self.bytes += batch.bytes();
         let number = self.bfs.batches.fetch_add(1, Ordering::Relaxed);
         shard.insert_batch(batch, Discovery { worker: self.worker, batch: number });
+        drop(shard);
+        if let Some(discoveries) = &mut self.discoveries {
+            discoveries.extend(batch);
+        }
+        batch.clear();
     }
 
     /// Updates the shared count, and checks the limits.
@@ -100,7 +112,7 @@ impl<'a> SuccessorBuffer<'a> {
         self.bytes = 0;
         self.limits_checked_at = Instant::now();
         self.bfs.count(std::mem::take(&mut self.transitions));
-        self.bfs.progress.update(|| self.bfs.store.states() as u64);
+        self.bfs.progress.update(|| self.bfs.store.recent_usage().states as u64);
         if let Some(limit) = self.bfs.exceeded_limit() {
             self.bfs.stop_at(limit);
         }
@@ -113,6 +125,11 @@ impl<'a> SuccessorBuffer<'a> {
             if !self.batches[shard].is_empty() {
                 self.flush(shard, false);
             }
+        }
+        if let Some((own, all)) = self.discoveries.zip(self.bfs.copies.as_ref()) {
+            let block = |packed_states| CopiedBlock { worker: self.worker, packed_states };
+            let blocks = own.into_blocks().into_iter().map(block);
+            all.lock().expect("no thread panics with them").extend(blocks);
         }
         self.found
     }

@@ -1,6 +1,8 @@
 //! The expansion of one level: its blocks are divided among the threads, which steal from each
 //! other.
 
+use std::borrow::Cow;
+use std::mem::take;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
@@ -8,13 +10,11 @@ use seedbed_support::sorting::CompactSort;
 
 use crate::check::state::vector::SleepSet;
 use crate::check::store::{Discovery, Level};
+use crate::check::threads::{enough_for, on_threads};
 
 use super::buffer::SuccessorBuffer;
 use super::worker::Worker;
-use super::{Bfs, Found};
-
-/// The size in bytes from which a level is expanded by several threads.
-const PARALLEL_LEVEL_BYTES: usize = 1 << 14;
+use super::{BYTES_PER_THREAD, Bfs, Found};
 
 /// A thread checks the limits once for this many successors.
 const LIMIT_CHECK_TRANSITIONS: usize = 1 << 13;
@@ -22,15 +22,25 @@ const LIMIT_CHECK_TRANSITIONS: usize = 1 << 13;
 /// It also checks them after so long, because slow successors are those that need most memory.
 const LIMIT_CHECK_INTERVAL: Duration = Duration::from_millis(10);
 
-/// States of one shard that are expanded in a row.
+/// Where the states of a block are.
+enum Source {
+    Shard(usize),
+    Copy(Vec<u8>),
+}
+
+/// States that are expanded in a row.
 pub struct Block {
-    shard: usize,
-    /// Where their packed states begin and end.
+    source: Source,
+    /// Where their packed states begin and end: in their shard, or else among all states.
     from: usize,
     to: usize,
     discovery: Discovery,
     /// Their sleep sets, with partial-order reduction.
     sleep_sets: Vec<SleepSet>,
+}
+
+fn bytes_of(blocks: &[Block]) -> usize {
+    blocks.iter().map(|block| block.to - block.from).sum()
 }
 
 /// The blocks with which one thread begins.
@@ -60,12 +70,11 @@ impl Bfs {
     /// Expands some blocks of the last level. Each worker begins with a share of its own, and then
     /// helps the others.
     pub fn expand_blocks<W: Worker>(&self, workers: &mut [W], blocks: &[Block]) -> Found {
-        let bytes: usize = blocks.iter().map(|block| block.to - block.from).sum();
-        let threads = if bytes < PARALLEL_LEVEL_BYTES { 1 } else { workers.len() };
-        let shares = blocks.chunks(blocks.len().div_ceil(threads).max(1));
-        let shares =
-            Vec::from_iter(shares.map(|blocks| Share { blocks, next: AtomicUsize::new(0) }));
-        let work = |n: usize, worker: &mut W| {
+        let workers = enough_for(workers, bytes_of(blocks), BYTES_PER_THREAD);
+        let shares = blocks.chunks(blocks.len().div_ceil(workers.len()).max(1));
+        let share = |blocks| Share { blocks, next: AtomicUsize::new(0) };
+        let shares = Vec::from_iter(shares.map(share));
+        let found = on_threads(workers, |n, worker| {
             let mut buffer = SuccessorBuffer::new(self, n);
             for share in shares.iter().cycle().skip(n).take(shares.len()) {
                 while let Some(block) = share.claim() {
@@ -73,18 +82,10 @@ impl Bfs {
                 }
             }
             buffer.finish()
-        };
-        let (first, others) = workers[..threads].split_first_mut().expect("there is a worker");
-        std::thread::scope(|scope| {
-            let mut handles = Vec::new();
-            for (n, worker) in (1..).zip(others) {
-                handles.push(scope.spawn(move || work(n, worker)));
-            }
-            let mut found = work(0, first);
-            for handle in handles {
-                found.extend(handle.join().expect("no worker panics"));
-            }
-            found
+        });
+        found.into_iter().fold(Found::default(), |mut all, found| {
+            all.extend(found);
+            all
         })
     }
 
@@ -100,7 +101,7 @@ impl Bfs {
                 let next = starts.get(n + 1);
                 let states = start.state..next.map_or(sleep_sets.len(), |next| next.state);
                 blocks.push(Block {
-                    shard,
+                    source: Source::Shard(shard),
                     from: start.begin,
                     to: next.map_or(*end, |next| next.begin),
                     discovery: start.discovery,
@@ -108,8 +109,23 @@ impl Bfs {
                 });
             }
         }
+        let mut blocks = self.copied_blocks(&blocks).unwrap_or(blocks);
         blocks.compact_sort_by_key(|block| block.discovery);
         blocks
+    }
+
+    /// The blocks that the workers have copied, if these have all states of the stored blocks. Only
+    /// an exact table tells which states are new.
+    fn copied_blocks(&self, stored: &[Block]) -> Option<Vec<Block>> {
+        let copies = take(&mut *self.copies.as_ref()?.lock().expect("no thread panics with them"));
+        let mut to: usize = self.ends[self.ends.len() - 2].iter().sum();
+        let blocks = Vec::from_iter(copies.into_iter().enumerate().map(|(batch, copy)| {
+            let (from, discovery) = (to, Discovery { worker: copy.worker, batch });
+            to += copy.packed_states.len();
+            let source = Source::Copy(copy.packed_states);
+            Block { source, from, to, discovery, sleep_sets: Vec::new() }
+        }));
+        (bytes_of(&blocks) == bytes_of(stored)).then_some(blocks)
     }
 
     fn expand_block<W: Worker>(
@@ -118,9 +134,14 @@ impl Bfs {
         block: &Block,
         buffer: &mut SuccessorBuffer<'_>,
     ) {
-        // A copy, because the shard must be unlocked to take the successors.
-        let packed_states =
-            self.store.shard(block.shard).packed_states(block.from, block.to).to_vec();
+        let packed_states = match &block.source {
+            Source::Copy(packed_states) => Cow::Borrowed(packed_states),
+            // The shard must be unlocked to take the successors.
+            Source::Shard(n) => {
+                Cow::Owned(self.store.shard(*n).packed_states(block.from, block.to).into_owned())
+            }
+        };
+        worker.refresh();
         let mut sleep_sets = block.sleep_sets.iter();
         let mut begin = 0;
         while begin < packed_states.len() && !self.stopped.load(Ordering::Relaxed) {

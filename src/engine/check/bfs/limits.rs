@@ -45,14 +45,21 @@ impl Bfs {
         }
         let bytes_max = self.options.bytes_max;
         let is_short = |bytes| process::check_resources(bytes_max, bytes).is_err();
+        // Far from all limits, no thread waits for a shard to learn its exact usage.
+        let recent = self.store.recent_usage();
+        let room = self.store.room_for_whole_states(recent).unwrap_or(0).max(recent.bytes_ahead);
+        if !recent.is_full && !is_short(room) && self.store.failure().is_none() {
+            return None;
+        }
         self.store.shrink_if(|bytes| !process::interrupted() && is_short(bytes));
         if let Some(failure) = self.store.failure() {
             return Some(Stop::Io(failure));
         }
-        if self.store.is_full() {
+        let usage = self.store.usage();
+        if usage.is_full {
             return Some(Stop::TablesFull);
         }
-        process::check_resources(bytes_max, self.store.bytes_ahead()).err().map(Stop::from)
+        process::check_resources(bytes_max, usage.bytes_ahead).err().map(Stop::from)
     }
 
     /// The reason to stop after the last level, or in the middle of it, if there is one. Then

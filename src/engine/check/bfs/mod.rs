@@ -7,13 +7,16 @@
 //! range of the store.
 
 // This file has the levels. `expand` gives their states to each `worker`, whose successors reach
-// the store through a `buffer`. `limits` and `audit` stop a search, and `paths` finds its traces.
+// the store through a `buffer`, which may copy its `discoveries`. `limits` and `audit` stop a
+// search, and `paths` finds its traces by a `scan` of the stored levels.
 
 mod audit;
 mod buffer;
+mod discoveries;
 mod expand;
 mod limits;
 mod paths;
+mod scan;
 mod worker;
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -26,10 +29,15 @@ use super::CheckOptions;
 use super::store::{StorageMode, Store};
 use audit::FULL_AUDIT_TRANSITIONS;
 use buffer::SuccessorBuffer;
+use discoveries::CopiedBlock;
 
 pub use audit::All;
 pub use expand::Block;
+pub(super) use scan::Scan;
 pub use worker::{Sink, Step, Worker};
+
+/// A further thread is started only if each one gets packed states of this size, about 500 of them.
+const BYTES_PER_THREAD: usize = 1 << 13;
 
 /// The findings in one level.
 #[derive(Debug, Default)]
@@ -65,6 +73,8 @@ pub struct Bfs {
     progress: Progress,
     /// Where each level begins, and where the last one ends.
     ends: Vec<Vec<usize>>,
+    /// The blocks of the next level, if they are copied.
+    copies: Option<Mutex<Vec<CopiedBlock>>>,
     /// The transitions so far.
     transitions: AtomicUsize,
     /// The batches so far.
@@ -94,12 +104,16 @@ impl Bfs {
         storage_mode: StorageMode,
         starts: impl IntoIterator<Item = Vec<u8>>,
     ) -> Self {
+        // A sleep set changes until its level ends, and a spilled search has no memory for copies.
+        let is_spilling = matches!(storage_mode, StorageMode::Spilling(_));
+        let is_copied = options.threads > 1 && !options.reduce.order() && !is_spilling;
         let store = Store::new(options.threads, options.fingerprints, storage_mode);
         let mut bfs = Bfs {
             ends: vec![store.ends()],
             store,
             options,
             progress: Progress::start("states", None, options.progress),
+            copies: is_copied.then(Mutex::default),
             transitions: AtomicUsize::new(0),
             batches: AtomicUsize::new(0),
             counts_before: Counts::default(),

@@ -5,6 +5,8 @@
 
 use std::collections::HashSet;
 
+use crate::check::threads::on_threads;
+
 use super::Bfs;
 use super::worker::{Sink, Worker};
 
@@ -15,14 +17,14 @@ impl Bfs {
     /// to some states of a level those of other processes.
     pub fn shortest<T, A, I: IntoIterator<Item = (A, T)>>(
         &self,
-        worker: &mut impl Worker,
+        workers: &mut [impl Worker],
         goal_level: usize,
         goals: HashSet<Vec<u8>>,
         steps: impl Fn(Option<&T>) -> I,
         mut pack: impl FnMut(&T) -> Vec<u8>,
         union: &mut dyn FnMut(HashSet<Vec<u8>>) -> HashSet<Vec<u8>>,
     ) -> Option<Vec<A>> {
-        let mut levels = self.levels_to(worker, goal_level, goals, union);
+        let mut levels = self.levels_to(workers, goal_level, goals, union);
         let mut path = Vec::new();
         let mut here = None;
         while let Some(level) = levels.pop() {
@@ -37,29 +39,32 @@ impl Bfs {
     /// These states of one level and, for each earlier level, the states that lead to them.
     fn levels_to(
         &self,
-        worker: &mut impl Worker,
+        workers: &mut [impl Worker],
         goal_level: usize,
         goals: HashSet<Vec<u8>>,
         union: &mut dyn FnMut(HashSet<Vec<u8>>) -> HashSet<Vec<u8>>,
     ) -> Vec<HashSet<Vec<u8>>> {
         let mut levels = vec![goals];
-        for level in self.ends[..=goal_level].windows(2).rev() {
-            let ahead = levels.last().expect("there are goals");
-            let mut here = HashSet::new();
-            let [begins, ends] = level else { unreachable!("a window has two ends") };
-            for (shard, (begin, end)) in begins.iter().zip(ends).enumerate() {
-                let packed_states = self.store.shard(shard).packed_states(*begin, *end).to_vec();
-                let mut begin = 0;
-                while begin < packed_states.len() {
-                    let mut sink = ReachesTarget { targets: ahead, is_reached: false };
-                    let end = begin + worker.expand(&packed_states[begin..], &mut sink);
-                    if sink.is_reached {
-                        here.insert(packed_states[begin..end].to_vec());
+        for level in (0..goal_level).rev() {
+            let (ahead, scan) =
+                (levels.last().expect("there are goals"), self.scan(level..level + 1));
+            let here = on_threads(scan.workers(workers), |_, worker| {
+                let mut here = Vec::new();
+                while let Some((_, packed_states)) = scan.claim() {
+                    worker.refresh();
+                    let mut begin = 0;
+                    while begin < packed_states.len() {
+                        let mut sink = ReachesTarget { targets: ahead, is_reached: false };
+                        let end = begin + worker.expand(&packed_states[begin..], &mut sink);
+                        if sink.is_reached {
+                            here.push(packed_states[begin..end].to_vec());
+                        }
+                        begin = end;
                     }
-                    begin = end;
                 }
-            }
-            levels.push(union(here));
+                here
+            });
+            levels.push(union(here.into_iter().flatten().collect()));
         }
         levels
     }

@@ -35,7 +35,7 @@ pub trait Sink<S> {
     }
 }
 
-/// Expands states. Each thread has one worker with its own cache.
+/// Expands states. Each thread has one worker.
 pub trait Worker: Send {
     /// The facts about its steps.
     type Step: Step;
@@ -43,6 +43,11 @@ pub trait Worker: Send {
     /// Passes the successors of the first state in `packed_states` to the sink. Returns where that
     /// state ends.
     fn expand(&mut self, packed_states: &[u8], sink: &mut impl Sink<Self::Step>) -> usize;
+
+    /// Catches up with what the other threads have found, before the next block of states.
+    fn refresh(&mut self) {
+        // The default shares nothing that it could read faster.
+    }
 
     /// Sets the sleep set of the next state to expand, with partial-order reduction.
     fn set_sleep_set(&mut self, _: SleepSet) {

@@ -20,16 +20,21 @@
 //! Claims and local steps follow from whole levels, so nothing depends on threads.
 
 use std::collections::HashSet;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::check::reduce::InjectedBug;
-use crate::check::state::ids::{LocalId, MsgId, ValueId};
+use crate::check::state::concurrent::{SharedArray, SharedMatrix};
+use crate::check::state::ids::{Id, LocalId, MsgId, ValueId};
 use crate::check::state::locals::LocalState;
-use crate::check::state::memo::{CacheIndex, Memo, memoize};
+use crate::check::state::memo::{Memo, memoize};
 use crate::check::state::shared::Shared;
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
+use crate::check::threads::{enough_for, on_threads};
 use crate::protocol::NodeId;
-use crate::world::{Component, DigestMap, Fate, Msg, Part, Renaming, Sort, Status, Topic, World};
+use crate::world::{
+    Component, DigestMap, DigestSet, Fate, Msg, Part, Renaming, Sort, Status, Topic, World,
+};
 
 /// A node's part, and the id of its value.
 pub type NodeValue = (Part, ValueId);
@@ -132,21 +137,33 @@ const _: () = assert!(CRASHES < ALIVE, "the flags lie above the bits of what is 
 /// A local state without its dead messages.
 #[derive(Clone, Copy)]
 struct Live {
-    /// What must be spent for all of its claims. All bits are set until it is computed: no state
-    /// has spent that much.
+    /// What must be spent for all of its claims.
     needs: u32,
     local: LocalId,
 }
 
-/// Drops what is claimed to be dead. Each thread has its own.
+impl Live {
+    fn word(self) -> u64 {
+        u64::from(!self.needs) << 32 | u64::from(self.local.word())
+    }
+
+    /// The word 0, which is not computed yet, needs more than any state has spent.
+    #[inline(always)]
+    fn from_word(word: u64) -> Live {
+        Live { needs: !(word >> 32) as u32, local: LocalId::from_word(word as u32) }
+    }
+}
+
+/// Drops what is claimed to be dead. A clone is for another thread, and shares what is known. A
+/// claim is passed to the proof by the thread that makes it.
+#[derive(Clone)]
 pub struct Dead {
     refuted: [Refuted; 2],
-    /// For each part and phase, by value and message: [`ALIVE`], or [`DEAD`] with what was spent in
+    /// For each node and phase, by value and message: [`ALIVE`], or [`DEAD`] with what was spent in
     /// all claims, or 0.
-    known: Vec<[CacheIndex; 2]>,
-    /// For each node and phase, by local state: what its claims need to be spent, and the local
-    /// state without its dead messages.
-    live: Vec<[Vec<Live>; 2]>,
+    known: Vec<[SharedMatrix; 2]>,
+    /// For each node and phase, by local state: the word of a [`Live`].
+    live: Vec<[SharedArray<AtomicU64>; 2]>,
     /// A scratch buffer for an inbox.
     alive: Vec<MsgId>,
     /// What is spent, by the id of the calls and by that of the budgets.
@@ -157,8 +174,8 @@ pub struct Dead {
 
 impl Dead {
     pub fn new(shared: &Shared, refuted: [Refuted; 2]) -> Dead {
-        let known = vec![Default::default(); shared.parts()];
-        let live = vec![Default::default(); shared.layout.nodes];
+        let known = (0..shared.layout.nodes).map(|_| Default::default()).collect();
+        let live = (0..shared.layout.nodes).map(|_| Default::default()).collect();
         Dead {
             refuted,
             known,
@@ -169,7 +186,7 @@ impl Dead {
         }
     }
 
-    /// Another one that drops the same.
+    /// Another one that drops the same, and shares nothing.
     pub fn twin(&self, shared: &Shared) -> Dead {
         Dead::new(shared, self.refuted.clone())
     }
@@ -207,7 +224,8 @@ impl Dead {
         local: LocalId,
         spent: Spent,
     ) -> LocalId {
-        match self.live[node][spent.phase()].get(local.index()).copied() {
+        let known = self.live[node][spent.phase()].peek(local.index());
+        match known.map(|word| Live::from_word(word.load(Ordering::Acquire))) {
             Some(Live { needs, local: live }) if needs & !spent.0 == 0 => live,
             _ => self.drop_at(tables, node, local, spent),
         }
@@ -224,10 +242,11 @@ impl Dead {
         let LocalState { value, inbox } = tables.local(node, local);
         let (part, all, mut needs) = (Part::Node(NodeId(node as u8)), inbox.len(), 0);
         let mut alive = std::mem::take(&mut self.alive);
-        inbox.clone_into(&mut alive);
+        alive.clear();
+        alive.extend(inbox.iter());
         alive.retain(|id| {
             let column = tables.flight(*id).column;
-            let mut known = self.known[part.index()][spent.phase()].get(value, column);
+            let mut known = self.known[node][spent.phase()].get(value, column);
             // An earlier claim covers this state only if all that it needs is spent here, too.
             if known != ALIVE && known & !spent.0 != DEAD {
                 known = self.claim(tables, Claim { at: (part, value), message: *id, spent }, known);
@@ -237,8 +256,7 @@ impl Dead {
         });
         let live = if alive.len() < all { tables.intern_local(node, value, &alive) } else { local };
         let known = &mut self.live[node][spent.phase()];
-        known.resize(known.len().max(local.index() + 1), Live { needs: u32::MAX, local });
-        known[local.index()] = Live { needs, local: live };
+        known.fetch(local.index()).store(Live { needs, local: live }.word(), Ordering::Release);
         self.alive = alive;
         live
     }
@@ -255,7 +273,8 @@ impl Dead {
             known => known & (DEAD | spent.0),
         };
         debug_assert!(known == ALIVE || known & !spent.0 == DEAD, "the claim covers this state");
-        self.known[at.0.index()][spent.phase()].set(at.1, tables.flight(id).column, known);
+        let node = at.0.index() - Part::FIXED;
+        self.known[node][spent.phase()].set(at.1, tables.flight(id).column, known);
         if known != ALIVE {
             self.claims.push(claim);
         }
@@ -291,6 +310,9 @@ struct Known {
     /// what was spent in all of these claims.
     dead: Vec<(MsgId, Spent)>,
 }
+
+/// A further thread tests claims if each gets so many.
+const CLAIMS_PER_THREAD: usize = 1_000;
 
 /// So many transitions may always be wasted on searches that begin again.
 const WASTED: usize = 100_000;
@@ -334,9 +356,11 @@ impl Proof {
         }));
     }
 
-    /// Whether all claims hold. If not, a search of so many transitions is given up.
-    pub fn holds(&mut self, tables: &mut Tables<'_>, transitions: usize) -> bool {
-        let refuted = self.refutations(tables);
+    /// Whether all claims hold. If not, a search of so many transitions is given up. `threads` has
+    /// the tables of each thread.
+    pub fn holds(&mut self, threads: &mut [&mut Tables<'_>], transitions: usize) -> bool {
+        let refuted = refutations(threads, &self.follow_claims());
+        let tables = &threads[0];
         if refuted.is_empty() || tables.shared.reductions.injected_bug == InjectedBug::IgnoredIsDead
         {
             return true;
@@ -360,10 +384,9 @@ impl Proof {
         false
     }
 
-    /// Follows the open claims along the local steps. Returns each message that is noticed on the
-    /// way, with the phase of its claim.
-    fn refutations(&mut self, tables: &mut Tables<'_>) -> Vec<(MsgId, usize)> {
-        let mut refuted = Vec::new();
+    /// Follows the open claims along the local steps. Returns those that are new at their values.
+    fn follow_claims(&mut self) -> Vec<Claim> {
+        let mut new = Vec::new();
         while let Some(Claim { at, message: id, mut spent }) = self.open.pop() {
             let Known { next, dead } = self.by_value.entry(at).or_default();
             match dead.binary_search_by_key(&(id, spent.phase()), |it| (it.0, it.1.phase())) {
@@ -376,17 +399,29 @@ impl Proof {
                 }
                 Err(place) => {
                     dead.insert(place, (id, spent));
-                    tables.learn_flights(&[id]);
-                    if !is_ignored(tables, at, id) {
-                        refuted.push((id, spent.phase()));
-                        continue;
-                    }
+                    new.push(Claim { at, message: id, spent });
                 }
             }
             self.open.extend(next.iter().filter_map(|step| after(at.0, *step, (id, spent))));
         }
-        refuted
+        new
     }
+}
+
+/// Each message that is noticed at the value of one of these claims, with the phase of that claim.
+fn refutations(threads: &mut [&mut Tables<'_>], claims: &[Claim]) -> Vec<(MsgId, usize)> {
+    let threads = enough_for(threads, claims.len(), CLAIMS_PER_THREAD);
+    let share = claims.len().div_ceil(threads.len());
+    let refuted = on_threads(threads, |n, tables| {
+        let mut refuted = DigestSet::default();
+        for &Claim { at, message, spent } in claims.iter().skip(n * share).take(share) {
+            if !refuted.contains(&(message, spent.phase())) && !is_ignored(tables, at, message) {
+                refuted.insert((message, spent.phase()));
+            }
+        }
+        Vec::from_iter(refuted.iter().copied())
+    });
+    refuted.concat()
 }
 
 /// What a dead message claims of the state after a local step, if that step can still happen.

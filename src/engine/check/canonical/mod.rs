@@ -38,13 +38,21 @@ impl<'a> Canonicalizer<'a> {
         }
     }
 
-    /// Another one that writes the same packed states.
+    /// The canonicalizer of another thread, with the same caches.
+    pub fn sibling(&self) -> Self {
+        Canonicalizer {
+            tables: Tables::new(self.tables.shared),
+            scratch: self.scratch.clone(),
+            dead: self.dead.clone(),
+            partitions: Memo::default(),
+            orbits: self.orbits.clone(),
+        }
+    }
+
+    /// Another one that writes the same packed states, and whose claims go to no proof.
     pub fn twin(&self) -> Self {
         let shared = self.tables.shared;
-        Canonicalizer {
-            dead: self.dead.as_ref().map(|dead| dead.twin(shared)),
-            ..Canonicalizer::new(shared)
-        }
+        Canonicalizer { dead: self.dead.as_ref().map(|dead| dead.twin(shared)), ..self.sibling() }
     }
 
     /// The packed representative of a state, and the index of the renaming that leads to it.

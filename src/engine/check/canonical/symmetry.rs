@@ -25,16 +25,16 @@
 //! reduced.
 
 use std::cmp::Ordering;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use seedbed_support::sorting::CompactSort;
 
 use crate::check::Stop;
 use crate::check::reduce::InjectedBug;
 use crate::check::space::prompt;
+use crate::check::state::concurrent::SharedArray;
 use crate::check::state::ids::{Id, LocalId, MsgId, ValueId};
 use crate::check::state::locals::LocalState;
-use crate::check::state::memo::{Memo, memoize};
 use crate::check::state::shared::Shared;
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::{Order, SleepSet, StateVector};
@@ -57,22 +57,24 @@ impl<I: Id> Image<I> {
     }
 }
 
-/// The images of what local states consist of, under one renaming.
+/// For each id, its image under each renaming, starting with the identity.
+type Images<I> = SharedArray<OnceLock<Image<I>>>;
+
+/// The images of what local states consist of.
 #[derive(Clone)]
 struct Pieces {
     /// For each node, the images of its values.
-    values: Vec<Memo<ValueId, Image<ValueId>>>,
-    flights: Memo<MsgId, Image<MsgId>>,
+    values: Vec<Images<ValueId>>,
+    flights: Images<MsgId>,
 }
 
-/// Computes the least images of states. The images of parts and local states are cached. Each
-/// thread has its own.
+/// Computes the least images of states. The images of parts and local states are cached. A clone is
+/// for another thread, and shares them.
+#[derive(Clone)]
 pub struct Orbits {
-    /// For each renaming, starting with the identity: the images of the common parts and then of
-    /// the local states, by id.
-    parts: Vec<Vec<Memo<u32, Image>>>,
-    /// For each renaming: the images of the values of each node, and of the messages.
-    pieces: Vec<Pieces>,
+    /// The images of the common parts, and then those of the local states.
+    parts: Vec<Images<u32>>,
+    pieces: Pieces,
     /// The least image of the last state. It lacks the values of its nodes.
     pub representative: StateVector,
     tried: Vec<Image>,
@@ -85,14 +87,11 @@ impl Orbits {
         let renamings = shared.reductions.renamings.len() + 1;
         let images = vec![Image { digest: 0, id: 0 }; shared.parts()];
         (renamings > 1).then(|| Orbits {
-            parts: vec![vec![Memo::default(); shared.parts()]; renamings],
-            pieces: vec![
-                Pieces {
-                    values: vec![Memo::default(); shared.layout.nodes],
-                    flights: Memo::default()
-                };
-                renamings
-            ],
+            parts: (0..shared.parts()).map(|_| Images::default()).collect(),
+            pieces: Pieces {
+                values: (0..shared.layout.nodes).map(|_| Images::default()).collect(),
+                flights: Images::default(),
+            },
             representative: shared.layout.vector(),
             tried: images.clone(),
             least: images,
@@ -103,7 +102,8 @@ impl Orbits {
     /// renaming that leads there.
     pub fn find(&mut self, tables: &mut Tables<'_>, state: &StateVector) -> (usize, usize) {
         let (mut equal, mut by) = (0, 0);
-        for n in 0..self.parts.len() {
+        let renamings = tables.shared.reductions.renamings.len() + 1;
+        for n in 0..renamings {
             self.rename(tables, state, n);
             match if n == 0 { Ordering::Less } else { self.compare(tables.shared) } {
                 Ordering::Less => (equal, by) = (1, n),
@@ -123,7 +123,7 @@ impl Orbits {
         for (id, image) in locals.iter_mut().zip(nodes) {
             *id = Id::from_word(image.id);
         }
-        (self.parts.len() / equal, by)
+        (renamings / equal, by)
     }
 
     fn compare(&self, shared: &Shared) -> Ordering {
@@ -141,31 +141,33 @@ impl Orbits {
         for (part, id) in Part::all(shared.instance.nodes()).zip(slots) {
             let find = || match part {
                 Part::Node(node) => {
-                    image_of_local(tables, &mut self.pieces[n], node, Id::from_word(id), by)
-                        .untyped()
+                    image_of_local(tables, &mut self.pieces, node, Id::from_word(id), n).untyped()
                 }
                 _ => shared.image_of_part(part, Id::from_word(id), by).untyped(),
             };
-            let image = memoize(&mut self.parts[n][part.index()], id, find);
+            let image = self.parts[part.index()].memoize(shared.place_of_image(id, n), find);
             self.tried[by.map_or(part, |by| by.part(part)).index()] = image;
         }
     }
 }
 
-/// The image of a local state. `pieces` has those of values and messages.
+/// The image of a local state under the renaming with an index. `pieces` has the images of values
+/// and messages.
 #[cold]
 fn image_of_local(
     tables: &mut Tables<'_>,
     pieces: &mut Pieces,
     node: NodeId,
     local: LocalId,
-    by: Option<&Renaming>,
+    n: usize,
 ) -> Image<LocalId> {
     let (shared, LocalState { value, inbox }) = (tables.shared, tables.local(node.index(), local));
+    let by = shared.renaming(n);
     let find = || shared.image_of_part(Part::Node(node), value, by);
-    let value = memoize(&mut pieces.values[node.index()], value, find);
+    let value = pieces.values[node.index()].memoize(shared.place_of_image(value, n), find);
     let flights = &mut pieces.flights;
-    let image = |id: &MsgId| memoize(flights, *id, || shared.image_of_flight(*id, by));
+    let image =
+        |id| flights.memoize(shared.place_of_image(id, n), || shared.image_of_flight(id, by));
     let mut images = Vec::from_iter(inbox.iter().map(image));
     match shared.order {
         Order::ById => images.sort_unstable(),
@@ -176,7 +178,6 @@ fn image_of_local(
     if shared.order == Order::ById {
         inbox.sort_unstable();
     }
-    tables.learn_flights(&inbox);
     let id = tables.intern_local(by.map_or(node, |by| by.node(node)).index(), value.id, &inbox);
     match shared.reductions.injected_bug {
         InjectedBug::RoughImage => Image { digest: value.digest, id },
@@ -188,6 +189,12 @@ impl Shared {
     /// A renaming by its index, from 1; `None` for 0, which is the identity.
     fn renaming(&self, n: usize) -> Option<&Renaming> {
         n.checked_sub(1).map(|n| &self.reductions.renamings[n])
+    }
+
+    /// Where [`Images`] has the image of an id under the renaming with an index.
+    #[inline]
+    fn place_of_image(&self, id: impl Id, n: usize) -> usize {
+        id.word() as usize * (self.reductions.renamings.len() + 1) + n
     }
 
     /// A sleep set after a renaming: nodes first, then clients.

@@ -3,30 +3,40 @@
 //! A query is a topic and its subject, such as the message that arrives and the state of its
 //! receiver. The interpreter notes which other parts of the world the step reads. The same query
 //! with the same values of these parts has the same result. The cache learns which parts matter: if
-//! a result reads a part that earlier results of the same query did not read, those are discarded
-//! and computed again.
+//! a result reads a part that earlier results of the same query did not read, those are not found
+//! any more, and are computed again.
+//!
+//! All threads share one cache. Each also remembers the results that it has used last.
 
+use std::hash::{Hash, Hasher};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
+
+use crate::check::state::concurrent::{Arena, Extent, SharedArray, SharedMap};
 use crate::check::state::ids::{
     DeltaId, GuardedId, Id, MsgId, NodeSet, PartSet, StepNumber, ValueId,
 };
 use crate::check::state::memo::{CacheSlot, NOTHING};
 use crate::check::state::vector::SleepSet;
-use crate::world::{DigestMap, Part, Topic};
+use crate::world::{Part, Topic};
 
 use super::cycles::LocalStep;
 use super::deltas::NodeDelta;
 
-/// The values of the parts that a result depends on, if there are at most [`FEW`].
-type Key = (u64, u64);
-
+/// A key has the values of so many parts.
 const FEW: usize = 4;
+
+/// A thread remembers so many results at first, and all threads together at most so many.
+const RECENT_MIN: usize = 1 << 5;
+const RECENT_MAX: usize = 1 << 16;
 
 /// One step, as a change of the state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change {
     /// The changed parts and their new values.
     pub parts: Vec<(u8, ValueId)>,
-    /// The nodes whose local states change, and the id of each one's delta.
+    /// The nodes whose local states change, and the id of each one's delta. The node that takes the
+    /// step comes first.
     pub deltas: Vec<NodeDelta>,
     /// The messages that were sent, in the world's order.
     pub sent: Vec<MsgId>,
@@ -40,6 +50,20 @@ impl Change {
         let changes = self.parts.iter();
         let changes = changes.map(|(part, to)| (*part, parts[usize::from(*part)], *to));
         LocalStep { changes: changes.collect(), arrived, sent: self.sent.clone() }
+    }
+
+    /// Appends the words of its [`Step`].
+    fn write(&self, words: &mut Vec<u32>) {
+        debug_assert!(self.sent.len() < 1 << 24, "the head has 24 bits for their number");
+        debug_assert_eq!(self.info.asleep, 0, "a sleep set belongs to a state, not to a step");
+        let parts = u8::try_from(self.parts.len()).expect("a world has fewer parts");
+        let TransitionInfo { is_candidate, number, marks, .. } = self.info;
+        let sizes = u32::from(parts) | (self.sent.len() as u32) << 8;
+        let flags = u32::from(marks) | u32::from(is_candidate) << 16;
+        words.extend([sizes, flags, number.word(), self.deltas.len() as u32]);
+        words.extend(self.parts.iter().flat_map(|(part, id)| [u32::from(*part), id.word()]));
+        words.extend(self.deltas.iter().flat_map(|it| [it.node, it.delta.word()]));
+        words.extend(self.sent.iter().map(|id| id.word()));
     }
 }
 
@@ -67,45 +91,52 @@ pub struct TransitionInfo {
 /// 7. The id of each sent message.
 #[derive(Clone, Copy, Debug)]
 pub struct Step<'a> {
-    deltas: &'a [[u32; 2]],
+    deltas: &'a [[AtomicU32; 2]],
     /// See [`Change::info`].
     pub info: TransitionInfo,
-    parts: &'a [[u32; 2]],
-    sent: &'a [u32],
+    parts: &'a [[AtomicU32; 2]],
+    sent: &'a [AtomicU32],
 }
 
 impl Step<'_> {
     /// The changed parts and their new values.
     #[inline]
     pub fn parts(self) -> impl Iterator<Item = (usize, ValueId)> {
-        self.parts.iter().map(|[part, id]| (*part as usize, ValueId::from_word(*id)))
+        self.parts.iter().map(|[part, id]| (word(part) as usize, ValueId::from_word(word(id))))
     }
 
     /// The nodes whose local states change, each with its delta.
     #[inline(always)]
     pub fn deltas(self) -> impl Iterator<Item = NodeDelta> {
-        self.deltas
-            .iter()
-            .map(|&[node, delta]| NodeDelta { node, delta: DeltaId::from_word(delta) })
+        self.deltas.iter().map(node_delta)
     }
 
     /// The messages that were sent.
     #[inline]
     pub fn sent(self) -> impl ExactSizeIterator<Item = MsgId> {
-        self.sent.iter().map(|id| MsgId::from_word(*id))
+        self.sent.iter().map(|id| MsgId::from_word(word(id)))
     }
+}
+
+/// A word of a step, which is written before any thread learns where it is.
+#[inline(always)]
+fn word(word: &AtomicU32) -> u32 {
+    word.load(Ordering::Relaxed)
+}
+
+#[inline(always)]
+fn node_delta([node, delta]: &[AtomicU32; 2]) -> NodeDelta {
+    NodeDelta { node: word(node), delta: DeltaId::from_word(word(delta)) }
 }
 
 /// The words in the head.
 const HEAD: usize = 4;
 
-/// The steps of one result. A step is identified by the index of its first word.
+/// The steps of one result. A result with steps is identified by the position of its first word.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Span {
-    /// The first step.
-    pub first: u32,
-    /// The end of the last step's words.
-    pub end: u32,
+    /// The words of all steps.
+    pub words: Extent,
     /// The parts that the result depends on besides the subject, one bit each.
     pub reads: PartSet,
 }
@@ -114,7 +145,7 @@ impl Span {
     /// Whether nothing is enabled.
     #[inline]
     pub fn is_empty(self) -> bool {
-        self.first == self.end
+        self.words.len == 0
     }
 }
 
@@ -148,39 +179,138 @@ impl Enabled {
 }
 
 /// From here on, a slot refers to a single step, which is the only result of the query: the
-/// rest of the slot is the index of its first word. Below, 0 is a new query, 1 is [`NOTHING`], and
-/// any other slot is the index of the query's [`Answers`] plus 2.
+/// rest of the slot is the position of its first word. Below, 0 is a new query, 1 is [`NOTHING`],
+/// and any other slot is the index of the [`Query`] plus 2.
 const ALWAYS: CacheSlot = 1 << 31;
 
-#[derive(Debug, Default)]
-struct Answers {
-    /// The first [`FEW`] of `reads`, filled up with the last of them. They are next to `last`,
-    /// because a look-up mostly needs only these two.
-    few: [u8; FEW],
-    /// The result that was asked for last. Neighbours in a level mostly have the same.
-    last: (Key, Span),
-    /// The parts that the results depend on.
-    reads: Vec<u8>,
-    /// All results, if there are several.
-    known: DigestMap<Key, Span>,
+/// A query whose results depend on other parts, or have several steps.
+#[derive(Default)]
+struct Query {
+    /// The parts that any of its results has read, one bit each.
+    reads: [AtomicU64; 2],
+    /// The [`Extent`] of the result that was added last.
+    latest: AtomicU64,
 }
 
-/// All results so far.
-#[derive(Debug, Default)]
+impl Query {
+    #[inline]
+    fn reads(&self) -> u128 {
+        let [low, high] = self.reads.each_ref().map(|it| u128::from(it.load(Ordering::Acquire)));
+        high << 64 | low
+    }
+
+    fn latest(&self) -> Extent {
+        Extent::from_word(self.latest.load(Ordering::Acquire))
+    }
+}
+
+/// Up to [`FEW`] parts, filled up with the last of them, and their values.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+struct Reads {
+    parts: u32,
+    values: [u64; 2],
+}
+
+impl Reads {
+    /// The values that a state has of these parts, which take one byte each.
+    #[inline(always)]
+    fn of(few: u32, parts: &[ValueId]) -> Reads {
+        let [a, b, c, d] = few.to_le_bytes().map(|part| u64::from(parts[usize::from(part)].word()));
+        Reads { parts: few, values: [a << 32 | b, c << 32 | d] }
+    }
+
+    /// Removes the first few parts from a set, and returns them with their values in a state.
+    #[inline]
+    fn take(set: &mut u128, parts: &[ValueId]) -> Reads {
+        let mut last = 0;
+        let few: [u8; FEW] = std::array::from_fn(|_| {
+            if *set != 0 {
+                last = set.trailing_zeros() as u8;
+                *set &= *set - 1;
+            }
+            last
+        });
+        Reads::of(u32::from_le_bytes(few), parts)
+    }
+}
+
+/// The key of a result. If it depends on more than a few parts, the others are in a chain of keys
+/// before it.
+#[derive(PartialEq, Eq)]
+struct Key {
+    /// The slot of the query, or [`ALWAYS`] plus the number of the key before this one.
+    parent: u32,
+    parts: u32,
+    values: [u64; 2],
+}
+
+impl Hash for Key {
+    #[inline]
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        // Few keys differ only in their parts.
+        (self.parent, self.values[0], self.values[1]).hash(hasher);
+    }
+}
+
+impl Key {
+    #[inline]
+    fn new(parent: u32, Reads { parts, values }: Reads) -> Key {
+        Key { parent, parts, values }
+    }
+}
+
+/// A result that depends on few parts, with the slot of its query.
+#[derive(Clone, Copy, Default)]
+struct Recent {
+    slot: CacheSlot,
+    reads: Reads,
+    span: Span,
+}
+
+/// A handle of all results so far.
+#[derive(Clone)]
 pub struct TransitionCache {
-    steps: Vec<u32>,
-    answers: Vec<Answers>,
-    /// The results that depend on more than a few parts, by their values and then the query.
-    wide: DigestMap<Vec<u32>, Span>,
+    words: Arena<AtomicU32>,
+    queries: SharedArray<Query>,
+    query_count: Arc<AtomicU32>,
+    results: SharedMap<Key, Span>,
+    /// The keys that come before another one.
+    parents: SharedMap<Key>,
+    /// The results that this thread has used last, by the lowest bits of their slots. Neighbours in
+    /// a level mostly have the same.
+    recent: Vec<Recent>,
+    /// How often that has lacked a result since it last grew.
+    misses: usize,
+    recent_max: usize,
 }
 
 impl TransitionCache {
+    /// An empty cache for so many threads.
+    pub fn new(threads: usize) -> Self {
+        TransitionCache {
+            words: Arena::default(),
+            queries: SharedArray::default(),
+            query_count: Arc::default(),
+            results: SharedMap::default(),
+            parents: SharedMap::default(),
+            recent: vec![Recent::default(); RECENT_MIN],
+            misses: 0,
+            recent_max: RECENT_MAX / threads.max(1),
+        }
+    }
+
+    pub fn refresh(&mut self) {
+        self.words.refresh();
+        self.results.refresh();
+    }
+
     /// The steps of a result.
     #[inline]
     pub fn steps(&self, span: Span) -> impl Iterator<Item = Step<'_>> {
-        let mut words = &self.steps[span.first as usize..span.end as usize];
+        let mut words = self.words.get(span.words);
         std::iter::from_fn(move || {
-            let (&[sizes, flags, number, deltas], rest) = words.split_first_chunk::<HEAD>()?;
+            let (head, rest) = words.split_first_chunk::<HEAD>()?;
+            let [sizes, flags, number, deltas] = head.each_ref().map(word);
             let info = TransitionInfo {
                 is_candidate: flags >> 16 != 0,
                 number: StepNumber::from_word(number),
@@ -195,117 +325,150 @@ impl TransitionCache {
         })
     }
 
+    /// Where the deltas of a result's first step are, without the first `skipped` of them.
+    pub fn place_of_deltas(&self, span: Span, skipped: usize) -> Extent {
+        let step = self.steps(span).next().expect("the result has a step");
+        let begin = span.words.begin + (HEAD + 2 * (step.parts.len() + skipped)) as u32;
+        Extent { begin, len: 2 * (step.deltas.len() - skipped) as u32 }
+    }
+
+    /// The deltas at such a place.
+    #[inline(always)]
+    pub fn deltas(&self, place: Extent) -> impl Iterator<Item = NodeDelta> {
+        let words = if place.len == 0 { &[] } else { self.words.get(place) };
+        words.as_chunks().0.iter().map(node_delta)
+    }
+
     /// The only step of a query that reads no other part, if it is such a one.
     #[inline]
     pub fn only(&self, slot: CacheSlot) -> Option<Span> {
-        let first = slot.checked_sub(ALWAYS)?;
-        Some(Span { first, end: self.end(first), reads: 0 })
-    }
-
-    /// Where a step ends.
-    #[inline]
-    fn end(&self, at: u32) -> u32 {
-        let (sizes, deltas) = (self.steps[at as usize], self.steps[at as usize + HEAD - 1]);
-        at + HEAD as u32 + 2 * (deltas + (sizes & 0xff)) + (sizes >> 8)
-    }
-
-    fn keep(&mut self, change: &Change) {
-        debug_assert!(change.sent.len() < 1 << 24, "the head has 24 bits for their number");
-        debug_assert_eq!(change.info.asleep, 0, "a sleep set belongs to a state, not to a step");
-        let first = self.steps.len();
-        let parts = u8::try_from(change.parts.len()).expect("a world has fewer parts");
-        let TransitionInfo { is_candidate, number, marks, .. } = change.info;
-        let sizes = u32::from(parts) | (change.sent.len() as u32) << 8;
-        let flags = u32::from(marks) | u32::from(is_candidate) << 16;
-        self.steps.extend([sizes, flags, number.word(), change.deltas.len() as u32]);
-        self.steps.extend(change.parts.iter().flat_map(|(part, id)| [u32::from(*part), id.word()]));
-        self.steps.extend(change.deltas.iter().flat_map(|it| [it.node, it.delta.word()]));
-        self.steps.extend(change.sent.iter().map(|id| id.word()));
-        debug_assert_eq!(
-            self.end(first as u32) as usize,
-            self.steps.len(),
-            "the head has the sizes"
-        );
+        let begin = slot.checked_sub(ALWAYS)?;
+        let head = self.words.get(Extent { begin, len: HEAD as u32 });
+        let (sizes, deltas) = (word(&head[0]), word(&head[HEAD - 1]));
+        let len = HEAD as u32 + 2 * (deltas + (sizes & 0xff)) + (sizes >> 8);
+        Some(Span { words: Extent { begin, len }, reads: 0 })
     }
 
     /// Looks up the result of a query for a state, unless its slot is [`NOTHING`].
-    #[inline]
+    #[inline(always)]
     pub fn look_up(&mut self, slot: CacheSlot, parts: &[ValueId]) -> Option<Span> {
-        if let Some(span) = self.only(slot) {
-            return Some(span);
+        if slot >= ALWAYS {
+            return self.only(slot);
+        } else if slot == 0 {
+            return None;
         }
-        let answers = &mut self.answers[(slot as usize).checked_sub(2)?];
-        if answers.reads.len() > FEW {
-            return self.wide.get(&wide_key(slot, &answers.reads, parts)).copied();
+        let recent = &self.recent[slot as usize & (self.recent.len() - 1)];
+        if recent.slot != slot {
+            return self.look_up_shared(slot, parts);
         }
-        let key = key_of(answers.few, parts);
-        if key != answers.last.0 && !answers.reads.is_empty() {
-            answers.last = (key, *answers.known.get(&key)?);
+        let reads = Reads::of(recent.reads.parts, parts);
+        if reads == recent.reads {
+            Some(recent.span)
+        } else {
+            self.look_up_other(slot, reads, parts)
         }
-        Some(answers.last.1)
+    }
+
+    /// Looks up a query with other values of the parts that its recent result has read.
+    #[inline(never)]
+    fn look_up_other(&mut self, slot: CacheSlot, reads: Reads, parts: &[ValueId]) -> Option<Span> {
+        let Some(&span) = self.results.get(&Key::new(slot, reads)) else {
+            return self.look_up_shared(slot, parts);
+        };
+        let place = slot as usize & (self.recent.len() - 1);
+        self.recent[place] = Recent { slot, reads, span };
+        Some(span)
+    }
+
+    #[inline(never)]
+    fn look_up_shared(&mut self, slot: CacheSlot, parts: &[ValueId]) -> Option<Span> {
+        let query = self.queries.fetch(slot as usize - 2);
+        let (mut set, mut parent) = (query.reads(), slot);
+        let reads_nothing = set == 0;
+        let mut reads = Reads::take(&mut set, parts);
+        while set != 0 {
+            parent = ALWAYS + self.parents.number(&Key::new(parent, reads))? as u32;
+            reads = Reads::take(&mut set, parts);
+        }
+        let span = match reads_nothing {
+            true => Span { words: query.latest(), reads: 0 },
+            false => *self.results.get(&Key::new(parent, reads))?,
+        };
+        if parent == slot {
+            self.remember(Recent { slot, reads, span });
+        }
+        Some(span)
+    }
+
+    /// Keeps a result for this thread. After as many misses as there are places, it gets more.
+    fn remember(&mut self, result: Recent) {
+        self.misses += 1;
+        if self.misses > self.recent.len() && self.recent.len() < self.recent_max {
+            (self.recent, self.misses) = (vec![Recent::default(); 2 * self.recent.len()], 0);
+        }
+        let place = result.slot as usize & (self.recent.len() - 1);
+        self.recent[place] = result;
     }
 
     /// Adds the result for a state: its steps, and the parts that it read besides the subject.
-    /// Returns the new slot of the query.
+    /// Returns the slot of the query, which is a new one for 0.
     pub fn insert(
         &mut self,
-        slot: CacheSlot,
+        mut slot: CacheSlot,
         parts: &[ValueId],
         reads: &[u8],
         changes: &[Change],
     ) -> (CacheSlot, Span) {
-        let first = self.steps.len() as u32;
-        for change in changes.iter() {
-            self.keep(change);
+        let is_constant = slot == 0 && reads.is_empty();
+        if is_constant && changes.is_empty() {
+            return (NOTHING, Span::default());
         }
-        let mut span = Span { first, end: self.steps.len() as u32, reads: bits(reads) };
-        if slot == 0 && reads.is_empty() && span.first == span.end {
-            return (NOTHING, span);
+        let span = Span { words: self.store(slot, changes), reads: bits(reads) };
+        if is_constant && changes.len() == 1 && span.words.begin < ALWAYS {
+            return (ALWAYS + span.words.begin, span);
+        } else if slot == 0 {
+            slot = 2 + self.query_count.fetch_add(1, Ordering::Relaxed);
         }
-        if slot == 0 && reads.is_empty() && changes.len() == 1 && first < ALWAYS {
-            return (ALWAYS + first, span);
+        let query = self.queries.fetch(slot as usize - 2);
+        let known = query.reads();
+        let mut set = reads.iter().fold(known, |set, part| set | 1 << part);
+        for (word, bits) in query.reads.iter().zip([set as u64, (set >> 64) as u64]) {
+            if bits != 0 && set != known {
+                word.fetch_or(bits, Ordering::AcqRel);
+            }
         }
-        let n = (slot as usize).checked_sub(2).unwrap_or(self.answers.len());
-        self.answers.resize_with(self.answers.len().max(n + 1), Answers::default);
-        let (slot, answers) = (n as u32 + 2, &mut self.answers[n]);
-        let more = reads.iter().copied().filter(|part| !answers.reads.contains(part));
-        let more: Vec<u8> = more.collect();
-        answers.reads.extend(&more);
-        if let Some(last) = answers.reads.last() {
-            answers.few = std::array::from_fn(|n| *answers.reads.get(n).unwrap_or(last));
-        }
-        // A step often reads a part without depending on it. Equal results share their words.
-        let words = |span: Span| &self.steps[span.first as usize..span.end as usize];
-        if words(answers.last.1) == words(span) {
-            self.steps.truncate(first as usize);
-            span = Span { reads: span.reads, ..answers.last.1 };
-        }
-        if answers.reads.len() > FEW {
-            self.wide.insert(wide_key(slot, &answers.reads, parts), span);
+        query.latest.store(span.words.word(), Ordering::Release);
+        if set == 0 {
             return (slot, span);
         }
-        let before = std::mem::replace(&mut answers.last, (key_of(answers.few, parts), span));
-        if more.is_empty() && !answers.reads.is_empty() {
-            answers.known.extend([before, answers.last]);
-        } else {
-            // The old keys lack a part that matters, or there is only one result.
-            answers.known.clear();
+        let (mut parent, mut reads) = (slot, Reads::take(&mut set, parts));
+        while set != 0 {
+            parent = ALWAYS + self.parents.intern(Key::new(parent, reads), || ()) as u32;
+            reads = Reads::take(&mut set, parts);
+        }
+        self.results.insert(Key::new(parent, reads), span);
+        if parent == slot {
+            self.remember(Recent { slot, reads, span });
         }
         (slot, span)
+    }
+
+    /// Stores the words of a query's result. A step often reads a part without depending on it, so
+    /// a result that equals the latest one shares its words.
+    fn store(&mut self, slot: CacheSlot, changes: &[Change]) -> Extent {
+        let mut words = Vec::with_capacity(8 * HEAD);
+        changes.iter().for_each(|change| change.write(&mut words));
+        if let Some(index) = slot.checked_sub(2) {
+            let latest = self.queries.entry(index as usize).latest();
+            if self.words.get(latest).iter().map(word).eq(words.iter().copied()) {
+                return latest;
+            }
+        }
+        self.words.push(words.into_iter(), |entry, word| entry.store(word, Ordering::Relaxed))
     }
 }
 
 /// Parts as a set, one bit each. It is only used for worlds with few parts.
 fn bits(parts: &[u8]) -> PartSet {
     parts.iter().fold(0, |bits, part| bits | 1 << (part % 64))
-}
-
-#[inline]
-fn key_of(reads: [u8; FEW], parts: &[ValueId]) -> Key {
-    let [a, b, c, d] = reads.map(|part| u64::from(parts[usize::from(part)].word()));
-    (a << 32 | b, c << 32 | d)
-}
-
-fn wide_key(slot: CacheSlot, reads: &[u8], parts: &[ValueId]) -> Vec<u32> {
-    reads.iter().map(|part| parts[usize::from(*part)].word()).chain([slot]).collect()
 }

@@ -6,37 +6,30 @@
 //! state. So each local state *requires* some flags in other inboxes. These are added until no
 //! local state changes any more. All of that is cached by local state.
 
-use std::collections::HashMap;
-use std::hash::BuildHasherDefault;
 use std::ops::BitOr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU8, Ordering};
 
 use serde::{Deserialize, Serialize};
 
 use crate::check::space::bounded;
 use crate::check::space::repeatable::REPEATABLE_MAX;
+use crate::check::state::concurrent::{SharedMap, SharedMemo};
 use crate::check::state::ids::{LocalId, MsgId, NodeSet, ValueId};
-use crate::check::state::interner::Table;
 use crate::check::state::locals::LocalState;
-use crate::check::state::memo::{Memo, memoize};
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
 use crate::protocol::NodeId;
-use crate::world::{Digest, DigestMap, Part, keep_copies, with_answers};
+use crate::world::{Part, keep_copies, with_answers};
 
-/// The values of the parts that all nodes share.
-type Common = [ValueId; Part::FIXED];
-
-/// What is sent again, by the common parts that matter. They have one bit each in `reads`.
-#[derive(Default)]
-struct Repeated {
-    reads: u8,
-    sent: HashMap<Common, Vec<MsgId>, BuildHasherDefault<Digest>>,
-}
+/// Some of the parts that all nodes share, one bit each, and their values.
+#[derive(PartialEq, Eq, Hash)]
+struct Common(u8, [ValueId; Part::FIXED]);
 
 /// The values of the common parts in `reads`.
 fn project(parts: &[ValueId], reads: u8) -> Common {
-    std::array::from_fn(|part| if reads >> part & 1 == 1 { parts[part] } else { ValueId::FIRST })
+    let value = |part| if reads >> part & 1 == 1 { parts[part] } else { ValueId::FIRST };
+    Common(reads, std::array::from_fn(value))
 }
 
 /// What the inbox of a local state has.
@@ -51,27 +44,32 @@ struct Inbox {
 }
 
 /// The id of a sorted list of flags with one receiver.
-type FlagsId = u32;
+type FlagsId = usize;
 
 /// The flags that a local state requires, for each of their receivers.
-type Required = Arc<[(usize, FlagsId)]>;
+type Required = Vec<(usize, FlagsId)>;
 
-/// Keeps the copies that the space keeps.
+/// Keeps the copies that the space keeps. A clone is for another thread, and shares the caches.
+#[derive(Clone, Default)]
 pub struct Copies {
-    /// By the node, what it holds, and the message that arrives, if none of its timers sends it.
-    repeats: DigestMap<(NodeId, ValueId, Option<MsgId>), Repeated>,
-    /// The common parts that any of these has read, one bit each.
-    reads: u8,
+    /// The common parts on which it depends what is sent again, one bit each: by the node, what it
+    /// holds, and the message that arrives, if none of its timers sends it.
+    queries: SharedMap<(NodeId, ValueId, Option<MsgId>), AtomicU8>,
+    /// What is sent again, by the number of such a query.
+    repeats: SharedMap<(usize, Common), Vec<MsgId>>,
+    /// The common parts that any query has read, one bit each.
+    reads: Arc<AtomicU8>,
     /// Whether one of them was not cached, because it has read another node.
     has_read_node: bool,
     /// For each node, by its local state.
-    inboxes: Vec<Memo<LocalId, Inbox>>,
-    without_flags: Vec<Memo<LocalId, LocalId>>,
-    flag_lists: Table<Vec<MsgId>, FlagsId>,
+    inboxes: Vec<SharedMemo<LocalId, Inbox>>,
+    without_flags: Vec<SharedMemo<LocalId, LocalId>>,
+    flag_lists: SharedMap<Vec<MsgId>>,
     /// By the node, its local state, and the common parts in `reads`.
-    required: DigestMap<(usize, LocalId, Common), Required>,
+    required: SharedMap<(usize, LocalId, Common), Required>,
+    last_required: Required,
     /// The local state of a list's receiver after these flags are added.
-    with_flags: DigestMap<(FlagsId, LocalId), LocalId>,
+    with_flags: SharedMap<(FlagsId, LocalId), LocalId>,
     pub flags: ResendFlags,
 }
 
@@ -101,15 +99,9 @@ impl BitOr for ResendFlags {
 impl Copies {
     pub fn new(nodes: usize) -> Copies {
         Copies {
-            repeats: DigestMap::default(),
-            reads: 0,
-            has_read_node: false,
-            inboxes: vec![Memo::default(); nodes],
-            without_flags: vec![Memo::default(); nodes],
-            flag_lists: Table::default(),
-            required: DigestMap::default(),
-            with_flags: DigestMap::default(),
-            flags: ResendFlags::default(),
+            inboxes: (0..nodes).map(|_| SharedMemo::default()).collect(),
+            without_flags: (0..nodes).map(|_| SharedMemo::default()).collect(),
+            ..Copies::default()
         }
     }
 
@@ -156,7 +148,7 @@ impl Copies {
     /// Removes all flags from a state.
     pub fn remove_flags(&mut self, tables: &mut Tables<'_>, state: &mut StateVector) {
         for (node, local) in state.locals.iter_mut().enumerate() {
-            *local = memoize(&mut self.without_flags[node], *local, || {
+            *local = self.without_flags[node].memoize(*local, || {
                 let LocalState { value, inbox } = tables.local(node, *local);
                 let mut inbox = inbox.to_vec();
                 inbox.retain(|id| !tables.is_repeatable(*id));
@@ -167,7 +159,7 @@ impl Copies {
 
     #[inline]
     fn inbox(&mut self, tables: &mut Tables<'_>, node: usize, local: LocalId) -> Inbox {
-        memoize(&mut self.inboxes[node], local, || {
+        self.inboxes[node].memoize(local, || {
             let space = &tables.shared.space;
             let LocalState { value, inbox } = tables.local(node, local);
             let (mut inbox, mut trimmed) = (inbox.to_vec(), local);
@@ -209,7 +201,9 @@ impl Copies {
         while pending != 0 {
             let node = pending.trailing_zeros() as usize;
             pending &= pending - 1;
-            for &(to, list) in &*self.required(tables, &state.parts, node, state.locals[node]) {
+            self.find_required(tables, &state.parts, node, state.locals[node]);
+            for n in 0..self.last_required.len() {
+                let (to, list) = self.last_required[n];
                 let local = self.with_flags(tables, to, state.locals[to], list);
                 if local != state.locals[to] {
                     state.locals[to] = local;
@@ -222,18 +216,20 @@ impl Copies {
         }
     }
 
-    /// The flags of what a local state sends again: by its timers, and in answer to its own flags.
-    fn required(
+    /// Sets `last_required` to the flags of what a local state sends again: by its timers, and in
+    /// answer to its own flags.
+    fn find_required(
         &mut self,
         tables: &mut Tables<'_>,
         parts: &[ValueId],
         node: usize,
         local: LocalId,
-    ) -> Required {
-        if let Some(known) = self.required.get(&(node, local, project(parts, self.reads))) {
-            return Arc::clone(known);
+    ) {
+        let key = |reads: &AtomicU8| (node, local, project(parts, reads.load(Ordering::Acquire)));
+        if let Some(known) = self.required.get(&key(&self.reads)) {
+            return self.last_required.clone_from(known);
         }
-        let (me, reads) = (NodeId(node as u8), self.reads);
+        let me = NodeId(node as u8);
         self.has_read_node = false;
         let mut flags = self.sent_again(tables, parts, me, None);
         for id in tables.local(node, local).inbox.to_vec() {
@@ -245,16 +241,11 @@ impl Copies {
         flags.sort_unstable_by_key(|id| (receiver(id), *id));
         flags.dedup();
         let lists = flags.chunk_by(|one, next| receiver(one) == receiver(next));
-        let required: Required =
-            lists.map(|list| (receiver(&list[0]), self.flag_lists.intern(list.to_vec()))).collect();
-        if self.reads != reads {
-            // The old keys lack a part that matters.
-            self.required.clear();
-        }
+        let mut id_of = |list: &[MsgId]| self.flag_lists.intern(list.to_vec(), || ());
+        self.last_required = lists.map(|list| (receiver(&list[0]), id_of(list))).collect();
         if !self.has_read_node {
-            self.required.insert((node, local, project(parts, self.reads)), Arc::clone(&required));
+            self.required.insert(key(&self.reads), self.last_required.clone());
         }
-        required
     }
 
     /// A local state with those flags of a list that it lacks.
@@ -269,8 +260,8 @@ impl Copies {
             return *known;
         }
         let LocalState { value, inbox } = tables.local(node, local);
-        let missing = self.flag_lists.value(list).iter().filter(|flag| !inbox.contains(flag));
-        let mut inbox = Vec::from_iter(inbox.iter().chain(missing).copied());
+        let missing = self.flag_lists.key(list).iter().filter(|flag| !inbox.contains(**flag));
+        let mut inbox = Vec::from_iter(inbox.iter().chain(missing.copied()));
         inbox.sort_unstable();
         let after = tables.intern_local(node, value, &inbox);
         self.with_flags.insert((list, local), after);
@@ -286,9 +277,10 @@ impl Copies {
         node: NodeId,
         arrives: Option<MsgId>,
     ) -> Vec<MsgId> {
-        let known =
-            self.repeats.entry((node, parts[Part::Node(node).index()], arrives)).or_default();
-        if let Some(sent) = known.sent.get(&project(parts, known.reads)) {
+        let subject = (node, parts[Part::Node(node).index()], arrives);
+        let query = self.queries.intern(subject, AtomicU8::default);
+        let known = self.queries.value(query).load(Ordering::Acquire);
+        if let Some(sent) = self.repeats.get(&(query, project(parts, known))) {
             return sent.clone();
         }
         let (world, arrives) =
@@ -306,13 +298,13 @@ impl Copies {
             return sent;
         }
         let read = Part::all(0).filter(|part| seen.has(*part));
-        let reads = read.fold(known.reads, |reads, part| reads | 1 << part.index());
-        if reads != known.reads {
-            known.reads = reads;
-            known.sent.clear();
-            self.reads |= reads;
+        let reads = read.fold(known, |reads, part| reads | 1 << part.index());
+        if reads != known {
+            // In this order, a thread that finds the result also has its parts in `self.reads`.
+            self.reads.fetch_or(reads, Ordering::AcqRel);
+            self.queries.value(query).fetch_or(reads, Ordering::AcqRel);
         }
-        known.sent.insert(project(parts, reads), sent.clone());
+        self.repeats.insert((query, project(parts, reads)), sent.clone());
         sent
     }
 }

@@ -1,12 +1,13 @@
 //! Deltas: what a step does to a local state. The local state after a delta is computed once, and
 //! then looked up.
 
-use crate::check::state::ids::{DeltaId, Id, LocalId, MsgId, NodeSet, ValueId};
-use crate::check::state::interner::Table;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use crate::check::state::concurrent::{SharedArray, SharedMap};
+use crate::check::state::ids::{DeltaId, Id, LocalId, MsgId, NodeSet, ValueId, id_at};
 use crate::check::state::tables::{MANY_MESSAGES, Tables};
 use crate::check::state::vector::Order;
-use crate::process::growth::Announcing;
-use crate::world::{DigestMap, PacketKind};
+use crate::world::PacketKind;
 
 /// What a step does to one local state.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -36,42 +37,95 @@ pub enum Subject {
     Becomes(MsgId, usize),
 }
 
-/// The first deltas of one local state, each with the local state after it plus one, or else 0.
-/// They share a line of the processor's cache, and one look at all of them needs no branch.
-/// Entries are filled from the front, and no delta is in two of them.
-#[derive(Clone, Copy, Default)]
+/// The first deltas of one local state, with their results. They share a line of the processor's
+/// cache, and one look at all of them needs no branch.
+#[derive(Default)]
 #[repr(align(64))]
 struct First {
-    deltas: [DeltaId; FIRST],
-    after: [u32; FIRST],
+    /// For each entry, a byte with the lowest bits of its delta.
+    tags: AtomicU64,
+    /// An entry is 0, or has a delta in its low half, and the local state after it plus one in its
+    /// high half. Entries are filled from the front.
+    entries: [AtomicU64; 7],
 }
 
-const FIRST: usize = 8;
+/// The lowest bit of each byte of a word.
+const EACH_BYTE: u64 = u64::MAX / 0xff;
 
-/// Deltas by id, and their results. Each thread has its own.
+impl First {
+    /// The result of a delta if it is in the first entry with its tag, as nearly all are.
+    #[inline(always)]
+    fn guess(&self, delta: DeltaId) -> Option<LocalId> {
+        let differences = self.tags.load(Ordering::Relaxed) ^ (u64::from(tag(delta)) * EACH_BYTE);
+        // The lowest bit that is set here is in the first byte without a difference.
+        let matches = differences.wrapping_sub(EACH_BYTE) & !differences & (EACH_BYTE << 7);
+        result_in(self.entries.get(matches.trailing_zeros() as usize / 8)?, delta)
+    }
+
+    fn get(&self, delta: DeltaId) -> Option<LocalId> {
+        self.entries.iter().find_map(|entry| result_in(entry, delta))
+    }
+
+    fn is_full(&self) -> bool {
+        self.entries.last().is_some_and(|entry| entry.load(Ordering::Relaxed) != 0)
+    }
+
+    /// Adds the result of a delta. Returns whether there was room.
+    fn add(&self, delta: DeltaId, after: LocalId) -> bool {
+        let new = u64::from(after.word() + 1) << 32 | u64::from(delta.word());
+        let fills = |entry: &AtomicU64| {
+            entry.load(Ordering::Relaxed) == 0
+                && entry.compare_exchange(0, new, Ordering::Release, Ordering::Relaxed).is_ok()
+        };
+        let Some(place) = self.entries.iter().position(fills) else { return false };
+        self.tags.fetch_or(u64::from(tag(delta)) << (8 * place), Ordering::Relaxed);
+        true
+    }
+}
+
+#[inline(always)]
+fn tag(delta: DeltaId) -> u8 {
+    delta.word() as u8
+}
+
+/// The local state in an entry of [`First`], if the entry has this delta.
+#[inline(always)]
+fn result_in(entry: &AtomicU64, delta: DeltaId) -> Option<LocalId> {
+    let entry = entry.load(Ordering::Acquire);
+    let after = ((entry >> 32) as u32).checked_sub(1)?;
+    (entry as u32 == delta.word()).then_some(LocalId::from_word(after))
+}
+
+/// A handle of the deltas by id, and of their results.
+#[derive(Clone)]
 pub struct Deltas {
-    all: Table<Delta, DeltaId>,
+    all: SharedMap<Delta>,
     /// For each node, by its local state.
-    first: Vec<Vec<First>>,
-    /// For each node the other results, by its local state (high half) and the delta (low half).
-    later: Vec<DigestMap<u64, LocalId>>,
+    first: Vec<SharedArray<First>>,
+    /// For each node the other results.
+    later: Vec<SharedMap<(LocalId, DeltaId), LocalId>>,
+    /// A scratch buffer.
     inbox: Vec<MsgId>,
 }
 
 impl Deltas {
     pub fn new(nodes: u8) -> Deltas {
-        let first = vec![Vec::new(); nodes.into()];
         Deltas {
-            all: Table::default(),
-            first,
-            later: vec![Announcing::default(); nodes.into()],
+            all: SharedMap::default(),
+            first: (0..nodes).map(|_| SharedArray::default()).collect(),
+            later: (0..nodes).map(|_| SharedMap::default()).collect(),
             inbox: Vec::new(),
         }
     }
 
+    pub fn refresh(&mut self) {
+        self.all.refresh();
+        self.later.iter_mut().for_each(SharedMap::refresh);
+    }
+
     /// The id of a delta.
     pub fn intern(&mut self, delta: Delta) -> DeltaId {
-        self.all.intern(delta)
+        id_at(self.all.intern(delta, || ()))
     }
 
     /// The local state of a node after a delta.
@@ -83,12 +137,8 @@ impl Deltas {
         local: LocalId,
         delta: DeltaId,
     ) -> LocalId {
-        // A free entry may match, too, but it adds no bit. So this is the one match, or 0.
-        let known = self.first[node].get(local.index()).map_or(0, |First { deltas, after }| {
-            (0..FIRST).fold(0, |all, n| all | if deltas[n] == delta { after[n] } else { 0 })
-        });
-        match known.checked_sub(1) {
-            Some(after) => LocalId::from_word(after),
+        match self.first[node].peek(local.index()).and_then(|first| first.guess(delta)) {
+            Some(after) => after,
             None => self.after_other(tables, node, local, delta),
         }
     }
@@ -101,26 +151,17 @@ impl Deltas {
         local: LocalId,
         delta: DeltaId,
     ) -> LocalId {
-        let (first, key) =
-            (&mut self.first[node], u64::from(local.word()) << 32 | u64::from(delta.word()));
-        if first.len() <= local.index() {
-            first.resize(local.index() + 1, First::default());
-        }
-        let free = first[local.index()].after.iter().position(|it| *it == 0);
-        if free.is_none()
-            && let Some(after) = self.later[node].get(&key)
+        let first = self.first[node].fetch(local.index());
+        if let Some(after) = first.get(delta) {
+            return after;
+        } else if first.is_full()
+            && let Some(after) = self.later[node].get(&(local, delta))
         {
             return *after;
         }
         let after = self.apply(tables, node, local, delta);
-        let first = &mut self.first[node][local.index()];
-        debug_assert!(
-            (0..FIRST).all(|n| first.after[n] == 0 || first.deltas[n] != delta),
-            "it is new"
-        );
-        match free {
-            Some(n) => (first.deltas[n], first.after[n]) = (delta, after.word() + 1),
-            None => _ = self.later[node].insert(key, after),
+        if !self.first[node].entry(local.index()).add(delta, after) {
+            self.later[node].insert((local, delta), after);
         }
         after
     }
@@ -133,14 +174,15 @@ impl Deltas {
         local: LocalId,
         delta: DeltaId,
     ) -> LocalId {
-        let (delta, inbox) = (self.all.value(delta), &mut self.inbox);
+        let (delta, inbox) = (self.all.key(delta.index()), &mut self.inbox);
         let (shared, id, local) = (tables.shared, local, tables.local(node, local));
         if local.inbox.len() > MANY_MESSAGES && shared.out_of_memory.get().is_some() {
             // The search stops, and nothing counts that it finds in this level.
             return id;
         }
         let value = delta.value.unwrap_or(local.value);
-        local.inbox.clone_into(inbox);
+        inbox.clear();
+        inbox.extend(local.inbox.iter());
         match delta.subject {
             Some(Subject::Arrives(id)) if tables.flight(id).lane.kind == PacketKind::Reset => {
                 tables.remove_lane(inbox, id);

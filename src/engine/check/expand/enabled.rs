@@ -6,19 +6,21 @@
 //! the same result, and changes only its node. The enabled set keeps the first such result as a
 //! *guarded* transition, which stands for the step whenever the look-up finds that result.
 
-use std::ops::Range;
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 
+use crate::check::state::concurrent::{Arena, Extent, SharedMemo};
 use crate::check::state::ids::{
-    GuardedId, Id, LocalId, MsgId, NodeSet, PairKey, StepNumber, ValueId, id_at,
+    GuardedId, Id, LocalId, MsgId, NodeSet, PairKey, StepNumber, ValueId,
 };
 use crate::check::state::memo::CacheSlot;
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
 use crate::protocol::NodeId;
-use crate::world::{DigestMap, Part, Topic};
+use crate::world::{Part, Topic};
 
 use super::cache::{Enabled, Span, Step, TransitionCache};
-use super::deltas::{Deltas, NodeDelta};
+use super::deltas::Deltas;
 
 /// The topics of a node without a message or a fault.
 pub const OWN: [fn(NodeId) -> Topic; 3] = [Topic::Timers, Topic::Resume, Topic::Restart];
@@ -52,17 +54,26 @@ pub struct CachedQuery {
     pub slot: CacheSlot,
 }
 
-/// A query whose result has to be looked up.
-#[derive(Clone, Copy)]
-pub struct OpenQuery {
-    pub query: CachedQuery,
-    /// The first word of the result that is its guarded transition, and that transition. Until it
-    /// has one, the word is [`NO_RESULT`].
-    guard: u32,
-    guarded: GuardedId,
+/// A query whose result has to be looked up. All but its guard is written before any thread learns
+/// where it is.
+#[derive(Default)]
+struct OpenQuery {
+    about: AtomicU32,
+    slot: AtomicU32,
+    guard: AtomicU64,
 }
 
-const NO_RESULT: u32 = u32::MAX;
+/// It is 0 until a query has a guarded transition. Then the low half is the id of that, and the
+/// high half is the position of its result plus one.
+#[derive(Clone, Copy)]
+pub struct Guard(u64);
+
+/// The place of an open query among those of its local state.
+#[derive(Clone, Copy)]
+pub struct QueryPlace {
+    all: Extent,
+    index: usize,
+}
 
 /// The only step of a query, if it is *simple*: it reads and changes no part but its node, and is
 /// neither a candidate violation nor marked. Most steps are.
@@ -75,8 +86,8 @@ pub struct SimpleTransition {
     pub local: LocalId,
     /// See [`TransitionInfo::number`](super::cache::TransitionInfo::number).
     pub number: StepNumber,
-    /// Its deltas of other local states.
-    sends: Extent,
+    /// Where the transition cache has its deltas of other local states.
+    pub sends: Extent,
 }
 
 impl SimpleTransition {
@@ -85,29 +96,6 @@ impl SimpleTransition {
         let span = cache.only(self.query.slot).expect("it is the only step");
         let base = Part::Node(NodeId(node as u8));
         Enabled { topic: self.query.about.topic(node), span, base, guarded: None }
-    }
-}
-
-/// A range of indexes into one of the lists of [`EnabledSets`].
-#[derive(Clone, Copy)]
-struct Extent {
-    begin: u32,
-    end: u32,
-}
-
-impl Extent {
-    const EMPTY: Extent = Extent { begin: 0, end: 0 };
-
-    /// What a list has from a place on.
-    fn since<T>(begin: usize, list: &[T]) -> Extent {
-        debug_assert!(begin <= list.len(), "the lists only grow");
-        let end = u32::try_from(list.len()).expect("there are fewer steps than numbers");
-        Extent { begin: begin as u32, end }
-    }
-
-    #[inline(always)]
-    fn range(self) -> Range<usize> {
-        self.begin as usize..self.end as usize
     }
 }
 
@@ -120,14 +108,6 @@ struct EnabledSet {
     simple: Extent,
     queries: Extent,
 }
-
-/// The enabled set of a local state that no state has had yet.
-const NEW: EnabledSet = EnabledSet {
-    value: ValueId::NONE,
-    pair_key: PairKey::NONE,
-    simple: Extent::EMPTY,
-    queries: Extent::EMPTY,
-};
 
 /// A local state, and its node.
 #[derive(Clone, Copy)]
@@ -143,20 +123,21 @@ pub struct Caches<'c, 'a> {
     pub deltas: &'c mut Deltas,
 }
 
-/// The enabled sets of all local states so far.
-#[derive(Default)]
+/// A handle of the enabled sets of all local states so far.
+#[derive(Clone, Default)]
 pub struct EnabledSets {
     /// For each node, by the id of its local state.
-    all: Vec<Vec<EnabledSet>>,
-    simple: Vec<SimpleTransition>,
-    queries: Vec<OpenQuery>,
-    guarded: Vec<SimpleTransition>,
-    sends: Vec<NodeDelta>,
-    /// The sends of each simple transition, by its first word in the cache.
-    sends_of: DigestMap<u32, Extent>,
-    /// In the last state: the pair keys of the nodes' values, the nodes with simple transitions,
-    /// and those with other queries, one bit each.
+    all: Vec<SharedMemo<LocalId, EnabledSet>>,
+    /// The simple transitions, and the guarded ones, whose ids are their positions.
+    transitions: Arena<OnceLock<SimpleTransition>>,
+    queries: Arena<OpenQuery>,
+    /// Scratch buffers for a new enabled set.
+    new_simple: Vec<SimpleTransition>,
+    new_queries: Vec<CachedQuery>,
+    /// In the last state: the pair keys of the nodes' values, their simple transitions and other
+    /// queries, and the nodes that have some of these, one bit each.
     pub pair_keys: Vec<PairKey>,
+    opened: Vec<(Extent, Extent)>,
     with_simple: NodeSet,
     with_queries: NodeSet,
 }
@@ -164,10 +145,16 @@ pub struct EnabledSets {
 impl EnabledSets {
     pub fn new(nodes: usize) -> EnabledSets {
         EnabledSets {
-            all: vec![Vec::new(); nodes],
+            all: (0..nodes).map(|_| SharedMemo::default()).collect(),
             pair_keys: vec![PairKey::default(); nodes],
+            opened: vec![Default::default(); nodes],
             ..EnabledSets::default()
         }
+    }
+
+    pub fn refresh(&mut self) {
+        self.transitions.refresh();
+        self.queries.refresh();
     }
 
     /// Begins with a state, and adds the values of its nodes. Returns whether all its local states
@@ -176,14 +163,15 @@ impl EnabledSets {
     pub fn open(&mut self, state: &mut StateVector) -> bool {
         let nodes = self.all.len();
         let (values, locals) = (&mut state.parts[Part::FIXED..][..nodes], &state.locals[..nodes]);
-        let (pair_keys, mut with_simple, mut with_queries) = (&mut self.pair_keys[..nodes], 0, 0);
+        let (pair_keys, opened) = (&mut self.pair_keys[..nodes], &mut self.opened[..nodes]);
+        let (mut with_simple, mut with_queries) = (0, 0);
         // From the last node down, so that doubling moves the bit of each node to its place.
         for node in (0..nodes).rev() {
-            let set = self.all[node].get(locals[node].index());
-            let Some(set) = set.filter(|it| it.value != NEW.value) else { return false };
+            let Some(set) = self.all[node].peek(locals[node]) else { return false };
             (values[node], pair_keys[node]) = (set.value, set.pair_key);
-            with_simple = 2 * with_simple + u64::from(set.simple.begin < set.simple.end);
-            with_queries = 2 * with_queries + u64::from(set.queries.begin < set.queries.end);
+            opened[node] = (set.simple, set.queries);
+            with_simple = 2 * with_simple + u64::from(set.simple.len > 0);
+            with_queries = 2 * with_queries + u64::from(set.queries.len > 0);
         }
         (self.with_simple, self.with_queries) = (with_simple, with_queries);
         true
@@ -191,8 +179,8 @@ impl EnabledSets {
 
     /// The value of a local state's node, if it has an enabled set.
     #[inline]
-    pub fn value(&self, node: usize, local: LocalId) -> Option<ValueId> {
-        self.all[node].get(local.index()).map(|it| it.value).filter(|it| *it != NEW.value)
+    pub fn value(&mut self, node: usize, local: LocalId) -> Option<ValueId> {
+        self.all[node].fetch(local).map(|set| set.value)
     }
 
     /// The nodes that have simple transitions in the last state.
@@ -201,119 +189,124 @@ impl EnabledSets {
         ones(self.with_simple)
     }
 
-    /// Those that have other queries.
+    /// The nodes that have other queries in the last state.
     #[inline(always)]
     pub fn with_queries(&self) -> impl Iterator<Item = usize> + use<> {
         ones(self.with_queries)
     }
 
-    /// The simple transitions of a local state.
+    /// The simple transitions of a node in the last state.
     #[inline(always)]
-    pub fn simple(&self, node: usize, local: LocalId) -> &[SimpleTransition] {
-        &self.simple[self.all[node][local.index()].simple.range()]
+    pub fn simple(&self, node: usize) -> impl Iterator<Item = &SimpleTransition> {
+        self.transitions_at(self.opened[node].0)
     }
 
-    /// The positions of its other queries.
-    #[inline(always)]
-    pub fn queries(&self, node: usize, local: LocalId) -> Range<usize> {
-        self.all[node][local.index()].queries.range()
+    /// The simple transitions of any local state; none unless [`EnabledSets::value`] has found it.
+    pub fn simple_of(&self, at: Local) -> impl Iterator<Item = &SimpleTransition> {
+        self.transitions_at(self.all[at.node].peek(at.id).map_or(Extent::default(), |it| it.simple))
     }
 
     #[inline(always)]
-    pub fn query(&self, position: usize) -> CachedQuery {
-        self.queries[position].query
+    fn transitions_at(&self, extent: Extent) -> impl Iterator<Item = &SimpleTransition> {
+        let entries = self.transitions.get(extent).iter();
+        entries.map(|entry| entry.get().expect("it is stored before its place is known"))
+    }
+
+    /// The places of a node's other queries in the last state.
+    #[inline(always)]
+    pub fn queries(&self, node: usize) -> impl Iterator<Item = QueryPlace> + use<> {
+        let all = self.opened[node].1;
+        (0..all.len as usize).map(move |index| QueryPlace { all, index })
+    }
+
+    #[inline(always)]
+    fn open_query(&self, place: QueryPlace) -> &OpenQuery {
+        &self.queries.get(place.all)[place.index]
+    }
+
+    /// The query at a place, and its guard.
+    #[inline(always)]
+    pub fn query(&self, place: QueryPlace) -> (CachedQuery, Guard) {
+        let OpenQuery { about, slot, guard } = self.open_query(place);
+        let (about, slot) = (about.load(Ordering::Relaxed), slot.load(Ordering::Relaxed));
+        (CachedQuery { about: QuerySubject(about), slot }, Guard(guard.load(Ordering::Acquire)))
     }
 
     #[inline(always)]
     pub fn guarded(&self, id: GuardedId) -> &SimpleTransition {
-        &self.guarded[id.index()]
+        self.transitions_at(Extent { begin: id.word(), len: 1 }).next().expect("there is one")
     }
 
-    /// The guarded transition of the query at a position, if that has this result. The first result
+    /// The guarded transition of the query at a place, if that has this result. The first result
     /// that changes only its node becomes that transition.
     #[inline(always)]
     pub fn guarded_for(
         &mut self,
         mut caches: Caches<'_, '_>,
         at: Local,
-        position: usize,
+        (place, Guard(guard)): (QueryPlace, Guard),
         result: Span,
     ) -> Option<GuardedId> {
-        let OpenQuery { query, guard, guarded } = self.queries[position];
-        if guard == result.first {
-            return Some(guarded);
-        } else if guard != NO_RESULT {
-            return None;
+        let wanted = u64::from(result.words.begin) + 1;
+        if guard != 0 {
+            return (guard >> 32 == wanted).then_some(GuardedId::from_word(guard as u32));
         }
-        let step = self.simple_transition(&mut caches, at, query, result)?;
-        let guarded = id_at(self.guarded.len());
-        self.guarded.push(step);
-        self.queries[position] = OpenQuery { query, guard: result.first, guarded };
-        Some(guarded)
+        let step = simple_transition(&mut caches, at, self.query(place).0, result)?;
+        let id = self.transitions.push(std::iter::once(step), set_once).begin;
+        self.open_query(place).guard.store(wanted << 32 | u64::from(id), Ordering::Release);
+        Some(GuardedId::from_word(id))
     }
 
-    /// The other nodes whose local states a simple transition changes, each with the delta.
-    #[inline(always)]
-    pub fn sends(&self, step: &SimpleTransition) -> &[NodeDelta] {
-        &self.sends[step.sends.range()]
-    }
-
-    /// Makes the enabled set of a local state from its queries.
+    /// Makes the enabled set of a local state from its queries, unless another thread is faster.
     pub fn add(&mut self, mut caches: Caches<'_, '_>, at: Local, queries: &[CachedQuery]) {
-        let Local { node, id: local } = at;
-        debug_assert!(self.value(node, local).is_none(), "an enabled set is made once");
-        let (first_simple, first_query) = (self.simple.len(), self.queries.len());
         for &query in queries {
             let only = caches.results.only(query.slot);
-            match only.and_then(|result| self.simple_transition(&mut caches, at, query, result)) {
-                Some(step) => self.simple.push(step),
-                None => {
-                    let guarded = GuardedId::default();
-                    self.queries.push(OpenQuery { query, guard: NO_RESULT, guarded });
-                }
+            match only.and_then(|result| simple_transition(&mut caches, at, query, result)) {
+                Some(step) => self.new_simple.push(step),
+                None => self.new_queries.push(query),
             }
         }
-        let tables = caches.tables;
-        let (enabled_sets, value) = (&mut self.all[node], tables.value_at(node, local));
-        enabled_sets.resize(enabled_sets.len().max(local.index() + 1), NEW);
-        enabled_sets[local.index()] = EnabledSet {
-            value,
-            pair_key: tables.pair_key(node, value),
-            simple: Extent::since(first_simple, &self.simple),
-            queries: Extent::since(first_query, &self.queries),
+        let open = |entry: &OpenQuery, query: CachedQuery| {
+            entry.about.store(query.about.0, Ordering::Relaxed);
+            entry.slot.store(query.slot, Ordering::Relaxed);
         };
+        let value = caches.tables.value_at(at.node, at.id);
+        let set = EnabledSet {
+            value,
+            pair_key: caches.tables.pair_key(at.node, value),
+            simple: self.transitions.push(self.new_simple.drain(..), set_once),
+            queries: self.queries.push(self.new_queries.drain(..), open),
+        };
+        self.all[at.node].memoize(at.id, || set);
     }
+}
 
-    /// A result as a simple transition, if it is a single step that changes no part but its node,
-    /// and is neither a candidate violation nor marked.
-    #[inline]
-    fn simple_transition(
-        &mut self,
-        caches: &mut Caches<'_, '_>,
-        at: Local,
-        query: CachedQuery,
-        result: Span,
-    ) -> Option<SimpleTransition> {
-        let (Caches { tables, results, deltas }, node) = (caches, at.node);
-        let mut steps = results.steps(result);
-        let step: Step<'_> = steps.next()?;
-        let is_alone = step.parts().all(|(part, _)| part == Part::FIXED + node);
-        if !is_alone || step.info.is_candidate || step.info.marks != 0 || steps.next().is_some() {
-            return None;
-        }
-        let is_own = |delta: &NodeDelta| delta.node as usize == node;
-        let own = step.deltas().find(is_own);
-        let local = own.map_or(at.id, |own| deltas.apply(tables, node, at.id, own.delta));
-        // What it sends does not depend on the inbox, so all its local states share one list.
-        let sends = *self.sends_of.entry(result.first).or_insert_with(|| {
-            let begin = self.sends.len();
-            self.sends.extend(step.deltas().filter(|delta| !is_own(delta)));
-            Extent::since(begin, &self.sends)
-        });
-        let (value, number) = (tables.value_at(node, local), step.info.number);
-        let pair_key = tables.pair_key(node, value);
-        Some(SimpleTransition { query, value, pair_key, local, number, sends })
+fn set_once(entry: &OnceLock<SimpleTransition>, step: SimpleTransition) {
+    entry.get_or_init(|| step);
+}
+
+/// A result as a simple transition, if it is a single step that changes no part but its node, and
+/// is neither a candidate violation nor marked.
+#[inline]
+fn simple_transition(
+    caches: &mut Caches<'_, '_>,
+    at: Local,
+    query: CachedQuery,
+    result: Span,
+) -> Option<SimpleTransition> {
+    let (Caches { tables, results, deltas }, node) = (caches, at.node);
+    let mut steps = results.steps(result);
+    let step: Step<'_> = steps.next()?;
+    let is_alone = step.parts().all(|(part, _)| part == Part::FIXED + node);
+    if !is_alone || step.info.is_candidate || step.info.marks != 0 || steps.next().is_some() {
+        return None;
     }
+    let own = step.deltas().next().filter(|delta| delta.node as usize == node);
+    let local = own.map_or(at.id, |own| deltas.apply(tables, node, at.id, own.delta));
+    let sends = results.place_of_deltas(result, usize::from(own.is_some()));
+    let (value, number) = (tables.value_at(node, local), step.info.number);
+    let pair_key = tables.pair_key(node, value);
+    Some(SimpleTransition { query, value, pair_key, local, number, sends })
 }
 
 /// The places of the bits that are set.

@@ -28,9 +28,15 @@ impl FinalPhase {
     /// `None` if the world has no final phase, or the interpreter expands all its states anyway.
     pub fn new(shared: &Shared) -> Option<FinalPhase> {
         (shared.instance.has_final_phase() && !shared.space.needs_interpreter()).then(|| {
-            let due = ConditionCache::new(shared.parts());
+            let due = ConditionCache::new(shared);
             FinalPhase { waits_for_nothing: Memo::default(), due, rounds: None, has_doubt: false }
         })
+    }
+
+    /// The same for another thread, which shares what is known about the systems.
+    pub fn sibling(&self) -> FinalPhase {
+        let due = self.due.clone();
+        FinalPhase { waits_for_nothing: Memo::default(), due, rounds: None, has_doubt: false }
     }
 
     /// The world of a state with its enabled final calls, if it has some that the cache does not

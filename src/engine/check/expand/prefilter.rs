@@ -33,10 +33,16 @@ impl Prefilter {
         let has = |kind| shared.instance.properties.iter().any(|property| property.kind == kind);
         Prefilter {
             pairs: has(Kind::EachPair).then(Pairs::default),
-            systems: has(Kind::System).then(|| ConditionCache::new(shared.parts())),
+            systems: has(Kind::System).then(|| ConditionCache::new(shared)),
             has_quiescent: has(Kind::Quiescent),
             quiescence: None,
         }
+    }
+
+    /// The prefilter of another thread, which shares the safe pairs and systems.
+    pub fn sibling(&self) -> Self {
+        let (pairs, systems) = (self.pairs.clone(), self.systems.clone());
+        Prefilter { pairs, systems, has_quiescent: self.has_quiescent, quiescence: None }
     }
 
     /// Whether the value of a part may violate a property by itself, under any renaming.

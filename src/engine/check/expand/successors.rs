@@ -11,7 +11,7 @@ use crate::check::state::tables::Tables;
 use crate::check::state::vector::{Patch, StateVector};
 use crate::world::{Part, Topic, TransitionKind};
 
-use super::cache::{Step, TransitionInfo};
+use super::cache::{Step, TransitionCache, TransitionInfo};
 use super::copies::Copies;
 use super::deltas::{Deltas, NodeDelta};
 use super::enabled::{EnabledSets, SimpleTransition};
@@ -52,6 +52,18 @@ impl<'a> Successors<'a> {
         }
     }
 
+    /// The successors of another thread, with the same caches.
+    pub fn sibling(&self) -> Self {
+        Successors {
+            shared: self.shared,
+            state: self.state.clone(),
+            canonicalizer: self.canonicalizer.sibling(),
+            copies: self.copies.clone(),
+            prefilter: self.prefilter.sibling(),
+            count: 0,
+        }
+    }
+
     /// Goes back to the state before a step.
     #[inline]
     pub fn reset(&mut self, state: &StateVector) {
@@ -81,7 +93,7 @@ impl<'a> Successors<'a> {
         let Steps { enabled_sets, deltas, cache, enabled, .. } = steps;
         let dead = dead.as_mut().and_then(|it| Some((it.spent_in(tables, &state.parts)?, it)));
         let mut patcher =
-            Patcher { tables, dead, prefilter, deltas, enabled_sets, state, before, count };
+            Patcher { tables, dead, prefilter, cache, deltas, enabled_sets, state, before, count };
         for listed in enabled.iter_mut() {
             let Some(id) = listed.guarded else { continue };
             if !patcher.take(listed.base.index() - Part::FIXED, enabled_sets.guarded(id), sink) {
@@ -89,9 +101,9 @@ impl<'a> Successors<'a> {
             }
         }
         for node in enabled_sets.with_simple() {
-            for step in enabled_sets.simple(node, patcher.state.locals[node]) {
+            for step in enabled_sets.simple(node) {
                 if !patcher.take(node, step, sink) {
-                    enabled.push(step.listed(node, cache));
+                    enabled.push(step.listed(node, patcher.cache));
                 }
             }
         }
@@ -190,6 +202,7 @@ struct Patcher<'p, 'a> {
     tables: &'p mut Tables<'a>,
     dead: Option<(Spent, &'p mut Dead)>,
     prefilter: &'p mut Prefilter,
+    cache: &'p TransitionCache,
     deltas: &'p mut Deltas,
     enabled_sets: &'p EnabledSets,
     state: &'p mut StateVector,
@@ -206,11 +219,11 @@ impl Patcher<'_, '_> {
         step: &SimpleTransition,
         sink: &mut impl Sink<TransitionInfo>,
     ) -> bool {
-        let Patcher { tables, dead, prefilter, deltas, enabled_sets, state, .. } = self;
+        let Patcher { tables, dead, prefilter, cache, deltas, enabled_sets, state, .. } = self;
         // The node's own new local state is known. Those of receivers are looked up.
         let mut patch = *self.before;
         let mut fits = patch.replace(node, live(dead, tables, node, step.local));
-        for &NodeDelta { node: to, delta } in enabled_sets.sends(step) {
+        for NodeDelta { node: to, delta } in cache.deltas(step.sends) {
             let to = to as usize;
             let local = deltas.after(tables, to, state.locals[to], delta);
             fits &= patch.replace(to, live(dead, tables, to, local));

@@ -1,30 +1,30 @@
 //! The passing of time, cached. A tick changes each part and each message by itself, and each of
 //! them may forbid it. So the interpreter is asked once for each, and not for each state.
 
+use crate::check::state::concurrent::{SharedMap, SharedMemo};
 use crate::check::state::ids::{LocalId, MsgId, StepNumber, ValueId};
-use crate::check::state::memo::{Memo, memoize};
 use crate::check::state::shared::Shared;
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::{Order, StateVector};
-use crate::process::growth::Announcing;
-use crate::world::{DigestMap, InFlight, InFlightMessage, Part, TransitionKind};
+use crate::world::{InFlight, InFlightMessage, Part, TransitionKind};
 
-/// What one tick does.
+/// A handle of what one tick does.
+#[derive(Clone)]
 pub struct Ticks {
     /// The number of this step.
     pub number: StepNumber,
     /// For each part and its value, the value after a tick; `None` if it allows none.
-    parts: Vec<Memo<ValueId, Option<ValueId>>>,
+    parts: Vec<SharedMemo<ValueId, Option<ValueId>>>,
     /// Each message after a tick.
-    flights: Memo<MsgId, MsgId>,
+    flights: SharedMemo<MsgId, MsgId>,
     /// For each node and its local state, the local state after a tick.
-    locals: Vec<Memo<LocalId, LocalId>>,
+    locals: Vec<SharedMemo<LocalId, LocalId>>,
     /// Whether the inbox of a local state allows a tick: for each node, under the first
     /// partition or if none holds messages; and otherwise by node, local state and partition.
-    allows: Vec<Memo<LocalId, bool>>,
-    allows_in_partition: DigestMap<(usize, LocalId, ValueId), bool>,
+    allows: Vec<SharedMemo<LocalId, bool>>,
+    allows_in_partition: SharedMap<(usize, LocalId, ValueId), bool>,
     /// Whether an urgent message must arrive first, by the message, its receiver and the partition.
-    urgent: DigestMap<(MsgId, ValueId, ValueId), bool>,
+    urgent: SharedMap<(MsgId, ValueId, ValueId), bool>,
 }
 
 impl Ticks {
@@ -32,12 +32,12 @@ impl Ticks {
     pub fn new(shared: &Shared) -> Option<Ticks> {
         shared.instance.timed().then(|| Ticks {
             number: shared.interner_mut().number_of(TransitionKind::Tick(1), &[]),
-            parts: vec![Memo::default(); shared.parts()],
-            flights: Memo::default(),
-            locals: vec![Memo::default(); shared.layout.nodes],
-            allows: vec![Memo::default(); shared.layout.nodes],
-            allows_in_partition: Announcing::default(),
-            urgent: Announcing::default(),
+            parts: (0..shared.parts()).map(|_| SharedMemo::default()).collect(),
+            flights: SharedMemo::default(),
+            locals: (0..shared.layout.nodes).map(|_| SharedMemo::default()).collect(),
+            allows: (0..shared.layout.nodes).map(|_| SharedMemo::default()).collect(),
+            allows_in_partition: SharedMap::default(),
+            urgent: SharedMap::default(),
         })
     }
 
@@ -55,7 +55,7 @@ impl Ticks {
         }
         for part in Part::all(tables.shared.instance.nodes()) {
             let known = &mut self.parts[part.index()];
-            match memoize(known, parts[part.index()], || later(tables, parts, part)) {
+            match known.memoize(parts[part.index()], || later(tables, parts, part)) {
                 Some(later) => next.parts[part.index()] = later,
                 None => return false,
             }
@@ -64,7 +64,7 @@ impl Ticks {
         for (node, local) in state.locals.iter().enumerate() {
             let value = next.parts[Part::FIXED + node];
             let later = || local_after_tick(tables, &mut self.flights, node, *local, value);
-            next.locals[node] = memoize(&mut self.locals[node], *local, later);
+            next.locals[node] = self.locals[node].memoize(*local, later);
         }
         next != state
     }
@@ -79,17 +79,17 @@ impl Ticks {
         local: LocalId,
     ) -> bool {
         let partition = parts[Part::Partition.index()];
-        let mut arrives_first = |id: &MsgId| {
-            let flight = tables.flight(*id);
+        let mut arrives_first = |id: MsgId| {
+            let flight = tables.flight(id);
             let must_arrive = || tables.world(parts, &[]).ticks_allowed_by(&flight.value) == 0;
-            let key = (*id, parts[flight.receiver()], partition);
-            flight.value.wait.urgent() && *self.urgent.entry(key).or_insert_with(must_arrive)
+            let key = (id, parts[flight.receiver()], partition);
+            flight.value.wait.urgent() && *self.urgent.memoize(key, must_arrive)
         };
         let allows = || !tables.inbox(node, local).iter().any(&mut arrives_first);
         if partition == ValueId::FIRST || tables.shared.instance.in_flight() != InFlight::Held {
-            memoize(&mut self.allows[node], local, allows)
+            self.allows[node].memoize(local, allows)
         } else {
-            *self.allows_in_partition.entry((node, local, partition)).or_insert_with(allows)
+            *self.allows_in_partition.memoize((node, local, partition), allows)
         }
     }
 }
@@ -98,7 +98,7 @@ impl Ticks {
 #[cold]
 fn local_after_tick(
     tables: &mut Tables<'_>,
-    flights: &mut Memo<MsgId, MsgId>,
+    flights: &mut SharedMemo<MsgId, MsgId>,
     node: usize,
     local: LocalId,
     value: ValueId,
@@ -108,7 +108,7 @@ fn local_after_tick(
         let flight = tables.flight(*id).value;
         let later =
             || tables.intern_flight(InFlightMessage { wait: flight.wait.after(1), ..flight });
-        *id = memoize(flights, *id, later);
+        *id = flights.memoize(*id, later);
     }
     if tables.shared.order == Order::ById {
         inbox.sort_unstable();

@@ -5,9 +5,10 @@ use crate::check::canonical::dead::Spent;
 use crate::check::canonical::symmetry;
 use crate::check::reduce::InjectedBug;
 use crate::check::space::prompt;
+use crate::check::state::concurrent::SharedMatrix;
 use crate::check::state::ids::{LocalId, MsgId, ValueId, id_at};
 use crate::check::state::loaded::LoadedWorld;
-use crate::check::state::memo::{CacheIndex, CacheSlot, Memo, NOTHING, memoize};
+use crate::check::state::memo::{CacheSlot, Memo, NOTHING, memoize};
 use crate::check::state::shared::Shared;
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
@@ -36,11 +37,13 @@ pub struct Steps {
     /// The steps of the last state that were listed; with partial-order reduction also topics
     /// without any.
     pub enabled: Vec<Enabled>,
-    /// For each part its topics, then for each part its arrivals, and last the faults of links.
-    indexes: Vec<CacheIndex>,
+    /// The cache slots of queries: for each part its topics, then for each part its arrivals, and
+    /// last the faults of links.
+    indexes: Vec<SharedMatrix>,
     pub enabled_sets: EnabledSets,
-    /// A scratch buffer for the queries of a local state.
+    /// Scratch buffers for the queries of a local state, and for its messages that a fault can hit.
     queries: Vec<CachedQuery>,
+    hit: Vec<MsgId>,
     /// By the id of the calls, whether no client will ever make one there.
     is_idle: Memo<ValueId, bool>,
     /// By the id of the budgets, whether any is left.
@@ -54,18 +57,45 @@ impl Steps {
     /// Starts with an empty cache.
     pub fn new(shared: &Shared) -> Self {
         Steps {
-            cache: TransitionCache::default(),
+            cache: TransitionCache::new(shared.threads),
             deltas: Deltas::new(shared.instance.nodes()),
             observed: Observed::default(),
             enabled: Vec::new(),
-            indexes: (0..=2 * shared.parts()).map(|_| CacheIndex::default()).collect(),
+            indexes: (0..=2 * shared.parts()).map(|_| SharedMatrix::default()).collect(),
             enabled_sets: EnabledSets::new(shared.layout.nodes),
             queries: Vec::new(),
+            hit: Vec::new(),
             is_idle: Memo::default(),
             may_fail: Memo::default(),
             before: None,
             after: None,
         }
+    }
+
+    /// The steps of another thread, with the same caches. A step is observed only by the thread
+    /// that adds it to them.
+    pub fn sibling(&self) -> Self {
+        Steps {
+            cache: self.cache.clone(),
+            deltas: self.deltas.clone(),
+            observed: Observed::default(),
+            enabled: Vec::new(),
+            indexes: self.indexes.clone(),
+            enabled_sets: self.enabled_sets.clone(),
+            queries: Vec::new(),
+            hit: Vec::new(),
+            is_idle: Memo::default(),
+            may_fail: Memo::default(),
+            before: None,
+            after: None,
+        }
+    }
+
+    /// Makes the steps quick to find that other threads have added.
+    pub fn refresh(&mut self) {
+        self.cache.refresh();
+        self.enabled_sets.refresh();
+        self.deltas.refresh();
     }
 
     /// Begins with a state that was unpacked, and adds the values of its nodes.
@@ -103,7 +133,7 @@ impl Steps {
         let (mut queries, inbox) = (std::mem::take(&mut self.queries), tables.inbox(node, local));
         let arrivals = (0..inbox.len()).filter(|n| !tables.waits(inbox, *n));
         let all = arrivals
-            .map(|n| QuerySubject::arrival(inbox[n]))
+            .map(|n| QuerySubject::arrival(inbox.at(n)))
             .chain((0..OWN.len()).map(QuerySubject::own));
         queries.clear();
         queries.extend(all.map(|about| CachedQuery { about, slot: NOTHING }));
@@ -117,9 +147,9 @@ impl Steps {
     }
 
     /// Lists the simple transitions in `enabled`.
-    pub fn list_simple(&mut self, state: &StateVector) {
+    pub fn list_simple(&mut self) {
         for node in self.enabled_sets.with_simple() {
-            let steps = self.enabled_sets.simple(node, state.locals[node]).iter();
+            let steps = self.enabled_sets.simple(node);
             self.enabled.extend(steps.map(|step| step.listed(node, &self.cache)));
         }
     }
@@ -141,13 +171,13 @@ impl Steps {
         for node in self.enabled_sets.with_queries() {
             let (at, base) =
                 (Local { node, id: state.locals[node] }, Part::Node(NodeId(node as u8)));
-            for position in self.enabled_sets.queries(node, at.id) {
-                let CachedQuery { about, slot } = self.enabled_sets.query(position);
+            for place in self.enabled_sets.queries(node) {
+                let (CachedQuery { about, slot }, guard) = self.enabled_sets.query(place);
                 let (topic, mut guarded) = (about.topic(node), None);
                 let span = self.result(tables, parts, topic, slot);
                 if !span.is_empty() {
                     let caches = Caches { tables, results: &self.cache, deltas: &mut self.deltas };
-                    guarded = self.enabled_sets.guarded_for(caches, at, position, span);
+                    guarded = self.enabled_sets.guarded_for(caches, at, (place, guard), span);
                 }
                 self.push(tables, Enabled { topic, span, base, guarded });
             }
@@ -167,7 +197,7 @@ impl Steps {
     pub fn list_anew(&mut self, tables: &mut Tables<'_>, state: &mut StateVector) {
         self.begin(tables, state);
         self.list(tables, state);
-        self.list_simple(state);
+        self.list_simple();
     }
 
     /// Whether any budget of faults is left.
@@ -184,12 +214,14 @@ impl Steps {
             if settings.faults.losses | settings.faults.duplicates == 0 {
                 continue;
             }
-            for n in 0..tables.inbox(node, *local).len() {
-                let inbox = tables.inbox(node, *local);
-                if !tables.is_repeatable(inbox[n]) && tables.is_newest(inbox, n) {
-                    self.ask(tables, parts, Topic::Link(inbox[n].index()));
-                }
+            let (inbox, mut hit) = (tables.inbox(node, *local), std::mem::take(&mut self.hit));
+            let is_hit =
+                |n: &usize| !tables.is_repeatable(inbox.at(*n)) && tables.is_newest(inbox, *n);
+            hit.extend((0..inbox.len()).filter(is_hit).map(|n| inbox.at(n)));
+            for id in hit.drain(..) {
+                self.ask(tables, parts, Topic::Link(id.index()));
             }
+            self.hit = hit;
         }
         if settings.faults.cancels > 0 {
             for client in 0..settings.clients as usize {
@@ -203,11 +235,11 @@ impl Steps {
 
     /// The value of a node after each step of the last state that changes it.
     #[inline]
-    pub fn changes(&self, node: usize, local: LocalId) -> impl Iterator<Item = ValueId> {
+    pub fn changes(&self, node: usize) -> impl Iterator<Item = ValueId> {
         let steps = self.enabled.iter().flat_map(|enabled| self.cache.steps(enabled.span));
         let listed =
             steps.flat_map(|step| step.parts()).filter(move |it| it.0 == Part::FIXED + node);
-        listed.map(|it| it.1).chain(self.enabled_sets.simple(node, local).iter().map(|it| it.value))
+        listed.map(|it| it.1).chain(self.enabled_sets.simple(node).map(|it| it.value))
     }
 
     /// Whether the last state has a step that is no fault.
@@ -228,8 +260,9 @@ impl Steps {
         let (CacheKey(index, row, column), base) = cache_key_of(tables, parts, topic);
         let mut slot = self.indexes[index].get(row, column);
         if slot == 0 {
-            self.run_interpreter(tables, parts, topic);
-            slot = self.indexes[index].get(row, column);
+            slot = self.run_interpreter(tables, parts, topic, 0).0;
+            // If another thread does the same, both slots remain valid.
+            self.indexes[index].set(row, column, slot);
         }
         (slot, base)
     }
@@ -261,7 +294,7 @@ impl Steps {
         slot: CacheSlot,
     ) -> Span {
         let known = self.cache.look_up(slot, parts);
-        known.unwrap_or_else(|| self.run_interpreter(tables, parts, topic))
+        known.unwrap_or_else(|| self.run_interpreter(tables, parts, topic, slot).1)
     }
 
     #[inline(always)]
@@ -272,15 +305,16 @@ impl Steps {
     }
 
     /// Runs the interpreter for one topic, on the whole world but with only the subject message in
-    /// flight.
+    /// flight. Adds the result to the query with this slot, or for 0 to a new one.
     #[cold]
     fn run_interpreter(
         &mut self,
         tables: &mut Tables<'_>,
         parts: &[ValueId],
         topic: Topic,
-    ) -> Span {
-        let (shared, (key, base)) = (tables.shared, cache_key_of(tables, parts, topic));
+        slot: CacheSlot,
+    ) -> (CacheSlot, Span) {
+        let (shared, (_, base)) = (tables.shared, cache_key_of(tables, parts, topic));
         // The interpreter names a message by its position, and here it is the only one in flight.
         let (topic, subject) = match topic {
             Topic::Arrival(id) => (Topic::Arrival(0), Some(id_at(id))),
@@ -307,7 +341,7 @@ impl Steps {
         let are_many = actions.len() > MANY_STEPS;
         for action in actions {
             if are_many && shared.is_out_of_memory(0) {
-                return Span::default();
+                return (slot, Span::default());
             }
             let mut after = tables.load(self.after.take(), parts);
             let next = &mut after.world;
@@ -318,7 +352,7 @@ impl Steps {
             let mut change = change_of(shared, world, &action, next);
             after.note_changes(&change.parts);
             let next = &after.world;
-            self.add_deltas(tables, &mut change, topic, subject, after.parts());
+            self.add_deltas(tables, &mut change, (topic, base), subject, after.parts());
             self.observed.note(shared, world, &action, next);
             if shared.asks_for_cycles() && !change.info.number.is_fault() {
                 self.observed.steps.insert(change.local_step(parts, subject));
@@ -343,16 +377,7 @@ impl Steps {
         if shared.reductions.persists() && !topic.is_fault() {
             self.observed.note_reach(base, parts[base.index()], &reads, &changes);
         }
-        self.keep(key, parts, &reads, &changes)
-    }
-
-    /// Adds the result of a query to the cache.
-    fn keep(&mut self, key: CacheKey, parts: &[ValueId], reads: &[u8], changes: &[Change]) -> Span {
-        let CacheKey(index, row, column) = key;
-        let slot = self.indexes[index].get(row, column);
-        let (slot, span) = self.cache.insert(slot, parts, reads, changes);
-        self.indexes[index].set(row, column, slot);
-        span
+        self.cache.insert(slot, parts, &reads, &changes)
     }
 
     /// Says what a change does to each local state. It leads to the parts `after`.
@@ -360,12 +385,11 @@ impl Steps {
         &mut self,
         tables: &mut Tables<'_>,
         change: &mut Change,
-        topic: Topic,
+        (topic, base): (Topic, Part),
         subject: Option<MsgId>,
         after: &[ValueId],
     ) {
         let nodes = tables.shared.instance.nodes();
-        tables.learn_flights(&change.sent);
         let subject = subject.map(|id| match topic {
             // What is in flight after a fault of a link are the copies of the message itself.
             Topic::Link(_) => (id, Subject::Becomes(id, std::mem::take(&mut change.sent).len())),
@@ -386,9 +410,9 @@ impl Steps {
                 sent: change.sent.iter().copied().filter(is_ours).collect(),
             };
             if delta != Delta::default() {
-                change
-                    .deltas
-                    .push(NodeDelta { node: to.0.into(), delta: self.deltas.intern(delta) });
+                let place = if Part::Node(to) == base { 0 } else { change.deltas.len() };
+                let delta = NodeDelta { node: to.0.into(), delta: self.deltas.intern(delta) };
+                change.deltas.insert(place, delta);
             }
         }
     }
@@ -422,21 +446,22 @@ fn cache_key_of(tables: &Tables<'_>, parts: &[ValueId], topic: Topic) -> (CacheK
 
 /// A step of the interpreter, as a change of ids. It has no deltas yet.
 fn change_of(shared: &Shared, world: &World, action: &Transition, next: &World) -> Change {
-    let mut interner = shared.interner_mut();
     let (mut parts, mut is_candidate) = (Vec::new(), false);
     for part in Part::all(shared.instance.nodes()).filter(|part| !world.agrees(next, *part)) {
         assert!(next.system.seen.has(part), "a step that changes {part:?} has read it");
-        let known = interner.parts[part.index()].values().len();
-        let id = interner.intern_part(next, part);
-        if let Part::Node(node) = part
-            && id.index() == known
-        {
-            shared.note_repeats(next, node);
-        }
+        // The user's code may take long, so it runs without the interner's lock.
+        let content = next.component(part);
+        is_candidate |= Prefilter::flags_part(shared, part, &content);
+        let known = shared.interner().parts[part.index()].get(&content);
+        let id = known.unwrap_or_else(|| {
+            if let Part::Node(node) = part {
+                shared.note_repeats(next, node);
+            }
+            shared.interner_mut().parts[part.index()].intern(content)
+        });
         parts.push((part.index() as u8, id));
-        let content = interner.parts[part.index()].value(id);
-        is_candidate |= Prefilter::flags_part(shared, part, content);
     }
+    let mut interner = shared.interner_mut();
     let sent = interner.intern_flights(next);
     let (number, marks) = (interner.step_of(action, next), shared.liveness_marks(next));
     Change {

@@ -8,9 +8,8 @@
 //! bottom component of the graph is, and none of its states has an irreversible step. To find out
 //! whether there is one, a search may therefore stop at the first such step. Most states have one.
 
-use crate::check::Stop;
 use crate::check::expand::cache::TransitionInfo;
-use crate::check::expand::enabled::EnabledSets;
+use crate::check::expand::enabled::{EnabledSets, Local};
 use crate::check::state::ids::{LocalId, ValueId};
 use crate::check::state::memo::{Memo, memoize};
 use crate::check::state::tables::Tables;
@@ -19,7 +18,7 @@ use crate::check::worker::Worker;
 use crate::world::Part;
 
 use super::irreversible::LocalComponents;
-use super::on_the_fly::{DepthFirst, Follow, Query};
+use super::on_the_fly::{DepthFirst, Follow, Halt, Query, Room};
 
 /// Looks for a step that changes the calls; with `components`, also for an irreversible one.
 struct Progress<'c> {
@@ -61,18 +60,22 @@ pub struct StuckStates<'w, 'a, 'c> {
 impl<'w, 'a, 'c> StuckStates<'w, 'a, 'c> {
     /// Without `components` it finds every stuck state. With them it is faster, and finds only
     /// those that reach no irreversible step.
-    pub fn new(worker: &'w mut Worker<'a>, components: Option<&'c LocalComponents>) -> Self {
+    pub fn new(
+        worker: &'w mut Worker<'a>,
+        components: Option<&'c LocalComponents>,
+        room: Room,
+    ) -> Self {
         let state = worker.tables().shared.layout.vector();
         let moves_on = vec![Memo::default(); state.locals.len()];
-        let search = DepthFirst::new(worker, Progress { components });
+        let search = DepthFirst::new(worker, Progress { components }, room);
         StuckStates { search, state, is_called: Memo::default(), moves_on }
     }
 
     /// Whether a packed state is stuck.
     ///
     /// # Errors
-    /// If the memory runs out, or the process is interrupted.
-    pub fn is_stuck(&mut self, packed: &[u8]) -> Result<bool, Stop> {
+    /// If the memory or the room runs out, or the process is interrupted.
+    pub fn is_stuck(&mut self, packed: &[u8]) -> Result<bool, Halt> {
         let DepthFirst { worker, query, .. } = &mut self.search;
         let tables = worker.tables();
         tables.shared.layout.read(packed, &mut self.state);
@@ -81,7 +84,7 @@ impl<'w, 'a, 'c> StuckStates<'w, 'a, 'c> {
             return Ok(false);
         }
         if let Some(components) = query.components {
-            let enabled_sets = &worker.steps.enabled_sets;
+            let enabled_sets = &mut worker.steps.enabled_sets;
             for (node, (&local, known)) in locals.iter().zip(&mut self.moves_on).enumerate() {
                 if memoize(known, local, || moves_on(enabled_sets, components, node, local)) {
                     return Ok(false);
@@ -99,9 +102,14 @@ impl<'w, 'a, 'c> StuckStates<'w, 'a, 'c> {
 }
 
 /// Whether a local state is known to have a simple transition that is irreversible.
-fn moves_on(sets: &EnabledSets, components: &LocalComponents, node: usize, local: LocalId) -> bool {
+fn moves_on(
+    sets: &mut EnabledSets,
+    components: &LocalComponents,
+    node: usize,
+    local: LocalId,
+) -> bool {
     sets.value(node, local).is_some_and(|from| {
-        let mut steps = sets.simple(node, local).iter();
+        let mut steps = sets.simple_of(Local { node, id: local });
         steps.any(|step| components.is_irreversible(Part::FIXED + node, from, step.value))
     })
 }

@@ -13,9 +13,8 @@
 //!
 //! The obligations that a space holds back are ignored here. That only makes more components fair.
 
-use crate::check::Stop;
 use crate::check::expand::cache::TransitionInfo;
-use crate::check::expand::conditions::ConditionCache;
+use crate::check::expand::conditions::{ConditionCache, SharedResults};
 use crate::check::state::ids::ValueId;
 use crate::check::state::shared::Shared;
 use crate::check::state::tables::Tables;
@@ -26,7 +25,7 @@ use crate::world::{CALLS_RETURN, Instance, Liveness, System};
 
 use super::fairness::Fairness;
 use super::irreversible::LocalComponents;
-use super::on_the_fly::{DepthFirst, Follow, Query, Scc};
+use super::on_the_fly::{DepthFirst, Follow, Halt, Query, Room, Scc};
 
 /// A liveness property of the scenario.
 #[derive(Clone, Copy)]
@@ -162,6 +161,8 @@ impl<'w, 'a, 'c> Proof<'w, 'a, 'c> {
         worker: &'w mut Worker<'a>,
         property: Property,
         components: Option<&'c LocalComponents>,
+        labels: &SharedResults<Option<Label>>,
+        room: Room,
     ) -> Self {
         let shared = worker.tables().shared;
         let query = FairOpenScc {
@@ -169,18 +170,18 @@ impl<'w, 'a, 'c> Proof<'w, 'a, 'c> {
             property,
             mark: property.mark(shared),
             components,
-            labels: ConditionCache::new(shared.parts()),
+            labels: labels.cache(shared.parts()),
             fairness: Fairness::default(),
         };
-        Proof { search: DepthFirst::new(worker, query), state: shared.layout.vector() }
+        Proof { search: DepthFirst::new(worker, query, room), state: shared.layout.vector() }
     }
 
     /// Whether the proof fails at a packed state: a search from there finds a fair component, or a
     /// condition panics.
     ///
     /// # Errors
-    /// If the memory runs out, or the process is interrupted.
-    pub fn fails_at(&mut self, packed: &[u8], is_initial: bool) -> Result<bool, Stop> {
+    /// If the memory or the room runs out, or the process is interrupted.
+    pub fn fails_at(&mut self, packed: &[u8], is_initial: bool) -> Result<bool, Halt> {
         let DepthFirst { worker, query, .. } = &mut self.search;
         worker.tables().unpack(packed, &mut self.state);
         let Some(label) = query.label(worker.tables(), &self.state.parts) else { return Ok(true) };

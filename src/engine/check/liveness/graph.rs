@@ -150,7 +150,7 @@ impl<'a> Graph<'a> {
     /// The result of a condition on the system, for each state.
     pub fn labels<T: Copy>(&self, evaluate: impl Fn(&World) -> T) -> Vec<T> {
         let tables = &mut self.canonicalizer.borrow_mut().tables;
-        let mut cache = ConditionCache::new(self.shared.parts());
+        let mut cache = ConditionCache::new(self.shared);
         let mut vector = self.shared.layout.vector();
         let label = |state: State| {
             tables.unpack(&self.packed(state), &mut vector);

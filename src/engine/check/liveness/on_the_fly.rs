@@ -20,6 +20,9 @@ use crate::process::bytes_to_double;
 /// The table is emptied when it has so many states, unless that has wasted work.
 const STATES_CACHED: usize = 1 << 15;
 
+/// Several threads divide that among them, but each gets at least so many.
+const STATES_CACHED_MIN: usize = 1 << 11;
+
 /// Work counts as wasted if the searches expand more than so many states for each root.
 const EXPANSIONS_PER_ROOT: usize = 4;
 
@@ -31,6 +34,35 @@ const NUMBERS_MAX: usize = 1 << 30;
 
 /// The target of an edge that is not followed.
 const NOWHERE: u32 = u32::MAX;
+
+/// Why a search has ended without an answer.
+pub enum Halt {
+    Stopped(Stop),
+    /// It needs more than its [`Room`].
+    NoRoom,
+}
+
+impl From<Stop> for Halt {
+    fn from(stop: Stop) -> Halt {
+        Halt::Stopped(stop)
+    }
+}
+
+/// How many states the table of one thread may have.
+#[derive(Clone, Copy)]
+pub struct Room {
+    /// The size at which it is emptied at first.
+    cached: usize,
+    most: usize,
+}
+
+impl Room {
+    /// Together, the threads get about as much as a single one would need for all stored states.
+    pub fn of_one_thread(threads: usize, stored: usize) -> Room {
+        let most = if threads == 1 { usize::MAX } else { STATES_CACHED.max(stored / threads) };
+        Room { cached: STATES_CACHED_MIN.max(STATES_CACHED / threads), most }
+    }
+}
 
 /// What a search does with an edge.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -161,10 +193,11 @@ pub struct DepthFirst<'w, 'a, Q> {
     capacity: usize,
     roots: usize,
     expansions: usize,
+    states_max: usize,
 }
 
 impl<'w, 'a, Q: Query> DepthFirst<'w, 'a, Q> {
-    pub fn new(worker: &'w mut Worker<'a>, query: Q) -> Self {
+    pub fn new(worker: &'w mut Worker<'a>, query: Q, room: Room) -> Self {
         DepthFirst {
             target: worker.tables().shared.layout.vector(),
             worker,
@@ -175,17 +208,18 @@ impl<'w, 'a, Q: Query> DepthFirst<'w, 'a, Q> {
             path: Vec::new(),
             successors: Successors::default(),
             follows: Vec::new(),
-            capacity: STATES_CACHED,
+            capacity: room.cached,
             roots: 0,
             expansions: 0,
+            states_max: room.most,
         }
     }
 
     /// Whether the followed edges lead from a packed state to a goal.
     ///
     /// # Errors
-    /// If the memory runs out, or the process is interrupted.
-    pub fn reaches_goal(&mut self, root: &[u8]) -> Result<bool, Stop> {
+    /// If the memory or the room runs out, or the process is interrupted.
+    pub fn reaches_goal(&mut self, root: &[u8]) -> Result<bool, Halt> {
         self.make_room();
         let root = self.states.intern(root, || Status::Unexplored);
         if let Status::Decided { reaches_goal } = *self.states.value(root) {
@@ -217,7 +251,7 @@ impl<'w, 'a, Q: Query> DepthFirst<'w, 'a, Q> {
         }
     }
 
-    fn search(&mut self, root: usize) -> Result<bool, Stop> {
+    fn search(&mut self, root: usize) -> Result<bool, Halt> {
         let mut has_goal = self.visit(root)?;
         while !has_goal && let Some(frame) = self.path.last_mut() {
             let Some(edge) = frame.remaining.next() else {
@@ -239,7 +273,7 @@ impl<'w, 'a, Q: Query> DepthFirst<'w, 'a, Q> {
 
     /// Expands a state, and makes it the end of the path. Returns whether an edge leads to a goal,
     /// or to a state that is known to reach one.
-    fn visit(&mut self, state: usize) -> Result<bool, Stop> {
+    fn visit(&mut self, state: usize) -> Result<bool, Halt> {
         self.expand(state)?;
         let (position, first_edge) = (self.stack.len() as u32, self.edges.len() as u32);
         *self.states.value_mut(state) = Status::OnStack(position);
@@ -250,15 +284,17 @@ impl<'w, 'a, Q: Query> DepthFirst<'w, 'a, Q> {
         Ok(has_goal)
     }
 
-    fn expand(&mut self, state: usize) -> Result<(), Stop> {
+    fn expand(&mut self, state: usize) -> Result<(), Halt> {
         self.expansions += 1;
-        if self.expansions.is_multiple_of(CHECK_INTERVAL) {
+        if self.states.len() > self.states_max {
+            return Err(Halt::NoRoom);
+        } else if self.expansions.is_multiple_of(CHECK_INTERVAL) {
             self.check_limits()?;
         }
         self.successors.packed_states.clear();
         self.successors.steps.clear();
         self.worker.expand(self.states.key(state), &mut self.successors);
-        self.worker.out_of_memory().map_or(Ok(()), |limit| Err(limit.clone()))
+        self.worker.out_of_memory().map_or(Ok(()), |limit| Err(limit.clone().into()))
     }
 
     fn check_limits(&mut self) -> Result<(), Stop> {

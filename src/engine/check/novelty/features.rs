@@ -124,14 +124,13 @@ impl Features {
     ) {
         let (local, (_, has_receiver_changed)) = (state.locals[node], self.components[node]);
         for index in 0..tables.inbox(node, local).len() {
-            let id = tables.inbox(node, local)[index];
+            let id = tables.inbox(node, local).at(index);
             // A message that its receiver ignores stays in flight, and would pair with everything.
             if tables.fate(&state.parts, id) == Fate::InVain {
                 continue;
             }
             let had_it = |before: &StateVector| {
-                before.locals[node] == local
-                    || tables.inbox(node, before.locals[node]).contains(&id)
+                before.locals[node] == local || tables.inbox(node, before.locals[node]).contains(id)
             };
             let is_fresh = has_receiver_changed || !before.is_some_and(had_it);
             let message = self.message(tables, id);

@@ -167,8 +167,8 @@ impl Walker {
         let clients = 0..settings.clients as usize;
         let inboxes = state.locals.iter().enumerate().map(|(node, it)| tables.inbox(node, *it));
         let messages = inboxes.flat_map(|inbox| (0..inbox.len()).map(move |index| (inbox, index)));
-        let ready = messages.clone().filter(|(inbox, index)| !tables.waits(inbox, *index));
-        let ready = ready.map(|(inbox, index)| inbox[index]);
+        let ready = messages.clone().filter(|(inbox, index)| !tables.waits(*inbox, *index));
+        let ready = ready.map(|(inbox, index)| inbox.at(index));
         topics.clear();
         match class {
             Class::Delivery | Class::SlowDelivery => topics.extend(ready.filter_map(|id| {
@@ -191,8 +191,9 @@ impl Walker {
             Class::Crash | Class::NodeFault => topics.extend(nodes(Topic::Faults)),
             Class::LinkFault => {
                 if left.losses + left.duplicates > 0 {
-                    let newest = messages.filter(|(inbox, index)| tables.is_newest(inbox, *index));
-                    topics.extend(newest.map(|(inbox, index)| Topic::Link(inbox[index].index())));
+                    let newest = messages.filter(|(inbox, index)| tables.is_newest(*inbox, *index));
+                    topics
+                        .extend(newest.map(|(inbox, index)| Topic::Link(inbox.at(index).index())));
                 }
                 topics.extend(clients.filter(|_| left.cancels > 0).map(Topic::Cancel));
             }

@@ -217,7 +217,6 @@ fn what_matters(
         && shared.reductions.injected_bug != InjectedBug::NoneUsedUp;
     let inbox = tables.inbox(node, state.locals[node]).to_vec();
     add(&mut ways, node);
-    tables.learn_flights(&[id_at(futures.messages.saturating_sub(1))]);
     for id in (0..futures.messages).map(id_at::<MsgId>) {
         let flight = tables.flight(id).value;
         // What comes after a message that is there already makes no other step possible.

@@ -46,8 +46,19 @@ pub struct Dictionary {
 pub struct Foreign {
     digests: Digests,
     ids: Vec<Vec<Option<u32>>>,
-    /// For each node its local states, and for each of them our ids of it and of its value.
-    locals: Vec<(LocalStates, Vec<Option<OwnLocal>>)>,
+    /// For each node its local states.
+    locals: Vec<ForeignLocals>,
+}
+
+/// The local states of one node in another process.
+#[derive(Clone, Default)]
+struct ForeignLocals {
+    /// Their words, as in a [`TableDelta`].
+    words: Vec<u32>,
+    /// For each one where its words begin, and our ids once they are known.
+    all: Vec<(usize, Option<OwnLocal>)>,
+    /// A handle of the node's local states in this process.
+    own: Option<LocalStates>,
 }
 
 /// Our ids of a local state of another process, and of its node's value.
@@ -116,11 +127,11 @@ impl Dictionary {
             all[std::mem::replace(sent, all.len())..].to_vec()
         };
         let locals = locals.iter_mut().enumerate().map(|(node, sent)| {
-            let (all, mut words) = (&shared.locals(node).locals, Vec::new());
-            for id in std::mem::replace(sent, all.count())..all.count() {
-                let local = all.get(id_at(id));
-                words.push(1 + local.inbox.len() as u32);
-                words.extend(local.words());
+            let (all, mut words) = (shared.locals(node), Vec::new());
+            for id in std::mem::replace(sent, all.count())..*sent {
+                let LocalState { value, inbox } = all.get(id_at(id));
+                words.extend([1 + inbox.len() as u32, value.word()]);
+                words.extend(inbox.iter().map(Id::word));
             }
             words
         });
@@ -166,15 +177,15 @@ impl Foreign {
             ids.resize(digests.len(), None);
         }
         self.locals.resize(table_delta.locals.len(), Default::default());
-        for ((locals, ids), words) in self.locals.iter_mut().zip(&table_delta.locals) {
-            let mut rest = &words[..];
-            while let Some(local) =
-                rest.split_off_first().and_then(|n| rest.split_off(..*n as usize))
-            {
-                let inbox = Vec::from_iter(local[1..].iter().map(|id| MsgId::from_word(*id)));
-                locals.push(LocalState { value: ValueId::from_word(local[0]), inbox: &inbox });
+        for (ForeignLocals { words, all, .. }, new) in
+            self.locals.iter_mut().zip(&table_delta.locals)
+        {
+            let mut begin = words.len();
+            words.extend(new);
+            while let Some(len) = words.get(begin) {
+                all.push((begin, None));
+                begin += 1 + *len as usize;
             }
-            ids.resize(locals.count(), None);
         }
     }
 
@@ -190,7 +201,7 @@ impl Foreign {
             state.parts[part] = self.own_id(own, part, state.parts[part])?;
         }
         for (node, local) in state.locals.iter_mut().enumerate() {
-            let known = *self.locals.get(node)?.1.get(local.index())?;
+            let known = self.locals.get(node)?.all.get(local.index())?.1;
             let ours = known.or_else(|| self.find_local(own, shared, node, *local))?;
             *local = ours.local;
             state.parts[Part::FIXED + node] = ours.value;
@@ -206,9 +217,11 @@ impl Foreign {
         node: usize,
         local: LocalId,
     ) -> Option<OwnLocal> {
-        let LocalState { value, inbox } = self.locals[node].0.get(local);
-        let mut inbox = inbox.to_vec();
-        let value = self.own_id(own, Part::FIXED + node, value)?;
+        let ForeignLocals { words, all, .. } = &self.locals[node];
+        let (len, words) = words[all[local.index()].0..].split_first()?;
+        let (value, inbox) = words.get(..*len as usize)?.split_first()?;
+        let mut inbox = Vec::from_iter(inbox.iter().map(|id| MsgId::from_word(*id)));
+        let value = self.own_id(own, Part::FIXED + node, ValueId::from_word(*value))?;
         for id in &mut inbox {
             *id = self.own_id(own, shared.parts(), *id)?;
         }
@@ -216,8 +229,9 @@ impl Foreign {
         if shared.order == Order::ById {
             inbox.sort_unstable();
         }
-        let ours = shared.locals(node).intern(LocalState { value, inbox: &inbox });
-        Some(*self.locals[node].1[local.index()].insert(OwnLocal { local: ours, value }))
+        let locals = self.locals[node].own.get_or_insert_with(|| shared.locals(node).clone());
+        let ours = locals.intern(value, &inbox);
+        Some(*self.locals[node].all[local.index()].1.insert(OwnLocal { local: ours, value }))
     }
 
     #[inline(always)]

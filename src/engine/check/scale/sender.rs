@@ -53,6 +53,10 @@ impl bfs::Worker for Sender<'_, '_> {
         end
     }
 
+    fn refresh(&mut self) {
+        self.worker.refresh();
+    }
+
     fn flag_candidates(&mut self, decides: impl FnMut(usize)) {
         self.worker.flag_candidates(decides);
     }

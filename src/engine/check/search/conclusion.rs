@@ -105,7 +105,7 @@ impl Search<'_> {
         };
         let union = &mut |packed_states| self.peers.union(packed_states);
         self.bfs.shortest(
-            &mut self.workers[0],
+            &mut self.workers,
             level,
             goals,
             steps,

@@ -4,15 +4,15 @@
 use std::collections::HashSet;
 
 use crate::check::Stop;
-use crate::check::expand::conditions::ConditionCache;
+use crate::check::expand::conditions::SharedResults;
 use crate::check::space::{ConcreteRun, prompt};
 use crate::check::state::ids::ValueId;
 use crate::check::state::memo::{Memo, memoize};
+use crate::check::worker::Worker;
 use crate::protocol::NodeId;
 use crate::world::{Evaluations, FinalResult, Kind, Part, PropertyEvidence, Skip, Transition};
 
 use super::Search;
-use super::states::States;
 
 /// What a search that found no violation has really tested.
 #[derive(Debug, Default)]
@@ -58,28 +58,30 @@ impl Search<'_> {
     /// For each number of running nodes, how many states have it.
     fn states_by_running_nodes(&mut self) -> Result<Vec<u64>, Stop> {
         let (shared, nodes) = (self.shared, self.shared.layout.nodes);
-        let mut own = vec![0_u64; nodes + 1];
         if !self.peers.scale.all(self.have_all_nodes_run()).contains(&false) {
-            own[nodes] = self.counts.states as u64;
-            return Ok(own);
+            let mut counts = vec![0; nodes + 1];
+            counts[nodes] = self.counts.states as u64;
+            return Ok(counts);
         }
-        let states = States { shared, bfs: &self.bfs, scale: self.peers.scale };
-        let (tables, mut state) = (self.workers[0].tables(), shared.layout.vector());
-        let mut runs: Vec<Memo<ValueId, bool>> =
-            Vec::from_iter((0..nodes).map(|_| Memo::default()));
-        states.each(|packed| {
-            tables.unpack(packed, &mut state);
-            let mut running = 0;
-            for (me, runs) in NodeId::all(nodes as u8).zip(&mut runs) {
-                let part = Part::Node(me);
-                running += usize::from(memoize(runs, state.parts[part.index()], || {
-                    let node = tables.content(&state.parts, part).node();
-                    node.is_some_and(|node| node.running(me).is_some())
-                }));
-            }
-            own[running] += 1;
+        let own = self.states().each(&|worker, share| {
+            let (tables, mut state) = (worker.tables(), shared.layout.vector());
+            let mut runs = vec![Memo::<ValueId, bool>::default(); nodes];
+            let mut counts = vec![0_u64; nodes + 1];
+            share.each(|packed| {
+                tables.unpack(packed, &mut state);
+                let mut running = 0;
+                for (me, runs) in NodeId::all(nodes as u8).zip(&mut runs) {
+                    let part = Part::Node(me);
+                    running += usize::from(memoize(runs, state.parts[part.index()], || {
+                        let node = tables.content(&state.parts, part).node();
+                        node.is_some_and(|node| node.running(me).is_some())
+                    }));
+                }
+                counts[running] += 1;
+            })?;
+            Ok(counts)
         })?;
-        let all = self.peers.scale.all(own);
+        let all = self.peers.scale.all(own).concat();
         Ok(Vec::from_iter((0..=nodes).map(|running| all.iter().map(|it| it[running]).sum())))
     }
 
@@ -97,25 +99,30 @@ impl Search<'_> {
     }
 
     fn evaluations_in_states(&mut self, property: usize) -> Result<Evaluations, Stop> {
-        let shared = self.shared;
-        let states = States { shared, bfs: &self.bfs, scale: self.peers.scale };
-        let (tables, mut state) = (self.workers[0].tables(), shared.layout.vector());
-        let (mut cache, mut own) = (ConditionCache::new(shared.parts()), Evaluations::default());
+        let (shared, results) = (self.shared, SharedResults::new(self.shared));
         let reads_only_calls = shared.instance.properties[property].kind == Kind::Quiescent
             && shared.instance.calls_tell_what_is_ahead();
-        let mut by_calls = Memo::default();
-        states.each(|packed| {
-            shared.layout.read(packed, &mut state);
-            let calls = state.parts[Part::Calls.index()];
-            let mut skip = || {
-                tables.unpack(packed, &mut state);
-                cache.get(tables, &state.parts, |it| it.system.skips(property))
-            };
-            let skip = if reads_only_calls { memoize(&mut by_calls, calls, skip) } else { skip() };
-            own.count(skip, 1);
+        let own = self.states().each(&|worker, share| {
+            let (tables, mut state) = (worker.tables(), shared.layout.vector());
+            let (mut cache, mut by_calls) = (results.cache(shared.parts()), Memo::default());
+            let mut counts = Evaluations::default();
+            share.each(|packed| {
+                shared.layout.read(packed, &mut state);
+                let calls = state.parts[Part::Calls.index()];
+                let mut skip = || {
+                    tables.unpack(packed, &mut state);
+                    cache.get(tables, &state.parts, |it| it.system.skips(property))
+                };
+                let skip = match reads_only_calls {
+                    true => memoize(&mut by_calls, calls, skip),
+                    false => skip(),
+                };
+                counts.count(skip, 1);
+            })?;
+            Ok(counts)
         })?;
         let mut sum = Evaluations::default();
-        for counts in self.peers.scale.all(own) {
+        for counts in self.peers.scale.all(own).into_iter().flatten() {
             sum.count(None, counts.evaluated);
             counts.skipped.into_iter().for_each(|(skip, times)| sum.count(Some(skip), times));
         }
@@ -127,25 +134,34 @@ impl Search<'_> {
         if !shared.instance.has_final_phase() {
             return Ok(evidence);
         }
-        let states = States { shared, bfs: &self.bfs, scale: self.peers.scale };
-        let (tables, mut state) = (self.workers[0].tables(), shared.layout.vector());
-        let mut cache = ConditionCache::new(shared.parts());
-        let mut result_in = |packed: &[u8]| {
-            tables.unpack(packed, &mut state);
-            cache.get(tables, &state.parts, |it| it.system.final_result())
+        let results = SharedResults::new(shared);
+        let reader = || {
+            let (mut cache, mut state) = (results.cache(shared.parts()), shared.layout.vector());
+            move |worker: &mut Worker<'_>, packed: &[u8]| {
+                worker.tables().unpack(packed, &mut state);
+                cache.get(worker.tables(), &state.parts, |it| it.system.final_result())
+            }
         };
-        if !states.any(|packed, _| Ok(result_in(packed) == Some(FinalResult::Returned)))? {
-            let is_made = states.any(|packed, _| Ok(result_in(packed).is_some()))?;
-            evidence.final_calls = is_made.then_some(Skip::NoFinalResult);
+        let mut has_result = |is_it: fn(FinalResult) -> bool| {
+            self.states().any(&|worker, share| {
+                let mut result_in = reader();
+                share.any(|packed, _| Ok(result_in(worker, packed).is_some_and(is_it)))
+            })
+        };
+        if !has_result(|result| result == FinalResult::Returned)? {
+            evidence.final_calls = has_result(|_| true)?.then_some(Skip::NoFinalResult);
             return Ok(evidence);
         }
         let may_block = !shared.instance.calls_must_return();
-        let lacks_result = |packed: &[u8]| match result_in(packed) {
-            Some(FinalResult::Missing) => Ok(true),
-            Some(FinalResult::Open) => Ok(may_block && shared.world_of(packed).is_quiescent()),
-            _ => Ok(false),
-        };
-        if let Some((level, goals)) = states.first(lacks_result)? {
+        let lacking = self.states().first(&|worker, share| {
+            let mut result_in = reader();
+            share.first(|packed| match result_in(worker, packed) {
+                Some(FinalResult::Missing) => Ok(true),
+                Some(FinalResult::Open) => Ok(may_block && shared.world_of(packed).is_quiescent()),
+                _ => Ok(false),
+            })
+        })?;
+        if let Some((level, goals)) = lacking {
             evidence.final_calls = Some(Skip::MissingFinalResult);
             evidence.skipping_run = self.run_to(level, goals).unwrap_or_default();
         }

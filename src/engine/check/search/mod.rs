@@ -136,7 +136,7 @@ fn search_once(
     let mut search = Search {
         shared,
         bfs: Bfs::new(CheckOptions { progress: false, ..options }, []),
-        workers: (0..options.threads.max(1)).map(|_| Worker::new(shared)).collect(),
+        workers: Worker::for_threads(shared, options.threads),
         peers: Peers::new(scale, shared),
         counts: Counts::default(),
         levels: 0,
@@ -282,11 +282,11 @@ impl Search<'_> {
     /// Begins with the initial states, or begins again. Returns them in their packed form.
     fn begin(&mut self, options: CheckOptions) -> Vec<Vec<u8>> {
         self.has_new_futures = false;
+        let drops_dead = self.shared.reductions.drops_dead;
+        let dead = drops_dead.then(|| Dead::new(self.shared, self.proof.refuted.clone()));
         for worker in &mut self.workers {
             worker.represented = Counts::default();
-            if let Some(dead) = &mut worker.next.canonicalizer.dead {
-                *dead = Dead::new(self.shared, self.proof.refuted.clone());
-            }
+            worker.next.canonicalizer.dead.clone_from(&dead);
         }
         let canonicalizer = &mut self.workers[0].next.canonicalizer;
         let starts: Vec<_> = self.starts.iter().map(|it| canonicalizer.of(it)).collect();
@@ -355,7 +355,8 @@ impl Search<'_> {
             }
         }
         let transitions = self.peers.scale.all(self.bfs.counts().transitions).into_iter().sum();
-        self.proof.holds(&mut self.workers[0].next.canonicalizer.tables, transitions)
+        let mut tables = Vec::from_iter(self.workers.iter_mut().map(Worker::tables));
+        self.proof.holds(&mut tables, transitions)
     }
 
     /// Counts everything that was found so far.

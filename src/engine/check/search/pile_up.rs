@@ -16,7 +16,6 @@ use crate::protocol::NodeId;
 use crate::world::{Status, Transition, TransitionKind, World};
 
 use super::Search;
-use super::states::States;
 
 /// With fewer equal messages on their way to a node, no path is examined.
 const COPIES_MIN: usize = 4;
@@ -46,12 +45,12 @@ impl Search<'_> {
         let Inboxes { locals_seen, longest, copies, .. } = &mut self.inboxes;
         locals_seen.resize(self.shared.layout.nodes, 0);
         for (node, seen) in locals_seen.iter_mut().enumerate() {
-            let locals = &self.shared.locals(node).locals;
-            for new in std::mem::replace(seen, locals.count())..locals.count() {
+            let locals = self.shared.locals(node);
+            for new in std::mem::replace(seen, locals.count())..*seen {
                 let local = locals.get(id_at(new));
                 *longest = local.inbox.len().max(*longest);
                 if local.inbox.len() > *copies {
-                    *copies = local.most_copies().max(*copies);
+                    *copies = local.inbox.most_copies().max(*copies);
                 }
             }
         }
@@ -75,7 +74,8 @@ impl Search<'_> {
         }
         self.inboxes.examined = (copies, work);
         let (level, space) = (self.bfs.depth() - 1, &self.shared.space);
-        let goals = self.peers.union(self.most_crowded(level).ok()?);
+        let crowded = self.most_crowded(level).ok()?;
+        let goals = self.peers.union(crowded);
         let path = self.shortest(level, goals)?;
         let mut worlds = vec![space.last_state(&path[..1])?];
         for step in &path[1..] {
@@ -104,22 +104,28 @@ impl Search<'_> {
     }
 
     /// The states of a level with the most messages in flight, in all processes.
-    fn most_crowded(&self, level: usize) -> Result<HashSet<Vec<u8>>, Stop> {
-        let states = States { shared: self.shared, bfs: &self.bfs, scale: self.peers.scale };
-        let (mut most, mut crowded) = (0, HashSet::new());
-        let scanned = states.any_own(level, |packed| {
-            let in_flight = self.shared.read(packed).1.len();
-            if in_flight > most {
-                (most, crowded) = (in_flight, HashSet::new());
-            }
-            if in_flight == most {
-                crowded.insert(packed.to_vec());
-            }
-            Ok(false)
-        });
-        states.in_any_process(scanned)?;
-        let is_greatest = self.peers.scale.all(most).into_iter().all(|other| other <= most);
-        Ok(if is_greatest { crowded } else { HashSet::new() })
+    fn most_crowded(&mut self, level: usize) -> Result<HashSet<Vec<u8>>, Stop> {
+        let shared = self.shared;
+        let own = self.states().each_in(level..level + 1, &|_, share| {
+            let (mut most, mut crowded) = (0, Vec::new());
+            share.each(|packed| {
+                let in_flight = shared.read(packed).1.len();
+                if in_flight > most {
+                    (most, crowded) = (in_flight, Vec::new());
+                }
+                if in_flight == most {
+                    crowded.push(packed.to_vec());
+                }
+            })?;
+            Ok((most, crowded))
+        })?;
+        let greatest = self.peers.scale.all(own.iter().map(|(most, _)| *most).max());
+        let greatest = greatest.into_iter().flatten().max();
+        Ok(own
+            .into_iter()
+            .filter(|(most, _)| Some(*most) == greatest)
+            .flat_map(|it| it.1)
+            .collect())
     }
 }
 

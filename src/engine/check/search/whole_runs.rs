@@ -4,7 +4,7 @@
 //! `liveness` compute what follows them. The processes then decide together.
 
 use crate::check::bfs::Bfs;
-use crate::check::expand::conditions::ConditionCache;
+use crate::check::expand::conditions::SharedResults;
 use crate::check::liveness::answers::StuckStates;
 use crate::check::liveness::fair_sccs::{Cycle, Proof, Property};
 use crate::check::liveness::graph::Graph;
@@ -18,7 +18,6 @@ use crate::check::{CheckOptions, CheckOutcome, Stop};
 use crate::world::{Liveness, unanswered_calls};
 
 use super::conclusion::{Conclusion, incomplete};
-use super::states::States;
 use super::{Search, search_once};
 
 /// How the reason begins if a limit ends the search here.
@@ -85,19 +84,23 @@ impl Search<'_> {
         properties: &[Property],
         components: Option<&LocalComponents>,
     ) -> Result<bool, Stop> {
-        let states = States { shared: self.shared, bfs: &self.bfs, scale: self.peers.scale };
+        let (shared, mut states) = (self.shared, self.states());
         for property in properties {
             if matches!(property.liveness, Liveness::AlwaysReachable(_))
-                || self.shared.liveness_mark_count() > MARKS_MAX
+                || shared.liveness_mark_count() > MARKS_MAX
             {
                 return Ok(false);
             }
+            let labels = SharedResults::new(shared);
             let mut proves = |components| {
-                let mut proof = Proof::new(&mut self.workers[0], *property, components);
-                states.any(|packed, level| proof.fails_at(packed, level == 0)).map(|fails| !fails)
+                let fails = states.any(&|worker, share| {
+                    let mut proof = Proof::new(worker, *property, components, &labels, share.room);
+                    share.any(|packed, level| proof.fails_at(packed, level == 0))
+                });
+                fails.map(|fails| !fails)
             };
             // The second proof is about paths, which a proof-only reduction does not preserve.
-            let has_all_paths = self.shared.reductions.proof_only.is_none();
+            let has_all_paths = shared.reductions.proof_only.is_none();
             if !(components.is_some() && proves(components)? || has_all_paths && proves(None)?) {
                 return Ok(false);
             }
@@ -126,16 +129,18 @@ impl Search<'_> {
         &mut self,
         components: Option<&LocalComponents>,
     ) -> Result<Option<Conclusion>, Stop> {
-        let states = States { shared: self.shared, bfs: &self.bfs, scale: self.peers.scale };
-        if components.is_some() {
-            let mut quickly = StuckStates::new(&mut self.workers[0], components);
-            if !states.any(|packed, _| quickly.is_stuck(packed))? {
-                return Ok(None);
-            }
+        if components.is_some()
+            && !self.states().any(&|worker, share| {
+                let mut quickly = StuckStates::new(worker, components, share.room);
+                share.any(|packed, _| quickly.is_stuck(packed))
+            })?
+        {
+            return Ok(None);
         }
-        let mut exactly = StuckStates::new(&mut self.workers[0], None);
-        let first = states.first(|packed| exactly.is_stuck(packed))?;
-        drop(exactly);
+        let first = self.states().first(&|worker, share| {
+            let mut exactly = StuckStates::new(worker, None, share.room);
+            share.first(|packed| exactly.is_stuck(packed))
+        })?;
         Ok(first.map(|(level, own)| {
             let stuck = self.peers.union(own);
             self.violated(level, stuck, |end| Some(unanswered_calls(end)))
@@ -148,15 +153,17 @@ impl Search<'_> {
         property: Property,
         components: Option<&LocalComponents>,
     ) -> Result<Option<String>, Stop> {
-        let states = States { shared: self.shared, bfs: &self.bfs, scale: self.peers.scale };
-        let (worker, name) = (&mut self.workers[0], property.name);
+        let (shared, name) = (self.shared, property.name);
         match property.liveness {
             Liveness::LeadsTo => {
-                let (tables, mut state) = (worker.tables(), self.shared.layout.vector());
-                let mut cache = ConditionCache::new(self.shared.parts());
-                let is_exercised = states.any(|packed, _| {
-                    tables.unpack(packed, &mut state);
-                    Ok(cache.get(tables, &state.parts, |it| property.is_exercised(&it.system)))
+                let results = SharedResults::new(shared);
+                let is_exercised = self.states().any(&|worker, share| {
+                    let (tables, mut state) = (worker.tables(), shared.layout.vector());
+                    let mut cache = results.cache(shared.parts());
+                    share.any(|packed, _| {
+                        tables.unpack(packed, &mut state);
+                        Ok(cache.get(tables, &state.parts, |it| property.is_exercised(&it.system)))
+                    })
                 })?;
                 Ok((!is_exercised).then(|| match property.is_persistence {
                     true => format!("the goal of \"{name}\" holds in every state: use `always`"),
@@ -164,8 +171,10 @@ impl Search<'_> {
                 }))
             }
             Liveness::InfinitelyOften(_) => {
-                let mut search = DepthFirst::new(worker, Cycle(components));
-                let has_cycle = states.any(|packed, _| search.reaches_goal(packed))?;
+                let has_cycle = self.states().any(&|worker, share| {
+                    let mut search = DepthFirst::new(worker, Cycle(components), share.room);
+                    share.any(|packed, _| search.reaches_goal(packed))
+                })?;
                 let reason = || format!("every run terminates, so \"{name}\" applies to none");
                 Ok((!has_cycle).then(reason))
             }

@@ -51,11 +51,11 @@ ids! {
     LocalId;
     /// The id of a message in flight.
     MsgId;
-    /// The id of a delta. Each thread numbers its deltas by itself.
+    /// The id of a delta.
     DeltaId;
-    /// The id of a guarded transition of a local state. Each thread numbers these by itself.
+    /// The id of a guarded transition of a local state.
     GuardedId;
-    /// The *pair key* of a node's value: a number that no value of another node has in this thread.
+    /// The *pair key* of a node's value: a number that no value of another node has.
     PairKey;
 }
 
@@ -71,7 +71,7 @@ macro_rules! indexes {
     )*};
 }
 
-indexes!(ValueId, LocalId, MsgId, GuardedId);
+indexes!(ValueId, LocalId, MsgId, DeltaId);
 
 /// The id of a position in a table.
 #[inline(always)]

@@ -1,8 +1,6 @@
 //! A world that is used again for each miss of a cache. To build a new one takes longer than most
 //! steps, and the next miss mostly needs only one or two other parts.
 
-use std::sync::Arc;
-
 use crate::world::{Component, Part, Seen, World};
 
 use super::ids::ValueId;
@@ -24,12 +22,12 @@ impl LoadedWorld {
         &self.parts
     }
 
-    /// Gives the world these parts, and an empty read set. `values` has those of each part by id.
-    pub fn load(&mut self, parts: &[ValueId], values: &[Vec<Arc<Component>>]) {
+    /// Gives the world these parts, and an empty read set. `value` looks up a part's id.
+    pub fn load<'v>(&mut self, parts: &[ValueId], value: impl Fn(Part, ValueId) -> &'v Component) {
         for (index, (loaded, id)) in self.parts.iter_mut().zip(parts).enumerate() {
             if loaded != id {
                 *loaded = *id;
-                self.world.set_component(Part::at(index), &values[index][id.index()]);
+                self.world.set_component(Part::at(index), value(Part::at(index), *id));
             }
         }
         self.world.system.seen = Seen::default();

@@ -3,119 +3,151 @@
 //! states: the Paxos yardstick has 81,000 for 1.2 million. So a state has one id for each local
 //! state, and nearly all work on messages is done once for a local state, not once for a state.
 
-use crate::process::bytes_to_double;
-use crate::process::growth::Announcement;
+use std::sync::atomic::{AtomicU32, Ordering};
+
+use super::concurrent::{Arena, Extent, SharedArray, SharedIndex};
 
 use super::ids::{Id, LocalId, MsgId, ValueId, id_at};
-use super::index::Index;
 use super::vector::hash_of_words;
 
-/// The id of a node's value, and those of the messages in its inbox.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub struct LocalState<'a> {
-    pub value: ValueId,
-    pub inbox: &'a [MsgId],
-}
+/// The ids of the messages in the inbox of a stored local state.
+#[derive(Clone, Copy)]
+pub struct Inbox<'a>(&'a [AtomicU32]);
 
-impl LocalState<'_> {
-    /// Its row of words.
+impl Inbox<'_> {
     #[inline]
-    pub fn words(self) -> impl Iterator<Item = u32> {
-        std::iter::once(self.value.word()).chain(self.inbox.iter().map(|id| id.word()))
+    pub fn len(self) -> usize {
+        self.0.len()
+    }
+
+    /// The message at a place.
+    #[inline]
+    pub fn at(self, place: usize) -> MsgId {
+        MsgId::from_word(self.0[place].load(Ordering::Relaxed))
     }
 
     #[inline]
-    fn hash(self) -> u64 {
-        hash_of_words(self.words())
+    pub fn iter(self) -> impl ExactSizeIterator<Item = MsgId> + Clone {
+        self.0.iter().map(|id| MsgId::from_word(id.load(Ordering::Relaxed)))
     }
 
-    /// The greatest number of equal messages in its inbox.
+    pub fn contains(self, id: MsgId) -> bool {
+        self.iter().any(|other| other == id)
+    }
+
+    pub fn to_vec(self) -> Vec<MsgId> {
+        self.iter().collect()
+    }
+
+    /// The greatest number of equal messages.
     pub fn most_copies(self) -> usize {
-        let mut ids = Vec::from_iter(self.inbox.iter().map(|id| id.word()));
+        let mut ids = Vec::from_iter(self.iter().map(Id::word));
         ids.sort_unstable();
         ids.chunk_by(u32::eq).map(<[u32]>::len).max().unwrap_or(0)
     }
 }
 
-/// Local states in the order of their ids.
+/// The id of a node's value, and its inbox.
+#[derive(Clone, Copy)]
+pub struct LocalState<'a> {
+    pub value: ValueId,
+    pub inbox: Inbox<'a>,
+}
+
+#[inline]
+fn hash_of(value: ValueId, inbox: impl Iterator<Item = MsgId>) -> u64 {
+    hash_of_words(std::iter::once(value.word()).chain(inbox.map(Id::word)))
+}
+
+/// A stored local state: its value, and the extent of its inbox. It is written before any thread
+/// learns its id.
+#[derive(Default)]
+struct Entry {
+    value: AtomicU32,
+    begin: AtomicU32,
+    len: AtomicU32,
+}
+
+/// The local states in the order of their ids.
+#[derive(Clone, Default)]
+struct Entries {
+    entries: SharedArray<Entry>,
+    inboxes: Arena<AtomicU32>,
+}
+
+impl Entries {
+    #[inline(always)]
+    fn entry(&self, id: LocalId) -> &Entry {
+        self.entries.entry(id.index())
+    }
+
+    #[inline(always)]
+    fn get(&self, id: LocalId) -> LocalState<'_> {
+        let Entry { value, begin, len } = self.entry(id);
+        let [value, begin, len] = [value, begin, len].map(|word| word.load(Ordering::Relaxed));
+        let inbox = Inbox(self.inboxes.get(Extent { begin, len }));
+        LocalState { value: ValueId::from_word(value), inbox }
+    }
+
+    fn store(&mut self, number: usize, value: ValueId, inbox: &[MsgId]) {
+        let fill = |entry: &AtomicU32, id: &MsgId| entry.store(id.word(), Ordering::Relaxed);
+        let extent = self.inboxes.push(inbox.iter(), fill);
+        let entry = self.entries.fetch(number);
+        entry.value.store(value.word(), Ordering::Relaxed);
+        entry.begin.store(extent.begin, Ordering::Relaxed);
+        entry.len.store(extent.len, Ordering::Relaxed);
+    }
+}
+
+/// A handle of the local states of one node, each of which is stored once for all threads.
 #[derive(Clone, Default)]
 pub struct LocalStates {
-    /// The value of each one's node. Most readers need only these, so they lie close together.
-    values: Vec<ValueId>,
-    /// All inboxes, one after another.
-    inboxes: Vec<MsgId>,
-    /// Where each inbox ends, which is where the next one begins.
-    ends: Vec<usize>,
+    stored: Entries,
+    index: SharedIndex,
 }
 
 impl LocalStates {
+    /// Makes this handle faster for the local states that other threads have added.
+    pub fn refresh(&mut self) {
+        self.stored.entries.refresh();
+        self.stored.inboxes.refresh();
+    }
+
     /// How many there are.
-    #[inline]
     pub fn count(&self) -> usize {
-        self.values.len()
+        self.index.count()
     }
 
-    #[inline]
+    #[inline(always)]
     pub fn get(&self, id: LocalId) -> LocalState<'_> {
-        LocalState { value: self.value(id), inbox: self.inbox(id) }
+        self.stored.get(id)
     }
 
-    #[inline]
+    /// The value of a local state's node. It costs less than the whole local state.
+    #[inline(always)]
     pub fn value(&self, id: LocalId) -> ValueId {
-        self.values[id.index()]
+        ValueId::from_word(self.stored.entry(id).value.load(Ordering::Relaxed))
     }
 
-    #[inline]
-    pub fn inbox(&self, id: LocalId) -> &[MsgId] {
-        let begin = id.index().checked_sub(1).map_or(0, |before| self.ends[before]);
-        &self.inboxes[begin..self.ends[id.index()]]
-    }
-
-    #[inline]
-    pub fn push(&mut self, local: LocalState<'_>) {
-        self.values.push(local.value);
-        self.inboxes.extend_from_slice(local.inbox);
-        self.ends.push(self.inboxes.len());
-    }
-
-    /// The memory that the next growth needs, if that comes soon.
-    pub fn bytes_ahead(&self) -> u64 {
-        bytes_to_double::<MsgId>(self.inboxes.len(), self.inboxes.capacity())
-    }
-
-    /// Copies what is new in a list that begins with this one.
-    pub fn catch_up(&mut self, with: &LocalStates) {
-        debug_assert_eq!(self.ends.last(), with.ends[..self.count()].last(), "it is a prefix");
-        self.values.extend_from_slice(&with.values[self.values.len()..]);
-        self.inboxes.extend_from_slice(&with.inboxes[self.inboxes.len()..]);
-        self.ends.extend_from_slice(&with.ends[self.ends.len()..]);
-    }
-}
-
-/// The local states of one node, each once.
-#[derive(Default)]
-pub struct LocalStateTable {
-    pub locals: LocalStates,
-    index: Index,
-    /// The larger index, once the next local states need one.
-    growth: Announcement,
-}
-
-impl LocalStateTable {
     /// The id of a local state. A new local state gets a new id.
-    #[inline]
-    pub fn intern(&mut self, local: LocalState<'_>) -> LocalId {
-        let LocalStateTable { locals, index, growth } = self;
-        index.reserve(1, 16, |id| locals.get(id_at(id)).hash());
-        let is_it = |id| locals.get(id_at(id)) == local;
-        let (id, is_new) = index.number(local.hash(), is_it);
-        if is_new {
-            locals.push(local);
-            // It then takes four slots for each local state, and the old ones are freed first.
-            let added = 3 * size_of::<u32>() * locals.count();
-            growth.set(if index.grows_soon() { added } else { 0 });
+    pub fn intern(&mut self, value: ValueId, inbox: &[MsgId]) -> LocalId {
+        let LocalStates { stored, index } = self;
+        let hash = hash_of(value, inbox.iter().copied());
+        let is_it = |number| {
+            let other = stored.get(id_at(number));
+            other.value == value && other.inbox.iter().eq(inbox.iter().copied())
+        };
+        if let Some(number) = index.find(hash, is_it) {
+            return id_at(number);
         }
-        LocalId::from_word(id)
+        let hash_at = |number| {
+            let local = stored.get(id_at(number));
+            hash_of(local.value, local.inbox.iter())
+        };
+        id_at(index.find_or_reserve(hash, &is_it, &hash_at).unwrap_or_else(|vacancy| {
+            stored.store(vacancy.number(), value, inbox);
+            vacancy.publish()
+        }))
     }
 }
 
@@ -124,18 +156,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_copy_that_catches_up_has_all_local_states() {
-        let inboxes = [vec![], vec![id_at(3), id_at(3)], vec![], vec![id_at(0)]];
-        let local = |n: usize| LocalState { value: id_at(7 * n), inbox: &inboxes[n] };
-        let (mut table, mut copy) = (LocalStateTable::default(), LocalStates::default());
-        for n in 0..inboxes.len() {
-            assert_eq!(table.intern(local(n)).index(), n);
-            if n % 2 == 1 {
-                copy.catch_up(&table.locals);
-            }
-        }
-        for n in 0..inboxes.len() {
-            assert!(copy.get(table.intern(local(n))) == local(n));
+    fn threads_that_intern_the_same_local_states_get_the_same_ids() {
+        let all = LocalStates::default();
+        let inbox = |n: usize| Vec::from_iter((0..n % 7).map(|place| id_at::<MsgId>(n + place)));
+        let intern_all = |mut own: LocalStates| {
+            Vec::from_iter((0..10_000).map(|n| own.intern(id_at(n / 7), &inbox(n))))
+        };
+        let [one, other] = std::thread::scope(|scope| {
+            let threads = [(); 2].map(|()| scope.spawn(|| intern_all(all.clone())));
+            threads.map(|thread| thread.join().expect("no thread panics"))
+        });
+        assert_eq!((&one, all.count()), (&other, 10_000));
+        for (n, id) in one.into_iter().enumerate() {
+            assert_eq!((all.value(id), all.get(id).inbox.to_vec()), (id_at(n / 7), inbox(n)));
         }
     }
 }

@@ -2,11 +2,14 @@
 //!
 //! The `interner` gives an id to each distinct value of a component and to each message in flight,
 //! and `locals` to each local state (a node with its inbox). A global state is a `vector` of these
-//! ids, which is packed for the store. All threads use the tables in `shared`, and each has a copy
-//! in its own `tables`, so that it seldom takes a lock. `index` is a hash table of ids, `memo`
-//! caches results by id and `keys` by longer keys, and `growth` reports what grows if a search does
-//! not end. Each kind of id has its type in `ids`. The interpreter runs on a `loaded` world.
+//! ids, which is packed for the store. Each kind of id has its type in `ids`.
+//!
+//! All threads use the data in `shared`. Through its `tables`, a thread reads what is `known` about
+//! ids, in `concurrent` tables. For a single thread, `index` is a hash table of ids, `memo` caches
+//! results by id, and `keys` by longer keys. `growth` reports what grows if a search does not end.
+//! The interpreter runs on a `loaded` world.
 
+pub(super) mod concurrent;
 #[doc(hidden)]
 pub mod growth;
 pub(crate) mod ids;
@@ -14,6 +17,7 @@ pub(super) mod index;
 #[doc(hidden)]
 pub mod interner;
 pub(super) mod keys;
+pub(super) mod known;
 pub(super) mod loaded;
 pub(super) mod locals;
 #[doc(hidden)]

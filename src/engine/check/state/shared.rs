@@ -3,7 +3,7 @@
 use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::{Arc, Mutex, OnceLock, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use crate::check::reduce::Reductions;
 use crate::check::space::{Space, repeatable};
@@ -14,7 +14,8 @@ use crate::world::{Evaluator, Instance, Kind, Links, Part, TransitionKind, World
 
 use super::ids::{MsgId, StepNumber};
 use super::interner::Interner;
-use super::locals::LocalStateTable;
+use super::known::{Flight, Known};
+use super::locals::LocalStates;
 use super::vector::{Layout, Order, StateVector};
 
 /// An edge of the graph has a bit for so many marks.
@@ -32,8 +33,11 @@ pub struct Shared {
     /// Decides whether a candidate really violates a property.
     pub evaluator: Evaluator,
     interner: RwLock<Interner>,
-    /// The local states of each node.
-    locals: Vec<Mutex<LocalStateTable>>,
+    /// The handle from which each thread clones its own.
+    pub known: Known,
+    /// The first messages of the interner, and for each node how many of them go to it.
+    flights: boxcar::Vec<Flight>,
+    columns: Mutex<Vec<u32>>,
     pub layout: Layout,
     /// The order of the messages in an inbox.
     pub order: Order,
@@ -47,6 +51,8 @@ pub struct Shared {
     liveness: Vec<&'static str>,
     /// Whether it matters that every fair run becomes quiescent.
     pub needs_quiescence: bool,
+    /// How many threads may use this.
+    pub threads: usize,
     bytes_max: Option<u64>,
     /// The reason to stop, once the limit on memory is reached within a step.
     pub out_of_memory: OnceLock<Stop>,
@@ -69,7 +75,9 @@ impl Shared {
             reductions: Reductions::new(instance, reduce, fingerprints, injected_bug),
             evaluator: space.evaluator(),
             interner: RwLock::new(Interner::new(instance, order, space.needs_fairness())),
-            locals: NodeId::all(instance.nodes()).map(|_| Mutex::default()).collect(),
+            known: Known::new(instance.nodes().into()),
+            flights: boxcar::Vec::new(),
+            columns: Mutex::new(vec![0; instance.nodes().into()]),
             layout: Layout::of(instance),
             order,
             has_connections: instance.has_connections(),
@@ -77,6 +85,7 @@ impl Shared {
             has_endless_queue: AtomicBool::new(false),
             liveness: marks.collect::<BTreeSet<_>>().into_iter().collect(),
             needs_quiescence: instance.needs_quiescence(),
+            threads: options.threads,
             bytes_max: options.bytes_max,
             out_of_memory: OnceLock::new(),
         }
@@ -135,10 +144,30 @@ impl Shared {
             && !self.has_connections
     }
 
+    /// The message with an id. This thread must not have locked the interner.
+    #[cold]
+    pub fn flight(&self, id: MsgId) -> &Flight {
+        self.copied_flight(id.index()).unwrap_or_else(|| {
+            let mut columns = self.columns.lock().expect("no thread panics with them");
+            for value in &self.interner().flights.values()[self.flights.count()..] {
+                let (column, lane) = (columns[value.to.index()], self.instance.lane(value.msg));
+                self.flights.push(Flight { value: **value, column, lane });
+                columns[value.to.index()] += 1;
+            }
+            &self.flights[id.index()]
+        })
+    }
+
+    /// The message with this index, if [`Shared::flight`] has copied it from the interner.
+    #[inline]
+    pub fn copied_flight(&self, index: usize) -> Option<&Flight> {
+        self.flights.get(index)
+    }
+
     /// The local states of a node.
     #[inline]
-    pub fn locals(&self, node: usize) -> MutexGuard<'_, LocalStateTable> {
-        self.locals[node].lock().expect("no thread panics with local states")
+    pub fn locals(&self, node: usize) -> &LocalStates {
+        &self.known.nodes[node].locals
     }
 
     /// The vector of a packed state, and its messages in flight.
@@ -146,10 +175,9 @@ impl Shared {
         let (mut state, mut flights) = (self.layout.vector(), Vec::new());
         self.layout.read(packed, &mut state);
         for (node, id) in state.locals.iter().enumerate() {
-            let table = self.locals(node);
-            let local = table.locals.get(*id);
+            let local = self.locals(node).get(*id);
             state.parts[Part::FIXED + node] = local.value;
-            flights.extend(local.inbox);
+            flights.extend(local.inbox.iter());
         }
         (state, flights)
     }

@@ -1,188 +1,141 @@
-//! A thread's copy of the interner's tables, so that it seldom locks the interner.
+//! A thread's view of the values behind ids, and of the world's answers to questions about them.
+//! It locks the interner only for a value that no thread has asked for yet.
 
-use std::collections::HashMap;
-use std::hash::BuildHasherDefault;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
-use super::ids::{Id, LocalId, MsgId, PairKey, PartSet, ValueId};
 use crate::check::reduce::InjectedBug;
 use crate::protocol::NodeId;
 use crate::world::{
-    Budgets, Component, Digest, Fate, InFlight, InFlightMessage, Lane, Part, World,
-    discard_undeliverable, goes_after, is_newest, stays_behind,
+    Budgets, Component, Fate, InFlight, InFlightMessage, Part, World, discard_undeliverable,
+    goes_after, is_newest, stays_behind,
 };
 
+use super::ids::{Id, LocalId, MsgId, PairKey, PartSet, ValueId, id_at};
+use super::known::{Flight, Known, OfNode};
 use super::loaded::LoadedWorld;
-use super::locals::{LocalState, LocalStates};
-use super::memo::{CacheIndex, Memo, memoize};
+use super::locals::{Inbox, LocalState};
 use super::shared::Shared;
-use super::vector::{IDS_MAX, Order, StateVector};
-
-/// A message in flight, and its number among the messages to its receiver.
-#[derive(Clone, Copy)]
-pub struct Flight {
-    pub value: InFlightMessage,
-    pub column: u32,
-    pub lane: Lane,
-}
-
-impl Flight {
-    /// The part that is its receiver.
-    #[inline]
-    pub fn receiver(&self) -> usize {
-        Part::Node(self.value.to).index()
-    }
-}
+use super::vector::{Order, StateVector};
 
 /// The values behind ids, and the world's answers to questions about them.
 pub struct Tables<'a> {
     pub shared: &'a Shared,
-    values: Vec<Vec<Arc<Component>>>,
+    known: Known,
+    /// A copy of the first messages, which are few and often needed.
     flights: Vec<Flight>,
-    /// For each node its local states.
-    locals: Vec<LocalStates>,
-
-    /// The pair keys of each node, by the id of its value.
-    pair_keys: Vec<Memo<ValueId, PairKey>>,
-    /// How many values have a pair key.
-    pair_key_count: u32,
-    /// For each node, the number of messages to it.
-    columns: Vec<u32>,
-    /// What becomes of messages. There is a table for each time on the clocks and each node.
-    fates: Vec<CacheIndex>,
-    /// The world in which the last of these was found.
+    /// Whether the fate of a message may depend on the time.
+    is_timed: bool,
+    /// The world in which the last fate was found.
     probed: Option<Box<LoadedWorld>>,
-    /// Whether one message comes before another one on their link.
-    before: HashMap<(MsgId, MsgId), bool, BuildHasherDefault<Digest>>,
 }
 
 /// An inbox with more messages needs so much memory that the limit is checked after each.
 pub const MANY_MESSAGES: usize = 1_000;
 
+/// A known fate is stored as the bit with its index here, so a word has room for eight.
 const FATES: [Fate; 4] = [Fate::Waits, Fate::InVain, Fate::ByChance, Fate::Noticed];
+const FATE_BITS: u32 = FATES.len() as u32;
+const FATES_PER_WORD: u32 = u32::BITS / FATE_BITS;
+
+#[inline(always)]
+fn flight_in<'f>(copied: &'f [Flight], shared: &'f Shared, id: MsgId) -> &'f Flight {
+    copied.get(id.index()).unwrap_or_else(|| shared.flight(id))
+}
 
 impl<'a> Tables<'a> {
     pub fn new(shared: &'a Shared) -> Self {
-        Tables {
-            shared,
-            values: vec![Vec::new(); shared.parts()],
-            flights: Vec::new(),
-            locals: vec![LocalStates::default(); shared.layout.nodes],
-
-            pair_keys: vec![Memo::default(); shared.layout.nodes],
-            pair_key_count: 0,
-            columns: vec![0; shared.instance.nodes().into()],
-            fates: Vec::new(),
-            probed: None,
-            before: HashMap::default(),
-        }
+        let (known, is_timed) = (shared.known.clone(), shared.instance.timed());
+        Tables { shared, known, flights: Vec::new(), is_timed, probed: None }
     }
 
     /// The value of a part.
-    pub fn content(&mut self, parts: &[ValueId], part: Part) -> &Arc<Component> {
+    pub fn content(&self, parts: &[ValueId], part: Part) -> &Arc<Component> {
         self.value(part, parts[part.index()])
     }
 
     /// The value of a part with this id.
-    pub fn value(&mut self, part: Part, id: ValueId) -> &Arc<Component> {
-        if id.index() >= self.values[part.index()].len() {
-            self.fetch_values(part.index());
-        }
-        &self.values[part.index()][id.index()]
+    #[inline]
+    pub fn value(&self, part: Part, id: ValueId) -> &Arc<Component> {
+        let known = self.known.parts[part.index()].values.entry(id.index()).get();
+        known.unwrap_or_else(|| self.fetch_value(part, id))
     }
 
     #[cold]
-    fn fetch_values(&mut self, part: usize) {
-        let known = &mut self.values[part];
-        known.extend_from_slice(&self.shared.interner().parts[part].values()[known.len()..]);
+    fn fetch_value(&self, part: Part, id: ValueId) -> &Arc<Component> {
+        let value = Arc::clone(self.shared.interner().parts[part.index()].value(id));
+        self.known.parts[part.index()].values.entry(id.index()).get_or_init(|| value)
+    }
+
+    /// The id of the projection of a part's value: the value without what is pending.
+    pub fn projection_id(&mut self, part: Part, id: ValueId) -> ValueId {
+        if let Some(projection) = self.known.parts[part.index()].projection_ids.fetch(id) {
+            return *projection;
+        }
+        let projection = self.value(part, id).without_pending();
+        let known = &mut self.known.parts[part.index()];
+        known.projection_ids.memoize(id, || id_at(known.projections.intern(projection, || ())))
+    }
+
+    /// The projection with this id.
+    pub fn projection(&self, part: usize, id: ValueId) -> &Component {
+        self.known.parts[part].projections.key(id.index())
     }
 
     /// The pair key of a node's value. Keys are given in the order in which they are asked for.
     #[inline]
     pub fn pair_key(&mut self, node: usize, value: ValueId) -> PairKey {
-        memoize(&mut self.pair_keys[node], value, || {
-            let key = PairKey::from_word(self.pair_key_count);
-            self.pair_key_count += 1;
-            key
-        })
+        let Known { nodes, pair_key_count, .. } = &mut self.known;
+        let next = || PairKey::from_word(pair_key_count.fetch_add(1, Ordering::Relaxed));
+        nodes[node].pair_keys.memoize(value, next)
     }
 
-    /// Learns these messages, which another thread may have interned.
-    #[inline]
-    pub fn learn_flights(&mut self, flights: &[MsgId]) {
-        if flights.iter().any(|id| id.index() >= self.flights.len()) {
-            self.fetch_flights();
-        }
-    }
-
-    #[cold]
-    fn fetch_flights(&mut self) {
-        for value in &self.shared.interner().flights.values()[self.flights.len()..] {
-            let column = &mut self.columns[value.to.index()];
-            let lane = self.shared.instance.lane(value.msg);
-            self.flights.push(Flight { value: **value, column: *column, lane });
-            *column += 1;
-        }
-    }
-
-    /// A message that was copied from the shared tables.
-    #[inline]
+    /// The message with an id.
+    #[inline(always)]
     pub fn flight(&self, id: MsgId) -> &Flight {
-        &self.flights[id.index()]
+        flight_in(&self.flights, self.shared, id)
+    }
+
+    /// Makes the values, local states and messages that are new quick to find.
+    pub fn refresh(&mut self) {
+        self.known.parts.iter_mut().for_each(|part| part.values.refresh());
+        self.known.nodes.iter_mut().for_each(|node| node.locals.refresh());
+        let shared = self.shared;
+        while let Some(flight) = shared.copied_flight(self.flights.len()) {
+            self.flights.push(*flight);
+        }
     }
 
     /// The id of a message.
     pub fn intern_flight(&mut self, flight: InFlightMessage) -> MsgId {
-        let id = self.shared.interner_mut().flights.intern(flight);
-        self.learn_flights(&[id]);
-        id
+        self.shared.interner_mut().flights.intern(flight)
     }
 
-    /// A local state of a node. Another thread may have interned it.
-    #[inline]
-    pub fn local(&mut self, node: usize, id: LocalId) -> LocalState<'_> {
-        if id.index() >= self.locals[node].count() {
-            self.fetch_locals(node);
-        }
-        self.locals[node].get(id)
+    /// A local state of a node.
+    #[inline(always)]
+    pub fn local(&self, node: usize, id: LocalId) -> LocalState<'_> {
+        self.known.nodes[node].locals.get(id)
     }
 
     /// The value of a local state's node. It costs less than the whole local state.
-    #[inline]
-    pub fn value_at(&mut self, node: usize, id: LocalId) -> ValueId {
-        if id.index() >= self.locals[node].count() {
-            self.fetch_locals(node);
-        }
-        self.locals[node].value(id)
+    #[inline(always)]
+    pub fn value_at(&self, node: usize, id: LocalId) -> ValueId {
+        self.known.nodes[node].locals.value(id)
     }
 
-    #[cold]
-    fn fetch_locals(&mut self, node: usize) {
-        self.locals[node].catch_up(&self.shared.locals(node).locals);
-        self.fetch_flights();
-    }
-
-    /// The inbox of a local state that was copied from the shared tables.
-    #[inline]
-    pub fn inbox(&self, node: usize, local: LocalId) -> &[MsgId] {
-        self.locals[node].inbox(local)
+    /// The inbox of a local state.
+    #[inline(always)]
+    pub fn inbox(&self, node: usize, local: LocalId) -> Inbox<'_> {
+        self.local(node, local).inbox
     }
 
     /// The id of a local state.
     #[inline]
     pub fn intern_local(&mut self, node: usize, value: ValueId, inbox: &[MsgId]) -> LocalId {
-        let local = LocalState { value, inbox };
-        let id = self.shared.locals(node).intern(local);
         if inbox.len() > MANY_MESSAGES {
-            // The table and this copy of it grow at the same time.
-            self.shared.is_out_of_memory(2 * self.locals[node].bytes_ahead());
+            self.shared.is_out_of_memory(0);
         }
-        assert!(id.index() < IDS_MAX, "there are fewer local states than ids");
-        // If other threads have added local states in between, `local` fetches this one with them.
-        if id.index() == self.locals[node].count() {
-            self.locals[node].push(local);
-        }
-        id
+        self.known.nodes[node].locals.intern(value, inbox)
     }
 
     /// Reads a packed state, with the values of its nodes.
@@ -215,14 +168,13 @@ impl<'a> Tables<'a> {
     pub fn flights_of(&mut self, state: &StateVector) -> Vec<MsgId> {
         let mut flights = Vec::new();
         for (node, local) in state.locals.iter().enumerate() {
-            flights.extend(self.local(node, *local).inbox);
+            flights.extend(self.inbox(node, *local).iter());
         }
         flights
     }
 
     /// Gives a state the local states that its nodes have with these messages in flight.
     pub fn set_flights(&mut self, state: &mut StateVector, flights: &[MsgId]) {
-        self.learn_flights(flights);
         for (node, local) in state.locals.iter_mut().enumerate() {
             let is_ours = |id: &MsgId| self.flight(*id).value.to.index() == node;
             let inbox = Vec::from_iter(flights.iter().copied().filter(is_ours));
@@ -240,12 +192,7 @@ impl<'a> Tables<'a> {
         let Some(mut loaded) = spare else {
             return Box::new(LoadedWorld::new(self.world(parts, &[]), parts));
         };
-        for (index, id) in parts.iter().enumerate() {
-            if id.index() >= self.values[index].len() {
-                self.fetch_values(index);
-            }
-        }
-        loaded.load(parts, &self.values);
+        loaded.load(parts, |part, id| self.value(part, id));
         loaded
     }
 
@@ -291,29 +238,29 @@ impl<'a> Tables<'a> {
     /// Whether the message at this place of an inbox has to wait for another one: see
     /// [`goes_after`].
     #[inline]
-    pub fn waits(&self, flights: &[MsgId], n: usize) -> bool {
-        let id = flights[n];
+    pub fn waits(&self, inbox: Inbox<'_>, n: usize) -> bool {
+        let id = inbox.at(n);
         if self.is_repeatable(id) {
-            return flights.iter().any(|other| *other != id && self.are_copies(*other, id));
+            return inbox.iter().any(|other| other != id && self.are_copies(other, id));
         }
         if n == 0 || self.shared.order == Order::ById {
-            return n > 0 && flights[n - 1] == id;
+            return n > 0 && inbox.at(n - 1) == id;
         }
-        let (before, flight) = (&self.flight(flights[n - 1]).value, &self.flight(id).value);
+        let (before, flight) = (&self.flight(inbox.at(n - 1)).value, &self.flight(id).value);
         let same_link = (before.from, before.to) == (flight.from, flight.to);
         let links = self.shared.instance.link_order();
-        let lanes = [flights[n - 1], id].map(|it| self.flight(it).lane);
+        let lanes = [inbox.at(n - 1), id].map(|it| self.flight(it).lane);
         goes_after(links, same_link, before.msg == flight.msg, before.wait.ready())
             && (before.msg == flight.msg || stays_behind(lanes))
     }
 
     /// Whether network faults affect the message at this place: see [`is_newest`].
-    pub fn is_newest(&self, flights: &[MsgId], n: usize) -> bool {
-        let value = |id: &MsgId| &self.flight(*id).value;
+    pub fn is_newest(&self, inbox: Inbox<'_>, n: usize) -> bool {
+        let value = |id: MsgId| &self.flight(id).value;
         match self.shared.order {
-            Order::ById => flights.get(n + 1) != Some(&flights[n]),
+            Order::ById => n + 1 == inbox.len() || inbox.at(n + 1) != inbox.at(n),
             Order::AsInTheWorld => {
-                is_newest(value(&flights[n]), flights[n + 1..].iter().map(value))
+                is_newest(value(inbox.at(n)), inbox.iter().skip(n + 1).map(value))
             }
         }
     }
@@ -337,30 +284,33 @@ impl<'a> Tables<'a> {
     }
 
     /// Puts a message into an inbox, where the world would.
-    pub fn send(&mut self, flights: &mut Vec<MsgId>, sent: MsgId) {
-        let new = self.flight(sent).value;
-        let place = flights.partition_point(|other| {
-            let old = &self.flights[other.index()].value;
-            let is_before = || self.shared.instance.order_of_flights(old, &new).is_le();
+    pub fn send(&mut self, inbox: &mut Vec<MsgId>, sent: MsgId) {
+        let (new, shared) = (self.flight(sent).value, self.shared);
+        let (flights, before) = (&self.flights, &mut self.known.before);
+        let place = inbox.partition_point(|other| {
+            let old = &flight_in(flights, shared, *other).value;
+            let is_before = || shared.instance.order_of_flights(old, &new).is_le();
             // Only the values of messages take long to compare.
             if (old.from, old.to) == (new.from, new.to) {
-                *self.before.entry((*other, sent)).or_insert_with(is_before)
+                *before.memoize((*other, sent), is_before)
             } else {
                 is_before()
             }
         });
-        flights.insert(place, sent);
+        inbox.insert(place, sent);
     }
 
     /// What becomes of a message if it is delivered: see [`World::fate`].
     #[inline]
     pub fn fate(&mut self, parts: &[ValueId], id: MsgId) -> Fate {
         let flight = *self.flight(id);
-        let table = self.fates.get(self.table_of_fates(parts, &flight));
-        match table.map_or(0, |table| table.get(parts[flight.receiver()], flight.column)) {
-            0 => self.find_fate(parts, id),
-            known => FATES[known as usize - 1],
-        }
+        let row = self.row_of_fates(parts, &flight);
+        let fates = &mut self.known.nodes[flight.value.to.index()].fates;
+        let shift = flight.column % FATES_PER_WORD * FATE_BITS;
+        let bits =
+            fates.get_bits(row, flight.column / FATES_PER_WORD, ((1 << FATE_BITS) - 1) << shift);
+        let index = (bits >> shift).trailing_zeros();
+        FATES.get(index as usize).copied().unwrap_or_else(|| self.find_fate(parts, id))
     }
 
     #[cold]
@@ -375,14 +325,26 @@ impl<'a> Tables<'a> {
     /// Keeps the fate of a message, and returns it.
     pub fn note_fate(&mut self, parts: &[ValueId], id: MsgId, fate: Fate) -> Fate {
         let flight = *self.flight(id);
-        let table = self.table_of_fates(parts, &flight);
-        self.fates.resize_with(self.fates.len().max(table + 1), CacheIndex::default);
-        let known = FATES.iter().position(|other| *other == fate).expect("it is one of these");
-        self.fates[table].set(parts[flight.receiver()], flight.column, known as u32 + 1);
+        let row = self.row_of_fates(parts, &flight);
+        let index = FATES.iter().position(|other| *other == fate).expect("it is one of these");
+        let bit = 1 << (flight.column % FATES_PER_WORD * FATE_BITS + index as u32);
+        let fates = &mut self.known.nodes[flight.value.to.index()].fates;
+        fates.set_bits(row, flight.column / FATES_PER_WORD, bit);
         fate
     }
 
-    fn table_of_fates(&self, parts: &[ValueId], flight: &Flight) -> usize {
-        parts[Part::Now.index()].index() * self.columns.len() + flight.value.to.index()
+    /// The row with the fates of the messages to this receiver, at the time of these parts.
+    #[inline]
+    fn row_of_fates(&mut self, parts: &[ValueId], flight: &Flight) -> u32 {
+        let (value, now) = (parts[flight.receiver()], parts[Part::Now.index()]);
+        if !self.is_timed {
+            return value.word();
+        }
+        let OfNode { rows, row_count, .. } = &mut self.known.nodes[flight.value.to.index()];
+        rows.get(value, now.word()).checked_sub(1).unwrap_or_else(|| {
+            let row = row_count.fetch_add(1, Ordering::Relaxed);
+            rows.set(value, now.word(), row + 1);
+            row
+        })
     }
 }

@@ -6,7 +6,7 @@ use crate::check::state::vector::{SHORT, SleepSet};
 /// How many states are added to a shard at once.
 const BATCH_STATES: usize = 256;
 
-/// How many states may wait for a shard that another thread has locked.
+/// How many states of one thread may wait for shards that other threads have locked.
 const WAITING_STATES_MAX: usize = 1 << 16;
 
 /// The size in bytes from which a batch is full even if it has fewer states, and after which the
@@ -17,6 +17,8 @@ pub const BATCH_BYTES_MAX: usize = 1 << 22;
 struct Entry {
     hash: u64,
     end: u32,
+    /// How many successors its thread had generated before it.
+    rank: u32,
 }
 
 /// Successors for one shard, which may be known states.
@@ -26,15 +28,17 @@ pub struct Batch {
     entries: Vec<Entry>,
     /// One for each state with partial-order reduction, and otherwise none.
     sleep_sets: Vec<SleepSet>,
+    /// The indices of the states that an exact table has found to be new.
+    pub(super) new: Vec<u32>,
 }
 
 impl Batch {
     /// Adds a packed state.
     #[inline(always)]
-    pub fn push(&mut self, hash: u64, packed: &[u8]) {
+    pub fn push(&mut self, hash: u64, packed: &[u8], rank: u32) {
         append(&mut self.packed_states, packed);
         debug_assert!(u32::try_from(self.packed_states.len()).is_ok());
-        self.entries.push(Entry { hash, end: self.packed_states.len() as u32 });
+        self.entries.push(Entry { hash, end: self.packed_states.len() as u32, rank });
     }
 
     /// Adds the sleep set of the last state.
@@ -51,6 +55,15 @@ impl Batch {
             let packed = &self.packed_states[begin..entry.end as usize];
             begin = entry.end as usize;
             (entry.hash, packed)
+        })
+    }
+
+    /// The rank and the bytes of each state that an exact table has found to be new.
+    pub fn new_states(&self) -> impl Iterator<Item = (u32, &[u8])> {
+        self.new.iter().map(|index| {
+            let Entry { end, rank, .. } = self.entries[*index as usize];
+            let begin = index.checked_sub(1).map_or(0, |before| self.entries[before as usize].end);
+            (rank, &self.packed_states[begin as usize..end as usize])
         })
     }
 
@@ -78,9 +91,9 @@ impl Batch {
         self.len().is_multiple_of(BATCH_STATES) || self.bytes() >= BATCH_BYTES_MAX
     }
 
-    /// Whether the batch may grow some more.
-    pub fn can_wait(&self) -> bool {
-        self.len() < WAITING_STATES_MAX && self.bytes() < BATCH_BYTES_MAX
+    /// Whether the batch may grow some more, in a store with so many shards.
+    pub fn can_wait(&self, shards: usize) -> bool {
+        self.len() < WAITING_STATES_MAX / shards && self.bytes() < BATCH_BYTES_MAX
     }
 
     /// The size of its packed states.
@@ -94,6 +107,7 @@ impl Batch {
         self.packed_states.clear();
         self.entries.clear();
         self.sleep_sets.clear();
+        self.new.clear();
     }
 
     /// Whether the batch is empty.

@@ -51,11 +51,11 @@ pub struct ExactTable {
 
 impl ExactTable {
     /// Adds the states that are new, also to the frontier. The table has `stored` states so far.
-    pub fn insert_batch(&mut self, batch: &Batch, stored: usize, frontier: &mut Frontier) {
+    pub fn insert_batch(&mut self, batch: &mut Batch, stored: usize, frontier: &mut Frontier) {
         probing::reserve(&mut self.slots, stored + batch.len(), tag_of);
         self.prefetch(batch);
         // This is the hottest loop of the checker. The table can't grow within it.
-        let slots = self.slots.all_mut();
+        let (slots, mut new) = (self.slots.all_mut(), std::mem::take(&mut batch.new));
         for (n, (hash, packed)) in batch.states().enumerate() {
             match probe(slots, &self.packed_states, hash, packed) {
                 Probe::Found { begin } => {
@@ -67,6 +67,7 @@ impl ExactTable {
                     let begin = self.packed_states.len();
                     slots[index] = new_slot(hash, begin).to_ne_bytes();
                     frontier.push(begin);
+                    new.push(n as u32);
                     append(&mut self.packed_states, packed);
                     if let Some(sleep_set) = batch.sleep_set(n) {
                         frontier.push_sleep_set(begin, sleep_set);
@@ -74,6 +75,7 @@ impl ExactTable {
                 }
             }
         }
+        batch.new = new;
     }
 
     /// Reads all memory that the batch needs at once, so that cache misses overlap.

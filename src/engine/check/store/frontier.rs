@@ -3,7 +3,7 @@
 use crate::check::state::vector::SleepSet;
 
 /// How many states of a shard are expanded in a row, before the next shard.
-pub(super) const BLOCK_STATES: usize = 64;
+pub const BLOCK_STATES: usize = 64;
 
 /// Who added a batch to the store, and when. Blocks are expanded in this order: by worker first.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,7 +1,6 @@
 //! The store: the visited set of a search. Each state is packed into a short string of bytes.
 //!
-//! The store consists of shards. With few threads there is one: states are then expanded in the
-//! order in which they were found, which keeps similar states close in the processor's cache.
+//! The store consists of shards. With few threads there is one.
 //!
 //! Successors reach a `shard` in a `batch`, and the new ones become its `frontier`. A shard has one
 //! of four modes:
@@ -29,14 +28,13 @@ use super::state::vector::Layout;
 use collapse::Collapsed;
 use exact::ExactTable;
 use fingerprints::FingerprintTable;
-use shard::Table;
+use shard::{Table, Usage};
 
 pub use batch::{BATCH_BYTES_MAX, Batch};
-pub use frontier::{Discovery, Level};
+pub use frontier::{BLOCK_STATES, Discovery, Level};
 pub use shard::Shard;
 
-/// So many threads share one shard. A thread needs it for a fifth of its time, and each further
-/// shard mixes up the order of states.
+/// So many threads share one shard. A thread needs it for a fifth of its time.
 const THREADS_PER_SHARD: usize = 2;
 
 /// The number of shards that may go to disk. One level of one of them has to fit into memory.
@@ -63,6 +61,8 @@ pub enum StorageMode {
 /// All states.
 pub struct Store {
     shards: Vec<Mutex<Shard>>,
+    /// The usage of each shard when it was last found unlocked.
+    last_usage: Mutex<Vec<Usage>>,
     mode: StorageMode,
 }
 
@@ -80,7 +80,9 @@ impl Store {
             _ if by_fingerprint => Table::Fingerprints(FingerprintTable::default()),
             _ => Table::Exact(ExactTable::default()),
         };
-        Store { shards: (0..shards).map(|_| Mutex::new(Shard::new(table()))).collect(), mode }
+        let last_usage = Mutex::new(vec![Usage::default(); shards]);
+        let shards = (0..shards).map(|_| Mutex::new(Shard::new(table()))).collect();
+        Store { shards, last_usage, mode }
     }
 
     /// Locks one shard after the other.
@@ -91,24 +93,29 @@ impl Store {
     /// Moves whole states to disk, or collapses them, if the mode allows that. `is_short` says
     /// whether so many more bytes would exceed the budget.
     pub fn shrink_if(&self, is_short: impl Fn(u64) -> bool) {
-        let bytes =
-            self.each_shard().map(|shard| shard.bytes_of_whole_states() as u64).sum::<u64>();
-        match &self.mode {
+        if !self.room_for_whole_states(self.usage()).is_some_and(is_short) {
+            return;
+        }
+        for mut shard in self.each_shard() {
+            match &self.mode {
+                StorageMode::Spilling(folder) => shard.spill(folder),
+                StorageMode::Collapsing(layout) => shard.collapse(layout),
+                StorageMode::Whole | StorageMode::Collapsed(_) => {}
+            }
+        }
+    }
+
+    /// The bytes that must be free for the states to stay whole, if the store can shrink.
+    pub fn room_for_whole_states(&self, usage: Usage) -> Option<u64> {
+        let bytes = usage.bytes_of_whole_states;
+        match self.mode {
             // The tables spill while there is still room for them to double.
-            StorageMode::Spilling(folder) if bytes > 0 && is_short(2 * bytes) => {
-                for mut shard in self.each_shard() {
-                    shard.spill(folder);
-                }
-            }
+            StorageMode::Spilling(_) if bytes > 0 => Some(2 * bytes),
             // For a moment, the whole states and the collapsed ones are both there.
-            StorageMode::Collapsing(layout)
-                if bytes >= COLLAPSED_BYTES_MIN && is_short(self.bytes_ahead().max(bytes / 4)) =>
-            {
-                for mut shard in self.each_shard() {
-                    shard.collapse(layout);
-                }
+            StorageMode::Collapsing(_) if bytes >= COLLAPSED_BYTES_MIN => {
+                Some(usage.bytes_ahead.max(bytes / 4))
             }
-            _ => {}
+            _ => None,
         }
     }
 
@@ -170,13 +177,19 @@ impl Store {
         self.each_shard().map(|shard| shard.end()).collect()
     }
 
-    /// The memory in bytes that the next growth of a shard needs, if that comes soon.
-    pub fn bytes_ahead(&self) -> u64 {
-        self.each_shard().map(|shard| shard.bytes_ahead()).max().unwrap_or(0)
+    /// The usage of all shards.
+    pub fn usage(&self) -> Usage {
+        self.each_shard().map(|shard| shard.usage()).fold(Usage::default(), Usage::and)
     }
 
-    /// Whether some shard is almost full.
-    pub fn is_full(&self) -> bool {
-        self.each_shard().any(|shard| shard.is_full())
+    /// The usage of all shards, without waiting: one that is locked counts as it was before.
+    pub fn recent_usage(&self) -> Usage {
+        let mut last = self.last_usage.lock().expect("no thread panics with it");
+        for (n, usage) in last.iter_mut().enumerate() {
+            if let Some(shard) = self.try_shard(n) {
+                *usage = shard.usage();
+            }
+        }
+        last.iter().copied().fold(Usage::default(), Usage::and)
     }
 }

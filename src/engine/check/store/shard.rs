@@ -6,6 +6,7 @@
 use std::borrow::Cow;
 use std::cell::OnceCell;
 use std::io;
+use std::ops::Range;
 use std::path::Path;
 
 use crate::check::state::vector::Layout;
@@ -17,6 +18,9 @@ use super::fingerprints::FingerprintTable;
 use super::frontier::{Discovery, Frontier, Level};
 use super::spill::Spilled;
 
+/// A scan hands out the states in pieces of about so many bytes.
+const PIECE_BYTES: usize = 1 << 13;
+
 /// How a shard keeps its states. Only `Exact` changes its mode, to `Spilled` or `Collapsed`.
 pub(super) enum Table {
     Exact(ExactTable),
@@ -25,22 +29,49 @@ pub(super) enum Table {
     Collapsed(Box<Collapsed>),
 }
 
+/// What the limits of a search need to know of some shards.
+#[derive(Clone, Copy, Default)]
+pub struct Usage {
+    pub states: usize,
+    /// The memory of the exact tables.
+    pub bytes_of_whole_states: u64,
+    /// The memory that the next growth of a shard needs, if that comes soon.
+    pub bytes_ahead: u64,
+    /// Whether some shard is almost full.
+    pub is_full: bool,
+}
+
+impl Usage {
+    /// The usage of these shards together with others.
+    pub(super) fn and(self, other: Usage) -> Usage {
+        Usage {
+            states: self.states + other.states,
+            bytes_of_whole_states: self.bytes_of_whole_states + other.bytes_of_whole_states,
+            bytes_ahead: self.bytes_ahead.max(other.bytes_ahead),
+            is_full: self.is_full || other.is_full,
+        }
+    }
+}
+
 /// One part of the states.
 pub struct Shard {
     table: Table,
     /// The number of states before the frontier.
     earlier_states: usize,
     frontier: Frontier,
+    /// The positions of some states before the frontier, a piece apart.
+    cuts: Vec<usize>,
     /// The first error of the disk.
     failure: OnceCell<io::Error>,
 }
 
 impl Shard {
     pub(super) fn new(table: Table) -> Shard {
-        Shard { table, earlier_states: 0, frontier: Frontier::default(), failure: OnceCell::new() }
+        let (frontier, cuts, failure) = Default::default();
+        Shard { table, earlier_states: 0, frontier, cuts, failure }
     }
 
-    /// Adds the packed states that are new, and empties the batch.
+    /// Adds the packed states that are new.
     pub fn insert_batch(&mut self, batch: &mut Batch, discovery: Discovery) {
         let stored = self.states();
         let frontier = &mut self.frontier;
@@ -59,7 +90,6 @@ impl Shard {
                 states.insert(batch.states().map(|(_, packed)| packed), |at| frontier.push(at));
             }
         }
-        batch.clear();
     }
 
     /// The packed states between two positions; none if the disk fails.
@@ -92,9 +122,22 @@ impl Shard {
         starts.map(|start| start.begin).chain([self.end()]).collect()
     }
 
+    /// Divides a range of positions into pieces that begin with a state, and are not empty.
+    pub fn pieces(&self, whole: Range<usize>) -> Vec<Range<usize>> {
+        let later = &self.cuts[self.cuts.partition_point(|cut| *cut <= whole.start)..];
+        let ends = later.iter().copied().take_while(|cut| *cut < whole.end).chain([whole.end]);
+        let pieces = ends.scan(whole.start, |begin, end| Some(std::mem::replace(begin, end)..end));
+        pieces.filter(|piece| !piece.is_empty()).collect()
+    }
+
     /// Returns the frontier as a level, and begins an empty frontier.
     pub fn take_level(&mut self) -> Level {
         self.earlier_states = self.states();
+        for block in self.frontier.blocks() {
+            if block.begin >= self.cuts.last().unwrap_or(&0) + PIECE_BYTES {
+                self.cuts.push(block.begin);
+            }
+        }
         std::mem::take(&mut self.frontier).into_level()
     }
 
@@ -113,8 +156,17 @@ impl Shard {
         }
     }
 
+    pub(super) fn usage(&self) -> Usage {
+        Usage {
+            states: self.states(),
+            bytes_of_whole_states: self.bytes_of_whole_states() as u64,
+            bytes_ahead: self.bytes_ahead(),
+            is_full: self.is_full(),
+        }
+    }
+
     /// Whether the table is almost full. Spilled states and fingerprints have no limit.
-    pub(super) fn is_full(&self) -> bool {
+    fn is_full(&self) -> bool {
         match &self.table {
             Table::Exact(table) => table.is_full(self.states()),
             Table::Fingerprints(_) | Table::Spilled(_) => false,
@@ -123,7 +175,7 @@ impl Shard {
     }
 
     /// The memory that the next growth needs, if that comes soon.
-    pub(super) fn bytes_ahead(&self) -> u64 {
+    fn bytes_ahead(&self) -> u64 {
         match &self.table {
             Table::Exact(table) => table.bytes_ahead(self.states()),
             Table::Fingerprints(table) => table.bytes_ahead(self.states()),
@@ -140,7 +192,7 @@ impl Shard {
     }
 
     /// The memory of the exact table, if the shard has one.
-    pub(super) fn bytes_of_whole_states(&self) -> usize {
+    fn bytes_of_whole_states(&self) -> usize {
         if let Table::Exact(table) = &self.table { table.bytes() } else { 0 }
     }
 
@@ -204,7 +256,7 @@ mod tests {
         let mut batch = Batch::default();
         for number in numbers {
             let packed = [number as u8, (number >> 8) as u8, 7];
-            batch.push(crate::check::state::vector::hash_of(&packed), &packed);
+            batch.push(crate::check::state::vector::hash_of(&packed), &packed, 0);
         }
         batch
     }

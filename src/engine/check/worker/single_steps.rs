@@ -12,6 +12,7 @@ impl Worker<'_> {
     /// Makes a packed state the one whose steps are asked for.
     pub fn enter(&mut self, packed: &[u8]) {
         let tables = &mut self.next.canonicalizer.tables;
+        tables.refresh();
         tables.unpack(packed, &mut self.state);
         for (node, key) in self.steps.enabled_sets.pair_keys.iter_mut().enumerate() {
             *key = tables.pair_key(node, self.state.parts[Part::FIXED + node]);

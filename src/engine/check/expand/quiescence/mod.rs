@@ -151,7 +151,7 @@ impl Quiescence {
         world.waiting.flights.clear();
         for (node, local) in state.locals.iter().enumerate() {
             for n in 0..tables.local(node, *local).inbox.len() {
-                world.waiting.insert_flight(tables.flight(tables.inbox(node, *local)[n]).value);
+                world.waiting.insert_flight(tables.flight(tables.inbox(node, *local).at(n)).value);
             }
         }
         runs.begin(world);
