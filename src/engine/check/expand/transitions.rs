@@ -13,7 +13,7 @@ use crate::check::state::shared::Shared;
 use crate::check::state::tables::Tables;
 use crate::check::state::vector::StateVector;
 use crate::protocol::NodeId;
-use crate::world::{Component, Fate, InFlight, Part, Topic, Transition, World};
+use crate::world::{Component, Fate, InFlight, Part, Seen, Topic, Transition, World};
 
 use super::cache::{Change, Enabled, Span, TransitionCache, TransitionInfo};
 use super::deltas::{Delta, Deltas, NodeDelta, Subject};
@@ -372,8 +372,7 @@ impl Steps {
             shared.refuse(by, &why);
         }
         self.before = Some(before);
-        let reads = Part::all(shared.instance.nodes()).filter(|it| seen.has(*it) && *it != base);
-        let reads: Vec<u8> = reads.map(|part| part.index() as u8).collect();
+        let reads = other_reads(shared, &seen, base);
         if shared.reductions.persists() && !topic.is_fault() {
             self.observed.note_reach(base, parts[base.index()], &reads, &changes);
         }
@@ -442,6 +441,12 @@ fn cache_key_of(tables: &Tables<'_>, parts: &[ValueId], topic: Topic) -> (CacheK
         Topic::Time => unreachable!("ticks have a cache of their own"),
     };
     (CacheKey(base.index(), parts[base.index()], column), base)
+}
+
+/// The indices of the parts in a read set, but for the one on which a query always depends.
+fn other_reads(shared: &Shared, seen: &Seen, base: Part) -> Vec<u8> {
+    let parts = Part::all(shared.instance.nodes()).filter(|it| seen.has(*it) && *it != base);
+    parts.map(|part| part.index() as u8).collect()
 }
 
 /// A step of the interpreter, as a change of ids. It has no deltas yet.
