@@ -1,5 +1,5 @@
 //! A thread's view of the values behind ids, and of the world's answers to questions about them.
-//! It locks the interner only for a value that no thread has asked for yet.
+//! It reads a value that any thread has asked for before without locking the interner.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
