@@ -62,12 +62,13 @@ impl Supervision {
         Arc::new(Supervision { bytes_max, ..Supervision::default() })
     }
 
-    /// Compares the process with the limit, and ends the current searches if it is near.
+    /// Compares the process with the limit, and ends the current searches if it is near. Returns
+    /// by how many bytes the process may grow before that.
     ///
     /// # Errors
     /// If the limit itself is reached.
-    pub fn measure(&self) -> Result<(), String> {
-        let Some(bytes_max) = self.bytes_max else { return Ok(()) };
+    pub fn measure(&self) -> Result<u64, String> {
+        let Some(bytes_max) = self.bytes_max else { return Ok(u64::MAX) };
         let resident = resident_bytes();
         if resident > bytes_for_searches(bytes_max) {
             self.mark_full();
@@ -75,7 +76,7 @@ impl Supervision {
         if resident > bytes_max {
             return Err(format!("it needs more than {} MB", bytes_max >> 20));
         }
-        Ok(())
+        Ok(bytes_for_searches(bytes_max).saturating_sub(resident))
     }
 
     fn mark_full(&self) {

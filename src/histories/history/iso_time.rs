@@ -12,10 +12,10 @@ const DAYS_BEFORE_1970: i64 = 719_162;
 
 /// The nanoseconds since 1970, if the text is a valid date with a time.
 pub(super) fn nanoseconds(text: &str) -> Option<i128> {
-    let (date, rest) = text.trim().split_once(['T', 't', ' '])?;
-    let (time, rest) = rest.split_at_checked("hh:mm:ss".len())?;
+    let (date, rest) = text.trim().split_at_checked("yyyy-mm-dd".len())?;
+    let (time, rest) = rest.strip_prefix(['T', 't', ' '])?.split_at_checked("hh:mm:ss".len())?;
     // A leap second is the 61st of its minute.
-    let [hour @ ..24, minute @ ..60, second @ ..=60] = numbers(time, ':', [2, 2, 2])? else {
+    let [hour @ ..24, minute @ ..60, second @ ..=60] = numbers(time, b':')? else {
         return None;
     };
     let (fraction, zone) = match rest.strip_prefix(['.', ',']) {
@@ -23,13 +23,13 @@ pub(super) fn nanoseconds(text: &str) -> Option<i128> {
         None => ("0", rest),
     };
     let digits = fraction.len().min(9);
-    let fraction = number(&fraction[..digits], digits)? * 10_i64.pow(9 - digits as u32);
+    let fraction = number(&fraction.as_bytes()[..digits])? * 10_i64.pow(9 - digits as u32);
     let minutes = (days_since_1970(date)? * 24 + hour) * 60 + minute - offset_in_minutes(zone)?;
     Some(i128::from(minutes * 60 + second) * 1_000_000_000 + i128::from(fraction))
 }
 
 fn days_since_1970(date: &str) -> Option<i64> {
-    let [year @ 1..=9999, month @ 1..=12, day] = numbers(date, '-', [4, 2, 2])? else {
+    let [year @ 1..=9999, month @ 1..=12, day] = numbers(date, b'-')? else {
         return None;
     };
     let is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
@@ -41,28 +41,38 @@ fn days_since_1970(date: &str) -> Option<i64> {
 }
 
 fn offset_in_minutes(zone: &str) -> Option<i64> {
+    if matches!(zone, "" | "Z") {
+        return Some(0);
+    }
     let offset = zone.trim_start().split([' ', '[']).next()?;
-    if zone.is_empty() || ["Z", "z", "UTC", "GMT"].contains(&offset) {
+    if ["Z", "z", "UTC", "GMT"].contains(&offset) {
         return Some(0);
     }
     let (hours, minutes) = offset.strip_prefix(['+', '-'])?.split_at_checked(2)?;
-    let hours = number(hours, 2)?;
-    let minutes = match minutes {
-        "" => 0,
-        _ => number(minutes.strip_prefix(':').unwrap_or(minutes), 2)?,
+    let hours = number(hours.as_bytes())?;
+    let minutes = match minutes.as_bytes() {
+        [] => 0,
+        [tens, ones] | [b':', tens, ones] => number(&[*tens, *ones])?,
+        _ => return None,
     };
     let sign = if offset.starts_with('-') { -1 } else { 1 };
     (hours < 24 && minutes < 60).then_some(sign * (hours * 60 + minutes))
 }
 
-/// Three numbers with so many digits each.
-fn numbers(text: &str, separator: char, digits: [usize; 3]) -> Option<[i64; 3]> {
-    let mut parts = text.splitn(3, separator);
-    let [first, second, third] = digits.map(|digits| number(parts.next()?, digits));
-    Some([first?, second?, third?])
+/// The three numbers of a date or a time. The last two have two digits each.
+fn numbers(text: &str, separator: u8) -> Option<[i64; 3]> {
+    let (first, rest) = text.as_bytes().split_last_chunk::<6>()?;
+    if rest[0] != separator || rest[3] != separator {
+        return None;
+    }
+    Some([number(first)?, number(&rest[1..3])?, number(&rest[4..])?])
 }
 
-fn number(text: &str, digits: usize) -> Option<i64> {
-    let is_valid = text.len() == digits && text.bytes().all(|byte| byte.is_ascii_digit());
-    text.parse().ok().filter(|_| is_valid)
+/// The value of one to nine digits.
+fn number(digits: &[u8]) -> Option<i64> {
+    let mut value = 0;
+    for digit in digits {
+        value = 10 * value + i64::from(char::from(*digit).to_digit(10)?);
+    }
+    (!digits.is_empty()).then_some(value)
 }

@@ -114,8 +114,7 @@ fn emit(
     watch: &mut Watch,
     sink: &mut dyn FnMut(Event) -> Result<(), Fault>,
 ) -> Result<(), Fault> {
-    let text = long_integers::protected(text);
-    let fields = serde_json::Deserializer::from_str(&text).deserialize_map(Line::default());
+    let fields = serde_json::Deserializer::from_str(text).deserialize_map(Line::default());
     let (fields, other) = fields.map_err(|error| not_parsed(line, "event", &error))?;
     let Line { process, r#type, f, key, value, time, session, node, sync, index, .. } = fields;
     let missing = |name| faulty(line, lacks_field(name, &other.names));

@@ -3,19 +3,24 @@
 
 use std::io::BufRead;
 
-use super::text::{Fault, LONGEST, beginning_after, faulty, line_feeds, skips_comment, unreadable};
+use memchr::memchr2;
 
-/// Passes every object to `sink`, with the line on which the object begins. A truncated object is
-/// passed as it is, so that the parser reports the error.
+use super::long_integers::{DIGITS_OF_A_DOUBLE, protected};
+use super::text::{Fault, LONGEST, beginning_after, faulty, skips_comment, unreadable};
+
+/// Passes every object to `sink`, with the line on which the object begins, and with its long
+/// numbers [`protected`]. A truncated object is passed too, so that the parser reports the error.
 pub fn objects(
     mut input: impl BufRead,
     sink: &mut dyn FnMut(usize, &str) -> Result<(), Fault>,
 ) -> Result<(), Fault> {
     let (mut line, mut in_array) = (1, false);
     let (mut scan, mut begun) = (Scan::default(), Vec::new());
-    let mut hand_over = |line: &mut usize, text: &[u8]| {
-        sink(*line, str::from_utf8(text).map_err(|_| faulty(*line, "the event is not UTF-8"))?)?;
-        *line += line_feeds(text);
+    let mut hand_over = |line: &mut usize, text: &[u8], scan: &mut Scan| {
+        let Scan { may_have_long_number, line_feeds, .. } = std::mem::take(scan);
+        let text = str::from_utf8(text).map_err(|_| faulty(*line, "the event is not UTF-8"))?;
+        sink(*line, &if may_have_long_number { protected(text) } else { text.into() })?;
+        *line += line_feeds;
         Ok(())
     };
     loop {
@@ -25,7 +30,7 @@ pub fn objects(
                 return Err(faulty(line, "the array is not closed: the file may be cut off"));
             }
             (None, true) => return Ok(()),
-            (None, false) => return hand_over(&mut line, &begun),
+            (None, false) => return hand_over(&mut line, &begun, &mut scan),
             (Some(b'{'), _) | (_, false) => {
                 let end = scan.end_in(buffer);
                 let part = &buffer[..end.unwrap_or(buffer.len())];
@@ -34,11 +39,11 @@ pub fn objects(
                     return Err(faulty(line, reason));
                 }
                 if end.is_some() && begun.is_empty() {
-                    hand_over(&mut line, part)?;
+                    hand_over(&mut line, part, &mut scan)?;
                 } else {
                     begun.extend_from_slice(part);
                     if end.is_some() {
-                        hand_over(&mut line, &std::mem::take(&mut begun))?;
+                        hand_over(&mut line, &std::mem::take(&mut begun), &mut scan)?;
                     }
                 }
                 part.len()
@@ -63,36 +68,61 @@ fn unexpected(byte: u8, rest: &mut dyn BufRead) -> String {
     format!("expected an event (an object), but found {}", beginning_after(byte, rest))
 }
 
-/// A place within an object.
+/// A place within an object, and what came before it.
 #[derive(Default)]
 struct Scan {
     depth: usize,
     quoted: bool,
     escaped: bool,
+    /// The characters so far of the number that ends here.
+    length_of_number: usize,
+    may_have_long_number: bool,
+    /// The line feeds between the strings. The parser refuses one within a string.
+    line_feeds: usize,
 }
 
 impl Scan {
     /// How many of the next bytes belong to the object, if it ends among them.
     fn end_in(&mut self, bytes: &[u8]) -> Option<usize> {
-        let is_special = |byte: &u8| matches!(byte, b'"' | b'\\' | b'{' | b'}');
         let mut at = 0;
         loop {
-            if !self.escaped {
-                at += bytes[at..].iter().position(is_special)?;
+            if self.quoted {
+                at += self.end_of_string(&bytes[at..])?;
             }
-            match bytes.get(at)? {
-                _ if self.escaped => self.escaped = false,
-                b'"' => self.quoted = !self.quoted,
-                b'\\' => self.escaped = self.quoted,
-                b'{' if !self.quoted => self.depth += 1,
-                b'}' if !self.quoted => self.depth -= 1,
+            let byte = *bytes.get(at)?;
+            at += 1;
+            let length_of_number = std::mem::take(&mut self.length_of_number);
+            match byte {
+                b'"' => self.quoted = true,
+                b'-' | b'.' | b'0'..=b'9' => {
+                    self.length_of_number = length_of_number + 1;
+                    self.may_have_long_number |= self.length_of_number >= DIGITS_OF_A_DOUBLE;
+                }
+                b'e' | b'E' => self.may_have_long_number |= length_of_number > 0,
+                b'\n' => self.line_feeds += 1,
+                b'{' => self.depth += 1,
+                b'}' if self.depth == 1 => return Some(at),
+                b'}' => self.depth -= 1,
                 _ => (),
             }
-            at += 1;
-            if self.depth == 0 {
-                return Some(at);
-            }
         }
+    }
+
+    /// How many of the next bytes belong to the current string, if it ends among them.
+    fn end_of_string(&mut self, bytes: &[u8]) -> Option<usize> {
+        let mut at = 0;
+        while self.quoted {
+            if self.escaped {
+                bytes.get(at)?;
+                self.escaped = false;
+            } else {
+                at += memchr2(b'"', b'\\', &bytes[at..])?;
+                self.escaped = bytes[at] == b'\\';
+                self.quoted = self.escaped;
+            }
+            at += 1;
+        }
+        Some(at)
     }
 }
 

@@ -7,6 +7,7 @@
 use std::borrow::Cow;
 
 use clojure_reader::edn::Edn;
+use memchr::memchr2;
 
 use super::edn::Form;
 use super::fractions;
@@ -17,15 +18,13 @@ const MARK: &str = "\0integer ";
 const ESCAPED_MARK: &str = "\\u0000integer ";
 
 /// A double holds every integer with fewer digits than these.
-const DIGITS_OF_A_DOUBLE: usize = 16;
+pub(super) const DIGITS_OF_A_DOUBLE: usize = 16;
 
-/// The same JSON, in which the parser rounds no number.
+/// JSON in which the parser rounds no number. Only a number with an exponent, or with at least
+/// `DIGITS_OF_A_DOUBLE` characters, is changed.
 #[doc(hidden)]
 pub fn protected(json: &str) -> Cow<'_, str> {
     let bytes = json.as_bytes();
-    if !may_have_long_number(bytes) {
-        return json.into();
-    }
     let mut changed = String::new();
     let mut copied = 0;
     let mut at = 0;
@@ -49,28 +48,17 @@ pub fn protected(json: &str) -> Cow<'_, str> {
     if copied == 0 { json.into() } else { (changed + &json[copied..]).into() }
 }
 
-/// A quick test that most texts fail. A long number has an exponent, or fills a whole chunk.
-fn may_have_long_number(json: &[u8]) -> bool {
-    let (chunks, _) = json.as_chunks::<{ DIGITS_OF_A_DOUBLE / 2 }>();
-    let is_numeric = |byte: &u8| matches!(byte, b'-'..=b'9');
-    let pairs = json.iter().zip(json.get(1..).unwrap_or_default());
-    // Without branches, the compiler compares many bytes at once.
-    let has_exponent = pairs.fold(false, |found, (byte, next)| {
-        found | (is_numeric(byte) & next.eq_ignore_ascii_case(&b'e'))
-    });
-    has_exponent || chunks.iter().any(|chunk| chunk.iter().all(is_numeric))
-}
-
 /// The length of the string with which these bytes begin, with its quotes.
 fn length_of_string(bytes: &[u8]) -> usize {
     let mut length = 1;
-    while let Some(byte) = bytes.get(length) {
-        length += if *byte == b'\\' { 2 } else { 1 };
-        if *byte == b'"' {
-            break;
+    while let Some(plain) = bytes.get(length..).and_then(|rest| memchr2(b'"', b'\\', rest)) {
+        length += plain + 1;
+        if bytes[length - 1] == b'"' {
+            return length;
         }
+        length += 1;
     }
-    length
+    bytes.len()
 }
 
 /// What stands for a number that the parser would round. Many writers put `.0` after an integer.

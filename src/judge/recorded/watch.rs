@@ -31,6 +31,10 @@ type Judged = Result<Judgement, JudgeError>;
 /// How long it waits before it looks at the clock and the memory again.
 const LOOK: Duration = Duration::from_millis(1);
 
+/// The judges fill fewer bytes than these between two looks. A measurement takes a tenth of a
+/// [`LOOK`], so none is made until the limit can be near.
+const BYTES_PER_LOOK: u64 = 32 << 20;
+
 /// The request's own test of the memory is asked once in so many looks.
 const LOOKS_PER_TEST: u64 = 5;
 
@@ -134,6 +138,7 @@ impl Watcher<'_> {
         let thread = thread.expect("a thread starts");
         let grace = self.request.options.time.map_or(10 * GRACE, |time| GRACE.max(time / 30));
         let mut end = None;
+        let mut bytes_left: u64 = 0;
         for look in 1_u64.. {
             match receiver.recv_timeout(LOOK) {
                 Ok(result) => return Some(result),
@@ -145,7 +150,11 @@ impl Watcher<'_> {
             let is_over = limit::is_over(until);
             let own_test = self.request.memory.as_ref();
             let own_test = own_test.filter(|_| !is_over && look.is_multiple_of(LOOKS_PER_TEST));
-            let measured = self.supervision.measure();
+            bytes_left = bytes_left.saturating_sub(BYTES_PER_LOOK);
+            let measured = match bytes_left {
+                0 => self.supervision.measure().map(|left| bytes_left = left),
+                _ => Ok(()),
+            };
             if let Err(why) = measured.and_then(|()| own_test.map_or(Ok(()), |test| test())) {
                 limit::give_up();
                 self.full = Some(why);

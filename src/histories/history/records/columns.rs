@@ -15,6 +15,8 @@ pub(super) struct Column {
     /// The path, as `--fields` accepts it.
     pub path: String,
     pub parent: Option<usize>,
+    /// Its name within its parent, as the records write it.
+    name: String,
     children: BTreeMap<String, usize>,
     /// The roles that it can have. Of several fields of a record, the lowest rank gets a role.
     ranks: Vec<(Role, usize)>,
@@ -68,6 +70,8 @@ pub(super) struct Columns<'a> {
     pub fields: &'a Fields,
     pub all: Vec<Column>,
     outermost: BTreeMap<String, usize>,
+    /// For each position in a record, the last two columns that were there.
+    recent: Vec<[usize; 2]>,
     /// For each role the number of records with a value in it.
     filled: [usize; ROLES.len()],
     /// The first line of a table with a cell such as `NULL`.
@@ -119,6 +123,7 @@ impl<'a> Columns<'a> {
             fields,
             all: Vec::new(),
             outermost: BTreeMap::new(),
+            recent: Vec::new(),
             filled: Default::default(),
             first_null: None,
             decimals: Decimals::default(),
@@ -142,6 +147,22 @@ impl<'a> Columns<'a> {
         self.all.push(self.column(parent, name));
         let siblings = parent.map_or(&mut self.outermost, |parent| &mut self.all[parent].children);
         siblings.insert(name.to_owned(), index);
+        index
+    }
+
+    /// Like [`Columns::find`], for the cell at a position of a record. This is quick if the
+    /// records have few shapes.
+    pub fn find_at(&mut self, position: usize, parent: Option<usize>, name: &str) -> usize {
+        let is_it = |column: &Column| column.parent == parent && column.name == name;
+        let recent = self.recent.get(position).into_iter().flatten();
+        if let Some(index) = recent.copied().find(|index| is_it(&self.all[*index])) {
+            return index;
+        }
+        let index = self.find(parent, name);
+        match self.recent.get_mut(position) {
+            Some(recent) => *recent = [index, recent[0]],
+            None => self.recent.push([index; 2]),
+        }
         index
     }
 
@@ -174,6 +195,7 @@ impl<'a> Columns<'a> {
         Column {
             path,
             parent,
+            name: name.to_owned(),
             children: BTreeMap::new(),
             ranks,
             declared,

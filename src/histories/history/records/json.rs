@@ -15,7 +15,7 @@ use crate::history::json_lines::{AsEdn, Name, repeated};
 use crate::history::json_objects::{not_parsed, objects};
 use crate::history::text::{Fault, faulty};
 use crate::history::watch::is_transaction;
-use crate::history::{field_names, long_integers, processes};
+use crate::history::{field_names, processes};
 
 /// Passes each record of a text to `sink`.
 pub(super) fn rows(
@@ -27,8 +27,7 @@ pub(super) fn rows(
     objects(text, &mut |line, text| {
         row.line = line;
         row.cells.clear();
-        let text = long_integers::protected(text);
-        let parsed = serde_json::Deserializer::from_str(&text)
+        let parsed = serde_json::Deserializer::from_str(text)
             .deserialize_map(Object { columns, cells: &mut row.cells });
         parsed.map_err(|error| not_parsed(line, "record", &error))?;
         columns.assign_roles(&mut row);
@@ -78,7 +77,7 @@ struct Object<'a, 'b> {
 
 impl Object<'_, '_> {
     fn add(&mut self, parent: Option<usize>, name: &str, value: Form) {
-        let column = self.columns.find(parent, name);
+        let column = self.columns.find_at(self.cells.len(), parent, name);
         let mut parts = Vec::new();
         if self.columns.all[column].is_nested {
             parts = value.entries().unwrap_or_default();
