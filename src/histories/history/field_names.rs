@@ -118,8 +118,9 @@ pub(super) fn is_zero(value: &Form) -> bool {
 /// Whether the value of a field for errors says that there was one.
 pub(super) fn is_set(value: &Form) -> bool {
     let denies = |word: String| ["nil", "null", "none", "noerror", "false"].contains(&&*word);
-    // psql writes `f` for false.
-    let is_false = word(value).is_some_and(|word| denies(word) || value.name() == "f");
+    // psql writes `f` for false, and access logs write `-` for nothing.
+    let is_false =
+        word(value).is_some_and(|word| denies(word) || ["f", "-"].contains(&&*value.name()));
     *value == Form::Boolean(true) || !(is_zero(value) || is_acknowledgement(value) || is_false)
 }
 

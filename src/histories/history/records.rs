@@ -13,6 +13,8 @@
 //!   outcome, because many recorders omit a field that is false. So does a call of any function
 //!   whose status is empty, if other records state a success or a status of HTTP in that field. A
 //!   call with a result has succeeded in both cases.
+//! - If some writes return an acknowledgement such as `OK`, those with another result or none have
+//!   an unknown outcome. So do attempts such as an `acquire` without a result.
 //! - A flag may be `true` or `false`, `t` or `f`, 1 or 0, or `yes` or `no`. So may the answer of a
 //!   set, unless it repeats the argument.
 //! - A `cas` that returns its expected value has succeeded. One that returns its new value may have
@@ -329,9 +331,17 @@ impl Calls<'_> {
         let mut result = None;
         if returned.is_some() {
             let status = self.statuses.read(columns, row, &function);
-            let Calls { statuses, notes, operations, .. } = self;
-            let ending =
-                Ending { columns, row, function: &function, status, operations, statuses, notes };
+            let Calls { statuses, unconfirmed, notes, operations, .. } = self;
+            let ending = Ending {
+                columns,
+                row,
+                function: &function,
+                status,
+                operations,
+                statuses,
+                unconfirmed,
+                notes,
+            };
             result = ending.outcome(place, reads)?;
             self.unconfirmed.take(place, index, status, columns, row);
             self.unconfirmed.take_overruled(place, &self.statuses.overruled);

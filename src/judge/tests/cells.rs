@@ -35,15 +35,20 @@ fn a_flag_may_be_a_letter_and_an_answer_a_digit() {
         for (element, answer, verdict) in
             [(1, no, ": violated"), (7, no, ": violated"), (7, yes, ": holds")]
         {
+            let is_echo = yes == element.to_string();
             table(
                 "",
                 &[&format!("add,,,{element},{yes}"), &format!("contains,,,{element},{answer}")],
             )
-            .assert_says("set", &[verdict, "!Warning"]);
+            .assert_says(
+                "set",
+                &[verdict, if is_echo { "may be its element" } else { "!Warning" }],
+            );
         }
     }
     table("", &["add,,,0,1", "contains,,,0,0"])
         .assert_says("set", &["may be its element or false"]);
+    table("", &["add,,,2,1", "remove,,,1,1"]).assert_says("set", &["may be its element or true"]);
     table(",error", &["write,,,1,,F", "read,,,,,"])
         .assert_says("register", &[": holds", "unknown"]);
     table("", &["add,,,7,0"]).assert_says("set", &["0 of `add` is read as false"]);
@@ -112,4 +117,57 @@ fn a_number_that_is_written_in_two_ways_is_named() {
     table("", &["write,,,1.50,", "read,,,,1.5"]).assert_says("register", &[": holds", "!Warning"]);
     table("", &["add,,,1,", "add,,,1.0,", "read,,,,2"])
         .assert_says("counter", &[": holds", "!Warning"]);
+}
+
+#[test]
+fn a_write_without_the_acknowledgement_of_the_others_has_an_unknown_outcome() {
+    for result in ["NOT_LEADER", "503", "0", ""] {
+        let second = format!("write,,,2,{result}");
+        for rows in [["write,,,1,OK", &second], [&second, "write,,,1,OK"]] {
+            table("", &[rows[0], rows[1], "read,,,,1"])
+                .assert_says("register", &[": holds", "treated as unknown", "!ignored"]);
+        }
+    }
+    table("", &["write,,,1,OK", "write,,,2,OK", "read,,,,1"])
+        .assert_says("register", &[": violated", "!Warning"]);
+    table("", &["acquire,,,,OK", "acquire,,,,"]).assert_says("mutex", &[": holds", "as unknown"]);
+}
+
+#[test]
+fn a_zero_is_no_success_if_another_value_is_declared() {
+    let rows = table("", &["write,,,5,1", "write,,,6,0", "read,,,,5"]);
+    rows.assert_says("register", &[": violated", "--fields ok=result:VALUE"]);
+    rows.fields("ok=result:1").assert_says("register", &[": holds", "treated as unknown"]);
+}
+
+#[test]
+fn an_attempt_may_return_the_true_of_python() {
+    table("", &["acquire,,,,True", "acquire,,,,True"])
+        .assert_says("mutex", &[": violated", "!Warning"]);
+    table("", &["write,,,1,", "cas,5,6,,True"])
+        .assert_says("cas-register", &[": violated", "!Warning"]);
+}
+
+#[test]
+fn an_add_with_its_amount_in_another_field_is_refused() {
+    let rows = table(",amount", &["add,,,,,5", "read,,,,1,"]);
+    rows.assert_says("counter", &["refused: history:2", "--fields value=amount"]);
+    rows.fields("value=amount").assert_says("counter", &[": violated"]);
+}
+
+#[test]
+fn a_read_that_returns_a_status_gets_advice_that_works() {
+    for (result, fields) in
+        [("EMPTY", "missing=result:EMPTY"), ("Timeout", "unknown=result:Timeout")]
+    {
+        let rows = table("", &[&format!("dequeue,,,,{result}"), "enqueue,,,1,", "dequeue,,,,1"]);
+        rows.assert_says("queue", &[": violated", &format!("--fields {fields}")]);
+        rows.fields(fields).assert_says("queue", &[": holds", "!Warning"]);
+    }
+}
+
+#[test]
+fn a_dash_is_no_error() {
+    table(",error", &["write,,,1,,-", "read,,,,2,-"])
+        .assert_says("register", &[": violated", "!Warning"]);
 }

@@ -40,6 +40,8 @@ fn a_return_is_converted_to_the_unit_of_its_call() {
         let plain = table("start,end", end).fields("call=start:ms,return=end:us");
         plain.assert_says("register", &[verdict, "!unit"]);
     }
+    let coarse = table("start_us,end_ms", 1).fields("call=start_us,return=end_ms");
+    coarse.assert_says("register", &[": violated", "`end_ms` has a larger unit than `start_us`"]);
     let one_unit = table("start,end_ms", 1_002_000).fields("return=end_ms");
     one_unit.assert_says("register", &[": holds", "taken to have the same unit"]);
     advised(one_unit, "register", "call=start:s,return=end_ms:ms")

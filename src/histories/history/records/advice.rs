@@ -82,6 +82,12 @@ pub(super) fn lacks(role: Role, what: &str, columns: &Columns<'_>, row: &Row) ->
         let unused = if paths.is_empty() { "" } else { ". These fields have no role: " };
         return format!("{lack}: name it with `--fields {name}=NAME`{unused}{paths}");
     };
+    let hinted = others.iter().find(|column| column.hint == Some(role));
+    if let Some((column, other)) = hinted.and_then(|it| Some((it, columns.displaced_by(it, role)?)))
+    {
+        let (from, to) = (&column.path, &other.path);
+        return format!("{lack}: if `{from}` has it, move it into `{to}`, as in other records");
+    }
     let needed = [Role::Process, Role::Function, Role::Call, Role::Return];
     let mut mappings = vec![own];
     if needed.contains(&role) {

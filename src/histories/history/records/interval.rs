@@ -31,6 +31,8 @@ pub(super) struct Intervals {
     assumes_unit: bool,
     /// The columns of a call and its return, if only one of them has a unit.
     with_one_unit: Option<[usize; 2]>,
+    /// The columns of a call and its return, if that is a whole number of a larger unit.
+    with_coarse_return: Option<[usize; 2]>,
 }
 
 impl Intervals {
@@ -71,6 +73,9 @@ impl Intervals {
         let Some((call, end)) = both.filter(|_| self.has_dates != Some(true)) else { return time };
         match (columns.all[call.column].unit, columns.all[end.column].unit) {
             (Some(of_call), Some(of_end)) if of_call != of_end => {
+                if of_end > of_call && time % FINE == 0 {
+                    self.with_coarse_return = Some([call.column, end.column]);
+                }
                 return (time * of_end / of_call).min(NEVER);
             }
             (Some(_), None) | (None, Some(_)) => {
@@ -92,7 +97,16 @@ impl Intervals {
                  as in `--fields call={call}:s,return={end}:ms`."
             )
         });
-        self.assumes_unit.then(|| of_durations.to_owned()).into_iter().chain(of_returns)
+        let of_rounding = self.with_coarse_return.map(|both| {
+            let [call, end] = both.map(|column| &columns.all[column].path);
+            format!(
+                "Warning: `{end}` has a larger unit than `{call}`. If it is rounded down, calls \
+                 that overlap may seem ordered, and cause a false violation. Round it up, or \
+                 record both in one unit."
+            )
+        });
+        let of_durations = self.assumes_unit.then(|| of_durations.to_owned());
+        of_durations.into_iter().chain(of_returns).chain(of_rounding)
     }
 
     /// The time at which the `duration` of a record ends.

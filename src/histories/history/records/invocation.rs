@@ -4,7 +4,7 @@ use super::advice::{Notes, lacks, unreadable};
 use super::columns::{Cell, Columns, Row};
 use super::roles::Role;
 use crate::history::edn::Form;
-use crate::history::field_names::OBSERVING;
+use crate::history::field_names::{OBSERVING, is_empty};
 use crate::history::operations::{Operations, Values};
 
 /// The functions that mean nothing without a value.
@@ -88,6 +88,12 @@ pub(super) fn argument(
         _ if takes_no_value(function) => Ok(Form::Nil),
         (_, None) if needs_value(function, values) => need(Role::Value, "argument"),
         ("add", None) if values == Values::Amounts => {
+            let is_amount = |cell: &Cell| {
+                columns.all[cell.column].hint == Some(Role::Value) && !is_empty(&cell.value)
+            };
+            if row.others().any(is_amount) {
+                return Err(lacks(Role::Value, "the argument of its add", columns, row));
+            }
             if row.empty_columns.iter().any(|column| columns.all[*column].can_have(Role::Value)) {
                 notes.warn("an `add` has an empty `value`, so it is taken to add 1.", row.line);
             }

@@ -4,6 +4,7 @@ use super::advice::{Notes, lacks};
 use super::columns::{Cell, Columns, Row};
 use super::roles::Role;
 use super::status::{Status, Statuses};
+use super::unconfirmed::Unconfirmed;
 use crate::history::edn::Form;
 use crate::history::field_names::{self, ANSWERING, ATTEMPTS, OBSERVING, Purpose, truth};
 use crate::history::operations::Operations;
@@ -11,6 +12,10 @@ use crate::history::operations::Operations;
 /// The functions that return nothing, whatever a record has as their output.
 pub(super) const SILENT: [&str; 8] =
     ["put", "write", "append", "delete", "enqueue", "push", "insert", "transfer"];
+
+/// What recorders write in place of a read's value.
+const NOTHING_FOUND: [&str; 6] = ["empty", "none", "nil", "missing", "not_found", "notfound"];
+const NO_RESPONSE: [&str; 5] = ["timeout", "timed_out", "error", "failed", "unknown"];
 
 /// What the reads of one file have in place of a result. It counts if none of them has a result.
 #[derive(Default)]
@@ -55,6 +60,7 @@ pub(super) struct Ending<'a, 'b> {
     pub status: Status,
     pub operations: &'a Operations,
     pub statuses: &'a mut Statuses,
+    pub unconfirmed: &'a mut Unconfirmed,
     pub notes: &'a mut Notes,
 }
 
@@ -69,7 +75,7 @@ impl Ending<'_, '_> {
         let outcome = match self.status {
             Status::Missing if observes => return Ok(Some(Form::Nil)),
             _ if observes => self.of_read(place, reads)?,
-            _ => self.of_update(),
+            _ => self.of_update(place),
         };
         for Cell { column: index, value } in self.row.others() {
             let is_input = self.is_input(*index);
@@ -87,6 +93,8 @@ impl Ending<'_, '_> {
                     let is_flag = truth(value).is_some()
                         && !column.is_read
                         && (ATTEMPTS.contains(&self.function)
+                            || SILENT.contains(&self.function)
+                                && matches!(value, Form::Boolean(_))
                             || column.suggestion == Some(Role::Ok));
                     column.suggestion = Some(if is_flag { Role::Ok } else { Role::Result });
                 }
@@ -110,6 +118,9 @@ impl Ending<'_, '_> {
         }
         let result = row.get(Role::Result);
         reads.have_found |= result.is_some();
+        if let Some(cell) = row.cell(Role::Result) {
+            self.warn_of_status(cell);
+        }
         if row.cell(Role::Result).is_some() {
             reads.have_results = true;
         } else {
@@ -127,7 +138,26 @@ impl Ending<'_, '_> {
         Ok(Some(result.cloned().unwrap_or(Form::Nil)))
     }
 
-    fn of_update(&mut self) -> Option<Form> {
+    /// Warns of a read's result that looks like a status, and is taken for a value.
+    fn warn_of_status(&mut self, cell: &Cell) {
+        let Form::String(text) = &cell.value else { return };
+        let is_among = |words: &[&str]| words.iter().any(|word| word.eq_ignore_ascii_case(text));
+        let (role, meaning) = if is_among(&NOTHING_FOUND) {
+            ("missing", "that it found nothing")
+        } else if is_among(&NO_RESPONSE) {
+            ("unknown", "that its outcome is unknown")
+        } else {
+            return;
+        };
+        let path = &self.columns.all[cell.column].path;
+        let advice = self.columns.fields.advice(&format!("{role}={path}:{text}"));
+        self.warn(&format!(
+            "a read returns `{text}`, which is taken for a value. If it means {meaning}, use \
+             {advice}."
+        ));
+    }
+
+    fn of_update(&mut self, place: usize) -> Option<Form> {
         let (function, row) = (self.function, self.row);
         // An `Output` without a value holds flags and errors, unless the call returns a map.
         let is_bare = |fields: Vec<(Form, Form)>| {
@@ -158,7 +188,11 @@ impl Ending<'_, '_> {
             return Some(flag.map_or_else(|| result.clone(), Form::Boolean));
         }
         let is_acquire = field_names::is_acquire(function);
-        if field_names::is_acknowledgement(result) {
+        let needs_status = is_silent || ATTEMPTS.contains(&function);
+        if field_names::is_acknowledgement(result) || flag == Some(true) && needs_status {
+            if needs_status && !is_echo[0] {
+                self.unconfirmed.take_acknowledgement(function);
+            }
             Some(Form::Nil)
         } else if is_acquire && (self.operations.has_tokens || result.is_map()) {
             Some(result.clone())
@@ -169,7 +203,7 @@ impl Ending<'_, '_> {
             let confirms = if is_scalar_cas { is_echo[1] } else { is_echo.contains(&true) };
             self.of_attempt(result, confirms, is_acquire)
         } else if is_silent {
-            self.of_write(result, is_echo[0])
+            self.of_write(result, is_echo[0], place)
         } else {
             Some(result.clone())
         }
@@ -186,10 +220,10 @@ impl Ending<'_, '_> {
         if !self.operations.values.needs_element(self.function) {
             return None;
         } else if is_echo {
-            if *result == Form::Integer(0) {
+            if let Form::Integer(digit) = result {
                 self.warn(&format!(
-                    "the `result` 0 of `{} 0` may be its element or false, so it is not judged. \
-                     Write `true` or `false`.",
+                    "the `result` {digit} of `{} {digit}` may be its element or {flag}, so it is \
+                     not judged. Write `true` or `false`.",
                     self.function
                 ));
             }
@@ -245,26 +279,17 @@ impl Ending<'_, '_> {
     }
 
     /// The outcome of a write that has a result. That may be a status, or the previous value.
-    fn of_write(&mut self, result: &Form, is_echo: bool) -> Option<Form> {
-        let cell = self.row.cell(Role::Result);
+    fn of_write(&mut self, result: &Form, is_echo: bool, place: usize) -> Option<Form> {
         let says_more =
-            !field_names::is_zero(result) && !is_echo && self.status == Status::Unstated;
-        match cell.filter(|_| says_more) {
-            Some(cell) if !self.columns.all[cell.column].declared.is_empty() => {
-                self.statuses.doubt(cell, self.row.line, true);
-                return None;
-            }
-            Some(cell) => {
-                let path = &self.columns.all[cell.column].path;
-                let advice = self.columns.fields.advice(&format!("ok={path}:VALUE"));
-                self.warn(&format!(
-                    "the `result` of a `{}` is ignored. If it is a status, name the values that \
-                     mean success, as in {advice}.",
-                    self.function
-                ));
-            }
-            None => (),
+            !field_names::is_empty(result) && !is_echo && self.status == Status::Unstated;
+        let Some(cell) = self.row.cell(Role::Result).filter(|_| says_more) else {
+            return Some(Form::Nil);
+        };
+        if !self.columns.all[cell.column].declared.is_empty() {
+            self.statuses.doubt(cell, self.row.line, true);
+            return None;
         }
+        self.unconfirmed.take_other_result(place, cell.column, field_names::is_zero(result));
         Some(Form::Nil)
     }
 

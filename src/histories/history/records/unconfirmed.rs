@@ -8,6 +8,7 @@ use super::columns::{Columns, Row};
 use super::order::Record;
 use super::roles::Role;
 use super::status::Status;
+use crate::history::edn::Form;
 use crate::history::field_names::is_empty;
 
 /// A call without a status in one column.
@@ -22,12 +23,17 @@ struct Gap {
 pub(super) struct Unconfirmed {
     /// The functions of which some call says that it succeeded.
     confirmed: BTreeSet<usize>,
-    /// The places of the calls that have neither a status nor a result.
-    silent: Vec<usize>,
+    /// The places of the calls that have neither a status nor a result, and whether they have an
+    /// empty object for a response, as Go writes a struct without fields.
+    silent: Vec<(usize, bool)>,
     /// Those of them that have a field for a status, which is empty.
     empty: Vec<Gap>,
     /// The calls with a status that is ignored, unless its column turns out to state outcomes.
     overruled: Vec<Gap>,
+    /// The functions of which some call returns an acknowledgement, such as `OK`.
+    acknowledged: BTreeSet<String>,
+    /// The writes that return something else, and whether that is a zero.
+    other_results: Vec<(Gap, bool)>,
 }
 
 impl Unconfirmed {
@@ -43,11 +49,56 @@ impl Unconfirmed {
         if status == Status::Succeeded {
             self.confirmed.insert(function);
         } else if status == Status::Unstated && row.get(Role::Result).is_none_or(is_empty) {
-            self.silent.push(place);
+            self.silent.push((place, row.get(Role::Result).is_some_and(Form::is_map)));
             let cells = row.cells.iter().filter(|cell| is_empty(&cell.value));
             let empty = cells.map(|cell| cell.column).chain(row.empty_columns.iter().copied());
             let statuses = empty.filter(|column| columns.all[*column].has_statuses());
             self.empty.extend(statuses.map(|column| Gap { place, column }));
+        }
+    }
+
+    /// Notes that a call of a function has returned an acknowledgement.
+    pub fn take_acknowledgement(&mut self, function: &str) {
+        if !self.acknowledged.contains(function) {
+            self.acknowledged.insert(function.to_owned());
+        }
+    }
+
+    /// Notes a write whose result in a column may be a status, or the previous value.
+    pub fn take_other_result(&mut self, place: usize, column: usize, is_zero: bool) {
+        self.other_results.push((Gap { place, column }, is_zero));
+    }
+
+    /// Forgets the outcome of each write with another result than the acknowledgement of comparable
+    /// ones. Without those, the result is ignored. Go writes a zero for a result that it lacks.
+    fn doubt_results(
+        &self,
+        records: &mut [Record],
+        functions: &[String],
+        columns: &Columns<'_>,
+        notes: &mut Notes,
+    ) {
+        let mut warned = BTreeSet::new();
+        for (gap, is_zero) in &self.other_results {
+            let record = &mut records[gap.place];
+            let function = &functions[record.function];
+            let effect = if self.acknowledged.contains(function) {
+                record.returned = None;
+                "is no acknowledgement as in other records, so its outcome is treated as unknown"
+            } else if *is_zero {
+                continue;
+            } else {
+                "is ignored"
+            };
+            if warned.insert((record.function, gap.column)) {
+                let path = &columns.all[gap.column].path;
+                let advice = columns.fields.advice(&format!("ok={path}:VALUE"));
+                let warning = format!(
+                    "the `result` of a `{function}` {effect}. If it is a status, name the values \
+                     that mean success, as in {advice}."
+                );
+                notes.warn(&warning, record.line);
+            }
         }
     }
 
@@ -68,9 +119,12 @@ impl Unconfirmed {
         for gap in self.overruled.iter().filter(|gap| columns.all[gap.column].states_outcomes) {
             records[gap.place].returned = None;
         }
-        for place in &self.silent {
+        self.doubt_results(records, functions, columns, notes);
+        for (place, has_response) in &self.silent {
             let record = &mut records[*place];
-            if self.confirmed.contains(&record.function) && record.returned.take().is_some() {
+            let is_expected = self.confirmed.contains(&record.function)
+                || !has_response && self.acknowledged.contains(&functions[record.function]);
+            if is_expected && record.returned.take().is_some() {
                 let warning = format!(
                     "some records of `{}` say that they succeeded, and others have no status and \
                      no result. The outcome of those is treated as unknown.",
