@@ -2,7 +2,7 @@
 
 use seedbed::check::Verdict;
 use seedbed::prelude::*;
-use seedbed::world::Clocks;
+use seedbed::world::{Clocks, Restless, World};
 
 use super::toys::{BAD, IS_GOOD, Toys, checked_by, packet, toys, violated};
 
@@ -51,4 +51,22 @@ fn a_pass_says_that_walks_have_no_verdict() {
     // A walk is abandoned after 10,000 messages and timers.
     let floods = toys(|_, ctx| ctx.arm(7, 1), |_, _, ctx| (0..60).for_each(|_| ctx.arm(7, 1)));
     assert!(has_undecided_walks(&floods));
+}
+
+/// The rounds alone would allow 32,000 steps, and each step replays all earlier ones.
+#[test]
+fn an_endless_exchange_is_given_up_after_a_limit_of_steps() {
+    let echo = toys(
+        |_, ctx| ctx.send(ctx.me, packet(0)),
+        |_, input, ctx| {
+            if let Recv(from, message) = input {
+                ctx.send(from, message);
+            }
+        },
+    );
+    let scenario = echo.in_the_end("any end", |_| true).calls(0).nodes(1);
+    let initial = World::initial_states(&scenario.instance()).next().expect("it boots").0;
+    let attempt = initial.attempts_to_settle(usize::MAX, |_| false).next().expect("there are some");
+    assert_eq!(attempt.end.err(), Some(Restless::Undecided));
+    assert_eq!(attempt.path.len(), 2_000);
 }

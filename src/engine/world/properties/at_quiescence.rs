@@ -78,7 +78,11 @@ impl Evaluator {
         match self.flood.get() {
             Some(flood) => flood.clone(),
             None if doubts.contains(&stopped_clocks) => stopped_clocks,
-            None => unsettled_after(property, self.instance.rounds_to_settle()),
+            None => {
+                let steps = self.instance.steps_to_settle().map(|it| format!(" or {it} steps"));
+                unsettled_after(property, self.instance.rounds_to_settle())
+                    + &steps.unwrap_or_default()
+            }
         }
     }
 

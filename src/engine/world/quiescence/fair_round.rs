@@ -67,11 +67,11 @@ impl<I: Interpreter> Settling<I> {
             if self.scheduler.steps_in_tick == REPLY_CHAIN_MAX {
                 self.restrict_to_urgent()?;
             }
-            if self.scheduler.steps_in_tick > STEPS_PER_TICK_MAX || self.is_flooded() {
+            if self.scheduler.steps_in_tick > STEPS_PER_TICK_MAX || self.is_past_limits() {
                 return Err(self.why_undecided());
             }
         }
-        if self.is_flooded() { Err(self.why_undecided()) } else { Ok(RoundEnd::Complete) }
+        if self.is_past_limits() { Err(self.why_undecided()) } else { Ok(RoundEnd::Complete) }
     }
 
     fn begin_round(&mut self) {
@@ -111,8 +111,10 @@ impl<I: Interpreter> Settling<I> {
         });
     }
 
-    fn is_flooded(&self) -> bool {
-        self.extra_messages() > self.extra_messages_max || self.scans_left == 0
+    fn is_past_limits(&self) -> bool {
+        self.extra_messages() > self.extra_messages_max
+            || self.scans_left == 0
+            || self.steps_left == 0
     }
 
     /// By how many the messages in flight have grown since the beginning.
@@ -144,7 +146,7 @@ impl<I: Interpreter> Settling<I> {
         // On a FIFO link, each iteration delivers one message.
         for iteration in 0..REPLY_CHAIN_MAX.max(in_flight) {
             self.choose_deliveries(urgent_only, &mut deliveries);
-            if deliveries.is_empty() || self.is_flooded() {
+            if deliveries.is_empty() || self.is_past_limits() {
                 break;
             }
             // Echoes that change nothing and don't die out show nothing more, and may multiply.
@@ -159,6 +161,7 @@ impl<I: Interpreter> Settling<I> {
             if iteration > 0 {
                 self.scans_left = self.scans_left.saturating_sub(self.world.waiting.flights.len());
             }
+            self.steps_left = self.steps_left.saturating_sub(deliveries.len());
             for (delivery, choices) in deliveries.drain(..) {
                 if self.is_outdated(&delivery) {
                     continue;
@@ -223,6 +226,7 @@ impl<I: Interpreter> Settling<I> {
                 due.push(timer);
             }
         }
+        self.steps_left = self.steps_left.saturating_sub(due.len());
         for timer in due.drain(..) {
             self.fire(timer);
         }

@@ -38,8 +38,12 @@ use fair_round::{RoundEnd, Scratch};
 #[doc(hidden)]
 pub const ROUNDS_TO_SETTLE: usize = 10_000;
 
-/// The same for a library. Its nodes are rebuilt from all their inputs, so the work is quadratic.
+/// The limit of rounds for a library. Its nodes are rebuilt from all their inputs, so the work is
+/// quadratic in their steps.
 const LIBRARY_ROUNDS_TO_SETTLE: usize = 500;
+
+/// A round can have many steps, so a library also has a limit of steps: so many for each node.
+const LIBRARY_STEPS_TO_SETTLE: usize = 2_000;
 
 /// If the number of messages in flight grows by more than this, quiescence is undecided.
 pub(crate) const EXTRA_MESSAGES_MAX: usize = 5_000;
@@ -149,6 +153,8 @@ pub(crate) struct Settling<I> {
     pub extra_messages_max: usize,
     /// At how many more messages in flight the chains of replies may look.
     scans_left: usize,
+    /// How many more deliveries and firings may happen.
+    steps_left: usize,
     /// The overtime at which the clocks stop, if they do.
     overtime_max: Option<u64>,
     /// Whether an action of `path` would have had another result at a later time.
@@ -159,6 +165,11 @@ impl Instance {
     /// After how many fair rounds it is undecided whether a world becomes quiescent.
     pub(crate) fn rounds_to_settle(&self) -> usize {
         if self.layers().is_library { LIBRARY_ROUNDS_TO_SETTLE } else { ROUNDS_TO_SETTLE }
+    }
+
+    /// After how many deliveries and firings it is undecided whether a world becomes quiescent.
+    pub(crate) fn steps_to_settle(&self) -> Option<usize> {
+        self.layers().is_library.then(|| LIBRARY_STEPS_TO_SETTLE * usize::from(self.nodes()))
     }
 }
 
@@ -277,6 +288,7 @@ impl<I: Interpreter> Settling<I> {
             first_in_flight: 0,
             extra_messages_max: EXTRA_MESSAGES_MAX,
             scans_left: 0,
+            steps_left: 0,
             overtime_max: Some(world.system.overtime),
             depends_on_stopped_clocks: false,
             world,
@@ -414,6 +426,7 @@ impl<I: Interpreter> Settling<I> {
         self.first_in_flight = in_flight;
         // What is in flight already may be one FIFO queue, and have replies.
         self.scans_left = MESSAGES_SCANNED_MAX + 4 * in_flight * in_flight;
+        self.steps_left = self.world.system.instance.steps_to_settle().unwrap_or(usize::MAX);
         self.heal();
         for node in NodeId::all(self.world.system.instance.nodes()) {
             match self.world.system.node(node).status {
