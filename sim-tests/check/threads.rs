@@ -1,10 +1,16 @@
 //! The threads of a search share their caches, and a report is the same with any number of them.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
+
 use seedbed::check::CheckOptions;
 use seedbed::check::reduce::Reduce;
 use seedbed::prelude::*;
 use seedbed::scenario::{AnyScenario, named};
 use serde_json::Value;
+
+use crate::toys::{Toy, quiet, toys};
 
 /// The report of a check, without its time and memory.
 fn report(scenario: &AnyScenario, options: CheckOptions) -> Value {
@@ -46,6 +52,35 @@ fn worlds_with_each_kind_of_cache_have_the_same_report_on_many_threads() {
         let states = same_report(scenario, options, &[16])["states"].as_u64();
         assert!(states > Some(10_000), "{name} is too small for several threads: {states:?}");
     }
+}
+
+#[test]
+fn further_threads_have_the_stack_of_a_main_thread() {
+    let count = |toy: &mut Toy, _, ctx: &mut Context<Toy>| {
+        toy.log.push(0);
+        if toy.log.len() < 12 {
+            ctx.arm(0, 1);
+        }
+    };
+    let (first_thread, has_used_stack) = (thread::current().id(), Arc::new(AtomicBool::new(false)));
+    let is_used = Arc::clone(&has_used_stack);
+    let scenario =
+        toys(quiet(5), |_, _, ctx| ctx.arm(0, 1), count).always("it is large", move |_| {
+            if thread::current().id() != first_thread && !is_used.swap(true, Ordering::Relaxed) {
+                use_stack();
+            }
+            true
+        });
+    let options = CheckOptions { threads: 16, ..CheckOptions::default() };
+    assert_eq!(report(&scenario.into(), options)["verdict"], "holds");
+    assert!(has_used_stack.load(Ordering::Relaxed));
+}
+
+/// Needs more than the 2 MB that a thread has by default.
+#[inline(never)]
+fn use_stack() {
+    let bytes = [1_u8; 3 << 20];
+    std::hint::black_box(&bytes);
 }
 
 #[test]

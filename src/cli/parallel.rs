@@ -57,7 +57,7 @@ fn numbers_in_order(
     let pass_on =
         move |result| done.send(result).map_or(ControlFlow::Break(()), ControlFlow::Continue);
     std::thread::scope(|scope| {
-        scope.spawn(|| pool.in_order(0..count as u64, work, pass_on));
+        crate::process::stack::spawn(scope, || pool.in_order(0..count as u64, work, pass_on));
         for (n, result) in results.into_iter().enumerate() {
             if result.is_err() || !take(n) {
                 has_ended.store(true, Ordering::Relaxed);

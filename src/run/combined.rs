@@ -45,7 +45,7 @@ impl AnyScenario {
         };
         let both = || {
             std::thread::scope(|scope| {
-                let spawn = || std::thread::Builder::new().spawn_scoped(scope, by_novelty).ok();
+                let spawn = || process::stack::builder().spawn_scoped(scope, by_novelty).ok();
                 let beside = (process::threads_max() > 1).then(spawn).flatten();
                 let report = breadth_first();
                 drop(is_running);

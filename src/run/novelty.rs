@@ -275,8 +275,9 @@ impl AnyScenario {
         };
         let seeds = Vec::from_iter(seeds);
         thread::scope(|scope| {
-            let spawn =
-                |seed| thread::Builder::new().spawn_scoped(scope, move || search(seed)).ok();
+            let spawn = |seed| {
+                crate::process::stack::builder().spawn_scoped(scope, move || search(seed)).ok()
+            };
             let others = Vec::from_iter(seeds[1..].iter().copied().filter_map(spawn));
             let first = search(seeds[0]);
             let others = others.into_iter().map(|it| it.join().expect("no search panics"));

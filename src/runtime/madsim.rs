@@ -126,7 +126,7 @@ pub(crate) fn run_cluster(instance: &Arc<Instance>, seed: u64) -> ClusterRun {
     let instance = instance.without_values();
     // Runs in a new thread: only there can madsim make the standard library's thread-local state
     // deterministic.
-    let thread = std::thread::spawn(move || {
+    let thread = crate::process::stack::builder().spawn(move || {
         let mut config = madsim::Config::default();
         // The machine of the network delays the messages.
         config.net.send_latency = Duration::from_micros(1)..Duration::from_micros(2);
@@ -134,6 +134,7 @@ pub(crate) fn run_cluster(instance: &Arc<Instance>, seed: u64) -> ClusterRun {
         let handle = runtime.handle().clone();
         runtime.block_on(async { Cluster::new(instance, seed, handle).await.run().await })
     });
+    let thread = thread.expect("a thread starts");
     thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 

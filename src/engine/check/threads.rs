@@ -35,7 +35,7 @@ fn run_all(jobs: Vec<Job<'_>>) {
     }
     let begin = Instant::now();
     std::thread::scope(|scope| {
-        let others = Vec::from_iter(jobs.map(|job| scope.spawn(job)));
+        let others = Vec::from_iter(jobs.map(|job| process::stack::spawn(scope, job)));
         first();
         for other in others {
             other.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));

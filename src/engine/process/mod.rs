@@ -3,6 +3,8 @@
 
 pub(crate) mod growth;
 pub mod parallel;
+#[doc(hidden)]
+pub mod stack;
 
 use std::collections::BTreeMap;
 use std::io::{IsTerminal, Write, stderr};

@@ -82,7 +82,7 @@ impl Pool<'_> {
             // With a deadline, this thread is one of the workers: walks follow a search that has
             // run out of memory, and a new thread could not use what this one has freed.
             let spawned = self.threads.max(1) - usize::from(self.deadline.is_some());
-            let threads = Vec::from_iter((0..spawned).map(|_| scope.spawn(worker)));
+            let threads = Vec::from_iter((0..spawned).map(|_| super::stack::spawn(scope, worker)));
             if self.deadline.is_some() {
                 worker();
             }

@@ -19,9 +19,6 @@ const MIXED_ROUNDS: usize = 16;
 const STEPS_OF_THREAD: usize = 128;
 const ROUNDS_OF_THREAD_MAX: usize = 8;
 
-/// That of a main thread, on which the search may have run the library.
-const STACK_BYTES: usize = 8 << 20;
-
 /// Runs of single nodes, each from a boot.
 pub(super) trait Runs: Send {
     /// The number of steps of each run.
@@ -71,7 +68,7 @@ fn in_fresh_thread(
     work: &mut (dyn FnMut() -> Result<Coverage, Stop> + Send),
 ) -> Result<Coverage, Stop> {
     thread::scope(|scope| {
-        let thread = thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, work);
+        let thread = crate::process::stack::builder().spawn_scoped(scope, work);
         let thread =
             thread.map_err(|why| Stop::Io(format!("no thread starts to repeat steps: {why}")))?;
         thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
