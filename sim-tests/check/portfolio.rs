@@ -50,6 +50,15 @@ fn a_long_check_finds_a_bug_that_lies_too_deep_and_says_that_its_run_may_not_be_
     assert_eq!(report.steps.len(), 48, "{report}");
 }
 
+#[test]
+fn a_long_check_finds_a_run_that_ends_without_the_goal_of_eventually_always() {
+    let counters = Scenario::<Counter>::with_config(4).nodes(12).clients(0);
+    let report =
+        counters.eventually_always(BELOW, |system| system.nodes().any(|node| node.0 < 4)).check();
+    report.assert_violated(BELOW);
+    assert!(report.to_string().contains("a random walk with seed 0 found this"), "{report}");
+}
+
 /// Counts the calls, but for the 110th.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Tally {

@@ -197,18 +197,21 @@ impl<'a> Tries<'a> {
             if let Some(failure) = failure.filter(|it| self.is_conclusive(world, &it.violation)) {
                 let run = failure.counterexample(&self.scenario.name);
                 let again = self.scenario.reproduce(&run).ok().flatten();
-                let is_confirmed = again.is_some_and(|it| it.violation == run.violation);
-                return is_confirmed.then(|| Find::BySeed(Box::new(run)));
+                let is_same = |it: &Finding| it.property == failure.violation.property;
+                let confirmed = again.filter(|it| it.violation.as_ref().is_some_and(is_same));
+                return confirmed.map(|run| Find::BySeed(Box::new(run)));
             }
         }
         None
     }
 
     /// Whether the search would count a seed's violation, too. A finite run does not show that a
-    /// call can never return, or that a goal is never reached.
+    /// call can never return, or that a goal is never reached. A seed violates `eventually_always`
+    /// only by a fair cycle.
     fn is_conclusive(&self, world: &Instance, violation: &Finding) -> bool {
-        let is_liveness = world.liveness().any(|(_, name, _)| name == violation.property);
-        !is_liveness && violation.property != CALLS_RETURN && self.is_wanted(violation)
+        let mut goals = world.liveness().filter(|(index, ..)| !world.is_persistence(*index));
+        let is_goal = goals.any(|(_, name, _)| name == violation.property);
+        !is_goal && violation.property != CALLS_RETURN && self.is_wanted(violation)
     }
 
     /// A broken variant may violate several properties, and must show the one that it declares.
