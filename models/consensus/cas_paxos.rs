@@ -368,6 +368,11 @@ fn one_proposer() -> Scenario<CasPaxos> {
         .assumes(SUCCEEDS, &[NoLoss, NoCrash, NoCancel])
         .about("Without a rival, a loss or a crash, every call succeeds.")
         .large(|world| world.losses(0).duplicates(20).crashes(0).torn(0))
+        // A timeout could end a call that no fault has hit.
+        .adapt(|scenario| match scenario.config.timeout {
+            Some(_) => scenario.with(|config| config.timeout = None).may_block(),
+            None => scenario,
+        })
         .unaffected(["duplication", "reordering"], "the only proposer counts each acceptor once")
         .workload(|client| {
             let writes = client.number.is_multiple_of(2);
