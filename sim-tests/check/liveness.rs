@@ -439,6 +439,24 @@ fn the_lasso_does_not_depend_on_the_number_of_threads() {
 }
 
 #[test]
+fn a_graph_that_several_threads_build_has_the_same_lasso() {
+    // Each node counts to 26, and then its timer fires for ever. One thread builds this graph in
+    // several rounds.
+    let count = |toy: &mut Toy, _, ctx: &mut Context<Toy>| {
+        toy.log.extend((toy.log.len() < 26).then_some(0));
+        ctx.arm(0, 1);
+    };
+    let scenario = toys(quiet(3), |_, _, ctx| ctx.arm(0, 1), count);
+    let instance = scenario.eventually("it overflows", |_| false).instance();
+    let [one, two, many] = [1, 2, 16].map(|threads| {
+        let found = check(&instance, CheckOptions { threads, ..Default::default() });
+        (found.states, found.cycle, instance.trace(&found.trace), found.verdict)
+    });
+    assert_eq!((one.0, one.1), (27 * 27 * 27, Some(3 * 26)));
+    assert_eq!([&two, &many], [&one; 2]);
+}
+
+#[test]
 fn where_liveness_is_not_checked_no_verdict_is_holds() {
     for options in [
         CheckOptions { search: Search::StaterightBfs, ..Default::default() },

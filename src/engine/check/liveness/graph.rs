@@ -1,12 +1,12 @@
 //! The graph of all stored states, in which a shortest counterexample to a liveness property is
 //! found.
 //!
-//! States are numbered in the order in which they are stored. With several threads this order
-//! differs from run to run, so no output depends on it. Edges are found by expanding every state
-//! once more with the transition cache. Each takes 12 bytes.
+//! All threads find the edges, by expanding every state once more with the transition cache. Each
+//! edge takes 12 bytes.
 
 use std::cell::RefCell;
 use std::collections::HashMap;
+use std::ops::Range;
 
 use crate::check::bfs::{Sink, Worker as Expands};
 use crate::check::canonical::Canonicalizer;
@@ -15,23 +15,26 @@ use crate::check::expand::conditions::ConditionCache;
 use crate::check::space::Queues;
 use crate::check::state::ids::StepNumber;
 use crate::check::state::shared::Shared;
-use crate::check::state::vector::hash_of;
 use crate::check::store::Store;
+use crate::check::threads::{enough_for, on_threads};
 use crate::check::worker::Worker;
 use crate::check::{CheckOptions, Stop, scc};
 use crate::process;
 use crate::world::World;
 
 use super::fairness::{Fairness, Obligation};
+use super::numbering::Numbering;
 
-/// The number of a state.
-pub type State = u32;
+pub use super::numbering::State;
 
 /// The distance of an unreachable state.
 pub const FAR: u32 = u32::MAX;
 
-/// The memory budget is checked once for this many states.
-const CHECK_INTERVAL: usize = 1 << 12;
+/// A further thread is started only if each one gets so many states to expand.
+const STATES_PER_THREAD_MIN: usize = 1 << 9;
+
+/// A thread expands at most so many states before the memory budget is checked.
+const STATES_PER_THREAD_MAX: usize = 1 << 12;
 
 /// The memory for each state that components and distances need, besides the reversed edges.
 const BYTES_TO_ANALYSE: usize = 32;
@@ -50,11 +53,8 @@ pub struct Edge {
 /// All states, and the edges between them.
 pub struct Graph<'a> {
     shared: &'a Shared,
-    store: &'a Store,
+    numbering: Numbering<'a>,
     canonicalizer: RefCell<Canonicalizer<'a>>,
-    /// For each shard, the number of its first state, and where each packed state begins and the
-    /// last one ends.
-    begins: Vec<(State, Vec<u32>)>,
     /// The index of the first edge of each state, and the end of the last state's edges.
     first: Vec<u32>,
     edges: Vec<Edge>,
@@ -69,8 +69,57 @@ pub struct Back {
     from: Vec<State>,
 }
 
+/// The edges of consecutive states.
+struct Edges {
+    all: Vec<Edge>,
+    /// The index of the first edge of each state, and the end of the last state's edges.
+    first: Vec<u32>,
+}
+
+impl Edges {
+    /// Expands some states on this thread.
+    fn of(states: Range<State>, numbering: &Numbering<'_>, worker: &mut Worker<'_>) -> Edges {
+        let mut edges = Edges { all: Vec::new(), first: vec![0] };
+        worker.refresh();
+        for state in states {
+            worker.expand(numbering.packed(state), &mut Follow(&mut edges.all, numbering));
+            edges.first.push(edges.all.len() as u32);
+        }
+        edges
+    }
+
+    /// Expands all states, in rounds in which each thread gets some.
+    fn of_all(
+        numbering: &Numbering<'_>,
+        workers: &mut [Worker<'_>],
+        bytes_max: Option<u64>,
+    ) -> Result<Edges, Stop> {
+        let mut edges = Edges { all: Vec::new(), first: vec![0] };
+        let mut left = numbering.states();
+        while !left.is_empty() {
+            let workers = enough_for(workers, left.len(), STATES_PER_THREAD_MIN);
+            let share = left.len().div_ceil(workers.len()).min(STATES_PER_THREAD_MAX);
+            let begin = |thread: usize| left.start + left.len().min(thread * share) as State;
+            let end = begin(workers.len());
+            for more in on_threads(workers, |thread, worker| {
+                Edges::of(begin(thread)..begin(thread + 1), numbering, worker)
+            }) {
+                let length = edges.all.len() + more.all.len();
+                let next = process::bytes_to_double::<Edge>(length, edges.all.capacity());
+                process::check_resources(bytes_max, next)?;
+                u32::try_from(length).map_err(|_| too_large())?;
+                let earlier = edges.all.len() as u32;
+                edges.first.extend(more.first[1..].iter().map(|first| earlier + first));
+                edges.all.extend(more.all);
+            }
+            left.start = end;
+        }
+        Ok(edges)
+    }
+}
+
 /// Collects edges.
-struct Follow<'a, 'g>(&'a mut Vec<Edge>, &'a Graph<'g>);
+struct Follow<'a, 'n>(&'a mut Vec<Edge>, &'a Numbering<'n>);
 
 impl Sink<TransitionInfo> for Follow<'_, '_> {
     fn take(&mut self, packed: &[u8], TransitionInfo { number, marks, .. }: TransitionInfo) {
@@ -79,52 +128,40 @@ impl Sink<TransitionInfo> for Follow<'_, '_> {
     }
 }
 
+fn too_large() -> Stop {
+    Stop::Undecided("there are too many states for the graph".to_owned())
+}
+
 impl<'a> Graph<'a> {
     /// The graph of all states that a search has stored, with all of their successors; or the limit
     /// that stopped it.
     pub fn of<'w: 'a>(
         shared: &'a Shared,
-        worker: &mut Worker<'w>,
-        store: &'a Store,
+        workers: &mut [Worker<'w>],
+        store: &'a mut Store,
         options: CheckOptions,
     ) -> Result<Self, Stop> {
-        if let Some(obstacle) = store.not_whole() {
-            return Err(Stop::Undecided(format!(
+        let bytes_to_number = 2 * size_of::<u32>() * store.states();
+        let stored = store.whole_states().map_err(|obstacle| {
+            Stop::Undecided(format!(
                 "a liveness property may be violated, and to decide that needs all states in \
                  memory, but {obstacle}"
-            )));
-        } else if store.ends().iter().any(|end| u32::try_from(*end).is_err()) {
-            return Err(Stop::Undecided("there are too many states for the graph".to_owned()));
-        }
+            ))
+        })?;
+        process::check_resources(options.bytes_max, bytes_to_number as u64)?;
+        let numbering = Numbering::of(stored, &shared.layout).ok_or_else(too_large)?;
+        let Edges { all: edges, first } = Edges::of_all(&numbering, workers, options.bytes_max)?;
+        let analysis = edges.len() * size_of::<State>() + first.len() * BYTES_TO_ANALYSE;
+        process::check_resources(options.bytes_max, analysis as u64)?;
         let mut graph = Graph {
             shared,
-            store,
-            canonicalizer: RefCell::new(worker.next.canonicalizer.twin()),
-            begins: Vec::new(),
-            first: vec![0],
-            edges: Vec::new(),
+            numbering,
+            canonicalizer: RefCell::new(workers[0].next.canonicalizer.twin()),
+            first,
+            edges,
             fairness: Fairness::default(),
             held_back: HashMap::new(),
         };
-        process::check_resources(
-            options.bytes_max,
-            (2 * size_of::<u32>() * store.states()) as u64,
-        )?;
-        graph.number();
-        let mut edges = Vec::new();
-        for state in graph.states() {
-            worker.expand(&graph.packed(state), &mut Follow(&mut edges, &graph));
-            graph
-                .first
-                .push(u32::try_from(edges.len()).expect("there are fewer edges than numbers"));
-            if (state as usize).is_multiple_of(CHECK_INTERVAL) {
-                let next = process::bytes_to_double::<Edge>(edges.len(), edges.capacity());
-                process::check_resources(options.bytes_max, next)?;
-            }
-        }
-        let analysis = edges.len() * size_of::<State>() + graph.first.len() * BYTES_TO_ANALYSE;
-        process::check_resources(options.bytes_max, analysis as u64)?;
-        graph.edges = edges;
         graph.fairness.update(shared);
         if shared.space.queues == Queues::Backpressure {
             for state in graph.states() {
@@ -153,67 +190,25 @@ impl<'a> Graph<'a> {
         let mut cache = ConditionCache::new(self.shared);
         let mut vector = self.shared.layout.vector();
         let label = |state: State| {
-            tables.unpack(&self.packed(state), &mut vector);
+            tables.unpack(self.numbering.packed(state), &mut vector);
             cache.get(tables, &vector.parts, &evaluate)
         };
         self.states().map(label).collect()
     }
 
-    fn number(&mut self) {
-        let (mut first, mut vector) = (0, self.shared.layout.vector());
-        for (shard, end) in self.store.ends().into_iter().enumerate() {
-            let shard = self.store.shard(shard);
-            let packed_states = &*shard.packed_states(0, end);
-            let (mut begins, mut begin) = (Vec::new(), 0);
-            while begin < packed_states.len() {
-                begins.push(begin as u32);
-                begin += self.shared.layout.read(&packed_states[begin..], &mut vector);
-            }
-            let states = begins.len() as State;
-            begins.push(begin as u32);
-            self.begins.push((first, begins));
-            first += states;
-        }
-    }
-
     /// All states.
-    pub fn states(&self) -> std::ops::Range<State> {
-        let (first, begins) = self.begins.last().expect("there are shards");
-        0..first + begins.len() as State - 1
-    }
-
-    /// A state in its packed form.
-    fn packed(&self, state: State) -> Vec<u8> {
-        let (shard, begin) = self.place(state);
-        let (first, begins) = &self.begins[shard];
-        let end = begins[(state - first) as usize + 1] as usize;
-        self.store.shard(shard).packed_states(begin, end).to_vec()
-    }
-
-    /// The shard of a state, and where the state begins there.
-    fn place(&self, state: State) -> (usize, usize) {
-        let shard = self.begins.partition_point(|(first, _)| *first <= state) - 1;
-        let (first, begins) = &self.begins[shard];
-        (shard, begins[(state - first) as usize] as usize)
-    }
-
-    /// The number of a packed state.
-    fn number_of(&self, packed: &[u8]) -> Option<State> {
-        let hash = hash_of(packed);
-        let shard = self.store.shard_of(hash);
-        let begin = self.store.shard(shard).find(hash, packed)?;
-        let (first, begins) = &self.begins[shard];
-        Some(first + index_of(begins, begin as u32)? as State)
+    pub fn states(&self) -> Range<State> {
+        self.numbering.states()
     }
 
     /// The number of a world's state.
     pub fn state_of(&self, world: &World) -> Option<State> {
-        self.number_of(&self.canonicalizer.borrow_mut().of(world))
+        self.numbering.number_of(&self.canonicalizer.borrow_mut().of(world))
     }
 
     /// The world of a state.
     pub fn world_of(&self, state: State) -> World {
-        self.shared.world_of(&self.packed(state))
+        self.shared.world_of(self.numbering.packed(state))
     }
 
     /// The edges from a state.
@@ -259,13 +254,6 @@ impl<'a> Graph<'a> {
     }
 }
 
-/// The index of a state, given where each state begins and the last one ends.
-fn index_of(begins: &[u32], begin: u32) -> Option<usize> {
-    // Mostly all states have the same length, which spares the cache misses of a binary search.
-    let guess = begin.checked_div(*begins.get(1)?)? as usize;
-    if begins.get(guess) == Some(&begin) { Some(guess) } else { begins.binary_search(&begin).ok() }
-}
-
 impl Back {
     /// The distance of each state to the nearest seed. Each seed has an initial distance. Only
     /// edges in `allowed` count.
@@ -302,20 +290,5 @@ impl Back {
             front = next;
         }
         near
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::index_of;
-
-    #[test]
-    fn states_of_any_lengths_are_found_by_their_beginnings() {
-        for begins in [[0, 16, 32, 48], [0, 16, 34, 50], [0, 40, 56, 72]] {
-            for (index, begin) in begins[..3].iter().enumerate() {
-                assert_eq!(index_of(&begins, *begin), Some(index));
-            }
-            assert_eq!(index_of(&begins, 17), None);
-        }
     }
 }

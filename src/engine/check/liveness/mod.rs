@@ -8,7 +8,8 @@
 //! cycle has, and so it visits few states from each root.
 //!
 //! Only a counterexample to a liveness property needs the `graph` of all states, in which `lasso`
-//! finds a shortest stem and a cycle. So does the property `always_reachable`.
+//! finds a shortest stem and a cycle. So do livelocks and the property `always_reachable`. The
+//! graph knows states by their `numbering`.
 
 pub(super) mod answers;
 pub(super) mod fair_sccs;
@@ -16,4 +17,5 @@ mod fairness;
 pub(super) mod graph;
 pub(super) mod irreversible;
 pub(super) mod lasso;
+mod numbering;
 pub(super) mod on_the_fly;

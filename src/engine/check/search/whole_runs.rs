@@ -73,7 +73,7 @@ impl Search<'_> {
 
     /// The conclusion of a search that seeks only a livelock.
     fn livelock(&mut self, livelock: Livelock, options: CheckOptions) -> Result<Conclusion, Stop> {
-        let graph = Graph::of(self.shared, &mut self.workers[0], &self.bfs.store, options)?;
+        let graph = Graph::of(self.shared, &mut self.workers, &mut self.bfs.store, options)?;
         let lasso = lasso::livelock(self.shared, &graph, livelock);
         Ok(lasso.map_or(Conclusion::without_path(CheckOutcome::Holds), Conclusion::from))
     }
@@ -111,7 +111,7 @@ impl Search<'_> {
     /// The conclusion, unless the graph of all states shows that all liveness properties hold.
     fn liveness_in_graph(&mut self, options: CheckOptions) -> Result<Option<Conclusion>, Stop> {
         let shared = self.shared;
-        let graph = Graph::of(shared, &mut self.workers[0], &self.bfs.store, options)?;
+        let graph = Graph::of(shared, &mut self.workers, &mut self.bfs.store, options)?;
         let lasso = match shared.reductions.proof_only {
             None => lasso::broken(shared, &graph),
             Some(_) if lasso::has_violating_scc(shared, &graph) => Err(Stop::NoCounterexample),

@@ -24,7 +24,7 @@ mod spill;
 use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard};
 
-use super::state::vector::Layout;
+use super::state::vector::{Layout, hash_of};
 use collapse::Collapsed;
 use exact::ExactTable;
 use fingerprints::FingerprintTable;
@@ -64,6 +64,30 @@ pub struct Store {
     /// The usage of each shard when it was last found unlocked.
     last_usage: Mutex<Vec<Usage>>,
     mode: StorageMode,
+}
+
+/// The states of a store that no thread changes, so that they are read without locks.
+pub struct WholeStates<'a> {
+    tables: Vec<&'a ExactTable>,
+}
+
+impl<'a> WholeStates<'a> {
+    /// The string of all packed states of each shard.
+    pub fn shards(&self) -> impl Iterator<Item = &'a [u8]> {
+        self.tables.iter().map(|table| table.packed_states())
+    }
+
+    /// The shard of a packed state, and its position there.
+    pub fn find(&self, packed: &[u8]) -> Option<(usize, usize)> {
+        let hash = hash_of(packed);
+        let shard = shard_of(hash, self.tables.len());
+        Some((shard, self.tables[shard].find(hash, packed)?))
+    }
+}
+
+#[inline]
+fn shard_of(hash: u64, shards: usize) -> usize {
+    (hash >> SHARD_SHIFT) as usize & (shards - 1)
 }
 
 impl Store {
@@ -119,10 +143,14 @@ impl Store {
         }
     }
 
-    /// How the states are kept, unless they are whole and in memory. Then single ones can't be
-    /// looked up.
-    pub fn not_whole(&self) -> Option<&'static str> {
-        self.shard(0).not_whole()
+    /// The states for threads that only read them.
+    ///
+    /// # Errors
+    /// How the states are kept, unless they are whole and in memory.
+    pub fn whole_states(&mut self) -> Result<WholeStates<'_>, &'static str> {
+        let shards = self.shards.iter_mut();
+        let tables = shards.map(|it| it.get_mut().expect("no thread panics with a shard").exact());
+        Ok(WholeStates { tables: tables.collect::<Result<_, _>>()? })
     }
 
     /// Ends a level: on disk, only now is it known which of its successors are new.
@@ -154,7 +182,7 @@ impl Store {
     /// The shard of a packed state with this hash.
     #[inline]
     pub fn shard_of(&self, hash: u64) -> usize {
-        (hash >> SHARD_SHIFT) as usize & (self.shards.len() - 1)
+        shard_of(hash, self.shards.len())
     }
 
     /// Locks a shard.

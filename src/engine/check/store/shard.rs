@@ -220,12 +220,13 @@ impl Shard {
         }
     }
 
-    pub(super) fn not_whole(&self) -> Option<&'static str> {
-        match self.table {
-            Table::Exact(_) => None,
-            Table::Fingerprints(_) => Some("only their fingerprints are kept"),
-            Table::Spilled(_) => Some("some are on disk"),
-            Table::Collapsed(_) => Some("they fit only with compression"),
+    /// The exact table, or else how the states are kept.
+    pub(super) fn exact(&self) -> Result<&ExactTable, &'static str> {
+        match &self.table {
+            Table::Exact(table) => Ok(table),
+            Table::Fingerprints(_) => Err("only their fingerprints are kept"),
+            Table::Spilled(_) => Err("some are on disk"),
+            Table::Collapsed(_) => Err("they fit only with compression"),
         }
     }
 
