@@ -4,6 +4,7 @@ mod campaigns;
 mod coverage;
 mod determinism;
 mod layers_on_madsim;
+mod pilot_runs;
 mod quiescence;
 mod refinement;
 mod timing;

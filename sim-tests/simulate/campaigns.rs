@@ -87,7 +87,7 @@ fn a_campaign_stops_at_the_first_failure_unless_it_keeps_going() {
 #[test]
 fn each_scheduler_leaves_a_message_far_behind_and_its_trace_replays() {
     let scenario = overtaken();
-    for scheduler in [Scheduler::Latency, Scheduler::Walk, Scheduler::Pct] {
+    for scheduler in [Scheduler::Latency, Scheduler::Walk, Scheduler::Pct, Scheduler::Calibrated] {
         let report = scenario.campaign(&Campaign::of_seeds(0..2_000).scheduler(scheduler)).unwrap();
         let failure = report.violations.first().unwrap_or_else(|| panic!("{scheduler}: {report}"));
         let replayed = scenario.replay(&failure.file(&scenario.name)).expect("it is a run");

@@ -9,7 +9,8 @@ use seedbed_support::plural::counted;
 use crate::scenario::AnyScenario;
 use crate::simulate::campaign::{Size, medium};
 use crate::simulate::{
-    self, Campaign, Effort, FINDINGS_MAX, Run, Scheduler, Simulation, Statistics, WorldSize,
+    self, Calibration, Campaign, Effort, FINDINGS_MAX, Run, Scheduler, Simulation, Statistics,
+    WorldSize,
 };
 use crate::world::{Instance, Settings};
 
@@ -33,6 +34,7 @@ struct SizedWorld {
     for_latency: Arc<Instance>,
     /// With the scenario's own ticks, so that a scheduler has many events to choose from.
     for_choices: Arc<Instance>,
+    calibration: Calibration,
 }
 
 /// The worlds of a campaign, and the scheduler of each seed.
@@ -50,9 +52,10 @@ impl Worlds {
 
     /// The world that a seed runs, and its scheduler.
     pub fn of_seed(&self, seed: u64) -> (&Arc<Instance>, Scheduler) {
-        match self.scheduler.of_seed(seed) {
-            Scheduler::Latency => (&self.sized(seed).for_latency, Scheduler::Latency),
-            scheduler => (&self.sized(seed).for_choices, scheduler),
+        let (world, scheduler) = (self.sized(seed), self.scheduler.of_seed(seed));
+        match scheduler.follows_due_times() {
+            true => (&world.for_latency, scheduler),
+            false => (&world.for_choices, scheduler),
         }
     }
 
@@ -63,7 +66,8 @@ impl Worlds {
 
     pub fn run(&self, seed: u64, statistics: Statistics) -> Run {
         let (instance, scheduler) = self.of_seed(seed);
-        simulate::run_measured(instance, seed, scheduler, statistics)
+        let calibration = &self.sized(seed).calibration;
+        simulate::run_calibrated(instance, calibration, seed, scheduler, statistics)
     }
 
     /// Says how many of these seeds each scheduler and each world has had.
@@ -168,7 +172,12 @@ impl AnyScenario {
             let for_latency = self.simulated(settings, &fine_grained(settings));
             for_latency.validate()?;
             let for_choices = self.simulated(settings, settings);
-            Ok::<_, Unsupported>(SizedWorld { size, for_latency, for_choices })
+            Ok::<_, Unsupported>(SizedWorld {
+                size,
+                for_latency,
+                for_choices,
+                calibration: Calibration::default(),
+            })
         };
         let large = sized(Size::Large, &sizes.large)?;
         // A scenario may expect another result of another size.

@@ -55,6 +55,9 @@
 //!
 //! # The other schedulers
 //!
+//! `calibrated` differs from `latency` only in the length over which it spreads faults. That is the
+//! median of the seeds 0, 1 and 2 without faults, so no other seed needs such a *pilot run*.
+//!
 //! `walk` and `pct` choose a random number of steps, over which the faults are spread. The rest of
 //! the run follows due times. Without clocks, every pending event is enabled. With clocks, an event
 //! is enabled from a random due time within its bounds, and time can't pass while a bounded event
@@ -113,9 +116,9 @@ pub use run::Run;
 #[doc(hidden)]
 pub use run::bounded_walk;
 #[doc(hidden)]
-pub use run::{GAVE_UP, events_afterwards, outcomes};
+pub use run::{Calibration, run_calibrated, run_measured, run_scheduled, run_seed};
 #[doc(hidden)]
-pub use run::{run_measured, run_scheduled, run_seed};
+pub use run::{GAVE_UP, events_afterwards, outcomes};
 pub use scheduler::Scheduler;
 pub use seeds::{parse_duration, parse_seeds};
 pub use skipped::Skipped;

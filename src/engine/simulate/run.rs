@@ -16,10 +16,10 @@ use crate::world::{
 };
 
 use super::Statistics;
-use super::faults::{Plan, Window};
+use super::faults::Plan;
 use super::log::RunLog;
 use super::queue::{Due, Entry, Queue};
-use super::scheduler::{Extent, Policy, Scheduler};
+use super::scheduler::Scheduler;
 use super::spread::Spread;
 use super::streams::Stream;
 
@@ -29,11 +29,13 @@ mod fault_phase;
 mod final_phase;
 mod injection;
 mod named_faults;
+mod setup;
 mod step;
 
 pub use clients::outcomes;
 pub use ending::GAVE_UP;
 pub use ending::has_waited_enough;
+pub use setup::{Calibration, Setup, window};
 
 /// The result of simulating one seed.
 #[derive(Debug)]
@@ -73,17 +75,6 @@ pub struct Run {
     /// Where its faults happened.
     #[doc(hidden)]
     pub spread: Spread,
-}
-
-/// What determines a run, besides its world and its seed.
-#[derive(Clone, Copy, Debug, Default)]
-#[doc(hidden)]
-pub struct Setup {
-    /// It is never [`Scheduler::Mix`].
-    scheduler: Scheduler,
-    window: Option<Window>,
-    /// Whether it is a [`bounded_walk`].
-    is_bounded: bool,
 }
 
 impl Run {
@@ -198,8 +189,21 @@ pub fn run_measured(
     scheduler: Scheduler,
     statistics: Statistics,
 ) -> Run {
+    run_calibrated(instance, &Calibration::default(), seed, scheduler, statistics)
+}
+
+/// Like [`run_measured`], with a calibration that the seeds of this world share.
+#[doc(hidden)]
+pub fn run_calibrated(
+    instance: &Arc<Instance>,
+    calibration: &Calibration,
+    seed: u64,
+    scheduler: Scheduler,
+    statistics: Statistics,
+) -> Run {
+    let calibrated_events = || calibration.events(instance);
     with_conditional(instance, &|instance| {
-        let setup = Setup::draw(instance, seed, scheduler.of_seed(seed));
+        let setup = Setup::draw(instance, seed, scheduler.of_seed(seed), &calibrated_events);
         let mut simulator = Simulator::new(instance, seed, setup, sample_weight(seed) > 0);
         if statistics == Statistics::Minimal && !is_audited(seed) {
             simulator.hashed = Hashed::Nothing;
@@ -237,55 +241,9 @@ const BOUNDED_EVENTS_MAX: u64 = 10_000;
 /// A random walk that needs little memory, even if the protocol floods its links.
 #[doc(hidden)]
 pub fn bounded_walk(instance: &Arc<Instance>, seed: u64) -> Run {
-    let setup = Setup { is_bounded: true, ..Setup::draw(instance, seed, Scheduler::Walk) };
+    let mut setup = Setup::draw(instance, seed, Scheduler::Walk, &|| 0);
+    setup.is_bounded = true;
     Simulator::new(instance, seed, setup, false).run()
-}
-
-/// The window over which a seed of the scheduler `latency` spreads its faults, if it has one.
-#[doc(hidden)]
-pub fn window(instance: &Arc<Instance>, seed: u64) -> Option<Window> {
-    let settings = instance.settings();
-    if settings.duration.is_some_and(|units| units > 0) || settings.fault_interval.is_some() {
-        return None;
-    }
-    let pilot = || Simulator::calm(instance, seed, Setup::default()).events_without_faults();
-    Window::draw(&mut Stream::FaultWindow.of(seed), instance, events_until_done(instance), pilot)
-}
-
-impl Setup {
-    fn draw(instance: &Arc<Instance>, seed: u64, scheduler: Scheduler) -> Setup {
-        let window = match scheduler {
-            Scheduler::Latency => window(instance, seed),
-            _ => Some(Window::of_any_length(
-                &mut Stream::FaultWindow.of(seed),
-                events_until_done(instance),
-            )),
-        };
-        Setup { scheduler, window, is_bounded: false }
-    }
-
-    fn plan(self, instance: &Instance, rng: &mut ChaCha8Rng) -> Plan {
-        let plan = match self.scheduler {
-            Scheduler::Latency => Plan::in_time(rng, instance)
-                .unwrap_or_else(|| Plan::draw(rng, instance.settings(), self.window)),
-            _ => Plan::draw(rng, instance.settings(), self.window).with_rare_timers_released(),
-        };
-        plan.with_named_faults(rng, instance)
-    }
-
-    fn queue(self, instance: &Arc<Instance>, seed: u64) -> Queue {
-        let streams = [Stream::MessageDelays, Stream::TimerDelays, Stream::OverdueOrder];
-        let mut queue = Queue::new(instance, streams.map(|stream| stream.of(seed)));
-        if let Some(window) = self.window.filter(|_| self.scheduler != Scheduler::Latency) {
-            let Settings { nodes, clients, .. } = *instance.settings();
-            let extent =
-                Extent { nodes: nodes as usize, clients: clients as usize, steps: window.events };
-            let mut rng = Stream::Scheduler.of(seed);
-            let policy = Policy::draw(self.scheduler, extent, &mut rng);
-            queue.choose_by(policy.expect("this scheduler chooses"), rng);
-        }
-        queue
-    }
 }
 
 /// What the digest of a run covers.
@@ -346,7 +304,7 @@ struct Simulator {
 
 impl Simulator {
     fn new(instance: &Arc<Instance>, seed: u64, setup: Setup, audits_values: bool) -> Self {
-        let is_by_latency = setup.scheduler == Scheduler::Latency;
+        let is_by_latency = setup.scheduler.follows_due_times();
         let mut faults = Stream::Faults.of(seed);
         let plan = setup.plan(instance, &mut faults);
         let reads_state =

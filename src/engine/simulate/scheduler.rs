@@ -1,9 +1,10 @@
 //! The schedulers: what decides the order of events in the fault phase of a run.
 //!
-//! `latency` gives each event a due time, and the queue orders them. The other two choose among the
-//! events that are enabled. In a world without clocks, that is everything pending. In a timed world
-//! an event is enabled from its due time on, and the passing of time is one more choice, unless an
-//! enabled event is urgent. So all schedulers stay within the world's bounds.
+//! `latency` and `calibrated` give each event a due time, and the queue orders them. `walk` and
+//! `pct` choose among the events that are enabled. In a world without clocks, that is everything
+//! pending. In a timed world an event is enabled from its due time on, and the passing of time is
+//! one more choice, unless an enabled event is urgent. So all schedulers stay within the world's
+//! bounds.
 
 mod pct;
 mod walk;
@@ -32,8 +33,11 @@ pub enum Scheduler {
     Walk,
     /// Random priorities with a few change points (probabilistic concurrency testing).
     Pct,
-    /// The other schedulers in turn, from one seed to the next.
+    /// `latency`, `walk` and `pct` in turn, from one seed to the next.
     Mix,
+    /// Like `latency`, but faster: the length of a run without faults is measured once for the
+    /// world, and not for each seed.
+    Calibrated,
 }
 
 impl Scheduler {
@@ -48,7 +52,14 @@ impl Scheduler {
             Scheduler::Walk => "walk",
             Scheduler::Pct => "pct",
             Scheduler::Mix => "mix",
+            Scheduler::Calibrated => "calibrated",
         }
+    }
+
+    /// Whether events happen in the order of their due times.
+    #[doc(hidden)]
+    pub fn follows_due_times(self) -> bool {
+        matches!(self, Scheduler::Latency | Scheduler::Calibrated)
     }
 
     /// The scheduler that runs a seed. It is this one, unless this is [`Scheduler::Mix`].
@@ -71,9 +82,10 @@ impl FromStr for Scheduler {
     type Err = String;
 
     fn from_str(name: &str) -> Result<Self, String> {
-        let mut all = Scheduler::MIXED.into_iter().chain([Scheduler::Mix]);
-        all.find(|scheduler| scheduler.name() == name)
-            .ok_or_else(|| format!("`{name}` is not a scheduler: write latency, walk, pct or mix"))
+        let mut all = Scheduler::MIXED.into_iter().chain([Scheduler::Mix, Scheduler::Calibrated]);
+        all.find(|scheduler| scheduler.name() == name).ok_or_else(|| {
+            format!("`{name}` is not a scheduler: write latency, walk, pct, mix or calibrated")
+        })
     }
 }
 
@@ -117,12 +129,12 @@ pub(super) struct Extent {
 }
 
 impl Policy {
-    /// Draws the policy of a run; `None` for the scheduler `latency`.
+    /// Draws the policy of a run; `None` for a scheduler that follows due times.
     pub fn draw(scheduler: Scheduler, extent: Extent, rng: &mut ChaCha8Rng) -> Option<Policy> {
         match scheduler {
             Scheduler::Walk => Some(Policy::Walk(Walk::draw(extent, rng))),
             Scheduler::Pct => Some(Policy::Pct(Pct::draw(extent, rng))),
-            Scheduler::Latency | Scheduler::Mix => None,
+            Scheduler::Latency | Scheduler::Calibrated | Scheduler::Mix => None,
         }
     }
 
