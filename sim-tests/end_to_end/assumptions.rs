@@ -178,10 +178,12 @@ fn the_search_by_novelty_finds_it_too() {
 fn given_steps_are_checked_up_to_their_fault() {
     let guided = |steps: [&str; 2]| {
         let scenario = claiming(has_heard_nothing).assumes(CLAIM, &[NoCrash]).begins_with(steps);
-        check(scenario, &["crashes=1"]).expect("it is not refused").verdict.word()
+        check(scenario, &["crashes=1"]).expect("it is not refused")
     };
-    assert_eq!(guided(["n1 gets Number(0) from n0", "n0 crashes"]), "violated");
-    assert_eq!(guided(["n0 crashes", "n1 gets Number(0) from n0"]), "holds");
+    assert_eq!(guided(["n1 gets Number(0) from n0", "n0 crashes"]).verdict.word(), "violated");
+    let unchecked = guided(["n0 crashes", "n1 gets Number(0) from n0"]);
+    assert_eq!(unchecked.verdict.word(), "holds");
+    assert!(unchecked.to_string().contains("is not checked beyond the given steps"), "{unchecked}");
 }
 
 #[test]

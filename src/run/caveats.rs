@@ -13,6 +13,14 @@ pub(super) fn checked_until_fault(Exclusion { property, assumption, .. }: &Exclu
     )
 }
 
+/// The note for a conditional property whose excluded fault is among the first steps of all runs.
+pub(super) fn unchecked_after_steps(Exclusion { property, assumption, .. }: &Exclusion) -> String {
+    format!(
+        "\"{property}\" is not checked beyond the given steps, which have an excluded fault: it \
+         assumes {assumption}"
+    )
+}
+
 /// A note for each conditional property of the world in which a trace is replayed, since the replay
 /// does not check it.
 #[cfg(feature = "cli")]

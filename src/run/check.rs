@@ -108,7 +108,8 @@ impl AnyScenario {
         (settings, steps): (&Settings, &[String]),
         options: CheckOptions,
     ) -> Result<Report, Unsupported> {
-        self.with_conditional((settings, steps), &|scenario, steps, limit| {
+        let time = crate::process::time_left();
+        self.with_conditional((settings, steps), time, &|scenario, steps, limit| {
             let states_max = [options.states_max, limit].into_iter().flatten().min();
             let options = CheckOptions { states_max, ..options };
             let search = |scenario: &AnyScenario, options| {

@@ -66,8 +66,8 @@ pub struct Check {
     /// Stops after this long, as in `60s`. After a fifth of it, a search by novelty starts on the
     /// idle cores. Several scenarios share the time.
     ///
-    /// The breadth-first search gets all of the time, and the first verdict ends both searches. If
-    /// no core is idle, the search by novelty has one thread.
+    /// The breadth-first search goes on beside it, and the first verdict ends both searches. If no
+    /// core is idle, the search by novelty has one thread.
     #[arg(long = "for", value_name = "DURATION", value_parser = parse_duration)]
     pub budget: Option<Duration>,
     /// Stores a 64-bit fingerprint of each state (hash compaction; compact engine only). The report

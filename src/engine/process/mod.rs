@@ -112,6 +112,12 @@ pub fn has_deadline() -> bool {
     deadline().is_some()
 }
 
+/// What is left of the budget of time, if searches have one.
+#[doc(hidden)]
+pub fn time_left() -> Option<Duration> {
+    deadline().map(|deadline| deadline.saturating_duration_since(Instant::now()))
+}
+
 /// Runs a search with a budget of time. The budget applies to all searches of the process, as that
 /// of memory does.
 #[doc(hidden)]
