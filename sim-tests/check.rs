@@ -15,6 +15,7 @@ mod scale;
 mod search;
 mod sleep_sets;
 mod spaces;
+mod subsumption;
 mod symmetry;
 mod threads;
 mod whole_runs;

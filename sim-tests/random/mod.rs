@@ -13,6 +13,7 @@ mod features;
 mod graph;
 mod laws;
 mod mix;
+mod subsumption;
 mod table;
 
 use std::collections::BTreeSet;

@@ -10,7 +10,7 @@ use crate::process;
 use crate::run::{Agreement, Novelty, NoveltySummary, Report};
 use crate::scenario::{AnyScenario, named};
 use crate::trace::Trace;
-use crate::world::{Group, SettingRow, Settings, digest_of};
+use crate::world::{SettingRow, Settings, digest_of};
 
 use super::args::{Check, cores};
 use super::campaign::TimeShares;
@@ -325,7 +325,7 @@ fn repeating(found: NoveltySummary, is_guided: bool, options: &Check) -> String 
 /// The command that simulates a scenario with the same settings, if its large world accepts them.
 fn simulation(scenario: &AnyScenario, options: &Check) -> Option<String> {
     let simulated = |setting: &&String| {
-        SettingRow::named(setting).is_none_or(|row| row.group != Group::Searches)
+        SettingRow::named(setting).is_none_or(|row| !row.group.is_for_searches())
     };
     let set: Vec<String> = options.set.iter().filter(simulated).cloned().collect();
     scenario.simulated_with(&set).ok()?;

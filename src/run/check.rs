@@ -7,6 +7,7 @@ use seedbed_support::plural::counted;
 use crate::check::guided::check_after;
 use crate::check::reduce::Reduce;
 use crate::check::scale::Scale;
+use crate::check::subsumption;
 use crate::check::{
     CheckOptions, CheckOutcome, Search, SearchEvidence, SearchResult, model_check_with,
 };
@@ -60,7 +61,7 @@ impl AnyScenario {
             Search::Compact => crate::check::model_check,
             _ => return Err(Unsupported::NoStateright),
         };
-        self.checked_by((&check, false), (settings, steps), self.own(options))
+        self.checked_by((&check, None), (settings, steps), self.own(options))
     }
 
     /// Model-checks a state space that exceeds the memory of one process, with the processes,
@@ -90,7 +91,7 @@ impl AnyScenario {
         start: (&Settings, &[String]),
         options: CheckOptions,
     ) -> Result<Report, Unsupported> {
-        let mut report = self.checked_by((check, scale.is_some()), start, self.own(options))?;
+        let mut report = self.checked_by((check, scale), start, self.own(options))?;
         report.notes.extend(scale.into_iter().flat_map(Scale::stale));
         Ok(report)
     }
@@ -101,28 +102,36 @@ impl AnyScenario {
         CheckOptions { reduce: if is_full { Reduce::None } else { options.reduce }, ..options }
     }
 
-    /// `is_scaled` says whether the engine has checkpoints, a disk or several processes.
+    /// `scale` has the engine's checkpoints, disk or processes.
     fn checked_by(
         &self,
-        (check, is_scaled): (Engine<'_>, bool),
+        (check, scale): (Engine<'_>, Option<&Scale>),
         (settings, steps): (&Settings, &[String]),
         options: CheckOptions,
     ) -> Result<Report, Unsupported> {
-        let time = crate::process::time_left();
-        self.with_conditional((settings, steps), time, &|scenario, steps, limit| {
+        let one_search = |scenario: &AnyScenario, steps: &[String], limit| {
             let states_max = [options.states_max, limit].into_iter().flatten().min();
             let options = CheckOptions { states_max, ..options };
             let search = |scenario: &AnyScenario, options| {
                 scenario.searched_by(check, (settings, steps), options)
             };
-            match (self.new_state_classes)() {
-                Some(classes) => {
-                    let kind = library::SearchKind { is_scaled, is_guided: !steps.is_empty() };
-                    library::check(scenario, (settings, kind), &*classes, &search, options)
-                }
-                None => search(scenario, options),
-            }
-        })
+            let Some(classes) = (self.new_state_classes)() else {
+                return search(scenario, options);
+            };
+            let (is_scaled, is_guided) = (scale.is_some(), !steps.is_empty());
+            let kind = library::SearchKind { is_scaled, is_guided };
+            library::check(scenario, (settings, kind), &*classes, &search, options)
+        };
+        let time = crate::process::time_left();
+        let mut report = self.with_conditional((settings, steps), time, &one_search)?;
+        if report.settings.subsumption == Some(true) {
+            let obstacle = match scale.is_none_or(Scale::keeps_whole_states) {
+                true => subsumption::obstacle(&self.instantiate(settings), &options),
+                false => Some(subsumption::NEEDS_WHOLE_STATES),
+            };
+            report.notes.extend(obstacle.map(|why| format!("subsumption is refused: {why}")));
+        }
+        Ok(report)
     }
 
     /// One search of a new instance, for the runs that begin with `steps`.
@@ -250,7 +259,7 @@ impl AnyScenario {
     ) -> Result<Option<String>, Unsupported> {
         let options = CheckOptions { search: Search::StaterightBfs, ..options };
         let found =
-            self.checked_by((&crate::stateright::search, false), (settings, &self.guide), options)?;
+            self.checked_by((&crate::stateright::search, None), (settings, &self.guide), options)?;
         Ok(report.difference(&found))
     }
 }

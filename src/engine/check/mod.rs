@@ -46,6 +46,7 @@
 //   por              sleep sets, persistent sets and quorum steps
 //   expand           cached transitions, and the successors that are assembled from them
 //   bfs              parallel breadth-first search, also of stateright's actors
+//   subsumption      skips the states that are also stored with larger fault budgets
 //   canonical        dead messages and symmetry
 //   store            the visited set
 //   state            interned values, local states and packed states
@@ -79,6 +80,8 @@ pub mod space;
 #[doc(hidden)]
 pub mod state;
 mod store;
+#[doc(hidden)]
+pub mod subsumption;
 mod threads;
 mod worker;
 

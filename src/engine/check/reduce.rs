@@ -58,6 +58,14 @@
 //! receiver's next step that does more, unless a partition could still drop it. The intermediate
 //! states are checked, but not stored. Quorum steps are refused with liveness properties, and if a
 //! call may stay open in a cycle.
+//!
+//! # Subsumption
+//!
+//! With the setting `subsumption`, the search does not expand a state that it also has with larger
+//! fault budgets. A counterexample keeps its length, but may be another one. Subsumption is refused
+//! with `always`, which can read the budgets, with liveness properties and a final phase, with
+//! sleep sets, persistent sets and quorum steps, and unless all states are whole in one process. A
+//! search for livelocks has none, and neither has one that has had to compress its states.
 
 use std::collections::HashSet;
 use std::sync::Arc;

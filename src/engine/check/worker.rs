@@ -29,6 +29,8 @@ use super::state::memo::{Memo, memoize};
 use super::state::shared::Shared;
 use super::state::tables::Tables;
 use super::state::vector::{Order, Patch, SleepSet, StateVector};
+use super::store::WholeStates;
+use super::subsumption::LargerBudgets;
 
 /// Expands states. Each thread has one worker, and the workers of a search share their caches.
 pub struct Worker<'a> {
@@ -254,6 +256,35 @@ impl<'a> Worker<'a> {
             removals: Memo::default(),
             represented: Counts::default(),
         }
+    }
+
+    /// Those of some packed states that no stored state subsumes.
+    pub fn without_subsumed(
+        &mut self,
+        packed_states: &[u8],
+        (stored, larger): (&WholeStates<'_>, &LargerBudgets),
+    ) -> Vec<u8> {
+        let (layout, canonicalizer) = (&self.shared.layout, &mut self.next.canonicalizer);
+        let (mut kept, mut scratch) = (Vec::new(), layout.scratch());
+        canonicalizer.tables.refresh();
+        for packed in layout.each(packed_states) {
+            canonicalizer.tables.unpack(packed, &mut self.state);
+            if larger.subsumes((stored, layout), &mut self.state, &mut scratch) {
+                self.represented.states += canonicalizer.orbit(&self.state);
+            } else {
+                kept.extend_from_slice(packed);
+            }
+        }
+        kept
+    }
+
+    /// Lets go of the shared tables that another thread has replaced by larger ones. A worker that
+    /// is idle, or has no cache miss, would keep them from being freed.
+    pub fn release_replaced(&mut self) {
+        self.steps.release_replaced();
+        self.next.prefilter.release_replaced();
+        self.next.canonicalizer.tables.release_replaced();
+        self.next.canonicalizer.dead.iter_mut().for_each(|dead| dead.release_replaced());
     }
 
     pub fn tables(&mut self) -> &mut Tables<'a> {

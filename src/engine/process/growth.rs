@@ -25,8 +25,9 @@ fn replaced() -> MutexGuard<'static, Vec<usize>> {
 
 /// A table that a larger copy may replace at any time, for as long as this exists.
 ///
-/// The old table is freed at once, and there are many such tables. So all their increases count,
-/// but of the old tables only the largest.
+/// The old table is freed when all threads have let go of it, at the latest at the end of the
+/// level. There are many such tables, so all their increases count, but of the old tables only the
+/// largest.
 pub struct Replacement {
     old: usize,
     _increase: Announcement,
@@ -156,5 +157,16 @@ mod tests {
             }
         }
         assert_eq!((growths, table.announcement.0), (5, 0));
+    }
+
+    #[test]
+    fn a_replacement_counts_its_increase_and_its_old_table_until_it_is_dropped() {
+        assert!(Replacement::of(SMALL, 2 * SMALL).is_none());
+        let old = 8 * SMALL + 1;
+        let replacement = Replacement::of(old, old + 100).expect("the table is large");
+        assert_eq!(replacement._increase.0, 100);
+        assert!(replaced().contains(&old) && announced() > old as u64);
+        drop(replacement);
+        assert!(!replaced().contains(&old));
     }
 }

@@ -206,6 +206,14 @@ impl Schedule {
         self
     }
 
+    /// Sets whether `check` skips a state that it also has with larger fault budgets. The verdict
+    /// stays the same. The rustdoc of [`reduce`](crate::check::reduce) says where this is refused.
+    #[must_use]
+    pub fn subsumption(mut self, is_on: bool) -> Self {
+        self.settings_mut().subsumption = Some(is_on);
+        self
+    }
+
     /// Sets one setting from the text `key=value`, as `--set` does.
     ///
     /// # Errors

@@ -172,7 +172,7 @@ pub fn check_given(instance: &Instance, given: &[&str]) -> Result<(), String> {
 /// Whether `resends=2`, say, means nothing in a simulation.
 #[inline]
 pub fn is_for_searches(setting: &str) -> bool {
-    SettingRow::named(setting).is_some_and(|row| row.group == Group::Searches)
+    SettingRow::named(setting).is_some_and(|row| row.group.is_for_searches())
 }
 
 /// Checks that nobody gives a setting of searches for a simulation.

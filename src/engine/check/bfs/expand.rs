@@ -9,7 +9,7 @@ use std::time::Duration;
 use seedbed_support::sorting::CompactSort;
 
 use crate::check::state::vector::SleepSet;
-use crate::check::store::{Discovery, Level};
+use crate::check::store::{Discovery, Level, WholeStates};
 use crate::check::threads::{enough_for, on_threads};
 
 use super::buffer::SuccessorBuffer;
@@ -63,6 +63,37 @@ impl Bfs {
             return Found::default();
         }
         let found = self.expand_blocks(workers, &self.blocks());
+        self.end_level();
+        found
+    }
+
+    /// Expands those states of the last level that `kept` returns for each block, unless the level
+    /// is too deep. If the stored states are not whole, all are expanded.
+    pub(in crate::check) fn expand_only<W: Worker>(
+        &mut self,
+        workers: &mut [W],
+        kept: impl Fn(&mut W, &[u8], &WholeStates<'_>) -> Vec<u8> + Sync,
+    ) -> Found {
+        if self.is_too_deep() {
+            return Found::default();
+        }
+        let mut blocks = self.blocks();
+        if let (Ok(stored), false) = (self.store.whole_states(), blocks.is_empty()) {
+            let shards = Vec::from_iter(stored.shards());
+            let workers = enough_for(workers, bytes_of(&blocks), BYTES_PER_THREAD);
+            let share = blocks.len().div_ceil(workers.len());
+            let mut shares = Vec::from_iter(workers.iter_mut().zip(blocks.chunks_mut(share)));
+            on_threads(&mut shares, |_, (worker, blocks)| {
+                for block in blocks.iter_mut() {
+                    let packed_states = match &block.source {
+                        Source::Copy(packed_states) => packed_states,
+                        Source::Shard(n) => &shards[*n][block.from..block.to],
+                    };
+                    block.source = Source::Copy(kept(worker, packed_states, &stored));
+                }
+            });
+        }
+        let found = self.expand_blocks(workers, &blocks);
         self.end_level();
         found
     }

@@ -191,6 +191,11 @@ impl Dead {
         Dead::new(shared, self.refuted.clone())
     }
 
+    /// Lets go of the tables that another thread has replaced.
+    pub fn release_replaced(&mut self) {
+        self.known.iter_mut().flatten().for_each(SharedMatrix::refresh);
+    }
+
     /// Removes the dead messages from a state.
     #[inline]
     pub fn drop_from(&mut self, tables: &mut Tables<'_>, state: &mut StateVector) {

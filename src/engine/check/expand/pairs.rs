@@ -25,6 +25,11 @@ impl Pairs {
         self.0.get_bits(row, column.word() / u32::BITS, 1 << (column.word() % u32::BITS)) != 0
     }
 
+    /// Lets go of a matrix that another thread has replaced.
+    pub fn release_replaced(&mut self) {
+        self.0.refresh();
+    }
+
     pub fn add<I: Id>(&mut self, row: I, column: I) {
         self.0.set_bits(row, column.word() / u32::BITS, 1 << (column.word() % u32::BITS));
     }

@@ -39,6 +39,11 @@ impl Prefilter {
         }
     }
 
+    /// Lets go of the tables that another thread has replaced.
+    pub fn release_replaced(&mut self) {
+        self.pairs.iter_mut().for_each(Pairs::release_replaced);
+    }
+
     /// The prefilter of another thread, which shares the safe pairs and systems.
     pub fn sibling(&self) -> Self {
         let (pairs, systems) = (self.pairs.clone(), self.systems.clone());

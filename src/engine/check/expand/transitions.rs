@@ -98,6 +98,11 @@ impl Steps {
         self.deltas.refresh();
     }
 
+    /// Lets go of the tables that another thread has replaced.
+    pub fn release_replaced(&mut self) {
+        self.indexes.iter_mut().for_each(SharedMatrix::refresh);
+    }
+
     /// Begins with a state that was unpacked, and adds the values of its nodes.
     #[inline(always)]
     pub fn begin(&mut self, tables: &mut Tables<'_>, state: &mut StateVector) {

@@ -159,6 +159,12 @@ impl Scale {
         }
     }
 
+    /// Whether a search begins with whole states in the memory of one process, and saves none.
+    #[doc(hidden)]
+    pub fn keeps_whole_states(&self) -> bool {
+        self.link.is_none() && self.checkpoint.is_none() && self.spill.is_none() && !self.collapses
+    }
+
     /// Returns the index of this process and the number of processes.
     pub fn place(&self) -> (usize, usize) {
         self.link.as_ref().map_or((0, 1), |link| link.borrow().rank())

@@ -34,6 +34,7 @@ use super::scale::link::Scale;
 use super::scale::peers::{self, Peers};
 use super::space::{Queues, Space};
 use super::state::shared::Shared;
+use super::subsumption::{self, LargerBudgets};
 use super::worker::Worker;
 use super::{CheckOptions, CheckOutcome, SearchResult, Watch, passes};
 use conclusion::{Conclusion, Levels};
@@ -69,6 +70,8 @@ struct Search<'a> {
     /// The initial states.
     starts: Vec<World>,
     inboxes: Inboxes,
+    /// The order of the budgets, if subsumed states are skipped.
+    larger_budgets: Option<LargerBudgets>,
     /// Whether every state was explored.
     exhausted: bool,
     watch: Watch<'a>,
@@ -152,6 +155,7 @@ fn search_once(
         represented: Counts::default(),
         starts,
         inboxes: Inboxes::default(),
+        larger_budgets: subsumes(&shared.space, &options, scale).then(LargerBudgets::default),
         exhausted: false,
         watch,
     };
@@ -193,6 +197,14 @@ fn search_once(
         cycle,
     };
     (Some(found), has_dropped)
+}
+
+/// Whether a search skips subsumed states. The graph for a livelock needs all successors.
+fn subsumes(space: &Space, options: &CheckOptions, scale: &Scale) -> bool {
+    space.instance.settings().subsumption == Some(true)
+        && space.livelock.is_none()
+        && scale.keeps_whole_states()
+        && subsumption::obstacle(&space.instance, options).is_none()
 }
 
 /// What one process has found up to the end of a level. It sends the fields in this order.
@@ -239,7 +251,7 @@ impl Search<'_> {
         let (mut candidates, by_fingerprint) = (self.begin(options), options.fingerprints);
         loop {
             let before = self.counts.transitions;
-            let mut found = self.peers.expand(&self.bfs, &mut self.workers);
+            let mut found = self.expand_level();
             let stopped = self.cut_short(&mut found);
             if self.bfs.is_whole() && !self.proves_dead() {
                 candidates = self.begin(options);
@@ -277,6 +289,21 @@ impl Search<'_> {
             self.bfs.next_level();
             candidates = found.ahead;
         }
+    }
+
+    /// Expands the last level.
+    fn expand_level(&mut self) -> Found {
+        let found = match &mut self.larger_budgets {
+            None => self.peers.expand(&self.bfs, &mut self.workers),
+            Some(larger) => {
+                larger.update(self.shared);
+                self.bfs.expand_only(&mut self.workers, |worker, packed_states, stored| {
+                    worker.without_subsumed(packed_states, (stored, larger))
+                })
+            }
+        };
+        self.workers.iter_mut().for_each(Worker::release_replaced);
+        found
     }
 
     /// Begins with the initial states, or begins again. Returns them in their packed form.

@@ -113,6 +113,11 @@ impl LocalStates {
         self.stored.inboxes.refresh();
     }
 
+    /// Lets go of a hash table that another thread has replaced.
+    pub fn release_replaced(&mut self) {
+        self.index.refresh();
+    }
+
     /// How many there are.
     pub fn count(&self) -> usize {
         self.index.count()

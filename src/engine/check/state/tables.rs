@@ -106,6 +106,15 @@ impl<'a> Tables<'a> {
         }
     }
 
+    /// Lets go of the tables that another thread has replaced.
+    pub fn release_replaced(&mut self) {
+        for node in &mut self.known.nodes {
+            node.locals.release_replaced();
+            node.fates.refresh();
+            node.rows.refresh();
+        }
+    }
+
     /// The id of a message.
     pub fn intern_flight(&mut self, flight: InFlightMessage) -> MsgId {
         self.shared.interner_mut().flights.intern(flight)

@@ -95,6 +95,7 @@ pub struct Settings {
     pub window: Option<u32>,
     pub keep_alive: Option<u32>,
     pub identity: Option<Identity>,
+    pub subsumption: Option<bool>,
     /// The stated budgets of named faults. Each name is there once, and they are sorted, so that
     /// equal settings are equal values.
     pub(crate) named_budgets: Vec<(String, u32)>,
@@ -145,6 +146,7 @@ impl Default for Settings {
             window: None,
             keep_alive: None,
             identity: None,
+            subsumption: None,
             named_budgets: Vec::new(),
         }
     }

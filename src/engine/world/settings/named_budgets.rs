@@ -35,6 +35,11 @@ impl NamedBudgets {
         self.0.iter().sum()
     }
 
+    /// Whether each budget is at least as large as in `other`.
+    pub(crate) fn covers(&self, other: &NamedBudgets) -> bool {
+        self.0.len() >= other.0.len() && self.0.iter().zip(&other.0).all(|(ours, its)| ours >= its)
+    }
+
     pub(crate) fn left(&self, fault: FaultId) -> u32 {
         self.0.get(fault.index()).copied().unwrap_or(0)
     }

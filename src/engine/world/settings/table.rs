@@ -133,6 +133,10 @@ macro_rules! for_each_setting {
             /// nothing.
             identity: field identity, Libraries [Library];
 
+            /// Whether a state is skipped if the search has it with larger fault budgets: `true` or
+            /// `false` (the default). This pays in worlds with many faults.
+            subsumption: field subsumption, Reductions [];
+
             /// The only nodes that crash, pause or have clock jumps, such as `[n0,n2]`.
             faulty_nodes: field faulty_nodes, Targets [NodeFaults];
             /// Nodes that never crash, pause or have clock jumps.
@@ -227,6 +231,7 @@ pub enum Group {
     Files,
     Connections,
     Libraries,
+    Reductions,
     Targets,
     FinalPhase,
     Timing,
@@ -245,10 +250,16 @@ impl Group {
             Group::Files => "Files",
             Group::Connections => "Connections",
             Group::Libraries => "Libraries (`check` only)",
+            Group::Reductions => "Reductions (`check` only)",
             Group::Targets => "Targets of faults",
             Group::FinalPhase => "Final phase",
             Group::Timing => "Timing (the scheduler `latency`)",
         }
+    }
+
+    /// Whether its settings only say what a search leaves out, so that a simulation refuses them.
+    pub fn is_for_searches(self) -> bool {
+        matches!(self, Group::Searches | Group::Reductions)
     }
 
     /// Whether its settings may be left unstated, so that the scenario's own values apply.

@@ -3,7 +3,7 @@
 use seedbed_support::spelling::hint;
 
 use crate::protocol::NodeId;
-use crate::world::settings::{Clocks, Group, Requirement, SETTINGS, SettingRow, Settings};
+use crate::world::settings::{Clocks, Requirement, SETTINGS, SettingRow, Settings};
 use crate::world::system::Instance;
 
 /// What a scenario may not declare in vain either, because somebody would believe that it happens.
@@ -110,7 +110,7 @@ impl Settings {
     /// Which of them has no effect in a simulation.
     pub fn check_simulated(&self, given: &[&str]) -> Result<(), String> {
         let mut given = SETTINGS.iter().filter(|row| given.contains(&row.name));
-        match given.find(|row| row.group == Group::Searches && !row.is_off(self)) {
+        match given.find(|row| row.group.is_for_searches() && !row.is_off(self)) {
             Some(row) => Err(format!("{} has no effect in a simulation", row.name)),
             None => Ok(()),
         }

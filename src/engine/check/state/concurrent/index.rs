@@ -136,8 +136,9 @@ impl SharedIndex {
         }
     }
 
+    /// Lets go of a table that was replaced.
     #[cold]
-    fn refresh(&mut self) {
+    pub fn refresh(&mut self) {
         self.table = Arc::clone(&locked(&self.latest).table);
     }
 

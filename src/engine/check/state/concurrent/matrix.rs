@@ -118,8 +118,9 @@ impl SharedMatrix {
         self.word(row.word(), column).fetch_or(bits, Ordering::AcqRel);
     }
 
+    /// Lets go of an array that was replaced.
     #[inline]
-    fn refresh(&mut self) {
+    pub fn refresh(&mut self) {
         if self.dense.is_replaced.load(Ordering::Relaxed) {
             self.dense = self.latest.lock().unwrap_or_else(PoisonError::into_inner).dense.clone();
         }
