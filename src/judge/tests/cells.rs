@@ -134,6 +134,12 @@ fn a_write_without_the_acknowledgement_of_the_others_has_an_unknown_outcome() {
 }
 
 #[test]
+fn a_previous_value_is_no_acknowledgement() {
+    table("", &["write,,,done,", "write,,,x,done", "write,,,y,x", "read,,,,x"])
+        .assert_says("register", &[": violated", "!unknown"]);
+}
+
+#[test]
 fn a_zero_is_no_success_if_another_value_is_declared() {
     let rows = table("", &["write,,,5,1", "write,,,6,0", "read,,,,5"]);
     rows.assert_says("register", &[": violated", "--fields ok=result:VALUE"]);

@@ -190,8 +190,8 @@ impl Ending<'_, '_> {
         let is_acquire = field_names::is_acquire(function);
         let needs_status = is_silent || ATTEMPTS.contains(&function);
         if field_names::is_acknowledgement(result) || flag == Some(true) && needs_status {
-            if needs_status && !is_echo[0] {
-                self.unconfirmed.take_acknowledgement(function);
+            if needs_status {
+                self.unconfirmed.take_acknowledgement(function, result);
             }
             Some(Form::Nil)
         } else if is_acquire && (self.operations.has_tokens || result.is_map()) {

@@ -11,6 +11,9 @@ use super::status::Status;
 use crate::history::edn::Form;
 use crate::history::field_names::is_empty;
 
+/// So many ways to write an acknowledgement are remembered.
+const MOST_ACKNOWLEDGEMENTS: usize = 64;
+
 /// A call without a status in one column.
 struct Gap {
     /// The call's place among the records.
@@ -30,8 +33,8 @@ pub(super) struct Unconfirmed {
     empty: Vec<Gap>,
     /// The calls with a status that is ignored, unless its column turns out to state outcomes.
     overruled: Vec<Gap>,
-    /// The functions of which some call returns an acknowledgement, such as `OK`.
-    acknowledged: BTreeSet<String>,
+    /// The distinct results that look like acknowledgements, such as `OK`, with their functions.
+    acknowledgements: Vec<(String, Form)>,
     /// The writes that return something else, and whether that is a zero.
     other_results: Vec<(Gap, bool)>,
 }
@@ -58,10 +61,23 @@ impl Unconfirmed {
     }
 
     /// Notes that a call of a function has returned an acknowledgement.
-    pub fn take_acknowledgement(&mut self, function: &str) {
-        if !self.acknowledged.contains(function) {
-            self.acknowledged.insert(function.to_owned());
+    pub fn take_acknowledgement(&mut self, function: &str, result: &Form) {
+        let all = &mut self.acknowledgements;
+        if all.len() < MOST_ACKNOWLEDGEMENTS
+            && !all.iter().any(|it| it.0 == function && it.1 == *result)
+        {
+            all.push((function.to_owned(), result.clone()));
         }
+    }
+
+    /// For each function, whether some call returns an acknowledgement. A result that some call has
+    /// written may be a previous value instead.
+    fn acknowledged(&self, records: &[Record], functions: &[String]) -> Vec<bool> {
+        let is_written = |result: &Form| records.iter().any(|record| record.value == *result);
+        let has_one = |function: &String| {
+            self.acknowledgements.iter().any(|(own, result)| own == function && !is_written(result))
+        };
+        functions.iter().map(has_one).collect()
     }
 
     /// Notes a write whose result in a column may be a status, or the previous value.
@@ -74,7 +90,7 @@ impl Unconfirmed {
     fn doubt_results(
         &self,
         records: &mut [Record],
-        functions: &[String],
+        (functions, acknowledged): (&[String], &[bool]),
         columns: &Columns<'_>,
         notes: &mut Notes,
     ) {
@@ -82,7 +98,7 @@ impl Unconfirmed {
         for (gap, is_zero) in &self.other_results {
             let record = &mut records[gap.place];
             let function = &functions[record.function];
-            let effect = if self.acknowledged.contains(function) {
+            let effect = if acknowledged[record.function] {
                 record.returned = None;
                 "is no acknowledgement as in other records, so its outcome is treated as unknown"
             } else if *is_zero {
@@ -119,11 +135,12 @@ impl Unconfirmed {
         for gap in self.overruled.iter().filter(|gap| columns.all[gap.column].states_outcomes) {
             records[gap.place].returned = None;
         }
-        self.doubt_results(records, functions, columns, notes);
+        let acknowledged = self.acknowledged(records, functions);
+        self.doubt_results(records, (functions, &acknowledged), columns, notes);
         for (place, has_response) in &self.silent {
             let record = &mut records[*place];
             let is_expected = self.confirmed.contains(&record.function)
-                || !has_response && self.acknowledged.contains(&functions[record.function]);
+                || !has_response && acknowledged[record.function];
             if is_expected && record.returned.take().is_some() {
                 let warning = format!(
                     "some records of `{}` say that they succeeded, and others have no status and \
