@@ -92,6 +92,8 @@ impl World {
         // With a path, the actions name all their choices.
         (run.path, run.overtime_max) = (Some(Vec::new()), None);
         run.end_ongoing_faults();
+        // This run has few rounds, and need not become quiescent.
+        run.steps_left = usize::MAX;
         let (mut snapshot, mut second_half) = (None, 0);
         for round in 0..ROUNDS {
             let (system, taken) = (&run.world.system, run.interpreter.actions.len());
