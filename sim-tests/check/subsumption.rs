@@ -27,6 +27,10 @@ fn a_state_after_a_pause_that_has_ended_is_stored_but_not_expanded() {
     let reduced = checked(pausing(), CheckOptions::default());
     // Each set is expanded once. After a resumption, three of them are stored once more.
     assert_eq!((reduced.verdict.word(), reduced.states), ("holds", 4 + 3));
+    let on_system = pausing().always("all run", |system| system.nodes().count() == 2);
+    assert_eq!(checked(on_system, CheckOptions::default()).states, reduced.states);
+    let by_stateright = CheckOptions { search: Search::StaterightBfs, ..CheckOptions::default() };
+    assert_eq!(reduced.difference(&checked(pausing(), by_stateright)), None);
 }
 
 #[test]
@@ -38,6 +42,34 @@ fn it_is_refused_where_a_property_can_read_the_budgets() {
     let injected_bug = InjectedBug::NobodyReadsBudgets;
     let careless = checked(scenario, CheckOptions { injected_bug, ..CheckOptions::default() });
     assert_eq!(careless.verdict.word(), "holds");
+}
+
+#[test]
+fn the_search_begins_again_if_a_property_reads_the_budgets_late() {
+    let count = |toy: &mut Toy, _, ctx: &mut Context<Toy>| {
+        toy.log.push(0);
+        if toy.log.len() < 8 {
+            ctx.arm(0, 1);
+        }
+    };
+    let scenario = toys(quiet(1), |_, _, ctx| ctx.arm(0, 1), count).pauses(3);
+    let scenario = scenario.schedule(|it| it.subsumption(true)).always("it", |system| {
+        system.nodes().all(|toy| toy.log.len() < 8) || system.left.pauses > 0
+    });
+    let report = checked(scenario, CheckOptions::default());
+    assert_eq!((report.verdict.word(), report.trace.len()), ("violated", 8 + 5));
+}
+
+#[test]
+fn a_search_for_livelocks_has_the_limit_that_it_has_without_subsumption() {
+    let all = models::scenarios();
+    let scenario = named(&all, "failover/all-faults").expect("it is in the catalogue");
+    let scenario = scenario.with_only_property("a node leads in the end").expect("it has that");
+    let mut settings = scenario.small_settings();
+    settings.set("partitions=40").expect("it is a budget");
+    settings.subsumption = Some(true);
+    let report = scenario.model_check(&settings, CheckOptions::default()).expect("it is checked");
+    assert_eq!(report.verdict.word(), "holds", "{report}");
 }
 
 #[test]
@@ -59,25 +91,32 @@ fn it_is_refused_where_a_search_needs_other_states() {
     }
 }
 
+/// What a search of an included world has found, with further budgets.
+fn found(scenario: &AnyScenario, more: &[&str], subsumption: bool, threads: usize) -> Report {
+    let mut settings = scenario.small_settings();
+    more.iter().for_each(|budget| settings.set(budget).expect("it is a budget"));
+    settings.subsumption = Some(subsumption);
+    let options = CheckOptions { threads, ..CheckOptions::default() };
+    scenario.model_check(&settings, options).expect("it is checked")
+}
+
 #[test]
-fn included_worlds_with_many_faults_keep_their_verdicts_on_any_number_of_threads() {
+fn included_worlds_with_all_faults_keep_their_verdicts() {
     let (all, mut smaller) = (models::scenarios(), 0);
-    let many = ["partitions=2", "pauses=2", "losses=2"].map(str::to_owned);
-    let two_phase = named(&all, "two-phase-commit/all-faults").expect("it is in the catalogue");
-    let worlds = all.iter().filter(|it| it.name.ends_with("/all-faults") && it.checkable());
-    for (scenario, more) in worlds.map(|it| (it, &[][..])).chain([(two_phase, &many[..])]) {
-        let check = |subsumption: bool, threads| {
-            let mut settings = scenario.small_settings();
-            more.iter().for_each(|budget| settings.set(budget).expect("it is a budget"));
-            settings.subsumption = Some(subsumption);
-            let options = CheckOptions { threads, ..CheckOptions::default() };
-            let report = scenario.model_check(&settings, options).expect("it is checked");
-            (report.transitions, report.verdict, report.marks, report.trace)
-        };
-        let (full, reduced) = (check(false, 1), check(true, 1));
-        assert_eq!((&reduced.1, &reduced.2), (&full.1, &full.2), "{}", scenario.name);
-        assert_eq!(check(true, 16), reduced, "{}", scenario.name);
-        smaller += u32::from(reduced.0 < full.0);
+    for scenario in all.iter().filter(|it| it.name.ends_with("/all-faults") && it.checkable()) {
+        let [full, reduced] = [false, true].map(|is_on| found(scenario, &[], is_on, 1));
+        assert_eq!((&reduced.verdict, &reduced.marks), (&full.verdict, &full.marks), "{reduced}");
+        smaller += u32::from(reduced.transitions < full.transitions);
     }
     assert!(smaller >= 10, "only {smaller} searches are smaller");
+}
+
+#[test]
+fn the_same_states_are_skipped_on_any_number_of_threads() {
+    let all = models::scenarios();
+    let scenario = named(&all, "gossip/push-pull").expect("it is in the catalogue");
+    let [one, many] = [1, 16].map(|threads| found(scenario, &[], true, threads));
+    assert_eq!((many.states, many.transitions), (one.states, one.transitions));
+    assert!(one.states > 20_000, "a smaller world has no level for several threads: {one}");
+    assert!(one.transitions < found(scenario, &[], false, 1).transitions, "{one}");
 }

@@ -126,23 +126,7 @@ impl Case {
         self.scenario_with(false)
     }
 
-    /// The scenario of a case that is no library, with its invariant on pairs of nodes. Unlike
-    /// `always`, that can't read the budgets.
-    pub fn scenario_without_always(&self) -> Option<AnyScenario> {
-        fn on_pairs<P: Tabular + Checkable>(case: &Case) -> Scenario<P> {
-            let (mut scenario, forbidden) = (case.typed::<P>(false), case.forbidden.always);
-            scenario.properties.retain(|it| !matches!(it, Property::Always(..)));
-            scenario.each_pair(INVARIANT, move |one, other| {
-                one.id > other.id || [Some(one.phase()), Some(other.phase())] != forbidden
-            })
-        }
-        self.with_settings(&match self.has(Files) {
-            false => on_pairs::<Node<u8>>(self).into(),
-            true => on_pairs::<Node<Files<u8>>>(self).files().into(),
-        })
-    }
-
-    /// The scenario, optionally with the property that every call returns in every fair run.
+    /// The same, optionally with the property that every call returns in every fair run.
     pub fn scenario_with(&self, calls_return: bool) -> Option<AnyScenario> {
         let scenario: AnyScenario = match (self.has(Library), self.has(Files)) {
             (false, false) => self.typed::<Node<u8>>(calls_return).into(),

@@ -35,7 +35,7 @@ const BUDGETS: [&str; 6] =
 fn checked(case: &Case, reduce: Reduce, subsumption: &'static str) -> Option<Report> {
     let mut case = case.clone();
     case.settings.push(subsumption);
-    let scenario = case.scenario_without_always()?;
+    let scenario = case.scenario()?;
     let options = CheckOptions { states_max: Some(STATES_MAX), reduce, ..CheckOptions::default() };
     scenario.model_check(&scenario.small_settings(), options).ok()
 }

@@ -1,6 +1,7 @@
 //! Model-checks a scenario.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use seedbed_support::plural::counted;
 
@@ -122,14 +123,12 @@ impl AnyScenario {
             let kind = library::SearchKind { is_scaled, is_guided };
             library::check(scenario, (settings, kind), &*classes, &search, options)
         };
-        let time = crate::process::time_left();
+        // Processes make the same searches in the same order, so no clock may choose these.
+        let is_alone = scale.is_none_or(|scale| scale.place().1 == 1);
+        let time = crate::process::time_left().map(|it| if is_alone { it } else { Duration::MAX });
         let mut report = self.with_conditional((settings, steps), time, &one_search)?;
-        if report.settings.subsumption == Some(true) {
-            let obstacle = match scale.is_none_or(Scale::keeps_whole_states) {
-                true => subsumption::obstacle(&self.instantiate(settings), &options),
-                false => Some(subsumption::NEEDS_WHOLE_STATES),
-            };
-            report.notes.extend(obstacle.map(|why| format!("subsumption is refused: {why}")));
+        if !scale.is_none_or(Scale::keeps_whole_states) {
+            report.note_refused_subsumption(Some(subsumption::NEEDS_WHOLE_STATES));
         }
         Ok(report)
     }
@@ -144,13 +143,16 @@ impl AnyScenario {
         let instance = self.searchable(self.instantiate(settings))?;
         instance.validate()?;
         if steps.is_empty() {
-            return Ok(self.check_report(&instance, &options, check(&instance, options)));
+            let mut report = self.check_report(&instance, &options, check(&instance, options));
+            report.note_refused_subsumption(subsumption::obstacle(&instance, &options));
+            return Ok(report);
         }
         let (start, path) = trace::followed(&instance, &with_start(steps))?;
         let (worlds, actions): (Vec<_>, Vec<_>) = path.into_iter().unzip();
         let run: Vec<_> = std::iter::once(start).chain(actions.into_iter().flatten()).collect();
         let found = check_after(&instance, &run, &worlds, |guided| check(guided, options));
         let mut report = self.check_report(&instance, &options, found);
+        report.note_refused_subsumption(subsumption::obstacle(&instance, &options));
         let given = counted(run.len() - 1, "given step");
         report.notes.push(format!("the verdict covers only the runs that begin with the {given}"));
         if report.verdict == CheckOutcome::Holds

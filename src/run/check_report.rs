@@ -138,13 +138,20 @@ impl Report {
         Vec::from_iter(groups.iter().map(|(names, share)| format!("{} {share}", names.join(", "))))
     }
 
+    /// Notes why the search has gone without subsumption, if its settings ask for that.
+    pub(super) fn note_refused_subsumption(&mut self, obstacle: Option<&str>) {
+        let obstacle = obstacle.filter(|_| self.settings.subsumption == Some(true));
+        self.notes.extend(obstacle.map(|why| format!("subsumption is refused: {why}")));
+    }
+
     /// Describes how this report differs from another engine's result in the same world, if both
     /// searches ended.
     pub fn difference(&self, other: &Report) -> Option<String> {
         // After a violation the counts may differ: engines stop at different points. Only one
         // engine checks liveness properties, after it has visited every state.
         let mut reductions = self.reduction.iter().chain(&other.reduction);
-        let counts_less = reductions.any(|it| it.reduce.dead());
+        let counts_less =
+            reductions.any(|it| it.reduce.dead()) || self.settings.subsumption == Some(true);
         let has_evidence = !self.evidence.is_empty() && !other.evidence.is_empty();
         let is_unreduced = self.reduction.is_none() && other.reduction.is_none();
         let found = |report: &Report| {

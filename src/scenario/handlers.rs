@@ -223,7 +223,9 @@ impl<P: Protocol> Handlers for Typed<P> {
             }
             _ => unreachable!("no other property is one of states"),
         });
-        Evaluation { is_true, has_read_clock: system.has_read_clock() }
+        let may_have_read_budgets =
+            system.is_dereferenced() && matches!(property, Property::Always(..));
+        Evaluation { is_true, has_read_clock: system.has_read_clock(), may_have_read_budgets }
     }
 
     fn judge(

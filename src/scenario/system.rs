@@ -29,6 +29,8 @@ pub struct System<'a, P: Protocol> {
     states: Vec<Option<&'a P>>,
     values: &'a Values,
     has_read_clock: AtomicBool,
+    /// Whether a property has had the untyped system, in which it can read the fault budgets.
+    is_dereferenced: AtomicBool,
     /// The protocol's configuration.
     pub config: &'a P::Config,
     /// The history of the calls so far.
@@ -94,7 +96,8 @@ impl<'a, P: Protocol> System<'a, P> {
             states.push(node.state.and_then(|it| state(id, it)).map(downcast));
         }
         let (history, has_read_clock) = (Record::new(&plain.history, values, None), false.into());
-        System { plain, states, values, has_read_clock, config, history }
+        let is_dereferenced = false.into();
+        System { plain, states, values, has_read_clock, is_dereferenced, config, history }
     }
 
     /// The time on a node's clock, in time units.
@@ -111,6 +114,10 @@ impl<'a, P: Protocol> System<'a, P> {
     /// Whether [`System::clock`] was called.
     pub(super) fn has_read_clock(&self) -> bool {
         self.has_read_clock.load(Relaxed)
+    }
+
+    pub(super) fn is_dereferenced(&self) -> bool {
+        self.is_dereferenced.load(Relaxed)
     }
 
     /// The state of a node that is up or paused, or `None` if the node is down or has not joined.
@@ -155,6 +162,7 @@ impl<P: Protocol> Deref for System<'_, P> {
     type Target = world::System;
 
     fn deref(&self) -> &world::System {
+        self.is_dereferenced.store(true, Relaxed);
         self.plain
     }
 }

@@ -63,9 +63,10 @@
 //!
 //! With the setting `subsumption`, the search does not expand a state that it also has with larger
 //! fault budgets. A counterexample keeps its length, but may be another one. Subsumption is refused
-//! with `always`, which can read the budgets, with liveness properties and a final phase, with
-//! sleep sets, persistent sets and quorum steps, and unless all states are whole in one process. A
-//! search for livelocks has none, and neither has one that has had to compress its states.
+//! with liveness properties and a final phase, with sleep sets, persistent sets and quorum steps,
+//! and unless all states are whole in one process. It is also refused if an `always` property uses
+//! the untyped system, as `system.left` and `system.partition` do. A search for livelocks has none,
+//! and neither has one that has had to compress its states.
 
 use std::collections::HashSet;
 use std::sync::Arc;

@@ -10,7 +10,7 @@
 //! one, at no greater depth. Both violate the same properties, unless a property reads the budgets.
 //! The counterexample therefore keeps its length, and no result depends on the threads.
 
-use crate::world::{Budget, Component, Instance, Kind, Part};
+use crate::world::{Budget, Component, Instance, Part};
 
 use super::reduce::{InjectedBug, Reduce};
 use super::state::ids::{ValueId, id_at};
@@ -22,9 +22,9 @@ use super::{CheckOptions, Search};
 /// Why a search that spills, collapses, saves or divides its states has no subsumption.
 pub const NEEDS_WHOLE_STATES: &str = "it needs all states whole in the memory of one process";
 
-/// Why a check goes without subsumption, although its settings ask for it.
+/// Why a check goes without subsumption, although its settings ask for it. Whether a property reads
+/// the budgets shows only during a search, which then begins again.
 pub fn obstacle(instance: &Instance, options: &CheckOptions) -> Option<&'static str> {
-    let reads_budgets = instance.properties.iter().any(|it| it.kind == Kind::System);
     if options.search != Search::Compact {
         Some("stateright's engines have no reductions")
     } else if options.fingerprints {
@@ -37,8 +37,10 @@ pub fn obstacle(instance: &Instance, options: &CheckOptions) -> Option<&'static 
         Some("a liveness property needs all successors of each state")
     } else if instance.has_final_phase() {
         Some("the final phase depends on the faults that are left")
-    } else if reads_budgets && options.injected_bug != InjectedBug::NobodyReadsBudgets {
-        Some("an `always` property can read the budgets")
+    } else if instance.machine.may_have_read_budgets()
+        && options.injected_bug != InjectedBug::NobodyReadsBudgets
+    {
+        Some("an `always` property reads the untyped system, which has the fault budgets")
     } else {
         None
     }

@@ -312,6 +312,7 @@ impl Model for Connected<Arc<dyn Model>> {
     delegate! {
         fn properties_set_aside() -> Vec<&'static str>;
         fn annotations() -> &crate::world::Annotations;
+        fn may_have_read_budgets() -> bool;
         fn node_roles() -> Vec<Option<String>>;
         fn final_calls() -> usize;
         fn final_call(index: usize) -> Option<FinalCall>;

@@ -60,6 +60,8 @@ pub enum Condition {
 pub struct Evaluation {
     pub is_true: bool,
     pub has_read_clock: bool,
+    /// Whether it is an `always` property that has had access to the fault budgets.
+    pub may_have_read_budgets: bool,
 }
 
 /// The handlers, the workload and the properties of a scenario. A property is identified by its

@@ -37,6 +37,7 @@ impl Interned {
             clock: Arc::new(Clock::new(&definition.settings)),
             handlers,
             definition: Arc::clone(&definition),
+            reads_budgets: Arc::default(),
             retries: Retries::Exact,
             repeated: Arc::default(),
         };
@@ -69,6 +70,10 @@ impl Model for Interned {
 
     fn properties_set_aside(&self) -> Vec<&'static str> {
         self.definition.set_aside.clone()
+    }
+
+    fn may_have_read_budgets(&self) -> bool {
+        self.reads_budgets.load(std::sync::atomic::Ordering::Relaxed)
     }
 
     fn annotations(&self) -> &Annotations {

@@ -3,6 +3,8 @@
 
 use std::any::Any;
 use std::hash::{Hash, Hasher};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use seedbed_checkers::verdict::Verdict as HistoryVerdict;
@@ -31,6 +33,8 @@ pub struct Interned {
     pub(super) values: Arc<Values>,
     /// One for all machines of a world.
     pub(super) clock: Arc<Clock>,
+    /// Whether an `always` property may have read the budgets, in any machine of the world.
+    pub(super) reads_budgets: Arc<AtomicBool>,
     pub(super) retries: Retries,
     /// The digests of the steps that were repeated at later times. They are made of ids, so they
     /// hold only for these handlers and values.
@@ -181,7 +185,11 @@ impl Interned {
     /// Evaluates a condition. If that reads a clock at the horizon, this finds out whether it has
     /// another result at later times.
     fn ask(&self, condition: Condition, system: &System) -> bool {
-        let Evaluation { is_true, has_read_clock } = self.evaluate(condition, system);
+        let Evaluation { is_true, has_read_clock, may_have_read_budgets } =
+            self.evaluate(condition, system);
+        if may_have_read_budgets && !self.reads_budgets.load(Relaxed) {
+            self.reads_budgets.store(true, Relaxed);
+        }
         if has_read_clock {
             self.clock.read();
             let differs = |units| {

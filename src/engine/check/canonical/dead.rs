@@ -377,8 +377,11 @@ impl Proof {
         for known in self.by_value.values_mut() {
             known.dead.clear();
         }
+        // With subsumption, no successor after the last crash may make a claim that refutes this
+        // message. But the searches for paths and for stuck calls compute those successors.
+        let has_subsumed = tables.shared.instance.settings().subsumption == Some(true);
         for (id, phase) in refuted {
-            let flight = tables.flight(id).value;
+            let (flight, phase) = (tables.flight(id).value, if has_subsumed { 1 } else { phase });
             for refuted in &mut self.refuted[..=phase] {
                 refuted.messages.insert(flight.what());
                 if is_too_often && !refuted.variants.contains(&flight.msg) {

@@ -45,6 +45,13 @@ pub(in crate::check) fn decided(
     let own_limit = TRANSITIONS_MIN.max(first.transitions.saturating_mul(GROWTH_MAX));
     let states_max = Some(options.states_max.map_or(own_limit, |limit| limit.min(own_limit)));
     let mut second = search(&space, CheckOptions { reduce: Reduce::None, states_max, ..options });
+    let is_cut_short = second.verdict.stop() == Some(&Stop::MaxStates(own_limit));
+    if is_cut_short && instance.settings().subsumption == Some(true) {
+        // The limit must not be smaller than without subsumption.
+        let settings = instance.settings().with(|it| it.subsumption = Some(false));
+        let full = Arc::new(instance.with_settings(settings));
+        return decided(super::decided(&full, options, search), &full, options, search);
+    }
     let first = SearchResult { seconds: first.seconds + second.seconds, ..first };
     if second.verdict == CheckOutcome::Holds {
         return SearchResult { always_quiescent: true, ..first };

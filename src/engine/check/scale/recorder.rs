@@ -241,6 +241,10 @@ impl Model for Recorder {
         self.inner.annotations()
     }
 
+    fn may_have_read_budgets(&self) -> bool {
+        self.inner.may_have_read_budgets()
+    }
+
     fn node_roles(&self) -> Vec<Option<String>> {
         self.inner.node_roles()
     }

@@ -253,7 +253,7 @@ impl Search<'_> {
             let before = self.counts.transitions;
             let mut found = self.expand_level();
             let stopped = self.cut_short(&mut found);
-            if self.bfs.is_whole() && !self.proves_dead() {
+            if self.bfs.is_whole() && (!self.proves_dead() || self.gives_up_subsumption(&options)) {
                 candidates = self.begin(options);
                 continue;
             }
@@ -304,6 +304,14 @@ impl Search<'_> {
         };
         self.workers.iter_mut().for_each(Worker::release_replaced);
         found
+    }
+
+    /// Ends subsumption if the last level has shown an obstacle. Returns whether it has.
+    fn gives_up_subsumption(&mut self, options: &CheckOptions) -> bool {
+        let instance = &self.shared.instance;
+        self.larger_budgets
+            .take_if(|_| subsumption::obstacle(instance, options).is_some())
+            .is_some()
     }
 
     /// Begins with the initial states, or begins again. Returns them in their packed form.

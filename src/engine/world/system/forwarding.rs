@@ -63,6 +63,7 @@ macro_rules! forward_values {
             fn shown(sort: Sort, number: u32) -> String;
             fn properties_set_aside() -> Vec<&'static str>;
             fn annotations() -> &$crate::world::Annotations;
+            fn may_have_read_budgets() -> bool;
             fn node_roles() -> Vec<Option<String>>;
             fn final_calls() -> usize;
             fn final_call(index: usize) -> Option<FinalCall>;

@@ -262,6 +262,12 @@ pub trait Model: Machine + Send + Sync {
         Annotations::none()
     }
 
+    /// Whether some evaluation of an `always` property so far may have read the fault budgets.
+    #[doc(hidden)]
+    fn may_have_read_budgets(&self) -> bool {
+        true
+    }
+
     /// The role of each node that has one.
     fn node_roles(&self) -> Vec<Option<String>> {
         Vec::new()
