@@ -57,7 +57,8 @@ fn the_search_begins_again_if_a_property_reads_the_budgets_late() {
         system.nodes().all(|toy| toy.log.len() < 8) || system.left.pauses > 0
     });
     let report = checked(scenario, CheckOptions::default());
-    assert_eq!((report.verdict.word(), report.trace.len()), ("violated", 8 + 5));
+    // The start, eight firings, and three pauses of which two end.
+    assert_eq!((report.verdict.word(), report.trace.len()), ("violated", 1 + 8 + 5));
 }
 
 #[test]
