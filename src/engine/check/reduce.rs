@@ -1,7 +1,8 @@
 //! State-space reductions: which ones to apply, and their effect on a search.
 //!
-//! No reduction changes the verdict or the counterexample. One that would be unsound for a scenario
-//! is refused, and the search runs without it. With a final phase, only symmetry is possible.
+//! No reduction changes the verdict, and only subsumption may change the counterexample. A
+//! reduction that would be unsound for a scenario is refused, and the search runs without it. With
+//! a final phase, only symmetry is possible.
 //! The searches of FIFO links with retransmissions use no reduction.
 //!
 //! # Dead messages and equal partitions

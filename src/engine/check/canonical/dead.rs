@@ -377,8 +377,9 @@ impl Proof {
         for known in self.by_value.values_mut() {
             known.dead.clear();
         }
-        // With subsumption, no successor after the last crash may make a claim that refutes this
-        // message. But the searches for paths and for stuck calls compute those successors.
+        // With subsumption, the states after the last crash may never be expanded, so their claims
+        // go untested. The searches for paths and for stuck calls do expand them. So a refuted
+        // message is kept in both phases.
         let has_subsumed = tables.shared.instance.settings().subsumption == Some(true);
         for (id, phase) in refuted {
             let (flight, phase) = (tables.flight(id).value, if has_subsumed { 1 } else { phase });

@@ -7,9 +7,9 @@
 //! the states may be on disk, or in other processes. It stops at `irreversible` steps, which no
 //! cycle has, and so it visits few states from each root.
 //!
-//! Only a counterexample to a liveness property needs the `graph` of all states, in which `lasso`
-//! finds a shortest stem and a cycle. So do livelocks and the property `always_reachable`. The
-//! graph knows states by their `numbering`.
+//! The `graph` of all states is built only for a counterexample to a liveness property, for
+//! livelocks, and for the property `always_reachable`. There `lasso` finds a shortest stem and a
+//! cycle. The graph knows states by their `numbering`.
 
 pub(super) mod answers;
 pub(super) mod fair_sccs;

@@ -108,14 +108,6 @@ impl Shard {
         }
     }
 
-    /// The position of a packed state. Only the exact table can look up single states.
-    pub fn find(&self, hash: u64, packed: &[u8]) -> Option<usize> {
-        match &self.table {
-            Table::Exact(table) => table.find(hash, packed),
-            Table::Fingerprints(_) | Table::Spilled(_) | Table::Collapsed(_) => None,
-        }
-    }
-
     /// The positions that divide the frontier into pieces of so many blocks, and its end.
     pub fn frontier_bounds(&self, blocks: usize) -> Vec<usize> {
         let starts = self.frontier.blocks().iter().step_by(blocks);
