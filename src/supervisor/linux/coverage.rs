@@ -95,7 +95,7 @@ impl Coverage {
 
     /// Asks for a breakpoint at `address`, if the instruction there is in a file and may lead to
     /// new code.
-    pub(super) fn watchdog_handle(&mut self, target: &mut Target<'_>, address: u64) {
+    pub(super) fn watch(&mut self, target: &mut Target<'_>, address: u64) {
         if self.is_watched(address)
             && target.progress.mappings.locate(target.tracee, address).is_some()
             && let Some(code) = target.breakpoints.code(target.tracee, address)
@@ -149,13 +149,13 @@ impl Coverage {
                 target.breakpoints.remove(tracee, address);
             }
             if let Flow::SystemCall { next } | Flow::Unsteppable { next } = flow {
-                self.watchdog_handle(target, next);
+                self.watch(target, next);
                 return Ok(None);
             }
             if let Some(status) = target.breakpoints.step(tracee, address)? {
                 // A signal has come first, or the instruction is emulated.
                 self.known.remove(&address);
-                self.watchdog_handle(target, address);
+                self.watch(target, address);
                 return Ok(Some(status));
             }
             registers = ptrace::getregs(tracee.0)?;
@@ -174,12 +174,12 @@ impl Coverage {
     ) -> Result<()> {
         if let Flow::Branch(sides) = flow {
             let untaken = if sides[0] == registers.rip { sides[1] } else { sides[0] };
-            self.watchdog_handle(target, untaken);
+            self.watch(target, untaken);
         }
         if matches!(flow, Flow::Call | Flow::IndirectCall) {
             let return_address: u64 = target.tracee.read_value(registers.rsp)?;
             if self.return_addresses.insert(return_address) {
-                self.watchdog_handle(target, return_address);
+                self.watch(target, return_address);
             }
         }
         // No other breakpoint catches a return to a call that was made before coverage began.
@@ -198,7 +198,7 @@ impl Coverage {
             }
         }
         if is_first {
-            self.watchdog_handle(target, address);
+            self.watch(target, address);
         }
         Ok(())
     }

@@ -36,9 +36,11 @@ fn inject(tracee: Tracee, number: i64, arguments: &[u64]) -> nix::Result<u64> {
     checked(result).map(i64::cast_unsigned)
 }
 
-/// The address of an unused part of the stack of `tracee`. A new process has 128 kB of stack.
-fn scratch(tracee: Tracee) -> nix::Result<u64> {
-    Ok(ptrace::getregs(tracee.0)?.rsp - 4 * PAGE as u64)
+/// The address of `size` unused bytes on the stack of `tracee`. A new process has 128 kB of stack,
+/// and the longest seccomp program has 32 kB.
+fn scratch(tracee: Tracee, size: usize) -> nix::Result<u64> {
+    // Runs depend on what is left on the stack, so the usual address must stay as it is.
+    Ok(ptrace::getregs(tracee.0)?.rsp - size.next_multiple_of(4 * PAGE) as u64)
 }
 
 /// Makes the process of `tracee` and its descendants stop at `rdtsc`, and at the system calls that
@@ -58,7 +60,7 @@ pub(super) fn install_traps(
     .and_then(BpfProgram::try_from)
     .map_err(io::Error::other)?;
     let code = filter.iter().map(|it| SockFilter { code: it.code, jt: it.jt, jf: it.jf, k: it.k });
-    let header = scratch(tracee)?;
+    let header = scratch(tracee, size_of::<SockFprog>() + size_of_val(&filter[..]))?;
     let address = header + size_of::<SockFprog>() as u64;
     let program = SockFprog { len: filter.len() as u16, padding: [0; 3], filter: address };
     tracee.write_value(header, &program)?;
@@ -77,7 +79,7 @@ pub(super) fn prepare_image(
     rules: Rules,
     random: &[u8],
 ) -> nix::Result<Vec<u64>> {
-    let (path, path_address) = (shared.path() + "\0", scratch(tracee)?);
+    let (path, path_address) = (shared.path() + "\0", scratch(tracee, PAGE)?);
     tracee.write(path_address, path.as_bytes())?;
     let file = inject(tracee, libc::SYS_open, &[path_address, libc::O_RDWR as u64])?;
     // The path has a real id, which must not show up in uninitialised variables.

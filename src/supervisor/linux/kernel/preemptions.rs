@@ -182,7 +182,7 @@ impl Kernel {
             let (coverage, mut target) = self.coverage_of(id).ok_or(nix::Error::ESRCH)?;
             if is_new {
                 let next = ptrace::getregs(target.tracee.0)?.rip;
-                coverage.watchdog_handle(&mut target, next);
+                coverage.watch(&mut target, next);
             }
             coverage.set_breakpoints(&mut target);
         }

@@ -25,7 +25,7 @@ use table::TABLE;
 const NUMBERS_END: i64 = 512;
 
 /// The row for any number that the table lacks, which a newer Linux may have given to a call.
-static UNKNOWN: Row = row::refused(-1, "unknown", Errno::ENOSYS, Note::Unknown);
+static UNKNOWN: Row = Row { note: Note::Unknown, ..row::unsupported(-1, "unknown") };
 
 /// The number of further system calls after which a program is taken to have fallen back from a
 /// refused one.

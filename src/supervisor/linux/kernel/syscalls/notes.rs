@@ -121,12 +121,13 @@ pub(super) const SECTIONS: [(&str, &[(Note, &str)]); 5] = [
         (Note::SettingClocks,
             "The call fails with `EPERM`."),
         (Note::Unknown,
-            "A number below 512 that has no row fails with `ENOSYS`."),
+            "A number below 512 that has no row is treated like the first calls of this table."),
     ]),
     ("Passed to Linux, and deterministic", &[
         (Note::Memory,
             "The call changes only the program's own mappings, whose addresses are not \
-             randomised. No power loss undoes what it does to a mapped file."),
+             randomised. No power loss undoes what it does to a mapped file. Huge pages, `ENOMEM` \
+             and `MADV_FREE` depend on the host's free memory."),
         (Note::OwnState,
             "The call reads or changes only the state of its own thread or process, or returns a \
              constant."),
@@ -134,9 +135,9 @@ pub(super) const SECTIONS: [(&str, &[(Note, &str)]); 5] = [
             "The call changes only the program's own descriptors or working directory, and one \
              thread runs at a time."),
         (Note::Files,
-            "The result depends only on the files. These repeat within the node's folder, unless \
-             the disk is full. A disk that can lose power refuses `RENAME_WHITEOUT`, and the \
-             modes of `fallocate` that move data."),
+            "The result depends only on the files, and on what the host's file system supports. \
+             Files repeat within the node's folder, unless the disk is full. A disk that can lose \
+             power refuses `RENAME_WHITEOUT`, and the modes of `fallocate` that move data."),
         (Note::NoContext,
             "The call needs a context that only a refused call creates, so it always fails."),
         (Note::NotInLinux,
@@ -167,7 +168,7 @@ pub(super) const SECTIONS: [(&str, &[(Note, &str)]); 5] = [
         (Note::UntranslatedPaths,
             "A namespace does not translate the path, and no power loss undoes a change."),
         (Note::Inherited,
-            "The user, the limits, the umask and the kernel's version are the host's."),
+            "The user, the umask, the kernel's version and most limits are the host's."),
         (Note::UnixSockets,
             "Unix sockets are real, and `SO_PEERCRED` has a real process id."),
         (Note::Devices,
