@@ -68,6 +68,8 @@ impl<'a, T: Show> Report<'a, T> {
         match shrink(self.test, self.programs, trace, budget) {
             Ok(shrinking) => {
                 self.shrinking = Some(shrinking);
+                // The times and lines in the reason must be those of the saved files.
+                self.campaign.summary.totals.ending = Some(trace.verdict.clone());
                 self.notes.extend(self.test.advice(trace));
             }
             Err(why) => self.notes.push(format!("the run is not shrunk, because {why}")),
@@ -75,13 +77,13 @@ impl<'a, T: Show> Report<'a, T> {
     }
 
     /// Saves the shown trace at `path` and its page at `page`. Without either, only a test that has
-    /// not passed saves its trace, in the folder for failures.
+    /// not passed saves its trace, in the folder for failures, unless the run was too large.
     pub fn save(&mut self, path: Option<&Path>, page: Option<&Path>) -> Result<(), String> {
         let Campaign { summary, shown: Some(trace), shown_seed, .. } = &self.campaign else {
             return Ok(());
         };
-        let has_failed =
-            trace.property().is_some() || self.verdict() != Verdict::Holds && !interrupted();
+        let has_no_verdict = self.verdict() != Verdict::Holds && !interrupted();
+        let has_failed = trace.property().is_some() || has_no_verdict && !trace.is_too_large;
         if has_failed || path.is_some() || page.is_some() {
             let name = format!("{}-seed-{shown_seed}.json", T::name(summary));
             let default = Path::new(FAILURES).join(name);
@@ -118,13 +120,9 @@ impl<'a, T: Show> Report<'a, T> {
         shown.map(|trace| self.test.digests(self.programs, trace)).unwrap_or_default()
     }
 
-    /// The whole report as one JSON object. Its violation is that of the shrunk run, so that the
-    /// times and lines in its reason are those of the saved files.
+    /// The whole report as one JSON object.
     pub fn json(&self) -> Value {
         let mut report = self.campaign.summary.json(&self.digests());
-        if let Some(trace) = self.campaign.shown.as_ref().filter(|it| it.property().is_some()) {
-            report["violation"] = trace.verdict.json()["violation"].take();
-        }
         report["notes"] = json!(self.notes);
         report["shrinking"] = json!(self.shrinking);
         report["files"] = json!(self.files.as_ref().map(Files::json));

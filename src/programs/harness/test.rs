@@ -78,14 +78,23 @@ pub struct Trace<T: Test> {
     /// What the run has cost, in steps of a process. The budget of shrinking is in this unit.
     #[serde(skip)]
     pub work: u64,
+    /// Whether the run has ended at the limit on the size of its record.
+    #[serde(skip)]
+    pub is_too_large: bool,
 }
 
 impl<T: Test> Trace<T> {
     /// Executes a plan, and judges the run.
     pub fn record(test: &T, programs: &T::Programs, plan: &T::Plan) -> Result<Trace<T>, String> {
         let Execution { plan, run, stop, inputs, work } = test.execute(programs, plan)?;
+        let is_too_large = matches!(stop, Some(Stop::TooLarge(_)));
         let (from, verdict) = (format!("seed {}", plan.seed()), test.judge(&run, stop)?);
-        Ok(Trace { from, verdict, plan, run, inputs, work })
+        Ok(Trace { from, verdict, plan, run, inputs, work, is_too_large })
+    }
+
+    /// A trace with only the parts that a file stores.
+    pub fn stored(from: String, verdict: Verdict, plan: T::Plan, run: T::Run) -> Trace<T> {
+        Trace { from, verdict, plan, run, inputs: BTreeSet::new(), work: 0, is_too_large: false }
     }
 
     /// The name of the violated property.

@@ -63,6 +63,8 @@ pub enum Stop {
     Silent(Violation),
     /// The run has no verdict, for this reason.
     Incomplete(String),
+    /// The run has no verdict, because its record has grown too large, as this reason says.
+    TooLarge(String),
     /// The programs can't be run, for this reason.
     Unusable(String),
 }

@@ -1,7 +1,5 @@
 //! The file of a program's trace.
 
-use std::collections::BTreeSet;
-
 use seedbed_supervisor::Rules;
 use serde::{Deserialize, Serialize};
 
@@ -95,7 +93,7 @@ impl Store for Test {
         let File { command, digest, memory_max, mode, from, verdict, settings, plan, run, .. } =
             file;
         let test = Test { revision, ..Test::new(command, settings, memory_max, mode)? };
-        let trace = Trace { from, verdict, plan, run, inputs: BTreeSet::new(), work: 0 };
+        let trace = Trace::stored(from, verdict, plan, run);
         let is_valid = trace.plan.is_valid()
             && trace.run.is_valid(&trace.plan)
             && trace.run.names == test.settings.node_names.first(trace.plan.nodes)

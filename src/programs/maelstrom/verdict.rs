@@ -35,7 +35,9 @@ pub fn of(settings: &Settings, run: &Run, stop: Option<Stop>) -> Result<Verdict,
             violated @ Verdict::Violated(_) => violated,
             _ => Verdict::Violated(silence),
         },
-        Some(Stop::Incomplete(reason)) => return Ok(Verdict::Incomplete { reason }),
+        Some(Stop::Incomplete(reason) | Stop::TooLarge(reason)) => {
+            return Ok(Verdict::Incomplete { reason });
+        }
         Some(Stop::Unusable(reason)) => return Err(reason),
     };
     let outcomes = Vec::from_iter(run.workload_calls().iter().map(Call::outcome));

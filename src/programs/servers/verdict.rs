@@ -78,7 +78,9 @@ pub fn of(test: &Test, run: &Run, stop: Option<Stop>) -> Result<Verdict, String>
         Some(Stop::Violated(violation) | Stop::Silent(violation)) => {
             return Ok(Verdict::Violated(violation));
         }
-        Some(Stop::Incomplete(reason)) => return Ok(Verdict::Incomplete { reason }),
+        Some(Stop::Incomplete(reason) | Stop::TooLarge(reason)) => {
+            return Ok(Verdict::Incomplete { reason });
+        }
         Some(Stop::Unusable(reason)) => return Err(reason),
         None => {}
     }

@@ -82,7 +82,7 @@ fn the_first_line_names_a_fault_that_hits_no_message() {
 fn the_shards_of_a_program_add_up_to_the_whole_test() {
     let folder = Folder::new();
     let options =
-        format!("{SMALL} --seeds 0..5 --nemesis partition --repeat 1 --max-steps 0 --json");
+        format!("{SMALL} --seeds 0..5 --nemesis partition --repeat 1 --max-steps 9000 --json");
     let merge = "merge shard-1-of-2.json shard-0-of-2.json";
     for (bug, status) in [("none", 0), ("sends-once", 1)] {
         let whole = report(&folder, &test_of("broadcast", &options, bug), status);

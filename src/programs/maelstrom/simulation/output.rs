@@ -43,6 +43,11 @@ impl Simulation<'_> {
         self.run.steps[step].stderr += &output.stderr;
         self.run.steps[step].switches.append(&mut output.switches);
         let first_sent = self.run.steps[step].sent.len();
+        // The last words of a node that exits explain the exit, and need not be a message.
+        if output.failure.is_some() && self.revision >= Revision::SignalFiles {
+            let last_words = output.stdout.pop_if(|line| self.parse(line).is_err());
+            self.run.steps[step].stderr.extend(last_words);
+        }
         for line in &output.stdout {
             let message = self.parse(line).map_err(|why| {
                 let description =
@@ -69,7 +74,7 @@ impl Simulation<'_> {
             return Err(self.violation(WITHIN_LIMITS, node, &description));
         }
         if self.recorded_bytes > RECORDED_MEGABYTES_MAX << 20 {
-            return Err(Stop::Incomplete(format!(
+            return Err(Stop::TooLarge(format!(
                 "with the output of {} in step {}, the run exceeds {RECORDED_MEGABYTES_MAX} MB: \
                  log less, or lower `--rate` or `--time-limit`",
                 self.run.names.of_node(node),

@@ -215,7 +215,7 @@ impl Simulation<'_> {
             return self.note_exit(node, &failure);
         } else if self.recorded_bytes > RECORDED_BYTES_MAX {
             let megabytes = RECORDED_BYTES_MAX / 1_000_000;
-            return Err(Stop::Incomplete(format!("the nodes print more than {megabytes} MB")));
+            return Err(Stop::TooLarge(format!("the nodes print more than {megabytes} MB")));
         }
         self.serve_interface(node, None);
         if let Some(wake) = output.wake {
