@@ -3,6 +3,7 @@
 use crate::disk::Disk;
 use crate::namespace::Namespace;
 use crate::network::Interface;
+use crate::outside::OutsideFiles;
 
 /// The simulated devices that a program is connected to. They need the revision
 /// [`Rules::V2`](crate::Rules::V2) or a later one.
@@ -15,4 +16,28 @@ pub struct Devices {
     /// The machine's host name and mounts. Without a namespace, the program sees the name and the
     /// paths of the host.
     pub namespace: Option<Namespace>,
+    /// The machine's latest boot.
+    pub boot: Boot,
+    /// Whether some syncs are slow, and now and then one thread falls behind the others.
+    pub has_jitter: bool,
+    /// The record of the files that the program shares with other runs. It needs
+    /// [`Rules::V4`](crate::Rules::V4).
+    pub outside: Option<OutsideFiles>,
+}
+
+/// A boot of a machine, from which its monotonic clocks count.
+#[derive(Clone, Copy)]
+pub struct Boot {
+    /// The time of the boot, in nanoseconds since the run began. It is negative for a machine that
+    /// was up before the run.
+    pub time: i64,
+    /// The random number that `/proc` shows as the id of the boot.
+    pub id: u128,
+}
+
+/// A boot 1,000 seconds before the run.
+impl Default for Boot {
+    fn default() -> Self {
+        Self { time: -1_000_000_000_000, id: 0 }
+    }
 }

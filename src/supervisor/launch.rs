@@ -7,7 +7,7 @@ use std::time::Duration;
 
 /// A revision of the rules by which threads switch and time passes. A seed repeats its run only
 /// under the same revision.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 #[doc(alias = "revision")]
 pub enum Rules {
@@ -25,6 +25,11 @@ pub enum Rules {
     /// does not wait need no ptrace stop either. `signalfd` works, and the last line before an exit
     /// needs no line end.
     V3,
+    /// The fourth revision. It adds `sendfile`, `splice` and descriptors of processes. It seeds
+    /// `rdrand` and every read of a random device, and fixes what `cpuid` says about the processor
+    /// that runs a thread. An `epoll_pwait` that does not wait counts as a poll again, unless the
+    /// program is a server of a cluster.
+    V4,
 }
 
 /// The settings with which a program is started: its command line, environment, seed and limits.
@@ -44,7 +49,8 @@ pub struct Launch {
     pub folder: PathBuf,
     /// The seed that decides random bytes, process ids and the order of threads.
     pub seed: u64,
-    /// The resident bytes that the program's processes may have together. The default is 1 GB.
+    /// The resident bytes that the program's processes may have together. A page that they share
+    /// counts once. The default is 1 GB.
     pub memory_max: u64,
     /// The CPU time that one step may take. The default is 5 s.
     pub cpu_max: Duration,

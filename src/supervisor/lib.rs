@@ -26,7 +26,8 @@
 //!   memory are the same again, waits until that memory changes or it gets a signal. Noticing a
 //!   spin takes 1 to 20 ms of real time, but the thread always stops at the same point.
 //! - **The machine** of a [`Process`] has no network. The only sockets are those of `socketpair`.
-//!   The servers of `seedbed test cluster.toml` get virtual TCP and UDP.
+//!   The servers of `seedbed test cluster.toml` get virtual TCP and UDP, their own `/tmp`, `/proc`
+//!   and `/sys`, and files whose metadata repeat.
 //!
 //! # Limits
 //!
@@ -42,8 +43,10 @@
 //!   gives the program a disk that can lose power. Such a loss undoes no write through a shared
 //!   mapping or outside the working directory, and no change of permissions, owners, times or
 //!   extended attributes.
-//! - The instructions `rdrand` and `rdseed` (C++'s `std::random_device`) are not seeded. A program
-//!   that looks for the vDSO in `/proc/self/auxv` finds the kernel's.
+//! - Before [`Rules::V4`], the instructions `rdrand` and `rdseed` (C++'s `std::random_device`) are
+//!   not seeded, and `cpuid` names the real processor. Since then, that holds only for code without
+//!   an entry in `.eh_frame`, and for the dynamic linker. A program that looks for the vDSO in
+//!   `/proc/self/auxv` finds the kernel's.
 //! - A run repeats with the same binaries, libraries and environment on the same kind of machine.
 //! - seedbed's `docs/system-calls.md` has the limits of each system call. Some fail with `ENOSYS`,
 //!   such as those of `io_uring`, and `signalfd` before [`Rules::V3`]. [`Output::unsupported_call`]
@@ -51,12 +54,14 @@
 //! - Since [`Rules::V2`], frequent system calls have their code patched. A program that checks its
 //!   own code sees that, and a bad pointer in such a call raises `SIGSEGV`, and gives no `EFAULT`.
 //! - A breakpoint or a probe for a spin resets the handler of `SIGTRAP`, if the thread blocks that.
+//!   An emulated instruction does the same to `SIGSEGV`.
 //! - CPU time and memory are sampled, so the step that exceeds their limits may vary.
 //! - The host's soft limit on open files is raised to its hard limit.
 
 mod devices;
 #[doc(hidden)]
 pub mod disk;
+mod identity;
 mod launch;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod linux;
@@ -66,6 +71,7 @@ mod namespace;
 #[doc(hidden)]
 pub mod network;
 mod output;
+mod outside;
 mod preemption;
 mod process;
 mod real;

@@ -4,9 +4,12 @@
 
 use std::io;
 use std::sync::mpsc;
+use std::time::Duration;
 
-pub use crate::devices::Devices;
+pub use crate::devices::{Boot, Devices};
 pub use crate::namespace::{Mount, Namespace};
+pub use crate::output::{Denial, Denied};
+pub use crate::outside::OutsideFiles;
 use crate::platform::{self, Supervisor, WatchdogHandle};
 use crate::{Launch, Output, Preemption, Site};
 
@@ -27,6 +30,11 @@ pub fn with_tracer<T: Send>(work: impl FnOnce(&Tracer) -> T + Send) -> io::Resul
         watchdog_handle.until_received(&ended);
         thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     })
+}
+
+/// Whether `name`, such as `SIGTERM`, is a signal that can be sent to a program.
+pub fn is_signal(name: &str) -> bool {
+    platform::is_signal(name)
 }
 
 /// A thread that can supervise programs.
@@ -74,6 +82,17 @@ impl LocalProcess {
     /// [`Process::set_clock_offset`](crate::Process::set_clock_offset).
     pub fn set_clock_offset(&mut self, offset: i64) {
         self.0.set_clock_offset(offset);
+    }
+
+    /// Sets the CPU time that each of the following steps may take.
+    pub fn set_cpu_max(&mut self, cpu_max: Duration) {
+        self.0.set_cpu_max(cpu_max);
+    }
+
+    /// Sends the signal with this name, such as `SIGTERM`, to the program's first process at the
+    /// beginning of its next step. Nothing is sent unless [`is_signal`] accepts the name.
+    pub fn signal(&mut self, name: &str) {
+        self.0.signal(name);
     }
 
     /// Adds a pending preemption. At most eight are pending, and a further one replaces the oldest.

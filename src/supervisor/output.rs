@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
+use std::path::PathBuf;
 use std::process::ExitStatus;
 use std::time::Duration;
 
@@ -36,6 +37,28 @@ pub struct Output {
     /// The first 100 preemptions, resumptions and spins of the program's threads in this step, in
     /// their order.
     pub switches: Vec<Switch>,
+    /// The last few things that the supervisor has denied the program, oldest first. A denial is
+    /// left out once the program has gone on with other work.
+    #[doc(hidden)]
+    pub denials: Vec<Denial>,
+}
+
+/// A request that Linux would have granted, and that the supervisor has denied.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Denial {
+    /// The time of the request, in nanoseconds since the run began.
+    pub time: u64,
+    /// What the program has asked for.
+    pub what: Denied,
+}
+
+/// What the supervisor has denied a program.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Denied {
+    /// The system call with this name.
+    Call(&'static str),
+    /// This file of `/proc` or `/sys`, which the host has.
+    File(PathBuf),
 }
 
 /// Why a program has ended. The `Display` text completes a sentence that begins with the program's
@@ -114,7 +137,7 @@ impl fmt::Display for Failure {
             Self::LineLimit(lines) => write!(f, "writes more than {lines} lines in one step"),
             Self::MemoryLimit(bytes) => write!(f, "uses more than {} of memory", size(*bytes)),
             Self::Blocked => f.write_str(
-                "waits for something that is not simulated, such as a semaphore of System V",
+                "waits for something that is not simulated, such as a message queue of POSIX",
             ),
             Self::Unsupervised(reason) => write!(f, "cannot be supervised: {reason}"),
         }

@@ -37,6 +37,10 @@ impl Supervisor {
 
     pub fn set_clock_offset(&mut self, _offset: i64) {}
 
+    pub fn set_cpu_max(&mut self, _: std::time::Duration) {}
+
+    pub fn signal(&mut self, _name: &str) {}
+
     pub fn preempt(&mut self, _: Preemption) {}
 
     pub fn step(&mut self, _now: u64, _: Option<&mut Coverage>) -> Output {
@@ -54,4 +58,9 @@ impl Coverage {
     pub fn sites(&self) -> Vec<Site> {
         Vec::new()
     }
+}
+
+/// Accepts every name of a signal, since none is ever sent.
+pub(crate) fn is_signal(_name: &str) -> bool {
+    true
 }

@@ -4,7 +4,7 @@ use clap::{ArgMatches, Args, Command, FromArgMatches};
 use seedbed_support::spelling::hint;
 
 use super::options::is_given;
-use crate::harness::settings::Settings;
+use crate::harness::settings::{Nemesis, Settings};
 use crate::servers::cluster::Source;
 use crate::servers::file::{self, File};
 
@@ -50,7 +50,8 @@ pub fn of(source: &Source, matches: &ArgMatches) -> Result<Settings, String> {
     if let Some((option, reason)) = OF_NODES.iter().find(|(option, _)| given(option).is_some()) {
         return Err(format!("`--{option}` does not apply to a cluster: {reason}"));
     }
-    let defaults = File::parse(&source.text).map_err(|reason| source.error(reason))?.options;
+    let File { options: defaults, fault: commands, .. } =
+        File::parse(&source.text).map_err(|reason| source.error(reason))?;
     if let Some(key) = defaults.keys().find(|key| !OPTIONS.contains(&key.as_str())) {
         let hint = hint(key, "keys", OPTIONS);
         return Err(source.error(format!("`[options]` has no key `{key}`; {hint}")));
@@ -67,12 +68,16 @@ pub fn of(source: &Source, matches: &ArgMatches) -> Result<Settings, String> {
         let reason = text.split("\n\n").next().unwrap_or_default().trim_start_matches("error: ");
         source.error(format!("`[options]`: {reason}"))
     })?;
+    let lacks_commands = !commands.is_empty() && !settings.nemesis.contains(&Nemesis::Command);
+    if lacks_commands && given("nemesis").is_none() {
+        settings.nemesis.push(Nemesis::Command);
+    }
     // The file may refine a fault that the command line has left out.
     if given("nemesis").is_some() && OF_NEMESIS.iter().all(|option| given(option).is_none()) {
         if !settings.stops_nodes() {
             settings.nemesis_targets.clear();
         }
-        if !settings.nemesis.contains(&crate::harness::settings::Nemesis::Partition) {
+        if !settings.nemesis.contains(&Nemesis::Partition) {
             settings.partition_kinds.clear();
         }
     }

@@ -1,5 +1,7 @@
 //! What the command line needs of each kind of test, besides the harness.
 
+use std::path::PathBuf;
+
 use clap::ArgMatches;
 use seedbed::cli::extension::{Form, warn};
 use seedbed::trace::svg::Scale;
@@ -26,6 +28,11 @@ pub trait Kind: Show + Divide {
 
     /// The lines that list the commands of a saved trace, and say how a user allows them to run.
     fn how_to_permit(&self) -> Vec<String>;
+
+    /// The files that the commands of the test name, unless they are on seedbed's own command line.
+    fn named_files(&self) -> Vec<PathBuf> {
+        Vec::new()
+    }
 
     /// Renders a trace in one of the forms of `seedbed export`. `scale` applies to a space-time
     /// diagram.
@@ -60,9 +67,13 @@ impl Kind for servers::Test {
     fn how_to_permit(&self) -> Vec<String> {
         let advice = "add `-- CLUSTER.toml`, or `--confirm-command` for the cluster in the trace, \
                       whose files and variables may also run code. Its commands are:";
-        let nodes = self.cluster.nodes.iter();
-        let commands = nodes.map(|node| format!("  {}: {}", node.name, quoted(&node.command)));
-        [advice.to_owned()].into_iter().chain(commands).collect()
+        let line =
+            |(node, command)| format!("  {}: {}", self.cluster.name_of(node), quoted(command));
+        [advice.to_owned()].into_iter().chain(self.cluster.commands().map(line)).collect()
+    }
+
+    fn named_files(&self) -> Vec<PathBuf> {
+        self.cluster.named_files()
     }
 
     fn export(&self, trace: &Trace<Self>, form: Form, _: Scale) -> Result<String, String> {
@@ -87,7 +98,7 @@ pub fn program_test(
         return Err("`--set` needs a cluster file, whose name ends in .toml".to_owned());
     }
     let settings = options.settings_with_nodes(is_given(matches, "node_count"));
-    maelstrom::Test::new(options.command(), settings, options.memory, mode(options)?)
+    maelstrom::Test::new(options.command(), settings, options.limits(), mode(options)?)
 }
 
 /// Decides whether a program runs under the supervisor or in real time. Fails if it must run in
@@ -113,5 +124,5 @@ pub fn cluster_test(options: &TestOptions, matches: &ArgMatches) -> Result<serve
     };
     let source = Source::read(path.as_ref(), &options.set)?;
     let settings = cluster_settings::of(&source, matches)?;
-    servers::Test::new(Cluster::new(source, &settings)?, settings, options.memory)
+    servers::Test::new(Cluster::new(source, &settings)?, settings, options.limits())
 }

@@ -5,6 +5,7 @@ use serde_json::json;
 
 use super::kinds::Kind;
 use super::output;
+use crate::harness::report::notes_on;
 use crate::harness::shard::Merged;
 
 /// Prints the verdict of all shards; `None` if no file is a shard of this kind of test.
@@ -23,14 +24,15 @@ fn report<T: Kind>(Merged { summary, digests, trace }: &Merged<T>, is_json: bool
     if is_json {
         let mut report = summary.json(digests);
         report["files"] = json!(trace.as_ref().map(|(_, path)| json!({ "trace": path })));
+        report["notes"] = json!(notes_on(summary));
         output::print_json(&report);
         return verdict.status();
     }
     output::print_heading(&summary.heading(), &verdict);
-    output::print_details(&T::warnings(summary));
+    output::print_details(&notes_on(summary));
     match verdict.violation() {
         Some(violation) => output::print_details(&violation.reasons),
-        None => output::print_details(&[T::notes(summary), T::statistics(summary)].concat()),
+        None => output::print_details(&T::statistics(summary)),
     }
     if let Some((index, path)) = trace {
         let path = output::quoted_path(path);

@@ -10,6 +10,7 @@ use seedbed::cli::extension::{cores, page, seeds, shard, size, threads};
 use seedbed::simulate::parse_duration;
 use seedbed::trace::shrink::ShrinkOptions;
 
+use crate::harness::limits::Limits;
 use crate::harness::settings::{Names, Settings};
 
 /// The seeds of a deterministic test without `--seeds`, `--test-count` and `--for`. The test ends
@@ -62,8 +63,14 @@ pub struct TestOptions {
     #[arg(long)]
     pub real_time: bool,
     /// The memory that one node may use
+    ///
+    /// It is sampled every few milliseconds, so a brief peak may go unseen.
     #[arg(long, value_name = "SIZE", default_value = "1G", value_parser = size)]
-    pub memory: u64,
+    memory: u64,
+    /// The CPU time for which a node may compute without waiting. While it starts, it gets 12 times
+    /// as much
+    #[arg(long, value_name = "DURATION", default_value = "5s", value_parser = cpu_limit)]
+    cpu_limit: Duration,
     /// The maximum number of steps of all runs that shrinking tries; 0 skips shrinking
     #[arg(long, value_name = "N", default_value_t = ShrinkOptions::default().steps_max)]
     pub max_steps: u64,
@@ -83,8 +90,8 @@ pub struct TestOptions {
     /// that a message of their step was received or sent, or that the node is initialized.
     #[arg(long, aliases = ["log-stderr", "log-net-send", "log-net-recv"], overrides_with = "full")]
     pub full: bool,
-    /// For a cluster: changes a parameter of its file, its `file-system`, or the targets of faults,
-    /// as in spared_nodes=[n1]
+    /// For a cluster: changes a parameter of its file, one of its top-level keys such as
+    /// `recovery`, or the targets of faults, as in spared_nodes=[n1]
     #[arg(long, value_name = "KEY=VALUE")]
     pub set: Vec<String>,
     /// Runs only part I of N of the seeds, and writes a file for `merge`
@@ -100,8 +107,9 @@ pub struct TestOptions {
     pub jobs: usize,
     /// Prints one JSON object
     ///
-    /// `evaluated` and `skipped` count the runs with and without a verdict, and `uncovered` has the
-    /// writes that no power loss can undo. `skips` has the number of runs and the first seed for
+    /// `evaluated` and `skipped` count the runs with and without a verdict, `uncovered` has the
+    /// writes that no power loss can undo, and `outside_writes` those outside the nodes' folders.
+    /// `skips` has the number of runs and the first seed for
     /// each `kind` of skipped check: no-request-succeeds, one-id-only, no-write-succeeds,
     /// no-read-succeeds, no-final-read-succeeds, final-read-fails, and not-applicable if the
     /// history lacks what its judge needs. A vacuous test may also have the kind
@@ -112,6 +120,12 @@ pub struct TestOptions {
     /// faults that have hit something.
     #[arg(long)]
     pub json: bool,
+}
+
+fn cpu_limit(text: &str) -> Result<Duration, String> {
+    let limit = parse_duration(text).map_err(|error| error.to_string())?;
+    let least = Duration::from_millis(100);
+    if limit < least { Err("the least limit is 0.1s".to_owned()) } else { Ok(limit) }
 }
 
 /// Whether the command line has the option with this id.
@@ -133,6 +147,10 @@ impl TestOptions {
                 Settings { node_count: names.len(), node_names: Names(names), ..settings }
             }
         }
+    }
+
+    pub fn limits(&self) -> Limits {
+        Limits { memory_max: self.memory, cpu_max: self.cpu_limit }
     }
 
     /// Whether the command is a cluster file.
@@ -204,6 +222,9 @@ mod tests {
         let matches = Settings::augment_args(Command::new("test")).get_matches_from(["test"]);
         let parsed = Settings::from_arg_matches(&matches).unwrap();
         assert_eq!(json!(parsed), json!(Settings::default()));
+        let command = TestOptions::augment_args(Command::new("test"));
+        let options = TestOptions::from_arg_matches(&command.get_matches_from(["test", "node"]));
+        assert_eq!(options.unwrap().limits(), Limits::default());
         assert_eq!(Nemesis::ALL, Nemesis::value_variants());
         assert_eq!(Target::ALL, Target::value_variants());
         for workload in Workload::value_variants() {

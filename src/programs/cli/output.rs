@@ -1,6 +1,6 @@
 //! What the commands print.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use seedbed::cli::extension::{coloured, say, verbatim};
 use seedbed_support::output::unwritable;
@@ -57,7 +57,9 @@ pub fn own_name() -> String {
 }
 
 pub fn quoted_path(path: &Path) -> String {
-    quoted(&[path.display().to_string()])
+    let text = path.display().to_string();
+    // A command would take such a path for an option.
+    quoted(&[if text.starts_with('-') { format!("./{text}") } else { text }])
 }
 
 /// The progress line of shrinking. A command that prints JSON shows none.
@@ -65,10 +67,37 @@ pub fn shrinking_progress(is_json: bool) -> Progress {
     Progress::start("smaller runs", None, !is_json)
 }
 
-/// Checks, before the work, that a trace and its page can be written where the options say.
-pub fn may_save(trace: Option<&Path>, page: Option<&Path>) -> Result<(), String> {
+/// The absolute path of the file at `path`, which need not exist, without symbolic links.
+fn resolved(path: &Path) -> PathBuf {
+    let absolute = std::path::absolute(path).unwrap_or(path.to_owned());
+    let in_parent = || Some(resolved(absolute.parent()?).join(absolute.file_name()?));
+    absolute.canonicalize().ok().or_else(in_parent).unwrap_or(absolute.clone())
+}
+
+/// Checks, before the work, that a trace and its page can be written where the options say. None of
+/// their files may be another of them, or one of the files `others` that the command also uses.
+pub fn may_save(
+    trace: Option<&Path>,
+    page: Option<&Path>,
+    others: &[PathBuf],
+) -> Result<(), String> {
     if let Some(path) = trace.filter(|path| path.extension().is_none_or(|end| end != "json")) {
         return Err(format!("the name of a trace must end in .json, unlike {}", path.display()));
+    }
+    let outputs = match trace {
+        Some(trace) => Files::paths(trace, page).to_vec(),
+        None => Vec::from_iter(page.map(Path::to_owned)),
+    };
+    for (index, output) in outputs.iter().enumerate() {
+        if let Some(other) =
+            others.iter().chain(&outputs[..index]).find(|it| resolved(it) == resolved(output))
+        {
+            return Err(format!(
+                "{} would overwrite {}, which the command also uses",
+                output.display(),
+                other.display()
+            ));
+        }
     }
     let check = |path| seedbed_support::files::check(path).map_err(|why| unwritable(path, &why));
     trace.into_iter().chain(page).try_for_each(check)

@@ -1,4 +1,4 @@
-//! Ctrl-C and SIGTERM shut a command down gracefully, and leave no temporary folder.
+//! Ctrl-C, SIGTERM and SIGHUP shut a command down gracefully, and leave no temporary folder.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -19,13 +19,25 @@ const POLLING_INTERVAL: Duration = Duration::from_millis(20);
 /// the command, because that function exits without removing anything.
 const GRACE: Duration = Duration::from_secs(1);
 
-/// Starts to handle Ctrl-C and SIGTERM. SIGTERM acts like the first Ctrl-C, and a second SIGTERM
-/// changes nothing, because `timeout` sends two.
+/// Whether the command was started with SIGHUP ignored, as by `nohup`. Only Linux tells.
+#[cfg(unix)]
+fn ignores_hangups() -> bool {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
+    mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok()).is_none_or(|mask| mask & 1 != 0)
+}
+
+/// Starts to handle Ctrl-C, SIGTERM and SIGHUP. The other two act like the first Ctrl-C, and a
+/// second one changes nothing, because `timeout` sends two.
 pub fn watch() {
     process::watch_for_interrupts();
     let is_terminated = Arc::new(AtomicBool::new(false));
     // If no handler can be registered, SIGTERM kills at once.
     let _ = signal_hook::flag::register(SIGTERM, is_terminated.clone());
+    #[cfg(unix)]
+    if !ignores_hangups() {
+        let _ = signal_hook::flag::register(signal_hook::consts::SIGHUP, is_terminated.clone());
+    }
     thread::spawn(move || {
         while !process::interrupted() {
             if is_terminated.load(Ordering::Relaxed) {

@@ -18,16 +18,18 @@ use crate::harness::shrink::Budget;
 pub fn run<T: Kind>(test: &T, options: &TestOptions) -> Result<u8, String> {
     let TestOptions { repeat, jobs, max_steps, json, .. } = *options;
     let (save, page) = (options.save.as_deref(), options.html.as_deref());
-    let programs = test.find_programs()?;
-    output::may_save(save, page)?;
     let all = options.seeds(test.is_deterministic());
     let part = options.shard.map(|(index, of)| Part { seeds: all.clone(), index, of });
+    let shards = options.out.as_deref().unwrap_or(Path::new("."));
+    let shard = part.iter().map(|part| shards.join(part.file_name()));
+    output::may_save(save, page, &Vec::from_iter(test.named_files().into_iter().chain(shard)))?;
     let (seeds, budget) = match &part {
         Some(part) => (part.own_seeds().ok_or("`--shard` needs `--seeds` with an end")?, None),
         None => (all, options.budget(test.settings())),
     };
     let seeds = campaign::Options { seeds, budget, repeat, jobs };
     signals::watch();
+    let programs = test.find_programs()?;
     let progress = Progress::start("seeds", budget.is_none().then(|| seeds.count()), !json);
     let mut report = Report::of_seeds(test, &programs, &seeds, &progress)?;
     drop(progress);
@@ -45,22 +47,22 @@ pub fn run<T: Kind>(test: &T, options: &TestOptions) -> Result<u8, String> {
     }
     saved?;
     match part {
-        Some(part) if !interrupted() => write_shard(test, part, report, options.out.as_deref()),
+        Some(part) if !interrupted() => write_shard(test, part, report, shards),
         _ => Ok(report.verdict().status()),
     }
 }
 
-/// Saves a shard in `folder`, or in the current one. Only `merge` gives a verdict.
+/// Saves a shard in `folder`. Only `merge` gives a verdict.
 fn write_shard<T: Kind>(
     test: &T,
     part: Part,
     report: Report<'_, T>,
-    folder: Option<&Path>,
+    folder: &Path,
 ) -> Result<u8, String> {
     let digests = report.digests();
     let mut shard = Shard::new(test, part, report.campaign.summary);
     (shard.trace, shard.digests) = (report.files.map(|files| files.trace), digests);
-    let path = shard.write(folder.unwrap_or(Path::new(".")))?;
+    let path = shard.write(folder)?;
     warn(format_args!("the shard was saved as {}", path.display()));
     Ok(0)
 }

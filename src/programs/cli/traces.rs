@@ -85,7 +85,7 @@ fn run_as<T: Kind>(command: &Command, matches: &ArgMatches) -> Option<Result<u8,
         Command::Replay(options, permission) => replay(&saved, options, permission),
         Command::Shrink(options, permission) => {
             let out = options.out.clone().unwrap_or_else(|| shrunk_path(command.path()));
-            shrink(&saved, &out, options, permission)
+            shrink(&saved, [command.path(), &out], options, permission)
         }
         Command::Export(options) => export(&saved, options),
         Command::Explore(_) => {
@@ -150,10 +150,10 @@ fn print<T: Kind>(test: &T, trace: &Trace<T>, notes: Vec<String>, selection: &Se
     output::print_text(&Text { details, listing: test.listing(trace, selection) });
 }
 
-/// Shrinks a saved trace, and saves the result at `out`.
+/// Shrinks the trace that was saved at `input`, and saves the result at `out`.
 fn shrink<T: Kind>(
     saved: &Saved<T>,
-    out: &Path,
+    [input, out]: [&Path; 2],
     options: &Shrink,
     permission: &Permission,
 ) -> Result<u8, String> {
@@ -164,7 +164,7 @@ fn shrink<T: Kind>(
     let (named, programs) = permitted(saved, permission)?;
     let test = named.as_ref().unwrap_or(&saved.test);
     let page = options.html.as_deref();
-    output::may_save(Some(out), page)?;
+    output::may_save(Some(out), page, &[test.named_files(), vec![input.to_owned()]].concat())?;
     let mut trace = run_again(test, &programs, &saved.trace)?;
     let progress = output::shrinking_progress(options.json);
     let budget = Budget { steps: options.max_steps, jobs: options.jobs, progress: &progress };

@@ -42,16 +42,12 @@ pub struct Campaign<T: Summarize> {
     pub shown: Option<Trace<T>>,
     /// The seed from which `shown` was drawn. Shrinking may give its plan another seed.
     pub shown_seed: u64,
-    /// How two runs of the last seed differ, if they do.
-    pub difference: Option<Vec<String>>,
 }
 
 /// The result of running one seed.
 struct SeedResult<T: Summarize> {
     trace: Trace<T>,
     totals: Totals<T::Statistics>,
-    /// How two runs of the seed differ, if they do.
-    difference: Option<Vec<String>>,
 }
 
 /// Runs a seed `runs` times and compares the runs. By default, only a failing seed runs twice.
@@ -68,7 +64,9 @@ fn run_seed<T: Summarize>(
             difference = test.difference(&trace.run, &test.execute(programs, &trace.plan)?.run);
         }
     }
-    Ok(SeedResult { totals: test.totals(programs, &trace), trace, difference })
+    let mut totals = Totals { difference, ..test.totals(programs, &trace) };
+    totals.add_outside_writes(trace.outside_writes.iter().map(|path| path.display().to_string()));
+    Ok(SeedResult { totals, trace })
 }
 
 impl<T: Summarize> Campaign<T> {
@@ -91,7 +89,7 @@ impl<T: Summarize> Campaign<T> {
             settings: test.settings().clone(),
             totals: Totals { seeds: first..first, ..Totals::default() },
         };
-        let mut campaign = Campaign { summary, shown: None, shown_seed: first, difference: None };
+        let mut campaign = Campaign { summary, shown: None, shown_seed: first };
         let mut failure = None;
         // Runs in real time would slow each other down.
         let jobs = if test.is_deterministic() { options.jobs } else { 1 };
@@ -110,15 +108,14 @@ impl<T: Summarize> Campaign<T> {
         failure.map_or(Ok(campaign), Err)
     }
 
-    fn add(&mut self, SeedResult { trace, mut totals, difference }: SeedResult<T>) {
-        if difference.is_some() {
+    fn add(&mut self, SeedResult { trace, mut totals }: SeedResult<T>) {
+        if totals.difference.is_some() {
             totals.ending.get_or_insert(Verdict::incomplete(T::NONDETERMINISTIC));
         }
         if totals.ending.is_some() || self.summary.totals.skips.is_empty() {
             self.shown_seed = trace.plan.seed();
             self.shown = Some(trace);
         }
-        self.difference = difference;
         self.summary.totals.add(totals);
     }
 }

@@ -19,10 +19,10 @@
 //! | module | contents |
 //! |---|---|
 //! | `time`, `random`, `scratch`, `text` | microseconds, random streams, temporary folders, text |
-//! | `topology`, `settings` | the options of a test |
+//! | `topology`, `settings`, `limits` | the options of a test |
 //! | `queue`, `latency`, `plan` | the parts of an event loop, and of its plan |
 //! | `nemesis`, `transactions` | the faults and the transactions that a seed draws |
-//! | `verdict`, `judges`, `test` | one run, and what it shows |
+//! | `verdict`, `outside`, `judges`, `test` | one run, and what it shows |
 //! | `totals`, `summary`, `campaign` | a range of seeds |
 //! | `delta`, `shrink` | smaller counterexamples |
 //! | `store`, `shard` | files |
@@ -32,7 +32,9 @@ pub mod campaign;
 mod delta;
 pub mod judges;
 pub mod latency;
+pub mod limits;
 pub mod nemesis;
+pub mod outside;
 pub mod plan;
 pub mod queue;
 pub mod random;

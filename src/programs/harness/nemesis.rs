@@ -148,6 +148,8 @@ fn draw(kind: Nemesis, settings: &Settings, random: &mut Random) -> Vec<Fault> {
         Nemesis::Pause => at_targets(|node| Fault::Pause { node }),
         Nemesis::Crash => at_targets(|node| Fault::Crash { node }),
         Nemesis::PowerLoss => at_targets(|node| Fault::PowerLoss { node }),
+        // Only a cluster knows its commands.
+        Nemesis::Command => Vec::new(),
         Nemesis::ClockSkew | Nemesis::ClockJump => {
             vec![clock_offset(node, JUMP_MAX_MILLISECONDS, random)]
         }

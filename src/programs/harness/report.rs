@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::campaign::{self, Campaign};
 use super::show::{Files, Selection, Show, Text, explanation};
 use super::shrink::{Budget, Shrinking, shrink};
-use super::summary::Digests;
+use super::summary::{Digests, Summary};
 use super::verdict::Verdict;
 
 /// The result of a test. After `of_seeds`, a caller may `shrink` it, and then `save` it.
@@ -26,6 +26,23 @@ pub struct Report<'a, T: Show> {
     pub files: Option<Files>,
 }
 
+/// The warnings and the notes on a range of seeds, which need no trace.
+pub fn notes_on<T: Show>(summary: &Summary<T>) -> Vec<String> {
+    let mut notes = T::warnings(summary);
+    if let Some(difference) = &summary.totals.difference {
+        notes.push(format!(
+            "seed {} is nondeterministic. The usual causes are {}. `--repeat 1` skips this \
+             comparison",
+            summary.totals.seeds.end.saturating_sub(1),
+            T::CAUSES_OF_DIFFERENCE
+        ));
+        notes.extend_from_slice(difference);
+    }
+    notes.extend(summary.totals.note_on_outside_writes());
+    notes.extend(T::notes(summary));
+    notes
+}
+
 impl<'a, T: Show> Report<'a, T> {
     /// Runs the seeds of a test, up to the first that fails.
     pub fn of_seeds(
@@ -35,18 +52,9 @@ impl<'a, T: Show> Report<'a, T> {
         progress: &Progress,
     ) -> Result<Report<'a, T>, String> {
         let campaign = Campaign::run(test, programs, options, progress)?;
-        let mut notes = T::warnings(&campaign.summary);
-        if let Some(difference) = &campaign.difference {
-            notes.push(format!(
-                "seed {} is nondeterministic. The usual causes are {}. `--repeat 1` skips this \
-                 comparison",
-                campaign.shown_seed,
-                T::CAUSES_OF_DIFFERENCE
-            ));
-            notes.extend_from_slice(difference);
-        }
-        notes.extend(T::notes(&campaign.summary));
-        if let Some(runs @ 2..) = options.repeat.filter(|_| campaign.difference.is_none())
+        let mut notes = notes_on(&campaign.summary);
+        if let Some(runs @ 2..) = options.repeat
+            && campaign.summary.totals.difference.is_none()
             && campaign.shown.as_ref().is_some_and(|trace| trace.is_repeatable(test))
         {
             notes.push(format!("each seed has given the same run {runs} times"));
@@ -62,7 +70,8 @@ impl<'a, T: Show> Report<'a, T> {
     /// Shrinks the failure, if there is a deterministic one and the budget has any steps.
     pub fn shrink(&mut self, budget: Budget<'_>) {
         let Some(trace) = &mut self.campaign.shown else { return };
-        if trace.property().is_none() || self.campaign.difference.is_some() || budget.steps == 0 {
+        let is_repeated = self.campaign.summary.totals.difference.is_none();
+        if trace.property().is_none() || !is_repeated || budget.steps == 0 {
             return;
         }
         match shrink(self.test, self.programs, trace, budget) {

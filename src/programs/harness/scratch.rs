@@ -1,8 +1,8 @@
 //! Temporary folders, which are removed even if the command must exit in the middle of a run.
 
-use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::{fs, io};
 
 use tempfile::TempDir;
 
@@ -19,12 +19,49 @@ fn existing() -> MutexGuard<'static, Vec<PathBuf>> {
     folders
 }
 
-/// Creates a temporary folder, which is removed when the result is dropped.
-pub fn folder() -> io::Result<TempDir> {
+/// A temporary folder, which is removed when this value is dropped.
+pub struct Folder(PathBuf);
+
+impl Folder {
+    /// The path of the folder, which has no symbolic links on Unix.
+    pub fn path(&self) -> &Path {
+        &self.0
+    }
+}
+
+impl Drop for Folder {
+    fn drop(&mut self) {
+        remove(&self.0);
+    }
+}
+
+/// Creates a temporary folder.
+pub fn folder() -> io::Result<Folder> {
     let mut folders = existing();
-    let folder = TempDir::with_prefix("seedbed-")?;
-    folders.push(folder.path().to_owned());
-    Ok(folder)
+    let created = TempDir::with_prefix("seedbed-")?;
+    let path = if cfg!(unix) { created.path().canonicalize()? } else { created.path().to_owned() };
+    let _ = created.keep();
+    folders.push(path.clone());
+    Ok(Folder(path))
+}
+
+/// Gives the owner all rights on `folder` and on the folders below it.
+fn unprotect(folder: &Path) {
+    #[cfg(unix)]
+    let _ = fs::set_permissions(folder, std::os::unix::fs::PermissionsExt::from_mode(0o700));
+    let entries = folder.read_dir().into_iter().flatten().flatten();
+    for entry in entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir())) {
+        unprotect(&entry.path());
+    }
+}
+
+/// Removes `folder` with all that is in it, even if a node has made some of that read-only. Returns
+/// whether it is gone.
+pub fn remove(folder: &Path) -> bool {
+    fs::remove_dir_all(folder).is_ok() || {
+        unprotect(folder);
+        fs::remove_dir_all(folder).is_ok()
+    }
 }
 
 /// If any temporary folder is still in use, removes all of them and calls `exit`. No run can go on
@@ -32,7 +69,7 @@ pub fn folder() -> io::Result<TempDir> {
 pub fn abandon(exit: fn() -> !) {
     let folders = existing();
     for folder in folders.iter() {
-        let _ = (0..REMOVAL_ATTEMPTS).any(|_| std::fs::remove_dir_all(folder).is_ok());
+        let _ = (0..REMOVAL_ATTEMPTS).any(|_| remove(folder));
     }
     if !folders.is_empty() {
         exit();

@@ -55,10 +55,12 @@ pub enum Nemesis {
     ClockSkew,
     ClockJump,
     PowerLoss,
+    // The faults that the tables `[[fault]]` of a cluster file define.
+    Command,
 }
 
 impl Nemesis {
-    pub const ALL: [Nemesis; 8] = [
+    pub const ALL: [Nemesis; 9] = [
         Nemesis::Partition,
         Nemesis::Loss,
         Nemesis::Duplication,
@@ -67,6 +69,7 @@ impl Nemesis {
         Nemesis::ClockSkew,
         Nemesis::ClockJump,
         Nemesis::PowerLoss,
+        Nemesis::Command,
     ];
 
     /// Whether the fault hits links, and not a node.

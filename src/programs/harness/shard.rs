@@ -33,6 +33,11 @@ pub struct Part {
 }
 
 impl Part {
+    /// The name of the file of this part's shard.
+    pub fn file_name(&self) -> String {
+        format!("shard-{}-of-{}.json", self.index, self.of)
+    }
+
     /// The seeds of this part; `None` if the range of all seeds is reversed, or has more than
     /// `u32::MAX` seeds, as one without an end does.
     pub fn own_seeds(&self) -> Option<Range<u64>> {
@@ -77,7 +82,7 @@ impl<T: Divide> Shard<T> {
 
     /// Writes the shard's file into a folder, and returns its path.
     pub fn write(&self, folder: &Path) -> Result<PathBuf, String> {
-        let path = folder.join(format!("shard-{}-of-{}.json", self.part.index, self.part.of));
+        let path = folder.join(self.part.file_name());
         let mut file = serde_json::to_value(self)
             .map_err(|error| seedbed_support::output::unwritable(&path, &error))?;
         file[T::SHARD_FORMAT.key] = json!(T::SHARD_FORMAT.version);

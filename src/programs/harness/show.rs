@@ -107,6 +107,13 @@ impl Files {
         json!({ "trace": self.trace.to_string_lossy(), "page": page, "history": history })
     }
 
+    /// The paths at which a trace that is saved at `path` gets its files, at most. `page` is the
+    /// path of the page, unless that is beside the trace.
+    pub fn paths(path: &Path, page: Option<&Path>) -> [PathBuf; 3] {
+        let page = page.map_or(path.with_extension("html"), Path::to_owned);
+        [path.to_owned(), page, path.with_extension("history.jsonl")]
+    }
+
     /// Saves a trace at `path`, and its history beside it. The page goes to `page`, or else beside
     /// the trace if the trace is short enough to get one.
     pub fn save<T: Show>(
@@ -118,14 +125,14 @@ impl Files {
     ) -> Result<Files, String> {
         let text = test.store(programs, trace).map_err(|error| unwritable(path, &error))?;
         write(path, &(text + "\n"))?;
-        let beside = T::gets_page(trace).then(|| path.with_extension("html"));
-        let page = page.map(Path::to_owned).or(beside);
+        let [_, page_path, history_path] = Files::paths(path, page);
+        let page = (page.is_some() || T::gets_page(trace)).then_some(page_path);
         if let Some(page) = &page {
             write(page, &test.page(trace))?;
         }
         let mut history = None;
         if let Some(text) = test.history(&trace.run) {
-            write(history.insert(path.with_extension("history.jsonl")), &text)?;
+            write(history.insert(history_path), &text)?;
         }
         Ok(Files { trace: path.to_owned(), page, history })
     }

@@ -300,9 +300,9 @@ mod tests {
         }
 
         fn execute(&self, (): &(), plan: &Vec<Time>) -> Result<Execution<Self>, String> {
-            let (plan, inputs) = (plan.clone(), BTreeSet::new());
+            let (plan, inputs, outside) = (plan.clone(), BTreeSet::new(), Default::default());
             let is_whole = plan.len() == CALLS as usize;
-            let execution = Execution { plan, run: (), stop: None, inputs, work: 10 };
+            let execution = Execution { plan, run: (), stop: None, inputs, outside, work: 10 };
             is_whole.then_some(execution).ok_or_else(|| "a call is missing".to_owned())
         }
 

@@ -142,6 +142,7 @@ impl<T: Summarize> Summary<T> {
         });
         report["skips"] = skips.collect();
         report["uncovered"] = json!(totals.uncovered);
+        report["outside_writes"] = json!(totals.outside_writes);
         // A path need not be Unicode, but a key of JSON must be.
         let digests = digests.iter().map(|(path, digest)| (path.to_string_lossy(), digest));
         report["program_digests"] = json!(BTreeMap::from_iter(digests));

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::outside::Outside;
 use super::plan::Plan;
 use super::settings::Settings;
 use super::verdict::{Stop, Verdict, WITHIN_LIMITS};
@@ -58,6 +59,7 @@ pub struct Execution<T: Test> {
     /// The executables and other files that the programs were seen to load during the run. Only the
     /// run of a cluster records them.
     pub inputs: BTreeSet<PathBuf>,
+    pub outside: Outside,
     /// What the run has cost, in steps of a process. Starting one counts as hundreds of steps.
     pub work: u64,
 }
@@ -78,6 +80,9 @@ pub struct Trace<T: Test> {
     /// What the run has cost, in steps of a process. The budget of shrinking is in this unit.
     #[serde(skip)]
     pub work: u64,
+    /// The paths outside the nodes' folders that the run has written.
+    #[serde(skip)]
+    pub outside_writes: BTreeSet<PathBuf>,
     /// Whether the run has ended at the limit on the size of its record.
     #[serde(skip)]
     pub is_too_large: bool,
@@ -86,15 +91,17 @@ pub struct Trace<T: Test> {
 impl<T: Test> Trace<T> {
     /// Executes a plan, and judges the run.
     pub fn record(test: &T, programs: &T::Programs, plan: &T::Plan) -> Result<Trace<T>, String> {
-        let Execution { plan, run, stop, inputs, work } = test.execute(programs, plan)?;
+        let Execution { plan, run, stop, inputs, outside, work } = test.execute(programs, plan)?;
         let is_too_large = matches!(stop, Some(Stop::TooLarge(_)));
         let (from, verdict) = (format!("seed {}", plan.seed()), test.judge(&run, stop)?);
-        Ok(Trace { from, verdict, plan, run, inputs, work, is_too_large })
+        let (verdict, outside_writes) = (outside.qualify(verdict), outside.written);
+        Ok(Trace { from, verdict, plan, run, inputs, work, outside_writes, is_too_large })
     }
 
     /// A trace with only the parts that a file stores.
     pub fn stored(from: String, verdict: Verdict, plan: T::Plan, run: T::Run) -> Trace<T> {
-        Trace { from, verdict, plan, run, inputs: BTreeSet::new(), work: 0, is_too_large: false }
+        let (inputs, work, outside_writes, is_too_large) = Default::default();
+        Trace { from, verdict, plan, run, inputs, work, outside_writes, is_too_large }
     }
 
     /// The name of the violated property.

@@ -12,6 +12,9 @@ use super::settings::{Nemesis, name_of};
 use super::time::Time;
 use super::verdict::{Outcome, Skip, Verdict};
 
+/// The most paths that the note on writes outside the nodes' folders lists.
+const OUTSIDE_WRITES_MAX: usize = 8;
+
 /// The counts that only one kind of test has.
 pub trait Statistics: Default + Send + Serialize + DeserializeOwned {
     /// Adds the counts of further seeds.
@@ -60,6 +63,13 @@ pub struct Totals<S> {
     pub faults: BTreeMap<String, u64>,
     /// The ways in which nodes have written that no power loss can undo.
     pub uncovered: BTreeSet<Uncovered>,
+    /// The first paths outside the nodes' folders that runs have written. There is one more than
+    /// `OUTSIDE_WRITES_MAX` if there are further ones.
+    #[serde(default)]
+    pub outside_writes: BTreeSet<String>,
+    /// The lines that show how two runs of the last seed differ, if they do.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub difference: Option<Vec<String>>,
     /// The simulated time of all runs.
     pub microseconds: Time,
     /// The sum of the digests of the runs.
@@ -108,7 +118,9 @@ impl<S: Statistics> Totals<S> {
     /// Adds the totals of the seeds that follow. The last seed of `self` must not have ended the
     /// test.
     pub fn add(&mut self, next: Totals<S>) {
-        (self.seeds.end, self.ending) = (next.seeds.end, next.ending);
+        (self.seeds.end, self.ending, self.difference) =
+            (next.seeds.end, next.ending, next.difference);
+        self.add_outside_writes(next.outside_writes);
         for (kind, skipped) in next.skips {
             let runs = skipped.runs;
             self.skips.entry(kind).and_modify(|sum| add(&mut sum.runs, runs)).or_insert(skipped);
@@ -127,6 +139,23 @@ impl<S: Statistics> Totals<S> {
         add(&mut self.microseconds, next.microseconds);
         self.digest = self.digest.wrapping_add(next.digest);
         self.statistics.add(next.statistics);
+    }
+
+    pub fn add_outside_writes(&mut self, paths: impl IntoIterator<Item = String>) {
+        self.outside_writes.extend(paths);
+        while self.outside_writes.len() > OUTSIDE_WRITES_MAX + 1 {
+            self.outside_writes.pop_last();
+        }
+    }
+
+    /// The note that names what nodes have written outside their folders, if they have.
+    pub fn note_on_outside_writes(&self) -> Option<String> {
+        let paths = self.outside_writes.iter().take(OUTSIDE_WRITES_MAX).map(String::as_str);
+        let more = (self.outside_writes.len() > OUTSIDE_WRITES_MAX).then_some("and more");
+        let paths = Vec::from_iter(paths.chain(more)).join(", ");
+        (!paths.is_empty()).then(|| {
+            format!("all nodes and runs share what is written outside the nodes' folders: {paths}")
+        })
     }
 
     pub fn runs(&self) -> u64 {

@@ -6,12 +6,12 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
 use seedbed_supervisor::disk::{Disk, PowerLoss, Uncovered};
-use seedbed_supervisor::local::{Coverage, Devices, LocalProcess, Tracer};
+use seedbed_supervisor::local::{Coverage, Devices, LocalProcess, OutsideFiles, Tracer};
 use seedbed_supervisor::{Output, Preemption, RealProcess, Site};
 use seedbed_support::digest::digest_of;
 use serde::{Deserialize, Serialize};
-use tempfile::TempDir;
 
+use crate::harness::outside::Outside;
 use crate::harness::scratch;
 use crate::harness::time::Time;
 use crate::maelstrom::Test;
@@ -68,7 +68,9 @@ pub struct Host<'a> {
     /// The process and the disk of each node.
     slots: Vec<Slot>,
     /// The temporary folder that contains the folder of each node.
-    folders: TempDir,
+    folders: scratch::Folder,
+    /// What the nodes have done outside `folders`.
+    outside: OutsideFiles,
     /// The sending end of `written`, of which each process in real time gets a clone.
     writer: SyncSender<Written>,
     test: &'a Test,
@@ -96,6 +98,7 @@ impl<'a> Host<'a> {
         Ok(Host {
             written,
             slots,
+            outside: OutsideFiles::new(folders.path()),
             folders,
             writer,
             test,
@@ -125,12 +128,14 @@ impl<'a> Host<'a> {
         if self.has_disks && disk.is_none() {
             *disk = Some(Disk::new(&folder)?);
         }
-        let mut devices = Devices::default();
-        devices.disk.clone_from(disk);
+        let outside = Some(self.outside.clone());
+        let devices = Devices { disk: disk.clone(), outside, ..Devices::default() };
         let cache = folder.with_extension("cache");
         let seed = digest_of(&(plan.seed, node as u64, incarnation));
         let mut launch = self.program.launch(folder, seed);
-        (launch.memory_max, launch.rules) = (self.test.memory_max, self.test.revision.supervisor());
+        launch.rules = self.test.revision.supervisor();
+        (launch.memory_max, launch.cpu_max) =
+            (self.test.limits.memory_max, self.test.limits.of_step(true));
         if let Some(interleaving) = plan.interleaving.as_ref().filter(|_| self.is_supervised()) {
             launch.processors = interleaving.processors[node];
             launch.environment.extend(runtimes::isolate(&cache)?);
@@ -166,6 +171,18 @@ impl<'a> Host<'a> {
         let disks = self.slots.iter().flat_map(|slot| &slot.disk);
         disks.flat_map(Disk::uncovered).for_each(|way| way.add_to(&mut all));
         all
+    }
+
+    /// What the nodes have done outside their folders. Call this once, when the run has ended.
+    pub fn outside(&self) -> Outside {
+        Outside::of(&self.outside)
+    }
+
+    /// Notes that a node has answered `init`, so that its steps get the usual limit on CPU time.
+    pub fn end_boot(&mut self, node: usize) {
+        if let Some(Running::Supervised(process)) = &mut self.slots[node].running {
+            process.set_cpu_max(self.test.limits.of_step(false));
+        }
     }
 
     /// Gives a node a line of input, which under the supervisor waits for the node's next step.

@@ -75,7 +75,8 @@ mod trace;
 mod verdict;
 mod workload;
 
-use crate::harness::settings::Settings;
+use crate::harness::limits::Limits;
+use crate::harness::settings::{Nemesis, Settings};
 use crate::harness::test::{self, Execution};
 use crate::harness::verdict::{Stop, Verdict};
 pub use host::Mode;
@@ -94,8 +95,7 @@ pub struct Test {
     /// The command of a node, as the user wrote it.
     command: Vec<String>,
     settings: Settings,
-    /// The resident bytes that a node may use.
-    memory_max: u64,
+    limits: Limits,
     mode: Mode,
     revision: Revision,
 }
@@ -105,12 +105,15 @@ impl Test {
     pub fn new(
         command: Vec<String>,
         settings: Settings,
-        memory_max: u64,
+        limits: Limits,
         mode: Mode,
     ) -> Result<Test, String> {
         settings.validate()?;
         settings.node_names.validate()?;
-        Ok(Test { command, settings, memory_max, mode, revision: Revision::LATEST })
+        if settings.nemesis.contains(&Nemesis::Command) {
+            return Err("`--nemesis command` needs a cluster file with a `[[fault]]`".to_owned());
+        }
+        Ok(Test { command, settings, limits, mode, revision: Revision::LATEST })
     }
 
     /// The preemption points of `seed`; `None` if that seed preempts threads only before writes.

@@ -16,12 +16,14 @@ pub enum Revision {
     SelfSendLimit,
     /// Inputs overlap, and threads are preempted, under the supervisor's [`Rules::V2`].
     Preemptions,
-    /// The supervisor has [`Rules::V3`], as for servers, so `signalfd` works.
+    /// The supervisor has [`Rules::V3`], so `signalfd` works.
     SignalFiles,
+    /// The supervisor has [`Rules::V4`], and notes what nodes write outside their folders.
+    OutsideWrites,
 }
 
 impl Revision {
-    pub const LATEST: Revision = Revision::SignalFiles;
+    pub const LATEST: Revision = Revision::OutsideWrites;
 
     /// The supervisor's rules in this revision.
     pub fn supervisor(self) -> Rules {
@@ -29,6 +31,7 @@ impl Revision {
             Revision::First | Revision::Probes | Revision::SelfSendLimit => Rules::V1,
             Revision::Preemptions => Rules::V2,
             Revision::SignalFiles => Rules::V3,
+            Revision::OutsideWrites => Rules::V4,
         }
     }
 }

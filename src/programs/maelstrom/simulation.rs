@@ -165,9 +165,10 @@ impl Test {
         self.with_simulation(program, plan, |mut simulation| {
             let stop = simulation.start().and_then(|()| simulation.run_while(&|_| true)).err();
             simulation.run.uncovered = simulation.host.uncovered();
+            let outside = simulation.host.outside();
             let Simulation { run, made, work, .. } = simulation;
             let plan = Plan { calls: made, pins_clients: true, ..plan.clone() };
-            Execution { plan, run, stop, inputs: BTreeSet::new(), work }
+            Execution { plan, run, stop, inputs: BTreeSet::new(), outside, work }
         })
     }
 

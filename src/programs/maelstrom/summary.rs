@@ -165,6 +165,7 @@ impl Divide for Test {
     const SHARD_FORMAT: Format = Format { key: "program_shard_version", version: 1 };
 
     fn definition(&self) -> Vec<Value> {
-        vec![json!(self.command), json!(self.mode), json!(self.memory_max)]
+        let usual = [json!(self.command), json!(self.mode), json!(self.limits.memory_max)];
+        usual.into_iter().chain(self.limits.stored_cpu_max().map(|limit| json!(limit))).collect()
     }
 }

@@ -1,5 +1,7 @@
 //! The file of a program's trace.
 
+use std::time::Duration;
+
 use seedbed_supervisor::Rules;
 use serde::{Deserialize, Serialize};
 
@@ -10,6 +12,7 @@ use super::revision::Revision;
 use super::run::Run;
 use super::workload::response::kind;
 use super::{Test, Trace};
+use crate::harness::limits::Limits;
 use crate::harness::settings::{RulesMarker, Settings};
 use crate::harness::store::{Format, Saved, Store};
 use crate::harness::verdict::{Outcome, Verdict};
@@ -28,6 +31,9 @@ pub struct File<P, R> {
     digest: String,
     /// The resident bytes that a node may use.
     memory_max: u64,
+    /// The CPU time that a node may take without waiting, unless that is the default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    cpu_max: Option<Duration>,
     mode: Mode,
     /// The number of the supervisor's [`Rules`]. Before version 4, it follows from the plan.
     supervisor_revision: Option<u8>,
@@ -43,7 +49,8 @@ fn number_of(rules: Rules) -> u8 {
     match rules {
         Rules::V1 => 1,
         Rules::V2 => 2,
-        _ => 3,
+        Rules::V3 => 3,
+        _ => 4,
     }
 }
 
@@ -56,7 +63,8 @@ impl File<Plan, Run> {
             RulesMarker::Lenient => Revision::Probes,
             RulesMarker::Current if self.plan.interleaving.is_none() => Revision::SelfSendLimit,
             RulesMarker::Current if self.supervisor_revision < Some(3) => Revision::Preemptions,
-            RulesMarker::Current => Revision::SignalFiles,
+            RulesMarker::Current if self.supervisor_revision < Some(4) => Revision::SignalFiles,
+            RulesMarker::Current => Revision::OutsideWrites,
         };
         match self.supervisor_revision.filter(|it| *it != number_of(revision.supervisor())) {
             Some(other) => Err(format!("the trace is damaged: it can't be of revision {other}")),
@@ -77,7 +85,8 @@ impl Store for Test {
             program_trace_version: Self::FORMAT.version,
             command: self.command.clone(),
             digest: program.digest.clone(),
-            memory_max: self.memory_max,
+            memory_max: self.limits.memory_max,
+            cpu_max: self.limits.stored_cpu_max(),
             mode: self.mode,
             supervisor_revision: Some(number_of(self.revision.supervisor())),
             from: trace.from.clone(),
@@ -90,9 +99,9 @@ impl Store for Test {
 
     fn load(file: Self::File) -> Result<Saved<Test>, String> {
         let revision = file.revision()?;
-        let File { command, digest, memory_max, mode, from, verdict, settings, plan, run, .. } =
-            file;
-        let test = Test { revision, ..Test::new(command, settings, memory_max, mode)? };
+        let limits = Limits::stored(file.memory_max, file.cpu_max);
+        let File { command, digest, mode, from, verdict, settings, plan, run, .. } = file;
+        let test = Test { revision, ..Test::new(command, settings, limits, mode)? };
         let trace = Trace::stored(from, verdict, plan, run);
         let is_valid = trace.plan.is_valid()
             && trace.run.is_valid(&trace.plan)

@@ -2,17 +2,20 @@
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use std::ops::Range;
 use std::path::{Component, Path, PathBuf};
 
 use seedbed_judge::recorded::default_model;
-use seedbed_support::spelling::hint;
+use seedbed_supervisor::network::ipv6_of;
 use serde::{Deserialize, Serialize};
 
-use super::file::{self, Command, File, FileSystem, Group, OnExit, Ready};
+use super::file::{self, File, FileSystem, Group, OnExit, Ready, duration};
+use super::overrides;
 use super::targets::{self, Targets};
+use super::tasks::{self, Host, Tasks};
 use super::template::Placeholders;
-use crate::harness::settings::{NODES_MAX, SECONDS_MAX, Settings};
-use crate::harness::time::{self, Time};
+use crate::harness::settings::{NODES_MAX, Settings};
+use crate::harness::time::Time;
 
 /// The path at which each node sees its own folder.
 pub const OWN_FOLDER: &str = "/seedbed/node";
@@ -69,14 +72,18 @@ pub enum Role {
     Client,
     /// A client that chooses its own calls, and prints their invocations and responses.
     ClientWithHistory,
+    /// A machine that runs [`Tasks`] on demand, and has no command of its own.
+    Tasks,
 }
 
-/// A server or a client of a cluster, with its placeholders filled in.
+/// A machine of a cluster, with its placeholders filled in.
 pub struct Node {
     pub name: String,
     pub address: Ipv4Addr,
     pub role: Role,
     pub command: Vec<String>,
+    /// The command that prepares the node's folder, once for all runs.
+    pub setup: Option<Vec<String>>,
     pub environment: BTreeMap<String, String>,
     /// The text of each file that the node's folder has at the start, by its path in that folder.
     pub files: BTreeMap<PathBuf, String>,
@@ -95,9 +102,12 @@ pub struct Cluster {
     pub operations: Option<Vec<String>>,
     /// The time from the end of the load to the final reads.
     pub recovery: Time,
+    /// Whether a run in which the final calls are not served is vacuous, and no violation.
+    pub may_stay_unavailable: bool,
     pub file_system: FileSystem,
-    /// All nodes: first the servers, and then the clients.
+    /// All nodes: first the servers, then the clients, and then the machines of the tasks.
     pub nodes: Vec<Node>,
+    pub tasks: Tasks,
     pub targets: Targets,
 }
 
@@ -107,38 +117,10 @@ impl Node {
     }
 }
 
-fn duration(key: &str, seconds: f64) -> Result<Time, String> {
-    match (0.0..=SECONDS_MAX).contains(&seconds) {
-        true => Ok(time::from_seconds(seconds)),
-        false => Err(format!("`{key}` must be from 0 to {SECONDS_MAX} seconds, but is {seconds}")),
-    }
-}
-
-/// Applies one `--set KEY=VALUE` to a file: changes a parameter, the file system, or the targets of
-/// faults.
-fn apply(file: &mut File, setting: &str) -> Result<(), String> {
-    let (key, value) =
-        setting.split_once('=').ok_or_else(|| format!("`--set {setting}` needs KEY=VALUE"))?;
-    let with_hyphens = key.replace('_', "-");
-    if let Some(parameter) = file.parameters.get_mut(key) {
-        *parameter = value.into();
-    } else if with_hyphens == "file-system" {
-        let wrong = |_| format!("`--set {key}` takes `posix` or `journaled`");
-        file.file_system = toml::Value::from(value).try_into().map_err(wrong)?;
-    } else if targets::SETTINGS.contains(&with_hyphens.as_str()) {
-        let items = value.trim_matches(['[', ']']).split(',').map(|it| it.trim_matches([' ', '"']));
-        file.faults
-            .insert(with_hyphens, items.filter(|it| !it.is_empty()).map(Into::into).collect());
-    } else {
-        let known = file.parameters.keys().map(String::as_str).chain(targets::SETTINGS);
-        return Err(format!("`--set` has no setting `{key}`; {}", hint(key, "settings", known)));
-    }
-    Ok(())
-}
-
-/// A node of a group, before its placeholders are filled.
+/// A node before its placeholders are filled.
 struct Member<'a> {
-    group: &'a Group,
+    /// The node's table, unless it is the machine of a task.
+    group: Option<&'a Group>,
     /// The position of the node within its group.
     index: usize,
     name: &'a str,
@@ -146,38 +128,52 @@ struct Member<'a> {
     is_server: bool,
 }
 
+fn validate_name(name: &str) -> Result<(), String> {
+    let is_part = |letter: char| letter.is_ascii_alphanumeric() || letter == '-';
+    let is_valid = name.starts_with(|first: char| first.is_ascii_alphabetic())
+        && name.chars().all(is_part)
+        && name.len() <= 63
+        && !name.eq_ignore_ascii_case("localhost");
+    if is_valid {
+        Ok(())
+    } else {
+        Err(format!("`{name}` is no name for a host: use letters, digits and -"))
+    }
+}
+
 fn members(file: &File) -> Result<Vec<Member<'_>>, String> {
-    let mut all: Vec<Member<'_>> = Vec::new();
+    let mut places = Vec::new();
     for (table, groups) in [("server", &file.server), ("client", &file.client)] {
         if groups.is_empty() || groups.iter().any(|group| group.names.is_empty()) {
             return Err(format!("the file needs a `[[{table}]]`, and each needs `names`"));
         }
-        for (group, index) in groups.iter().flat_map(|it| (0..it.names.len()).map(move |n| (it, n)))
-        {
-            let name = group.names[index].as_str();
-            let is_part = |letter: char| letter.is_ascii_alphanumeric() || letter == '-';
-            if !name.starts_with(|first: char| first.is_ascii_alphabetic())
-                || !name.chars().all(is_part)
-                || name.len() > 63
-                || name.eq_ignore_ascii_case("localhost")
-            {
-                return Err(format!("`{name}` is no name for a host: use letters, digits and -"));
-            } else if all.len() == NODES_MAX {
-                return Err(format!("a cluster has at most {NODES_MAX} servers and clients"));
-            }
-            let address = match own(group, index, "addresses", group.addresses.as_ref())? {
-                Some(address) => *address,
-                None => Ipv4Addr::new(10, 0, 0, all.len() as u8 + 1),
-            };
-            if all.iter().any(|other| other.name.eq_ignore_ascii_case(name)) {
-                return Err(format!("two nodes have the name `{name}`"));
-            } else if let Some(other) = all.iter().find(|other| other.address == address) {
-                return Err(format!("{} and {name} both have the address {address}", other.name));
-            } else if address.is_loopback() || address.is_unspecified() || address.is_multicast() {
-                return Err(format!("{name} can't have {address}, which other nodes can't reach"));
-            }
-            all.push(Member { group, index, name, address, is_server: table == "server" });
+        for group in groups {
+            let names = group.names.iter().map(String::as_str).enumerate();
+            places.extend(names.map(|(index, name)| (Some(group), index, name, table == "server")));
         }
+    }
+    places.extend(tasks::machine_names(file).map(|name| (None, 0, name, false)));
+    let mut all: Vec<Member<'_>> = Vec::new();
+    for (group, index, name, is_server) in places {
+        validate_name(name)?;
+        if all.len() == NODES_MAX {
+            return Err(format!("a cluster has at most {NODES_MAX} servers and clients"));
+        }
+        let given =
+            group.map(|it| own(it, index, "addresses", it.addresses.as_ref())).transpose()?;
+        let is_free =
+            |address: &Ipv4Addr| group.is_some() || all.iter().all(|it| it.address != *address);
+        let mut usual = (all.len() as u8 + 1..u8::MAX).map(|last| Ipv4Addr::new(10, 0, 0, last));
+        let address =
+            given.flatten().copied().or_else(|| usual.find(is_free)).expect("there are few nodes");
+        if all.iter().any(|other| other.name.eq_ignore_ascii_case(name)) {
+            return Err(format!("two nodes have the name `{name}`"));
+        } else if let Some(other) = all.iter().find(|other| other.address == address) {
+            return Err(format!("{} and {name} both have the address {address}", other.name));
+        } else if address.is_loopback() || address.is_unspecified() || address.is_multicast() {
+            return Err(format!("{name} can't have {address}, which other nodes can't reach"));
+        }
+        all.push(Member { group, index, name, address, is_server });
     }
     Ok(all)
 }
@@ -199,8 +195,14 @@ fn own<'a, T>(
 }
 
 impl Member<'_> {
+    fn host(&self) -> Host<'_> {
+        Host { name: self.name, address: self.address, number: self.index + 1 }
+    }
+
     fn role(&self, servers: &[&str], placeholders: &mut Placeholders) -> Result<Role, String> {
-        let Group { ready, after, on_exit, own_history, .. } = self.group;
+        let Some(Group { ready, after, on_exit, own_history, .. }) = self.group else {
+            return Ok(Role::Tasks);
+        };
         if !self.is_server {
             return match ready.is_some() || after.is_some() || on_exit.is_some() {
                 true => Err("`ready`, `after` and `on-exit` are only for servers".into()),
@@ -231,47 +233,45 @@ impl Member<'_> {
     /// Builds the node by filling in its placeholders. `above` has the names of the nodes that
     /// precede it in the file.
     fn node(&self, file: &File, above: &[&str], values: &mut Placeholders) -> Result<Node, String> {
-        values.set("name", self.name.to_owned());
-        values.set("address", self.address.to_string());
-        values.set("number", (self.index + 1).to_string());
-        let words = match &self.group.command {
-            Command::Line(line) => shlex::split(line).ok_or("a quote in the command never ends")?,
-            Command::Words(words) => words.clone(),
+        self.host().introduce(values);
+        let mut node = Node {
+            name: self.name.to_owned(),
+            address: self.address,
+            role: self.role(above, values)?,
+            command: Vec::new(),
+            setup: None,
+            environment: BTreeMap::from(ENVIRONMENT.map(|(key, it)| (key.into(), it.into()))),
+            files: BTreeMap::new(),
+            beside: None,
         };
-        if words.is_empty() {
-            return Err("the command is empty".into());
+        let of_group = self.group.into_iter().flat_map(|group| &group.environment);
+        for (key, value) in file.environment.iter().chain(of_group) {
+            node.environment.insert(key.clone(), values.fill(&file::plain(value))?);
         }
-        let mut environment = BTreeMap::from(ENVIRONMENT.map(|(key, it)| (key.into(), it.into())));
-        for (key, value) in file.environment.iter().chain(&self.group.environment) {
-            environment.insert(key.clone(), values.fill(&file::plain(value))?);
-        }
-        let mut files = BTreeMap::new();
-        for (name, text) in &self.group.files {
+        let Some(group) = self.group else { return Ok(node) };
+        node.command = values.fill_all(&group.command.words()?)?;
+        node.setup = group.setup.as_ref().map(|it| values.fill_all(&it.words()?)).transpose()?;
+        for (name, text) in &group.files {
             let path = PathBuf::from(values.fill(name)?);
             if name.is_empty() || !path.components().all(|it| matches!(it, Component::Normal(_))) {
                 return Err(format!("the file `{name}` is not within the node's folder"));
             }
-            files.insert(path, values.fill(text)?);
+            node.files.insert(path, values.fill(text)?);
         }
-        let beside =
-            own(self.group, self.index, "beside", self.group.beside.as_ref())?.map(|name| {
-                let unknown =
-                    |_| format!("`beside` names `{name}`, which is no node above this one");
-                targets::index_of(name, above).map_err(unknown)
-            });
-        Ok(Node {
-            name: self.name.to_owned(),
-            address: self.address,
-            role: self.role(above, values)?,
-            command: words.iter().map(|word| values.fill(word)).collect::<Result<_, _>>()?,
-            environment,
-            files,
-            beside: beside.transpose()?,
-        })
+        if let Some(name) = own(group, self.index, "beside", group.beside.as_ref())? {
+            let unknown = |_| format!("`beside` names `{name}`, which is no node above this one");
+            node.beside = Some(targets::index_of(name, above).map_err(unknown)?);
+        }
+        Ok(node)
     }
 }
 
-fn nodes(file: &File, members: &[Member<'_>], settings: &Settings) -> Result<Vec<Node>, String> {
+/// The placeholders of a file, before those of a particular node are set.
+fn placeholders(
+    file: &File,
+    members: &[Member<'_>],
+    settings: &Settings,
+) -> Result<Placeholders, String> {
     let mut values = Placeholders::default();
     for name in ["name", "address", "number"] {
         values.set(name, String::new());
@@ -287,17 +287,14 @@ fn nodes(file: &File, members: &[Member<'_>], settings: &Settings) -> Result<Vec
             return Err(format!("the parameter `{name}` has the name of a built-in placeholder"));
         }
     }
-    let names = Vec::from_iter(members.iter().map(|member| member.name));
-    let node = |(index, member): (usize, &Member<'_>)| {
-        member
-            .node(file, &names[..index], &mut values)
-            .map_err(|why| format!("{}: {why}", member.name))
-    };
-    let nodes = members.iter().enumerate().map(node).collect::<Result<_, _>>()?;
-    match file.parameters.keys().find(|name| !values.is_used(name)) {
-        Some(name) => Err(format!("the parameter `{name}` is not used: write `{{{name}}}`")),
-        None => Ok(nodes),
+    // A parameter may have the name of one of these, as in files of earlier releases.
+    let recovery = ("recovery".to_owned(), file.recovery.unwrap_or(RECOVERY_SECONDS).to_string());
+    let ipv6 =
+        members.iter().map(|it| (format!("{}.ipv6", it.name), ipv6_of(it.address).to_string()));
+    for (name, value) in ipv6.chain([recovery]).filter(|it| !file.parameters.contains_key(&it.0)) {
+        values.set(&name, value);
     }
+    Ok(values)
 }
 
 impl Source {
@@ -335,7 +332,7 @@ impl Cluster {
         let mut file = File::parse(&source.text)?;
         file.faults =
             file.faults.into_iter().map(|(key, it)| (key.replace('_', "-"), it)).collect();
-        source.set.iter().try_for_each(|setting| apply(&mut file, setting))?;
+        source.set.iter().try_for_each(|setting| overrides::apply(&mut file, setting))?;
         let members = members(&file)?;
         let names = Vec::from_iter(members.iter().map(|member| member.name));
         let servers = members.iter().filter(|member| member.is_server).count();
@@ -344,6 +341,18 @@ impl Cluster {
             "list-append" | "rw-register" => "strict-serializable",
             other => default_model(other),
         });
+        let mut values = placeholders(&file, &members, settings)?;
+        let nodes = members.iter().enumerate().map(|(index, member)| {
+            let node = member.node(&file, &names[..index], &mut values);
+            node.map_err(|why| format!("{}: {why}", member.name))
+        });
+        let nodes = nodes.collect::<Result<_, _>>()?;
+        let hosts = Vec::from_iter(members.iter().map(Member::host));
+        let tasks = Tasks::of(&file, &hosts, servers, &mut values)?;
+        if let Some(name) = file.parameters.keys().find(|name| !values.is_used(name)) {
+            return Err(format!("the parameter `{name}` is not used: write `{{{name}}}`"));
+        }
+        let faulty = members.iter().filter(|member| member.group.is_some()).count();
         Ok(Cluster {
             source: source.clone(),
             object: file.object.clone(),
@@ -351,14 +360,39 @@ impl Cluster {
             operations: file.operations.clone(),
             recovery: duration("recovery", file.recovery.unwrap_or(RECOVERY_SECONDS))?,
             file_system: file.file_system,
-            nodes: nodes(&file, &members, settings)?,
-            targets: Targets::new(&file.faults, &names, servers)?,
+            may_stay_unavailable: file.may_stay_unavailable,
+            nodes,
+            tasks,
+            targets: Targets::new(&file.faults, &names[..faulty], servers)?,
         })
     }
 
-    /// The indices of the clients. The servers have all lower indices.
-    pub fn clients(&self) -> std::ops::Range<usize> {
-        self.nodes.partition_point(|node| node.server().is_some())..self.nodes.len()
+    /// The indices of the servers.
+    pub fn servers(&self) -> Range<usize> {
+        0..self.nodes.partition_point(|node| node.server().is_some())
+    }
+
+    /// The indices of the clients.
+    pub fn clients(&self) -> Range<usize> {
+        self.servers().end..self.nodes.partition_point(|node| !matches!(node.role, Role::Tasks))
+    }
+
+    /// All commands that a test of the cluster may run, each with the index of its node.
+    pub fn commands(&self) -> impl Iterator<Item = (usize, &[String])> {
+        let of_nodes = self.nodes.iter().enumerate().flat_map(|(index, node)| {
+            node.setup.iter().chain([&node.command]).map(move |command| (index, &command[..]))
+        });
+        let of_tasks = self.tasks.all.iter().map(|task| (task.node, &task.command[..]));
+        of_nodes.chain(of_tasks).filter(|(_, command)| !command.is_empty())
+    }
+
+    /// The cluster file, and the files beside it that a command names.
+    pub fn named_files(&self) -> Vec<PathBuf> {
+        let words = self.commands().flat_map(|(_, command)| command);
+        let words = words.flat_map(|word| word.split([' ', '=', ';', '\'', '"', '\n']));
+        let names = words.filter_map(|it| it.strip_prefix(CLUSTER_FOLDER).or(it.strip_prefix('.')));
+        let paths = names.map(|name| self.source.folder().join(name.trim_start_matches('/')));
+        paths.chain([self.source.path.clone()]).filter(|path| path.is_file()).collect()
     }
 
     /// The indices of the clients that make the calls of the workload, and have no history of their

@@ -10,7 +10,8 @@ use super::cluster::Cluster;
 use super::targets::Link;
 use crate::harness::nemesis;
 use crate::harness::plan::PlannedFault;
-use crate::harness::settings::{Nemesis, Settings, name_of};
+use crate::harness::random::Random;
+use crate::harness::settings::{Nemesis, Settings, Target, name_of};
 use crate::harness::time::Time;
 
 /// A fault of a cluster, with the links or the index of the node that it hits.
@@ -38,19 +39,90 @@ pub enum Fault {
         node: usize,
         milliseconds: i32,
     },
+    /// The fault with the index `index` among those that the cluster file defines hits a server.
+    Command {
+        index: usize,
+        node: usize,
+    },
+    /// A fault that hits the server which is the leader when the fault begins. Only a plan has such
+    /// a fault, and a run records what it has become.
+    AtLeader(Aimed),
+}
+
+/// A fault whose target is yet to be found.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Aimed {
+    /// A partition separates the target from all others, except the nodes `beside` it.
+    Partition,
+    Pause,
+    Crash,
+    PowerLoss,
+    /// The fault with this index among those that the cluster file defines.
+    Command(usize),
+}
+
+impl Aimed {
+    /// The aimed fault of the kind of `fault`, if that kind can be aimed.
+    fn like(fault: &Fault) -> Option<Aimed> {
+        match *fault {
+            Fault::Partition(_) => Some(Aimed::Partition),
+            Fault::Pause(_) => Some(Aimed::Pause),
+            Fault::Crash(_) => Some(Aimed::Crash),
+            Fault::PowerLoss(_) => Some(Aimed::PowerLoss),
+            Fault::Command { index, .. } => Some(Aimed::Command(index)),
+            _ => None,
+        }
+    }
+
+    /// The fault with the server `node` as its target; `None` if that server is spared.
+    pub fn at(self, node: usize, cluster: &Cluster) -> Option<Fault> {
+        let fault = match self {
+            Aimed::Partition => {
+                let sites = sites(cluster);
+                let own = sites.iter().position(|site| site.contains(&node))?;
+                let links = links_between(&sites, cluster, &|from, to| from == own || to == own);
+                return (!links.is_empty()).then_some(Fault::Partition(links));
+            }
+            Aimed::Pause => Fault::Pause(node),
+            Aimed::Crash => Fault::Crash(node),
+            Aimed::PowerLoss => Fault::PowerLoss(node),
+            Aimed::Command(index) => Fault::Command { index, node },
+        };
+        cluster.targets.nodes.contains(&node).then_some(fault)
+    }
 }
 
 impl Fault {
+    /// Whether a fault from a file refers only to what `cluster` has.
+    pub fn is_valid(&self, cluster: &Cluster) -> bool {
+        let is_defined = |index: usize| index < cluster.tasks.faults.len();
+        match *self {
+            Fault::Command { index, node } => {
+                is_defined(index) && cluster.servers().contains(&node)
+            }
+            Fault::AtLeader(Aimed::Command(index)) if !is_defined(index) => false,
+            Fault::AtLeader(_) => cluster.tasks.leader.is_some(),
+            _ => self.nodes().iter().all(|node| *node < cluster.clients().end),
+        }
+    }
+
+    /// Whether the fault kills the process of a node.
+    pub fn kills(&self) -> bool {
+        matches!(self, Fault::Crash(_) | Fault::PowerLoss(_))
+    }
+
     pub fn kind(&self) -> Nemesis {
         match self {
-            Fault::Partition(_) => Nemesis::Partition,
+            Fault::Partition(_) | Fault::AtLeader(Aimed::Partition) => Nemesis::Partition,
             Fault::Loss(_) => Nemesis::Loss,
             Fault::Duplication(_) => Nemesis::Duplication,
-            Fault::Pause(_) => Nemesis::Pause,
-            Fault::Crash(_) => Nemesis::Crash,
-            Fault::PowerLoss(_) => Nemesis::PowerLoss,
+            Fault::Pause(_) | Fault::AtLeader(Aimed::Pause) => Nemesis::Pause,
+            Fault::Crash(_) | Fault::AtLeader(Aimed::Crash) => Nemesis::Crash,
+            Fault::PowerLoss(_) | Fault::AtLeader(Aimed::PowerLoss) => Nemesis::PowerLoss,
             Fault::ClockSkew { .. } => Nemesis::ClockSkew,
             Fault::ClockJump { .. } => Nemesis::ClockJump,
+            Fault::Command { .. } | Fault::AtLeader(Aimed::Command(_)) => Nemesis::Command,
         }
     }
 
@@ -67,6 +139,7 @@ impl Fault {
             Fault::Pause(node)
             | Fault::Crash(node)
             | Fault::PowerLoss(node)
+            | Fault::Command { node, .. }
             | Fault::ClockSkew { node, .. }
             | Fault::ClockJump { node, .. } => [node].into(),
             _ => self.links().into_iter().flatten().flatten().copied().collect(),
@@ -86,7 +159,24 @@ impl Fault {
                 let seconds = f64::from(milliseconds) / 1e3;
                 format!("{}'s clock is off by {seconds:+.3} s", cluster.name_of(node))
             }
+            Fault::Command { index, node } => {
+                format!("`{}` hits {}", cluster.tasks.faults[index].name, cluster.name_of(node))
+            }
+            Fault::AtLeader(_) => format!("a {} hits the leader", name_of(&self.kind())),
         }
+    }
+
+    /// The nodes that a partition cuts off from the most others, which are its smaller side.
+    pub fn smaller_side(&self) -> Vec<usize> {
+        let Fault::Partition(links) = self else { return Vec::new() };
+        let cut = |node: &usize| links.iter().filter(|link| link.contains(node)).count();
+        let most = self.nodes().iter().map(cut).max();
+        let side = Vec::from_iter(self.nodes().into_iter().filter(|node| Some(cut(node)) == most));
+        // Of two equal sides, this is the one with the first node.
+        let first = side.first().copied().unwrap_or_default();
+        let is_with_first =
+            |node: &usize| !links.contains(&[first, *node]) && !links.contains(&[*node, first]);
+        side.into_iter().filter(is_with_first).collect()
     }
 
     /// The end of the fault in words; `None` for a clock skew, and for a fault that ends with a
@@ -100,14 +190,20 @@ impl Fault {
             Fault::ClockJump { node, .. } => {
                 format!("{}'s clock jumps back", cluster.name_of(node))
             }
-            Fault::Crash(_) | Fault::PowerLoss(_) | Fault::ClockSkew { .. } => return None,
+            Fault::Command { index, .. } => format!("`{}` ends", cluster.tasks.faults[index].name),
+            Fault::Crash(_)
+            | Fault::PowerLoss(_)
+            | Fault::ClockSkew { .. }
+            | Fault::AtLeader(_) => {
+                return None;
+            }
         })
     }
 }
 
-/// Describes a partition that blocks `links`, as in `a b | c`, or `a can't reach b` if only one
-/// direction is blocked.
-fn sides(links: &BTreeSet<Link>, cluster: &Cluster) -> String {
+/// Describes a partition that blocks `links`, as in `c | a b` with the smaller side first, or
+/// `a can't reach b` if only one direction is blocked.
+pub fn sides(links: &BTreeSet<Link>, cluster: &Cluster) -> String {
     let mut senders: BTreeMap<Vec<usize>, Vec<usize>> = BTreeMap::new();
     for from in BTreeSet::from_iter(links.iter().map(|[from, _]| *from)) {
         let unreachable = links.iter().filter(|link| link[0] == from).map(|[_, to]| *to);
@@ -116,7 +212,8 @@ fn sides(links: &BTreeSet<Link>, cluster: &Cluster) -> String {
     let names =
         |nodes: &[usize]| Vec::from_iter(nodes.iter().map(|it| cluster.name_of(*it))).join(" ");
     let side = |(to, from): (&Vec<usize>, &Vec<usize>)| match senders.get(from) == Some(to) {
-        true => (from < to).then(|| format!("{} | {}", names(from), names(to))),
+        true => ((from.len(), from) < (to.len(), to))
+            .then(|| format!("{} | {}", names(from), names(to))),
         false => Some(format!("{} can't reach {}", names(from), names(to))),
     };
     Vec::from_iter(senders.iter().filter_map(side)).join("; ")
@@ -153,12 +250,75 @@ pub fn validate(cluster: &Cluster, settings: &Settings) -> Result<(), String> {
     if let Some(kind) = of_nodes.nemesis.first().filter(|_| targets.nodes.is_empty()) {
         return Err(format!("`--nemesis {}` hits no node: all are spared", name_of(kind)));
     }
+    if settings.nemesis.contains(&Nemesis::Command) {
+        if cluster.tasks.faults.is_empty() {
+            return Err("`--nemesis command` needs a `[[fault]]` in the cluster file".into());
+        } else if !targets.nodes.iter().any(|node| cluster.servers().contains(node)) {
+            return Err("`--nemesis command` hits no server: all are spared".into());
+        }
+    }
     let restarts =
         [Nemesis::Crash, Nemesis::PowerLoss].iter().any(|it| settings.nemesis.contains(it));
     if targets.crash_stop.iter().any(|node| !restarts || !targets.nodes.contains(node)) {
         return Err("`crash-stop` has no effect on a node that never crashes".into());
     }
     Settings { node_count: of_nodes.node_count, ..settings.clone() }.validate()
+}
+
+/// The links that may fail, from each of `sites` to each other one for which `is_hit` holds.
+fn links_between(
+    sites: &[Vec<usize>],
+    cluster: &Cluster,
+    is_hit: &dyn Fn(usize, usize) -> bool,
+) -> BTreeSet<Link> {
+    let placed = sites.iter().enumerate().flat_map(|(at, site)| site.iter().map(move |n| (at, *n)));
+    let pairs = placed.clone().flat_map(|from| placed.clone().map(move |to| (from, to)));
+    let hit = pairs.filter(|((one, _), (other, _))| one != other && is_hit(*one, *other));
+    hit.map(|((_, from), (_, to))| [from, to]).filter(|it| cluster.targets.may_fail(*it)).collect()
+}
+
+/// Draws the faults that the cluster file defines. They come and go like the pauses of one server.
+fn draw_commands(
+    cluster: &Cluster,
+    settings: &Settings,
+    seed: u64,
+    duration: Time,
+) -> Vec<PlannedFault<Fault>> {
+    if !settings.nemesis.contains(&Nemesis::Command) {
+        return Vec::new();
+    }
+    let mut servers = cluster.targets.nodes.clone();
+    servers.retain(|node| cluster.servers().contains(node));
+    let (nemesis, nemesis_targets) = (vec![Nemesis::Pause], vec![Target::One]);
+    let like_pauses =
+        Settings { node_count: servers.len(), nemesis, nemesis_targets, ..settings.clone() };
+    let mut random = Random::new(seed, "commands");
+    let pauses = nemesis::faults(&like_pauses, random.below(u64::MAX), duration);
+    let command = |PlannedFault { begin, end, fault }: PlannedFault<nemesis::Fault>| {
+        let (index, node) = (random.index(cluster.tasks.faults.len()), servers[fault.node()?]);
+        Some(PlannedFault { begin, end, fault: Fault::Command { index, node } })
+    };
+    pauses.into_iter().filter_map(command).collect()
+}
+
+/// Aims the `share` of `faults` at the leader. The faults of one kind that begin together are
+/// replaced by one.
+fn aim(faults: &[PlannedFault<Fault>], share: f64, seed: u64) -> Vec<PlannedFault<Fault>> {
+    const STEPS: u64 = 1 << 20;
+    let (mut random, mut all) = (Random::new(seed, "leader"), Vec::new());
+    for group in faults
+        .chunk_by(|one, next| (one.begin, one.fault.kind()) == (next.begin, next.fault.kind()))
+    {
+        let is_aimed = (random.below(STEPS) as f64) < share * STEPS as f64;
+        let end = group.iter().find_map(|planned| planned.end);
+        match Aimed::like(&group[0].fault).filter(|_| is_aimed && end.is_some()) {
+            Some(aimed) => {
+                all.push(PlannedFault { begin: group[0].begin, end, fault: Fault::AtLeader(aimed) })
+            }
+            None => all.extend_from_slice(group),
+        }
+    }
+    all
 }
 
 /// The faults of a seed, in the order in which they begin.
@@ -169,18 +329,10 @@ pub fn draw(
     duration: Time,
 ) -> Vec<PlannedFault<Fault>> {
     let (sites, targets) = (sites(cluster), &cluster.targets);
-    let links = |is_hit: &dyn Fn(usize, usize) -> bool| {
-        let placed =
-            sites.iter().enumerate().flat_map(|(at, site)| site.iter().map(move |n| (at, *n)));
-        let pairs = placed.clone().flat_map(|from| placed.clone().map(move |to| (from, to)));
-        let hit = pairs.filter(|((one, _), (other, _))| one != other && is_hit(*one, *other));
-        BTreeSet::from_iter(
-            hit.map(|((_, from), (_, to))| [from, to]).filter(|it| targets.may_fail(*it)),
-        )
-    };
+    let links = |is_hit: &dyn Fn(usize, usize) -> bool| links_between(&sites, cluster, is_hit);
     let mut drawn = nemesis::faults(&part(settings, true, sites.len()), seed, duration);
     drawn.extend(nemesis::faults(&part(settings, false, targets.nodes.len()), seed, duration));
-    let mut faults = Vec::new();
+    let mut faults = draw_commands(cluster, settings, seed, duration);
     for PlannedFault { begin, mut end, fault: abstract_fault } in drawn {
         let node = abstract_fault.node().map_or(0, |index| targets.nodes[index]);
         let fault = match abstract_fault {
@@ -197,7 +349,7 @@ pub fn draw(
                 None => Fault::ClockSkew { node, milliseconds },
             },
         };
-        if matches!(fault, Fault::Crash(_) | Fault::PowerLoss(_)) {
+        if fault.kills() {
             end.take_if(|_| targets.crash_stop.contains(&node));
         }
         if fault.links().is_none_or(|links| !links.is_empty()) {
@@ -205,5 +357,8 @@ pub fn draw(
         }
     }
     faults.compact_sort_by_key(|fault| fault.begin);
-    faults
+    match &cluster.tasks.leader {
+        Some(leader) => aim(&faults, leader.share, seed),
+        None => faults,
+    }
 }

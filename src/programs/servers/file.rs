@@ -6,6 +6,9 @@ use std::net::Ipv4Addr;
 use serde::Deserialize;
 use toml::Value;
 
+use crate::harness::settings::SECONDS_MAX;
+use crate::harness::time::{self, Time};
+
 /// The contents of a cluster file, as they are written.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
@@ -18,6 +21,9 @@ pub struct File {
     pub operations: Option<Vec<String>>,
     /// The seconds from the end of the load to the final reads.
     pub recovery: Option<f64>,
+    /// Whether a run in which the final calls are not served is vacuous, and no violation.
+    #[serde(default)]
+    pub may_stay_unavailable: bool,
     #[serde(default)]
     pub file_system: FileSystem,
     /// Defaults for the options of `test`.
@@ -38,6 +44,50 @@ pub struct File {
     /// The tables `[[client]]`.
     #[serde(default)]
     pub client: Vec<Group>,
+    /// The command that runs when all servers are ready, and before the load.
+    pub before_load: Option<BeforeLoad>,
+    pub leader: Option<Leader>,
+    /// The tables `[[fault]]`.
+    #[serde(default)]
+    pub fault: Vec<UserFault>,
+}
+
+/// The table `[before-load]`.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, expecting = "a table such as { command = \"./join\" }")]
+pub struct BeforeLoad {
+    pub command: Command,
+    /// The seconds that the command may take.
+    pub timeout: Option<f64>,
+}
+
+/// The table `[leader]`: how the leader is found, and how many faults are aimed at it.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, expecting = "a table such as { log = \"became leader\" }")]
+pub struct Leader {
+    /// A text that a server logs when it becomes the leader.
+    pub log: Option<String>,
+    /// A command that prints the leader's name or address.
+    pub command: Option<Command>,
+    /// The seconds that the command may take.
+    pub timeout: Option<f64>,
+    /// The share of the faults that are aimed at the leader, from 0 to 1.
+    pub share: Option<f64>,
+}
+
+/// A table `[[fault]]`: a fault that the user defines, and that hits one server.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct UserFault {
+    pub name: String,
+    /// The signal that the server gets when the fault begins, such as `SIGTERM`.
+    pub signal: Option<String>,
+    /// The command that runs when the fault begins.
+    pub command: Option<Command>,
+    /// The command that runs when the fault ends.
+    pub undo: Option<Command>,
+    /// The seconds that each of the commands may take.
+    pub timeout: Option<f64>,
 }
 
 /// The model of a file system, which decides what a power loss may undo.
@@ -58,6 +108,9 @@ pub enum FileSystem {
 pub struct Group {
     pub names: Vec<String>,
     pub command: Command,
+    /// A command that runs once in each node's folder, before all runs, which start from its
+    /// result.
+    pub setup: Option<Command>,
     /// The text of each file that a node's folder has at the start, by its path in that folder.
     #[serde(default)]
     pub files: BTreeMap<String, String>,
@@ -105,6 +158,17 @@ pub enum OnExit {
     StayDown,
 }
 
+impl Command {
+    /// The words of the command, with their placeholders.
+    pub fn words(&self) -> Result<Vec<String>, &'static str> {
+        let words = match self {
+            Command::Line(line) => shlex::split(line).ok_or("a quote in the command never ends")?,
+            Command::Words(words) => words.clone(),
+        };
+        if words.is_empty() { Err("the command is empty") } else { Ok(words) }
+    }
+}
+
 impl File {
     pub fn parse(text: &str) -> Result<File, String> {
         // The strings of a file from Windows must not give a server other line ends.
@@ -125,5 +189,13 @@ pub fn plain(value: &Value) -> String {
         Value::String(text) => text.clone(),
         Value::Array(items) => Vec::from_iter(items.iter().map(plain)).join(","),
         other => other.to_string(),
+    }
+}
+
+/// The value `seconds` of the key `key` as a time. Fails if it is negative, or too long.
+pub fn duration(key: &str, seconds: f64) -> Result<Time, String> {
+    match (0.0..=SECONDS_MAX).contains(&seconds) {
+        true => Ok(time::from_seconds(seconds)),
+        false => Err(format!("`{key}` must be from 0 to {SECONDS_MAX} seconds, but is {seconds}")),
     }
 }

@@ -1,14 +1,21 @@
 //! The programs of a cluster, and the folders in which they run.
 
-use std::collections::BTreeSet;
-use std::io;
+use std::collections::{BTreeMap, BTreeSet};
+#[cfg(unix)]
+use std::os::unix::fs::symlink;
+#[cfg(windows)]
+use std::os::windows::fs::symlink_file as symlink;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
-use seedbed_supervisor::local::{Mount, Namespace};
+use seedbed_supervisor::local::{Denied, Mount, Namespace};
 use seedbed_supervisor::{Launch, Rules};
 
 use super::cluster::{CLUSTER_FOLDER, Cluster, Node, OWN_FOLDER};
+use super::revision::Revision;
+use crate::harness::scratch;
 use crate::harness::summary::{Digests, digest_of_file};
+use crate::harness::text::excerpt;
 
 /// The path of `env`. Programs in the cluster's folder start through it, so that `argv[0]` is their
 /// virtual path.
@@ -17,13 +24,31 @@ const ENV: &str = "/usr/bin/env";
 /// The name of the folder that a node sees as `/dev/shm`. It is beside the node's own folder.
 const SHARED_MEMORY: &str = "shm";
 
-/// For each node, its command with the path of the program.
-pub struct Commands(Vec<Vec<String>>);
+/// The name of the folder that a node sees as `/tmp`. It is beside the node's own folder.
+pub const TMP: &str = "tmp";
 
-/// The command of a node with the path of its program, which is looked for in the node's `PATH`,
-/// and else in the user's.
-fn find_program(cluster: &Cluster, node: &Node) -> Result<Vec<String>, String> {
-    let (name, folder) = (&node.command[0], cluster.source.folder());
+/// What the setups of a cluster have left.
+pub struct Prepared {
+    /// The folder that has the files of the nodes, as that of a run does.
+    pub folder: scratch::Folder,
+    /// The executables and other files that the setups were seen to load.
+    pub inputs: BTreeSet<PathBuf>,
+    /// The paths outside the nodes' folders that the setups have written.
+    pub outside_writes: BTreeSet<PathBuf>,
+}
+
+/// The programs of a cluster's commands, as they were found on this machine.
+pub struct Commands {
+    /// For each node and each first word of its commands, the words that start that program.
+    programs: BTreeMap<(usize, String), Vec<String>>,
+    /// What the setups have left; `None` if the cluster has none.
+    pub prepared: Option<Prepared>,
+}
+
+/// The words that start the program `name` of a node, which is looked for in the node's `PATH`, and
+/// else in the user's.
+fn find_program(cluster: &Cluster, node: &Node, name: &str) -> Result<Vec<String>, String> {
+    let folder = cluster.source.folder();
     let real = |path: &Path| {
         path.strip_prefix(CLUSTER_FOLDER).map_or(path.to_owned(), |rest| folder.join(rest))
     };
@@ -48,63 +73,137 @@ fn find_program(cluster: &Cluster, node: &Node) -> Result<Vec<String>, String> {
         return Err(cluster.source.error(format!("{}: {reason}", node.name)));
     };
     let starter = program.starts_with(CLUSTER_FOLDER).then(|| ENV.to_owned());
-    let arguments = node.command[1..].iter().cloned();
-    Ok(starter.into_iter().chain([program.display().to_string()]).chain(arguments).collect())
+    Ok(starter.into_iter().chain([program.display().to_string()]).collect())
 }
 
 impl Commands {
     pub fn find(cluster: &Cluster) -> Result<Commands, String> {
-        let commands = cluster.nodes.iter().map(|node| find_program(cluster, node));
-        commands.collect::<Result<_, _>>().map(Commands)
+        let mut programs = BTreeMap::new();
+        for (node, command) in cluster.commands() {
+            let program = find_program(cluster, &cluster.nodes[node], &command[0])?;
+            programs.insert((node, command[0].clone()), program);
+        }
+        Ok(Commands { programs, prepared: None })
     }
 
-    pub fn launch(&self, cluster: &Cluster, node: usize, folder: &Path) -> Launch {
-        let mut launch = Launch::new(&self.0[node][0], folder);
-        launch.arguments = self.0[node][1..].to_vec();
+    /// How to start `command`, one of those of `node`, in `folder` and under the rules of
+    /// `revision`.
+    pub fn launch(
+        &self,
+        cluster: &Cluster,
+        (node, command): (usize, &[String]),
+        folder: &Path,
+        revision: Revision,
+    ) -> Launch {
+        let program = &self.programs[&(node, command[0].clone())];
+        let mut launch = Launch::new(&program[0], folder);
+        launch.arguments = [&program[1..], &command[1..]].concat();
         launch.environment = cluster.nodes[node].environment.clone().into_iter().collect();
-        launch.rules = Rules::V3;
+        launch.rules = if revision == Revision::First { Rules::V3 } else { Rules::V4 };
         launch
     }
 }
 
-/// Creates the folder of a node within the folder `run`. Returns the folder's path, and the
-/// namespace that the node sees.
-pub fn prepare(cluster: &Cluster, node: &Node, run: &Path) -> io::Result<(PathBuf, Namespace)> {
-    let root = run.join(&node.name);
-    let folder = root.join("node");
-    std::fs::create_dir_all(&folder)?;
-    for (path, text) in &node.files {
-        std::fs::create_dir_all(folder.join(path).parent().unwrap_or(&folder))?;
-        std::fs::write(folder.join(path), text)?;
+/// The path of the own folder of `node` within the folder of a run.
+fn own_folder(run: &Path, node: &Node) -> PathBuf {
+    run.join(&node.name).join("node")
+}
+
+/// Copies the directory `from` to `to`, without sockets and named pipes. A symbolic link into the
+/// first of the two `runs` gets the same target in the second.
+fn copy_folder(from: &Path, to: &Path, runs: [&Path; 2]) -> io::Result<()> {
+    fs::create_dir_all(to)?;
+    for entry in from.read_dir()? {
+        let (entry, [old_run, new_run]) = (entry?, runs);
+        let (kind, copy) = (entry.file_type()?, to.join(entry.file_name()));
+        if kind.is_dir() {
+            copy_folder(&entry.path(), &copy, runs)?;
+        } else if kind.is_file() {
+            fs::copy(entry.path(), copy)?;
+        } else if kind.is_symlink() {
+            let target = entry.path().read_link()?;
+            symlink(
+                target.strip_prefix(old_run).map_or(target.clone(), |it| new_run.join(it)),
+                copy,
+            )?;
+        }
     }
+    fs::set_permissions(to, from.metadata()?.permissions())
+}
+
+/// Creates the folder of a node within the folder `run`, from what its setup has `prepared` if it
+/// has one. Returns the folder's path, and the namespace that the node sees.
+pub fn prepare(
+    cluster: &Cluster,
+    node: &Node,
+    (run, prepared): (&Path, Option<&Prepared>),
+    revision: Revision,
+) -> io::Result<(PathBuf, Namespace)> {
+    let (root, folder) = (run.join(&node.name), own_folder(run, node));
+    fs::create_dir_all(&folder)?;
+    if let Some(prepared) = prepared.filter(|_| node.setup.is_some()).map(|it| it.folder.path()) {
+        copy_folder(&own_folder(prepared, node), &folder, [prepared, run])?;
+    } else {
+        for (path, text) in &node.files {
+            fs::create_dir_all(folder.join(path).parent().unwrap_or(&folder))?;
+            fs::write(folder.join(path), text)?;
+        }
+    }
+    let is_private = revision >= Revision::Recovery;
+    let parent = if is_private { root.join("seedbed") } else { root.clone() };
+    fs::create_dir_all(&parent)?;
     let mut shared = Mount::new(CLUSTER_FOLDER, cluster.source.folder());
     shared.has_inputs = true;
-    let mut mounts = vec![Mount::new(OWN_FOLDER, &folder), shared, Mount::new("/seedbed", &root)];
-    std::fs::create_dir(root.join(SHARED_MEMORY))?;
+    let mut mounts = vec![Mount::new(OWN_FOLDER, &folder), shared, Mount::new("/seedbed", parent)];
+    fs::create_dir(root.join(SHARED_MEMORY))?;
     mounts.push(Mount::new("/dev/shm", root.join(SHARED_MEMORY)));
     let hosts = cluster.nodes.iter().map(|node| format!("{} {}\n", node.address, node.name));
+    let hosts = hosts.chain(is_private.then(|| "::1 ip6-localhost ip6-loopback\n".to_owned()));
     for (name, text) in [
         ("hosts", "127.0.0.1 localhost\n".to_owned() + &hosts.collect::<String>()),
         ("hostname", format!("{}\n", node.name)),
         ("nsswitch.conf", "passwd: files\ngroup: files\nhosts: files\n".to_owned()),
         ("resolv.conf", String::new()),
     ] {
-        std::fs::write(root.join(name), text)?;
+        fs::write(root.join(name), text)?;
         mounts.push(Mount::new(Path::new("/etc").join(name), root.join(name)));
     }
-    Ok((folder, Namespace::new(&node.name, mounts)))
+    let namespace = Namespace::new(&node.name, mounts);
+    Ok((folder, if is_private { namespace.with_private_files(&root)? } else { namespace }))
 }
 
 /// Empties the shared memory of the node with `folder` and `namespace`, as a power loss does.
 pub fn clear_memory(folder: &Path, namespace: &Namespace) -> io::Result<()> {
-    namespace.clear_segments();
-    std::fs::remove_dir_all(folder.with_file_name(SHARED_MEMORY))?;
-    std::fs::create_dir(folder.with_file_name(SHARED_MEMORY))
+    namespace.clear_ipc();
+    scratch::remove(&folder.with_file_name(SHARED_MEMORY));
+    fs::create_dir(folder.with_file_name(SHARED_MEMORY))
 }
 
-/// Whether a path that is relative to a node's folder leads into its `/dev/shm`, and not to a disk.
+/// Whether a path that is relative to a node's folder leads into its `/dev/shm`, `/proc` or `/sys`,
+/// and not to a disk.
 pub fn is_in_memory(path: &Path) -> bool {
-    path.starts_with(Path::new("..").join(SHARED_MEMORY))
+    [SHARED_MEMORY, "proc", "sys"].iter().any(|name| path.starts_with(Path::new("..").join(name)))
+}
+
+/// The sentence that names what the supervisor has `denied` a node before it failed, with a space
+/// after it. The text is empty if there is nothing.
+pub fn denials<'a>(denied: impl Iterator<Item = &'a Denied>) -> String {
+    let clauses = Vec::from_iter(denied.map(|denied| match denied {
+        Denied::Call(name) => format!("refused a call of `{name}`"),
+        Denied::File(path) => format!("hidden {}", path.display()),
+    }));
+    match clauses.is_empty() {
+        true => String::new(),
+        false => format!("Just before, the supervisor has {}. ", clauses.join(", and ")),
+    }
+}
+
+/// The end of the message of an error that shows the last lines of a node's `log`.
+pub fn log_tail(log: &[&str]) -> String {
+    const LINES: usize = 40;
+    let start = if log.is_empty() { "Its log is empty" } else { "Its log ends:" };
+    let lines = log[log.len().saturating_sub(LINES)..].iter();
+    lines.fold(start.to_owned(), |text, line| format!("{text}\n  {}", excerpt(line, 300)))
 }
 
 /// The SHA-256 of each file, by its path as the nodes see it.

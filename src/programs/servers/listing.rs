@@ -1,6 +1,7 @@
 //! A run as lines of text.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use seedbed_support::plural::counted;
 use seedbed_support::sorting::CompactSort;
@@ -8,7 +9,7 @@ use serde_json::Value;
 
 use super::Trace;
 use super::cluster::Cluster;
-use super::run::{Call, Event, Run};
+use super::run::{Call, Event, Timestamp};
 use crate::harness::show::Selection;
 use crate::harness::text::excerpt;
 use crate::harness::time::{self, Time};
@@ -71,15 +72,28 @@ pub fn event(cluster: &Cluster, event: &Event) -> Option<String> {
         }
         Event::Restart { node } => format!("{} restarts", cluster.name_of(*node)),
         Event::Exit { node, how } => format!("{} {}", cluster.name_of(*node), excerpt(how, 200)),
-        Event::FinalPhase => "the final reads begin".to_owned(),
+        Event::Leader { node } => format!("{} is the leader", cluster.name_of(*node)),
+        Event::FinalPhase => "the final calls begin".to_owned(),
     })
 }
 
 /// The indices of the calls that a listing has without `--full`: the calls of the violation, and
-/// the last ones before the violation is complete.
+/// the last ones before the violation is complete. Of a client's final calls, it has only the
+/// first.
 fn listed_calls(trace: &Trace) -> BTreeSet<usize> {
-    let end = trace.core().iter().max().map_or(trace.run.calls.len(), |last| last + 1);
-    (end.saturating_sub(CALLS_MAX)..end).chain(trace.core().iter().copied()).collect()
+    let calls = &trace.run.calls;
+    let end = trace.core().iter().max().map_or(calls.len(), |last| last + 1);
+    let mut final_callers = BTreeSet::new();
+    let is_listed = |it: &usize| !calls[*it].is_final() || final_callers.insert(calls[*it].client);
+    let earlier = Vec::from_iter((0..end).filter(is_listed));
+    earlier.into_iter().rev().take(CALLS_MAX).chain(trace.core().iter().copied()).collect()
+}
+
+/// The ranges of the indices below `count` that are not `listed`.
+fn gaps(listed: &BTreeSet<usize>, count: usize) -> impl Iterator<Item = Range<usize>> {
+    let starts = [0].into_iter().chain(listed.iter().map(|index| index + 1));
+    let ranges = starts.zip(listed.iter().copied().chain([count])).map(|(start, end)| start..end);
+    ranges.filter(|range| !range.is_empty())
 }
 
 /// Lists the events and calls of a run. A selected node is listed with its log, and a full
@@ -108,6 +122,10 @@ pub fn lines(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> 
             text,
         )));
     }
+    for gap in gaps(&calls, run.calls.len()) {
+        let Timestamp { time, position } = run.calls[gap.start].invoked;
+        lines.push((time, position, format!("... {} not listed", counted(gap.len(), "call"))));
+    }
     let logs = match run.failed_node {
         _ if full || node.is_some() => {
             run.logs.iter().filter(|line| is_selected(line.node)).collect()
@@ -130,32 +148,4 @@ pub fn lines(cluster: &Cluster, trace: &Trace, selection: &Selection<usize>) -> 
         lines.push(format!("  `--full` lists {omitted}, and the logs"));
     }
     lines
-}
-
-/// Where two runs of a plan begin to differ, if they do.
-pub fn difference(cluster: &Cluster, one: &Run, other: &Run) -> Option<Vec<String>> {
-    if one == other {
-        return None;
-    }
-    let logs =
-        one.logs.iter().zip(&other.logs).find(|(one, other)| one != other).map(|(one, other)| {
-            let line = |it: &super::run::LogLine| {
-                format!(
-                    "{} logs at {}: {}",
-                    cluster.name_of(it.node),
-                    time::shown(it.time),
-                    it.text
-                )
-            };
-            (one.time.min(other.time), line(one), line(other))
-        });
-    let calls = one.calls.iter().zip(&other.calls).find(|(one, other)| one != other);
-    let calls =
-        calls.map(|(one, other)| (one.last_time(), call(cluster, one), call(cluster, other)));
-    Some(match logs.into_iter().chain(calls).min() {
-        Some((_, one, other)) => {
-            vec!["the first difference:".to_owned(), format!("- {one}"), format!("+ {other}")]
-        }
-        None => vec!["the runs differ in their packets, or in their length".to_owned()],
-    })
 }

@@ -6,47 +6,71 @@
 //! logs, and a digest of all packets.
 //!
 //! A trace also has digests of the executables, and of the files that were read from the folder of
-//! the cluster file. A sync takes 0.5 to 5 ms, and a TCP sender blocks when 128 KiB are
-//! unacknowledged. A server with `on-exit = "restart"` starts again after a second. A client that
-//! is still busy is restarted for its final call, and one with its own history has until 10 seconds
-//! after the recovery to exit.
+//! the cluster file.
+//!
+//! # Delays and sizes
+//!
+//! - A sync takes 0.5 to 5 ms, and one in 32 takes 10 to 100 ms more.
+//! - In a node with several threads, one of them falls behind for 1 to 10 ms. The mean time between
+//!   two such lags is 50, 200 or 800 ms, which each start draws.
+//! - A machine has been up for a minute to ten days when a run begins, and for 2 to 20 seconds when
+//!   its server starts after a power loss.
+//! - One in 12 calls begins a burst of up to four simultaneous calls.
+//! - A TCP sender blocks when 128 KiB are unacknowledged. A write of up to 1,448 bytes stays whole.
+//!   Half of the larger segments are cut at a multiple of that. The rest of such a segment, and a
+//!   quarter of the segments that follow another at once, arrive 0.1 to 0.5 ms later.
+//! - A server with `on-exit = "restart"` starts again after a second.
+//! - A final call is repeated each second for 30 seconds, and a client that is still busy is
+//!   restarted for it. A client with its own history has until 10 seconds after the recovery to
+//!   exit.
+//!
+//! # Modules
 //!
 //! Each module depends only on those above it.
 //!
 //! | module | contents |
 //! |---|---|
-//! | `file`, `template`, `targets`, `cluster` | the cluster file, and what it means |
-//! | `workload`, `faults`, `plan` | what a seed draws |
-//! | `host` | the programs and their folders |
-//! | `run`, `simulation` | the record of a run, and the event loop that makes it |
+//! | `file`, `template`, `targets`, `overrides`, `tasks`, `cluster` | the cluster file |
+//! | `revision`, `workload`, `faults`, `plan` | what a seed draws |
+//! | `host`, `setup` | the programs and their folders |
+//! | `traffic`, `run`, `recovery`, `simulation` | a run's record, and its event loop |
 //! | `verdict`, `summary` | what a run shows, and a range of seeds |
 //! | `trace`, `shrink` | counterexamples |
-//! | `listing`, `page`, `show` | how a trace is shown |
+//! | `listing`, `difference`, `page`, `show` | how a trace is shown |
 
 pub mod cluster;
+mod difference;
 mod faults;
 pub mod file;
 mod host;
 mod listing;
+mod overrides;
 pub mod page;
 mod plan;
+mod recovery;
+mod revision;
 mod run;
+mod setup;
 mod show;
 mod shrink;
 mod simulation;
 mod summary;
 mod targets;
+mod tasks;
 mod template;
 mod trace;
+mod traffic;
 mod verdict;
 mod workload;
 
+use crate::harness::limits::Limits;
 use crate::harness::settings::Settings;
 use crate::harness::test::{self, Execution};
 use crate::harness::verdict::{Stop, Verdict};
 use cluster::Cluster;
 use host::Commands;
 use plan::Plan;
+use revision::Revision;
 use run::Run;
 use workload::Workload;
 
@@ -57,8 +81,8 @@ pub type Trace = test::Trace<Test>;
 pub struct Test {
     pub cluster: Cluster,
     settings: Settings,
-    /// The resident bytes that a node may use.
-    memory_max: u64,
+    limits: Limits,
+    revision: Revision,
     /// The calls that clients get; `None` if all clients print their own history.
     workload: Option<Workload>,
 }
@@ -66,15 +90,16 @@ pub struct Test {
 impl Test {
     /// Creates the test of a cluster. Fails if the cluster's object has no workload, if the
     /// settings are invalid, or if a requested fault has no target.
-    pub fn new(cluster: Cluster, settings: Settings, memory_max: u64) -> Result<Test, String> {
+    pub fn new(cluster: Cluster, settings: Settings, limits: Limits) -> Result<Test, String> {
         let workload = Workload::of(&cluster).map_err(|reason| cluster.source.error(reason))?;
         faults::validate(&cluster, &settings)?;
-        Ok(Test { cluster, settings, memory_max, workload })
+        Ok(Test { cluster, settings, limits, revision: Revision::LATEST, workload })
     }
 
     /// Whether clients make final calls after the recovery.
     fn has_final_phase(&self) -> bool {
-        self.workload.as_ref().is_some_and(|workload| workload.final_call().is_some())
+        let has_all = self.revision >= Revision::Recovery;
+        self.workload.as_ref().is_some_and(|workload| has_all || workload.final_read().is_some())
     }
 }
 
@@ -87,13 +112,15 @@ impl test::Test for Test {
         &self.settings
     }
 
-    /// Finds the program of each node. Before any run, it also refuses an object or a model that
-    /// the judge does not have, and a machine on which the supervisor does not work.
+    /// Finds the program of each command, and runs the setups. Before any run, it also refuses an
+    /// object or a model that the judge does not have, and a machine on which the supervisor does
+    /// not work.
     fn find_programs(&self) -> Result<Commands, String> {
         verdict::validate(&self.cluster)?;
-        let commands = Commands::find(&self.cluster)?;
+        let mut commands = Commands::find(&self.cluster)?;
         seedbed_supervisor::availability()
             .map_err(|why| format!("no cluster can run here: {why}"))?;
+        commands.prepared = setup::run_all(&self.cluster, &commands, self.limits)?;
         Ok(commands)
     }
 
@@ -114,6 +141,6 @@ impl test::Test for Test {
     }
 
     fn difference(&self, first: &Run, second: &Run) -> Option<Vec<String>> {
-        listing::difference(&self.cluster, first, second)
+        difference::first(&self.cluster, first, second)
     }
 }

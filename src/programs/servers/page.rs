@@ -83,10 +83,13 @@ fn log(cluster: &Cluster, trace: &Trace, node: usize, period: &Range<Time>) -> S
     let begin = lines.partition_point(|line| line.time < period.start).saturating_sub(CONTEXT);
     let begin = begin.clamp(end.saturating_sub(LINES_DURING), end);
     let (before, after) = (&lines[..begin], &lines[end..]);
+    let commands = cluster.commands().filter(|(owner, _)| *owner == node);
+    let commands =
+        Vec::from_iter(commands.map(|(_, it)| escaped(&crate::harness::text::quoted(it))));
     format!(
         "<section><h3>{}</h3><p class='command'><code>{}</code></p>{}<pre>{}</pre>{}</section>",
         escaped(cluster.name_of(node)),
-        escaped(&crate::harness::text::quoted(&cluster.nodes[node].command)),
+        commands.join("<br>"),
         folded(&before[begin.saturating_sub(LINES_AROUND)..], before.len(), "before"),
         if lines.is_empty() {
             "It logs nothing.".to_owned()

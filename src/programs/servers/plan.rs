@@ -13,6 +13,11 @@ use crate::harness::random::Random;
 use crate::harness::settings::{SECONDS_MAX, Settings};
 use crate::harness::time::{self, Time};
 
+/// On average, one in `BURST_ONE_IN` calls begins a burst of simultaneous calls.
+const BURST_ONE_IN: u64 = 12;
+/// The most calls in one burst.
+const BURST_MAX: usize = 4;
+
 /// A call that a plan schedules.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlannedCall {
@@ -42,7 +47,26 @@ pub struct Plan {
     pub faults: Vec<PlannedFault<Fault>>,
 }
 
+/// Forms bursts: moves some `calls` to the time of an earlier call, at most one for each of the
+/// `clients`.
+fn form_bursts(mut calls: &mut [PlannedCall], clients: usize, seed: u64) {
+    let mut random = Random::new(seed, "bursts");
+    while let Some(time) = calls.first().map(|call| call.time) {
+        let length = if random.one_in(BURST_ONE_IN) { 2 + random.index(BURST_MAX - 1) } else { 1 };
+        let burst;
+        (burst, calls) = calls.split_at_mut(length.min(clients).min(calls.len()));
+        burst.iter_mut().for_each(|call| call.time = time);
+    }
+}
+
 impl Plan {
+    /// A plan without calls and faults, and with another seed. Its run has only the final calls.
+    pub fn without_load(&self) -> Plan {
+        let (seed, clients) = (self.seed.wrapping_add(1), self.clients.clone());
+        let (calls, faults) = Default::default();
+        Plan { seed, clients, duration: 0, is_cut: false, calls, pins_clients: true, faults }
+    }
+
     pub fn of_seed(
         cluster: &Cluster,
         workload: Option<&Workload>,
@@ -60,6 +84,7 @@ impl Plan {
             calls.push(PlannedCall { time, client: clients[random.index(clients.len())], request });
             time = time.saturating_add(random.below(time::from_seconds(2.0 / settings.rate)));
         }
+        form_bursts(&mut calls, clients.len(), seed);
         Plan {
             seed,
             clients: cluster.clients().collect(),
@@ -80,7 +105,7 @@ impl Plan {
                 && call.request["f"].is_string()
         };
         let is_valid_fault = |planned: &PlannedFault<Fault>| {
-            planned.fault.nodes().iter().all(|node| *node < cluster.nodes.len())
+            planned.fault.is_valid(cluster)
                 && (planned.begin..=self.duration).contains(&planned.end.unwrap_or(self.duration))
         };
         self.duration <= time::from_seconds(SECONDS_MAX)

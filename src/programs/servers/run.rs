@@ -1,12 +1,15 @@
 //! The record of a run: the clients' calls, what happened to the nodes, and their logs.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 
 use seedbed_supervisor::disk::{PowerLoss, Uncovered};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::cluster::Cluster;
 use super::faults::Fault;
+use super::traffic::Traffic;
 use crate::harness::time::Time;
 use crate::harness::verdict::Outcome;
 
@@ -63,7 +66,11 @@ pub enum Event {
         node: usize,
         how: String,
     },
-    /// The servers have had time to recover, and the final reads begin.
+    /// A fault is to be aimed at the leader, and this server is found to be that.
+    Leader {
+        node: usize,
+    },
+    /// The servers have had time to recover, and the final calls begin.
     FinalPhase,
 }
 
@@ -99,11 +106,27 @@ pub struct Run {
     pub failed_node: Option<usize>,
     /// The writes of any node that no power loss can undo.
     pub uncovered: BTreeSet<Uncovered>,
-    /// The network faults that have hit a packet, each by the position of the timestamp at which it
-    /// begins.
+    /// The network faults that have hit a packet, and the user's faults that have had an effect.
+    /// Each is given by the position of the timestamp at which it begins.
     pub hits: BTreeSet<u64>,
     /// The first client with its own history that had not exited when the run ended.
     pub unfinished: Option<usize>,
+    /// For each client that has given up its final calls, the index of its last call. A client is
+    /// left out if its server is down for good.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unserved: Vec<usize>,
+    /// The servers that no successful call has reached after their last restart.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unreached: Vec<usize>,
+    /// The servers that no other node could reach when they were ready, each with the loopback
+    /// address at which it listened.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub on_loopback: BTreeMap<usize, SocketAddr>,
+    /// For each node, the system calls that the supervisor has refused it.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub refused: BTreeMap<usize, BTreeSet<String>>,
+    #[serde(skip)]
+    pub traffic: Traffic,
     /// The number of packets that the nodes have sent.
     pub packets: u64,
     /// A digest of all packets and all output, with their times.
@@ -117,6 +140,7 @@ impl Event {
             Event::FaultBegins(fault) | Event::FaultEnds(fault) => fault.nodes(),
             Event::DiskChanges { node, .. }
             | Event::Restart { node }
+            | Event::Leader { node }
             | Event::Exit { node, .. } => [*node].into(),
             Event::LoadBegins | Event::FinalPhase => BTreeSet::new(),
         }
@@ -164,9 +188,10 @@ impl Run {
         let last_success = successes.map(|call| call.invoked.position).max().unwrap_or(0);
         let tested = self.events.iter().enumerate().filter_map(|(index, begin)| {
             let Event::FaultBegins(fault) = &begin.event else { return None };
-            let stops = matches!(fault, Fault::Crash(_) | Fault::PowerLoss(_));
-            let since = self.end_of_fault(index).filter(|_| stops).unwrap_or(begin.timestamp);
-            let has_hit = fault.links().is_none() || self.hits.contains(&begin.timestamp.position);
+            let since =
+                self.end_of_fault(index).filter(|_| fault.kills()).unwrap_or(begin.timestamp);
+            let may_miss = fault.links().is_some() || matches!(fault, Fault::Command { .. });
+            let has_hit = !may_miss || self.hits.contains(&begin.timestamp.position);
             (has_hit && since.position < last_success).then_some(fault)
         });
         tested.collect()
@@ -181,19 +206,38 @@ impl Run {
         self.events[index..].iter().find(is_end).map(|end| end.timestamp)
     }
 
+    /// The time at which the last fault has ended, if any has.
+    pub fn end_of_faults(&self) -> Option<Time> {
+        let is_end = |timed: &&TimedEvent| matches!(timed.event, Event::FaultEnds(_));
+        self.events.iter().rfind(is_end).map(|end| end.timestamp.time)
+    }
+
     pub fn log_of(&self, node: usize) -> Vec<&LogLine> {
         self.logs.iter().filter(|line| line.node == node).collect()
     }
 
-    /// Whether a run from a file refers only to node indices below `nodes`, and its calls only to
-    /// times up to its end.
-    pub fn is_valid(&self, nodes: usize) -> bool {
+    /// Whether a run from a file refers only to its own calls and to what `cluster` has, and its
+    /// calls only to times up to its end.
+    pub fn is_valid(&self, cluster: &Cluster) -> bool {
+        let has_valid_fault = |timed: &TimedEvent| match &timed.event {
+            Event::FaultBegins(fault) | Event::FaultEnds(fault) => fault.is_valid(cluster),
+            _ => true,
+        };
         let mut named = (self.events.iter().flat_map(|timed| timed.event.nodes()))
             .chain(self.calls.iter().map(|call| call.client))
             .chain(self.logs.iter().map(|line| line.node))
             .chain(self.failed_node)
+            .chain(
+                self.unreached
+                    .iter()
+                    .chain(self.on_loopback.keys())
+                    .chain(self.refused.keys())
+                    .copied(),
+            )
             .chain(self.unfinished);
-        named.all(|node| node < nodes)
+        named.all(|node| node < cluster.nodes.len())
+            && self.events.iter().all(has_valid_fault)
+            && self.unserved.iter().all(|call| *call < self.calls.len())
             && self.end < Time::MAX / 4
             && self
                 .calls

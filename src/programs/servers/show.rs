@@ -7,13 +7,14 @@ use crate::harness::campaign::Campaign;
 use crate::harness::judges::Judges;
 use crate::harness::settings::Nemesis;
 use crate::harness::show::{Selection, Show, explanation};
-use crate::harness::verdict::Verdict;
+use crate::harness::verdict::{Verdict, WITHIN_LIMITS};
 
 impl Show for Test {
     /// The index of a node in the cluster.
     type Node = usize;
 
-    const CAUSES_OF_DIFFERENCE: &str = "files outside the node's folder, and the times of files";
+    const CAUSES_OF_DIFFERENCE: &str =
+        "files outside the nodes' folders, and `rdrand` or `cpuid` in code that is not patched";
     const UNEXPLAINED_DIFFERENCE: &str =
         "a node is nondeterministic, or a library that it loads has changed";
 
@@ -43,6 +44,9 @@ impl Show for Test {
     }
 
     fn advice(&self, trace: &Trace) -> Option<String> {
+        if trace.property() == Some(WITHIN_LIMITS) {
+            return Some("`--memory` and `--cpu-limit` set the limits".to_owned());
+        }
         let loses_power = trace.plan.faults.iter().any(|it| it.fault.kind() == Nemesis::PowerLoss);
         (loses_power && self.cluster.file_system == FileSystem::Posix).then(|| {
             let advice = "`--set file-system=journaled` tries one that is closer to ext4";

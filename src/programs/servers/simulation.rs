@@ -1,21 +1,25 @@
 //! The event loop that executes a plan.
 //!
-//! The servers start, and when all are ready, so do the clients. They make their calls while faults
-//! come and go. Then the servers get time to recover, and the clients make their final reads.
+//! The servers start, and when all are ready, the step before the load runs. Then the clients make
+//! their calls while faults come and go. The servers get time to recover, and the clients make
+//! their final calls.
 
 mod clients;
+mod contacts;
+mod final_calls;
 mod health;
 mod injection;
 mod links;
 mod logs;
 mod machines;
+mod tasks;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::Hasher;
 use std::path::Path;
 
 use seedbed_supervisor::disk::Uncovered;
-use seedbed_supervisor::local::{Tracer, with_tracer};
+use seedbed_supervisor::local::{OutsideFiles, Tracer, with_tracer};
 use seedbed_supervisor::network::Packet;
 use seedbed_support::digest::Digest;
 
@@ -24,7 +28,10 @@ use super::cluster::Cluster;
 use super::faults::Fault;
 use super::host::{self, Commands};
 use super::plan::{Plan, PlannedCall};
+use super::recovery::{self, Outage};
+use super::revision::Revision;
 use super::run::{Event, Run, TimedEvent, Timestamp};
+use crate::harness::outside::Outside;
 use crate::harness::queue::{Due, EventQueue};
 use crate::harness::scratch;
 use crate::harness::test::Execution;
@@ -32,12 +39,15 @@ use crate::harness::time::{MILLISECOND, SECOND, Time};
 use crate::harness::verdict::Stop;
 
 use clients::Client;
+use contacts::Contacts;
+use final_calls::FinalCalls;
 use links::Links;
 use machines::Machine;
 
 /// The time from the start of the clients to their first call.
 const CLIENT_STARTUP: Time = 200 * MILLISECOND;
-/// The time after the recovery in which the final reads are retried, and open calls may still end.
+/// The time after the recovery in which open calls may still end, and clients with their own
+/// history must exit.
 const LAST_CALLS: Time = 10 * SECOND;
 
 /// The result of handling an event: the run goes on, or it ends early.
@@ -46,12 +56,12 @@ type Progress = Result<(), Stop>;
 /// The phases of a cluster's run, in their order.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Phase {
-    /// The servers start, and get ready.
+    /// The servers start and get ready, and the step before the load runs.
     Startup,
     /// The clients make the planned calls, while faults come and go.
     Load,
     Recovery,
-    /// The clients make their last calls, which must end by `deadline`.
+    /// The clients make their final calls. Other calls must end by `deadline`.
     Ending {
         deadline: Time,
     },
@@ -94,6 +104,18 @@ enum Pending {
     Continue {
         client: usize,
     },
+    /// The time is over in which the task of the machine `node` had to exit.
+    TaskTimeout {
+        node: usize,
+    },
+    /// A client makes its current final call again.
+    FinalCallRetry {
+        client: usize,
+    },
+    /// The time is over in which a client's final call had to be served.
+    FinalCallTimeout {
+        client: usize,
+    },
     EndOfLoad,
     FinalPhase,
     /// The time for the last calls is over. This event only advances the clock.
@@ -112,8 +134,16 @@ struct Simulation<'a> {
     /// The state of each client of the plan, by its node index.
     clients: BTreeMap<usize, Client>,
     links: Links<'a>,
-    /// The faults that are present.
-    faults: Vec<&'a Fault>,
+    contacts: Contacts,
+    outside: OutsideFiles,
+    /// The faults that are present, in the order in which they began, each with its index in the
+    /// plan. An aimed fault has its target.
+    faults: Vec<(usize, Fault)>,
+    /// The server that was the last to log that it is the leader, unless it has stopped since.
+    logged_leader: Option<usize>,
+    /// The time from the end of the load to the final calls.
+    recovery: Time,
+    final_calls: FinalCalls,
     phase: Phase,
     now: Time,
     queue: EventQueue<Pending>,
@@ -136,13 +166,42 @@ struct Simulation<'a> {
 
 /// Executes a plan. No process and no folder is left when this returns.
 pub fn execute(test: &Test, commands: &Commands, plan: &Plan) -> Result<Execution<Test>, String> {
+    let (mut execution, outages) = simulate(test, commands, plan, test.cluster.recovery)?;
+    let mut outage = outages.iter().find(|outage| outage.was_served);
+    // A client that was never served may be wrong itself. A run without load and faults tells.
+    if outage.is_none() && !execution.run.unserved.is_empty() && !outages.is_empty() {
+        let (control, _) = simulate(test, commands, &plan.without_load(), 0)?;
+        execution.work += control.work;
+        let is_served = |outage: &&Outage| {
+            let failed = &execution.run.calls[outage.call];
+            let mut calls = control.run.calls.iter().filter(|call| call.client == failed.client);
+            calls.any(|call| call.function() == failed.function() && call.has_succeeded())
+        };
+        outage = outages.iter().find(is_served);
+    }
+    if let Some(outage) = outage {
+        let violation = recovery::violation(&test.cluster, &execution.run, outage);
+        execution.stop = Some(Stop::Silent(violation));
+    }
+    Ok(execution)
+}
+
+/// Makes the run of a plan, with this time for the `recovery`. Also returns the clients that are
+/// not served at its end, if that may be a violation.
+fn simulate(
+    test: &Test,
+    commands: &Commands,
+    plan: &Plan,
+    recovery: Time,
+) -> Result<(Execution<Test>, Vec<Outage>), String> {
     let unwritable = |error| format!("the nodes' folders can't be created: {error}");
     let folder = scratch::folder().map_err(unwritable)?;
-    let path = folder.path().canonicalize().map_err(unwritable)?;
     let simulate = |tracer: &Tracer| {
-        let mut simulation = Simulation::new(test, commands, plan, tracer, &path)?;
-        let stop = simulation.run_to_end().err();
-        Ok(simulation.finish(stop, &path))
+        let simulation = Simulation::new(test, commands, plan, tracer, folder.path())?;
+        let mut simulation = Simulation { recovery, ..simulation };
+        let result = simulation.run_to_end().and_then(|()| simulation.outages());
+        let (outages, stop) = result.map_or_else(|stop| (Vec::new(), Some(stop)), |it| (it, None));
+        Ok((simulation.finish(stop, folder.path()), outages))
     };
     // The tracer's thread has its own descriptors, so none may pass to or from it. `simulate`
     // captures only paths and plain data, and its result has no file.
@@ -159,7 +218,9 @@ impl<'a> Simulation<'a> {
         tracer: &'a Tracer,
         folder: &Path,
     ) -> std::io::Result<Simulation<'a>> {
-        let machines = test.cluster.nodes.iter().map(|node| Machine::new(test, node, folder));
+        let folders = (folder, commands.prepared.as_ref());
+        let machines =
+            (0..test.cluster.nodes.len()).map(|it| Machine::new(test, it, folders, plan.seed));
         Ok(Simulation {
             test,
             cluster: &test.cluster,
@@ -168,8 +229,13 @@ impl<'a> Simulation<'a> {
             tracer,
             machines: machines.collect::<Result<_, _>>()?,
             clients: plan.clients.iter().map(|client| (*client, Client::default())).collect(),
-            links: Links::new(&test.settings, plan.seed),
+            links: Links::new(test, plan.seed),
+            contacts: Contacts::default(),
+            outside: OutsideFiles::new(folder),
             faults: Vec::new(),
+            logged_leader: None,
+            recovery: test.cluster.recovery,
+            final_calls: FinalCalls::default(),
             phase: Phase::Startup,
             now: 0,
             queue: EventQueue::default(),
@@ -184,12 +250,12 @@ impl<'a> Simulation<'a> {
     }
 
     fn run_to_end(&mut self) -> Progress {
-        let skews =
-            self.plan.faults.iter().filter(|it| matches!(it.fault, Fault::ClockSkew { .. }));
-        for skew in skews {
-            self.begin_fault(&skew.fault)?;
+        for (index, planned) in self.plan.faults.iter().enumerate() {
+            if matches!(planned.fault, Fault::ClockSkew { .. }) {
+                self.begin_planned_fault(index)?;
+            }
         }
-        self.start_next_servers();
+        self.start_next_servers()?;
         while !self.has_ended()
             && let Some((due, pending)) = self.queue.pop()
         {
@@ -207,7 +273,6 @@ impl<'a> Simulation<'a> {
     }
 
     fn handle(&mut self, pending: Pending) -> Progress {
-        let faults = &self.plan.faults;
         match pending {
             Pending::Start { node } => self.start(node)?,
             Pending::ReadyTimeout { node } => self.check_readiness(node)?,
@@ -215,9 +280,12 @@ impl<'a> Simulation<'a> {
             Pending::Timer { node } => self.serve_interface(node, None),
             Pending::Arrival { node, packet } => self.serve_interface(node, Some(packet)),
             Pending::Call { index } => self.assign_call(index),
-            Pending::FaultBegins { index } => self.begin_fault(&faults[index].fault)?,
-            Pending::FaultEnds { index } => self.end_fault(&faults[index].fault)?,
+            Pending::FaultBegins { index } => self.begin_planned_fault(index)?,
+            Pending::FaultEnds { index } => self.end_fault(index)?,
             Pending::Continue { client } => self.make_next_call(client),
+            Pending::TaskTimeout { node } => self.end_task(node, None)?,
+            Pending::FinalCallRetry { client } => self.make_final_call(client),
+            Pending::FinalCallTimeout { client } => self.give_up_final_calls(client),
             Pending::EndOfLoad => self.end_load(),
             Pending::FinalPhase => {
                 self.record(Event::FinalPhase);
@@ -234,6 +302,7 @@ impl<'a> Simulation<'a> {
         let (plan, origin) = (self.plan, (self.now + CLIENT_STARTUP).next_multiple_of(MILLISECOND));
         self.run.origin = origin;
         self.record(Event::LoadBegins);
+        self.note_servers_on_loopback();
         for client in &plan.clients {
             self.schedule_first_start(*client);
         }
@@ -255,7 +324,7 @@ impl<'a> Simulation<'a> {
         if self.plan.is_cut {
             return self.queue.clear();
         }
-        let recovered = self.now + self.cluster.recovery;
+        let recovered = self.now + self.recovery;
         if self.test.has_final_phase() {
             self.phase = Phase::Recovery;
             self.schedule(recovered, Pending::FinalPhase);
@@ -272,11 +341,36 @@ impl<'a> Simulation<'a> {
     fn has_ended(&self) -> bool {
         let Phase::Ending { deadline } = self.phase else { return false };
         (self.now >= deadline || self.are_clients_done())
+            && self.final_calls.are_done()
             && self.machines.iter().all(|machine| machine.ready_timeout.is_none())
     }
 
+    /// The clients that are not served at the end of the run, if that may be a violation. Fails if
+    /// a refused system call may be the cause.
+    fn outages(&mut self) -> Result<Vec<Outage>, Stop> {
+        let is_checked = self.test.revision >= Revision::Recovery
+            && !self.cluster.may_stay_unavailable
+            && !self.plan.is_cut
+            && !self.faults.iter().any(|(_, fault)| fault.kills());
+        let outages = match is_checked {
+            true => recovery::outages(self.cluster, &self.run, &|client| self.is_excused(client)),
+            false => Vec::new(),
+        };
+        for node in (0..self.machines.len()).filter(|_| outages.iter().any(|it| it.was_served)) {
+            self.fail_if_unsupported(node, "may be why calls are not served")?;
+        }
+        Ok(outages)
+    }
+
     fn finish(mut self, stop: Option<Stop>, folder: &Path) -> Execution<Test> {
-        let mut inputs = BTreeSet::new();
+        let (mut inputs, mut outside) = (BTreeSet::new(), Outside::of(&self.outside));
+        if let Some(prepared) = &self.commands.prepared {
+            inputs.clone_from(&prepared.inputs);
+            outside.written.extend(prepared.outside_writes.iter().cloned());
+        }
+        if self.test.revision >= Revision::Recovery {
+            self.run.unreached = self.unreached_servers();
+        }
         for node in 0..self.machines.len() {
             self.flush_log(node);
             let machine = &self.machines[node];
@@ -291,7 +385,7 @@ impl<'a> Simulation<'a> {
         self.run.end = self.now;
         self.run.digest = format!("{:016x}", self.digest.finish());
         let plan = Plan { calls: self.made, pins_clients: true, ..self.plan.clone() };
-        Execution { plan, run: self.run, stop, inputs, work: self.work }
+        Execution { plan, run: self.run, stop, inputs, outside, work: self.work }
     }
 
     /// Schedules an event at `time`, or now if that time has passed.

@@ -1,13 +1,17 @@
 //! The summary of a cluster's seeds: what is counted, and what a pass leaves untested.
 
+use std::collections::BTreeMap;
+
 use seedbed_support::digest::digest_of;
 use seedbed_support::plural::counted;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::cluster::Cluster;
 use super::host::{self, Commands};
 use super::run::Event;
 use super::{Test, Trace};
+use crate::harness::limits::Limits;
 use crate::harness::settings::{Nemesis, Settings, name_of};
 use crate::harness::shard::Divide;
 use crate::harness::store::Format;
@@ -25,6 +29,44 @@ pub struct Subject {
     name: String,
     /// The values of `--set`.
     set: Vec<String>,
+    /// Whether faults are aimed at a leader.
+    #[serde(default)]
+    has_leader: bool,
+}
+
+/// The runs in which something has happened to one server.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+struct Occurrences {
+    runs: u64,
+    /// The seed of the first such run.
+    seed: u64,
+}
+
+/// The occurrences of something, by the name of the server.
+#[derive(Default, Serialize, Deserialize)]
+struct ByServer(BTreeMap<String, Occurrences>);
+
+impl ByServer {
+    /// The occurrences at the servers `nodes` in the run of `seed`.
+    fn of_run(cluster: &Cluster, nodes: impl Iterator<Item = usize>, seed: u64) -> ByServer {
+        let servers = nodes.filter(|node| cluster.servers().contains(node));
+        ByServer(
+            servers.map(|it| (cluster.name_of(it).into(), Occurrences { runs: 1, seed })).collect(),
+        )
+    }
+
+    fn add(&mut self, next: ByServer) {
+        for (name, more) in next.0 {
+            self.0.entry(name).and_modify(|sum| add(&mut sum.runs, more.runs)).or_insert(more);
+        }
+    }
+
+    /// One note for each server, which begins with what `clause` says about it.
+    fn notes(&self, clause: fn(&str) -> String) -> impl Iterator<Item = String> {
+        self.0.iter().map(move |(name, Occurrences { runs, seed })| {
+            format!("{} in {}, first for seed {seed}", clause(name), counted(*runs, "run"))
+        })
+    }
 }
 
 /// The counts of a range of seeds that only the test of a cluster has.
@@ -38,6 +80,18 @@ pub struct Statistics {
     /// verdict.
     undone: u64,
     packets: u64,
+    /// The servers that have exited by themselves.
+    #[serde(default)]
+    exited: ByServer,
+    /// The servers that no successful call has reached after their last restart.
+    #[serde(default)]
+    unreached: ByServer,
+    /// The number of faults for which the leader was found.
+    #[serde(default)]
+    aimed: u64,
+    /// The number of runs that have checked the recovery. Those of an older shard have not.
+    #[serde(default)]
+    runs_with_recovery: u64,
 }
 
 impl totals::Statistics for Statistics {
@@ -46,6 +100,10 @@ impl totals::Statistics for Statistics {
         add(&mut self.unsynced, next.unsynced);
         add(&mut self.undone, next.undone);
         add(&mut self.packets, next.packets);
+        add(&mut self.aimed, next.aimed);
+        add(&mut self.runs_with_recovery, next.runs_with_recovery);
+        self.exited.add(next.exited);
+        self.unreached.add(next.unreached);
     }
 }
 
@@ -56,16 +114,36 @@ impl Summarize for Test {
     const NONDETERMINISTIC: &str = "a seed is nondeterministic";
 
     fn subject(&self, _: &Commands) -> Subject {
-        Subject { name: self.cluster.source.name(), set: self.cluster.source.set.clone() }
+        let can_be_aimed = self.settings.stops_nodes()
+            || [Nemesis::Partition, Nemesis::Command]
+                .iter()
+                .any(|it| self.settings.nemesis.contains(it));
+        let has_leader = can_be_aimed && self.cluster.tasks.leader.is_some();
+        Subject {
+            name: self.cluster.source.name(),
+            set: self.cluster.source.set.clone(),
+            has_leader,
+        }
     }
 
     fn totals(&self, _: &Commands, Trace { plan, run, verdict, .. }: &Trace) -> Totals<Statistics> {
         let unanswered = run.calls.iter().filter(|call| call.end.is_none()).count() as u64;
+        let events = || run.events.iter().map(|timed| &timed.event);
+        let exits = events().filter(|it| matches!(it, Event::Exit { .. })).flat_map(Event::nodes);
+        let statistics = Statistics {
+            unanswered,
+            packets: run.packets,
+            exited: ByServer::of_run(&self.cluster, exits, plan.seed),
+            unreached: ByServer::of_run(&self.cluster, run.unreached.iter().copied(), plan.seed),
+            aimed: events().filter(|event| matches!(event, Event::Leader { .. })).count() as u64,
+            runs_with_recovery: 1,
+            ..Statistics::default()
+        };
         let mut totals = Totals {
             uncovered: run.uncovered.clone(),
             microseconds: run.end,
             digest: digest_of(&(plan.seed, &run.digest)),
-            statistics: Statistics { unanswered, packets: run.packets, ..Statistics::default() },
+            statistics,
             ..Totals::of_verdict(plan.seed, verdict)
         };
         run.calls.iter().for_each(|call| totals.count_call(call.function(), call.outcome()));
@@ -100,13 +178,32 @@ impl Summarize for Test {
         words.join(" ")
     }
 
-    fn missing_evidence(Summary { settings, totals, .. }: &Summary) -> Option<Verdict> {
-        let kind = name_of(settings.nemesis.iter().find(|kind| !totals.has_tested(**kind))?);
-        let reason = format!(
-            "no {kind} is tested: none hits a node or a packet before a call that succeeds. Only \
-             `faulty-links` or `beside` exposes the link of a client"
-        );
+    fn missing_evidence(Summary { subject, settings, totals }: &Summary) -> Option<Verdict> {
+        let reason = match settings.nemesis.iter().find(|kind| !totals.has_tested(**kind)) {
+            _ if subject.has_leader && totals.statistics.aimed == 0 => {
+                "no fault hits the leader: `[leader]` has found none, or only spared ones"
+                    .to_owned()
+            }
+            Some(Nemesis::Command) => {
+                "no `[[fault]]` is tested: none exits with 0 before a call that succeeds".to_owned()
+            }
+            kind => format!(
+                "no {} is tested: none hits a node or a packet before a call that succeeds. Only \
+                 `faulty-links` or `beside` exposes the link of a client",
+                name_of(kind?)
+            ),
+        };
         Some(Verdict::vacuous(Skip::FaultNeverHappens, reason))
+    }
+
+    fn warnings(Summary { totals, .. }: &Summary) -> Vec<String> {
+        let old = totals.runs().saturating_sub(totals.statistics.runs_with_recovery);
+        let warning = format!(
+            "an earlier seedbed has made {}, and has not checked that the cluster recovers: run \
+             those shards again",
+            counted(old, "run")
+        );
+        Vec::from_iter((old > 0).then_some(warning))
     }
 
     fn notes(summary: &Summary) -> Vec<String> {
@@ -121,19 +218,26 @@ impl Summarize for Test {
                 "{calls} never ended: a client without timeouts makes no further call"
             ));
         }
+        notes.extend(counts.exited.notes(|name| format!("{name} has exited")));
+        notes.extend(
+            counts.unreached.notes(|name| {
+                format!("no successful call has reached {name} after its last restart")
+            }),
+        );
         let is_all_synced = totals.has_tested(Nemesis::PowerLoss) && counts.unsynced == 0;
         notes.extend(totals.notes_on_disks(is_all_synced));
         notes
     }
 
     fn statistics(Summary { totals, .. }: &Summary) -> Vec<String> {
-        let Statistics { unsynced, undone, packets, .. } = totals.statistics;
+        let Statistics { unsynced, undone, packets, aimed, .. } = totals.statistics;
         let mut lines = Vec::new();
         for (name, Outcomes { ok, fail, info }) in &totals.calls {
             lines.push(format!("{name}: {ok} ok, {fail} fail, {info} info"));
         }
-        let faults =
-            Vec::from_iter(totals.faults.iter().map(|(kind, count)| format!("{count} {kind}")));
+        let faults = totals.faults.iter().map(|(kind, count)| format!("{count} {kind}"));
+        let at_leader = (aimed > 0).then(|| format!("{aimed} aimed at the leader"));
+        let faults = Vec::from_iter(faults.chain(at_leader));
         lines.extend((!faults.is_empty()).then(|| format!("faults: {}", faults.join(", "))));
         if unsynced > 0 {
             let unsynced = counted(unsynced, "unsynced operation");
@@ -156,6 +260,9 @@ impl Summarize for Test {
             "faults": totals.faults,
             "unsynced_operations": totals.statistics.unsynced,
             "undone_operations": totals.statistics.undone,
+            "aimed_at_leader": totals.statistics.aimed,
+            "exited": totals.statistics.exited,
+            "unreached": totals.statistics.unreached,
             "packets": totals.statistics.packets,
         });
     }
@@ -165,6 +272,10 @@ impl Divide for Test {
     const SHARD_FORMAT: Format = Format { key: "cluster_shard_version", version: 1 };
 
     fn definition(&self) -> Vec<Value> {
-        vec![json!(self.cluster.source.text), json!(self.cluster.source.set)]
+        // With the default limits, a shard of an earlier release has the same definition.
+        let Limits { memory_max, cpu_max } = self.limits;
+        let limits = (self.limits != Limits::default()).then(|| json!((memory_max, cpu_max)));
+        let source = [json!(self.cluster.source.text), json!(self.cluster.source.set)];
+        source.into_iter().chain(limits).collect()
     }
 }

@@ -28,6 +28,16 @@ impl Placeholders {
         self.values.insert(name.to_owned(), value).is_none()
     }
 
+    /// Fills the placeholders in each of `words`.
+    pub fn fill_all(&mut self, words: &[String]) -> Result<Vec<String>, String> {
+        words.iter().map(|word| self.fill(word)).collect()
+    }
+
+    /// Removes the placeholder `name`.
+    pub fn unset(&mut self, name: &str) {
+        self.values.remove(name);
+    }
+
     pub fn is_used(&self, name: &str) -> bool {
         self.used.contains(name)
     }

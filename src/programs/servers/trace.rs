@@ -1,13 +1,16 @@
 //! The file of a cluster's trace.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::cluster::{Cluster, Source};
 use super::host::{self, Commands};
+use super::revision::Revision;
 use super::run::Run;
 use super::{Test, Trace};
+use crate::harness::limits::Limits;
 use crate::harness::settings::Settings;
 use crate::harness::store::{Format, Saved, Store};
 use crate::harness::summary::Digests;
@@ -23,6 +26,12 @@ pub struct File<T> {
     settings: Settings,
     /// The resident bytes that a node may use.
     memory_max: u64,
+    /// The CPU time that a node may take without waiting, unless that is the default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    cpu_max: Option<Duration>,
+    /// The rules of the run. A file of version 1 has the first revision.
+    #[serde(default)]
+    revision: Revision,
     /// All environment variables of each node, by the node's name.
     environments: BTreeMap<String, BTreeMap<String, String>>,
     /// The SHA-256 of the executables, and of the files that were read from the cluster's folder.
@@ -31,7 +40,7 @@ pub struct File<T> {
 }
 
 impl Store for Test {
-    const FORMAT: Format = Format { key: "cluster_trace_version", version: 1 };
+    const FORMAT: Format = Format { key: "cluster_trace_version", version: 2 };
 
     type File = File<Trace>;
     type Build = Digests;
@@ -42,7 +51,9 @@ impl Store for Test {
             cluster_trace_version: Self::FORMAT.version,
             file: self.cluster.source.clone(),
             settings: self.settings.clone(),
-            memory_max: self.memory_max,
+            memory_max: self.limits.memory_max,
+            cpu_max: self.limits.stored_cpu_max(),
+            revision: self.revision,
             environments: nodes.map(|node| (node.name.clone(), node.environment.clone())).collect(),
             digests: host::digests(&self.cluster, &trace.inputs),
             trace,
@@ -50,21 +61,22 @@ impl Store for Test {
     }
 
     fn load(file: File<Trace>) -> Result<Saved<Test>, String> {
-        let File { file: source, settings, memory_max, mut environments, digests, trace, .. } =
-            file;
+        let limits = Limits::stored(file.memory_max, file.cpu_max);
+        let File { file: source, settings, revision, mut environments, digests, trace, .. } = file;
         let mut cluster = Cluster::new(source, &settings)?;
         for node in &mut cluster.nodes {
             node.environment.extend(environments.remove(&node.name).unwrap_or_default());
         }
         let Trace { plan, run, .. } = &trace;
         if !plan.is_valid(&cluster)
-            || !run.is_valid(cluster.nodes.len())
+            || !run.is_valid(&cluster)
             || trace.core().iter().any(|call| *call >= run.calls.len())
             || run.calls.iter().any(|call| !call.request.is_object())
         {
             return Err("the trace is damaged: a node, call or time in it is out of range".into());
         }
-        Ok(Saved { test: Test::new(cluster, settings, memory_max)?, build: digests, trace })
+        let test = Test { revision, ..Test::new(cluster, settings, limits)? };
+        Ok(Saved { test, build: digests, trace })
     }
 
     /// The path of the cluster's file, and its `--set` options.
@@ -86,7 +98,7 @@ impl Store for Test {
             let wrong = "only a cluster file and `--set KEY=VALUE` may follow `--`";
             set.push(setting.ok_or(wrong)?.to_owned());
         }
-        let Test { cluster: recorded, settings, memory_max, .. } = &saved.test;
+        let Test { cluster: recorded, settings, limits, revision, .. } = &saved.test;
         let cluster = Cluster::new(Source::read(path.as_ref(), &set)?, settings)?;
         let names =
             |cluster: &Cluster| Vec::from_iter(cluster.nodes.iter().map(|it| it.name.clone()));
@@ -94,7 +106,7 @@ impl Store for Test {
             let reason = format!("the trace needs the nodes {}", names(recorded).join(", "));
             return Err(cluster.source.error(reason));
         }
-        Test::new(cluster, settings.clone(), *memory_max)
+        Ok(Test { revision: *revision, ..Test::new(cluster, settings.clone(), *limits)? })
     }
 
     fn changes(&self, _: &Commands, repeated: &Trace, saved: &Saved<Test>) -> Vec<String> {

@@ -7,7 +7,8 @@ use seedbed_support::sorting::CompactSort;
 use serde_json::{Value, json};
 
 use super::Test;
-use super::cluster::Cluster;
+use super::cluster::{Cluster, Role};
+use super::revision::Revision;
 use super::run::{Call, Event, Run, TimedEvent, Timestamp};
 use crate::harness::judges::{History, Judges};
 use crate::harness::text::excerpt;
@@ -75,18 +76,51 @@ pub fn validate(cluster: &Cluster) -> Result<(), String> {
 /// Judges a run. Fails if it could not be made or judged for a reason outside the servers.
 pub fn of(test: &Test, run: &Run, stop: Option<Stop>) -> Result<Verdict, String> {
     match stop {
-        Some(Stop::Violated(violation) | Stop::Silent(violation)) => {
-            return Ok(Verdict::Violated(violation));
-        }
+        Some(Stop::Violated(violation)) => Ok(Verdict::Violated(violation)),
+        Some(Stop::Silent(outage)) => Ok(match of_calls(test, run)? {
+            violated @ Verdict::Violated(Violation { is_irrevocable: true, .. }) => violated,
+            _ => Verdict::Violated(outage),
+        }),
         Some(Stop::Incomplete(reason) | Stop::TooLarge(reason)) => {
-            return Ok(Verdict::Incomplete { reason });
+            Ok(Verdict::Incomplete { reason })
         }
-        Some(Stop::Unusable(reason)) => return Err(reason),
-        None => {}
+        Some(Stop::Unusable(reason)) => Err(reason),
+        None => Ok(match of_calls(test, run)? {
+            Verdict::Vacuous { reason, kind } if kind != Skip::FaultNeverHappens => {
+                Verdict::vacuous(
+                    kind,
+                    [vec![reason], obstacles(&test.cluster, run)].concat().join(". "),
+                )
+            }
+            verdict => verdict,
+        }),
     }
-    let outcomes = Vec::from_iter(run.calls.iter().map(Call::outcome));
-    let unavailable = unavailability(&outcomes, test.settings.availability, "calls");
-    let verdict = match outcomes.contains(&Outcome::Ok) {
+}
+
+/// The sentences on what may have kept the calls of a run from succeeding.
+fn obstacles(cluster: &Cluster, run: &Run) -> Vec<String> {
+    let on_loopback = run.on_loopback.iter().map(|(node, address)| {
+        format!(
+            "{} listens only on {address}, which no other node can reach",
+            cluster.name_of(*node)
+        )
+    });
+    let refused = run.refused.iter().map(|(node, calls)| {
+        let calls = Vec::from_iter(calls.iter().map(|name| format!("`{name}`"))).join(", ");
+        format!("The supervisor has refused {} calls of {calls}", cluster.name_of(*node))
+    });
+    on_loopback.chain(refused).collect()
+}
+
+/// The verdict on the calls of a run that has not ended early.
+fn of_calls(test: &Test, run: &Run) -> Result<Verdict, String> {
+    let is_counted = |call: &&Call| {
+        let is_driven = matches!(test.cluster.nodes[call.client].role, Role::Client);
+        test.revision == Revision::First || !(call.is_final() && is_driven)
+    };
+    let of_load = Vec::from_iter(run.calls.iter().take_while(is_counted).map(Call::outcome));
+    let unavailable = unavailability(&of_load, test.settings.availability, "calls");
+    let verdict = match run.calls.iter().any(|call| call.outcome() == Outcome::Ok) {
         true => of_history(test, run)?,
         false => Verdict::vacuous(Skip::NoRequestSucceeds, "no call succeeds"),
     };
@@ -110,7 +144,9 @@ fn missing_end(test: &Test, run: &Run) -> Option<Verdict> {
         let reason = format!("{} does not exit in time", test.cluster.name_of(client));
         return Some(Verdict::vacuous(Skip::FinalReadFails, reason));
     }
-    let has_final_read = run.calls.iter().any(|call| call.is_final() && call.has_succeeded());
+    let is_read =
+        |call: &Call| call.is_final() && !matches!(call.function(), "enqueue" | "release");
+    let has_final_read = run.calls.iter().any(|call| is_read(call) && call.has_succeeded());
     let kind = Skip::NoFinalReadSucceeds;
     (test.has_final_phase() && !has_final_read).then(|| Verdict::vacuous(kind, kind.to_string()))
 }
@@ -127,8 +163,16 @@ fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
     }
     let successes = || run.calls.iter().filter(|call| call.has_succeeded());
     let readers = BTreeSet::from_iter(successes().filter(|it| it.is_final()).map(|it| it.client));
-    if let Some(call) = run.calls.iter().find(|it| it.is_final() && !readers.contains(&it.client)) {
-        let reason = format!("the final read of {} fails", test.cluster.name_of(call.client));
+    let is_unserved = |call: &&Call| {
+        let has_history = matches!(test.cluster.nodes[call.client].role, Role::ClientWithHistory);
+        (has_history || test.revision == Revision::First)
+            && call.is_final()
+            && !readers.contains(&call.client)
+    };
+    let given_up = run.unserved.first().map(|call| &run.calls[*call]);
+    if let Some(call) = given_up.or_else(|| run.calls.iter().find(is_unserved)) {
+        let reason =
+            format!("the final {} of {} fails", call.function(), test.cluster.name_of(call.client));
         return Some(Verdict::vacuous(Skip::FinalReadFails, reason));
     }
     let of_workload = test.workload.iter().flat_map(|workload| workload.operations()).copied();

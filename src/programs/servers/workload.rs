@@ -1,5 +1,7 @@
 //! The operations that clients are asked to make on each object, in the form of a history's events.
 
+use std::collections::BTreeSet;
+
 use seedbed_judge::workload::Kind as Objects;
 use seedbed_support::spelling::hint;
 use serde_json::{Value, json};
@@ -47,6 +49,45 @@ const OBJECTS: [(&str, Kind, &[&str]); 13] = [
     ("list-append", Kind::Transactions(Objects::ListAppend), &["txn"]),
     ("rw-register", Kind::Transactions(Objects::RwRegister), &["txn"]),
 ];
+
+/// What a client does after the recovery. Each of these is repeated until it is served.
+#[derive(Clone)]
+pub enum FinalCall {
+    /// The client makes this request.
+    Request(Value),
+    /// The client enqueues a value that is new in each attempt.
+    Enqueue,
+    /// The client dequeues until the queue is empty.
+    DequeueAll,
+    Acquire,
+    /// The client releases the lock if it may hold it. This is given up after a few attempts, since
+    /// a `release` also fails if the client does not hold the lock.
+    Release,
+}
+
+/// The clients that make the calls of a round.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Callers {
+    /// All clients, at the same time.
+    All,
+    /// All clients, one after the other.
+    InTurn,
+    One,
+}
+
+/// A round of final calls, which ends before the next round begins.
+pub struct Round {
+    pub callers: Callers,
+    /// The calls that each caller makes, in their order.
+    pub calls: Vec<FinalCall>,
+}
+
+/// The distinct `keys` in the order of their first occurrence, or else only the key `otherwise`.
+fn distinct<'a>(keys: impl Iterator<Item = &'a Value>, otherwise: Value) -> Vec<Value> {
+    let mut seen = BTreeSet::new();
+    let keys = Vec::from_iter(keys.filter(|key| seen.insert(key.to_string())).cloned());
+    if keys.is_empty() { vec![otherwise] } else { keys }
+}
 
 /// The calls that the clients of a cluster get.
 pub struct Workload {
@@ -100,19 +141,54 @@ impl Workload {
         self.kind == Kind::Lock
     }
 
-    /// How many clients make the final call. A drain is a loop, so two would not be atomic.
-    pub fn final_callers(&self) -> usize {
+    /// How many clients make the final read. A drain is a loop, so two would not be atomic.
+    pub fn final_readers(&self) -> usize {
         if self.kind == Kind::Queue { 1 } else { usize::MAX }
     }
 
-    /// The call that clients make after the recovery, if there is one.
-    pub fn final_call(&self) -> Option<Value> {
+    /// The one call that reads the whole object after the recovery, if the object has such a call.
+    pub fn final_read(&self) -> Option<Value> {
         match self.kind {
             Kind::Set | Kind::Counter => Some(json!({ "f": "read", "final": true })),
             Kind::Queue if self.all.contains(&"drain") => {
                 Some(json!({ "f": "drain", "final": true }))
             }
             _ => None,
+        }
+    }
+
+    /// The calls that follow the recovery, in rounds. `made` has the requests of the load.
+    pub fn final_rounds(&self, made: &[&Value], settings: &Settings) -> Vec<Round> {
+        let each = |calls| Round { callers: Callers::All, calls };
+        let whole = self.final_read().map(FinalCall::Request);
+        match self.kind {
+            Kind::Strings | Kind::Registers => {
+                let keys = made.iter().filter(|it| it["f"] != "read").map(|it| &it["key"]);
+                let read =
+                    |key| FinalCall::Request(json!({ "f": "read", "key": key, "final": true }));
+                vec![each(distinct(keys, json!("k0")).into_iter().map(read).collect())]
+            }
+            Kind::Transactions(_) => {
+                let steps = made.iter().flat_map(|it| it["value"].as_array()).flatten();
+                let keys = distinct(steps.filter(|step| step[0] != "r").map(|it| &it[1]), json!(0));
+                let read = |keys: &[Value]| {
+                    let steps = Vec::from_iter(keys.iter().map(|key| json!(["r", key, null])));
+                    FinalCall::Request(json!({ "f": "txn", "value": steps, "final": true }))
+                };
+                vec![each(keys.chunks(settings.max_txn_length.get().into()).map(read).collect())]
+            }
+            Kind::Set | Kind::Counter => vec![each(Vec::from_iter(whole))],
+            Kind::UniqueIds => {
+                vec![each(vec![FinalCall::Request(json!({ "f": "generate", "final": true }))])]
+            }
+            Kind::Queue => {
+                let calls = vec![whole.unwrap_or(FinalCall::DequeueAll)];
+                vec![each(vec![FinalCall::Enqueue]), Round { callers: Callers::One, calls }]
+            }
+            Kind::Lock => {
+                let calls = vec![FinalCall::Acquire, FinalCall::Release];
+                vec![each(vec![FinalCall::Release]), Round { callers: Callers::InTurn, calls }]
+            }
         }
     }
 

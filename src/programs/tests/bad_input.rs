@@ -132,7 +132,9 @@ fn sigterm_leaves_no_folder_of_a_node_that_computes() {
 
 fn no_process_outlives_an_interrupted_or_killed_test() {
     for options in ["--for 1h", "--real-time"] {
-        for (signal, status) in [("INT", Some(3)), ("TERM", Some(3)), ("KILL", None)] {
+        for (signal, status) in
+            [("INT", Some(3)), ("TERM", Some(3)), ("HUP", Some(3)), ("KILL", None)]
+        {
             let folder = Folder::new();
             let mut command = folder.command(&test_of("g-set", options, "none"));
             let test = command.stdout(Stdio::null()).spawn().unwrap();

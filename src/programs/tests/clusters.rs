@@ -22,6 +22,10 @@ pub fn all() -> Vec<Trial> {
     ]
 }
 
+/// The objects that have a workload.
+pub const OBJECTS: &str = "kv register cas-register set counter queue unordered-queue mutex \
+                           owned-mutex fenced-mutex unique-ids list-append rw-register";
+
 /// One store and two clients. `{object}` is to be replaced.
 pub const STORE: &str = r#"
 object = "{object}"
@@ -80,15 +84,13 @@ pub fn store(object: &str) -> String {
     STORE.replace("{object}", object)
 }
 
-fn report(folder: &Folder, options: &str, status: i32) -> Value {
+pub fn report(folder: &Folder, options: &str, status: i32) -> Value {
     let printed = folder.expect(&format!("test c.toml --json {options}"), status, "");
     serde_json::from_str(&printed).unwrap()
 }
 
 fn each_workload_passes_a_durable_store_and_catches_one_that_does_not_sync() {
-    let objects = "kv register cas-register set counter queue unordered-queue mutex owned-mutex \
-                   fenced-mutex unique-ids list-append rw-register";
-    for object in objects.split(' ') {
+    for object in OBJECTS.split(' ') {
         let folder = with_file(&store(object));
         let test = "test c.toml --nemesis power-loss --repeat 1 --max-steps 0 --jobs 1";
         // A long outage leaves the outcome of a `release` unknown, which excuses a lost lock.
@@ -154,7 +156,7 @@ fn clients_may_print_their_own_history() {
 }
 
 /// A store, and a second server that runs a script.
-fn with_script(script: &str, more: &str) -> Folder {
+pub fn with_script(script: &str, more: &str) -> Folder {
     let server = format!("names = ['s2']\ncommand = ['sh', '-c', '{script}']\n{more}");
     with_file(&format!("{}[[server]]\n{server}", store("kv")))
 }
@@ -221,7 +223,9 @@ fn a_fault_counts_only_if_a_call_could_show_its_effect() {
     let zombie = with_file(&text.replace("port = 7000", "log = 'listening'"));
     let test =
         "test c.toml --seeds 0..3 --nemesis crash --nemesis-interval 2 --rate 100 --repeat 1";
-    zombie.expect(test, 3, "no call succeeds after a fault");
+    let allowed = format!("{test} --set may-stay-unavailable=true");
+    zombie.expect(&allowed, 3, "no final read succeeds");
+    zombie.expect(&format!("{test} --max-steps 0"), 1, "the cluster serves calls");
 }
 
 fn last_reads_are_not_taken_for_final_ones() {
@@ -233,7 +237,9 @@ fn last_reads_are_not_taken_for_final_ones() {
     let stale = "while read call; do case $call in *final*) echo \"{`type`:`info`}\";; \
                  *read*) echo \"{`type`:`ok`,`value`:[]}\";; \
                  *) echo \"{`type`:`ok`}\";; esac; done";
-    with_client(stale, "").expect("test c.toml --seeds 0", 3, "no final read succeeds");
+    let allowed = "test c.toml --seeds 0 --set may-stay-unavailable=true";
+    with_client(stale, "").expect(allowed, 3, "no final read succeeds");
+    with_client(stale, "").expect("test c.toml --max-steps 0", 1, "the cluster serves calls");
 
     let own = |pause: &str, end: &str| {
         let events = format!(
@@ -278,6 +284,7 @@ fn a_trace_is_shrunk_and_runs_only_if_confirmed() {
         assert!(!printed.contains("differ") && !printed.contains("has changed"), "{printed}");
     }
     assert!(folder.path("mark").exists());
+    folder.expect("test c.toml --seeds 0 --save c.toml", 2, "would overwrite the input c.toml");
     // The trace's parameters are not taken.
     let mended = folder.command("replay bug.json -- c.toml").output().unwrap();
     assert!(
@@ -288,6 +295,7 @@ fn a_trace_is_shrunk_and_runs_only_if_confirmed() {
     folder.expect("judge bug.history.jsonl --object kv", 1, "fits no order");
     let page = folder.read("bug.html");
     assert!(page.contains("<rect class='core'") && page.contains("listening &lt;b&gt;"));
+    assert!(page.contains("<rect class='log'"));
     assert!(page.contains("<rect class='partition'") || page.contains("<rect class='pause'"));
 
     let mut damaged = trace.clone();

@@ -2,6 +2,7 @@
 
 use libtest_mimic::Trial;
 use seedbed_programs::harness::campaign;
+use seedbed_programs::harness::limits::Limits;
 use seedbed_programs::harness::replay::Replay;
 use seedbed_programs::harness::report::Report;
 use seedbed_programs::harness::settings::{Nemesis, Settings};
@@ -43,7 +44,7 @@ fn a_cluster_is_tested_and_replayed_without_the_command_line() {
     let test_with = |setting: &str| {
         let source = Source::read(&folder.path("c.toml"), &[setting.to_owned()]).unwrap();
         let cluster = Cluster::new(source, &settings).unwrap();
-        servers::Test::new(cluster, settings.clone(), 1 << 30).unwrap()
+        servers::Test::new(cluster, settings.clone(), Limits::default()).unwrap()
     };
     let (broken, progress) = (test_with("syncs=no"), &Progress::hidden());
     let programs = broken.find_programs().unwrap();
@@ -121,7 +122,7 @@ fn a_new_run_has_signalfd_and_a_stored_trace_keeps_its_rules() {
     folder.expect(&replay("new.json"), 0, "no property is violated");
 
     let mut trace = folder.json("new.json");
-    assert_eq!(trace.as_object_mut().unwrap().remove("supervisor_revision"), Some(json!(3)));
+    assert_eq!(trace.as_object_mut().unwrap().remove("supervisor_revision"), Some(json!(4)));
     trace["program_trace_version"] = 3.into();
     folder.write("old.json", &trace.to_string());
     folder.expect(&replay("old.json"), 3, "unsupported system call `signalfd4`");

@@ -10,16 +10,7 @@ use std::rc::{Rc, Weak};
 
 use nix::libc;
 
-/// A file's device and inode number. The order of identities differs between runs, so it must
-/// decide nothing.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Identity(pub u64, pub u64);
-
-impl Identity {
-    pub fn of(metadata: &Metadata) -> Self {
-        Self(metadata.dev(), metadata.ino())
-    }
-}
+pub(crate) use crate::identity::Identity;
 
 /// A path in `/proc` that leads to `descriptor` in the tracer thread, which has its own table of
 /// descriptors.

@@ -39,8 +39,8 @@ pub(crate) use {contents::Edit, inode::Identity, inode::path_of, log::Scope, rec
 
 /// A node's simulated disk: a directory, and a log of its unsynced operations. Clones share both.
 ///
-/// A sync takes 0.5 to 5 ms, and covers what was done before it began. Beyond 4,096 unsynced
-/// operations, 64 MiB of them or 256 files and directories, the oldest are written back.
+/// A sync usually takes 0.5 to 5 ms, and covers what was done before it began. Beyond 4,096
+/// unsynced operations, 64 MiB of them or 256 files and directories, the oldest are written back.
 #[derive(Clone)]
 pub struct Disk(Rc<RefCell<Recorder>>);
 
@@ -63,6 +63,12 @@ impl Disk {
     pub fn with_journaled_names(self) -> Disk {
         self.recorder().journal_names();
         self
+    }
+
+    /// Puts a further directory on the disk. It must be on the file system of the first one.
+    pub fn with_directory(self, directory: &Path) -> io::Result<Disk> {
+        self.recorder().add_directory(directory.canonicalize()?);
+        Ok(self)
     }
 
     /// Simulates a power loss, in which `seed` decides whether each unsynced operation is kept,

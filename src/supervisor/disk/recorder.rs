@@ -51,6 +51,8 @@ pub(crate) struct Recorder {
     /// The path of the disk's directory on the host. If it is `None`, the disk only delays calls
     /// such as `fsync`, and records no write.
     directory: Option<PathBuf>,
+    /// The paths of the further directories that are on the disk.
+    further_directories: Vec<PathBuf>,
     log: Log,
     /// The running syncs, by the real id of the thread that waits for each.
     syncs: BTreeMap<i32, Sync>,
@@ -61,8 +63,12 @@ pub(crate) struct Recorder {
 
 impl Recorder {
     pub fn new(directory: Option<PathBuf>) -> Self {
-        let (log, syncs, uncovered) = Default::default();
-        Self { directory, log, syncs, uncovered, may_unprotect: false }
+        let (further_directories, log, syncs, uncovered) = Default::default();
+        Self { directory, further_directories, log, syncs, uncovered, may_unprotect: false }
+    }
+
+    pub fn add_directory(&mut self, directory: PathBuf) {
+        self.further_directories.push(directory);
     }
 
     pub fn is_recording(&self) -> bool {
@@ -266,7 +272,7 @@ impl Recorder {
     }
 
     fn contains(&self, real: &Path) -> bool {
-        self.directory.as_ref().is_some_and(|directory| real.starts_with(directory))
+        self.directory.iter().chain(&self.further_directories).any(|it| real.starts_with(it))
     }
 
     fn outside(&self, real: &Path) -> Unlogged {

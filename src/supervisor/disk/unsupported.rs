@@ -13,6 +13,8 @@ impl Recorder {
         Self
     }
 
+    pub fn add_directory(&mut self, _: PathBuf) {}
+
     pub fn journal_names(&mut self) {}
 
     pub fn lose_power(&mut self, _: u64) -> io::Result<PowerLoss> {

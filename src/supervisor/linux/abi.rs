@@ -149,6 +149,235 @@ plain_structs! {
         pub zero: [u8; 8],
     }
 
+    /// A `sockaddr_in6`: an IPv6 address and a port.
+    pub(super) struct SockaddrIn6 {
+        pub family: u16,
+        /// The port, with its high byte first.
+        pub port: [u8; 2],
+        pub flowinfo: u32,
+        pub addr: [u8; 16],
+        pub scope_id: u32,
+    }
+
+    /// A `sockaddr_nl`: the address of a netlink socket.
+    pub(super) struct SockaddrNl {
+        pub family: u16,
+        pub padding: u16,
+        /// The socket's port; 0 for the kernel.
+        pub pid: u32,
+        pub groups: u32,
+    }
+
+    /// A `nlmsghdr`, with which each netlink message begins.
+    pub(super) struct Nlmsghdr {
+        pub len: u32,
+        pub kind: u16,
+        pub flags: u16,
+        pub seq: u32,
+        pub pid: u32,
+    }
+
+    /// An `ifinfomsg`, which describes a network device.
+    pub(super) struct Ifinfomsg {
+        pub family: u8,
+        pub padding: u8,
+        pub kind: u16,
+        pub index: i32,
+        pub flags: u32,
+        pub change: u32,
+    }
+
+    /// An `ifaddrmsg`, which describes an address of a network device.
+    pub(super) struct Ifaddrmsg {
+        pub family: u8,
+        pub prefixlen: u8,
+        pub flags: u8,
+        pub scope: u8,
+        pub index: i32,
+    }
+
+    /// An `rtmsg`, which describes a route.
+    pub(super) struct Rtmsg {
+        pub family: u8,
+        pub dst_len: u8,
+        pub src_len: u8,
+        pub tos: u8,
+        pub table: u8,
+        pub protocol: u8,
+        pub scope: u8,
+        pub kind: u8,
+        pub flags: u32,
+    }
+
+    /// An `ifreq`: the name of a network device, and the value that an `ioctl` reads.
+    pub(super) struct Ifreq {
+        pub name: [u8; 16],
+        pub value: [u8; 24],
+    }
+
+    /// An `ifconf`: the buffer for a list of `ifreq`s.
+    pub(super) struct Ifconf {
+        pub len: i32,
+        pub padding: u32,
+        pub buf: u64,
+    }
+
+    /// A `cmsghdr`, with which each control message begins.
+    pub(super) struct Cmsghdr {
+        pub len: u64,
+        pub level: i32,
+        pub kind: i32,
+    }
+
+    /// The `tcp_info` of Linux 2.6, which later versions extend.
+    pub(super) struct TcpInfo {
+        pub state: u8,
+        pub other_states: [u8; 7],
+        pub rto: u32,
+        pub ato: u32,
+        pub snd_mss: u32,
+        pub rcv_mss: u32,
+        pub unacked: u32,
+        pub counts_and_times: [u32; 8],
+        pub pmtu: u32,
+        pub rcv_ssthresh: u32,
+        pub rtt: u32,
+        pub rttvar: u32,
+        pub snd_ssthresh: u32,
+        pub snd_cwnd: u32,
+        pub rest: [u32; 5],
+    }
+
+    /// The `timex` of `adjtimex`, which describes the state of a clock.
+    pub(super) struct Timex {
+        pub modes: u32,
+        pub padding: u32,
+        pub offset: i64,
+        pub freq: i64,
+        pub maxerror: i64,
+        pub esterror: i64,
+        pub status: i64,
+        pub constant: i64,
+        pub precision: i64,
+        pub tolerance: i64,
+        pub time: Timespec,
+        pub tick: i64,
+        pub rest: [i64; 14],
+    }
+
+    /// The `stat` of a file.
+    pub(super) struct Stat {
+        pub dev: u64,
+        pub ino: u64,
+        pub nlink: u64,
+        pub mode: u32,
+        pub uid: u32,
+        pub gid: u32,
+        pub padding: u32,
+        pub rdev: u64,
+        pub size: u64,
+        pub blksize: u64,
+        pub blocks: u64,
+        pub atime: Timespec,
+        pub mtime: Timespec,
+        pub ctime: Timespec,
+        pub unused: [i64; 3],
+    }
+
+    /// The `statx` of a file. A `statx_timestamp` has the layout of a `timespec`.
+    pub(super) struct Statx {
+        pub mask: u32,
+        pub blksize: u32,
+        pub attributes: u64,
+        pub nlink: u32,
+        pub uid: u32,
+        pub gid: u32,
+        pub mode: u16,
+        pub padding: u16,
+        pub ino: u64,
+        pub size: u64,
+        pub blocks: u64,
+        pub attributes_mask: u64,
+        pub atime: Timespec,
+        pub btime: Timespec,
+        pub ctime: Timespec,
+        pub mtime: Timespec,
+        pub rdev: [u32; 2],
+        /// The major and the minor number of the file's device.
+        pub dev: [u32; 2],
+        pub mnt_id: u64,
+        pub rest: [u64; 13],
+    }
+
+    /// The `statfs` of a file system.
+    pub(super) struct Statfs {
+        pub kind: i64,
+        pub bsize: u64,
+        pub blocks: u64,
+        pub bfree: u64,
+        pub bavail: u64,
+        pub files: u64,
+        pub ffree: u64,
+        pub fsid: u64,
+        pub namelen: u64,
+        pub frsize: u64,
+        pub rest: [u64; 5],
+    }
+
+    /// The `ipc_perm` with which the status of each object of System V's IPC begins.
+    pub(super) struct IpcPerm {
+        pub key: i32,
+        pub ids_and_mode: [u32; 5],
+        pub seq: u16,
+        pub rest: [u16; 11],
+    }
+
+    /// The status of a segment of shared memory.
+    pub(super) struct ShmidDs {
+        pub perm: IpcPerm,
+        pub segsz: u64,
+        pub times: [i64; 3],
+        /// The process that has created the segment, and the last one that has used it.
+        pub pids: [i32; 2],
+        pub rest: [u64; 3],
+    }
+
+    /// The status of a set of semaphores.
+    pub(super) struct SemidDs {
+        pub perm: IpcPerm,
+        /// The time of the last `semop`, or 0 before the first.
+        pub otime: i64,
+        pub padding: u64,
+        pub ctime: i64,
+        pub rest: [u64; 4],
+    }
+
+    /// The status of a message queue.
+    pub(super) struct MsqidDs {
+        pub perm: IpcPerm,
+        pub times: [i64; 3],
+        pub sizes: [u64; 3],
+        /// The last process that has sent, and the last one that has received.
+        pub pids: [i32; 2],
+        pub rest: [u64; 2],
+    }
+
+    /// A `sembuf`: one operation of `semop`.
+    pub(super) struct Sembuf {
+        pub num: u16,
+        pub op: i16,
+        pub flg: i16,
+    }
+
+    /// The head of a thread's list of the robust futexes that it holds.
+    pub(super) struct RobustListHead {
+        pub next: u64,
+        /// The distance from an entry of the list to its futex.
+        pub futex_offset: i64,
+        /// The entry that the thread is adding or removing, or null.
+        pub list_op_pending: u64,
+    }
+
     /// The value of `SO_LINGER`.
     pub(super) struct Linger {
         pub onoff: i32,
@@ -199,5 +428,7 @@ assert_sizes! {
     Timespec: timespec, Itimerspec: itimerspec, Tms: tms, Rusage: rusage, Sysinfo: sysinfo,
     Siginfo: siginfo_t, SignalfdSiginfo: signalfd_siginfo, Iovec: iovec, Msghdr: msghdr,
     Pollfd: pollfd, SockaddrIn: sockaddr_in, Linger: linger, SockFprog: sock_fprog,
-    SockFilter: sock_filter
+    SockFilter: sock_filter, SockaddrIn6: sockaddr_in6, SockaddrNl: sockaddr_nl,
+    Nlmsghdr: nlmsghdr, Ifreq: ifreq, Ifconf: ifconf, Cmsghdr: cmsghdr, Timex: timex, Stat: stat,
+    Statfs: statfs, ShmidDs: shmid_ds, SemidDs: semid_ds, MsqidDs: msqid_ds, Sembuf: sembuf
 }

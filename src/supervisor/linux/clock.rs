@@ -7,12 +7,13 @@ use std::rc::Rc;
 use nix::libc;
 
 use super::shared::{Shared, read_word};
-use super::sys::{HASH_OFFSET, READS_MAX, TICK, UPTIME, Word};
+use super::sys::{HASH_OFFSET, READS_MAX, TICK, Word};
 use crate::Rules;
+use crate::devices::Boot;
 use crate::time::{FOREVER, SECOND, Time};
 
 /// What the wall clock shows when a run begins, unless it has an offset.
-const EPOCH: Time = SECOND.times(1_700_000_000);
+pub(super) const EPOCH: Time = SECOND.times(1_700_000_000);
 
 /// The time at which a wait ends or a timer expires.
 #[derive(Clone, Copy)]
@@ -63,9 +64,10 @@ fn is_cpu_time(clock: i32) -> bool {
 }
 
 impl Clock {
-    pub fn new(shared: Rc<Shared>, rules: Rules) -> io::Result<Self> {
+    pub fn new(shared: Rc<Shared>, rules: Rules, boot: Boot) -> io::Result<Self> {
+        shared.set(Word::MonotonicZero, boot.time.saturating_neg());
         shared.set(Word::TickMax, if rules == Rules::V1 { TICK } else { TICK.times(10) }.nanos());
-        if rules == Rules::V3 {
+        if rules >= Rules::V3 {
             // The vDSO gets `gettimeofday` and `time`.
             shared.write_code(HASH_OFFSET, [1, 4, 3].map(u32::to_le_bytes).as_flattened())?;
         }
@@ -95,6 +97,10 @@ impl Clock {
         self.get(Word::WallZero, FOREVER.times(2))
     }
 
+    fn monotonic_zero(&self) -> Time {
+        Time::from_nanos(self.0.get(Word::MonotonicZero)).clamp(FOREVER.times(-1), FOREVER)
+    }
+
     pub fn set_offset(&self, offset: Time) {
         self.set(Word::WallZero, EPOCH + offset.clamp(EPOCH.times(-1), FOREVER));
     }
@@ -114,7 +120,7 @@ impl Clock {
         if is_cpu_time(clock) {
             return self.now() - self.idle();
         }
-        self.now() + if is_wall(clock) { self.wall_zero() } else { UPTIME }
+        self.now() + if is_wall(clock) { self.wall_zero() } else { self.monotonic_zero() }
     }
 
     pub fn after(&self, duration: Option<Time>) -> Deadline {
@@ -126,7 +132,7 @@ impl Clock {
             None => Deadline::Never,
             Some(time) if !is_absolute => Deadline::At(self.now().saturating_add(time)),
             Some(time) if is_wall(clock) => Deadline::Wall(time),
-            Some(time) => Deadline::At(time - UPTIME),
+            Some(time) => Deadline::At(time.min(FOREVER.times(2)) - self.monotonic_zero()),
         }
     }
 

@@ -2,13 +2,17 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::os::fd::{AsRawFd, BorrowedFd};
 
 use nix::errno::Errno;
 use nix::libc::{self, user_regs_struct};
 use nix::sys::ptrace;
+use nix::sys::socket::{ControlMessage, MsgFlags, sendmsg};
 use seccompiler::{BpfProgram, SeccompAction, SeccompFilter, SeccompRule, TargetArch};
+use zerocopy::FromZeros;
 
-use super::abi::{SockFilter, SockFprog};
+use super::abi::{Cmsghdr, Msghdr, SockFilter, SockFprog};
+use super::processor;
 use super::shared::Shared;
 use super::sys::PAGE;
 use super::tracee::{Tracee, checked, with_arguments};
@@ -70,7 +74,41 @@ pub(super) fn install_traps(
     Ok(())
 }
 
-/// Replaces the vDSO and the random bytes that Linux gives to a new program.
+/// Gives the process of `tracee` a descriptor of the `shared` memory, and returns its number.
+fn open_shared(tracee: Tracee, shared: &Shared) -> nix::Result<u64> {
+    let (path, path_address) = (shared.path() + "\0", scratch(tracee, PAGE)?);
+    tracee.write(path_address, path.as_bytes())?;
+    let opened = inject(tracee, libc::SYS_open, &[path_address, libc::O_RDWR as u64]);
+    // The path has a real id, which must not show up in uninitialised variables.
+    tracee.write(path_address, &[0; 64])?;
+    // A process that has changed its user may not open the tracer's files.
+    if opened == Err(Errno::EACCES) { send_descriptor(tracee, shared.as_fd()) } else { opened }
+}
+
+/// Sends `file` to the process of `tracee` over a pair of sockets, and returns its number there.
+fn send_descriptor(tracee: Tracee, file: BorrowedFd<'_>) -> nix::Result<u64> {
+    let pair = scratch(tracee, PAGE)?;
+    let (header, control) = (pair + 8, pair + 8 + size_of::<Msghdr>() as u64);
+    inject(
+        tracee,
+        libc::SYS_socketpair,
+        &[libc::AF_UNIX as u64, libc::SOCK_DGRAM as u64, 0, pair],
+    )?;
+    let ends: [u32; 2] = tracee.read_value(pair)?;
+    let sender = tracee.copy_descriptor(ends[0].cast_signed())?;
+    let rights = [ControlMessage::ScmRights(&[file.as_raw_fd()])];
+    sendmsg::<()>(sender.as_raw_fd(), &[], &rights, MsgFlags::empty(), None)?;
+    let controllen = size_of::<Cmsghdr>() as u64 + 8;
+    tracee.write_value(header, &Msghdr { control, controllen, ..Msghdr::new_zeroed() })?;
+    inject(tracee, libc::SYS_recvmsg, &[ends[1].into(), header, 0])?;
+    for end in ends {
+        inject(tracee, libc::SYS_close, &[end.into()])?;
+    }
+    tracee.read_value::<u32>(control + size_of::<Cmsghdr>() as u64).map(u64::from)
+}
+
+/// Replaces the vDSO and the random bytes that Linux gives to a new program, and patches the
+/// instructions of its executable that must trap.
 ///
 /// Returns the addresses at which the process has the shim.
 pub(super) fn prepare_image(
@@ -79,11 +117,7 @@ pub(super) fn prepare_image(
     rules: Rules,
     random: &[u8],
 ) -> nix::Result<Vec<u64>> {
-    let (path, path_address) = (shared.path() + "\0", scratch(tracee, PAGE)?);
-    tracee.write(path_address, path.as_bytes())?;
-    let file = inject(tracee, libc::SYS_open, &[path_address, libc::O_RDWR as u64])?;
-    // The path has a real id, which must not show up in uninitialised variables.
-    tracee.write(path_address, &[0; 64])?;
+    let file = open_shared(tracee, shared)?;
     let access = (libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC) as u64;
     // The size decides the addresses of later mappings, on which runs depend.
     let size = if rules == Rules::V1 { 2 * PAGE } else { Shared::SIZE } as u64;
@@ -111,6 +145,11 @@ pub(super) fn prepare_image(
             [libc::AT_NULL, _] => break,
             [libc::AT_SYSINFO_EHDR, _] => tracee.write_value(pair + 8, &vdso)?,
             [libc::AT_RANDOM, bytes] => tracee.write(bytes, random)?,
+            [libc::AT_ENTRY, entry] if rules >= Rules::V4 => {
+                for patch in processor::patches(format!("/proc/{}/exe", tracee.0).as_ref()).iter() {
+                    tracee.write_code(entry.wrapping_add(patch.from_entry), &patch.trap)?;
+                }
+            }
             _ => {}
         }
     }

@@ -14,6 +14,7 @@ mod instruction;
 mod kernel;
 mod loader;
 mod mappings;
+mod processor;
 mod shared;
 mod shim;
 mod spin;
@@ -25,8 +26,10 @@ mod watchdog;
 use std::io;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::time::Duration;
 
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
+use nix::sys::signal::Signal;
 
 use crate::devices::Devices;
 use crate::time::Time;
@@ -65,6 +68,7 @@ impl Tracer {
             kernel: Ok(kernel),
             watchdog,
             clock_offset: Time::ZERO,
+            cpu_max: launch.cpu_max,
         })
     }
 }
@@ -78,6 +82,13 @@ pub(crate) struct Supervisor {
     watchdog: Arc<Watchdog>,
     /// The clock skew of the next step: how far the wall clock is ahead of the simulated time.
     clock_offset: Time,
+    /// The CPU time that the next step may take.
+    cpu_max: Duration,
+}
+
+/// Whether `name`, such as `SIGTERM`, is a signal.
+pub(crate) fn is_signal(name: &str) -> bool {
+    name.parse::<Signal>().is_ok()
 }
 
 impl Supervisor {
@@ -89,6 +100,16 @@ impl Supervisor {
 
     pub fn set_clock_offset(&mut self, offset: i64) {
         self.clock_offset = Time::from_nanos(offset);
+    }
+
+    pub fn set_cpu_max(&mut self, cpu_max: Duration) {
+        self.cpu_max = cpu_max;
+    }
+
+    pub fn signal(&mut self, name: &str) {
+        if let (Ok(kernel), Ok(signal)) = (&mut self.kernel, name.parse::<Signal>()) {
+            kernel.queue_signal(signal as i32);
+        }
     }
 
     pub fn preempt(&mut self, preemption: Preemption) {
@@ -103,9 +124,10 @@ impl Supervisor {
             Err(failure) => return Output { failure: Some(failure.clone()), ..Output::default() },
         };
         let cpu = self.tracer.affinity.processor_of_step();
-        self.tracer.watchdog_handle.begin_step(&self.watchdog);
-        let now = Time::since_start(now);
-        let mut output = kernel.step(Step { now, clock_offset: self.clock_offset, cpu }, coverage);
+        let (now, clock_offset, cpu_max) =
+            (Time::since_start(now), self.clock_offset, self.cpu_max);
+        self.tracer.watchdog_handle.begin_step(&self.watchdog, cpu_max);
+        let mut output = kernel.step(Step { now, clock_offset, cpu, cpu_max }, coverage);
         self.tracer.watchdog_handle.end_step();
         output.failure = self.watchdog.failure_of_step(&output);
         if let Some(failure) = &output.failure {

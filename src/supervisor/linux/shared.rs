@@ -4,7 +4,7 @@
 
 use std::fs::File;
 use std::io::{self, Write};
-use std::os::fd::AsRawFd;
+use std::os::fd::{AsFd, AsRawFd, BorrowedFd};
 use std::os::unix::fs::FileExt;
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -33,6 +33,10 @@ impl Shared {
     /// The path at which another thread or process can open the shared memory.
     pub fn path(&self) -> String {
         format!("/proc/{}/fd/{}", gettid(), self.file.as_raw_fd())
+    }
+
+    pub fn as_fd(&self) -> BorrowedFd<'_> {
+        self.file.as_fd()
     }
 
     pub fn get(&self, word: Word) -> i64 {

@@ -13,16 +13,16 @@ use nix::errno::Errno;
 use nix::sys::personality::{self, Persona};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::signal::{SigSet, Signal};
+use nix::sys::stat::{Mode, umask};
 use nix::sys::{prctl, ptrace};
 use nix::unistd::{Pid, getpid, getppid, setsid};
 use nix::{Result, libc};
 
 use super::abi::Siginfo;
-use crate::time::{MICROSECOND, SECOND, Time};
+use crate::namespace::IpcKind;
+use crate::time::{MICROSECOND, Time};
 
 pub(super) const PAGE: usize = 4096;
-/// What monotonic clocks show when a run begins.
-pub(super) const UPTIME: Time = SECOND.times(1000);
 /// The time that a system call or a reading of a clock takes.
 pub(super) const TICK: Time = MICROSECOND;
 
@@ -67,6 +67,8 @@ pub(super) enum Word {
     LogEnd,
     /// Two words in which the shim saves registers, since it must not use the thread's stack.
     Saved,
+    /// What the monotonic clocks show at time 0, which is negative if the machine boots later.
+    MonotonicZero = 13,
     /// The array of the addresses of the futexes for which threads wait.
     Waiters = 16,
     /// The shim's log of the writes and the futex wake-ups that it has served.
@@ -81,7 +83,6 @@ impl Word {
 
 std::arch::global_asm!(
     include_str!("vdso.s"),
-    UPTIME = const UPTIME.nanos(),
     TICK = const TICK.nanos(),
     READS_MAX = const READS_MAX,
     BRIEF_WAIT = const BRIEF_WAIT.nanos(),
@@ -90,6 +91,7 @@ std::arch::global_asm!(
     LOG_SIZE = const LOG_WORDS * size_of::<i64>(),
     NOW = const Word::Now.offset(),
     WALL_ZERO = const Word::WallZero.offset(),
+    MONOTONIC_ZERO = const Word::MonotonicZero.offset(),
     READS_LEFT = const Word::ReadsLeft.offset(),
     TICK_MAX = const Word::TickMax.offset(),
     IDLE = const Word::Idle.offset(),
@@ -131,6 +133,7 @@ pub(super) fn trace_on_exec(command: &mut Command) {
             let (_, hard) = getrlimit(resource)?;
             setrlimit(resource, hard.min(soft), hard)?;
         }
+        umask(Mode::from_bits_truncate(0o022));
         prctl::set_no_new_privs()?;
         personality::set(Persona::ADDR_NO_RANDOMIZE)?;
         Ok(ptrace::traceme()?)
@@ -198,10 +201,26 @@ pub(super) fn swap_signal_mask(thread: Pid, mask: u64) -> Result<u64> {
     Ok(old)
 }
 
-/// Removes a segment of System V's shared memory, as soon as no process has it attached.
-pub(super) fn remove_segment(id: i32) {
+/// Removes an object of System V's IPC. A segment goes as soon as no process has it attached.
+pub(super) fn remove_ipc_object(kind: IpcKind, id: i32) {
     // SAFETY: this command takes no pointer.
-    unsafe { libc::shmctl(id, libc::IPC_RMID, std::ptr::null_mut()) };
+    unsafe {
+        match kind {
+            IpcKind::Segment => libc::shmctl(id, libc::IPC_RMID, std::ptr::null_mut()),
+            IpcKind::Semaphores => libc::semctl(id, 0, libc::IPC_RMID),
+            IpcKind::Queue => libc::msgctl(id, libc::IPC_RMID, std::ptr::null_mut()),
+        }
+    };
+}
+
+/// The address at which the list of the robust futexes of `thread` begins, or null.
+pub(super) fn robust_list(thread: Pid) -> u64 {
+    let (mut head, mut size) = (0_u64, 0_usize);
+    // SAFETY: both pointers are valid for writing a word.
+    unsafe {
+        libc::syscall(libc::SYS_get_robust_list, thread.as_raw(), &raw mut head, &raw mut size)
+    };
+    head
 }
 
 /// Sends `signal` to `process`, or to its `thread` if one is given.

@@ -1,12 +1,14 @@
 //! The registers and the memory of a stopped thread.
 
 use std::io::{IoSlice, IoSliceMut};
+use std::os::fd::OwnedFd;
 
 use nix::errno::Errno;
 use nix::libc::{self, user_regs_struct};
 use nix::sys::ptrace;
 use nix::sys::uio::{RemoteIoVec, process_vm_readv, process_vm_writev};
 use nix::{Result, unistd::Pid};
+use rustix::process::{PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open};
 use zerocopy::{FromBytes, Immutable, IntoBytes};
 
 use super::abi::{Iovec, Timespec};
@@ -111,6 +113,14 @@ impl Tracee {
         ptrace::write(self.0, address, i64::from_le_bytes(word))
     }
 
+    /// Copies the descriptor `fd` to the tracer. The thread must be the first of its process.
+    pub fn copy_descriptor(self, fd: i32) -> Result<OwnedFd> {
+        let process = rustix::process::Pid::from_raw(self.0.as_raw()).ok_or(Errno::ESRCH)?;
+        let copy = pidfd_open(process, PidfdFlags::empty())
+            .and_then(|process| pidfd_getfd(process, fd, PidfdGetfdFlags::empty()));
+        copy.map_err(|error| Errno::from_raw(error.raw_os_error()))
+    }
+
     /// Waits for the thread's next stop, and returns the wait status.
     fn next_stop(self) -> Result<i32> {
         // The thread does not end meanwhile, unless the program is killed from outside.
@@ -179,6 +189,10 @@ impl ProcFile {
     pub fn read(thread: Pid, name: &str) -> Self {
         let bytes = std::fs::read(format!("/proc/{thread}/{name}")).unwrap_or_default();
         Self(String::from_utf8_lossy(&bytes).into_owned())
+    }
+
+    pub fn into_text(self) -> String {
+        self.0
     }
 
     pub fn field(&self, name: &str) -> Option<&str> {

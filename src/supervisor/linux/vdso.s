@@ -103,7 +103,7 @@ seedbed_supervisor_vdso:
     mov ecx, 0b00100001                         # REALTIME, REALTIME_COARSE
     bt ecx, edi
     jc .Lread
-    movabs rax, {UPTIME}
+    mov rax, [r8 + {MONOTONIC_ZERO}]
     mov ecx, 0b11010010                         # MONOTONIC, its RAW and COARSE, BOOTTIME
     bt ecx, edi
     jnc .Lsystem_call

@@ -22,6 +22,9 @@ const INTERVAL: Duration = Duration::from_millis(10);
 const SPIN_INTERVAL: Duration = Duration::from_micros(400);
 /// The total real time of steps after which memory is checked at the end of a step.
 const MEMORY_INTERVAL: Duration = Duration::from_millis(5);
+/// The real time for which a count of shared pages is trusted. For a count, Linux walks the page
+/// tables.
+const EXACT_COUNT_INTERVAL: Duration = Duration::from_millis(100);
 /// The least extra CPU time that a step gets, with preemption, once it has exceeded its CPU limit.
 const EXTRA_CPU_MIN: Duration = Duration::from_millis(200);
 
@@ -35,8 +38,8 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 pub(crate) struct WatchdogHandle(Arc<Mutex<Option<Arc<Watchdog>>>>);
 
 impl WatchdogHandle {
-    pub(super) fn begin_step(&self, watchdog: &Arc<Watchdog>) {
-        *lock(&watchdog.step) = Step::new();
+    pub(super) fn begin_step(&self, watchdog: &Arc<Watchdog>, cpu_max: Duration) {
+        *lock(&watchdog.step) = Step::new(cpu_max);
         *lock(&self.0) = Some(Arc::clone(watchdog));
     }
 
@@ -194,6 +197,8 @@ fn state_of(thread: Pid) -> Option<String> {
 #[derive(Debug)]
 struct Step {
     began: Instant,
+    /// The CPU time that the step may take.
+    cpu_max: Duration,
     /// The CPU clocks of the tracer and the program's processes at the last check. Counting begins
     /// with the first check.
     cpu_times: Option<BTreeMap<ClockId, Duration>>,
@@ -208,9 +213,9 @@ struct Step {
 }
 
 impl Step {
-    fn new() -> Self {
+    fn new(cpu_max: Duration) -> Self {
         let (cpu_times, computed, blocked, early_clock, exceeded) = Default::default();
-        Self { began: Instant::now(), cpu_times, computed, blocked, early_clock, exceeded }
+        Self { began: Instant::now(), cpu_max, cpu_times, computed, blocked, early_clock, exceeded }
     }
 }
 
@@ -219,21 +224,23 @@ impl Step {
 pub(super) struct Watchdog {
     /// The state that the watchdog shares with the program's tracer.
     shared_state: Arc<SharedState>,
-    cpu_max: Duration,
     memory_max: u64,
     step: Mutex<Step>,
     /// The real time that steps have taken since memory was last sampled at the end of one.
     since_memory_check: Mutex<Duration>,
+    /// When the pages that the program's processes share were last counted, and the bytes that the
+    /// sum of their resident sets then had too many.
+    last_exact_count: Mutex<Option<(Instant, u64)>>,
 }
 
 impl Watchdog {
     pub fn new(launch: &Launch, shared_state: Arc<SharedState>) -> Self {
         Self {
             shared_state,
-            cpu_max: launch.cpu_max,
             memory_max: launch.memory_max,
-            step: Mutex::new(Step::new()),
+            step: Mutex::new(Step::new(launch.cpu_max)),
             since_memory_check: Mutex::default(),
+            last_exact_count: Mutex::default(),
         }
     }
 
@@ -261,18 +268,18 @@ impl Watchdog {
             step.blocked = if is_blocked { step.blocked + INTERVAL } else { Duration::ZERO };
         }
         step.cpu_times = Some(times);
-        if step.computed > self.cpu_max / 8 {
+        if step.computed > step.cpu_max / 8 {
             step.early_clock = step.early_clock.or_else(|| self.shared_state.clock());
         }
-        if step.computed > self.cpu_max {
+        if step.computed > step.cpu_max {
             if !self.shared_state.is_over_cpu_limit() && self.measures_speed(step) {
-                return Some(Failure::FrozenClock(self.cpu_max));
+                return Some(Failure::FrozenClock(step.cpu_max));
             }
             self.shared_state.is_over_cpu_limit.store(true, Relaxed);
         }
-        if step.computed > self.cpu_max + (self.cpu_max / 4).max(EXTRA_CPU_MIN) {
-            Some(Failure::CpuLimit(self.cpu_max))
-        } else if step.blocked > self.cpu_max {
+        if step.computed > step.cpu_max + (step.cpu_max / 4).max(EXTRA_CPU_MIN) {
+            Some(Failure::CpuLimit(step.cpu_max))
+        } else if step.blocked > step.cpu_max {
             Some(Failure::Blocked)
         } else {
             self.check_memory()
@@ -290,10 +297,10 @@ impl Watchdog {
 
     /// The failure of the current step, if the step has exceeded its CPU limit. The failure is a
     /// spin if `has_progressed` holds and the program has several threads.
-    fn cpu_failure(&self, has_progressed: bool) -> Option<Failure> {
+    fn cpu_failure(&self, step: &Step, has_progressed: bool) -> Option<Failure> {
         let is_spin = has_progressed && self.shared_state.is_contended();
         let failure = if is_spin { Failure::Spinning } else { Failure::CpuLimit };
-        self.shared_state.is_over_cpu_limit().then(|| failure(self.cpu_max))
+        self.shared_state.is_over_cpu_limit().then(|| failure(step.cpu_max))
     }
 
     /// The failure that ends the program, if the step that has just given `output` has one.
@@ -302,11 +309,11 @@ impl Watchdog {
         let has_spins = output.switches.iter().any(|it| matches!(it, Switch::Spins { .. }));
         match step.exceeded.as_ref().or(output.failure.as_ref()).cloned() {
             // The CPU time has gone into noticing the spins.
-            Some(Failure::CpuLimit(_)) if has_spins => Some(Failure::Spinning(self.cpu_max)),
+            Some(Failure::CpuLimit(_)) if has_spins => Some(Failure::Spinning(step.cpu_max)),
             // A thread that has written a request may spin until another one reads the response.
-            Some(Failure::CpuLimit(_)) => self.cpu_failure(!output.stdout.is_empty()),
+            Some(Failure::CpuLimit(_)) => self.cpu_failure(&step, !output.stdout.is_empty()),
             Some(limit) if limit.is_resource_limit() => Some(limit),
-            other => self.cpu_failure(true).or(other).or_else(|| self.sample_memory(&step)),
+            other => self.cpu_failure(&step, true).or(other).or_else(|| self.sample_memory(&step)),
         }
     }
 
@@ -321,9 +328,28 @@ impl Watchdog {
     }
 
     fn check_memory(&self) -> Option<Failure> {
-        let kibibytes = |process: &Pid| ProcFile::read(*process, "status").number("VmRSS", 10);
-        let resident =
-            1024 * self.shared_state.processes().iter().filter_map(kibibytes).sum::<u64>();
+        let processes = self.shared_state.processes().clone();
+        let statuses = Vec::from_iter(processes.iter().map(|it| ProcFile::read(*it, "status")));
+        let bytes = |file: &ProcFile, name| 1024 * file.number(name, 10).unwrap_or(0);
+        let mut resident: u64 = statuses.iter().map(|status| bytes(status, "VmRSS")).sum();
+        if resident > self.memory_max && processes.len() > 1 {
+            let mut last = lock(&self.last_exact_count);
+            let recent = last.filter(|(time, _)| time.elapsed() < EXACT_COUNT_INTERVAL);
+            if recent.is_some_and(|(_, excess)| resident.saturating_sub(excess) <= self.memory_max)
+            {
+                return None;
+            }
+            // A shared page counts once. The proportional size of files would also depend on what
+            // other programs have mapped, so the files are those of the process that has the most.
+            let files = statuses.iter().map(|status| bytes(status, "RssFile")).max().unwrap_or(0);
+            let own = processes.iter().map(|process| {
+                let sizes = ProcFile::read(*process, "smaps_rollup");
+                bytes(&sizes, "Pss_Anon") + bytes(&sizes, "Pss_Shmem")
+            });
+            let exact = files + own.sum::<u64>();
+            *last = Some((Instant::now(), resident.saturating_sub(exact)));
+            resident = exact;
+        }
         (resident > self.memory_max).then_some(Failure::MemoryLimit(self.memory_max))
     }
 }

@@ -1,27 +1,26 @@
 //! What a program does with its sockets. No call blocks, and each fails as it does on Linux.
 
 use std::collections::VecDeque;
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use super::connection::{Connection, State};
 use super::options::Options;
 use super::packet::{Error, Packet, Payload};
-use super::socket::{Mailbox, Owner, Role, Socket, SocketId};
-use super::stack::{DATAGRAM_OVERHEAD, Stack, covers};
+use super::socket::{Datagram, Family, Mailbox, Owner, Role, Socket, SocketId};
+use super::stack::{DATAGRAM_OVERHEAD, Stack, ipv6_of};
 
 pub(crate) const DATAGRAM_MAX: usize = 65_507;
 /// The number of packets waiting for the network at which further datagrams are dropped, as by a
 /// network device of Linux.
 const QUEUE_MAX: usize = 1000;
 const BACKLOG_MAX: usize = 4096;
-const ANY_ADDRESS: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0);
 
 /// The result of a read from a socket.
 pub(crate) struct Received {
     /// The bytes that were read. A datagram is whole, even if the read asked for less.
     pub bytes: Vec<u8>,
-    /// The sender of a datagram.
-    pub from: Option<SocketAddrV4>,
+    /// The source and the destination of a datagram.
+    pub ends: Option<[SocketAddr; 2]>,
 }
 
 /// Whether the socket `bound` keeps the socket `new` from being bound to the same address.
@@ -35,12 +34,13 @@ fn excludes(bound: &Socket, new: &Socket) -> bool {
 }
 
 impl Stack {
-    pub fn create(&mut self, is_datagram: bool) -> SocketId {
+    pub fn create(&mut self, family: Family, is_datagram: bool) -> SocketId {
         let role = match is_datagram {
             true => Role::Datagram(Mailbox::default()),
             false => Role::Idle { has_listened: false },
         };
         self.insert(Socket {
+            family,
             owner: Owner::Program,
             role,
             bound: None,
@@ -52,14 +52,21 @@ impl Stack {
         self.change(id, &mut |socket, _| socket.options.clone_from(options));
     }
 
-    fn is_taken(&self, id: SocketId, address: SocketAddrV4) -> bool {
-        let overlaps = |other| covers(other, address) || covers(address, other);
-        let mut others = self.sockets.iter().filter(|(other, _)| **other != id);
-        others.any(|(_, it)| it.local().is_some_and(overlaps) && excludes(it, self.socket(id)))
+    pub fn set_family(&mut self, id: SocketId, family: Family) {
+        self.change(id, &mut |socket, _| socket.family = family);
     }
 
-    pub fn bind(&mut self, id: SocketId, mut address: SocketAddrV4) -> Result<(), Error> {
-        if !address.ip().is_unspecified() && !self.is_own(*address.ip()) {
+    fn is_taken(&self, id: SocketId, address: SocketAddr) -> bool {
+        let new = self.socket(id);
+        let overlaps = |other: &Socket| {
+            other.local().is_some_and(|it| other.covers(it, address) || new.covers(address, it))
+        };
+        let mut others = self.sockets.iter().filter(|(other, _)| **other != id);
+        others.any(|(_, other)| overlaps(other) && excludes(other, new))
+    }
+
+    pub fn bind(&mut self, id: SocketId, mut address: SocketAddr) -> Result<(), Error> {
+        if !address.ip().is_unspecified() && !self.is_own(address.ip()) {
             return Err(Error::AddressNotAvailable);
         } else if self.socket(id).local().is_some() {
             return Err(Error::InvalidArgument);
@@ -72,9 +79,9 @@ impl Stack {
         Ok(())
     }
 
-    fn bind_if_unbound(&mut self, id: SocketId) -> Result<SocketAddrV4, Error> {
+    fn bind_if_unbound(&mut self, id: SocketId) -> Result<SocketAddr, Error> {
         if self.socket(id).bound.is_none() {
-            self.bind(id, ANY_ADDRESS)?;
+            self.bind(id, self.socket(id).family.any_address())?;
         }
         self.socket(id).bound.ok_or(Error::AddressInUse)
     }
@@ -86,7 +93,8 @@ impl Stack {
             Role::Idle { .. } | Role::Listener { .. } => {}
         }
         let address = self.bind_if_unbound(id)?;
-        if self.is_taken(id, address) {
+        let is_new = !matches!(self.socket(id).role, Role::Listener { .. });
+        if is_new && self.is_taken(id, address) {
             return Err(Error::AddressInUse);
         }
         let length = length.min(BACKLOG_MAX);
@@ -98,7 +106,7 @@ impl Stack {
     }
 
     /// The peer of the connection that [`accept`](Self::accept) returns next.
-    pub fn next_caller(&self, id: SocketId) -> Result<SocketAddrV4, Error> {
+    pub fn next_caller(&self, id: SocketId) -> Result<SocketAddr, Error> {
         match &self.socket(id).role {
             Role::Listener { queue, .. } => {
                 let connection = queue.front().and_then(|first| self.socket(*first).connection());
@@ -123,18 +131,26 @@ impl Stack {
 
     /// The source and the destination of the packets that the socket `id` sends to `to`. An unbound
     /// UDP socket is bound first.
-    fn ends(&mut self, id: SocketId, mut to: SocketAddrV4) -> Result<[SocketAddrV4; 2], Error> {
+    fn ends(&mut self, id: SocketId, mut to: SocketAddr) -> Result<[SocketAddr; 2], Error> {
+        let [loopback, own]: [IpAddr; 2] = match to {
+            SocketAddr::V4(_) => [Ipv4Addr::LOCALHOST.into(), self.address.into()],
+            SocketAddr::V6(_) => [Ipv6Addr::LOCALHOST.into(), ipv6_of(self.address).into()],
+        };
         if to.ip().is_unspecified() {
-            to.set_ip(Ipv4Addr::LOCALHOST);
+            to.set_ip(loopback);
         }
         let mut from = match self.socket(id).bound {
             Some(bound) => bound,
             None if self.socket(id).is_datagram() => self.bind_if_unbound(id)?,
-            None => SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, self.free_port()?),
+            None => SocketAddr::new(self.socket(id).family.any_address().ip(), self.free_port()?),
         };
-        if from.ip().is_unspecified() {
-            from.set_ip(if to.ip().is_loopback() { Ipv4Addr::LOCALHOST } else { self.address });
-        } else if from.ip().is_loopback() && !self.is_own(*to.ip()) {
+        let source =
+            SocketAddr::new(if to.ip().is_loopback() { loopback } else { own }, from.port());
+        if from.ip().is_unspecified() && self.socket(id).covers(from, source) {
+            from = source;
+        } else if from.is_ipv4() != to.is_ipv4() {
+            return Err(Error::NetworkUnreachable);
+        } else if from.ip().is_loopback() && !self.is_own(to.ip()) {
             return Err(Error::InvalidArgument);
         }
         Ok([from, to])
@@ -142,7 +158,7 @@ impl Stack {
 
     /// Begins to connect the socket `id` to `to`, or reports the result of the attempt that has
     /// begun. A UDP socket only gets its peer.
-    pub fn connect(&mut self, id: SocketId, to: SocketAddrV4) -> Result<(), Error> {
+    pub fn connect(&mut self, id: SocketId, to: SocketAddr) -> Result<(), Error> {
         match self.socket(id).role {
             Role::Stream { is_connecting: true, .. } => self.finish_connecting(id),
             Role::Stream { .. } | Role::Listener { .. } => Err(Error::IsConnected),
@@ -193,7 +209,8 @@ impl Stack {
         self.change(id, &mut |socket, _| {
             if let Role::Datagram(mailbox) = &mut socket.role {
                 mailbox.peer = None;
-                socket.bound.iter_mut().for_each(|bound| bound.set_ip(Ipv4Addr::UNSPECIFIED));
+                let any = socket.family.any_address().ip();
+                socket.bound.iter_mut().for_each(|bound| bound.set_ip(any));
             }
         });
     }
@@ -212,7 +229,7 @@ impl Stack {
         &mut self,
         id: SocketId,
         bytes: &[u8],
-        to: Option<SocketAddrV4>,
+        to: Option<SocketAddr>,
     ) -> Result<usize, Error> {
         let mut result = Err(Error::BrokenPipe);
         if self.socket(id).is_datagram() {
@@ -248,7 +265,7 @@ impl Stack {
             }
         });
         self.route();
-        result.map(|bytes| Received { bytes, from: None })
+        result.map(|bytes| Received { bytes, ends: None })
     }
 
     fn read_datagram(&mut self, id: SocketId, peeks: bool) -> Result<Received, Error> {
@@ -257,14 +274,14 @@ impl Stack {
         self.change(id, &mut |socket, _| {
             let Role::Datagram(mailbox) = &mut socket.role else { return };
             first = mailbox.queue.front().cloned();
-            if !peeks && let Some((_, bytes)) = mailbox.queue.pop_front() {
+            if !peeks && let Some(Datagram { bytes, .. }) = mailbox.queue.pop_front() {
                 mailbox.used -= bytes.len() + DATAGRAM_OVERHEAD;
             }
         });
         match first {
-            Some((from, bytes)) => Ok(Received { bytes, from: Some(from) }),
+            Some(Datagram { ends, bytes }) => Ok(Received { bytes, ends: Some(ends) }),
             None if self.socket(id).readiness().is_read_shut => {
-                Ok(Received { bytes: Vec::new(), from: None })
+                Ok(Received { bytes: Vec::new(), ends: None })
             }
             None => Err(Error::WouldBlock),
         }

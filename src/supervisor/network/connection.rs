@@ -1,7 +1,7 @@
 //! One end of a TCP connection. It retransmits by go-back-N.
 
 use std::collections::VecDeque;
-use std::net::SocketAddrV4;
+use std::net::SocketAddr;
 
 use super::options::Options;
 use super::packet::{Error, Packet, Payload, Segment};
@@ -11,6 +11,9 @@ const SEGMENT_MAX: u64 = 32 << 10;
 /// How much a server's initial sequence number grows in each nanosecond. That is faster than data
 /// is sent.
 const SEQUENCE_RATE: u64 = 1 << 12;
+/// The nanoseconds, 26 days, after which initial sequence numbers begin again, so that none
+/// overflows.
+const SEQUENCE_PERIOD: u64 = 1 << 51;
 const SYN_TIMEOUT: Time = SECOND;
 const SYN_RETRIES: u32 = 6;
 /// The time by which the first retransmission timeout of data exceeds the round trip of the
@@ -96,8 +99,8 @@ struct Retransmission {
 
 /// One end of a TCP connection.
 pub(super) struct Connection {
-    pub local: SocketAddrV4,
-    pub peer: SocketAddrV4,
+    pub local: SocketAddr,
+    pub peer: SocketAddr,
     /// The time at which the client began the connection. It tells the connection from earlier ones
     /// between the same ports.
     pub epoch: u64,
@@ -110,7 +113,7 @@ pub(super) struct Connection {
     receiver: Receiver,
     retransmission: Option<Retransmission>,
     /// The round-trip time, as measured in the handshake.
-    round_trip: Time,
+    pub round_trip: Time,
     /// The time at which the last segment arrived, or the program closed its socket.
     last_heard: Time,
     /// The number of keep-alive probes that were sent since the last segment arrived.
@@ -121,7 +124,7 @@ pub(super) struct Connection {
 impl Connection {
     /// Creates a connection in `state`, and sends its SYN, or its answer to the peer's SYN.
     pub fn open(
-        [local, peer]: [SocketAddrV4; 2],
+        [local, peer]: [SocketAddr; 2],
         epoch: u64,
         state: State,
         context: &mut Context<'_>,
@@ -142,7 +145,8 @@ impl Connection {
             last_keep_alive: Time::ZERO,
         };
         if state == State::SynReceived {
-            connection.sender.start = context.now.unsigned_nanos() * SEQUENCE_RATE;
+            connection.sender.start =
+                context.now.unsigned_nanos() % SEQUENCE_PERIOD * SEQUENCE_RATE;
             connection.sender.next = connection.sender.start;
         }
         connection.arm(SYN_TIMEOUT, context.now);

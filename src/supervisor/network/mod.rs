@@ -1,4 +1,5 @@
-//! TCP and UDP over IPv4, for one machine, in virtual time. No packet reaches a real network.
+//! TCP and UDP over IPv4 and IPv6, for one machine, in virtual time. No packet reaches a real
+//! network.
 //!
 //! An [`Interface`] has the sockets of a machine. The caller is the network: it takes the packets
 //! that an interface has sent, and gives them to another one, or loses them. TCP retransmits with
@@ -18,7 +19,7 @@ mod socket;
 mod stack;
 
 use std::cell::{RefCell, RefMut};
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 
 pub use packet::{Packet, Payload, Segment};
@@ -27,18 +28,24 @@ pub(crate) use {
     calls::DATAGRAM_MAX,
     options::Options,
     packet::Error,
-    socket::{Readiness, SocketId},
+    socket::{Family, Readiness, SocketId},
 };
 
 use crate::time::Time;
 pub(crate) use stack::Stack;
+pub use stack::ipv6_of;
+
+/// The most bytes of data in a TCP segment on Ethernet, which `TCP_MAXSEG` reports. An interface
+/// sends larger segments, as with segmentation offload, and leaves it to the network to cut them.
+pub const SEGMENT_SIZE: usize = 1448;
 
 /// The network stack of a machine. It outlives a program, but not a loss of power.
 #[derive(Clone)]
 pub struct Interface(Rc<RefCell<Stack>>);
 
 impl Interface {
-    /// An interface at `address`, without sockets. `seed` decides its ephemeral ports.
+    /// An interface at `address` and at its [`ipv6_of`], without sockets. `seed` decides its
+    /// ephemeral ports.
     pub fn new(address: Ipv4Addr, seed: u64) -> Self {
         Self(Rc::new(RefCell::new(Stack::new(address, seed))))
     }
@@ -77,7 +84,12 @@ impl Interface {
 
     /// Whether a TCP socket listens at `port`, or a UDP socket is bound to it.
     pub fn serves(&self, port: u16) -> bool {
-        self.stack().serves(port)
+        self.stack().served_addresses().any(|address| address.port() == port)
+    }
+
+    /// The addresses at which TCP sockets listen, and to which UDP sockets are bound.
+    pub fn served_addresses(&self) -> Vec<SocketAddr> {
+        self.stack().served_addresses().collect()
     }
 
     /// The number of sockets, including those that are closed and still deliver their data.

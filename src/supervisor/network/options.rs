@@ -12,6 +12,8 @@ const BUFFER: usize = 128 << 10;
 pub(crate) struct Options {
     pub reuses_address: bool,
     pub reuses_port: bool,
+    /// Whether an IPv6 socket takes no IPv4 traffic (`IPV6_V6ONLY`).
+    pub is_v6_only: bool,
     pub send_buffer: usize,
     pub receive_buffer: usize,
     pub send_timeout: Option<Time>,
@@ -25,7 +27,7 @@ pub(crate) struct Options {
     pub keep_alive_probes: u32,
     /// How long data may be unacknowledged before the connection times out (`TCP_USER_TIMEOUT`).
     pub user_timeout: Option<Time>,
-    /// The values of the options that have no effect, by their level and name.
+    /// The values of the options that have no effect on the stack, by their level and name.
     pub others: BTreeMap<(i32, i32), i32>,
 }
 
@@ -34,6 +36,7 @@ impl Default for Options {
         Self {
             reuses_address: false,
             reuses_port: false,
+            is_v6_only: false,
             send_buffer: BUFFER,
             receive_buffer: BUFFER,
             send_timeout: None,

@@ -1,15 +1,16 @@
 //! What machines send each other, and how a call on a socket fails.
 
-use std::net::SocketAddrV4;
+use std::hash::{Hash, Hasher};
+use std::net::SocketAddr;
 
 /// An IP packet.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Packet {
     /// The source address and port.
-    pub from: SocketAddrV4,
+    pub from: SocketAddr,
     /// The destination address and port.
-    pub to: SocketAddrV4,
+    pub to: SocketAddr,
     /// The TCP segment, UDP datagram or ICMP error that the packet carries.
     pub payload: Payload,
 }
@@ -59,7 +60,52 @@ pub enum Segment {
     Reset,
 }
 
+/// The hash of an address leaves out its family, as the digests in stored traces do.
+impl Hash for Packet {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        for address in [self.from, self.to] {
+            match address {
+                SocketAddr::V4(address) => address.hash(state),
+                SocketAddr::V6(address) => address.hash(state),
+            }
+        }
+        self.payload.hash(state);
+    }
+}
+
 impl Packet {
+    /// The bytes that the program has written into this packet.
+    pub fn data(&self) -> &[u8] {
+        match &self.payload {
+            Payload::Tcp { segment: Segment::Data { bytes, .. }, .. } | Payload::Udp(bytes) => {
+                bytes
+            }
+            _ => &[],
+        }
+    }
+
+    /// Cuts a segment of TCP after `length` bytes of its data, and returns a segment with the rest;
+    /// `None` if this is no segment with more data than that.
+    pub fn split_off(&mut self, length: usize) -> Option<Packet> {
+        let Payload::Tcp { epoch, segment: Segment::Data { sequence, bytes, fin, ack, window } } =
+            &mut self.payload
+        else {
+            return None;
+        };
+        let segment = Segment::Data {
+            sequence: *sequence + length as u64,
+            bytes: (length < bytes.len()).then(|| bytes.split_off(length))?,
+            fin: std::mem::take(fin),
+            ack: *ack,
+            window: *window,
+        };
+        Some(Packet {
+            from: self.from,
+            to: self.to,
+            payload: Payload::Tcp { epoch: *epoch, segment },
+        })
+    }
+
     /// A packet with `payload` from this packet's destination to its source.
     pub(super) fn reply(&self, payload: Payload) -> Packet {
         Packet { from: self.to, to: self.from, payload }
@@ -81,6 +127,7 @@ pub(crate) enum Error {
     InvalidArgument,
     IsConnected,
     MessageTooLong,
+    NetworkUnreachable,
     NotConnected,
     NotSupported,
     TimedOut,

@@ -1,7 +1,7 @@
 //! A socket, and what `poll` says about it.
 
 use std::collections::VecDeque;
-use std::net::SocketAddrV4;
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use super::connection::{Connection, State};
 use super::options::Options;
@@ -11,6 +11,36 @@ use crate::time::Time;
 /// The id of a socket in its `Stack`. No id is used twice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct SocketId(pub u64);
+
+/// The address family of a socket. The stack has an IPv4 address as such, even if the program has
+/// written it as an IPv4-mapped IPv6 address.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Family {
+    Ipv4,
+    Ipv6,
+    /// A netlink socket, which gets only the datagrams that the emulated kernel posts to it.
+    Netlink {
+        port: u32,
+    },
+}
+
+impl Family {
+    /// The wildcard address, with port 0.
+    pub fn any_address(self) -> SocketAddr {
+        match self {
+            Family::Ipv6 => (Ipv6Addr::UNSPECIFIED, 0).into(),
+            _ => (Ipv4Addr::UNSPECIFIED, 0).into(),
+        }
+    }
+}
+
+/// A datagram that has arrived.
+#[derive(Clone)]
+pub(super) struct Datagram {
+    /// The source and the destination of the datagram.
+    pub ends: [SocketAddr; 2],
+    pub bytes: Vec<u8>,
+}
 
 /// Who can use a socket.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -53,9 +83,9 @@ pub(super) enum Role {
 #[derive(Default)]
 pub(super) struct Mailbox {
     /// The address that `connect` has set. Only datagrams from it are received.
-    pub peer: Option<SocketAddrV4>,
-    /// The unread datagrams, each with its sender.
-    pub queue: VecDeque<(SocketAddrV4, Vec<u8>)>,
+    pub peer: Option<SocketAddr>,
+    /// The unread datagrams.
+    pub queue: VecDeque<Datagram>,
     /// The bytes of the receive buffer that the queue takes.
     pub used: usize,
     /// The number of datagrams that have ever entered `queue`.
@@ -67,11 +97,12 @@ pub(super) struct Mailbox {
 
 /// A virtual TCP or UDP socket.
 pub(crate) struct Socket {
+    pub family: Family,
     pub(super) owner: Owner,
     pub(super) role: Role,
     /// The local address to which the socket is bound, explicitly or implicitly. A listener's
     /// connection has the destination of its SYN.
-    pub(super) bound: Option<SocketAddrV4>,
+    pub(super) bound: Option<SocketAddr>,
     pub options: Options,
 }
 
@@ -104,6 +135,35 @@ impl Socket {
         self.connection()?.timer(&self.options)
     }
 
+    /// Whether this socket would get the packets for `address`, if it were bound to `bound`.
+    pub(super) fn covers(&self, bound: SocketAddr, address: SocketAddr) -> bool {
+        let has_family = match bound {
+            SocketAddr::V4(_) => address.is_ipv4(),
+            SocketAddr::V6(_) => address.is_ipv6() || !self.options.is_v6_only,
+        };
+        bound.port() == address.port()
+            && (bound.ip() == address.ip() || bound.ip().is_unspecified() && has_family)
+    }
+
+    /// The state of the socket as Linux numbers it in `TCP_INFO` and in `/proc/net`.
+    pub fn state_number(&self) -> u8 {
+        let readiness = self.readiness();
+        match self.state() {
+            Some(State::SynSent) => 2,
+            Some(State::SynReceived) => 3,
+            // CLOSE-WAIT.
+            Some(State::Established) if readiness.is_read_shut => 8,
+            None if self.is_listening() => 10,
+            _ if self.peer().is_some() => 1,
+            _ => 7,
+        }
+    }
+
+    /// The round-trip time of the socket's connection, as measured in the handshake.
+    pub fn round_trip(&self) -> Time {
+        self.connection().map_or(Time::ZERO, |connection| connection.round_trip)
+    }
+
     pub fn is_idle(&self) -> bool {
         matches!(self.role, Role::Idle { .. })
     }
@@ -116,11 +176,11 @@ impl Socket {
         matches!(self.role, Role::Listener { .. })
     }
 
-    pub fn local(&self) -> Option<SocketAddrV4> {
+    pub fn local(&self) -> Option<SocketAddr> {
         self.connection().map(|connection| connection.local).or(self.bound)
     }
 
-    pub fn peer(&self) -> Option<SocketAddrV4> {
+    pub fn peer(&self) -> Option<SocketAddr> {
         match &self.role {
             Role::Stream { connection, .. } if connection.state == State::Established => {
                 Some(connection.peer)
@@ -133,7 +193,7 @@ impl Socket {
     /// The number of bytes that the next read can return.
     pub fn unread(&self) -> usize {
         match &self.role {
-            Role::Datagram(mailbox) => mailbox.queue.front().map_or(0, |(_, bytes)| bytes.len()),
+            Role::Datagram(mailbox) => mailbox.queue.front().map_or(0, |it| it.bytes.len()),
             _ => self.connection().map_or(0, Connection::unread),
         }
     }

@@ -1,12 +1,12 @@
 //! The sockets of a machine: their addresses and timers, and the packets that arrive for them.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::ops::Range;
 
 use super::connection::{Connection, Context, State};
 use super::packet::{Error, Packet, Payload, Segment};
-use super::socket::{Owner, Role, Socket, SocketId};
+use super::socket::{Datagram, Owner, Role, Socket, SocketId};
 use crate::time::Time;
 
 const EPHEMERAL_PORTS: Range<u16> = 32768..61000;
@@ -15,7 +15,7 @@ pub(super) const DATAGRAM_OVERHEAD: usize = 512;
 
 /// The TCP and UDP state of one machine: its sockets, their timers, and its outgoing packets.
 pub(crate) struct Stack {
-    pub(super) address: Ipv4Addr,
+    pub address: Ipv4Addr,
     pub(super) now: Time,
     pub(super) sockets: BTreeMap<SocketId, Socket>,
     last_id: u64,
@@ -24,7 +24,7 @@ pub(crate) struct Stack {
     /// The epoch of the last connection that this machine has begun.
     last_epoch: u64,
     /// The sockets whose connections are not closed, by their local and remote address.
-    pub(super) connections: BTreeMap<[SocketAddrV4; 2], SocketId>,
+    pub(super) connections: BTreeMap<[SocketAddr; 2], SocketId>,
     /// The time of each connection's next timeout, with its socket.
     timers: BTreeSet<(Time, SocketId)>,
     /// The packets that are yet to be routed.
@@ -36,9 +36,10 @@ pub(crate) struct Stack {
     pub changed: BTreeSet<SocketId>,
 }
 
-/// Whether a socket that is bound to `bound` gets the packets for `address`.
-pub(super) fn covers(bound: SocketAddrV4, address: SocketAddrV4) -> bool {
-    bound.port() == address.port() && (bound.ip().is_unspecified() || bound.ip() == address.ip())
+/// The IPv6 address of the machine that has the IPv4 address `address`. That is its last four
+/// bytes, in the private network `fd00::/64`.
+pub fn ipv6_of(address: Ipv4Addr) -> Ipv6Addr {
+    Ipv6Addr::from_bits(0xfd << 120 | u128::from(address.to_bits()))
 }
 
 impl Stack {
@@ -68,13 +69,14 @@ impl Stack {
         SocketId(self.last_id)
     }
 
-    pub(super) fn is_own(&self, address: Ipv4Addr) -> bool {
-        address == self.address || address.is_loopback()
+    pub(super) fn is_own(&self, address: IpAddr) -> bool {
+        address == self.address || address == ipv6_of(self.address) || address.is_loopback()
     }
 
-    pub(super) fn serves(&self, port: u16) -> bool {
-        let mut servers = self.sockets.values().filter(|it| it.is_listening() || it.is_datagram());
-        servers.any(|socket| socket.bound.is_some_and(|bound| bound.port() == port))
+    /// The addresses of the TCP sockets that listen, and of the UDP sockets that are bound.
+    pub(super) fn served_addresses(&self) -> impl Iterator<Item = SocketAddr> {
+        let servers = self.sockets.values().filter(|it| it.is_listening() || it.is_datagram());
+        servers.filter_map(|socket| socket.bound)
     }
 
     pub(super) fn free_port(&mut self) -> Result<u16, Error> {
@@ -141,7 +143,7 @@ impl Stack {
 
     /// Gives the socket `id` a new connection in `state`: `SynSent` for a client, or `SynReceived`
     /// for a listener's child.
-    pub(super) fn open(&mut self, id: SocketId, ends: [SocketAddrV4; 2], epoch: u64, state: State) {
+    pub(super) fn open(&mut self, id: SocketId, ends: [SocketAddr; 2], epoch: u64, state: State) {
         let now = self.now;
         self.change(id, &mut |Socket { role, options, .. }, output| {
             let context = &mut Context { now, options, output };
@@ -176,7 +178,7 @@ impl Stack {
     /// others for the network.
     pub(super) fn route(&mut self) {
         while let Some(packet) = self.output.pop_front() {
-            match self.is_own(*packet.to.ip()) {
+            match self.is_own(packet.to.ip()) {
                 true => self.deliver(packet),
                 false => self.sent.push((self.now, packet)),
             }
@@ -233,13 +235,19 @@ impl Stack {
         self.output.push_back(packet.reply(Payload::Tcp { epoch, segment: Segment::Reset }));
     }
 
-    /// A socket that is bound to the destination of `packet`, and that `fits` accepts. If several
-    /// share the port, the packet's source port selects one.
+    /// A socket that is bound to the destination of `packet`, and that `fits` accepts. A connected
+    /// socket comes first, and then one that is bound to that very address. If several are left,
+    /// the packet's source port selects one.
     fn bound_for(&self, packet: &Packet, fits: &dyn Fn(&Socket) -> bool) -> Option<SocketId> {
-        let is_bound = |socket: &Socket| socket.bound.is_some_and(|it| covers(it, packet.to));
-        let found = self.sockets.iter().filter(|(_, socket)| fits(socket) && is_bound(socket));
-        let found = Vec::from_iter(found.map(|(id, _)| *id));
-        Some(found[usize::from(packet.from.port()).checked_rem(found.len())?])
+        let ranked =
+            self.sockets.iter().filter(|(_, socket)| fits(socket)).filter_map(|(id, socket)| {
+                let bound = socket.bound.filter(|bound| socket.covers(*bound, packet.to))?;
+                Some((*id, (socket.peer().is_some(), bound == packet.to)))
+            });
+        let mut found = Vec::from_iter(ranked);
+        let best = found.iter().map(|(_, rank)| *rank).max()?;
+        found.retain(|(_, rank)| *rank == best);
+        Some(found[usize::from(packet.from.port()) % found.len()].0)
     }
 
     fn answer_syn(&mut self, packet: &Packet, epoch: u64) {
@@ -252,6 +260,7 @@ impl Stack {
             return;
         }
         let child = self.insert(Socket {
+            family: listener.family,
             owner: Owner::Listener(id),
             role: Role::Idle { has_listened: false },
             bound: Some(packet.to),
@@ -266,17 +275,23 @@ impl Stack {
         })
     }
 
-    fn deliver_datagram(&mut self, packet: &Packet, mut bytes: Vec<u8>) {
-        let Some(id) = self.mailbox_for(packet) else {
-            return self.output.push_back(packet.reply(Payload::PortUnreachable));
-        };
+    fn deliver_datagram(&mut self, packet: &Packet, bytes: Vec<u8>) {
+        match self.mailbox_for(packet) {
+            Some(id) => self.post(id, [packet.from, packet.to], bytes),
+            None => self.output.push_back(packet.reply(Payload::PortUnreachable)),
+        }
+    }
+
+    /// Gives the socket `id` a datagram with this source and destination, unless its buffer is
+    /// full.
+    pub fn post(&mut self, id: SocketId, ends: [SocketAddr; 2], mut bytes: Vec<u8>) {
         self.change(id, &mut |Socket { role, options, .. }, _| {
             if let Role::Datagram(mailbox) = role
                 && mailbox.used < options.receive_buffer
             {
                 mailbox.used += bytes.len() + DATAGRAM_OVERHEAD;
                 mailbox.arrivals += 1;
-                mailbox.queue.push_back((packet.from, std::mem::take(&mut bytes)));
+                mailbox.queue.push_back(Datagram { ends, bytes: std::mem::take(&mut bytes) });
             }
         });
     }

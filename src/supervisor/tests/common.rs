@@ -36,8 +36,8 @@ pub fn run(launch: &Launch) -> Vec<Output> {
 }
 
 /// A copy of `launch` for each revision of the rules.
-pub fn under_all_rules(launch: &Launch) -> [Launch; 3] {
-    [Rules::V1, Rules::V2, Rules::V3].map(|rules| {
+pub fn under_all_rules(launch: &Launch) -> [Launch; 4] {
+    [Rules::V1, Rules::V2, Rules::V3, Rules::V4].map(|rules| {
         let mut launch = launch.clone();
         launch.rules = rules;
         launch

@@ -3,7 +3,7 @@
 use std::net::Ipv4Addr;
 
 use seedbed_supervisor::local::{Devices, LocalProcess, Mount, Namespace, Tracer, with_tracer};
-use seedbed_supervisor::network::{Interface, Packet};
+use seedbed_supervisor::network::{Interface, Packet, ipv6_of};
 use seedbed_supervisor::{Failure, Launch, Rules};
 
 use crate::common::MS;
@@ -97,7 +97,9 @@ impl Network {
             self.now = if sent.is_empty() { next.unwrap_or(end).min(end) } else { self.now + MS };
             for (_, packet) in sent {
                 self.packets.push(packet.clone());
-                let to = ADDRESSES.iter().position(|address| address == packet.to.ip());
+                let to = ADDRESSES.iter().position(|address| {
+                    [(*address).into(), ipv6_of(*address).into()].contains(&packet.to.ip())
+                });
                 if let Some(to) = to.filter(|_| !(self.loses)(self.packets.len())) {
                     self.machines[to].interface.advance_to(self.now);
                     self.machines[to].interface.receive(packet);

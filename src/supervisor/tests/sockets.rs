@@ -342,7 +342,7 @@ fn old_duplicates_do_not_repeat_a_connection() {
     with_machines(&launch, 2, |network| {
         network.run_until(SECOND);
         let server = &network.machines[SERVER].interface;
-        let old = network.packets.iter().filter(|packet| packet.to == SERVICE);
+        let old = network.packets.iter().filter(|packet| packet.to == SERVICE.into());
         old.for_each(|packet| server.receive(packet.clone()));
         network.run_until(2 * SECOND);
         let lines = network.machines[SERVER].stdout.iter().filter(|line| line.starts_with("got"));

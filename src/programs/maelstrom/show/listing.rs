@@ -19,6 +19,8 @@ use crate::maelstrom::show::switches;
 
 /// The number of last steps that a listing has without `--full`.
 const STEPS_MAX: usize = 100;
+/// The most calls of a run, such as a shrunk one, of which a listing has every one.
+const CALLS_MAX: usize = 20;
 /// The most lines of each kind (switches, messages, standard error) that a listing has for one step
 /// without `--full`.
 const LINES_MAX: usize = 6;
@@ -136,9 +138,38 @@ pub fn folded(lines: usize) -> String {
     format!("{} of routine logging", counted(lines, "line"))
 }
 
-/// Lists the selected steps of a run. If they are too many, the listing has the last ones, every
-/// fault, and the calls that `violation` cites. Unless the selection is full, routine logging is
-/// folded.
+/// The indexes of the steps in which a timer sends nothing, and logs what its node's last such step
+/// has logged, apart from numbers.
+fn idle_steps(run: &Run) -> BTreeSet<usize> {
+    let (mut last_logs, mut idle) = (BTreeMap::new(), BTreeSet::new());
+    for (index, step) in run.steps.iter().enumerate() {
+        if step.event == Event::Timer && step.sent.is_empty() && index + 1 < run.steps.len() {
+            let log = step.stderr.replace(char::is_numeric, "");
+            if last_logs.insert(step.at, log.clone()) == Some(log) {
+                idle.insert(index);
+            }
+        }
+    }
+    idle
+}
+
+/// The indexes of the steps that a listing has of `selected` if those are too many: the last ones
+/// that are not idle, every fault, and the calls that `violation` cites or all calls if they are
+/// few.
+fn main_steps(run: &Run, violation: Option<&Violation>, selected: &[usize]) -> BTreeSet<usize> {
+    let idle = idle_steps(run);
+    let last = selected.iter().rev().filter(|index| !idle.contains(index)).take(STEPS_MAX);
+    let is_fault = |index: &&usize| {
+        matches!(run.steps[**index].event, Event::FaultBegins(_) | Event::FaultEnds(_))
+    };
+    let cited = violation.iter().flat_map(|it| &it.calls).map(|call| &run.calls[*call]);
+    let calls = cited.chain(run.calls.iter().filter(|_| run.calls.len() <= CALLS_MAX));
+    let of_calls = calls.flat_map(|call| [call.invoked, call.last_step()]);
+    last.chain(selected.iter().filter(is_fault)).copied().chain(of_calls).collect()
+}
+
+/// Lists the selected steps of a run, or only the main ones if they are too many. Unless the
+/// selection is full, routine logging is folded.
 pub fn steps(
     run: &Run,
     violation: Option<&Violation>,
@@ -146,18 +177,17 @@ pub fn steps(
 ) -> Vec<String> {
     let limit = |most: usize| if selection.full { usize::MAX } else { most };
     let numbers = selection.from.unwrap_or(1)..=selection.to.unwrap_or(usize::MAX);
-    let selected = Vec::from_iter(run.steps.iter().enumerate().filter(|(index, step)| {
-        let is_elsewhere = selection.node.zip(step.at).is_some_and(|(node, at)| node != at);
+    let selected = Vec::from_iter((0..run.steps.len()).filter(|index| {
+        let is_elsewhere =
+            selection.node.zip(run.steps[*index].at).is_some_and(|(it, at)| it != at);
         numbers.contains(&(index + 1)) && !is_elsewhere
     }));
-    let earlier =
-        if selection.from.is_some() { 0 } else { selected.len().saturating_sub(limit(STEPS_MAX)) };
-    let calls = violation.iter().flat_map(|it| &it.calls).map(|call| &run.calls[*call]);
-    let cited = BTreeSet::from_iter(calls.flat_map(|call| [call.invoked, call.last_step()]));
+    let is_cut = selection.from.is_none() && selected.len() > limit(STEPS_MAX);
+    let main = is_cut.then(|| main_steps(run, violation, &selected));
     let (mut lines, mut omitted, mut routine) = (Vec::new(), 0, 0);
-    for (place, &(index, step)) in selected.iter().enumerate() {
-        let is_fault = matches!(step.event, Event::FaultBegins(_) | Event::FaultEnds(_));
-        if place < earlier && !is_fault && !cited.contains(&index) {
+    for index in selected {
+        let step = &run.steps[index];
+        if main.as_ref().is_some_and(|main| !main.contains(&index)) {
             omitted += 1;
             continue;
         }
@@ -180,6 +210,9 @@ pub fn steps(
             }
             lines.extend(details.iter().map(|detail| format!("{:19}{detail}", "")));
         }
+    }
+    if omitted > 0 {
+        lines.push(format!("      … {}, which `--full` lists", counted(omitted, "step")));
     }
     if routine > 0 {
         lines.push(format!("      … {}, which `--full` lists", folded(routine)));

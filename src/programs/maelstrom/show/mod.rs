@@ -27,7 +27,7 @@ impl Show for Test {
     const CAUSES_OF_DIFFERENCE: &str =
         "files outside the node's folder, the path of that folder, and /proc";
     const UNEXPLAINED_DIFFERENCE: &str =
-        "the program is nondeterministic, or a file that it loads has changed";
+        "the program is nondeterministic, or its environment or a file that it loads has changed";
 
     fn node(&self, trace: &Trace, name: &str) -> Result<Address, String> {
         let node = trace.run.names.address(name.to_owned())?;

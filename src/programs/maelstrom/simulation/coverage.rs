@@ -53,6 +53,8 @@ impl Test {
                 let work_max = simulation.work + WORK_MAX;
                 let _ = simulation.run_while(&|it| is_loaded(it) && it.work < work_max);
             }
+            // The seeds may find what this run has written.
+            simulation.host.outside();
             PreemptionPoints::new(simulation.host.covered_points())
         })
     }

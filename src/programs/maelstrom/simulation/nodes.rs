@@ -148,6 +148,7 @@ impl Simulation<'_> {
                 |why| self.violation(WELL_FORMED, node, &format!("{description}, but {why}")),
             )?;
         }
+        self.host.end_boot(node);
         if setup == Setup::Init && self.settings.workload == Workload::Broadcast {
             self.nodes[node].status = Status::Starting(Setup::Topology);
             self.queue.schedule(self.now, Pending::Topology { node });

@@ -1,17 +1,19 @@
-//! A period of a run as SVG: a lane for each node, with its calls, and a band for each fault.
+//! A period of a run as SVG: a lane for each node, with its calls or its log, and a band
+//! for each fault.
 
 use std::ops::Range;
 
 use seedbed_support::markup::{self, escaped, shortened};
+use seedbed_support::plural::counted;
 
 use crate::harness::settings::name_of;
 use crate::harness::time::{self, Time};
 use crate::harness::verdict::Outcome;
 use crate::servers::Trace;
 use crate::servers::cluster::Cluster;
-use crate::servers::faults::Fault;
+use crate::servers::faults::{self, Fault};
 use crate::servers::listing;
-use crate::servers::run::{Call, Event};
+use crate::servers::run::{Call, Event, LogLine};
 
 const STYLE: &str = include_str!("timeline.css");
 const WIDTH: f64 = 1200.0;
@@ -23,6 +25,12 @@ const TOP: f64 = 26.0;
 const LANE: f64 = 46.0;
 /// The height of a call's bar.
 const BAR: f64 = 12.0;
+/// The height of the mark for lines of a log.
+const MARK: f64 = 9.0;
+/// The width within which lines of a log share a mark.
+const MARK_DISTANCE: f64 = 6.0;
+/// The most lines of a log that a mark shows.
+const LINES_OF_MARK: usize = 3;
 /// The approximate width of a letter.
 const LETTER: f64 = 6.5;
 /// The most calls that a timeline draws, since more could not be told apart. The calls of the
@@ -102,20 +110,50 @@ impl Timeline<'_> {
             Fault::PowerLoss(_) => ("down", 1.0),
             Fault::Loss(_) | Fault::ClockSkew { .. } | Fault::ClockJump { .. } => ("other", 1.0),
             Fault::Pause(_) => ("pause", 2.0),
-            Fault::Duplication(_) => ("other", 2.0),
+            Fault::Duplication(_) | Fault::AtLeader(_) => ("other", 2.0),
+            Fault::Command { .. } => ("pause", 0.0),
         };
         let description = fault.description(self.cluster);
         let title =
             format!("{} to {}: {description}", time::shown(times.start), time::shown(times.end));
-        let height = if node.is_none() { self.bottom() - top } else { LANE };
-        self.rectangle(class, times, [top, height], &title);
+        // A partition covers the lanes of its smaller side, and any other network fault all lanes.
+        let side =
+            Vec::from_iter(fault.smaller_side().into_iter().filter_map(|it| self.y(Some(it))));
+        let covers_all = node.is_none() && !matches!(fault, Fault::Partition(_));
+        let height = if covers_all { self.bottom() - top } else { LANE };
+        for top in [top].into_iter().chain(side) {
+            self.rectangle(class, times, [top, height], &title);
+        }
         // The name of a node's fault is short, and may go beyond its band.
         let width = if node.is_some() { WIDTH } else { self.x(times.end) };
         let room = ((width - self.x(times.start) - 6.0) / LETTER) as usize;
-        let label = if node.is_some() { name_of(&fault.kind()) } else { description };
+        let label = match *fault {
+            Fault::Command { index, .. } => self.cluster.tasks.faults[index].name.clone(),
+            Fault::Partition(ref links) => faults::sides(links, self.cluster),
+            _ if node.is_some() => name_of(&fault.kind()),
+            _ => description,
+        };
         if room > 3 {
             let place = [self.x(times.start) + 4.0, top + 13.0 + 14.0 * row];
             self.text("fault", place, &shortened(&label, room));
+        }
+    }
+
+    /// Marks the `lines` of a server's log at the bottom of its lane. Lines that would overlap
+    /// share a mark.
+    fn draw_log(&mut self, node: usize, mut lines: Vec<&LogLine>) {
+        let Some(top) = self.y(Some(node)) else { return };
+        lines.retain(|line| self.period.contains(&line.time));
+        let slot = |line: &LogLine| (self.x(line.time) / MARK_DISTANCE) as u64;
+        for group in Vec::from_iter(lines.chunk_by(|one, next| slot(one) == slot(next))) {
+            let text = |line: &&LogLine| {
+                format!("{}  {}", time::shown(line.time), shortened(&line.text, 160))
+            };
+            let mut title = Vec::from_iter(group.iter().take(LINES_OF_MARK).map(text));
+            let more = group.len().saturating_sub(LINES_OF_MARK);
+            title.extend((more > 0).then(|| format!("and {}", counted(more, "further line"))));
+            let time = group[0].time;
+            self.rectangle("log", &(time..time), [top + LANE - MARK, MARK], &title.join("\n"));
         }
     }
 
@@ -154,7 +192,7 @@ impl Timeline<'_> {
 }
 
 pub fn svg(cluster: &Cluster, trace: &Trace, period: Range<Time>) -> String {
-    let nodes = (0..cluster.clients().start).chain(trace.plan.clients.iter().copied());
+    let nodes = cluster.servers().chain(trace.plan.clients.iter().copied());
     let lanes = [None].into_iter().chain(nodes.map(Some)).collect();
     let (mut timeline, run) =
         (Timeline { cluster, period, lanes, body: String::new() }, &trace.run);
@@ -174,6 +212,7 @@ pub fn svg(cluster: &Cluster, trace: &Trace, period: Range<Time>) -> String {
             _ => {}
         }
     }
+    cluster.servers().for_each(|server| timeline.draw_log(server, run.log_of(server)));
     let core = Vec::from_iter(trace.core().iter().map(|call| &run.calls[*call]));
     let others = run
         .calls

@@ -6,15 +6,12 @@ use serde_json::{Map, Value, json};
 
 use super::{Pending, Phase, Progress, Simulation};
 use crate::harness::text::excerpt;
-use crate::harness::time::{SECOND, Time};
 use crate::harness::verdict::Outcome;
 use crate::servers::cluster::Role;
 use crate::servers::plan::PlannedCall;
 use crate::servers::run::{Call, End};
 use crate::servers::workload::Workload;
 
-/// The time after which a final read that has not succeeded is made again.
-const RETRY_DELAY: Time = SECOND;
 /// The operations of workloads whose successful response must have a `value`.
 const RETURNING: [&str; 5] = ["read", "dequeue", "drain", "generate", "txn"];
 /// The number of latest calls that are searched for the value that a `cas` should expect.
@@ -28,13 +25,13 @@ pub struct Client {
     /// For each `process` that the client has printed, as JSON text, its number in the history.
     processes: BTreeMap<String, usize>,
     /// The index of each open call of the client, by the number of the call's process.
-    open: BTreeMap<usize, usize>,
+    pub open: BTreeMap<usize, usize>,
     /// The requests that wait until the client is idle.
-    backlog: VecDeque<Value>,
+    pub backlog: VecDeque<Value>,
     /// Whether the client has printed any event.
     has_printed: bool,
     /// Whether an `acquire` of the client may have succeeded since its last successful `release`.
-    may_hold_lock: bool,
+    pub may_hold_lock: bool,
     /// Whether the client's latest call is a `release` that has failed.
     has_failed_to_release: bool,
 }
@@ -59,13 +56,13 @@ impl Client {
 }
 
 impl Simulation<'_> {
-    fn client(&mut self, node: usize) -> &mut Client {
+    pub(super) fn client(&mut self, node: usize) -> &mut Client {
         self.clients.get_mut(&node).expect("only the clients of the plan are started")
     }
 
     /// Whether `node` is a client that gets the calls of the workload, and has no history of its
     /// own.
-    fn is_driven(&self, node: usize) -> bool {
+    pub(super) fn is_driven(&self, node: usize) -> bool {
         matches!(self.cluster.nodes[node].role, Role::Client)
     }
 
@@ -139,15 +136,13 @@ impl Simulation<'_> {
         let Some(client) = self.clients.get_mut(&call.client) else { return };
         client.open.remove(&call.process);
         client.note_call_of_lock(call);
-        let (node, mut time) = (call.client, self.now);
-        if call.is_final()
-            && outcome != Outcome::Ok
-            && matches!(self.cluster.nodes[node].role, Role::Client)
-        {
-            client.backlog.push_back(call.request.clone());
-            time += RETRY_DELAY;
+        let (node, since, is_final) = (call.client, call.invoked.time, call.is_final());
+        if outcome == Outcome::Ok {
+            self.note_success(node, since);
         }
-        if !client.backlog.is_empty() {
+        let time =
+            if is_final && self.is_driven(node) { self.end_final_call(index) } else { self.now };
+        if !self.client(node).backlog.is_empty() {
             self.schedule(time, Pending::Continue { client: node });
         }
     }
@@ -166,6 +161,7 @@ impl Simulation<'_> {
             return Ok(());
         }
         self.client(node).has_printed = true;
+        self.end_boot(node);
         self.try_to_take_event(node, line).map_err(|reason| {
             self.unusable(node, &format!("prints `{}`, but {reason}", excerpt(line, 200)))
         })
@@ -220,23 +216,6 @@ impl Simulation<'_> {
         }
         self.processes = self.processes.max(process);
         Ok(process)
-    }
-
-    /// Gives clients their final call. A client that is still busy is restarted first.
-    pub(super) fn begin_final_calls(&mut self) -> Progress {
-        let Some(workload) = &self.test.workload else { return Ok(()) };
-        self.clients.values_mut().for_each(|client| client.backlog.clear());
-        let is_up = |node: &usize| self.is_driven(*node) && self.machines[*node].process.is_some();
-        let clients = Vec::from_iter(self.plan.clients.iter().copied().filter(is_up));
-        for node in clients.into_iter().take(workload.final_callers()) {
-            if !self.client(node).open.is_empty() {
-                self.kill(node);
-                self.start(node)?;
-            }
-            self.client(node).backlog.extend(workload.final_call());
-            self.make_next_call(node);
-        }
-        Ok(())
     }
 
     pub(super) fn are_clients_done(&self) -> bool {

@@ -1,22 +1,32 @@
 //! Whether servers get ready and nodes stay up, and how a run ends if they don't.
 
 use seedbed_supervisor::Failure;
+use seedbed_supervisor::local::{Denial, Denied};
 
 use super::{Pending, Phase, Progress, Simulation, Stop};
-use crate::harness::text::excerpt;
 use crate::harness::time::{self, SECOND, Time};
 use crate::harness::verdict::{STAYS_UP, Violation, WITHIN_LIMITS};
 use crate::servers::cluster::Role;
+use crate::servers::faults::Fault;
 use crate::servers::file::OnExit;
+use crate::servers::host;
+use crate::servers::revision::Revision;
 use crate::servers::run::Event;
 
 /// The property that a restarted server gets ready again.
 const RECOVERS: &str = "servers get ready after a restart";
 
+/// The end of the reason of a run that the supervisor may have spoilt.
+const SUPERVISOR_LIMIT: &str = "That may be a limit of the supervisor";
+
 /// The time after which a server with `on-exit = "restart"` is started again.
 const RESTART_DELAY: Time = SECOND;
-/// The number of last lines of a node's log that follow the message of an error.
-const TAIL: usize = 40;
+
+/// Whether a server has exited as one does that is asked to stop: with 0, or by SIGHUP, SIGINT,
+/// SIGKILL or SIGTERM. A shell and the JVM exit with 128 plus the number of the signal.
+fn is_clean(exit: &Failure) -> bool {
+    matches!(exit, Failure::Exited(0 | 129 | 130 | 143) | Failure::Killed(1 | 2 | 9 | 15))
+}
 
 impl Simulation<'_> {
     /// Schedules the timeout by which a server must be ready, unless one is pending.
@@ -44,13 +54,28 @@ impl Simulation<'_> {
             .or_else(|| Some(format!("log \"{}\"", text?)))
     }
 
-    pub(super) fn note_readiness(&mut self, node: usize) {
+    pub(super) fn note_readiness(&mut self, node: usize) -> Progress {
         if self.machines[node].ready_timeout.is_some() && self.missing_readiness(node).is_none() {
             let timeout = self.machines[node].ready_timeout.take();
             self.queue.cancel(timeout);
-            self.machines[node].has_been_ready = true;
-            if self.phase == Phase::Startup {
-                self.start_next_servers();
+            self.end_boot(node);
+            let is_first_time = !std::mem::replace(&mut self.machines[node].has_been_ready, true);
+            if self.phase == Phase::Startup && is_first_time {
+                self.start_next_servers()?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Notes each server that has its port, or else all its ports, only on a loopback address.
+    pub(super) fn note_servers_on_loopback(&mut self) {
+        for node in self.cluster.servers().filter(|_| self.test.revision >= Revision::Recovery) {
+            let port = self.cluster.nodes[node].server().and_then(|server| server.port);
+            let interface = self.machines[node].interface.as_ref();
+            let mut addresses = interface.map(|it| it.served_addresses()).unwrap_or_default();
+            addresses.retain(|address| port.is_none_or(|port| port == address.port()));
+            if addresses.iter().all(|address| address.ip().is_loopback()) {
+                self.run.on_loopback.extend(addresses.first().map(|address| (node, *address)));
             }
         }
     }
@@ -69,9 +94,15 @@ impl Simulation<'_> {
 
     pub(super) fn note_exit(&mut self, node: usize, failure: &Failure) -> Progress {
         let (definition, how) = (&self.cluster.nodes[node], failure.to_string());
+        if matches!(definition.role, Role::Tasks) && !failure.is_supervisor_limit() {
+            return self.end_task(node, Some(failure));
+        }
         self.record(Event::Exit { node, how: how.clone() });
         if failure.is_supervisor_limit() {
             return Err(self.incomplete(node, &how));
+        } else if is_clean(failure) && self.machines[node].may_stop_until >= Some(self.now) {
+            self.note_stop(node);
+            return Ok(());
         }
         let has_been_ready = self.machines[node].has_been_ready;
         let on_exit = match &definition.role {
@@ -94,7 +125,14 @@ impl Simulation<'_> {
                 self.fail_if_unsupported(node, &how)?;
                 return Err(match definition.role {
                     Role::Server(_) if !has_been_ready => {
-                        self.unusable(node, &format!("never gets ready: it {how}"))
+                        let has_limit =
+                            matches!(failure, Failure::CpuLimit(_) | Failure::MemoryLimit(_));
+                        let advice = if has_limit {
+                            ". `--cpu-limit` and `--memory` set the limits"
+                        } else {
+                            ""
+                        };
+                        self.unusable(node, &format!("never gets ready: it {how}{advice}"))
                     }
                     Role::Server(_) if failure.is_resource_limit() => {
                         self.violation(WITHIN_LIMITS, node, &how)
@@ -107,37 +145,67 @@ impl Simulation<'_> {
         Ok(())
     }
 
+    /// Handles the exit of a server that a fault of the user has stopped. The server starts again
+    /// when the fault ends, or soon if it has.
+    fn note_stop(&mut self, node: usize) {
+        let timeout = self.machines[node].ready_timeout.take();
+        self.queue.cancel(timeout);
+        let is_present = self
+            .faults
+            .iter()
+            .any(|(_, it)| matches!(*it, Fault::Command { node: hit, .. } if hit == node));
+        (self.machines[node].is_stopped, self.machines[node].may_stop_until) = (is_present, None);
+        if !is_present {
+            self.await_readiness(node);
+            self.schedule(self.now + RESTART_DELAY, Pending::Start { node });
+        }
+    }
+
+    /// What the supervisor has recently denied `node`. What it denied before the node last got
+    /// ready, or printed an event, was harmless.
+    fn recent_denials(&self, node: usize) -> impl Iterator<Item = &Denied> {
+        let machine = &self.machines[node];
+        let is_new = |denial: &&Denial| Some(denial.time) > machine.last_harmless_denial;
+        machine.denials.iter().filter(is_new).map(|denial| &denial.what)
+    }
+
     /// Ends the run as incomplete if the supervisor has just refused a system call of `node`, since
     /// that may be the cause of the failure in `description`.
-    fn fail_if_unsupported(&mut self, node: usize, description: &str) -> Progress {
-        // Most servers try IPv6. One that has been ready does without it.
-        let is_harmless = |call: &&str| *call == "socket" && self.machines[node].has_been_ready;
-        let Some(call) = self.machines[node].unsupported_call.filter(|call| !is_harmless(call))
-        else {
+    pub(super) fn fail_if_unsupported(&mut self, node: usize, description: &str) -> Progress {
+        let is_recent = |call: &&'static str| match self.test.revision {
+            // Most servers try IPv6. One that has been ready does without it.
+            Revision::First => *call != "socket" || !self.machines[node].has_been_ready,
+            Revision::Recovery => self.recent_denials(node).any(|it| *it == Denied::Call(call)),
+        };
+        let Some(call) = self.machines[node].unsupported_call.filter(is_recent) else {
             return Ok(());
         };
         let detail = match call {
-            "socket" => " (only IPv4 and Unix sockets exist)",
-            "bind" => " (a Unix socket must be in the node's folder)",
+            "socket" => " (there are TCP, UDP and Unix sockets, and netlink's list of devices)",
+            "bind" => " (a Unix socket must be in the node's folder, or in /tmp)",
             _ => "",
         };
-        Err(self.incomplete(
-            node,
-            &format!("{description}, after the unsupported call `{call}`{detail}"),
-        ))
+        let description = format!("{description}, after the unsupported call `{call}`{detail}");
+        let others = self.recent_denials(node).filter(|denied| **denied != Denied::Call(call));
+        let (name, others) = (self.cluster.name_of(node), host::denials(others));
+        self.run.failed_node = Some(node);
+        Err(Stop::Incomplete(format!("{name} {description}. {others}{SUPERVISOR_LIMIT}")))
     }
 
     fn incomplete(&mut self, node: usize, description: &str) -> Stop {
         self.run.failed_node = Some(node);
-        let name = self.cluster.name_of(node);
-        Stop::Incomplete(format!("{name} {description}. That may be a limit of the supervisor"))
+        Stop::Incomplete(format!(
+            "{} {description}. {SUPERVISOR_LIMIT}",
+            self.cluster.name_of(node)
+        ))
     }
 
     fn violation(&mut self, property: &str, node: usize, description: &str) -> Stop {
         self.run.failed_node = Some(node);
-        let name = self.cluster.name_of(node);
-        let reason = format!("At {}, {name} {description}.", time::shown(self.now));
-        let is_irrevocable = property != RECOVERS;
+        let (name, denials) =
+            (self.cluster.name_of(node), host::denials(self.recent_denials(node)));
+        let reason = format!("At {}, {name} {description}. {denials}", time::shown(self.now));
+        let (reason, is_irrevocable) = (reason.trim_end().to_owned(), property != RECOVERS);
         Stop::Violated(Violation { is_irrevocable, ..Violation::new(property, reason, None) })
     }
 
@@ -145,16 +213,10 @@ impl Simulation<'_> {
     /// says. The message ends with the last lines of the node's log.
     pub(super) fn unusable(&mut self, node: usize, description: &str) -> Stop {
         self.flush_log(node);
-        let (name, log) = (self.cluster.name_of(node), self.run.log_of(node));
-        let mut message = format!("with seed {}, {name} {description}. ", self.plan.seed);
-        let refused = Vec::from_iter(self.machines[node].refused_calls.iter().copied());
-        if !refused.is_empty() {
-            message += &format!("The supervisor has refused calls of {}. ", refused.join(", "));
-        }
-        message += if log.is_empty() { "Its log is empty" } else { "Its log ends:" };
-        for line in &log[log.len().saturating_sub(TAIL)..] {
-            message += &format!("\n  {}", excerpt(&line.text, 300));
-        }
-        Stop::Unusable(message)
+        let log = Vec::from_iter(self.run.log_of(node).into_iter().map(|line| line.text.as_str()));
+        let (name, denials) =
+            (self.cluster.name_of(node), host::denials(self.recent_denials(node)));
+        let (seed, log) = (self.plan.seed, host::log_tail(&log));
+        Stop::Unusable(format!("with seed {seed}, {name} {description}. {denials}{log}"))
     }
 }

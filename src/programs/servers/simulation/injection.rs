@@ -2,53 +2,122 @@
 
 use seedbed_support::digest::digest_of;
 
+use super::tasks::Purpose;
 use super::{Progress, Simulation, Stop};
 use crate::harness::time::{MILLISECOND, NANOSECONDS};
-use crate::servers::faults::Fault;
+use crate::servers::faults::{Aimed, Fault};
 use crate::servers::host;
 use crate::servers::run::Event;
+use crate::servers::tasks::Search;
 
-impl<'a> Simulation<'a> {
-    pub(super) fn begin_fault(&mut self, fault: &'a Fault) -> Progress {
-        self.faults.push(fault);
-        self.record(Event::FaultBegins(fault.clone()));
-        match *fault {
-            Fault::Crash(node) => self.kill(node),
-            Fault::PowerLoss(node) => {
-                self.machines[node].interface = None;
-                self.kill(node);
-                let seed = digest_of(&(self.plan.seed, node as u64, self.machines[node].starts));
-                let machine = &self.machines[node];
-                let loss = host::clear_memory(&machine.folder, &machine.namespace)
-                    .and_then(|()| machine.disk.lose_power(seed));
-                let loss = loss.map_err(|error| {
-                    Stop::Unusable(format!("the files of a node can't be rewritten: {error}"))
-                })?;
-                self.record(Event::DiskChanges { node, loss });
+impl Simulation<'_> {
+    /// Begins the fault with the index `index` in the plan, or the search for its target.
+    pub(super) fn begin_planned_fault(&mut self, index: usize) -> Progress {
+        let search = self.cluster.tasks.leader.as_ref().map(|leader| &leader.search);
+        match (self.plan.faults[index].fault.clone(), search) {
+            (Fault::AtLeader(fault), Some(Search::Command(task))) => {
+                self.queue_task(*task, Purpose::FindLeader { index, fault })
             }
+            (Fault::AtLeader(fault), _) => self.aim(index, fault, self.logged_leader),
+            (fault, _) => self.begin_fault(index, fault),
+        }
+    }
+
+    /// Begins the aimed fault with the index `index` in the plan at `leader`. The fault is left out
+    /// if there is no leader, if that is spared, or if the fault's time is over.
+    pub(super) fn aim(&mut self, index: usize, fault: Aimed, leader: Option<usize>) -> Progress {
+        let end = self.plan.faults[index].end.unwrap_or(self.plan.duration);
+        let Some(node) = leader.filter(|_| self.now < self.run.origin + end) else { return Ok(()) };
+        let Some(fault) = fault.at(node, self.cluster) else { return Ok(()) };
+        self.record(Event::Leader { node });
+        self.begin_fault(index, fault)
+    }
+
+    fn begin_fault(&mut self, index: usize, fault: Fault) -> Progress {
+        self.faults.push((index, fault.clone()));
+        self.record(Event::FaultBegins(fault.clone()));
+        match fault {
+            Fault::Crash(node) => self.kill(node),
+            Fault::PowerLoss(node) => self.lose_power(node)?,
             Fault::ClockSkew { node, .. } | Fault::ClockJump { node, .. } => self.set_clock(node),
+            Fault::Command { index, node } => self.begin_user_fault(index, node)?,
             _ => {}
         }
         Ok(())
     }
 
-    pub(super) fn end_fault(&mut self, fault: &Fault) -> Progress {
-        let place = self.faults.iter().position(|present| *present == fault);
-        self.faults.remove(place.expect("a fault begins before it ends"));
+    fn lose_power(&mut self, node: usize) -> Progress {
+        (self.machines[node].interface, self.machines[node].boot) = (None, None);
+        self.kill(node);
+        let seed = digest_of(&(self.plan.seed, node as u64, self.machines[node].starts));
+        let machine = &self.machines[node];
+        machine.namespace.take_inventory();
+        let loss = host::clear_memory(&machine.folder, &machine.namespace)
+            .and_then(|()| machine.disk.lose_power(seed))
+            .map_err(|why| {
+                Stop::Unusable(format!("the files of a node can't be rewritten: {why}"))
+            })?;
+        machine.namespace.take_inventory();
+        self.record(Event::DiskChanges { node, loss });
+        Ok(())
+    }
+
+    /// Begins the fault with the index `index` in the cluster file at the server `node`.
+    fn begin_user_fault(&mut self, index: usize, node: usize) -> Progress {
+        let (fault, position) = (&self.cluster.tasks.faults[index], self.positions);
+        let machine = &mut self.machines[node];
+        machine.may_stop_until = Some(self.run.origin + self.plan.duration);
+        if let Some((signal, process)) = fault.signal.as_ref().zip(machine.process.as_mut()) {
+            process.signal(signal);
+            self.run.hits.insert(position);
+            self.wake_by(node, self.now);
+        }
+        fault
+            .begin
+            .get(node)
+            .map_or(Ok(()), |it| self.queue_task(*it, Purpose::BeginFault { position }))
+    }
+
+    /// Ends the fault with the index `index` in the plan, if it has begun.
+    pub(super) fn end_fault(&mut self, index: usize) -> Progress {
+        // An aimed fault is planned with an end, but may hit a server that never restarts.
+        let is_aimed = matches!(self.plan.faults[index].fault, Fault::AtLeader(_));
+        let is_endless = |fault: &Fault| {
+            let stops = |node: &usize| self.cluster.targets.crash_stop.contains(node);
+            is_aimed && fault.kills() && fault.nodes().iter().any(stops)
+        };
+        let place = self.faults.iter().position(|(at, fault)| *at == index && !is_endless(fault));
+        let Some((_, fault)) = place.map(|place| self.faults.remove(place)) else { return Ok(()) };
         self.record(Event::FaultEnds(fault.clone()));
-        match *fault {
+        match fault {
             Fault::Crash(node) | Fault::PowerLoss(node) => self.start(node)?,
             Fault::Pause(node) => self.wake_by(node, self.now),
             Fault::ClockSkew { node, .. } | Fault::ClockJump { node, .. } => self.set_clock(node),
+            Fault::Command { index, node } => self.end_user_fault(index, node)?,
             _ => {}
         }
         Ok(())
+    }
+
+    /// Ends the fault with the index `index` in the cluster file at the server `node`. A server
+    /// that has stopped is started again. One that has not gets as long for that as it has for a
+    /// start.
+    fn end_user_fault(&mut self, index: usize, node: usize) -> Progress {
+        let grace = self.cluster.nodes[node].server().map_or(0, |server| server.timeout);
+        let machine = &mut self.machines[node];
+        machine.may_stop_until = Some(self.now + grace);
+        if std::mem::take(&mut machine.is_stopped) {
+            machine.may_stop_until = None;
+            self.start(node)?;
+        }
+        let undo = self.cluster.tasks.faults[index].undo.get(node);
+        undo.map_or(Ok(()), |task| self.queue_task(*task, Purpose::UndoFault))
     }
 
     /// Sets a node's clock offset to the sum of its present skews and jumps. Also wakes the node,
     /// since a thread may wait for a time of the wall clock.
     pub(super) fn set_clock(&mut self, node: usize) {
-        let offsets = self.faults.iter().map(|fault| match **fault {
+        let offsets = self.faults.iter().map(|(_, fault)| match *fault {
             Fault::ClockSkew { node: hit, milliseconds }
             | Fault::ClockJump { node: hit, milliseconds }
                 if hit == node =>

@@ -2,15 +2,18 @@
 
 use std::collections::BTreeMap;
 use std::hash::Hash;
+use std::net::IpAddr;
+use std::ops::Range;
 
-use seedbed_supervisor::network::{Packet, Payload};
+use seedbed_supervisor::network::{Packet, Payload, SEGMENT_SIZE, ipv6_of};
 
-use super::{Pending, Simulation};
+use super::{Pending, Simulation, Test};
 use crate::harness::latency::{self, DUPLICATE_DELAY_MAX, FAULTY_ONE_IN};
 use crate::harness::random::Random;
 use crate::harness::settings::{Nemesis, Settings};
 use crate::harness::time::{NANOSECONDS, Time};
 use crate::servers::faults::Fault;
+use crate::servers::revision::Revision;
 use crate::servers::run::Event;
 use crate::servers::targets::Link;
 
@@ -18,46 +21,73 @@ use crate::servers::targets::Link;
 /// that arrive meanwhile in the same step.
 const WAKE_DELAY: Time = 50;
 
+/// The time by which a segment that is held back arrives after the one before it. The receiver has
+/// read that one by then.
+const SEGMENT_GAP: Range<Time> = 100..500;
+/// On average, one in `HELD_BACK_ONE_IN` segments that follow another one at once is held back.
+const HELD_BACK_ONE_IN: u64 = 4;
+
 /// The state of the link from one node to another.
 struct State {
     random: Random,
     /// When the link's latest TCP segment arrives. No later segment overtakes it.
     last_segment: Time,
+    /// When the link's latest TCP segment with data arrives.
+    last_data: Option<Time>,
 }
 
 /// The simulated network of a cluster's run, which decides when and whether packets arrive.
 pub struct Links<'a> {
     settings: &'a Settings,
     seed: u64,
+    /// The random numbers by which segments are cut and held back, if they are.
+    cuts: Option<Random>,
     /// The state of each link that has carried a packet.
     states: BTreeMap<Link, State>,
 }
 
 impl<'a> Links<'a> {
-    pub fn new(settings: &'a Settings, seed: u64) -> Links<'a> {
-        Links { settings, seed, states: BTreeMap::new() }
+    pub fn new(test: &'a Test, seed: u64) -> Links<'a> {
+        let cuts = (test.revision >= Revision::Recovery).then(|| Random::new(seed, "segments"));
+        Links { settings: &test.settings, seed, cuts, states: BTreeMap::new() }
+    }
+
+    /// Cuts a large TCP segment at a multiple of the segment size, or leaves it whole. Returns the
+    /// part that is cut off.
+    fn cut(&mut self, packet: &mut Packet) -> Option<Packet> {
+        let (random, cuts) =
+            (self.cuts.as_mut()?, packet.data().len().checked_sub(1)? / SEGMENT_SIZE);
+        (cuts > 0 && random.one_in(2))
+            .then(|| packet.split_off((1 + random.index(cuts)) * SEGMENT_SIZE))?
     }
 
     /// The times at which a packet arrives, and the kind of fault that hits it. The segments of
-    /// TCP keep their order.
+    /// TCP keep their order, and one that `is_rest` of another is held back.
     fn arrivals(
         &mut self,
         link: Link,
-        packet: &Packet,
+        (packet, is_rest): (&Packet, bool),
         sent: Time,
-        faults: &[&Fault],
+        faults: &[(usize, Fault)],
     ) -> (Vec<Time>, Option<Nemesis>) {
-        let new =
-            || State { random: Random::new(self.seed, link.map(|it| it as u64)), last_segment: 0 };
-        let State { random, last_segment } = self.states.entry(link).or_insert_with(new);
+        let random = || Random::new(self.seed, link.map(|it| it as u64));
+        let new = || State { random: random(), last_segment: 0, last_data: None };
+        let State { random, last_segment, last_data } = self.states.entry(link).or_insert_with(new);
         let mean = self.settings.mean_latency();
         let mut arrival = sent + latency::draw(self.settings.latency_dist, mean, random);
         if matches!(packet.payload, Payload::Tcp { .. }) {
             arrival = arrival.max(*last_segment);
+            if let Some(cuts) = self.cuts.as_mut().filter(|_| !packet.data().is_empty()) {
+                let follows_at_once = last_data.is_some_and(|last| arrival <= last + WAKE_DELAY);
+                if follows_at_once && (is_rest || cuts.one_in(HELD_BACK_ONE_IN)) {
+                    arrival += SEGMENT_GAP.start + cuts.below(SEGMENT_GAP.end - SEGMENT_GAP.start);
+                }
+                *last_data = Some(arrival);
+            }
             *last_segment = arrival;
         }
         let has = |kind| {
-            let mut present = faults.iter().filter(|fault| fault.kind() == kind);
+            let mut present = faults.iter().map(|(_, fault)| fault).filter(|it| it.kind() == kind);
             present.any(|fault| fault.links().is_some_and(|links| links.contains(&link)))
         };
         let mut hits = |kind: &Nemesis| {
@@ -98,12 +128,23 @@ impl Simulation<'_> {
         }
     }
 
-    fn send(&mut self, from: usize, time: Time, packet: Packet) {
+    fn send(&mut self, from: usize, time: Time, mut packet: Packet) {
         self.run.packets += 1;
+        self.run.traffic.add(time, from, &packet);
         (time, &packet).hash(&mut self.digest);
-        let mut nodes = self.cluster.nodes.iter();
-        let Some(node) = nodes.position(|node| node.address == *packet.to.ip()) else { return };
-        let (arrivals, hit) = self.links.arrivals([from, node], &packet, time, &self.faults);
+        let has_address = |own| [IpAddr::V4(own), ipv6_of(own).into()].contains(&packet.to.ip());
+        let Some(to) = self.cluster.nodes.iter().position(|it| has_address(it.address)) else {
+            return;
+        };
+        self.contacts.note([from, to], !packet.data().is_empty(), time);
+        let rest = self.links.cut(&mut packet);
+        self.transmit([from, to], time, (&packet, false));
+        rest.inspect(|rest| self.transmit([from, to], time, (rest, true)));
+    }
+
+    /// Schedules the arrivals of a packet, which is the rest of a segment if `is_rest`.
+    fn transmit(&mut self, link @ [_, node]: Link, time: Time, (packet, is_rest): (&Packet, bool)) {
+        let (arrivals, hit) = self.links.arrivals(link, (packet, is_rest), time, &self.faults);
         if hit.is_some() {
             let mut events = self.run.events.iter().rev();
             let begin = events.find(

@@ -1,24 +1,31 @@
 //! The life of a node: its starts, its steps, and its end.
 
-use std::collections::BTreeSet;
+use std::collections::VecDeque;
 use std::hash::Hash;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use seedbed_supervisor::disk::Disk;
-use seedbed_supervisor::local::{Devices, LocalProcess, Namespace};
+use seedbed_supervisor::local::{Boot, Denial, Devices, LocalProcess, Namespace};
 use seedbed_supervisor::network::Interface;
 use seedbed_support::digest::digest_of;
 
+use super::tasks::{Job, Purpose};
 use super::{Due, Pending, Progress, Simulation, Stop, Test};
 use crate::harness::random::Random;
 use crate::harness::settings::Nemesis;
-use crate::harness::time::{MILLISECOND, NANOSECONDS, Time};
-use crate::servers::cluster::{Node, Role};
+use crate::harness::time::{MILLISECOND, NANOSECONDS, SECOND, Time};
+use crate::servers::cluster::Role;
 use crate::servers::faults::Fault;
 use crate::servers::file::FileSystem;
-use crate::servers::host;
+use crate::servers::host::{self, Prepared};
+use crate::servers::revision::Revision;
 use crate::servers::run::Event;
 
+/// The time for which a machine has been up when a run begins.
+const FIRST_UPTIME: Range<Time> = 60 * SECOND..10 * 86_400 * SECOND;
+/// The time for which a machine has been up when its power is back, and its node starts.
+const UPTIME_AFTER_REBOOT: Range<Time> = 2 * SECOND..20 * SECOND;
 /// The longest random delay of a node's first start.
 const START_SPAN: Time = 100 * MILLISECOND;
 /// The cost of starting a node for the budget of shrinking, in steps.
@@ -34,6 +41,8 @@ pub struct Machine {
     pub process: Option<LocalProcess>,
     /// The network interface; `None` before the first start, and while the machine has no power.
     pub interface: Option<Interface>,
+    /// The machine's latest boot; `None` while it has no power.
+    pub boot: Option<Boot>,
     pub disk: Disk,
     /// The host name and the mounts that the node sees.
     pub namespace: Namespace,
@@ -41,8 +50,21 @@ pub struct Machine {
     pub folder: PathBuf,
     /// How often the node's process has been started.
     pub starts: u64,
+    /// When the node's process was last started.
+    pub started: Time,
     /// Whether the node's first start has been scheduled.
-    is_scheduled: bool,
+    pub is_scheduled: bool,
+    /// The time of the last denial before the node has got ready or printed an event, in the
+    /// supervisor's nanoseconds.
+    pub last_harmless_denial: Option<u64>,
+    /// Whether a successful call has reached the server since its last start.
+    pub is_reached: bool,
+    /// The time up to which a fault of the user explains a clean exit of the server.
+    pub may_stop_until: Option<Time>,
+    /// Whether a fault of the user has stopped the server, which stays down until the fault ends.
+    pub is_stopped: bool,
+    /// The tasks that the machine is to run, of which the first one is running.
+    pub jobs: VecDeque<Job>,
     /// Whether the node has exited for good.
     pub has_left: bool,
     /// Whether the server has been ready at any time in the run.
@@ -59,29 +81,57 @@ pub struct Machine {
     pub unfinished_line: String,
     /// A system call that the supervisor has refused in the node's latest step.
     pub unsupported_call: Option<&'static str>,
-    /// All system calls of the node that the supervisor has refused, for error messages.
-    pub refused_calls: BTreeSet<&'static str>,
+    /// What the supervisor had recently denied the node at the end of its latest step.
+    pub denials: Vec<Denial>,
+}
+
+/// Draws the boot of a machine that has been up for some time within `uptime` at the time `now`.
+fn draw_boot(test: &Test, mut random: Random, uptime: Range<Time>, now: Time) -> Boot {
+    if test.revision == Revision::First {
+        return Boot::default();
+    }
+    let uptime = uptime.start + random.below(uptime.end - uptime.start);
+    let id = u128::from(random.below(u64::MAX)) << 64 | u128::from(random.below(u64::MAX));
+    Boot { time: (now.cast_signed() - uptime.cast_signed()) * NANOSECONDS.cast_signed(), id }
 }
 
 impl Machine {
-    pub fn new(test: &Test, node: &Node, run: &Path) -> std::io::Result<Machine> {
-        let (folder, namespace) = host::prepare(&test.cluster, node, run)?;
-        let mut targets = test.cluster.targets.nodes.iter();
+    /// The machine of the node `index` in the run of `seed`. `folders` are those of the run and of
+    /// the setups.
+    pub fn new(
+        test: &Test,
+        index: usize,
+        folders: (&Path, Option<&Prepared>),
+        seed: u64,
+    ) -> std::io::Result<Machine> {
+        let node = &test.cluster.nodes[index];
+        let (folder, namespace) = host::prepare(&test.cluster, node, folders, test.revision)?;
         let may_lose_power = test.settings.nemesis.contains(&Nemesis::PowerLoss)
-            && targets.any(|target| test.cluster.name_of(*target) == node.name);
-        let disk = match test.cluster.file_system {
+            && test.cluster.targets.nodes.contains(&index);
+        let mut disk = match test.cluster.file_system {
             _ if !may_lose_power => Disk::without_power_loss(),
             FileSystem::Posix => Disk::new(&folder)?,
             FileSystem::Journaled => Disk::new(&folder)?.with_journaled_names(),
         };
+        if may_lose_power && test.revision >= Revision::Recovery {
+            disk = disk.with_directory(&folder.with_file_name(host::TMP))?;
+        }
+        let boot = draw_boot(test, Random::new(seed, ("boot", index as u64)), FIRST_UPTIME, 0);
         Ok(Machine {
             process: None,
             interface: None,
+            boot: Some(boot),
             disk,
             namespace,
             folder,
             starts: 0,
+            started: 0,
             is_scheduled: false,
+            last_harmless_denial: None,
+            is_reached: false,
+            may_stop_until: None,
+            is_stopped: false,
+            jobs: VecDeque::new(),
             has_left: false,
             has_been_ready: false,
             has_logged_readiness: false,
@@ -90,19 +140,23 @@ impl Machine {
             timer: None,
             unfinished_line: String::new(),
             unsupported_call: None,
-            refused_calls: BTreeSet::new(),
+            denials: Vec::new(),
         })
     }
 }
 
 impl Simulation<'_> {
-    /// Schedules the start of the servers that wait for no other server, or begins the load if all
-    /// servers are ready.
-    pub(super) fn start_next_servers(&mut self) {
+    /// Schedules the start of the servers that wait for no other server, or goes on towards the
+    /// load if all servers are ready.
+    pub(super) fn start_next_servers(&mut self) -> Progress {
         let is_ready = |node: &usize| self.machines[*node].has_been_ready;
-        let servers = 0..self.cluster.clients().start;
+        let servers = self.cluster.servers();
         if servers.clone().all(|node| is_ready(&node)) {
-            return self.begin_load();
+            match self.cluster.tasks.before_load {
+                Some(task) => self.queue_task(task, Purpose::BeforeLoad)?,
+                None => self.begin_load(),
+            }
+            return Ok(());
         }
         let is_next = |node: &usize| {
             let server = self.cluster.nodes[*node].server();
@@ -112,6 +166,7 @@ impl Simulation<'_> {
         for node in Vec::from_iter(servers.filter(is_next)) {
             self.schedule_first_start(node);
         }
+        Ok(())
     }
 
     pub(super) fn schedule_first_start(&mut self, node: usize) {
@@ -121,7 +176,7 @@ impl Simulation<'_> {
     }
 
     fn has(&self, fault: &Fault) -> bool {
-        self.faults.contains(&fault)
+        self.faults.iter().any(|(_, present)| present == fault)
     }
 
     pub(super) fn is_running(&self, node: usize) -> bool {
@@ -137,30 +192,52 @@ impl Simulation<'_> {
         let (machine, definition) = (&mut self.machines[node], &self.cluster.nodes[node]);
         let seed = digest_of(&(self.plan.seed, node as u64, machine.starts));
         machine.interface.get_or_insert_with(|| Interface::new(definition.address, seed));
-        if is_crashed || machine.process.is_some() || machine.has_left {
+        let reboot =
+            || draw_boot(self.test, Random::new(seed, "boot"), UPTIME_AFTER_REBOOT, self.now);
+        let boot = *machine.boot.get_or_insert_with(reboot);
+        if is_crashed || machine.process.is_some() || machine.has_left || machine.is_stopped {
             return Ok(());
         }
-        let mut launch = self.commands.launch(self.cluster, node, &machine.folder);
-        (launch.seed, launch.memory_max) = (seed, self.test.memory_max);
+        let task = machine.jobs.front().map(|job| &self.cluster.tasks.all[job.task.0]);
+        let command = task.map_or(&definition.command, |task| &task.command);
+        let (limits, revision) = (self.test.limits, self.test.revision);
+        let mut launch =
+            self.commands.launch(self.cluster, (node, command), &machine.folder, revision);
+        (launch.seed, launch.memory_max, launch.cpu_max) =
+            (seed, limits.memory_max, limits.of_step(true));
         let devices = Devices {
             disk: Some(machine.disk.clone()),
             interface: machine.interface.clone(),
             namespace: Some(machine.namespace.clone()),
+            boot,
+            has_jitter: revision >= Revision::Recovery,
+            outside: Some(self.outside.clone()),
         };
         let unusable =
             |error| Stop::Unusable(format!("{} can't be started: {error}", definition.name));
         machine.process = Some(self.tracer.spawn_with(&launch, devices).map_err(unusable)?);
         machine.starts += 1;
+        (machine.started, machine.is_reached, machine.last_harmless_denial) =
+            (self.now, false, None);
         self.work += START_WORK;
-        if self.machines[node].starts > 1 {
+        if self.machines[node].starts > 1 && task.is_none() {
             self.record(Event::Restart { node });
         }
         self.await_readiness(node);
-        if definition.server().is_none() {
+        if self.clients.contains_key(&node) {
             self.schedule(self.now, Pending::Continue { client: node });
         }
         self.set_clock(node);
         Ok(())
+    }
+
+    /// Notes that a node works: a server has got ready, or a client has printed an event. Its steps
+    /// get the usual limit on CPU time from now on.
+    pub(super) fn end_boot(&mut self, node: usize) {
+        let machine = &mut self.machines[node];
+        let last_denial = machine.denials.last().map(|denial| denial.time);
+        machine.last_harmless_denial = machine.last_harmless_denial.max(last_denial);
+        machine.process.iter_mut().for_each(|it| it.set_cpu_max(self.test.limits.of_step(false)));
     }
 
     /// Kills a node's processes. The node's machine closes their sockets, if it still has power.
@@ -171,6 +248,7 @@ impl Simulation<'_> {
         self.queue.cancel(wake);
         self.queue.cancel(timeout);
         self.flush_log(node);
+        self.logged_leader.take_if(|leader| *leader == node);
         self.serve_interface(node, None);
         self.abandon_calls(node);
     }
@@ -190,8 +268,11 @@ impl Simulation<'_> {
         machine.wake = None;
         let Some(process) = machine.process.as_mut().filter(|_| is_running) else { return Ok(()) };
         let output = process.step(self.now * NANOSECONDS);
-        machine.unsupported_call = output.unsupported_call;
-        machine.refused_calls.extend(&output.refused_calls);
+        (machine.unsupported_call, machine.denials) = (output.unsupported_call, output.denials);
+        if self.test.revision >= Revision::Recovery && !output.refused_calls.is_empty() {
+            let names = output.refused_calls.into_iter().map(str::to_owned);
+            self.run.refused.entry(node).or_default().extend(names);
+        }
         self.work += 1;
         if !output.stdout.is_empty() || !output.stderr.is_empty() {
             (self.now, node as u64, &output.stdout, &output.stderr).hash(&mut self.digest);
@@ -201,11 +282,17 @@ impl Simulation<'_> {
             self.recorded_bytes += line.len();
             match self.cluster.nodes[node].role {
                 Role::Server(_) => self.log_line(node, &line),
+                Role::Tasks => {
+                    self.log_line(node, &line);
+                    let job =
+                        self.machines[node].jobs.front_mut().filter(|_| !line.trim().is_empty());
+                    job.into_iter().for_each(|job| job.last_line.clone_from(&line));
+                }
                 _ => self.take_event(node, &line)?,
             }
         }
         if output.failure.is_none() || self.machines[node].starts == 1 {
-            self.note_readiness(node);
+            self.note_readiness(node)?;
         }
         if let Some(failure) = output.failure {
             // A server that exits at each start gains no further time to get ready.

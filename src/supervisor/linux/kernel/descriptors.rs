@@ -3,8 +3,8 @@
 //! Copying a descriptor costs more than polling it, so copies are kept. A copy holds its file open.
 //! So it is dropped before the process closes or replaces the original.
 
-use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::os::fd::OwnedFd;
 use std::rc::Rc;
@@ -18,6 +18,8 @@ use nix::unistd::Pid;
 use rustix::event::{self, PollFd, Timespec, poll};
 use rustix::process::{PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open};
 
+use crate::identity::Identity;
+
 const COPIES_MAX: usize = 128;
 
 /// The tracer's descriptor of an open file, usually a copy of one of the program's.
@@ -25,11 +27,22 @@ pub(super) struct File {
     pub fd: OwnedFd,
     /// The result of `fstat` when the tracer got the descriptor.
     pub status: FileStat,
+    /// Whether a write to the file has been checked for being outside the program's folders.
+    pub is_located: Cell<bool>,
 }
 
 impl File {
     pub fn new(fd: OwnedFd) -> Result<Self> {
-        Ok(Self { status: fstat(&fd)?, fd })
+        Ok(Self { status: fstat(&fd)?, fd, is_located: Cell::new(false) })
+    }
+
+    /// The type of the file, such as `S_IFREG`.
+    pub fn kind(&self) -> u32 {
+        self.status.st_mode & nix::libc::S_IFMT
+    }
+
+    pub fn identity(&self) -> Identity {
+        Identity(self.status.st_dev, self.status.st_ino)
     }
 
     /// Polls the file without waiting. Returns the `wanted` events that it has, and its errors and
@@ -56,6 +69,12 @@ pub(super) struct Descriptors {
     pidfd: OwnedFd,
     /// The cached copies, by the number of the descriptor in the process.
     copies: RefCell<BTreeMap<i32, Rc<File>>>,
+}
+
+/// The numbers of the descriptors that the process of `thread` has open, in ascending order.
+pub(super) fn open_descriptors(thread: Pid) -> BTreeSet<i32> {
+    let entries = std::fs::read_dir(format!("/proc/{thread}/fd")).into_iter().flatten().flatten();
+    entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect()
 }
 
 fn errno(error: rustix::io::Errno) -> Errno {

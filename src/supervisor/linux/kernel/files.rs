@@ -8,17 +8,21 @@ use std::rc::Rc;
 use nix::errno::Errno;
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::poll::PollFlags;
+use nix::sys::socket::{SockType, getsockopt, sockopt};
 use nix::sys::stat::makedev;
+use nix::sys::time::TimeValLike;
 use nix::{Result, libc};
 
 use super::Kernel;
 use super::descriptors::File;
 use super::thread::{Action, Event, Syscall};
+use crate::Rules;
 use crate::linux::abi::{Iovec, Msghdr};
 use crate::output::{Capture, Stream};
+use crate::time::{MICROSECOND, Time};
 
 /// The most bytes that are copied from or to a program at once.
-const CHUNK: usize = 1 << 16;
+pub(super) const CHUNK: usize = 1 << 16;
 /// The most bytes that Linux transfers in one call.
 const TRANSFER_MAX: u64 = 0x7fff_f000;
 const ZERO_DEVICE: u64 = makedev(1, 5);
@@ -79,7 +83,13 @@ impl Streams {
 fn chunks(call: &Syscall) -> Result<impl Iterator<Item = (u64, usize)> + use<>> {
     let [_, address, count, ..] = call.arguments();
     let buffers = match call.number() {
-        libc::SYS_readv | libc::SYS_writev => call.tracee.read_iovecs(address, count)?,
+        libc::SYS_readv | libc::SYS_writev | libc::SYS_preadv => {
+            call.tracee.read_iovecs(address, count)?
+        }
+        libc::SYS_sendmsg => {
+            let header: Msghdr = call.tracee.read_value(address)?;
+            call.tracee.read_iovecs(header.iov, header.iovlen)?
+        }
         _ => vec![Iovec { base: address, len: count }],
     };
     let mut to_skip = call.written as u64;
@@ -112,11 +122,20 @@ fn write_rest(call: &mut Syscall, file: &File) -> Result<()> {
     Ok(())
 }
 
-fn wait_for_file(call: &Syscall, wanted: PollFlags) -> Action {
-    Action::wait_for(Event::file(call, wanted))
-}
-
 impl Kernel {
+    /// The action that makes `call` wait until its `file` has the `wanted` event. A socket may have
+    /// a timeout for that.
+    pub(super) fn wait_for_file(&self, call: &Syscall, file: &File, wanted: PollFlags) -> Action {
+        let timeout = match wanted {
+            _ if file.kind() != libc::S_IFSOCK => None,
+            PollFlags::POLLIN => getsockopt(&file.fd, sockopt::ReceiveTimeout).ok(),
+            _ => getsockopt(&file.fd, sockopt::SendTimeout).ok(),
+        };
+        let timeout = timeout.map(|it| MICROSECOND.times(it.num_microseconds()));
+        let timeout = timeout.filter(|timeout| *timeout > Time::ZERO);
+        self.wait_for_socket(call, Event::file(call, wanted), timeout, Errno::EAGAIN)
+    }
+
     /// The file whose descriptor is the first argument of `call`.
     pub(super) fn file(&self, call: &Syscall) -> Result<Rc<File>> {
         self.processes[&call.process].descriptors.get(call.arguments()[0] as i32)
@@ -165,7 +184,7 @@ impl Kernel {
             } else if flags.contains(OFlag::O_NONBLOCK) || options & libc::MSG_DONTWAIT != 0 {
                 Ok(Action::Polled((-libc::EAGAIN).into()))
             } else {
-                Ok(wait_for_file(call, PollFlags::POLLIN))
+                Ok(self.wait_for_file(call, &file, PollFlags::POLLIN))
             };
         }
         if let Some(action) = self.read_signal_file(call)? {
@@ -175,6 +194,14 @@ impl Kernel {
             // The watchdog's signal would cut a long read short, and it sends none meanwhile.
             return call.execute(call.number(), &[]).map(Action::Executed);
         }
+        self.read_without_waiting(call)
+    }
+
+    /// Handles a read that can't block. It is seeded if the file is a random device, and is left to
+    /// Linux otherwise.
+    pub(super) fn read_without_waiting(&mut self, call: &mut Syscall) -> Result<Action> {
+        let file = self.file(call)?;
+        self.note_read(&file);
         if !RANDOM_DEVICES.contains(&file.status.st_rdev) {
             return Ok(Action::Pass);
         }
@@ -200,7 +227,7 @@ impl Kernel {
         file.set_flags(flags)?;
         match result {
             Err(Errno::EAGAIN) if !flags.contains(OFlag::O_NONBLOCK) => {
-                Ok(wait_for_file(call, PollFlags::POLLOUT))
+                Ok(self.wait_for_file(call, &file, PollFlags::POLLOUT))
             }
             Err(Errno::EAGAIN) if call.written == 0 => Ok(Action::Polled((-libc::EAGAIN).into())),
             // The real call fails as well, and raises SIGPIPE.
@@ -232,13 +259,16 @@ impl Kernel {
         }
     }
 
-    /// Handles `sendto` and `sendmsg` on a real socket, and sends as much as fits. A destination
-    /// address is refused, since even a socket of `socketpair` could send to any address.
+    /// Handles `sendto` and `sendmsg` on a real socket. A destination address is refused, since
+    /// even a socket of `socketpair` could send to any address.
     pub(super) fn send(&mut self, call: &mut Syscall) -> Result<Action> {
         let mut arguments = call.arguments();
-        let (destination, options) = match call.number() {
-            libc::SYS_sendto => (arguments[4], &mut arguments[3]),
-            _ => (call.tracee.read_value::<Msghdr>(arguments[1])?.name, &mut arguments[2]),
+        let (destination, has_control, options) = match call.number() {
+            libc::SYS_sendto => (arguments[4], false, &mut arguments[3]),
+            _ => {
+                let header: Msghdr = call.tracee.read_value(arguments[1])?;
+                (header.name, header.controllen > 0, &mut arguments[2])
+            }
         };
         if destination != 0 {
             return Err(Errno::EACCES);
@@ -247,8 +277,17 @@ impl Kernel {
         if *options & libc::MSG_DONTWAIT as u64 != 0 || file.flags()?.contains(OFlag::O_NONBLOCK) {
             return Ok(Action::Pass);
         }
+        // A blocking call on a stream returns only when all is sent. Control data goes with the
+        // first bytes, and only Linux can send it.
+        if self.rules >= Rules::V4
+            && !has_control
+            && *options as i32 & !(libc::MSG_NOSIGNAL | libc::MSG_MORE) == 0
+            && getsockopt(&file.fd, sockopt::SockType) == Ok(SockType::Stream)
+        {
+            return self.write(call);
+        }
         if file.events(PollFlags::POLLOUT).is_empty() {
-            return Ok(wait_for_file(call, PollFlags::POLLOUT));
+            return Ok(self.wait_for_file(call, &file, PollFlags::POLLOUT));
         }
         *options |= libc::MSG_DONTWAIT as u64;
         call.execute(call.number(), &arguments).map(Action::Executed)

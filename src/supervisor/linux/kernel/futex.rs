@@ -107,7 +107,7 @@ impl Kernel {
     ///
     /// Shared memory may have another address in each process, so addresses can't be compared. At
     /// worst, a wake-up is spurious.
-    fn wake_other_processes(&mut self, process: Id) -> Result<()> {
+    pub(super) fn wake_other_processes(&mut self, process: Id) -> Result<()> {
         let has_changed = |(call, wait): &mut (Syscall, Wait)| {
             let [address, _, expected, ..] = call.arguments();
             matches!(wait.event, Event::Futex { .. })

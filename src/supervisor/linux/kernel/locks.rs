@@ -18,6 +18,7 @@ use nix::{Result, libc};
 use super::Kernel;
 use super::descriptors::File;
 use super::thread::{Action, Event, Syscall, Wait};
+use crate::linux::clock::Deadline;
 use crate::linux::tracee::checked;
 use crate::time::{MILLISECOND, Time};
 
@@ -71,7 +72,11 @@ impl NamedPath {
 
 impl Kernel {
     pub(super) fn retry_later(&self) -> Action {
-        let deadline = self.clock.after(Some(RETRY_INTERVAL));
+        self.retry_by(self.clock.after(Some(RETRY_INTERVAL)))
+    }
+
+    /// The action that repeats a call when the program has released something, or at `deadline`.
+    pub(super) fn retry_by(&self, deadline: Deadline) -> Action {
         Action::Wait(Wait { event: Event::Release { count: self.releases }, deadline, mask: 0 })
     }
 

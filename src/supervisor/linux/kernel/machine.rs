@@ -2,15 +2,19 @@
 
 use nix::sys::ptrace;
 use nix::{Error, Result, libc};
+use rand_chacha::rand_core::Rng;
 use zerocopy::FromZeros;
 
 use super::Kernel;
 use super::thread::{Action, Syscall};
-use crate::linux::abi::{Rusage, Sysinfo, Timespec, Timezone, Tms};
-use crate::linux::tracee::Tracee;
+use crate::Rules;
+use crate::linux::abi::{Rusage, Sysinfo, Timespec, Timex, Timezone, Tms};
+use crate::linux::processor::{self, Patch};
+use crate::linux::tracee::{Tracee, checked};
 use crate::time::{MICROSECOND, MILLISECOND, NANOSECOND, SECOND};
 
-const MEMORY: u64 = 4 << 30;
+/// The bytes of memory that the machine seems to have. Half of them seem to be free.
+pub(super) const MEMORY: u64 = 4 << 30;
 const RANDOM_BYTES_MAX: u64 = 1 << 25;
 
 impl Kernel {
@@ -37,19 +41,59 @@ impl Kernel {
         Ok(Action::Return(0))
     }
 
-    /// Emulates `rdtsc` or `rdtscp` at 1 GHz. Returns whether `tracee` was stopped at one of these
-    /// instructions.
-    pub(super) fn read_timestamp_counter(&self, tracee: Tracee) -> Result<bool> {
+    /// Emulates the instruction at which `tracee` has got `SIGSEGV`, if it is one that the
+    /// supervisor has made trap, and returns whether it is. The timestamp counter runs at 1 GHz.
+    pub(super) fn emulate_instruction(&mut self, tracee: Tracee) -> Result<bool> {
         let mut registers = ptrace::getregs(tracee.0)?;
         match tracee.read(registers.rip, 3).as_deref() {
             Ok([0x0f, 0x31, _]) => registers.rip += 2,
             Ok([0x0f, 0x01, 0xf9]) => (registers.rip, registers.rcx) = (registers.rip + 3, 0),
-            _ => return Ok(false),
+            _ if self.rules < Rules::V4 => return Ok(false),
+            _ => {
+                let emulated =
+                    processor::emulate(tracee, &mut registers, || self.entropy.next_u64());
+                return ptrace::setregs(tracee.0, registers).map(|()| emulated.is_some());
+            }
         }
         self.clock.tick();
         let cycles = self.clock.read(libc::CLOCK_MONOTONIC).unsigned_nanos();
         (registers.rdx, registers.rax) = (cycles >> 32, cycles & 0xffff_ffff);
         ptrace::setregs(tracee.0, registers).map(|()| true)
+    }
+
+    /// Handles an `mmap` of code, and patches the instructions in it that must trap.
+    pub(super) fn map_code(&mut self, call: &mut Syscall) -> Result<Action> {
+        let [_, length, access, flags, fd, offset] = call.arguments();
+        let is_private_code = access as i32 & libc::PROT_EXEC != 0
+            && flags as i32 & (libc::MAP_SHARED | libc::MAP_ANONYMOUS) == 0;
+        if !is_private_code {
+            return Ok(Action::Pass);
+        }
+        let all = processor::patches(format!("/proc/{}/fd/{}", call.tracee.0, fd as i32).as_ref());
+        let is_mapped =
+            |patch: &&Patch| patch.offset >= offset && patch.offset - offset + 2 <= length;
+        if !all.iter().any(|patch| is_mapped(&patch)) {
+            return Ok(Action::Pass);
+        }
+        let address = call.execute(call.number(), &[])?;
+        for patch in all.iter().filter(is_mapped).filter(|_| checked(address).is_ok()) {
+            call.tracee.write_code(address as u64 + (patch.offset - offset), &patch.trap)?;
+        }
+        Ok(Action::Executed(address))
+    }
+
+    /// Handles `adjtimex` and `clock_adjtime`, which may only read the state of a synchronised
+    /// clock.
+    pub(super) fn adjtimex(&mut self, call: &mut Syscall) -> Result<Action> {
+        let address = call.arguments()[usize::from(call.number() == libc::SYS_clock_adjtime)];
+        let modes = call.tracee.read_value::<Timex>(address)?.modes;
+        if ![0, libc::ADJ_OFFSET_SS_READ].contains(&modes) {
+            return Err(Error::EPERM);
+        }
+        let time = Timespec::of(self.clock.read(libc::CLOCK_REALTIME), MICROSECOND);
+        let (maxerror, precision, tick) = (1_000, 1, 10_000);
+        let state = Timex { modes, time, maxerror, precision, tick, ..Timex::new_zeroed() };
+        call.tracee.write_value(address, &state).map(|()| Action::Return(libc::TIME_OK.into()))
     }
 
     pub(super) fn getrusage(&mut self, call: &mut Syscall) -> Result<Action> {
@@ -86,10 +130,15 @@ impl Kernel {
         Ok(Action::Return(bytes.len() as i64))
     }
 
-    /// Handles `getpriority`, for a nice value of 0. The system call returns 20 minus the nice
-    /// value.
-    pub(super) fn getpriority(&mut self, _: &mut Syscall) -> Result<Action> {
-        Ok(Action::Return(20))
+    /// Handles `getpriority` and `setpriority`. All threads of the program share one nice value,
+    /// which changes no schedule. `getpriority` returns 20 minus that value.
+    pub(super) fn priority(&mut self, call: &mut Syscall) -> Result<Action> {
+        if call.number() == libc::SYS_getpriority {
+            return Ok(Action::Return((20 - self.nice).into()));
+        } else if self.rules >= Rules::V4 {
+            self.nice = (call.arguments()[2] as i32).clamp(-20, 19);
+        }
+        Ok(Action::Return(0))
     }
 
     /// Lets a call succeed without any effect.

@@ -5,22 +5,29 @@
 //! files, and `fast_calls` directs the shim. `syscalls` has the table of all system calls, and the
 //! other modules handle one family of them each.
 
+mod changes;
+mod denials;
 mod descriptors;
 mod disk;
 mod fast_calls;
 mod files;
 mod futex;
+mod ipc;
+mod jitter;
 mod locks;
 mod machine;
+mod namespace;
 mod network;
-mod paths;
+mod path_requests;
 mod polls;
 mod preemptions;
+mod process_files;
 mod processes;
+mod robust_futexes;
 mod scheduler;
-mod shared_memory;
 mod signal_files;
 mod signals;
+mod splice;
 mod stops;
 mod syscalls;
 mod thread;
@@ -29,6 +36,7 @@ mod timers;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::PathBuf;
+use std::process::Child;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -51,9 +59,12 @@ use crate::devices::Devices;
 use crate::network::Interface;
 use crate::time::Time;
 use crate::{Failure, Launch, Output, Rules, Switch};
+use denials::Denials;
 use files::Streams;
+use jitter::Jitter;
 use network::Sockets;
 use preemptions::{PendingPreemption, Runners};
+use process_files::ProcessFile;
 use processes::{Image, Process, Zombie};
 use scheduler::TimeSlice;
 use signal_files::SignalFile;
@@ -74,6 +85,8 @@ pub(super) struct Step {
     pub clock_offset: Time,
     /// The host's processor on which the program's threads run.
     pub cpu: usize,
+    /// The CPU time that the step may take.
+    pub cpu_max: Duration,
 }
 
 /// The emulated kernel of one program: its threads, processes, clock, timers and scheduler.
@@ -88,6 +101,8 @@ pub(super) struct Kernel {
     rules: Rules,
     /// The number of processors that the program sees.
     processors: u8,
+    /// The nice value that the program has last set.
+    nice: i32,
     shared: Rc<Shared>,
     clock: Clock,
     shim: Shim,
@@ -98,6 +113,9 @@ pub(super) struct Kernel {
     /// The program's timers, by their process and their id in it.
     timers: BTreeMap<(Id, TimerId), Timer>,
     signal_files: Vec<SignalFile>,
+    process_files: Vec<ProcessFile>,
+    /// The signals that the caller has sent to the first process since the last step.
+    queued_signals: Vec<i32>,
     /// The virtual id of the program's first process, whose end is the program's end.
     root: Id,
     /// The virtual id of the newest thread.
@@ -106,6 +124,8 @@ pub(super) struct Kernel {
     entropy: ChaCha8Rng,
     /// The random generator for the order of threads and the duration of syncs.
     schedule: ChaCha8Rng,
+    /// The delays of threads and syncs, if the machine has them.
+    jitter: Option<Jitter>,
     /// When the program last got input, or wrote to stdout or to a socket.
     last_activity: Time,
     /// Whether a line was queued since the last step.
@@ -132,6 +152,7 @@ pub(super) struct Kernel {
     refusal: Option<Refusal>,
     /// The names of the calls that were in `refusal` at some point of this step.
     refused_calls: BTreeSet<&'static str>,
+    denials: Denials,
     failure: Option<Failure>,
 }
 
@@ -155,49 +176,67 @@ impl Drop for Children {
     }
 }
 
+impl Drop for Kernel {
+    /// Releases the robust futexes of all threads, which a mapped file may keep for a later
+    /// program.
+    fn drop(&mut self) {
+        for process in Vec::from_iter(self.processes.keys().copied()) {
+            self.release_robust_futexes(process, None);
+        }
+    }
+}
+
 pub(super) fn refused<E: Into<io::Error>>(what: &str) -> impl Fn(E) -> io::Error {
     move |error| {
         io::Error::new(io::ErrorKind::Unsupported, format!("{what} fails: {}", error.into()))
     }
 }
 
+/// Starts the first process of a program, stopped before its first instruction, with all its traps.
+fn spawn(launch: &Launch, devices: &Devices) -> io::Result<(Child, Children)> {
+    let mut command = launch.command()?;
+    sys::trace_on_exec(&mut command);
+    let child = command.spawn().map_err(|error| match error.raw_os_error() {
+        Some(libc::EPERM | libc::ENOSYS) => refused("ptrace or personality")(error),
+        _ => error,
+    })?;
+    let tracee = Tracee(Pid::from_raw(child.id() as i32));
+    let children =
+        Children { shared_state: Arc::new(SharedState::of_this_thread()), group: tracee.0 };
+    children.shared_state.processes().insert(tracee.0);
+    sys::wait_for(tracee.0)?;
+    let options = Options::PTRACE_O_EXITKILL
+        | Options::PTRACE_O_TRACESYSGOOD
+        | Options::PTRACE_O_TRACESECCOMP
+        | Options::PTRACE_O_TRACECLONE
+        | Options::PTRACE_O_TRACEFORK
+        | Options::PTRACE_O_TRACEEXEC;
+    ptrace::setoptions(tracee.0, options).map_err(refused("ptrace"))?;
+    loader::install_traps(tracee, syscalls::trapped(launch.rules, devices))
+        .map_err(refused("seccomp"))?;
+    Ok((child, children))
+}
+
 impl Kernel {
     /// Loads a program. The calling thread becomes its tracer.
     pub fn start(launch: &Launch, devices: Devices) -> io::Result<Self> {
-        let mut command = launch.command()?;
-        sys::trace_on_exec(&mut command);
-        let child = command.spawn().map_err(|error| match error.raw_os_error() {
-            Some(libc::EPERM | libc::ENOSYS) => refused("ptrace or personality")(error),
-            _ => error,
-        })?;
-        let tracee = Tracee(Pid::from_raw(child.id() as i32));
-        let children =
-            Children { shared_state: Arc::new(SharedState::of_this_thread()), group: tracee.0 };
-        children.shared_state.processes().insert(tracee.0);
-        sys::wait_for(tracee.0)?;
-        let options = Options::PTRACE_O_EXITKILL
-            | Options::PTRACE_O_TRACESYSGOOD
-            | Options::PTRACE_O_TRACESECCOMP
-            | Options::PTRACE_O_TRACECLONE
-            | Options::PTRACE_O_TRACEFORK
-            | Options::PTRACE_O_TRACEEXEC;
-        ptrace::setoptions(tracee.0, options).map_err(refused("ptrace"))?;
-        loader::install_traps(tracee, syscalls::trapped(launch.rules, &devices))
-            .map_err(refused("seccomp"))?;
-
+        let (child, children) = spawn(launch, &devices)?;
+        let tracee = Tracee(children.group);
         let mut entropy = ChaCha8Rng::seed_from_u64(launch.seed);
         let root = FIRST_ID + (entropy.next_u32() % 500_000_000) as Id;
-        let process = Process::new(tracee.0, root - 1, root).map_err(refused("pidfd_open"))?;
+        let process = Process::new(tracee.0, root - 1, [root; 2]).map_err(refused("pidfd_open"))?;
         process.descriptors.get(0).map_err(refused("pidfd_getfd"))?;
         let shared = Rc::new(Shared::new()?);
         let mut kernel = Self {
             children,
             sockets: devices.interface.clone().map(Sockets::new).transpose()?,
+            jitter: devices.has_jitter.then(|| Jitter::new(launch.seed)),
+            clock: Clock::new(Rc::clone(&shared), launch.rules, devices.boot)?,
             devices,
             directory: launch.folder.canonicalize()?,
             rules: launch.rules,
             processors: launch.processors.clamp(1, 64),
-            clock: Clock::new(Rc::clone(&shared), launch.rules)?,
+            nice: 0,
             shim: Shim::new(Rc::clone(&shared)),
             shared,
             streams: Streams::of(child)?,
@@ -206,6 +245,8 @@ impl Kernel {
             zombies: Vec::new(),
             timers: BTreeMap::new(),
             signal_files: Vec::new(),
+            process_files: Vec::new(),
+            queued_signals: Vec::new(),
             root,
             last_id: root,
             schedule: ChaCha8Rng::seed_from_u64(entropy.next_u64()),
@@ -223,6 +264,7 @@ impl Kernel {
             cpu_max: launch.cpu_max,
             refusal: None,
             refused_calls: BTreeSet::new(),
+            denials: Denials::default(),
             failure: None,
         };
         kernel.children.shared_state.clock_path.get_or_init(|| kernel.shared.path());
@@ -239,8 +281,13 @@ impl Kernel {
         self.has_input = true;
     }
 
+    pub fn queue_signal(&mut self, signal: i32) {
+        self.queued_signals.push(signal);
+        self.has_input = true;
+    }
+
     pub fn step(&mut self, step: Step, mut coverage: Option<&mut Coverage>) -> Output {
-        self.cpu = step.cpu;
+        (self.cpu, self.cpu_max) = (step.cpu, step.cpu_max);
         self.clock.set_offset(step.clock_offset);
         self.clock.advance_to(step.now);
         self.streams.capture.reset_limits();
@@ -250,7 +297,8 @@ impl Kernel {
             self.note_activity();
         }
         self.coverage = coverage.as_deref_mut().map(std::mem::take);
-        let wake = self.run_until_idle().unwrap_or_else(|error| {
+        let wake = self.send_queued_signals().and_then(|()| self.run_until_idle());
+        let wake = wake.unwrap_or_else(|error| {
             self.failure.get_or_insert(match error {
                 // Nothing else takes a thread out of a ptrace stop.
                 nix::Error::ESRCH => Failure::Killed(libc::SIGKILL),
@@ -261,7 +309,7 @@ impl Kernel {
         if let Some((borrowed, extended)) = coverage.zip(self.coverage.take()) {
             *borrowed = extended;
         }
-        if self.rules == Rules::V3 && matches!(self.failure, Some(Failure::Exited(_))) {
+        if self.rules >= Rules::V3 && matches!(self.failure, Some(Failure::Exited(_))) {
             self.streams.capture.end_line();
         }
         let wake = wake.map(Time::unsigned_nanos);
@@ -272,6 +320,7 @@ impl Kernel {
             unsupported_call,
             refused_calls: std::mem::take(&mut self.refused_calls),
             switches: std::mem::take(&mut self.switches),
+            denials: self.denials.recent(),
             ..self.streams.capture.take()
         }
     }

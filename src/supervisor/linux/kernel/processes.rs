@@ -11,22 +11,23 @@ use nix::errno::Errno;
 use nix::sys::ptrace;
 use nix::unistd::Pid;
 use nix::{Result, libc};
-use zerocopy::FromZeros;
+use zerocopy::{FromZeros, IntoBytes};
 
 use super::Kernel;
 use super::descriptors::Descriptors;
 use super::futex::ANY_BIT;
 use super::signals::SignalInfo;
-use super::thread::{Action, Event, Id, Syscall, Thread};
+use super::thread::{Action, Event, Id, Position, Syscall, Thread};
 use super::timers::TimerId;
-use crate::Failure;
 use crate::linux::abi::{Rusage, SiginfoHead};
 use crate::linux::breakpoints::Breakpoints;
 use crate::linux::tracee::Tracee;
 use crate::linux::{coverage, sys};
+use crate::time::Time;
+use crate::{Failure, Rules};
 
+/// The most threads that all processes of a program have together.
 const THREADS_MAX: usize = 4096;
-const PROCESSES_MAX: usize = 256;
 /// The id of the process that orphans see as their parent.
 const INIT: Id = 1;
 
@@ -36,9 +37,15 @@ pub(super) struct Process {
     pub real: Pid,
     pub descriptors: Descriptors,
     pub image: Image,
-    parent: Id,
+    pub parent: Id,
     /// The virtual id of the process group.
     pub group: Id,
+    /// The virtual id of the session.
+    pub session: Id,
+    /// The reading of the monotonic clock at which the process was created.
+    pub started: Time,
+    /// The signal that the process gets when its parent ends, or 0.
+    death_signal: i32,
     /// The sender and the code of each signal that was last sent to the process, by the signal's
     /// number.
     pub signals: BTreeMap<i32, SignalInfo>,
@@ -56,9 +63,20 @@ pub(super) struct Image {
 }
 
 impl Process {
-    pub fn new(real: Pid, parent: Id, group: Id) -> Result<Self> {
+    pub fn new(real: Pid, parent: Id, [group, session]: [Id; 2]) -> Result<Self> {
         let (descriptors, image) = (Descriptors::of(real)?, Image::default());
-        Ok(Self { real, descriptors, image, parent, group, signals: BTreeMap::new() })
+        let (started, death_signal, signals) = Default::default();
+        Ok(Self {
+            real,
+            descriptors,
+            image,
+            parent,
+            group,
+            session,
+            started,
+            death_signal,
+            signals,
+        })
     }
 }
 
@@ -104,7 +122,7 @@ impl Kernel {
             _ => call.arguments(),
         };
         let has = |flag: i32| flags & flag as u64 != 0;
-        if self.threads.len() >= THREADS_MAX || self.processes.len() >= PROCESSES_MAX {
+        if self.threads.len() >= THREADS_MAX {
             return Err(Errno::EAGAIN);
         }
         if !has(libc::CLONE_THREAD) {
@@ -113,7 +131,9 @@ impl Kernel {
             image.breakpoints.clear(call.tracee);
             image.coverage = coverage::Progress::default();
         }
-        let removed = (libc::CLONE_VFORK | libc::CLONE_UNTRACED) as u64;
+        let gets_file = has(libc::CLONE_PIDFD) && self.rules >= Rules::V4;
+        let emulated = if gets_file { libc::CLONE_PIDFD } else { 0 };
+        let removed = (libc::CLONE_VFORK | libc::CLONE_UNTRACED | emulated) as u64;
         let real_flags = (flags & !removed) | libc::CLONE_PARENT as u64;
         let real =
             call.execute(libc::SYS_clone, &[real_flags, stack, parent_tid, child_tid, tls])?;
@@ -127,8 +147,9 @@ impl Kernel {
         if !has(libc::CLONE_THREAD) {
             self.children.shared_state.processes().insert(tracee.0);
             let parent = self.process(call.process)?;
-            let mut child = Process::new(tracee.0, call.process, parent.group)?;
+            let mut child = Process::new(tracee.0, call.process, [parent.group, parent.session])?;
             child.image.shims.clone_from(&parent.image.shims);
+            child.started = self.clock.read(libc::CLOCK_MONOTONIC);
             self.processes.insert(id, child);
             thread.process = id;
         }
@@ -147,13 +168,20 @@ impl Kernel {
         if has(libc::CLONE_CHILD_SETTID) {
             tracee.write_int(child_tid, id)?;
         }
+        if gets_file {
+            let fd = self.create_process_file(call, id, 0, Position::AfterCall)?;
+            call.tracee.write_int(parent_tid, fd)?;
+        }
         self.thread(call.thread)?.held_by = has(libc::CLONE_VFORK).then_some(id);
         Ok(Action::Executed(id.into()))
     }
 
     /// Handles `exit_group`, `execve` and `execveat`. Linux runs the call, after which any thread
     /// of the process may be the next to report to the tracer.
-    pub(super) fn end_image(&mut self, _: &mut Syscall) -> Result<Action> {
+    pub(super) fn end_image(&mut self, call: &mut Syscall) -> Result<Action> {
+        if call.number() == libc::SYS_exit_group {
+            self.release_robust_futexes(call.process, None);
+        }
         self.slice.may_end_process = true;
         Ok(Action::Pass)
     }
@@ -177,6 +205,7 @@ impl Kernel {
     }
 
     pub(super) fn exit_thread(&mut self, call: &mut Syscall) -> Result<Action> {
+        self.release_robust_futexes(call.process, Some(call.thread));
         let futex = std::mem::take(&mut self.thread(call.thread)?.exit_futex);
         // A thread may have unmapped its futex, together with its stack.
         if call.tracee.write_int(futex, 0).is_ok() {
@@ -211,8 +240,11 @@ impl Kernel {
         self.forget_threads(id);
         self.timers.retain(|(owner, _), _| *owner != id);
         self.zombies.retain(|zombie| zombie.parent != id);
-        for orphan in self.processes.values_mut().filter(|process| process.parent == id) {
-            orphan.parent = INIT;
+        self.show_exit(id);
+        let mut death_signals = Vec::new();
+        for (orphan, process) in self.processes.iter_mut().filter(|(_, it)| it.parent == id) {
+            process.parent = INIT;
+            death_signals.push((*orphan, process.death_signal));
         }
         if id == self.root {
             self.failure = Some(Failure::from_status(ExitStatus::from_raw(status)));
@@ -221,7 +253,29 @@ impl Kernel {
             self.zombies.push(zombie);
             self.send_signal(parent, None, zombie.signal())?;
         }
+        for (orphan, number) in death_signals {
+            let info = SignalInfo { number, code: libc::SI_USER, sender: id, value: 0 };
+            if self.processes.contains_key(&orphan) && self.failure.is_none() {
+                self.send_signal(orphan, None, info)?;
+            }
+        }
         Ok(())
+    }
+
+    /// Whether `parent` has a running child that `selector`, as in `waitpid`, selects.
+    pub(super) fn has_child(&self, parent: Id, selector: Id) -> bool {
+        let mut children = self.processes.iter().filter(|(_, child)| child.parent == parent);
+        children.any(|(id, child)| self.selects(parent, selector, *id, child.group))
+    }
+
+    /// The virtual id of the running process with the real id `real`, or 0 if there is none.
+    pub(super) fn virtual_id(&self, real: i32) -> Id {
+        self.processes.iter().find(|(_, it)| it.real.as_raw() == real).map_or(0, |(id, _)| *id)
+    }
+
+    /// Whether the process `id` runs, or has ended and has not been waited for.
+    pub(super) fn exists(&self, id: Id) -> bool {
+        self.processes.contains_key(&id) || self.zombies.iter().any(|zombie| zombie.id == id)
     }
 
     pub(super) fn find_zombie(&self, parent: Id, selector: Id) -> Option<usize> {
@@ -237,14 +291,16 @@ impl Kernel {
                 libc::P_ALL => (u64::MAX, 0, info, options, usage),
                 libc::P_PID => (id, 0, info, options, usage),
                 libc::P_PGID => (id.wrapping_neg(), 0, info, options, usage),
+                libc::P_PIDFD if self.rules >= Rules::V4 => {
+                    let child = self.process_of_file(call, id as i32)?.ok_or(Errno::ECHILD)?;
+                    (child as u64, 0, info, options, usage)
+                }
                 _ => return Err(Errno::EINVAL),
             },
         };
         let (parent, selector, options) = (call.process, selector as Id, options as i32);
         let Some(index) = self.find_zombie(parent, selector) else {
-            let mut children = self.processes.iter().filter(|(_, child)| child.parent == parent);
-            return if !children.any(|(id, child)| self.selects(parent, selector, *id, child.group))
-            {
+            return if !self.has_child(parent, selector) {
                 Err(Errno::ECHILD)
             } else if options & libc::WNOHANG != 0 {
                 call.tracee
@@ -277,9 +333,31 @@ impl Kernel {
         Ok(Action::Return(call.thread.into()))
     }
 
-    /// Handles `getsid`. All processes are in the session of the first one.
-    pub(super) fn getsid(&mut self, _: &mut Syscall) -> Result<Action> {
-        Ok(Action::Return(self.root.into()))
+    pub(super) fn getsid(&mut self, call: &mut Syscall) -> Result<Action> {
+        let id = Some(call.arguments()[0] as Id).filter(|id| *id != 0).unwrap_or(call.process);
+        Ok(Action::Return(self.process(id)?.session.into()))
+    }
+
+    /// Handles the `prctl`s that set and get the signal for the end of the parent. To Linux, the
+    /// parent is the tracer.
+    pub(super) fn death_signal(&mut self, call: &mut Syscall) -> Result<Action> {
+        let [option, argument, ..] = call.arguments();
+        let signal = &mut self.process(call.process)?.death_signal;
+        match (option as i32, argument) {
+            (libc::PR_SET_PDEATHSIG, 0..=64) => *signal = argument as i32,
+            (libc::PR_GET_PDEATHSIG, address) => call.tracee.write_int(address, *signal)?,
+            _ => return Err(Errno::EINVAL),
+        }
+        Ok(Action::Return(0))
+    }
+
+    /// Lets Linux run a `capget` or a `capset`, whose header has the virtual id of a thread.
+    pub(super) fn capabilities(&mut self, call: &mut Syscall) -> Result<Action> {
+        if let Ok([version, id @ (1..)]) = call.tracee.read_value::<[i32; 2]>(call.arguments()[0]) {
+            let header = [version, self.thread(id)?.tracee.0.as_raw()];
+            call.replace_argument(0, self.lend(call, 0, header.as_bytes())?);
+        }
+        Ok(Action::Pass)
     }
 
     pub(super) fn getppid(&mut self, call: &mut Syscall) -> Result<Action> {
@@ -296,11 +374,23 @@ impl Kernel {
         if matches!(call.number(), libc::SYS_setpgid | libc::SYS_setsid) {
             process.group = if group <= 0 { id } else { group };
         }
+        if call.number() == libc::SYS_setsid {
+            process.session = id;
+        }
         Ok(Action::Return(if call.number() == libc::SYS_setpgid {
             0
         } else {
             process.group.into()
         }))
+    }
+
+    /// Lets Linux run `ioprio_get` or `ioprio_set`, with the real id in the place of a virtual one.
+    pub(super) fn io_priority(&mut self, call: &mut Syscall) -> Result<Action> {
+        const WHO_PROCESS: u64 = 1;
+        if let [WHO_PROCESS, id @ (1..), ..] = call.arguments() {
+            call.replace_argument(1, self.thread(id as Id)?.tracee.0.as_raw() as u64);
+        }
+        Ok(Action::Pass)
     }
 
     /// Lets Linux run a call whose first argument is the virtual id of a thread, with the real id

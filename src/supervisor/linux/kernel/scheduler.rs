@@ -7,6 +7,7 @@ use super::syscalls::Refusal;
 use super::thread::{Action, Event, Id, Polling, Priority, Syscall, Thread, Wait};
 use super::{Kernel, locks, syscalls};
 use crate::linux::sys::BRIEF_WAIT;
+use crate::output::Denied;
 use crate::time::{MILLISECOND, Time};
 use crate::{Rules, Switch};
 
@@ -142,7 +143,10 @@ impl Kernel {
                 files.iter().any(|(fd, wanted)| !self.file_events(call, *fd, *wanted).is_empty())
             }
             Event::Socket(file, wanted) => !file.events(*wanted).is_empty(),
-            Event::Child(selector) => self.find_zombie(call.process, *selector).is_some(),
+            Event::Child(selector) => {
+                self.find_zombie(call.process, *selector).is_some()
+                    || !self.has_child(call.process, *selector)
+            }
             Event::Alone => self.threads_of(call.process).count() == 1,
             Event::Acknowledged(socket) => !self.lingers(*socket),
             Event::Writer(pipe) => locks::has_writer(pipe),
@@ -203,6 +207,7 @@ impl Kernel {
             && let Some(call) = self.run_to_call(id)?
             && self.failure.is_none()
             && !self.preempts_call(&call)?
+            && !self.lags_before(&call)?
         {
             self.patch_if_frequent(&call);
             if !self.handle(call)? {
@@ -214,14 +219,19 @@ impl Kernel {
 
     /// Handles the system call `call`, and returns whether its thread keeps running.
     pub(super) fn handle(&mut self, mut call: Syscall) -> Result<bool> {
-        let is_observed = !syscalls::is_unobserved(call.number());
+        let is_observed = !syscalls::is_unobserved(call.number(), self.rules);
         if is_observed {
             self.streams.feed();
             self.slice.calls += 1;
         }
+        self.count_work(&call);
         let action = self.dispatch(&mut call);
+        let error = action.as_ref().err().copied();
+        if let Some(name) = error.and_then(|it| syscalls::denied_call(&call, it, self.rules)) {
+            self.note_denial(Denied::Call(name));
+        }
         if is_observed {
-            self.refusal = Refusal::after(self.refusal, &call, action.as_ref().err().copied());
+            self.refusal = Refusal::after(self.refusal, &call, error, self.rules);
             self.refused_calls.extend(self.refusal.map(|refusal| refusal.name));
         }
         if self.failure.is_some() || !self.threads.contains_key(&call.thread) {
@@ -250,7 +260,7 @@ impl Kernel {
         let is_alone = self.threads.len() == 1 && self.timers.is_empty();
         match self.rules {
             Rules::V1 => is_alone || !self.schedule.next_u32().is_multiple_of(PREEMPTION_ODDS),
-            Rules::V2 | Rules::V3 => self.slice.calls < SLICE_CALLS,
+            _ => self.slice.calls < SLICE_CALLS,
         }
     }
 

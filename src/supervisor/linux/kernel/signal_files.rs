@@ -34,7 +34,7 @@ pub(super) struct SignalFile {
 impl Kernel {
     pub(super) fn signalfd(&mut self, call: &mut Syscall) -> Result<Action> {
         let [fd, mask, _, flags, ..] = call.arguments();
-        if self.rules != Rules::V3 {
+        if self.rules < Rules::V3 {
             return Err(Errno::ENOSYS);
         }
         let signals = call.tracee.read_value(mask)?;

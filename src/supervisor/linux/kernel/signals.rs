@@ -120,6 +120,7 @@ impl Kernel {
             ..0 | 65.. => return Err(Errno::EINVAL),
             number if number == 0 || bit(number) & STOPPING != 0 => return Ok(()),
             libc::SIGKILL => {
+                self.release_robust_futexes(process, None);
                 sys::send_signal(real, None, libc::SIGKILL)?;
                 return self.reap(process);
             }
@@ -146,7 +147,25 @@ impl Kernel {
         if matches!(ptrace::getsiginfo(tracee.0)?.si_code, libc::SI_USER | libc::SI_TKILL) {
             sys::set_signal_info(tracee.0, self.signal_info(process, number).siginfo())?;
         }
+        if bit(number) & IGNORED_BY_DEFAULT == 0 && self.holds_robust_futexes(process) {
+            let status = ProcFile::read(tracee.0, "status");
+            let is_in = |set| status.number(set, 16).is_some_and(|set| set & bit(number) != 0);
+            if !is_in("SigCgt") && !is_in("SigIgn") {
+                self.release_robust_futexes(process, None);
+            }
+        }
         Ok(number)
+    }
+
+    /// Sends the signals that the caller has queued to the program's first process.
+    pub(super) fn send_queued_signals(&mut self) -> Result<()> {
+        for number in std::mem::take(&mut self.queued_signals) {
+            let info = SignalInfo { number, code: libc::SI_USER, sender: 1, value: 0 };
+            if self.failure.is_none() {
+                self.send_signal(self.root, None, info)?;
+            }
+        }
+        Ok(())
     }
 
     pub(super) fn signal_info(&self, process: Id, number: i32) -> SignalInfo {
@@ -175,7 +194,7 @@ impl Kernel {
         Ok(())
     }
 
-    fn interrupt(&self, call: &Syscall, wait: &Wait) -> Result<()> {
+    fn interrupt(&mut self, call: &Syscall, wait: &Wait) -> Result<()> {
         use libc::{SYS_epoll_pwait, SYS_epoll_pwait2, SYS_epoll_wait};
         use libc::{SYS_poll, SYS_ppoll, SYS_pselect6, SYS_select};
         let polls = [
@@ -188,7 +207,11 @@ impl Kernel {
             SYS_epoll_pwait2,
         ];
         let result = match (&wait.event, wait.deadline) {
-            (Event::Release { .. }, _) => return call.finish(ERESTARTSYS),
+            // Linux restarts no call on the objects of System V after a handler.
+            (Event::Release { .. }, _) => match self.thread(call.thread)?.retry_deadline.take() {
+                Some(_) => return call.finish(ERESTARTNOHAND),
+                None => return call.finish(ERESTARTSYS),
+            },
             (Event::Writer(_), _) => ERESTARTSYS,
             _ if call.written > 0 => call.written as i64,
             _ if polls.contains(&call.number()) => ERESTARTNOHAND,

@@ -14,8 +14,8 @@ use crate::{Failure, Switch};
 /// rarer, so that they cost a small part of a long computation.
 const PROBE_STEPS_MIN: usize = 64;
 const PROBE_STEPS_MAX: usize = 4096;
-/// The number of readings of the timestamp counter without a system call that count as one poll.
-const COUNTER_READS_MAX: u32 = 1000;
+/// The number of emulated instructions without a system call that count as one poll.
+const EMULATED_INSTRUCTIONS_MAX: u32 = 1000;
 
 /// What the tracer does after a ptrace stop of the running thread.
 enum Next {
@@ -34,8 +34,8 @@ enum Next {
 struct SinceSyscall {
     /// How many times the watchdog has interrupted the thread.
     interruptions: usize,
-    /// How many times the thread has read the timestamp counter.
-    counter_reads: u32,
+    /// How many instructions were emulated for the thread, such as `rdtsc`.
+    emulated_instructions: u32,
     /// Whether the watchdog's `SIGSTOP` may still be pending.
     is_signal_pending: bool,
 }
@@ -116,7 +116,7 @@ impl Kernel {
             if std::mem::take(&mut since_syscall.is_signal_pending) {
                 return tracee.rewind_call(registers).map(|()| Next::Resume(0));
             }
-            if !syscalls::is_unobserved(registers.orig_rax as i64) {
+            if !syscalls::is_unobserved(registers.orig_rax as i64, self.rules) {
                 self.clock.tick();
             }
             return Ok(Next::Syscall(Box::new(Syscall {
@@ -146,10 +146,10 @@ impl Kernel {
                 }
             }
             libc::SIGSEGV
-                if tracee.is_signal_from_kernel()? && self.read_timestamp_counter(tracee)? =>
+                if tracee.is_signal_from_kernel()? && self.emulate_instruction(tracee)? =>
             {
-                since_syscall.counter_reads += 1;
-                if since_syscall.counter_reads < COUNTER_READS_MAX {
+                since_syscall.emulated_instructions += 1;
+                if since_syscall.emulated_instructions < EMULATED_INSTRUCTIONS_MAX {
                     return Ok(Next::Resume(0));
                 }
                 self.count_empty_poll(id)?;

@@ -41,6 +41,8 @@ pub(super) struct Thread {
     pub is_covered: bool,
     pub polling: Polling,
     pub placement: Placement,
+    /// The timeout of a call that the thread repeats until it no longer blocks.
+    pub retry_deadline: Option<Deadline>,
 }
 
 impl Thread {
@@ -58,6 +60,7 @@ impl Thread {
             is_covered: false,
             polling: Polling::default(),
             placement: Placement::default(),
+            retry_deadline: None,
         }
     }
 }
@@ -170,6 +173,15 @@ impl Syscall {
     }
 }
 
+/// Where a thread stands while its system call is handled.
+#[derive(Clone, Copy)]
+pub(super) enum Position {
+    /// The thread is at the entry into the call.
+    BeforeCall,
+    /// [`Syscall::execute`] has run a call.
+    AfterCall,
+}
+
 /// What a handler decides about a system call.
 pub(super) enum Action {
     /// The call is emulated, and returns this result.
@@ -222,7 +234,7 @@ pub(super) enum Event {
     },
     /// One of the signals in this mask is pending.
     Signals(u64),
-    /// A child has ended that this argument of `waitpid` selects.
+    /// A child has ended that this argument of `waitpid` selects, or no such child is left.
     Child(Id),
     /// All other threads of the process have ended.
     Alone,

@@ -10,7 +10,7 @@ use nix::unistd::Pid;
 use nix::{Result, libc};
 
 use super::Kernel;
-use super::descriptors::File;
+use super::descriptors::{File, open_descriptors};
 use super::signals::SignalInfo;
 use super::thread::{Action, Event, Id, Syscall, Wait};
 use crate::linux::abi::{Itimerspec, Sigevent, Timespec};
@@ -106,6 +106,9 @@ impl Kernel {
 
     pub(super) fn itimer(&mut self, call: &mut Syscall) -> Result<Action> {
         let [which, setting, old, ..] = call.arguments();
+        if !(libc::ITIMER_REAL..=libc::ITIMER_PROF).contains(&(which as i32)) {
+            return Err(Errno::EINVAL);
+        }
         let timer = *self.interval_timer(call.process, which as i32);
         if call.number() == libc::SYS_getitimer {
             return self.write_setting(call, setting, &timer, MICROSECOND);
@@ -177,10 +180,8 @@ impl Kernel {
     pub(super) fn eventfd_file(&self, process: Id, fd: i32, id: u64) -> Option<Rc<File>> {
         let process = self.processes.get(&process)?;
         let has_id = |fd: &i32| eventfd_id(process.real, *fd) == Some(id);
-        let fd = Some(fd).filter(has_id).or_else(|| {
-            let entries = std::fs::read_dir(format!("/proc/{}/fd", process.real)).ok()?.flatten();
-            entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).find(has_id)
-        })?;
+        let elsewhere = || open_descriptors(process.real).into_iter().find(has_id);
+        let fd = Some(fd).filter(has_id).or_else(elsewhere)?;
         process.descriptors.get(fd).ok()
     }
 

@@ -15,10 +15,11 @@ use nix::libc::*;
 use rand_chacha::rand_core::Rng;
 
 use super::Kernel;
-use super::descriptors::File;
+use super::jitter::Jitter;
 use super::thread::{Action, Event, Syscall, Wait};
-use crate::disk::{Identity, Recorder, Scope};
+use crate::disk::{Recorder, Scope};
 use crate::time::{MICROSECOND, Time};
+pub(super) use writes::written_file;
 
 const SYNC_MIN: Time = MICROSECOND.times(500);
 const SYNC_MAX: Time = MICROSECOND.times(5_000);
@@ -41,12 +42,11 @@ pub(super) enum DiskCall {
     Control,
 }
 
-fn identity(file: &File) -> Identity {
-    Identity(file.status.st_dev, file.status.st_ino)
-}
-
-fn is_regular(file: &File) -> bool {
-    file.status.st_mode & S_IFMT == S_IFREG
+impl DiskCall {
+    /// Whether the call itself changes the contents or the names of files.
+    pub fn changes_files(self) -> bool {
+        matches!(self, DiskCall::Write | DiskCall::ByPath)
+    }
 }
 
 impl Kernel {
@@ -94,7 +94,7 @@ impl Kernel {
                     return Err(Errno::EBADF);
                 }
                 let is_on_disk = matches!(file.status.st_mode & S_IFMT, S_IFREG | S_IFDIR);
-                is_on_disk.then(|| Scope::File(identity(&file)))
+                is_on_disk.then(|| Scope::File(file.identity()))
             }
         };
         Ok(scope.map(|scope| self.wait_for_sync(call, recorder, scope, 0)))
@@ -102,8 +102,7 @@ impl Kernel {
 
     fn write_to_disk(&mut self, call: &Syscall, recorder: &mut Recorder) -> Result<Option<Action>> {
         let descriptors = &self.processes[&call.process].descriptors;
-        let Some(file) = descriptors.get(writes::target(call)).ok().filter(|it| is_regular(it))
-        else {
+        let Some(file) = written_file(call, descriptors) else {
             return Ok(None);
         };
         // `O_SYNC` includes this flag.
@@ -114,7 +113,7 @@ impl Kernel {
             false => return Ok(None),
         };
         Ok(Some(match is_synchronous && result > 0 {
-            true => self.wait_for_sync(call, recorder, Scope::LastWrite(identity(&file)), result),
+            true => self.wait_for_sync(call, recorder, Scope::LastWrite(file.identity()), result),
             false => Action::Executed(result),
         }))
     }
@@ -129,7 +128,8 @@ impl Kernel {
         recorder.begin_sync(call.tracee.0.as_raw(), scope, result);
         let duration =
             SYNC_MIN + Time::from_nanos(self.schedule.next_u32().into()) % (SYNC_MAX - SYNC_MIN);
-        let deadline = self.clock.after(Some(duration));
+        let delay = self.jitter.as_mut().map_or(Time::ZERO, Jitter::delay_of_sync);
+        let deadline = self.clock.after(Some(duration + delay));
         Action::Wait(Wait { event: Event::Disk, deadline, mask: 0 })
     }
 }

@@ -1,5 +1,7 @@
 //! The calls that change the contents of an open file.
 
+use std::rc::Rc;
+
 use nix::Result;
 use nix::errno::Errno;
 use nix::fcntl::OFlag;
@@ -11,9 +13,13 @@ use crate::disk::{Edit, Recorder, path_of};
 use crate::linux::kernel::descriptors::{Descriptors, File};
 use crate::linux::kernel::thread::Syscall;
 
-/// The descriptor of the file that a call changes.
-pub(super) fn target(call: &Syscall) -> i32 {
-    call.arguments()[if call.number() == SYS_copy_file_range { 2 } else { 0 }] as i32
+/// The file whose contents `call` changes, if that is a regular file.
+pub(in crate::linux::kernel) fn written_file(
+    call: &Syscall,
+    descriptors: &Descriptors,
+) -> Option<Rc<File>> {
+    let fd = call.arguments()[if call.number() == SYS_copy_file_range { 2 } else { 0 }] as i32;
+    descriptors.get(fd).ok().filter(|file| file.kind() == S_IFREG)
 }
 
 /// Lets Linux run `call` on the regular `file`, tells `recorder` about the edit, and returns the

@@ -1,7 +1,5 @@
 //! The calls that create, connect and end Internet sockets.
 
-use std::net::{Ipv4Addr, SocketAddrV4};
-
 use nix::errno::Errno;
 use nix::fcntl::OFlag;
 use nix::poll::PollFlags;
@@ -9,10 +7,13 @@ use nix::{Result, libc};
 
 use super::addresses;
 use super::table::Handle;
+use crate::Rules;
+use crate::linux::abi::SockaddrNl;
 use crate::linux::kernel::Kernel;
-use crate::linux::kernel::thread::{Action, Event, Syscall};
-use crate::linux::tracee::ProcFile;
-use crate::network::Error;
+use crate::linux::kernel::descriptors::open_descriptors;
+use crate::linux::kernel::thread::{Action, Event, Position, Syscall};
+use crate::linux::tracee::{ProcFile, Tracee};
+use crate::network::{Error, Family};
 
 impl Kernel {
     pub(super) fn create_socket(&mut self, call: &Syscall) -> Result<Action> {
@@ -20,13 +21,24 @@ impl Kernel {
         let flags = kind & (libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC);
         let is_datagram = match (family, kind - flags, protocol) {
             (libc::AF_UNIX, ..) => return Ok(Action::Pass),
-            (libc::AF_INET, libc::SOCK_STREAM, 0 | libc::IPPROTO_TCP) => false,
-            (libc::AF_INET, libc::SOCK_DGRAM, 0 | libc::IPPROTO_UDP) => true,
-            (libc::AF_INET, ..) => return Err(Errno::EPROTONOSUPPORT),
+            _ if family != libc::AF_INET && self.rules < Rules::V4 => {
+                return Err(Errno::EAFNOSUPPORT);
+            }
+            (libc::AF_INET | libc::AF_INET6, libc::SOCK_STREAM, 0 | libc::IPPROTO_TCP) => false,
+            (libc::AF_INET | libc::AF_INET6, libc::SOCK_DGRAM, 0 | libc::IPPROTO_UDP) => true,
+            (libc::AF_NETLINK, libc::SOCK_RAW | libc::SOCK_DGRAM, libc::NETLINK_ROUTE) => true,
+            (libc::AF_INET | libc::AF_INET6 | libc::AF_NETLINK, ..) => {
+                return Err(Errno::EPROTONOSUPPORT);
+            }
             _ => return Err(Errno::EAFNOSUPPORT),
         };
-        let (fd, file, far) = self.create_pair(call, flags)?;
-        let id = self.stack().create(is_datagram);
+        let family = match family {
+            libc::AF_INET => Family::Ipv4,
+            libc::AF_INET6 => Family::Ipv6,
+            _ => Family::Netlink { port: call.process.cast_unsigned() },
+        };
+        let (fd, file, far) = self.create_pair(call, flags, Position::BeforeCall)?;
+        let id = self.stack().create(family, is_datagram);
         self.sockets().attach(&Handle { id, file }, far)?;
         Ok(Action::Executed(fd.into()))
     }
@@ -37,7 +49,17 @@ impl Kernel {
         socket: &Handle,
     ) -> Result<Action> {
         let [_, address, length, ..] = call.arguments();
-        self.stack().bind(socket.id, addresses::read(call.tracee, address, length)?)?;
+        match self.family_of(socket) {
+            Family::Netlink { .. } => {
+                if let port @ 1.. = call.tracee.read_value::<SockaddrNl>(address)?.pid {
+                    self.stack().set_family(socket.id, Family::Netlink { port });
+                }
+            }
+            family => {
+                let name = addresses::read(call.tracee, family, address, length)?;
+                self.stack().bind(socket.id, name)?;
+            }
+        }
         Ok(Action::Return(0))
     }
 
@@ -68,9 +90,10 @@ impl Kernel {
             let event = self.readiness_of(listener, PollFlags::POLLIN);
             return Ok(self.wait_for_socket(call, event, timeout, Errno::EAGAIN));
         }
-        addresses::write(call.tracee, [address, length], Some(caller?))?;
+        let name = addresses::bytes_of(self.family_of(listener), caller?);
+        addresses::write(call.tracee, [address, length], &name)?;
         let flags = if call.number() == libc::SYS_accept4 { flags as i32 } else { 0 };
-        let (fd, file, far) = self.create_pair(call, flags)?;
+        let (fd, file, far) = self.create_pair(call, flags, Position::BeforeCall)?;
         let id = self.stack().accept(listener.id)?;
         self.sockets().attach(&Handle { id, file }, far)?;
         Ok(Action::Executed(fd.into()))
@@ -86,7 +109,10 @@ impl Kernel {
             self.stack().disconnect(socket.id);
             return Ok(Action::Return(0));
         }
-        let peer = addresses::read(call.tracee, address, length)?;
+        let peer = match self.family_of(socket) {
+            Family::Netlink { .. } => return Ok(Action::Return(0)),
+            family => addresses::read(call.tracee, family, address, length)?,
+        };
         if self.needs_new_proxy(socket) {
             return self.renew_proxy(call, socket);
         }
@@ -109,15 +135,22 @@ impl Kernel {
         is_idle && self.sockets().is_spent(socket.id)
     }
 
-    /// Gives `socket` a new proxy under the same descriptor, and makes the thread repeat `call`.
+    /// Gives `socket` a new proxy under the same descriptor and in the same epoll sets, and makes
+    /// the thread repeat `call`.
     fn renew_proxy(&mut self, call: &Syscall, socket: &Handle) -> Result<Action> {
         let old = call.arguments()[0] as u32;
         let flags = ProcFile::read(call.tracee.0, &format!("fdinfo/{old}")).number("flags", 8);
         let flags = OFlag::from_bits_retain(flags.unwrap_or(0) as i32);
-        let (new, file, far) = self.create_pair(call, flags.bits())?;
+        let interests = interests_in(call.tracee, old, socket.file.status.st_ino);
+        let (new, file, far) = self.create_pair(call, flags.bits(), Position::BeforeCall)?;
         let on_exec = (flags & OFlag::O_CLOEXEC).bits() as u64;
         call.execute_another(libc::SYS_dup3, &[new as u64, old.into(), on_exec])?;
         call.execute_another(libc::SYS_close, &[new as u64])?;
+        for (epoll, event) in interests {
+            let event = self.lend(call, 0, &event)?;
+            let arguments = [epoll, libc::EPOLL_CTL_ADD as u64, old.into(), event];
+            call.execute_another(libc::SYS_epoll_ctl, &arguments)?;
+        }
         for fd in [old, new.cast_unsigned()] {
             self.process(call.process)?.descriptors.forget(&(fd..=fd));
         }
@@ -165,13 +198,34 @@ impl Kernel {
     ) -> Result<Action> {
         let [_, address, length, ..] = call.arguments();
         let stack = self.stack();
-        let name = match call.number() {
-            libc::SYS_getpeername => stack.socket(socket.id).peer().ok_or(Errno::ENOTCONN)?,
-            _ => {
-                let unbound = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0);
-                stack.socket(socket.id).local().unwrap_or(unbound)
+        let socket = stack.socket(socket.id);
+        let name = match (socket.family, call.number()) {
+            (Family::Netlink { port }, libc::SYS_getsockname) => addresses::of_netlink(port),
+            (family, libc::SYS_getsockname) => {
+                addresses::bytes_of(family, socket.local().unwrap_or(family.any_address()))
             }
+            (family, _) => addresses::bytes_of(family, socket.peer().ok_or(Errno::ENOTCONN)?),
         };
-        addresses::write(call.tracee, [address, length], Some(name)).map(|()| Action::Return(0))
+        addresses::write(call.tracee, [address, length], &name).map(|()| Action::Return(0))
     }
+}
+
+/// The epoll sets of `tracee` that have the file `inode` under the descriptor `fd`: the descriptor
+/// of each set in ascending order, with the bytes of the file's `epoll_event`.
+fn interests_in(tracee: Tracee, fd: u32, inode: u64) -> Vec<(u64, Vec<u8>)> {
+    let event = |line: &str| {
+        let words = Vec::from_iter(line.split_whitespace());
+        let ["tfd:", target, "events:", events, "data:", data, _, file, ..] = words[..] else {
+            return None;
+        };
+        let (events, data) =
+            (u32::from_str_radix(events, 16).ok()?, u64::from_str_radix(data, 16).ok()?);
+        (target.parse() == Ok(fd) && file == format!("ino:{inode:x}"))
+            .then(|| [&events.to_le_bytes()[..], &data.to_le_bytes()].concat())
+    };
+    let interest = |epoll: i32| {
+        let info = ProcFile::read(tracee.0, &format!("fdinfo/{epoll}")).into_text();
+        Some((epoll as u64, info.lines().find_map(event)?))
+    };
+    open_descriptors(tracee.0).into_iter().filter_map(interest).collect()
 }

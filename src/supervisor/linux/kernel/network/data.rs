@@ -6,13 +6,14 @@ use nix::errno::Errno;
 use nix::poll::PollFlags;
 use nix::{Result, libc};
 
-use super::addresses;
 use super::table::Handle;
+use super::{addresses, control};
+use crate::Rules;
 use crate::linux::abi::{Iovec, Msghdr};
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::signals::SignalInfo;
 use crate::linux::kernel::thread::{Action, Syscall};
-use crate::network::{DATAGRAM_MAX, Error};
+use crate::network::{DATAGRAM_MAX, Error, Family};
 
 /// A buffer in the program's memory.
 #[derive(Clone, Copy)]
@@ -151,9 +152,14 @@ impl Kernel {
     ) -> Result<Action> {
         let mut transfer = Transfer::of(call)?;
         let is_datagram = self.stack().socket(socket.id).is_datagram();
-        let to = match transfer.name {
-            [address, length] if is_datagram && address != 0 => {
-                Some(addresses::read(call.tracee, address, length)?)
+        let to = match (self.family_of(socket), transfer.name) {
+            (Family::Netlink { port }, _) => {
+                let request = transfer.gather(call, DATAGRAM_MAX)?;
+                self.answer_netlink(socket, port, &request);
+                return Ok(Action::Return(request.len() as i64));
+            }
+            (family, [address, length]) if is_datagram && address != 0 => {
+                Some(addresses::read(call.tracee, family, address, length)?)
             }
             _ => None,
         };
@@ -204,6 +210,7 @@ impl Kernel {
             return Ok(Action::Return(0));
         }
         let (peeks, mut flags) = (transfer.has(libc::MSG_PEEK), 0);
+        let (family, mut destination) = (self.family_of(socket), None);
         while !self.is_cut_short(call, socket) {
             let room = transfer.length();
             let received = self.stack().read(socket.id, room, peeks);
@@ -213,19 +220,67 @@ impl Kernel {
             let received = received?;
             let count = received.bytes.len();
             transfer.scatter(call, &received.bytes)?;
-            addresses::write(call.tracee, transfer.name, received.from)?;
+            let name = received.ends.map(|[from, _]| addresses::bytes_of(family, from));
+            addresses::write(call.tracee, transfer.name, &name.unwrap_or_default())?;
+            destination = received.ends.map(|[_, to]| to.ip());
             call.written += if transfer.has(libc::MSG_TRUNC) { count } else { count.min(room) };
             flags = if count > room { libc::MSG_TRUNC } else { 0 };
-            let wants_more = transfer.has(libc::MSG_WAITALL) && !peeks && received.from.is_none();
+            let wants_more = transfer.has(libc::MSG_WAITALL) && !peeks && received.ends.is_none();
             if !wants_more || count == 0 || count == room {
                 break;
             }
             transfer.skip(count);
         }
         if let Some(header) = transfer.header {
-            call.tracee.write_value(header + offset_of!(Msghdr, controllen) as u64, &0_u64)?;
+            let options = self.stack().socket(socket.id).options.clone();
+            let destination = destination.filter(|_| self.rules >= Rules::V4);
+            let messages =
+                destination.map(|to| control::messages(&options, to)).unwrap_or_default();
+            flags |= control::write(call.tracee, header, &messages)?;
             call.tracee.write_int(header + offset_of!(Msghdr, flags) as u64, flags)?;
         }
         Ok(Action::Return(call.written as i64))
+    }
+
+    /// The number of bytes that `write_socket` would take now, or the error that it would have.
+    pub(in crate::linux::kernel) fn room_in_socket(&mut self, handle: &Handle) -> Result<usize> {
+        if self.stack().socket(handle.id).is_datagram() {
+            return Ok(DATAGRAM_MAX);
+        }
+        match self.write_socket(handle, &[]) {
+            Err(Errno::EAGAIN) => return Ok(0),
+            other => other?,
+        };
+        let stack = self.stack();
+        let socket = stack.socket(handle.id);
+        Ok(socket.options.send_buffer.saturating_sub(socket.unacknowledged()))
+    }
+
+    /// Sends as many of `bytes` as fit without blocking, and returns their number.
+    pub(in crate::linux::kernel) fn write_socket(
+        &mut self,
+        socket: &Handle,
+        bytes: &[u8],
+    ) -> Result<usize> {
+        let sent = self.stack().send(socket.id, bytes, None);
+        self.note_activity();
+        self.sockets().show(socket)?;
+        Ok(sent?)
+    }
+
+    /// Fills the beginning of `buffer` without blocking, and returns the number of bytes. With
+    /// `peeks`, they stay in the socket.
+    pub(in crate::linux::kernel) fn read_socket(
+        &mut self,
+        socket: &Handle,
+        buffer: &mut [u8],
+        peeks: bool,
+    ) -> Result<usize> {
+        let received = self.stack().read(socket.id, buffer.len(), peeks);
+        self.sockets().show(socket)?;
+        let bytes = received?.bytes;
+        let length = bytes.len().min(buffer.len());
+        buffer[..length].copy_from_slice(&bytes[..length]);
+        Ok(length)
     }
 }

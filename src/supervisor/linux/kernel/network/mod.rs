@@ -6,18 +6,22 @@
 
 mod addresses;
 mod connections;
+mod control;
 mod data;
+mod devices;
 mod options;
 mod proxy;
 mod table;
 mod unix;
+mod unix_names;
 
 use nix::Result;
 use nix::libc::{S_IFMT, S_IFSOCK};
 
 use super::Kernel;
 use super::thread::{Action, Syscall};
-pub(super) use table::{Handle, Sockets};
+pub(super) use devices::Device;
+pub(super) use table::{Handle, SocketRow, Sockets};
 
 /// The handler of a call whose first argument is an Internet socket.
 pub(super) type SocketHandler = fn(&mut Kernel, &mut Syscall, &Handle) -> Result<Action>;

@@ -3,20 +3,21 @@
 use nix::Result;
 use nix::errno::Errno;
 use nix::libc::*;
-use zerocopy::IntoBytes;
+use zerocopy::{FromZeros, IntoBytes};
 
+use super::control;
 use super::table::Handle;
-use crate::linux::abi::{Linger, Timespec};
+use crate::Rules;
+use crate::linux::abi::{Linger, TcpInfo, Timespec};
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::thread::{Action, Syscall};
-use crate::network::Options;
+use crate::network::{Family, Options, SEGMENT_SIZE};
 use crate::time::{FOREVER, MICROSECOND, MILLISECOND, SECOND, Time};
 
 /// The least size of a socket's buffer. Linux doubles the size that is asked for, and keeps it
 /// between such a minimum and a maximum.
 const BUFFER_MIN: usize = 4608;
 const BUFFER_MAX: usize = 425_984;
-const SEGMENT_SIZE: i32 = 1448;
 
 fn ints(values: &[i32]) -> Vec<u8> {
     values.iter().flat_map(|value| value.to_le_bytes()).collect()
@@ -49,12 +50,42 @@ fn value_of(options: &Options, level: i32, name: i32) -> Vec<u8> {
         (SOL_TCP, TCP_USER_TIMEOUT) => {
             (options.user_timeout.unwrap_or_default() / MILLISECOND) as i32
         }
-        (SOL_TCP, TCP_MAXSEG) => SEGMENT_SIZE,
+        (SOL_TCP, TCP_MAXSEG) => SEGMENT_SIZE as i32,
+        (SOL_IPV6, IPV6_V6ONLY) => options.is_v6_only.into(),
+        other @ ((SOL_IP, IP_TTL) | (SOL_IPV6, IPV6_UNICAST_HOPS)) => {
+            options.others.get(&other).copied().unwrap_or(control::HOPS)
+        }
         other => options.others.get(&other).copied().unwrap_or(0),
     }])
 }
 
-fn set(options: &mut Options, call: &Syscall) -> Result<()> {
+/// The value of `TCP_INFO` for a socket in `state`, whose connection has this `round_trip` time.
+fn tcp_info(state: u8, round_trip: Time) -> Vec<u8> {
+    let (size, rtt) = (SEGMENT_SIZE as u32, (round_trip / MICROSECOND) as u32);
+    let (rto, pmtu, snd_cwnd) = (200_000 + rtt, 1_500, 10);
+    let info = TcpInfo {
+        state,
+        rto,
+        snd_mss: size,
+        rcv_mss: size,
+        pmtu,
+        rtt,
+        snd_cwnd,
+        ..TcpInfo::new_zeroed()
+    };
+    info.as_bytes().to_vec()
+}
+
+/// Whether a socket of `family` has options at `level`, besides those of all sockets.
+fn has_level(family: Family, level: i32) -> bool {
+    match family {
+        Family::Ipv4 => matches!(level, SOL_TCP | SOL_IP),
+        Family::Ipv6 => matches!(level, SOL_TCP | SOL_IP | SOL_IPV6),
+        Family::Netlink { .. } => level == SOL_NETLINK,
+    }
+}
+
+fn set(options: &mut Options, family: Family, call: &Syscall) -> Result<()> {
     let [_, level, name, address, length, _] = call.arguments();
     let (option, length) = ((level as i32, name as i32), length as u32 as usize);
     let value = match length {
@@ -95,8 +126,11 @@ fn set(options: &mut Options, call: &Syscall) -> Result<()> {
         }
         // A program would wait for notifications that never come.
         ((SOL_SOCKET, SO_ZEROCOPY) | (SOL_TCP, TCP_ULP), _) => return Err(Errno::ENOPROTOOPT),
-        ((SOL_SOCKET | SOL_TCP | SOL_IP, _), _) => drop(options.others.insert(option, value)),
-        _ => return Err(Errno::ENOPROTOOPT),
+        ((level, _), _) if level != SOL_SOCKET && !has_level(family, level) => {
+            return Err(Errno::ENOPROTOOPT);
+        }
+        ((SOL_IPV6, IPV6_V6ONLY), _) => options.is_v6_only = value != 0,
+        _ => drop(options.others.insert(option, value)),
     }
     Ok(())
 }
@@ -107,9 +141,14 @@ impl Kernel {
         call: &mut Syscall,
         socket: &Handle,
     ) -> Result<Action> {
+        let [_, level, name, ..] = call.arguments().map(|argument| argument as i32);
+        if self.rules >= Rules::V4 && control::UNSUPPORTED.contains(&(level, name)) {
+            return Err(Errno::ENOPROTOOPT);
+        }
+        let family = self.family_of(socket);
         let mut stack = self.stack();
         let mut options = stack.socket(socket.id).options.clone();
-        set(&mut options, call)?;
+        set(&mut options, family, call)?;
         stack.set_options(socket.id, &options);
         Ok(Action::Return(0))
     }
@@ -120,20 +159,26 @@ impl Kernel {
         handle: &Handle,
     ) -> Result<Action> {
         let [_, level, name, address, length, _] = call.arguments();
+        let has_info = self.rules >= Rules::V4;
         let mut stack = self.stack();
         let socket = stack.socket(handle.id);
         let by_protocol = |udp, tcp| ints(&[if socket.is_datagram() { udp } else { tcp }]);
         let mut value = match (level as i32, name as i32) {
             (SOL_SOCKET, SO_TYPE) => by_protocol(SOCK_DGRAM, SOCK_STREAM),
             (SOL_SOCKET, SO_PROTOCOL) => by_protocol(IPPROTO_UDP, IPPROTO_TCP),
-            (SOL_SOCKET, SO_DOMAIN) => ints(&[AF_INET]),
+            (SOL_SOCKET, SO_DOMAIN) => ints(&[match socket.family {
+                Family::Ipv4 => AF_INET,
+                Family::Ipv6 => AF_INET6,
+                Family::Netlink { .. } => AF_NETLINK,
+            }]),
             (SOL_SOCKET, SO_ACCEPTCONN) => ints(&[socket.is_listening().into()]),
             (SOL_SOCKET, SO_ERROR) => {
                 ints(&[stack.take_error(handle.id).map_or(0, |error| Errno::from(error) as i32)])
             }
             (SOL_IP, IP_OPTIONS) => Vec::new(),
+            (SOL_TCP, TCP_INFO) if has_info => tcp_info(socket.state_number(), socket.round_trip()),
             (SOL_TCP, TCP_INFO) => return Err(Errno::ENOPROTOOPT),
-            (level @ (SOL_SOCKET | SOL_TCP | SOL_IP), name) => {
+            (level, name) if level == SOL_SOCKET || has_level(socket.family, level) => {
                 value_of(&socket.options, level, name)
             }
             _ => return Err(Errno::EOPNOTSUPP),
@@ -143,18 +188,18 @@ impl Kernel {
         call.tracee.write_int(length, value.len() as i32).map(|()| Action::Return(0))
     }
 
-    /// Handles `ioctl` on an Internet socket. It reports the lengths of the socket's queues, and
-    /// lists no network device.
+    /// Handles `ioctl` on an Internet socket, which asks about the socket's queues or about network
+    /// devices. Before `Rules::V4`, no device is listed.
     pub(in crate::linux::kernel) fn control_socket(
         &mut self,
         call: &mut Syscall,
         handle: &Handle,
     ) -> Result<Action> {
         let [_, request, address, ..] = call.arguments();
-        let stack = self.stack();
         let value = match request as u32 as Ioctl {
-            FIONREAD => stack.socket(handle.id).unread(),
-            TIOCOUTQ => stack.socket(handle.id).unacknowledged(),
+            FIONREAD => self.stack().socket(handle.id).unread(),
+            TIOCOUTQ => self.stack().socket(handle.id).unacknowledged(),
+            _ if self.rules >= Rules::V4 => return self.describe_devices(call),
             request if request == SIOCGIFCONF as Ioctl => 0,
             _ => return Err(Errno::ENODEV),
         };

@@ -15,8 +15,8 @@ use crate::network::Readiness;
 const SEND_BUFFER: usize = 8192;
 /// The number of bytes that the near end sends to become unwritable.
 const FILLING: usize = 6000;
-/// The most arrivals without a read that are edges for `EPOLLET`. Each takes one unread byte of the
-/// near end.
+/// The most unread bytes of the near end. Each arrival takes one, so that it is an edge for
+/// `EPOLLET`.
 const TOKENS_MAX: usize = 8;
 
 /// The tracer's side of a pair of Unix sockets that shows the readiness of a virtual socket.
@@ -53,6 +53,11 @@ impl Proxy {
 
     pub fn is_hung_up(&self) -> bool {
         self.shown.is_hung_up
+    }
+
+    /// Whether a further arrival would be no edge, until the proxy is lowered.
+    pub fn is_saturated(&self) -> bool {
+        self.tokens == TOKENS_MAX && !self.shown.is_read_shut
     }
 
     /// Raises the poll events that `wanted` has and the proxy lacks.

@@ -2,6 +2,7 @@
 
 use std::cell::RefMut;
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::os::fd::OwnedFd;
 use std::rc::Rc;
 
@@ -11,12 +12,15 @@ use nix::poll::PollFlags;
 use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags, EpollTimeout};
 use nix::{Result, libc};
 
+use super::addresses::as_ipv6;
 use super::proxy::Proxy;
+use crate::Rules;
+use crate::identity::Identity;
 use crate::linux::kernel::Kernel;
-use crate::linux::kernel::descriptors::File;
-use crate::linux::kernel::thread::{Action, Event, Syscall, Wait};
+use crate::linux::kernel::descriptors::{File, open_descriptors};
+use crate::linux::kernel::thread::{Action, Event, Id, Position, Syscall, Wait};
 use crate::linux::tracee::checked;
-use crate::network::{Error, Interface, Readiness, SocketId, Stack};
+use crate::network::{Error, Family, Interface, Readiness, SocketId, Stack};
 use crate::time::Time;
 
 /// The virtual socket that a system call is on, with the tracer's copy of the program's descriptor.
@@ -27,9 +31,21 @@ pub(in crate::linux::kernel) struct Handle {
 
 /// An open virtual socket's proxy.
 struct Entry {
-    /// The inode number of the proxy's near end, by which the program's descriptors are recognised.
-    inode: u64,
+    /// The proxy's near end, by whose inode number the program's descriptors are recognised.
+    file: Identity,
     proxy: Proxy,
+    /// The process and the descriptor at which the tracer has last found the near end.
+    place: Option<(Id, i32)>,
+}
+
+/// A row of `/proc/net/tcp` or of a table like it.
+pub(in crate::linux::kernel) struct SocketRow {
+    pub local: SocketAddr,
+    pub peer: SocketAddr,
+    pub is_datagram: bool,
+    pub state: u8,
+    /// The file that the program has open.
+    pub file: Identity,
 }
 
 /// The virtual sockets that a program has open. Dropping this value closes them.
@@ -50,6 +66,8 @@ pub(in crate::linux::kernel) struct Sockets {
     /// The socket of the call that resumes after its wait. The call's descriptor may have been
     /// closed or reused meanwhile.
     pub(super) resumed: Option<Rc<File>>,
+    /// The sockets whose proxies have become unable to show a further arrival as an edge.
+    saturated: BTreeSet<SocketId>,
     /// The value of `Kernel::releases` when closed sockets were last looked for.
     releases: u64,
 }
@@ -69,6 +87,7 @@ impl From<Error> for Errno {
             Error::InvalidArgument => Errno::EINVAL,
             Error::IsConnected => Errno::EISCONN,
             Error::MessageTooLong => Errno::EMSGSIZE,
+            Error::NetworkUnreachable => Errno::ENETUNREACH,
             Error::NotConnected => Errno::ENOTCONN,
             Error::NotSupported => Errno::EOPNOTSUPP,
             Error::TimedOut => Errno::ETIMEDOUT,
@@ -86,13 +105,14 @@ impl Handle {
 impl Sockets {
     pub fn new(interface: Interface) -> Result<Self> {
         let epoll = || Epoll::new(EpollCreateFlags::EPOLL_CLOEXEC);
-        let (entries, by_inode, awaited, resumed) = Default::default();
+        let (entries, by_inode, awaited, resumed, saturated) = Default::default();
         Ok(Self {
             interface,
             entries,
             by_inode,
             awaited,
             resumed,
+            saturated,
             far_ends: epoll()?,
             near_ends: epoll()?,
             releases: 0,
@@ -109,11 +129,11 @@ impl Sockets {
         let hang_up = EpollEvent::new(EpollFlags::empty(), handle.id.0);
         self.far_ends.add(&far, hang_up)?;
         self.near_ends.add(&handle.file.fd, hang_up)?;
-        let (inode, proxy) = (handle.file.status.st_ino, Proxy::new(&handle.file.fd, far)?);
-        if let Some(earlier) = self.entries.insert(handle.id, Entry { inode, proxy }) {
-            self.by_inode.remove(&earlier.inode);
+        let (file, proxy) = (handle.file.identity(), Proxy::new(&handle.file.fd, far)?);
+        if let Some(earlier) = self.entries.insert(handle.id, Entry { file, proxy, place: None }) {
+            self.by_inode.remove(&earlier.file.1);
         }
-        self.by_inode.insert(inode, handle.id);
+        self.by_inode.insert(file.1, handle.id);
         self.show(handle)
     }
 
@@ -125,7 +145,7 @@ impl Sockets {
     /// and of all others that have changed.
     pub(super) fn show(&mut self, handle: &Handle) -> Result<()> {
         let readiness = self.interface.stack().socket(handle.id).readiness();
-        let is_current = |entry: &&mut Entry| entry.inode == handle.file.status.st_ino;
+        let is_current = |entry: &&mut Entry| entry.file == handle.file.identity();
         if let Some(entry) = self.entries.get_mut(&handle.id).filter(is_current) {
             entry.proxy.lower(&handle.file.fd, readiness)?;
             entry.proxy.raise(readiness)?;
@@ -145,6 +165,7 @@ impl Sockets {
         while let Some(id) = stack.changed.pop_first() {
             if let Some(entry) = self.entries.get_mut(&id) {
                 entry.proxy.raise(stack.socket(id).readiness())?;
+                self.saturated.extend(entry.proxy.is_saturated().then_some(id));
             }
         }
         Ok(())
@@ -163,7 +184,7 @@ impl Sockets {
             false => far.contains(id),
         };
         for (id, entry) in self.entries.extract_if(.., is_closed) {
-            self.by_inode.remove(&entry.inode);
+            self.by_inode.remove(&entry.file.1);
             self.interface.stack().close(id);
         }
         Ok(())
@@ -196,7 +217,62 @@ impl Kernel {
         if (has_closed || unused > 0) && !sockets.entries.is_empty() {
             sockets.release_closed()?;
         }
-        sockets.show_changes()
+        sockets.show_changes()?;
+        let saturated = std::mem::take(&mut sockets.saturated);
+        let is_relieved = self.rules >= Rules::V4;
+        saturated.into_iter().filter(|_| is_relieved).try_for_each(|id| self.relieve_proxy(id))
+    }
+
+    /// Lets the proxy of the socket `id` show further edges. That needs its near end, which only
+    /// the program has.
+    fn relieve_proxy(&mut self, id: SocketId) -> Result<()> {
+        let Some(&Entry { file: near, place, .. }) = self.sockets().entries.get(&id) else {
+            return Ok(());
+        };
+        let is_there = |(process, fd): &(Id, i32)| {
+            let link = self.processes.get(process).map(|it| format!("/proc/{}/fd/{fd}", it.real));
+            link.and_then(|link| std::fs::metadata(link).ok())
+                .is_some_and(|it| Identity::of(&it) == near)
+        };
+        let all = self.processes.iter().flat_map(|(process, it)| {
+            open_descriptors(it.real).into_iter().map(move |fd| (*process, fd))
+        });
+        let Some((process, fd)) = place.into_iter().chain(all).find(is_there) else {
+            return Ok(());
+        };
+        let file = self.process(process)?.descriptors.get(fd)?;
+        self.sockets().entries.entry(id).and_modify(|entry| entry.place = Some((process, fd)));
+        self.sockets().show(&Handle { id, file })
+    }
+
+    pub(super) fn family_of(&mut self, socket: &Handle) -> Family {
+        self.stack().socket(socket.id).family
+    }
+
+    /// The virtual socket for which `file` stands, if it does.
+    pub(in crate::linux::kernel) fn internet_socket(&self, file: &Rc<File>) -> Option<Handle> {
+        self.sockets.as_ref().filter(|_| file.kind() == libc::S_IFSOCK)?.handle(file)
+    }
+
+    /// The bound TCP and UDP sockets that the program has open.
+    pub(in crate::linux::kernel) fn socket_rows(&self) -> Vec<SocketRow> {
+        let Some(sockets) = &self.sockets else { return Vec::new() };
+        let stack = sockets.interface.stack();
+        let row = |(id, entry): (&SocketId, &Entry)| {
+            let socket = stack.socket(*id);
+            let shown = |address: SocketAddr| match socket.family {
+                Family::Ipv6 => (as_ipv6(address.ip()), address.port()).into(),
+                _ => address,
+            };
+            Some(SocketRow {
+                local: shown(socket.local()?),
+                peer: shown(socket.peer().unwrap_or(socket.family.any_address())),
+                is_datagram: socket.is_datagram(),
+                state: socket.state_number(),
+                file: entry.file,
+            })
+        };
+        sockets.entries.iter().filter_map(row).collect()
     }
 
     /// Whether `close` would wait until the peer of the socket `id` has acknowledged its data.
@@ -207,15 +283,19 @@ impl Kernel {
 
     /// Lets the thread of `call` create a pair of Unix sockets with `flags`, for a proxy. Returns
     /// the thread's descriptor of the near end, and the tracer's copies of both ends.
-    pub(super) fn create_pair(
+    pub(in crate::linux::kernel) fn create_pair(
         &mut self,
         call: &Syscall,
         flags: i32,
+        position: Position,
     ) -> Result<(i32, Rc<File>, OwnedFd)> {
         let result = self.lend(call, 0, &[0; 8])?;
         let kind = libc::SOCK_STREAM | flags & (libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC);
         let arguments = [libc::AF_UNIX as u64, kind as u64, 0, result];
-        checked(call.execute(libc::SYS_socketpair, &arguments)?)?;
+        checked(match position {
+            Position::BeforeCall => call.execute(libc::SYS_socketpair, &arguments)?,
+            Position::AfterCall => call.execute_another(libc::SYS_socketpair, &arguments)?,
+        })?;
         let [near, far] = [call.tracee.read_int(result)?, call.tracee.read_int(result + 4)?];
         let descriptors = &self.process(call.process)?.descriptors;
         let copies = (descriptors.get(near), descriptors.copy(far));
@@ -236,7 +316,7 @@ impl Kernel {
 
     /// The action that makes `call` wait for `event`, for at most `timeout`. After that, the call
     /// returns the number of bytes that it has transferred, or else fails with `timed_out`.
-    pub(super) fn wait_for_socket(
+    pub(in crate::linux::kernel) fn wait_for_socket(
         &self,
         call: &Syscall,
         event: Event,

@@ -4,6 +4,7 @@ use nix::libc::*;
 use seccompiler::{SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompRule};
 
 use crate::Rules;
+use crate::devices::Devices;
 use crate::linux::kernel::disk::CLONES;
 use crate::linux::kernel::locks::NEVER_WAITS;
 
@@ -15,9 +16,9 @@ pub(super) enum Filter {
     Always,
     /// Only a call that meets one of the conditions stops.
     AnyOf(&'static [Condition]),
-    /// Under [`Rules::V3`], only a call that meets the condition stops. Under earlier revisions,
-    /// every call does.
-    SinceV3(Condition),
+    /// Under [`Rules::V3`], and since then with a network interface, only a call that meets the
+    /// condition stops. Otherwise every call does.
+    ForServers(Condition),
 }
 
 /// A condition on the low 32 bits of a system call's argument, which has the index `argument`.
@@ -58,7 +59,7 @@ pub(super) const OPENAT_CHANGES: Filter = Filter::AnyOf(&[has(2, O_CREAT), has(2
 pub(super) const LOCK_COMMANDS: Filter =
     Filter::AnyOf(&[is(1, F_SETLK), is(1, F_SETLKW), is(1, F_OFD_SETLK), is(1, F_OFD_SETLKW)]);
 /// An `epoll_pwait` that may wait.
-pub(super) const HAS_TIMEOUT: Filter = Filter::SinceV3(Condition::IsNotZero { argument: 3 });
+pub(super) const HAS_TIMEOUT: Filter = Filter::ForServers(Condition::IsNotZero { argument: 3 });
 /// A `newfstatat` without `AT_EMPTY_PATH`. The C library makes the call with that flag for `fstat`.
 pub(super) const HAS_PATH: Filter = Filter::AnyOf(&[has_none(3, AT_EMPTY_PATH)]);
 /// A `shmctl` that removes its segment.
@@ -69,6 +70,11 @@ pub(super) const SHARES_FILE: Filter = Filter::AnyOf(&[Condition::Masked {
     mask: MAP_SHARED | MAP_ANONYMOUS,
     value: MAP_SHARED,
 }]);
+/// An `mmap` of code.
+pub(super) const MAPS_CODE: Filter = Filter::AnyOf(&[has(2, PROT_EXEC)]);
+/// A `prctl` about the signal for the end of the parent.
+pub(super) const DEATH_SIGNAL: Filter =
+    Filter::AnyOf(&[is(0, PR_SET_PDEATHSIG), is(0, PR_GET_PDEATHSIG)]);
 /// An `mprotect` or a `pkey_mprotect` that allows writes.
 pub(super) const MAKES_WRITABLE: Filter = Filter::AnyOf(&[has(2, PROT_WRITE)]);
 /// An `ioctl` that lets one file share the blocks of another.
@@ -82,15 +88,14 @@ pub(super) const SOCKET_REQUESTS: Filter = Filter::AnyOf(&[
 ]);
 
 impl Filter {
-    /// The conditions of which a call must meet one to stop, under the revision `rules`; `None` if
-    /// every call stops.
-    pub fn conditions(&self, rules: Rules) -> Option<&[Condition]> {
+    /// The conditions of which a call must meet one to stop, under the revision `rules` and with
+    /// `devices`; `None` if every call stops.
+    pub fn conditions(&self, rules: Rules, devices: &Devices) -> Option<&[Condition]> {
+        let is_server = rules == Rules::V3 || rules > Rules::V3 && devices.interface.is_some();
         match self {
             Filter::AnyOf(conditions) => Some(conditions),
-            Filter::SinceV3(condition) if rules == Rules::V3 => {
-                Some(std::slice::from_ref(condition))
-            }
-            Filter::Always | Filter::SinceV3(_) => None,
+            Filter::ForServers(condition) if is_server => Some(std::slice::from_ref(condition)),
+            Filter::Always | Filter::ForServers(_) => None,
         }
     }
 }

@@ -13,9 +13,11 @@ use nix::libc;
 use seccompiler::SeccompRule;
 
 use super::Kernel;
+use super::disk::DiskCall;
 use super::thread::{Action, Syscall};
 use crate::Rules;
 use crate::devices::Devices;
+use filters::Filter;
 use notes::Note;
 use row::{Row, Treatment};
 use table::TABLE;
@@ -47,20 +49,40 @@ pub(super) struct Refusal {
 impl Refusal {
     /// The refusal that the program may still suffer from after `call`, which has failed with
     /// `error` or succeeded. `last` is the refusal before the call.
-    pub fn after(last: Option<Refusal>, call: &Syscall, error: Option<Errno>) -> Option<Refusal> {
-        let row = row_of(call.number());
-        let is_refused = error.is_some_and(|error| match call.number() {
-            // The C library looks for a local daemon whenever it needs a user's name.
-            libc::SYS_socket => call.arguments()[0] as i32 != libc::AF_UNIX,
-            libc::SYS_bind => error == Errno::EACCES,
-            libc::SYS_futex | libc::SYS_signalfd | libc::SYS_signalfd4 => error == Errno::ENOSYS,
-            _ => matches!(row.treatment, Treatment::Unsupported),
-        });
-        match is_refused {
-            true => Some(Refusal { name: row.name, calls_left: CALLS_AFTER_REFUSAL }),
+    pub fn after(
+        last: Option<Refusal>,
+        call: &Syscall,
+        error: Option<Errno>,
+        rules: Rules,
+    ) -> Option<Refusal> {
+        match error.is_some_and(|error| is_unsupported(call, error, rules)) {
+            true => {
+                Some(Refusal { name: row_of(call.number()).name, calls_left: CALLS_AFTER_REFUSAL })
+            }
             false => Some(Refusal { calls_left: last?.calls_left.checked_sub(1)?, ..last? }),
         }
     }
+}
+
+/// Whether `call` has failed with `error` because the supervisor lacks what it asks for.
+fn is_unsupported(call: &Syscall, error: Errno, rules: Rules) -> bool {
+    match call.number() {
+        // The C library looks for a local daemon whenever it needs a user's name.
+        libc::SYS_socket => call.arguments()[0] as i32 != libc::AF_UNIX,
+        libc::SYS_bind => error == Errno::EACCES,
+        libc::SYS_futex | libc::SYS_signalfd | libc::SYS_signalfd4 => error == Errno::ENOSYS,
+        number => matches!(row_of(number).under(rules).0, Treatment::Unsupported),
+    }
+}
+
+/// The name of `call`, if it has failed with `error` although Linux might have served it.
+pub(super) fn denied_call(call: &Syscall, error: Errno, rules: Rules) -> Option<&'static str> {
+    let row = row_of(call.number());
+    let is_denied = match call.number() {
+        libc::SYS_getsockopt | libc::SYS_setsockopt => error == Errno::ENOPROTOOPT,
+        _ => matches!(row.note, Note::SettingClocks) || is_unsupported(call, error, rules),
+    };
+    is_denied.then_some(row.name)
 }
 
 /// The system calls that stop a thread under the revision `rules` and with `devices`, by their
@@ -68,17 +90,24 @@ impl Refusal {
 pub(super) fn trapped(rules: Rules, devices: &Devices) -> BTreeMap<i64, Vec<SeccompRule>> {
     let unknown = (0..NUMBERS_END).filter(|number| matches!(row_of(*number).note, Note::Unknown));
     let mut all = BTreeMap::from_iter(unknown.map(|number| (number, Vec::new())));
+    let has_private_files = devices.namespace.as_ref().is_some_and(|it| it.private.is_some());
+    let notes_changes = rules >= Rules::V4 && (has_private_files || devices.outside.is_some());
     for row in TABLE {
+        let (treatment, filter) = row.under(rules);
+        let is_change = |(_, call): &(Filter, DiskCall)| call.changes_files();
         let filters = [
-            (!matches!(row.treatment, Treatment::Passed)).then_some(row.filter),
+            (!matches!(treatment, Treatment::Passed)).then_some(filter),
             devices.interface.as_ref().and(row.network).map(|(filter, _)| filter),
             devices.namespace.as_ref().and(row.namespace).map(|(filter, _)| filter),
-            devices.disk.as_ref().and(row.disk).map(|(filter, _)| filter),
+            row.private.filter(|_| has_private_files).map(|_| Filter::Always),
+            row.disk
+                .filter(|it| devices.disk.is_some() || notes_changes && is_change(it))
+                .map(|it| it.0),
         ];
         if filters.iter().any(Option::is_some) {
             // If any filter stops each call, the call needs no rule.
             let each: Option<Vec<_>> =
-                filters.iter().flatten().map(|it| it.conditions(rules)).collect();
+                filters.iter().flatten().map(|it| it.conditions(rules, devices)).collect();
             let conditions = each.unwrap_or_default().concat().into_iter();
             all.insert(row.number, conditions.map(|it| it.seccomp_rule()).collect());
         }
@@ -88,8 +117,8 @@ pub(super) fn trapped(rules: Rules, devices: &Devices) -> BTreeMap<i64, Vec<Secc
 
 /// Whether the system call `number` takes no time and causes no switch unless it waits, as if it
 /// were not trapped.
-pub(super) fn is_unobserved(number: i64) -> bool {
-    matches!(row_of(number).treatment, Treatment::Tracked(_) | Treatment::Passed)
+pub(super) fn is_unobserved(number: i64, rules: Rules) -> bool {
+    matches!(row_of(number).under(rules).0, Treatment::Tracked(_) | Treatment::Passed)
 }
 
 impl Kernel {
@@ -98,23 +127,39 @@ impl Kernel {
     pub(super) fn dispatch(&mut self, call: &mut Syscall) -> nix::Result<Action> {
         let row = row_of(call.number());
         call.replaced_arguments = None;
+        let mut changes = Vec::new();
         let action = if let Some(action) = self.network_call(call, row.network.map(|it| it.1))? {
             action
         } else if let Some(action) = self.namespace_call(call, row.namespace.map(|it| it.1))? {
             action
-        } else if let Some(action) = self.disk_call(call, row.disk.map(|it| it.1))? {
-            action
         } else {
-            match row.treatment {
-                Treatment::Emulated(handler) | Treatment::Tracked(handler) => handler(self, call)?,
-                Treatment::Refused(error) => return Err(error),
-                Treatment::Unsupported => return Err(Errno::ENOSYS),
-                Treatment::Passed => Action::Pass,
-            }
+            changes = self.begin_changes(call, row.disk.map(|it| it.1));
+            self.treat(call, row)?
         };
-        match action {
-            Action::Pass if call.replaced_arguments.is_some() => call.pass_replaced(),
-            action => Ok(action),
+        let action = match action {
+            Action::Pass if call.replaced_arguments.is_some() || !changes.is_empty() => {
+                call.pass_replaced()?
+            }
+            action => action,
+        };
+        if let Action::Executed(result @ 0..) = action {
+            self.complete_changes(call, changes, result);
+        }
+        Ok(action)
+    }
+
+    /// Handles a call that neither the network interface nor the namespace has answered.
+    fn treat(&mut self, call: &mut Syscall, row: &Row) -> nix::Result<Action> {
+        if let Some(action) = self.disk_call(call, row.disk.map(|it| it.1))? {
+            return Ok(action);
+        } else if let Some(handler) = row.private.filter(|_| self.private_files().is_some()) {
+            return handler(self, call);
+        }
+        match row.under(self.rules).0 {
+            Treatment::Emulated(handler) | Treatment::Tracked(handler) => handler(self, call),
+            Treatment::Refused(error) => Err(error),
+            Treatment::Unsupported => Err(Errno::ENOSYS),
+            Treatment::Passed => Ok(Action::Pass),
         }
     }
 }

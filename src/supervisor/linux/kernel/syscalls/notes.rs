@@ -9,17 +9,21 @@ pub(super) enum Note {
     Futexes,
     CpuTimers,
     Tasks,
-    Sessions,
+    Splices,
+    ClockState,
     Signals,
     SignalFiles,
     EventFiles,
     TranslatedId,
     Usage,
     FixedValues,
+    Priorities,
     Ignored,
     Syncs,
     // Tracked calls
     Descriptors,
+    PositionedReads,
+    Code,
     Images,
     Opening,
     Locks,
@@ -39,7 +43,6 @@ pub(super) enum Note {
     // Passed, with a limit
     Pipes,
     OwnSettings,
-    PositionedReads,
     UntrackedOpening,
     Metadata,
     RealPaths,
@@ -48,7 +51,7 @@ pub(super) enum Note {
     Inherited,
     UnixSockets,
     Devices,
-    RobustFutexes,
+    SystemV,
     HostObjects,
     RealIds,
     ProcessDescriptors,
@@ -75,14 +78,16 @@ pub(super) const SECTIONS: [(&str, &[(Note, &str)]); 5] = [
         (Note::CpuTimers,
             "A timer or a sleep on a clock of CPU time never expires."),
         (Note::Tasks,
-            "A program has at most 4,096 threads and 256 processes."),
-        (Note::Sessions,
-            "All processes have the session of the first one, even after `setsid`."),
+            "A program has at most 4,096 threads in all its processes."),
+        (Note::Splices,
+            "The supervisor copies the bytes. A device as the source, or a file with `O_SYNC` as \
+             the destination, gives `EINVAL`."),
+        (Note::ClockState,
+            "The clock seems synchronised. A call that would change it fails with `EPERM`."),
         (Note::Signals,
             "Stop signals are dropped, and no signal reaches a process outside the program."),
         (Note::SignalFiles,
-            "A child process must create its own. In a stored trace with older rules, the call \
-             fails with `ENOSYS`."),
+            "A child process must create its own."),
         (Note::EventFiles,
             "The supervisor forgets closed timers, and lets Linux create the file."),
         (Note::TranslatedId,
@@ -92,6 +97,8 @@ pub(super) const SECTIONS: [(&str, &[(Note, &str)]); 5] = [
              are 0."),
         (Note::FixedValues,
             "The results describe a fixed machine, and not the host."),
+        (Note::Priorities,
+            "All threads share one nice value, which has no effect."),
         (Note::Ignored,
             "The call returns 0, and has no effect."),
         (Note::Syncs,
@@ -100,12 +107,17 @@ pub(super) const SECTIONS: [(&str, &[(Note, &str)]); 5] = [
     ("Run by Linux, and tracked", &[
         (Note::Descriptors,
             "The supervisor notes which descriptors are closed."),
+        (Note::PositionedReads,
+            "The supervisor seeds the random devices."),
+        (Note::Code,
+            "The supervisor makes `cpuid`, `rdrand` and `rdseed` trap in a mapped library, and \
+             otherwise the call is like `munmap`."),
         (Note::Images,
             "The supervisor notes that the process's threads end. It gives a new image the \
              virtual clock, and seeds its `AT_RANDOM`."),
         (Note::Opening,
-            "The supervisor waits for the other end of a named pipe. Files are real, and so are \
-             `/proc` and `/sys`, unless a namespace hides them."),
+            "The supervisor waits for the other end of a named pipe. Files are real. Without a \
+             namespace, so are `/proc` and `/sys`."),
         (Note::Locks,
             "The supervisor waits for a lock, but reports no deadlock with `EDEADLK`. A lock's \
              owner has its real id. Linux runs all other commands of `fcntl`."),
@@ -152,30 +164,28 @@ pub(super) const SECTIONS: [(&str, &[(Note, &str)]); 5] = [
             "The call changes only its own process, but can undo the supervision: it may restore \
              the real `rdtsc` or random addresses, or add a stricter filter. Ignoring `SIGCHLD` \
              reaps no child."),
-        (Note::PositionedReads,
-            "A read of `/dev/urandom` or `/dev/random` by this call is not seeded."),
         (Note::UntrackedOpening,
             "Waiting for a named pipe makes the test *incomplete*. A disk that can lose power \
              refuses an `openat2` that creates or truncates."),
         (Note::Metadata,
-            "Times, inode numbers, attributes, holes, the order in a directory and the free \
-             space are those of the real file system."),
+            "Attributes and holes are those of the real file system. Without a namespace, so are \
+             times, inode numbers, the order in a directory and the free space."),
         (Note::RealPaths,
-            "The ids in `/proc` are real. Without a namespace, so is the path of the node's \
-             folder."),
+            "Without a namespace, the ids in `/proc` and the path of the node's folder are real."),
         (Note::Attributes,
-            "No power loss undoes the change. The current time of a file is the host's."),
+            "No power loss undoes the change. Without a namespace, the current time of a file is \
+             the host's."),
         (Note::UntranslatedPaths,
             "A namespace does not translate the path, and no power loss undoes a change."),
         (Note::Inherited,
-            "The user, the umask, the kernel's version and most limits are the host's."),
+            "The user, the kernel's version and most limits are the host's."),
         (Note::UnixSockets,
-            "Unix sockets are real, and `SO_PEERCRED` has a real process id."),
+            "Unix sockets are real, and `SCM_CREDENTIALS` has a real process id."),
+        (Note::SystemV,
+            "Without a namespace, the objects and their ids are the host's, and a wait passes in \
+             real time."),
         (Note::Devices,
             "The result is that of the real device or file system."),
-        (Note::RobustFutexes,
-            "Linux looks for real thread ids, so no waiter learns that the owner of a robust \
-             futex has died."),
         (Note::HostObjects,
             "The objects and their ids are the host's, and other processes share them. A wait \
              passes in real time, and a long one makes the test *incomplete*."),
@@ -183,8 +193,7 @@ pub(super) const SECTIONS: [(&str, &[(Note, &str)]); 5] = [
             "Ids are not translated, so a virtual id finds no process, not even the caller. With \
              the id 0 or a real id, the call reads or changes the host's state."),
         (Note::ProcessDescriptors,
-            "The call needs a descriptor of a process, which `pidfd_open` does not give. With \
-             one from elsewhere, the supervisor does not see what the call does."),
+            "The call fails with `EBADF` for the descriptors that `pidfd_open` gives."),
         (Note::Notifications,
             "Events come from Linux, also those that other processes cause. A namespace does not \
              translate the path of `fanotify_mark`."),

@@ -13,6 +13,7 @@ This page says what the [supervisor](programs.md#determinism-and-its-limits) doe
 call of Linux on x86-64. It is generated from
 [the table](../src/supervisor/linux/kernel/syscalls/table.rs) that also gives the seccomp filter.
 A call of the 32-bit interface kills its process, and one of the x32 interface goes to Linux unseen.
+A stored trace keeps the rules with which it was recorded.
 ";
 
 const DEVICES: &str = "
@@ -46,8 +47,8 @@ pub fn page() -> String {
     for (device, calls) in [
         ("The network interface emulates Internet sockets.", names(&|row| row.network.is_some())),
         (
-            "The namespace has its own paths, host name and keys.",
-            names(&|row| row.namespace.is_some()),
+            "The namespace has its own paths, metadata, host name and objects of System V.",
+            names(&|row| row.namespace.is_some() || row.private.is_some()),
         ),
         ("The disk records changes, and syncs take time.", names(&|row| row.disk.is_some())),
     ] {

@@ -4,10 +4,11 @@ use nix::errno::Errno;
 
 use super::filters::Filter;
 use super::notes::Note;
+use crate::Rules;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::disk::DiskCall;
+use crate::linux::kernel::namespace::NamespaceCall;
 use crate::linux::kernel::network::{NetworkCall, SocketHandler};
-use crate::linux::kernel::paths::NamespaceCall;
 use crate::linux::kernel::thread::{Action, Syscall};
 
 type Handler = fn(&mut Kernel, &mut Syscall) -> nix::Result<Action>;
@@ -37,6 +38,8 @@ pub(super) struct Row {
     /// The arguments with which the call gets its treatment, unless that is `Passed`. With other
     /// arguments, Linux runs the call.
     pub filter: Filter,
+    /// The treatment of the call with any arguments before [`Rules::V4`], if that is another one.
+    pub earlier: Option<Treatment>,
     /// The manual's note on why the call is deterministic, or on its limit.
     pub note: Note,
     /// The arguments with which a network interface traps the call, and what the interface does
@@ -44,13 +47,16 @@ pub(super) struct Row {
     pub network: Option<(Filter, NetworkCall)>,
     /// The arguments with which a namespace traps the call, and what the namespace does with it.
     pub namespace: Option<(Filter, NamespaceCall)>,
+    /// The handler that replaces the treatment on a machine with private files.
+    pub private: Option<Handler>,
     /// The arguments with which a disk traps the call, and what the call means to the disk.
     pub disk: Option<(Filter, DiskCall)>,
 }
 
 const fn row(number: i64, name: &'static str, treatment: Treatment, note: Note) -> Row {
-    let filter = Filter::Always;
-    Row { number, name, treatment, filter, note, network: None, namespace: None, disk: None }
+    let (filter, earlier) = (Filter::Always, None);
+    let (network, namespace, private, disk) = (None, None, None, None);
+    Row { number, name, treatment, filter, earlier, note, network, namespace, private, disk }
 }
 
 pub(super) const fn emulated(number: i64, name: &'static str, handler: Handler, note: Note) -> Row {
@@ -74,6 +80,24 @@ pub(super) const fn passed(number: i64, name: &'static str, note: Note) -> Row {
 }
 
 impl Row {
+    /// The treatment of the call under the revision `rules`, and the arguments that get it.
+    pub fn under(&self, rules: Rules) -> (Treatment, Filter) {
+        match self.earlier {
+            Some(earlier) if rules < Rules::V4 => (earlier, Filter::Always),
+            _ => (self.treatment, self.filter),
+        }
+    }
+
+    /// Gives the call the treatment `earlier` before [`Rules::V4`].
+    pub const fn before_v4(self, earlier: Treatment) -> Row {
+        Row { earlier: Some(earlier), ..self }
+    }
+
+    /// Gives the call to `handler` on a machine with private files, once its paths are translated.
+    pub const fn private(self, handler: Handler) -> Row {
+        Row { private: Some(handler), ..self }
+    }
+
     /// Restricts the treatment to the calls that `filter` selects.
     pub const fn only(self, filter: Filter) -> Row {
         Row { filter, ..self }

@@ -1,0 +1,54 @@
+//! What `--set KEY=VALUE` changes in a cluster file.
+
+use seedbed_support::spelling::hint;
+
+use super::file::File;
+use super::targets;
+
+/// The top-level keys of a cluster file that `--set` may change.
+const KEYS: [&str; 5] = ["file-system", "may-stay-unavailable", "model", "operations", "recovery"];
+
+/// The items of a list such as `a,b` or `["a", "b"]`.
+fn items(list: &str) -> Vec<String> {
+    let items = list.trim_matches(['[', ']']).split(',').map(|it| it.trim_matches([' ', '"']));
+    items.filter(|item| !item.is_empty()).map(Into::into).collect()
+}
+
+/// Applies one `--set KEY=VALUE` to a file: changes a parameter, or else a top-level key or the
+/// targets of faults.
+pub fn apply(file: &mut File, setting: &str) -> Result<(), String> {
+    let (key, value) =
+        setting.split_once('=').ok_or_else(|| format!("`--set {setting}` needs KEY=VALUE"))?;
+    if let Some(parameter) = file.parameters.get_mut(key) {
+        *parameter = value.into();
+        return Ok(());
+    }
+    let takes = |what: &str| format!("`--set {key}` takes {what}");
+    match key.replace('_', "-").as_str() {
+        "file-system" => {
+            let parsed = toml::Value::from(value).try_into();
+            file.file_system = parsed.map_err(|_| takes("`posix` or `journaled`"))?;
+        }
+        "may-stay-unavailable" => {
+            file.may_stay_unavailable = value.parse().map_err(|_| takes("`true` or `false`"))?;
+        }
+        "model" => file.model = Some(value.to_owned()),
+        "operations" => file.operations = Some(items(value)),
+        "recovery" => {
+            let seconds = value.strip_suffix('s').unwrap_or(value).parse();
+            file.recovery = Some(seconds.map_err(|_| takes("a number of seconds"))?);
+        }
+        name if targets::SETTINGS.contains(&name) => {
+            file.faults.insert(name.to_owned(), items(value));
+        }
+        _ => {
+            let known =
+                file.parameters.keys().map(String::as_str).chain(KEYS).chain(targets::SETTINGS);
+            return Err(format!(
+                "`--set` has no setting `{key}`; {}",
+                hint(key, "settings", known)
+            ));
+        }
+    }
+    Ok(())
+}

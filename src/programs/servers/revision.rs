@@ -1,0 +1,21 @@
+//! The revisions of the rules by which clusters are run and judged.
+
+use serde::{Deserialize, Serialize};
+
+/// A revision of the rules by which clusters are run and judged. New runs have the latest revision,
+/// and a stored trace keeps its own.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Revision {
+    /// Only sets, counters and unordered queues get a final call, and a run is vacuous if that
+    /// fails. All machines share the host's `/tmp` and one monotonic clock.
+    #[default]
+    First,
+    /// A cluster must serve the final calls of any object. Each machine has private files, its own
+    /// boot and jitter, and the network cuts segments.
+    Recovery,
+}
+
+impl Revision {
+    pub const LATEST: Revision = Revision::Recovery;
+}

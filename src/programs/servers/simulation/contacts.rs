@@ -1,0 +1,75 @@
+//! Which nodes talk to each other, and so which servers a successful call has reached.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Simulation;
+use crate::harness::time::Time;
+use crate::servers::targets::Link;
+
+/// The traffic between the nodes of a run.
+#[derive(Default)]
+pub struct Contacts {
+    /// For each link that has carried a packet, when its sender has last sent data over it.
+    last_data: BTreeMap<Link, Option<Time>>,
+}
+
+impl Contacts {
+    /// Notes a packet that is sent over `link` at the time `now`.
+    pub fn note(&mut self, link: Link, has_data: bool, now: Time) {
+        let last = self.last_data.entry(link).or_default();
+        *last = has_data.then_some(now).or(*last);
+    }
+
+    fn has_sent_data_since(&self, link: Link, since: Time) -> bool {
+        self.last_data.get(&link).is_some_and(|last| *last >= Some(since))
+    }
+}
+
+impl Simulation<'_> {
+    /// Notes the servers that a successful call of `client`, which began at the time `since`, has
+    /// reached. Such a server has sent data to the client during the call. If no client talks to a
+    /// server, it is enough that it has sent data to a server which the call has reached.
+    pub(super) fn note_success(&mut self, client: usize, since: Time) {
+        let servers = self.cluster.servers();
+        if servers.clone().all(|server| self.machines[server].is_reached) {
+            return;
+        }
+        let has_clients = |server: usize| {
+            self.cluster.clients().any(|it| self.contacts.last_data.contains_key(&[it, server]))
+        };
+        let (mut reached, mut unvisited) = (BTreeSet::new(), vec![client]);
+        while let Some(receiver) = unvisited.pop() {
+            for server in servers.clone().filter(|it| receiver == client || !has_clients(*it)) {
+                let since = since.max(self.machines[server].started);
+                if self.contacts.has_sent_data_since([server, receiver], since)
+                    && reached.insert(server)
+                {
+                    unvisited.push(server);
+                }
+            }
+        }
+        reached.into_iter().for_each(|server| self.machines[server].is_reached = true);
+    }
+
+    /// The servers that have restarted, and that no successful call has reached since.
+    pub(super) fn unreached_servers(&self) -> Vec<usize> {
+        let is_unreached =
+            |it: &usize| self.machines[*it].starts > 1 && !self.machines[*it].is_reached;
+        self.cluster.servers().filter(is_unreached).collect()
+    }
+
+    /// Whether `client` has talked to a server that is down for good, while another client is
+    /// served.
+    pub(super) fn is_excused(&self, client: usize) -> bool {
+        let is_gone = |server: usize| {
+            let is_killed =
+                self.faults.iter().any(|(_, it)| it.kills() && it.nodes().contains(&server));
+            (is_killed || self.machines[server].has_left)
+                && self.contacts.last_data.contains_key(&[client, server])
+        };
+        let calm = self.run.origin + self.plan.duration;
+        let mut late = self.run.calls.iter().rev().take_while(|call| call.invoked.time >= calm);
+        self.cluster.servers().any(is_gone)
+            && late.any(|call| call.client != client && call.has_succeeded())
+    }
+}

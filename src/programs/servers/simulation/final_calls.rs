@@ -1,0 +1,199 @@
+//! The calls that clients make after the recovery. Each is repeated until it is served, or until
+//! its client gives up.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use serde_json::json;
+
+use super::{Due, Pending, Progress, Simulation};
+use crate::harness::time::{SECOND, Time};
+use crate::harness::verdict::Outcome;
+use crate::servers::recovery::FINAL_CALL_TIMEOUT;
+use crate::servers::revision::Revision;
+use crate::servers::workload::{Callers, FinalCall};
+
+/// The time after which a final call that is not served is made again.
+const RETRY_DELAY: Time = SECOND;
+/// The attempts after which a client stops trying to release a lock.
+const RELEASE_ATTEMPTS: u32 = 3;
+
+/// The final calls of one client in the current round.
+struct Turn {
+    /// The calls that are yet to be served, of which the client is making the first.
+    calls: VecDeque<FinalCall>,
+    /// How often the first of `calls` has not been served.
+    failures: u32,
+    /// The number of values that the client has dequeued.
+    dequeued: usize,
+    /// The scheduled event at which the client gives up.
+    timeout: Due,
+}
+
+/// A round that is yet to begin.
+struct Round {
+    /// The clients that may take part.
+    clients: Vec<usize>,
+    /// The number of them that do, of those that have not given up.
+    count: usize,
+    calls: Vec<FinalCall>,
+}
+
+/// The state of the final calls of a run.
+#[derive(Default)]
+pub struct FinalCalls {
+    rounds: VecDeque<Round>,
+    /// The turn of each client that is still busy with the current round.
+    turns: BTreeMap<usize, Turn>,
+    given_up: BTreeSet<usize>,
+}
+
+impl FinalCalls {
+    pub fn are_done(&self) -> bool {
+        self.turns.is_empty()
+    }
+}
+
+impl Simulation<'_> {
+    /// Begins the final calls. A client that is still busy is restarted first.
+    pub(super) fn begin_final_calls(&mut self) -> Progress {
+        let Some(workload) = &self.test.workload else { return Ok(()) };
+        self.clients.values_mut().for_each(|client| client.backlog.clear());
+        let is_up = |node: &usize| self.is_driven(*node) && self.machines[*node].process.is_some();
+        let clients = Vec::from_iter(self.plan.clients.iter().copied().filter(is_up));
+        let has_rounds = self.test.revision >= Revision::Recovery;
+        let count = if has_rounds { usize::MAX } else { workload.final_readers() };
+        for &node in clients.iter().take(count) {
+            if !self.client(node).open.is_empty() {
+                self.kill(node);
+                self.start(node)?;
+            }
+            self.client(node).backlog.extend(workload.final_read().filter(|_| !has_rounds));
+            self.make_next_call(node);
+        }
+        let made = Vec::from_iter(self.made.iter().map(|call| &call.request));
+        for round in
+            workload.final_rounds(&made, &self.test.settings).into_iter().filter(|_| has_rounds)
+        {
+            let of = |clients: &[usize], count| Round {
+                clients: clients.to_vec(),
+                count,
+                calls: round.calls.clone(),
+            };
+            self.final_calls.rounds.extend(match round.callers {
+                Callers::All => vec![of(&clients, clients.len())],
+                Callers::InTurn => clients.chunks(1).map(|client| of(client, 1)).collect(),
+                Callers::One => vec![of(&clients, 1)],
+            });
+        }
+        self.begin_rounds();
+        Ok(())
+    }
+
+    /// Begins the next round that has anything to do, if the current round has ended.
+    fn begin_rounds(&mut self) {
+        while self.final_calls.turns.is_empty()
+            && let Some(Round { mut clients, count, calls }) = self.final_calls.rounds.pop_front()
+        {
+            clients.retain(|client| !self.final_calls.given_up.contains(client));
+            for client in clients.into_iter().take(count) {
+                let timeout = self
+                    .schedule(self.now + FINAL_CALL_TIMEOUT, Pending::FinalCallTimeout { client });
+                let turn = Turn { calls: calls.clone().into(), failures: 0, dequeued: 0, timeout };
+                self.final_calls.turns.insert(client, turn);
+                self.schedule(self.now, Pending::FinalCallRetry { client });
+            }
+        }
+        if self.final_calls.turns.is_empty() {
+            self.excuse_unserved_clients();
+        }
+    }
+
+    /// Lets `client` make its current final call, or ends its turn if none is left.
+    pub(super) fn make_final_call(&mut self, client: usize) {
+        let may_hold_lock = self.client(client).may_hold_lock;
+        let Some(turn) = self.final_calls.turns.get_mut(&client) else { return };
+        turn.calls.pop_front_if(|call| matches!(call, FinalCall::Release) && !may_hold_lock);
+        let name = self.cluster.name_of(client);
+        let request = match turn.calls.front() {
+            Some(FinalCall::Request(request)) => request.clone(),
+            Some(FinalCall::Enqueue) => {
+                let planned = self.plan.calls.iter().filter_map(|it| it.request["value"].as_u64());
+                let value =
+                    planned.max().unwrap_or(0).saturating_add(1 + self.run.calls.len() as u64);
+                json!({ "f": "enqueue", "value": value, "final": true })
+            }
+            Some(FinalCall::DequeueAll) => json!({ "f": "dequeue", "final": true }),
+            Some(FinalCall::Acquire) => json!({ "f": "acquire", "value": name, "final": true }),
+            Some(FinalCall::Release) => json!({ "f": "release", "value": name, "final": true }),
+            None => {
+                let timeout = self.final_calls.turns.remove(&client).map(|turn| turn.timeout);
+                self.queue.cancel(timeout);
+                return self.begin_rounds();
+            }
+        };
+        self.client(client).backlog.push_back(request);
+        self.make_next_call(client);
+    }
+
+    /// Goes on after the final call with the index `index` has ended, and returns the time at which
+    /// its client may make its next call.
+    pub(super) fn end_final_call(&mut self, index: usize) -> Time {
+        let call = &self.run.calls[index];
+        let (client, outcome) = (call.client, call.outcome());
+        if self.test.revision == Revision::First && outcome != Outcome::Ok {
+            let request = call.request.clone();
+            self.client(client).backlog.push_back(request);
+            return self.now + RETRY_DELAY;
+        }
+        let enqueues = || self.run.calls.iter().filter(|it| it.function() == "enqueue").count();
+        let Some(turn) = self.final_calls.turns.get_mut(&client) else { return self.now };
+        let (is_served, is_last) = match turn.calls.front() {
+            Some(FinalCall::Release) => {
+                (outcome == Outcome::Ok || turn.failures + 1 == RELEASE_ATTEMPTS, true)
+            }
+            // Some clients report an empty queue as a failure.
+            Some(FinalCall::DequeueAll) if outcome == Outcome::Failed => (turn.dequeued > 0, true),
+            Some(FinalCall::DequeueAll) => {
+                let has_value =
+                    call.end.as_ref().is_some_and(|end| !end.response["value"].is_null());
+                turn.dequeued += usize::from(outcome == Outcome::Ok);
+                (outcome == Outcome::Ok, !has_value || turn.dequeued > enqueues())
+            }
+            _ => (call.has_succeeded(), true),
+        };
+        turn.failures = if is_served { 0 } else { turn.failures + 1 };
+        let mut time = self.now + RETRY_DELAY;
+        // A client may hold the lock after an `acquire` whose outcome is unknown.
+        if outcome == Outcome::Unknown && matches!(turn.calls.front(), Some(FinalCall::Acquire)) {
+            turn.calls.push_front(FinalCall::Release);
+            turn.failures = 0;
+        } else if is_served {
+            let served = turn.calls.pop_front_if(|_| is_last);
+            time = self.now;
+            if !matches!(served, Some(FinalCall::Release)) {
+                self.queue.cancel(Some(turn.timeout));
+                turn.timeout = self
+                    .queue
+                    .schedule(self.now + FINAL_CALL_TIMEOUT, Pending::FinalCallTimeout { client });
+            }
+        }
+        self.schedule(time, Pending::FinalCallRetry { client });
+        self.now
+    }
+
+    /// Ends the final calls of `client`, because one has not been served in time.
+    pub(super) fn give_up_final_calls(&mut self, client: usize) {
+        self.final_calls.turns.remove(&client);
+        self.final_calls.given_up.insert(client);
+        self.client(client).backlog.clear();
+        self.run.unserved.extend(self.run.calls.iter().rposition(|call| call.client == client));
+        self.begin_rounds();
+    }
+
+    /// Forgets the clients that have given up because their server is down for good.
+    fn excuse_unserved_clients(&mut self) {
+        let mut unserved = std::mem::take(&mut self.run.unserved);
+        unserved.retain(|call| !self.is_excused(self.run.calls[*call].client));
+        self.run.unserved = unserved;
+    }
+}

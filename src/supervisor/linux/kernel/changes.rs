@@ -1,0 +1,158 @@
+//! Notes how a program changes files, for their virtual times and inode numbers, and for the record
+//! of what it writes outside its folders.
+#![allow(non_upper_case_globals, reason = "libc names system calls so")]
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use nix::Result;
+use nix::libc::*;
+
+use super::Kernel;
+use super::descriptors::File;
+use super::disk::{DiskCall, written_file};
+use super::path_requests::{Named, Request, followed, path, request};
+use super::thread::Syscall;
+use crate::Rules;
+use crate::disk::path_of;
+use crate::identity::Identity;
+
+/// What a call does to the directory entry at one path.
+#[derive(Clone, Copy, PartialEq)]
+enum Effect {
+    /// The call creates a file, and returns a descriptor of it.
+    CreatesOpen,
+    /// The call creates a file, a directory or a symbolic link.
+    Creates,
+    /// The call removes the entry, or gives it a file that exists already.
+    Relinks,
+    /// The call changes the length of the file.
+    Truncates { is_emptied: bool },
+}
+
+/// A change of a file that a system call is about to make.
+pub(super) struct Change {
+    /// The path by which the tracer reaches the entry.
+    path: PathBuf,
+    /// The file that is at the path before the call.
+    before: Option<Identity>,
+    effect: Effect,
+}
+
+/// The path `path` without symbolic links, except for its last name.
+fn real_path(path: &Path) -> Option<PathBuf> {
+    Some(path.parent()?.canonicalize().ok()?.join(path.file_name()?))
+}
+
+/// The changes that `call` makes by a path, if it succeeds.
+fn changes_of(call: &Syscall) -> Result<Vec<Change>> {
+    let of_entry = |named: Named, effect| {
+        let path = path(call, named)?;
+        Ok(Change { before: Identity::at(&path), path, effect })
+    };
+    let of_file = |path: PathBuf, is_emptied| {
+        let path = path.canonicalize().ok().filter(|path| path.is_file())?;
+        Some(Change { before: Identity::at(&path), path, effect: Effect::Truncates { is_emptied } })
+    };
+    match request(call)? {
+        None => Ok(Vec::new()),
+        Some(Request::Open(named, flags)) => {
+            let path = followed(call, path(call, named)?);
+            Ok(Vec::from_iter(match flags & O_TMPFILE == O_TMPFILE || !path.exists() {
+                true => Some(Change { path, before: None, effect: Effect::CreatesOpen }),
+                false if flags & O_TRUNC != 0 => of_file(path, true),
+                false => None,
+            }))
+        }
+        Some(Request::Truncate(named, length)) => {
+            Ok(Vec::from_iter(of_file(followed(call, path(call, named)?), length == 0)))
+        }
+        Some(Request::Create(named)) if !matches!(call.number(), SYS_link | SYS_linkat) => {
+            of_entry(named, Effect::Creates).map(|change| vec![change])
+        }
+        Some(Request::Create(named) | Request::Remove(named)) => {
+            of_entry(named, Effect::Relinks).map(|change| vec![change])
+        }
+        Some(Request::Rename(from, to, _)) => {
+            [from, to].into_iter().map(|named| of_entry(named, Effect::Relinks)).collect()
+        }
+    }
+}
+
+impl Kernel {
+    /// Notes a `call` of this `kind` that writes an open file. For a call that changes files by
+    /// their paths, it returns the changes, which `complete_changes` takes after the call.
+    pub(super) fn begin_changes(&self, call: &Syscall, kind: Option<DiskCall>) -> Vec<Change> {
+        let has_use = self.devices.outside.is_some() || self.private_files().is_some();
+        match kind.filter(|_| has_use && self.rules >= Rules::V4) {
+            Some(DiskCall::ByPath) => return changes_of(call).unwrap_or_default(),
+            // A synchronous write is handled again when its wait has ended.
+            Some(DiskCall::Write) if call.deadline.is_none() => {
+                let file = written_file(call, &self.processes[&call.process].descriptors);
+                file.inspect(|file| self.note_write(file));
+            }
+            _ => {}
+        }
+        Vec::new()
+    }
+
+    /// Notes the `changes` of `call`, which has succeeded with `result`.
+    pub(super) fn complete_changes(&self, call: &Syscall, changes: Vec<Change>, result: i64) {
+        for Change { path, before, effect } in changes {
+            let descriptor = PathBuf::from(format!("/proc/{}/fd/{result}", call.tracee.0));
+            let (real, fresh) = match effect {
+                Effect::CreatesOpen => {
+                    let file = descriptor.metadata().ok().as_ref().map(Identity::of);
+                    (fs::read_link(descriptor).ok().filter(|real| real.exists()), file)
+                }
+                Effect::Creates => (real_path(&path), Identity::at(&path)),
+                Effect::Relinks => (real_path(&path), None),
+                Effect::Truncates { is_emptied } => (Some(path), before.filter(|_| is_emptied)),
+            };
+            if let Some(outside) = &self.devices.outside {
+                real.iter().for_each(|real| outside.note_change(real, before));
+                fresh.into_iter().for_each(|file| outside.note_fresh(file));
+            }
+            match effect {
+                Effect::Truncates { .. } => before.into_iter().for_each(|file| self.touch(file)),
+                _ => self.note_entry(real.as_deref(), fresh),
+            }
+        }
+    }
+
+    /// Notes that the directory entry at the real path `real` has changed, and that the file
+    /// `created` is new.
+    pub(super) fn note_entry(&self, real: Option<&Path>, created: Option<Identity>) {
+        let Some(private) = self.private_files() else { return };
+        if let Some(file) = created {
+            private.inodes.borrow_mut().create(file, self.clock.read(CLOCK_REALTIME));
+        }
+        real.and_then(Path::parent).and_then(Identity::at).inspect(|parent| self.touch(*parent));
+    }
+
+    fn touch(&self, file: Identity) {
+        if let Some(private) = self.private_files() {
+            private.inodes.borrow_mut().touch(file, self.clock.read(CLOCK_REALTIME));
+        }
+    }
+
+    /// Notes that the regular `file` is about to be written.
+    pub(super) fn note_write(&self, file: &File) {
+        self.touch(file.identity());
+        if let Some(outside) = &self.devices.outside
+            && !file.is_located.replace(true)
+            && file.status.st_nlink > 0
+            && let Ok(real) = fs::read_link(path_of(&file.fd))
+        {
+            outside.note_change(&real, Some(file.identity()));
+        }
+    }
+
+    /// Notes that `file` is about to be read.
+    pub(super) fn note_read(&self, file: &File) {
+        let has_contents = file.kind() == S_IFREG && file.status.st_size > 0;
+        if let Some(outside) = self.devices.outside.as_ref().filter(|_| has_contents) {
+            outside.note_read(file.identity());
+        }
+    }
+}

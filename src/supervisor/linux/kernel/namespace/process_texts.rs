@@ -1,0 +1,129 @@
+//! The files of `/proc` that describe a process or a thread. Their formats are those of proc(5).
+
+use std::fmt::Write;
+
+use nix::libc::CLOCK_PROCESS_CPUTIME_ID;
+
+use super::machine_files::{CLOCK_TICK, MOUNTS, processor_list};
+use super::metadata::DEVICE;
+use crate::identity::Identity;
+use crate::linux::kernel::Kernel;
+use crate::linux::kernel::thread::Id;
+use crate::linux::sys::PAGE;
+use crate::linux::tracee::ProcFile;
+
+/// The pages that each process seems to have in memory. The real number differs between runs.
+const RESIDENT_PAGES: u64 = 4096;
+
+const MOUNT_INFO: &str = "\
+1 1 8:1 / / rw,noatime - ext4 /dev/sda1 rw
+2 1 0:2 / /proc rw - proc proc rw
+3 1 0:3 / /sys rw - sysfs sysfs rw
+4 1 0:4 / /dev/shm rw - tmpfs tmpfs rw
+";
+
+const IO: &str = "\
+rchar: 0\nwchar: 0\nsyscr: 0\nsyscw: 0\nread_bytes: 0\nwrite_bytes: 0\ncancelled_write_bytes: 0\n";
+
+/// A function that gives the text of a file for a running thread.
+type Text = fn(&mut Kernel, Id) -> String;
+
+pub(super) const PROCESS_FILES: [(&str, Text); 13] = [
+    ("cgroup", |_, _| "0::/\n".to_owned()),
+    ("comm", |kernel, thread| real_text(kernel, thread, "comm")),
+    ("coredump_filter", |_, _| "00000033\n".to_owned()),
+    ("io", |_, _| IO.to_owned()),
+    ("maps", |kernel, thread| mappings(kernel, thread, "")),
+    ("mountinfo", |_, _| MOUNT_INFO.to_owned()),
+    ("mounts", |_, _| MOUNTS.to_owned()),
+    ("oom_score", |_, _| "0\n".to_owned()),
+    ("oom_score_adj", |_, _| "0\n".to_owned()),
+    ("smaps", |kernel, thread| mappings(kernel, thread, "Rss:  0 kB\nPrivate_Dirty:  0 kB\n")),
+    ("stat", stat),
+    ("statm", |kernel, thread| format!("{} {RESIDENT_PAGES} 0 0 0 0 0\n", size(kernel, thread))),
+    ("status", status),
+];
+
+fn real_text(kernel: &Kernel, thread: Id, name: &str) -> String {
+    ProcFile::read(kernel.threads[&thread].tracee.0, name).into_text()
+}
+
+/// The pages of address space that the process of `thread` has mapped.
+fn size(kernel: &Kernel, thread: Id) -> u64 {
+    let text = real_text(kernel, thread, "statm");
+    text.split(' ').next().and_then(|pages| pages.parse().ok()).unwrap_or(0)
+}
+
+/// The letter for the state of `thread`: it sleeps, or else it runs.
+fn state(kernel: &Kernel, thread: Id) -> char {
+    if kernel.threads[&thread].waiting.is_some() { 'S' } else { 'R' }
+}
+
+fn stat(kernel: &mut Kernel, thread: Id) -> String {
+    /// The numbers of the fields that are Linux's own: the size of the address space, the limit on
+    /// memory, the addresses of the code and the stack, and those of the data and the arguments.
+    const COPIED: [usize; 12] = [23, 25, 26, 27, 28, 45, 46, 47, 48, 49, 50, 51];
+    let text = real_text(kernel, thread, "stat");
+    let (head, rest) = text.rsplit_once(") ").unwrap_or_default();
+    let name = head.split_once(" (").unwrap_or_default().1;
+    let id = kernel.threads[&thread].process;
+    let process = &kernel.processes[&id];
+    let field = |(number, real): (usize, &str)| match number {
+        3 => state(kernel, thread).to_string(),
+        4 => process.parent.to_string(),
+        5 => process.group.to_string(),
+        6 => process.session.to_string(),
+        8 => "-1".to_owned(),
+        14 => (kernel.clock.read(CLOCK_PROCESS_CPUTIME_ID) / CLOCK_TICK).to_string(),
+        18 => "20".to_owned(),
+        20 => kernel.threads_of(id).count().to_string(),
+        22 => (process.started / CLOCK_TICK).to_string(),
+        24 => RESIDENT_PAGES.to_string(),
+        _ if COPIED.contains(&number) => real.to_owned(),
+        _ => "0".to_owned(),
+    };
+    let fields = Vec::from_iter((3..).zip(rest.split_whitespace()).map(field));
+    format!("{thread} ({name}) {}\n", fields.join(" "))
+}
+
+fn status(kernel: &mut Kernel, thread: Id) -> String {
+    #[rustfmt::skip]
+    const COPIED: [&str; 17] = [
+        "Name", "Umask", "Uid", "Gid", "Groups", "VmSize", "VmData", "VmStk", "SigPnd", "ShdPnd",
+        "SigBlk", "SigIgn", "SigCgt", "CapInh", "CapPrm", "CapEff", "CapBnd",
+    ];
+    let real = real_text(kernel, thread, "status");
+    let is_copied = |line: &&str| line.split_once(':').is_some_and(|it| COPIED.contains(&it.0));
+    let mut text: String = real.lines().filter(is_copied).map(|it| format!("{it}\n")).collect();
+    let (id, processors) = (kernel.threads[&thread].process, processor_list(kernel));
+    let (parent, threads) = (kernel.processes[&id].parent, kernel.threads_of(id).count());
+    let (state, resident) = (state(kernel, thread), RESIDENT_PAGES * PAGE as u64 / 1024);
+    let _ = write!(
+        text,
+        "State:\t{state}\nTgid:\t{id}\nPid:\t{thread}\nPPid:\t{parent}\nTracerPid:\t0\n\
+         VmHWM:\t{resident:>8} kB\nVmRSS:\t{resident:>8} kB\nVmSwap:\t       0 kB\n\
+         Threads:\t{threads}\nCpus_allowed_list:\t{processors}Mems_allowed_list:\t0\n\
+         voluntary_ctxt_switches:\t0\nnonvoluntary_ctxt_switches:\t0\n"
+    );
+    text
+}
+
+/// The mappings of the process of `thread`, with virtual paths and inode numbers. The lines
+/// `details` follow each mapping.
+fn mappings(kernel: &mut Kernel, thread: Id, details: &str) -> String {
+    let line = |line: &str| {
+        let [range, access, offset, _, inode, name] = Vec::from_iter(line.splitn(6, ' '))[..]
+        else {
+            return None;
+        };
+        let path = std::path::Path::new(name.trim_start());
+        let file = Identity::at(path).filter(|_| path.is_absolute() && inode != "0");
+        let [major, minor] = if file.is_some() { DEVICE } else { [0; 2] };
+        let number = file.map_or(0, |file| kernel.inode_number(file));
+        let start = format!("{range} {access} {offset} {major:02x}:{minor:02x} {number} ");
+        let shown = kernel.shown_path(path);
+        let width = if name.is_empty() { 0 } else { 73 };
+        Some(format!("{start:<width$}{}\n{details}", shown.display()))
+    };
+    real_text(kernel, thread, "maps").lines().filter_map(line).collect()
+}

@@ -1,0 +1,156 @@
+//! Finds the real file for a path of a machine with private files.
+//!
+//! A path is first made absolute as the program sees it, and freed of `..`. Then the mounts decide.
+//! Linux follows the symbolic links, whose absolute targets are translated when they are created.
+#![allow(non_upper_case_globals, reason = "libc names system calls so")]
+
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Component, Path, PathBuf};
+
+use nix::Result;
+use nix::errno::Errno;
+use nix::libc::*;
+
+use super::{is_generated, joined};
+use crate::linux::kernel::Kernel;
+use crate::linux::kernel::path_requests::{Access, own_link};
+use crate::linux::kernel::thread::Syscall;
+
+/// The descriptor of the directory where the path in the argument `index` of `call` starts.
+fn start_of(call: &Syscall, index: usize) -> i32 {
+    match call.number() {
+        SYS_openat | SYS_openat2 | SYS_mkdirat | SYS_mknodat | SYS_fchownat | SYS_futimesat
+        | SYS_newfstatat | SYS_unlinkat | SYS_renameat | SYS_renameat2 | SYS_linkat
+        | SYS_symlinkat | SYS_readlinkat | SYS_fchmodat | SYS_fchmodat2 | SYS_faccessat
+        | SYS_faccessat2 | SYS_utimensat | SYS_execveat | SYS_statx => {
+            call.arguments()[index - 1] as i32
+        }
+        _ => AT_FDCWD,
+    }
+}
+
+/// What `call` does to the file that its argument `index` names.
+fn access_of(call: &Syscall, index: usize) -> Result<Access> {
+    let next = call.arguments()[index + 1];
+    let of_flags = |flags: u64| match flags as i32 & (O_ACCMODE | O_CREAT | O_TRUNC) {
+        0 => Access::Read,
+        _ => Access::Change,
+    };
+    Ok(match call.number() {
+        SYS_open | SYS_openat => of_flags(next),
+        SYS_openat2 => of_flags(call.tracee.read_value(next)?),
+        SYS_rmdir | SYS_unlink | SYS_unlinkat | SYS_rename | SYS_renameat | SYS_renameat2 => {
+            Access::Remove
+        }
+        SYS_stat
+        | SYS_lstat
+        | SYS_newfstatat
+        | SYS_statx
+        | SYS_statfs
+        | SYS_access
+        | SYS_faccessat
+        | SYS_faccessat2
+        | SYS_readlink
+        | SYS_readlinkat
+        | SYS_chdir
+        | SYS_execve
+        | SYS_execveat
+        | SYS_getxattr
+        | SYS_lgetxattr
+        | SYS_listxattr
+        | SYS_llistxattr
+        | SYS_inotify_add_watch => Access::Read,
+        _ => Access::Change,
+    })
+}
+
+impl Kernel {
+    /// The real path for `path`, which is the argument `index` of `call`; `None` if Linux finds the
+    /// same file by `path` itself.
+    pub(super) fn translate_argument(
+        &mut self,
+        call: &Syscall,
+        index: usize,
+        path: &Path,
+    ) -> Result<Option<PathBuf>> {
+        let is_target = matches!(call.number(), SYS_symlink | SYS_symlinkat) && index == 0;
+        if is_target {
+            let real = (path.is_absolute() && !is_generated(path))
+                .then(|| self.namespace().readable(path));
+            return Ok(real.filter(|real| real != path));
+        }
+        self.translate(call, start_of(call, index), path, access_of(call, index)?)
+    }
+
+    /// The real path for `path`, which starts at the descriptor `start` if it is relative; `None`
+    /// if Linux finds the same file by `path` itself.
+    pub(in crate::linux::kernel) fn translate(
+        &mut self,
+        call: &Syscall,
+        start: i32,
+        path: &Path,
+        access: Access,
+    ) -> Result<Option<PathBuf>> {
+        let base = match start {
+            _ if path.as_os_str().is_empty() => return Ok(None),
+            _ if path.is_absolute() => Ok(PathBuf::from("/")),
+            AT_FDCWD => own_link(call.tracee, "cwd".as_ref()),
+            fd => own_link(call.tracee, format!("fd/{fd}").as_ref()),
+        };
+        // Linux has the right error for a descriptor that is no directory.
+        let Some(base) = base.ok().filter(|base| base.is_absolute()) else { return Ok(None) };
+        let shown = self.without_parents(call, &self.shown_path(&base).join(path))?;
+        let real = self.place(call, &shown, access)?;
+        self.note_input(call, &shown, &real);
+        if real == base.join(path) {
+            return Ok(None);
+        }
+        // Linux treats a last name that is a dot or two in a way of its own.
+        let last = path.as_os_str().as_bytes().rsplit(|byte| *byte == b'/').next();
+        Ok(Some(if matches!(last, Some(b"." | b"..")) { real.join(".") } else { real }))
+    }
+
+    /// The absolute `path` with each `..` resolved, as the program sees the directories.
+    fn without_parents(&mut self, call: &Syscall, path: &Path) -> Result<PathBuf> {
+        let mut shown = PathBuf::new();
+        for component in path.components() {
+            if component != Component::ParentDir {
+                shown.push(component);
+                continue;
+            }
+            let real = self.place(call, &shown, Access::Read)?;
+            let real = match real.strip_prefix("/proc/self") {
+                Ok(rest) => joined(format!("/proc/{}", call.tracee.0).as_ref(), rest),
+                Err(_) => real,
+            };
+            let errno = |error: std::io::Error| Errno::try_from(error).unwrap_or(Errno::ENOENT);
+            if !real.metadata().map_err(errno)?.is_dir() {
+                return Err(Errno::ENOTDIR);
+            } else if real.is_symlink() {
+                shown = self.shown_path(&real.canonicalize().map_err(errno)?);
+            }
+            shown.pop();
+        }
+        Ok(shown)
+    }
+
+    /// The real path of the file that the program sees at the absolute path `shown`.
+    fn place(&mut self, call: &Syscall, shown: &Path, access: Access) -> Result<PathBuf> {
+        if is_generated(shown) {
+            return self.generate(call, shown);
+        }
+        let in_tmp = self.private_files().and_then(|private| private.locate(shown, access));
+        Ok(in_tmp.or_else(|| self.namespace().resolve(shown)).unwrap_or(shown.to_owned()))
+    }
+
+    /// The path under which the program sees the real path `real`.
+    pub(super) fn shown_path(&self, real: &Path) -> PathBuf {
+        let of_process = || {
+            let mut names = real.strip_prefix("/proc").ok()?.components();
+            let id = self.virtual_id(names.next()?.as_os_str().to_str()?.parse().ok()?);
+            (id != 0).then(|| joined(format!("/proc/{id}").as_ref(), names.as_path()))
+        };
+        let of_process = self.private_files().and_then(|_| of_process());
+        of_process.unwrap_or_else(|| self.namespace().shown(real.to_owned()))
+    }
+}

@@ -1,0 +1,96 @@
+//! A machine's own `/tmp`, which lies over the host's as in an overlay file system.
+//!
+//! The machine reads a file of the host in place. Before it changes one, the file is copied to the
+//! machine's directory. A listing of `/tmp` itself has only the machine's own entries, since the
+//! host's come and go.
+
+use std::ffi::OsString;
+use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use super::joined;
+use super::metadata::times_of_host_file;
+use crate::identity::Identity;
+use crate::linux::abi::Timespec;
+use crate::linux::kernel::path_requests::Access;
+use crate::namespace::{PrivateFiles, TMP};
+
+impl PrivateFiles {
+    /// The path in the machine's directory for `shown`, a path in `/tmp`.
+    fn own(&self, shown: &Path) -> PathBuf {
+        joined(&self.directory, shown.strip_prefix("/").unwrap_or(shown))
+    }
+
+    /// Whether the machine sees the host's entry at `shown`, a path in `/tmp`. It never sees a
+    /// socket, a named pipe or a device, by which it would reach other programs.
+    fn shows_host_entry(&self, shown: &Path) -> bool {
+        let copied = self.copied.borrow();
+        let is_replaced = |path: &Path| match self.own(path).symlink_metadata() {
+            Ok(own) => path == shown || !own.is_dir(),
+            Err(_) => copied.contains(path),
+        };
+        let is_plain = |it: fs::Metadata| it.is_file() || it.is_dir() || it.is_symlink();
+        shown.symlink_metadata().is_ok_and(is_plain)
+            && !shown.ancestors().take_while(|path| path.starts_with(TMP)).any(is_replaced)
+    }
+
+    /// The real path for the absolute path `shown`, which has no `..`; `None` unless it is in
+    /// `/tmp`.
+    pub(super) fn locate(&self, shown: &Path, access: Access) -> Option<PathBuf> {
+        if !shown.starts_with(TMP) {
+            return None;
+        } else if access == Access::Read {
+            return Some(if self.shows_host_entry(shown) { shown.into() } else { self.own(shown) });
+        }
+        let inner = Vec::from_iter(shown.ancestors().take_while(|path| *path != Path::new(TMP)));
+        // If a copy fails, so does the program's call.
+        let _ = inner.into_iter().rev().try_for_each(|path| self.copy_up(path));
+        if access == Access::Remove {
+            let _ = self.copy_up_contents(shown);
+        }
+        Some(self.own(shown))
+    }
+
+    /// The names of the host's entries that the machine sees in the directory `shown`.
+    pub(super) fn host_entries(&self, shown: &Path) -> Vec<OsString> {
+        let is_shared = shown.starts_with(TMP) && shown != Path::new(TMP);
+        let entries = is_shared.then(|| shown.read_dir()).into_iter().flatten().flatten().flatten();
+        entries.filter(|it| self.shows_host_entry(&it.path())).map(|it| it.file_name()).collect()
+    }
+
+    /// Copies the host's entry at `shown` to the machine, if the machine sees it. A directory is
+    /// created empty, and still shows the host's entries.
+    fn copy_up(&self, shown: &Path) -> io::Result<()> {
+        if !self.shows_host_entry(shown) {
+            return Ok(());
+        }
+        let (metadata, own) = (shown.symlink_metadata()?, self.own(shown));
+        if metadata.is_symlink() {
+            symlink(shown.canonicalize().or_else(|_| shown.read_link())?, &own)?;
+        } else if metadata.is_dir() {
+            fs::create_dir(&own)?;
+            fs::set_permissions(&own, fs::Permissions::from_mode(metadata.mode() | 0o700))?;
+        } else {
+            fs::copy(shown, &own)?;
+        }
+        self.copied.borrow_mut().insert(shown.to_owned());
+        let modified = Timespec { seconds: metadata.mtime(), fraction: metadata.mtime_nsec() };
+        let times = times_of_host_file(metadata.mode(), modified);
+        let (copy, mut inodes) = (Identity::of(&own.symlink_metadata()?), self.inodes.borrow_mut());
+        inodes.create(copy, times.modified);
+        Ok(())
+    }
+
+    /// Copies all entries of the host below the directory `shown` to the machine.
+    fn copy_up_contents(&self, shown: &Path) -> io::Result<()> {
+        let own = self.own(shown);
+        if shown == Path::new(TMP) || !shown.is_dir() || own.is_symlink() || !own.is_dir() {
+            return Ok(());
+        }
+        for name in self.host_entries(shown) {
+            self.copy_up(&shown.join(name))?;
+        }
+        own.read_dir()?.try_for_each(|entry| self.copy_up_contents(&shown.join(entry?.file_name())))
+    }
+}

@@ -1,0 +1,223 @@
+//! Makes the instructions trap by which a program could tell one run from another: `cpuid`, which
+//! names the processor that runs it, and `rdrand` and `rdseed`.
+//!
+//! Few virtual machines can trap `cpuid`, and none can trap the other two. So their opcodes are
+//! replaced when a file is mapped, by privileged ones that raise `SIGSEGV`. An occurrence of their
+//! bytes is an instruction if decoding reaches it from the start of a function in `.eh_frame`. Code
+//! that has no such entry, as Go's and that of a just-in-time compiler, stays as it is.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::os::unix::fs::{FileExt, MetadataExt};
+use std::path::Path;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use elf::ElfStream;
+use elf::abi::{PF_X, PT_GNU_EH_FRAME, PT_LOAD};
+use elf::endian::LittleEndian;
+use elf::segment::ProgramHeader;
+use iced_x86::{Code, Decoder, DecoderOptions};
+use nix::libc::user_regs_struct;
+
+use super::tracee::Tracee;
+use crate::identity::Identity;
+
+const CPUID: [u8; 2] = [0x0f, 0xa2];
+/// The opcode of `rdrand` and `rdseed`, and of some instructions with an operand in memory.
+const RANDOM: [u8; 2] = [0x0f, 0xc7];
+/// `clts`, which replaces `cpuid`.
+const CPUID_TRAP: [u8; 2] = [0x0f, 0x06];
+/// `invd`, which replaces the opcode of `rdrand` and `rdseed`. The prefixes and the operand stay.
+const RANDOM_TRAP: [u8; 2] = [0x0f, 0x08];
+/// How an `.eh_frame_hdr` begins whose numbers all have four bytes, as linkers write it.
+const USUAL_ENCODINGS: [u8; 4] = [1, 0x1b, 0x03, 0x3b];
+const CARRY_FLAG: u64 = 1;
+/// The flags that `rdrand` changes.
+const ARITHMETIC_FLAGS: u64 = 0x8d5;
+
+/// An opcode of a file that is to be replaced.
+pub(super) struct Patch {
+    /// The position of the opcode in the file.
+    pub offset: u64,
+    /// The distance from the file's entry point to the opcode, once the file is loaded.
+    pub from_entry: u64,
+    pub trap: [u8; 2],
+}
+
+/// A file's identity, size and time of modification.
+type Version = (Identity, u64, i64, i64);
+
+/// The patches of the files that any tracer has looked at.
+static KNOWN: Mutex<BTreeMap<Version, Arc<[Patch]>>> = Mutex::new(BTreeMap::new());
+
+/// The patches of the executable or the library at `path`. Any other file has none.
+pub(super) fn patches(path: &Path) -> Arc<[Patch]> {
+    let Some(it) = path.metadata().ok().filter(|it| it.is_file()) else { return Arc::default() };
+    let version = (Identity::of(&it), it.len(), it.mtime(), it.mtime_nsec());
+    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+    Arc::clone(known.entry(version).or_insert_with(|| search(path).unwrap_or_default().into()))
+}
+
+/// An ELF file, whose segments are read on demand.
+struct Image {
+    file: File,
+    segments: Vec<ProgramHeader>,
+}
+
+impl Image {
+    /// The `length` bytes that the linker has placed at `address`.
+    fn read(&self, address: u64, length: u64) -> Option<Vec<u8>> {
+        let offset = self.segments.iter().filter(|it| it.p_type == PT_LOAD).find_map(|it| {
+            let within = address.checked_sub(it.p_vaddr)?;
+            (within.checked_add(length)? <= it.p_filesz).then_some(it.p_offset.checked_add(within)?)
+        })?;
+        if offset.checked_add(length)? > self.file.metadata().ok()?.len() {
+            return None;
+        }
+        let mut bytes = vec![0; length as usize];
+        self.file.read_exact_at(&mut bytes, offset).ok().map(|()| bytes)
+    }
+
+    /// The start of each function in ascending order, with the address of its frame description.
+    fn functions(&self) -> Option<Vec<[u64; 2]>> {
+        let header = self.segments.iter().find(|it| it.p_type == PT_GNU_EH_FRAME)?;
+        let bytes = self.read(header.p_vaddr, header.p_filesz)?;
+        let table = bytes.strip_prefix(&USUAL_ENCODINGS)?.get(8..)?;
+        let address =
+            |word: &[u8; 4]| header.p_vaddr.wrapping_add_signed(i32::from_le_bytes(*word).into());
+        let entries = table.as_chunks().0.as_chunks::<2>().0;
+        Some(entries.iter().map(|entry| entry.each_ref().map(address)).collect())
+    }
+
+    /// The start of the function that contains `address`, if one of `functions` does.
+    fn start_of_function(&self, functions: &[[u64; 2]], address: u64) -> Option<u64> {
+        let index = functions.partition_point(|[start, _]| *start <= address).checked_sub(1)?;
+        let [start, description] = functions[index];
+        // A description has its length, a reference, the function's start and the function's size.
+        let size = self.read(description.wrapping_add(12), 4)?;
+        (address - start < u32::from_le_bytes(size.try_into().ok()?).into()).then_some(start)
+    }
+}
+
+fn search(path: &Path) -> Option<Vec<Patch>> {
+    let file = File::open(path).ok()?;
+    let headers = ElfStream::<LittleEndian, _>::open_stream(&file).ok()?;
+    let (entry, segments) = (headers.ehdr.e_entry, headers.segments().clone());
+    let image = Image { file, segments };
+    let (functions, mut patches) = (image.functions()?, Vec::new());
+    for segment in image.segments.iter().filter(|it| it.p_type == PT_LOAD && it.p_flags & PF_X != 0)
+    {
+        let code = image.read(segment.p_vaddr, segment.p_filesz)?;
+        for (opcode, trap) in [(CPUID, CPUID_TRAP), (RANDOM, RANDOM_TRAP)] {
+            for index in memchr::memmem::find_iter(&code, &opcode) {
+                let address = segment.p_vaddr.wrapping_add(index as u64);
+                let start = image.start_of_function(&functions, address);
+                let start = start.and_then(|start| start.checked_sub(segment.p_vaddr));
+                if start.is_some_and(|it| is_opcode(&code[it as usize..], index - it as usize)) {
+                    let offset = segment.p_offset + index as u64;
+                    patches.push(Patch { offset, from_entry: address.wrapping_sub(entry), trap });
+                }
+            }
+        }
+    }
+    Some(patches)
+}
+
+/// Whether the bytes at `index` in the function that begins `code` are the opcode of an instruction
+/// that is to trap.
+fn is_opcode(code: &[u8], index: usize) -> bool {
+    use Code::{Rdrand_r16, Rdrand_r32, Rdrand_r64, Rdseed_r16, Rdseed_r32, Rdseed_r64};
+    let mut decoder = Decoder::new(64, code, DecoderOptions::NONE);
+    loop {
+        let decoded = decoder.decode().code();
+        let end = decoder.position();
+        if end > index || decoded == Code::INVALID {
+            return match decoded {
+                Code::Cpuid => end == index + 2,
+                Rdrand_r16 | Rdrand_r32 | Rdrand_r64 | Rdseed_r16 | Rdseed_r32 | Rdseed_r64 => {
+                    end == index + 3
+                }
+                _ => false,
+            };
+        }
+    }
+}
+
+/// Emulates the instruction at which `tracee` has stopped with `registers`, if that is a trap of
+/// this module. `random` gives the result of `rdrand`.
+pub(super) fn emulate(
+    tracee: Tracee,
+    registers: &mut user_regs_struct,
+    random: impl FnOnce() -> u64,
+) -> Option<()> {
+    let byte = |index: u64| tracee.read_value::<u8>(registers.rip + index).ok();
+    let is_short = byte(0)? == 0x66;
+    let rex = byte(is_short.into()).filter(|byte| byte & 0xf0 == 0x40);
+    let start = u64::from(is_short) + u64::from(rex.is_some());
+    match [byte(start)?, byte(start + 1)?] {
+        CPUID_TRAP => {
+            let result = cpuid(registers.rax as u32, registers.rcx as u32);
+            [registers.rax, registers.rbx, registers.rcx, registers.rdx] = result.map(u64::from);
+            registers.rip += start + 2;
+        }
+        RANDOM_TRAP => {
+            let rex = rex.unwrap_or(0);
+            let number = byte(start + 2)? & 7 | (rex & 1) << 3;
+            let register = general_register(registers, number);
+            *register = match (rex & 8 != 0, is_short) {
+                (true, _) => random(),
+                (false, true) => *register & !0xffff | random() & 0xffff,
+                (false, false) => random() & 0xffff_ffff,
+            };
+            registers.eflags = registers.eflags & !ARITHMETIC_FLAGS | CARRY_FLAG;
+            registers.rip += start + 3;
+        }
+        _ => return None,
+    }
+    Some(())
+}
+
+fn general_register(registers: &mut user_regs_struct, number: u8) -> &mut u64 {
+    let user_regs_struct {
+        rax,
+        rcx,
+        rdx,
+        rbx,
+        rsp,
+        rbp,
+        rsi,
+        rdi,
+        r8,
+        r9,
+        r10,
+        r11,
+        r12,
+        r13,
+        r14,
+        r15,
+        ..
+    } = registers;
+    let all = [rax, rcx, rdx, rbx, rsp, rbp, rsi, rdi, r8, r9, r10, r11, r12, r13, r14, r15];
+    all.into_iter().nth(number.into()).expect("the number has four bits")
+}
+
+/// The result of `cpuid` on the host's first processor, without `rdrand` and `rdseed`. Code that
+/// has not been patched then does not use these either, if patched code detects the features.
+fn cpuid(leaf: u32, subleaf: u32) -> [u32; 4] {
+    const RDRAND: u32 = 1 << 30;
+    const RDSEED: u32 = 1 << 18;
+    let std::arch::x86_64::CpuidResult { eax, ebx, ecx, edx } =
+        std::arch::x86_64::__cpuid_count(leaf, subleaf);
+    match (leaf, subleaf) {
+        // The highest byte of `ebx` is the id of the processor's APIC.
+        (1, _) => [eax, ebx & 0x00ff_ffff, ecx & !RDRAND, edx],
+        (7, 0) => [eax, ebx & !RDSEED, ecx, edx],
+        // In the leaves of the topology, `edx` is that id.
+        (0xb | 0x1f | 0x8000_0026, _) => [eax, ebx, ecx, 0],
+        // This leaf has the type of the core.
+        (0x1a, _) => [0; 4],
+        // AMD's leaf has the ids of the APIC, the core and the node.
+        (0x8000_001e, _) => [0, ebx & !0xff, ecx & !0xff, edx],
+        _ => [eax, ebx, ecx, edx],
+    }
+}

@@ -1,0 +1,97 @@
+//! The virtual inode numbers and times of the files that a machine sees.
+//!
+//! A file gets its number when a program first looks at it. Linux gives the real number of a
+//! removed file to a new one at unpredictable times, so each creation replaces the record of its
+//! identity.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use crate::identity::Identity;
+use crate::time::{SECOND, Time};
+
+/// The lowest virtual inode number.
+const FIRST_NUMBER: u64 = 1_000;
+
+/// The times of a file, as readings of the machine's wall clock.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Times {
+    /// The time of access, which no read changes, as with the mount option `noatime`.
+    pub accessed: Time,
+    pub modified: Time,
+    pub changed: Time,
+    pub born: Time,
+}
+
+impl Times {
+    /// The times of a file that is older than the run: a day before the wall clock's start.
+    pub const OLD: Times = Times::all(SECOND.times(1_700_000_000 - 86_400));
+
+    pub const fn all(time: Time) -> Times {
+        Times { accessed: time, modified: time, changed: time, born: time }
+    }
+}
+
+/// What a machine knows about one file.
+#[derive(Clone, Copy, Debug, Default)]
+struct Record {
+    /// The virtual inode number, once a program has looked at the file.
+    number: Option<u64>,
+    /// The file's times; `None` for a file of the host that the machine has not changed.
+    times: Option<Times>,
+}
+
+/// The virtual metadata of a machine's files.
+#[derive(Debug, Default)]
+pub(crate) struct Inodes {
+    records: BTreeMap<Identity, Record>,
+    /// The number of inode numbers that have been given out.
+    numbered: u64,
+}
+
+impl Inodes {
+    /// The virtual inode number of `file`.
+    pub fn number(&mut self, file: Identity) -> u64 {
+        *self.records.entry(file).or_default().number.get_or_insert_with(|| {
+            self.numbered += 1;
+            FIRST_NUMBER + self.numbered
+        })
+    }
+
+    /// The times of `file`, unless it is a file of the host that the machine has not changed.
+    pub fn times(&self, file: Identity) -> Option<Times> {
+        self.records.get(&file)?.times
+    }
+
+    pub fn set_times(&mut self, file: Identity, times: Times) {
+        self.records.entry(file).or_default().times = Some(times);
+    }
+
+    /// Notes that `file` is new at the time `now`.
+    pub fn create(&mut self, file: Identity, now: Time) {
+        self.records.insert(file, Record { number: None, times: Some(Times::all(now)) });
+    }
+
+    /// Notes that the contents of `file` change at the time `now`.
+    pub fn touch(&mut self, file: Identity, now: Time) {
+        let before = self.times(file).unwrap_or(Times::OLD);
+        self.set_times(file, Times { modified: now, changed: now, ..before });
+    }
+
+    /// Forgets all files that are not in `directory` or below it. Those that are there, and are not
+    /// known, count as older than the run.
+    pub fn take_inventory(&mut self, directory: &Path) {
+        let known = std::mem::take(&mut self.records);
+        let mut unvisited = vec![directory.to_owned()];
+        while let Some(path) = unvisited.pop() {
+            let Ok(metadata) = path.symlink_metadata() else { continue };
+            let (file, old) = (Identity::of(&metadata), Some(Times::OLD));
+            let record = known.get(&file).copied().unwrap_or(Record { number: None, times: old });
+            self.records.insert(file, record);
+            if metadata.is_dir() {
+                let entries = path.read_dir().into_iter().flatten().flatten();
+                unvisited.extend(entries.map(|entry| entry.path()));
+            }
+        }
+    }
+}

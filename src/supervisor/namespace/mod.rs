@@ -1,0 +1,160 @@
+//! What a program sees of its host, as in a container: its own name, and paths that lead elsewhere.
+#![cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
+
+mod inodes;
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::io;
+#[cfg(unix)]
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+pub(crate) use inodes::{Inodes, Times};
+
+/// The directory in which a machine with private files sees the host's files and its own.
+pub(crate) const TMP: &str = "/tmp";
+
+/// A file or a directory that a program sees under another path.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Mount {
+    /// The absolute path that the program uses.
+    pub point: PathBuf,
+    /// The real path on the host, without symbolic links.
+    pub source: PathBuf,
+    /// Whether the files that the program opens under this mount count as its
+    /// [inputs](Namespace::inputs).
+    pub has_inputs: bool,
+}
+
+impl Mount {
+    /// A mount that shows `source` at `point`, and whose files don't count as inputs.
+    pub fn new(point: impl Into<PathBuf>, source: impl Into<PathBuf>) -> Self {
+        Self { point: point.into(), source: source.into(), has_inputs: false }
+    }
+}
+
+/// A kind of object of System V's interprocess communication (IPC).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum IpcKind {
+    Segment,
+    Semaphores,
+    Queue,
+}
+
+/// An object of System V's IPC. Dropping this value removes the object.
+#[derive(Debug)]
+pub(crate) struct IpcObject {
+    pub kind: IpcKind,
+    /// The key by which the program has created the object. To Linux, the object is private.
+    pub key: i32,
+    /// The id by which the program knows the object.
+    pub id: i32,
+    /// The id that Linux has given the object.
+    pub real_id: i32,
+    /// The function that removes the object with a given kind and real id.
+    pub remove: fn(IpcKind, i32),
+}
+
+impl Drop for IpcObject {
+    fn drop(&mut self) {
+        (self.remove)(self.kind, self.real_id);
+    }
+}
+
+/// The objects of System V's IPC that a machine has.
+#[derive(Debug, Default)]
+pub(crate) struct Ipc {
+    pub objects: Vec<IpcObject>,
+    /// The number of objects that have been created since the boot.
+    pub created: i32,
+}
+
+/// The name of a Unix socket: the bytes of a `sockaddr_un` after its family.
+#[derive(Debug)]
+pub(crate) struct SocketName {
+    /// The name that the program has given.
+    pub shown: Vec<u8>,
+    /// The name that Linux has got instead.
+    pub real: Vec<u8>,
+}
+
+/// The state of a machine that has its own `/tmp`, `/proc` and `/sys`, and virtual metadata.
+#[derive(Debug)]
+pub(crate) struct PrivateFiles {
+    /// The real directory that has all files of the machine.
+    pub directory: PathBuf,
+    /// The entries of the host's `/tmp` that have been copied to the machine's. The host's entry is
+    /// hidden from then on, even if the copy is removed.
+    pub copied: RefCell<BTreeSet<PathBuf>>,
+    pub inodes: RefCell<Inodes>,
+    pub socket_names: RefCell<Vec<SocketName>>,
+}
+
+/// The host name, the mounts and the IPC of a machine. Unless a namespace has
+/// [private files](Self::with_private_files), it hides `/sys` and most of `/proc`, whose contents
+/// differ from run to run.
+#[derive(Clone, Debug)]
+pub struct Namespace {
+    pub(crate) hostname: String,
+    pub(crate) mounts: Rc<[Mount]>,
+    /// The real paths of the executables that have run, and of the files that were opened under a
+    /// mount with `has_inputs`.
+    pub(crate) inputs: Rc<RefCell<BTreeSet<PathBuf>>>,
+    pub(crate) ipc: Rc<RefCell<Ipc>>,
+    pub(crate) private: Option<Rc<PrivateFiles>>,
+}
+
+impl Namespace {
+    /// A namespace with `hostname` and `mounts`. If several mounts contain a path, the first one
+    /// applies.
+    pub fn new(hostname: &str, mounts: Vec<Mount>) -> Self {
+        let (inputs, ipc) = Default::default();
+        Self { hostname: hostname.to_owned(), mounts: mounts.into(), inputs, ipc, private: None }
+    }
+
+    /// Gives the machine files of its own, which needs [`Rules::V4`](crate::Rules::V4). They are
+    /// kept in the subdirectories `tmp`, `proc` and `sys` of `directory`. That is a path without
+    /// symbolic links, and must contain all other directories that belong to the machine alone.
+    ///
+    /// - What the machine writes to `/tmp` is private, and the host's files there stay readable.
+    /// - `/proc` and `/sys` describe a fixed machine, and the processes by their virtual ids.
+    /// - The times and inode numbers of files, their order in a directory, and the free space are
+    ///   the same in each run.
+    /// - Relative paths lead into mounts too, and Unix sockets may have abstract names.
+    pub fn with_private_files(mut self, directory: &Path) -> io::Result<Self> {
+        let mut mounts = self.mounts.to_vec();
+        for name in ["tmp", "proc", "sys"] {
+            std::fs::create_dir_all(directory.join(name))?;
+            mounts.push(Mount::new(Path::new("/").join(name), directory.join(name)));
+        }
+        // A program may change its user.
+        #[cfg(unix)]
+        std::fs::set_permissions(directory.join("tmp"), PermissionsExt::from_mode(0o1777))?;
+        let (copied, inodes, socket_names) = Default::default();
+        let directory = directory.to_owned();
+        self.private = Some(Rc::new(PrivateFiles { directory, copied, inodes, socket_names }));
+        self.mounts = mounts.into();
+        self.take_inventory();
+        Ok(self)
+    }
+
+    /// Looks at which private files exist. Call this before and after anything other than a program
+    /// changes them, such as a power loss.
+    pub fn take_inventory(&self) {
+        self.private.iter().for_each(|it| it.inodes.borrow_mut().take_inventory(&it.directory));
+    }
+
+    /// Removes all objects of System V's IPC, as a reboot does.
+    pub fn clear_ipc(&self) {
+        self.ipc.take();
+    }
+
+    /// The real paths of the executables that have run, and of the files that were opened under a
+    /// mount with `has_inputs`.
+    pub fn inputs(&self) -> BTreeSet<PathBuf> {
+        self.inputs.borrow().clone()
+    }
+}

@@ -1,0 +1,78 @@
+//! The files that the programs of a run write outside their folders, and so share with other runs.
+#![cfg_attr(not(all(target_os = "linux", target_arch = "x86_64")), allow(dead_code))]
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+use crate::identity::Identity;
+
+/// The directories whose files are on no disk, and don't outlast a run.
+const VOLATILE: [&str; 3] = ["/dev", "/proc", "/sys"];
+/// The host's directory of POSIX shared memory, whose files do outlast a run.
+const SHARED_MEMORY: &str = "/dev/shm";
+/// The most paths that are recorded.
+const PATHS_MAX: usize = 10_000;
+
+#[derive(Default)]
+struct Record {
+    /// The real path of the directory that holds the folders of the run.
+    run: PathBuf,
+    /// The paths that were written, each with the file that was there before its first change.
+    written: BTreeMap<PathBuf, Option<Identity>>,
+    /// The files that the run has created or emptied, wherever they are.
+    own: BTreeSet<Identity>,
+    /// The other regular files that the run has read.
+    read: BTreeSet<Identity>,
+}
+
+/// The record of what the programs of one run do outside its directory. Clones share the record.
+#[derive(Clone)]
+pub struct OutsideFiles(Rc<RefCell<Record>>);
+
+impl OutsideFiles {
+    /// An empty record for the run whose folders are all in `run`, a path without symbolic links.
+    pub fn new(run: &Path) -> Self {
+        Self(Rc::new(Record { run: run.to_owned(), ..Record::default() }.into()))
+    }
+
+    /// The files and directories outside the run's directory that a program has created, written or
+    /// removed.
+    pub fn written(&self) -> BTreeSet<PathBuf> {
+        self.0.borrow().written.keys().cloned().collect()
+    }
+
+    /// The files in which the run has read what an earlier run may have left. Such a file was there
+    /// before the run, and either this run writes it too, or it is in `written_by_others`.
+    pub fn leftovers(&self, written_by_others: &BTreeSet<PathBuf>) -> BTreeSet<PathBuf> {
+        let Record { written, read, .. } = &*self.0.borrow();
+        let own = written.iter().map(|(path, before)| (path, *before));
+        let others = written_by_others.iter().map(|path| (path, Identity::at(path)));
+        let was_read = |file: &Option<Identity>| file.is_some_and(|file| read.contains(&file));
+        own.chain(others).filter(|(_, file)| was_read(file)).map(|(path, _)| path.clone()).collect()
+    }
+
+    /// Notes a change at the real path `path`, where the file `before` was.
+    pub(crate) fn note_change(&self, path: &Path, before: Option<Identity>) {
+        let record = &mut *self.0.borrow_mut();
+        let is_volatile =
+            VOLATILE.iter().any(|it| path.starts_with(it)) && !path.starts_with(SHARED_MEMORY);
+        if !is_volatile && !path.starts_with(&record.run) && record.written.len() < PATHS_MAX {
+            record.written.entry(path.to_owned()).or_insert(before);
+        }
+    }
+
+    /// Notes that `file` has been created or emptied, so that it has nothing of an earlier run.
+    pub(crate) fn note_fresh(&self, file: Identity) {
+        self.0.borrow_mut().own.insert(file);
+    }
+
+    /// Notes that the regular file `file` is read.
+    pub(crate) fn note_read(&self, file: Identity) {
+        let record = &mut *self.0.borrow_mut();
+        if !record.own.contains(&file) {
+            record.read.insert(file);
+        }
+    }
+}
