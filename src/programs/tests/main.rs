@@ -19,15 +19,18 @@ mod faults;
 mod findings;
 mod harness;
 mod languages;
+mod machines;
 mod node;
 mod pages;
 mod power_loss;
 mod races;
 mod racy_node;
+mod recovery;
 mod refinement;
 mod server_nodes;
 mod servers;
 mod skips;
+mod tasks;
 mod traces;
 mod workloads;
 
@@ -65,12 +68,15 @@ fn main() -> ExitCode {
         findings::all,
         harness::all,
         languages::all,
+        machines::all,
         pages::all,
         power_loss::all,
         races::all,
+        recovery::all,
         refinement::all,
         servers::all,
         skips::all,
+        tasks::all,
         traces::all,
         workloads::all,
     ];

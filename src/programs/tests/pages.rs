@@ -10,6 +10,7 @@ pub fn all() -> Vec<Trial> {
         a_heading_says_what_went_wrong,
         the_card_of_a_service_has_what_its_responses_show,
         a_long_run_hides_no_fault_and_no_cited_call,
+        a_listing_has_each_call_of_a_shrunk_run_and_few_heartbeats,
         routine_logging_is_folded,
     ]
 }
@@ -105,6 +106,16 @@ fn a_long_run_hides_no_fault_and_no_cited_call() {
     for number in numbers {
         assert!(printed.contains(&format!("\n{number:>4} ")), "no step {number}: {printed}");
     }
+}
+
+fn a_listing_has_each_call_of_a_shrunk_run_and_few_heartbeats() {
+    let folder = Folder::new();
+    let node = format!("exec {} node g-counter ignores-adds", folder.path("self").display());
+    folder.write("node.sh", &format!("while sleep 0.08; do echo beat >&2; done &\n{node}"));
+    let test = "test -w g-counter --node-count 1 --time-limit 1 --seeds 0 --repeat 1 sh node.sh";
+    let printed = folder.expect(test, 1, "calls add");
+    assert!(printed.contains("calls read") && printed.contains("steps, which `--full` lists"));
+    assert!((1..10).contains(&printed.matches("stderr: beat").count()), "{printed}");
 }
 
 /// How libraries in Go, Rust, Ruby, Python and JavaScript log a request and its response.

@@ -4,8 +4,10 @@ use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, ErrorKind, Write};
 use std::net::{TcpListener, TcpStream, ToSocketAddrs};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use nix::sys::socket::{AddressFamily, SockFlag, SockProtocol, SockType, socket};
+use nix::time::{ClockId, clock_gettime};
 use serde_json::{Value, json};
 
 const PORT: u16 = 7000;
@@ -13,14 +15,27 @@ const PORT: u16 = 7000;
 /// Runs the program that the arguments name.
 pub fn main(arguments: &[String]) {
     match Vec::from_iter(arguments.iter().map(String::as_str))[..] {
-        ["store", object, syncs] => store(object, syncs == "yes"),
+        ["store", object, syncs] => store(object, syncs == "yes", "none"),
+        ["store", object, syncs, bug] => store(object, syncs == "yes", bug),
         ["cache", host, falls_back] => cache(host, falls_back == "yes"),
-        ["client", host] => client(host),
+        ["client", host] => client(host, 0),
+        ["client", host, padding] => client(host, padding.parse().unwrap()),
+        ["send", host, name] => drop(request(host, &json!({ "f": name }), 300).unwrap()),
         ["recorder", host, first] => recorder(host, first.parse().unwrap()),
         ["unix", path] => drop(std::os::unix::net::UnixListener::bind(path).unwrap()),
-        ["ipv6"] => drop(TcpListener::bind("[::1]:7000").unwrap()),
+        ["raw-socket"] => drop(raw_socket().unwrap()),
+        ["needs-raw-socket"] => io::stdin().lines().for_each(|_| {
+            println!("{}", json!({ "type": "fail", "error": raw_socket().unwrap_err().desc() }));
+        }),
+        ["uptime"] => {
+            println!("up {}.0", clock_gettime(ClockId::CLOCK_MONOTONIC).unwrap().tv_sec())
+        }
         _ => panic!("there is no program {arguments:?}"),
     }
+}
+
+fn raw_socket() -> nix::Result<std::os::fd::OwnedFd> {
+    socket(AddressFamily::Inet, SockType::Raw, SockFlag::empty(), SockProtocol::Icmp)
 }
 
 /// The state of every object that has a workload.
@@ -36,6 +51,8 @@ impl State {
     fn apply(&mut self, object: &str, call: &Value) -> Value {
         let (value, key) = (call["value"].clone(), call["key"].to_string());
         match (call["f"].as_str().unwrap(), object) {
+            ("clear", _) => *self = State::default(),
+            (name, _) if name.starts_with("init") => {}
             ("read", "set") => return json!(self.elements),
             ("read", "counter") => return json!(self.count),
             ("read", _) => return json!(self.values.get(&key)),
@@ -75,13 +92,18 @@ impl State {
 }
 
 /// Answers one call on each connection, unless `answer` has nothing to say.
-fn serve(mut answer: impl FnMut(&Value) -> Option<Value>) {
-    let listener = TcpListener::bind(("0.0.0.0", PORT)).unwrap();
+fn serve(bug: &str, mut answer: impl FnMut(&Value) -> Option<Value>) {
+    let host = if bug == "loopback" { "127.0.0.1" } else { "0.0.0.0" };
+    let listener = TcpListener::bind((host, PORT)).unwrap();
     println!("listening <b>");
     for stream in listener.incoming() {
         let (mut stream, mut line) = (stream.unwrap(), String::new());
         stream.set_read_timeout(Some(Duration::from_millis(50))).unwrap();
-        if BufReader::new(&stream).read_line(&mut line).is_ok()
+        let mut reader = BufReader::with_capacity(1 << 16, &stream);
+        if bug == "reads-once" {
+            assert!(reader.fill_buf().unwrap().ends_with(b"\n"), "half a call");
+        }
+        if reader.read_line(&mut line).is_ok()
             && let Some(result) = serde_json::from_str(&line).ok().and_then(|call| answer(&call))
         {
             let _ = stream.write_all(format!("{result}\n").as_bytes());
@@ -89,8 +111,16 @@ fn serve(mut answer: impl FnMut(&Value) -> Option<Value>) {
     }
 }
 
-/// It logs each call, and replays its log after a restart.
-fn store(object: &str, syncs: bool) {
+/// It logs each call, and replays its log after a restart. `bug` may be one of these:
+///
+/// - `hangs`: it answers 12 calls, and no more.
+/// - `starts-late`: after a restart, it answers nothing for a minute.
+/// - `forgets`: it drops its lowest key when it has more than 8.
+/// - `needs-init`: it answers nothing before the call `init`.
+/// - `loopback`: it listens only on 127.0.0.1.
+/// - `reads-once`: it takes one `read` for a whole call.
+fn store(object: &str, syncs: bool, bug: &str) {
+    let is_late = bug == "starts-late" && std::fs::exists("log").unwrap();
     let mut log = File::options().create(true).append(true).open("log").unwrap();
     let mut state = State::default();
     for line in std::fs::read_to_string("log").unwrap().lines() {
@@ -98,11 +128,20 @@ fn store(object: &str, syncs: bool) {
     }
     log.sync_all().unwrap();
     File::open(".").unwrap().sync_all().unwrap();
-    serve(|call| {
+    let (start, mut calls, mut has_init) = (Instant::now(), 0, bug != "needs-init");
+    serve(bug, |call| {
+        (calls, has_init) = (calls + 1, has_init || call["f"] == "init");
+        if !has_init || bug == "hangs" && calls > 12 || is_late && start.elapsed().as_secs() < 60 {
+            return None;
+        }
         // The first line end sets the call apart from one that was torn.
         log.write_all(format!("\n{call}\n").as_bytes()).unwrap();
         if syncs {
             log.sync_data().unwrap();
+        }
+        if bug == "forgets" && state.values.len() > 8 {
+            let oldest = state.values.keys().min_by_key(|key| (key.len(), *key)).unwrap().clone();
+            state.values.remove(&oldest);
         }
         Some(state.apply(object, call))
     });
@@ -121,7 +160,7 @@ fn request(host: &str, call: &Value, milliseconds: u64) -> io::Result<Value> {
 /// It forwards each call. If it falls back, it answers a read by itself when that fails.
 fn cache(host: &str, falls_back: bool) {
     let mut seen = State::default();
-    serve(|call| match request(host, call, 100) {
+    serve("none", |call| match request(host, call, 100) {
         Ok(result) => {
             seen.apply("kv", call);
             Some(result)
@@ -138,9 +177,14 @@ fn completion(host: &str, call: &Value) -> Value {
     }
 }
 
-fn client(host: &str) {
+/// It makes each call longer by `padding` bytes.
+fn client(host: &str, padding: usize) {
     for line in io::stdin().lines() {
-        println!("{}", completion(host, &serde_json::from_str(&line.unwrap()).unwrap()));
+        let mut call: Value = serde_json::from_str(&line.unwrap()).unwrap();
+        if padding > 0 {
+            call["padding"] = " ".repeat(padding).into();
+        }
+        println!("{}", completion(host, &call));
     }
 }
 

@@ -1,0 +1,83 @@
+//! A cluster must serve its clients when its faults have ended.
+
+use libtest_mimic::Trial;
+
+use crate::clusters::{OBJECTS, report, store, with_file, with_script};
+use crate::common::Folder;
+
+pub fn all() -> Vec<Trial> {
+    trials![
+        a_server_that_falls_silent_is_a_violation_for_each_object,
+        a_cluster_that_does_not_recover_is_saved_and_shrunk,
+        a_client_with_its_own_history_must_be_served,
+        every_written_key_is_read_again,
+        a_client_that_is_never_served_is_no_violation,
+        a_pass_names_the_servers_that_it_says_little_about,
+    ]
+}
+
+const SERVES_CALLS: &str = "the cluster serves calls when it has no fault";
+
+/// A store of `object` that has the bug `bug`.
+fn store_with(object: &str, bug: &str) -> String {
+    store(object).replace("{syncs}\"", &format!("{{syncs}} {bug}\""))
+}
+
+fn a_server_that_falls_silent_is_a_violation_for_each_object() {
+    for object in OBJECTS.split(' ') {
+        let folder = with_file(&store_with(object, "hangs"));
+        let failed = report(&folder, "--seeds 0 --repeat 1 --max-steps 0", 1);
+        assert_eq!(failed["violation"]["property"], SERVES_CALLS, "{object}");
+    }
+    let folder = with_file(&store_with("kv", "hangs"));
+    let allowed = report(&folder, "--seeds 0 --set may-stay-unavailable=true", 3);
+    assert_eq!(allowed["verdict"], "vacuous");
+}
+
+fn a_cluster_that_does_not_recover_is_saved_and_shrunk() {
+    let folder = with_file(&store_with("kv", "starts-late"));
+    let test = "--seeds 0 --nemesis crash --repeat 1";
+    let failed = report(&folder, &format!("{test} --save bug.json"), 1);
+    assert_eq!(failed["violation"]["property"], SERVES_CALLS);
+    assert_eq!(failed["shrinking"]["after"]["faults"], 1, "{failed}");
+    folder.expect("replay bug.json --confirm-command", 0, SERVES_CALLS);
+    // The store answers a minute after its restart.
+    let patient = format!("test c.toml {test} --set recovery=70 --time-limit 1 --rate 100");
+    assert_ne!(folder.command(&patient).output().unwrap().status.code(), Some(1));
+}
+
+fn a_client_with_its_own_history_must_be_served() {
+    let own = "recorder s1 {number}\"\nown-history = true";
+    let folder = with_file(&store_with("kv", "hangs").replace("client s1\"", own));
+    let failed = report(&folder, "--seeds 0 --max-steps 0", 1);
+    assert_eq!(failed["violation"]["property"], SERVES_CALLS);
+}
+
+/// The load soon leaves a key, so only a final read can show that the key is lost.
+fn every_written_key_is_read_again() {
+    for object in ["kv", "cas-register", "list-append", "rw-register"] {
+        let options = "--seeds 0 --key-count 1 --max-writes-per-key 2 --rate 100 --repeat 1";
+        let options = format!("{options} --max-steps 0");
+        report(&with_file(&store(object)), &options, 0);
+        let failed = report(&with_file(&store_with(object, "forgets")), &options, 1);
+        assert_ne!(failed["violation"]["property"], SERVES_CALLS, "{object}");
+    }
+}
+
+fn a_client_that_is_never_served_is_no_violation() {
+    let hidden = with_file(&store_with("kv", "loopback").replace("port = 7000", "log = 'listen'"));
+    hidden.expect("test c.toml --seeds 0", 3, "s1 listens only on 127.0.0.1:7000");
+    let refused = with_file(&store("kv").replace("client s1", "needs-raw-socket"));
+    refused.expect("test c.toml --seeds 0", 3, "has refused c1 calls of `socket`");
+}
+
+fn a_pass_names_the_servers_that_it_says_little_about() {
+    let passes = |folder: Folder, options: &str| {
+        folder.expect(&format!("test c.toml --seeds 0 {options}"), 0, "no violation")
+    };
+    let gone = with_script("echo up; sleep 0.5", "ready.log = 'up'\non-exit = 'stay-down'");
+    assert!(passes(gone, "").contains("s2 has exited in 1 run"));
+    let printed = passes(with_script("echo up; sleep 1000", "ready.log = 'up'"), "--nemesis crash");
+    assert!(printed.contains("has reached s2 after its last restart"), "{printed}");
+    assert!(!printed.contains("has reached s1") && !printed.contains("has exited"), "{printed}");
+}

@@ -1,0 +1,111 @@
+//! The commands of a cluster file besides its nodes: setups, the step before the load, the search
+//! for the leader, and the user's faults.
+
+use libtest_mimic::Trial;
+use serde_json::Value;
+
+use crate::clusters::{report, store, with_file};
+use crate::common::Folder;
+
+pub fn all() -> Vec<Trial> {
+    trials![
+        a_setup_runs_once_and_each_run_starts_from_its_folder,
+        a_step_runs_between_the_start_and_the_load,
+        faults_are_aimed_at_the_leader,
+        a_fault_may_be_a_command,
+        a_fault_may_be_a_clean_stop,
+    ]
+}
+
+/// A store whose server first runs `script`, and has the further keys `more`.
+pub fn store_after(script: &str, more: &str) -> String {
+    let server = "exec {here}/self cluster-node store kv {syncs}";
+    let command = format!("['sh', '-c', '''{script}\n{server}''']\n{more}");
+    store("kv").replace("\"./self cluster-node store kv {syncs}\"", &command)
+}
+
+fn a_setup_runs_once_and_each_run_starts_from_its_folder() {
+    let setup = |script: &str| format!("setup = ['sh', '-c', '{script}']");
+    let needs = "test $(cat data/name) = s1 && rm data/name || exit 1";
+    let makes = setup("mkdir data; echo {name} >data/name; echo >>{here}/count");
+    let folder = with_file(&store_after(needs, &makes));
+    folder.expect("test c.toml --seeds 0..3 --repeat 2", 0, "no violation in 3 runs");
+    assert_eq!(folder.read("count"), "\n");
+
+    let folder = with_file(&store_after(needs, &setup("echo no space; exit 4")));
+    let message = "the setup of s1 exits with status 4. Its log ends:\n  no space";
+    folder.expect("test c.toml --seeds 0", 2, message);
+}
+
+fn a_step_runs_between_the_start_and_the_load() {
+    let with_step = |command: &str| {
+        let needs_step = store("kv").replace("{syncs}\"", "{syncs} needs-init\"");
+        with_file(&format!("{needs_step}[before-load]\ncommand = '{command}'\ntimeout = 5"))
+    };
+    let passed = report(&with_step("./self cluster-node send s1 init"), "--seeds 0..2", 0);
+    assert_eq!(passed["statistics"]["calls"]["write"]["info"], 0, "{passed}");
+    with_step("true").expect("test c.toml --seeds 0", 3, "no call succeeds");
+    with_step("false").expect("test c.toml --seeds 0", 2, "exits with status 1");
+    with_step("sleep 9").expect("test c.toml --seeds 0", 2, "does not exit within 5 s");
+}
+
+/// The servers that the crashes of a run hit, in their order.
+fn crashed(folder: &Folder) -> Vec<String> {
+    let test = "test c.toml --seeds 0 --nemesis crash --time-limit 4 --repeat 1 --full";
+    let printed = folder.expect(test, 0, "no violation");
+    let names =
+        printed.lines().filter_map(|line| line.split(" crashes").next().filter(|it| *it != line));
+    names.map(|line| line.rsplit(' ').next().unwrap().to_owned()).collect()
+}
+
+fn faults_are_aimed_at_the_leader() {
+    let with_leader = |leader: &str| {
+        let script =
+            "test {name} = s3 && echo elected; exec {here}/self cluster-node store kv {syncs}";
+        let servers = format!("names = ['s1', 's2', 's3']\ncommand = ['sh', '-c', '{script}']");
+        let old = "names = [\"s1\"]\ncommand = \"./self cluster-node store kv {syncs}\"";
+        with_file(&(store("kv").replace(old, &servers) + leader))
+    };
+    for (search, leader) in [
+        ("log = 'elected'", "s3"),
+        ("command = 'echo the leader is s2.'", "s2"),
+        ("command = 'echo {s3.address}:7000'", "s3"),
+    ] {
+        let hit = crashed(&with_leader(&format!("[leader]\nshare = 1\n{search}")));
+        assert!(hit.len() > 2 && hit.iter().all(|name| name == leader), "{search}: {hit:?}");
+    }
+    let unaimed = crashed(&with_leader(""));
+    assert!(unaimed.iter().any(|name| *name != unaimed[0]), "{unaimed:?}");
+    let unknown = with_leader("[leader]\nshare = 1\nlog = 'never written'");
+    unknown.expect("test c.toml --seeds 0 --nemesis crash", 3, "leader");
+}
+
+fn a_fault_may_be_a_command() {
+    let with_fault = |command: &str, undo: &str| {
+        let fault = format!("name = 'maintenance'\ncommand = '{command}'\nundo = '{undo}'");
+        with_file(&format!("{}[[fault]]\n{fault}", store("kv")))
+    };
+    let send = |call: &str| format!("./self cluster-node send {{target}} {call}");
+    let passed = report(&with_fault(&send("init"), "true"), "--seeds 0..2", 0);
+    assert!(passed["statistics"]["faults"]["command"].as_u64() > Some(0), "{passed}");
+    for (command, undo) in [(&*send("clear"), "true"), ("true", &*send("clear"))] {
+        let folder = with_fault(command, undo);
+        let failed = report(&folder, "--seeds 0..5 --save bug.json", 1);
+        assert_eq!(failed["shrinking"]["after"]["faults"], 1, "{failed}");
+        folder.expect("replay bug.json --confirm-command", 0, "maintenance");
+        report(&folder, "--seeds 0 --nemesis crash", 0);
+    }
+    let never = report(&with_fault("false", "true"), "--seeds 0..2", 3);
+    assert_eq!(never["kind"], Value::from("fault-never-happens"), "{never}");
+}
+
+fn a_fault_may_be_a_clean_stop() {
+    let with_handler = |handler: &str| {
+        let server = "{here}/self cluster-node store kv {syncs}";
+        let script = format!("trap \"{handler}\" TERM; {server} & wait; exit 9");
+        with_file(&(store_after(&script, "") + "[[fault]]\nname = 'stop'\nsignal = 'SIGTERM'"))
+    };
+    with_handler("exit 0").expect("test c.toml --seeds 0 --full", 0, "s1 restarts");
+    with_handler("rm log; exit 0").expect("test c.toml --seeds 0..5", 1, "linearizable");
+    with_handler("exit 7").expect("test c.toml --seeds 0 --max-steps 0", 1, "exits with status 7");
+}
