@@ -71,7 +71,9 @@ pub fn event(cluster: &Cluster, event: &Event) -> Option<String> {
             format!("on {}'s disk, {loss}", cluster.name_of(*node))
         }
         Event::Restart { node } => format!("{} restarts", cluster.name_of(*node)),
-        Event::Exit { node, how } => format!("{} {}", cluster.name_of(*node), excerpt(how, 200)),
+        Event::Exit { node, how, .. } => {
+            format!("{} {}", cluster.name_of(*node), excerpt(how, 200))
+        }
         Event::Leader { node } => format!("{} is the leader", cluster.name_of(*node)),
         Event::FinalPhase => "the final calls begin".to_owned(),
     })

@@ -65,6 +65,9 @@ pub enum Event {
     Exit {
         node: usize,
         how: String,
+        /// Whether a fault of the user has asked the server to stop.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        is_requested: bool,
     },
     /// A fault is to be aimed at the leader, and this server is found to be that.
     Leader {
@@ -172,6 +175,16 @@ impl Call {
 
     pub fn is_final(&self) -> bool {
         self.request["final"] == true
+    }
+
+    /// Whether this is a final call that writes, adds or appends.
+    pub fn is_final_write(&self) -> bool {
+        let mut steps = self.request["value"].as_array().into_iter().flatten();
+        let writes = match self.function() {
+            "txn" => steps.any(|step| step[0] != "r"),
+            function => matches!(function, "write" | "add"),
+        };
+        self.is_final() && writes
     }
 
     pub fn last_time(&self) -> Time {

@@ -129,7 +129,9 @@ impl Summarize for Test {
     fn totals(&self, _: &Commands, Trace { plan, run, verdict, .. }: &Trace) -> Totals<Statistics> {
         let unanswered = run.calls.iter().filter(|call| call.end.is_none()).count() as u64;
         let events = || run.events.iter().map(|timed| &timed.event);
-        let exits = events().filter(|it| matches!(it, Event::Exit { .. })).flat_map(Event::nodes);
+        let exits = events()
+            .filter(|it| matches!(it, Event::Exit { is_requested: false, .. }))
+            .flat_map(Event::nodes);
         let statistics = Statistics {
             unanswered,
             packets: run.packets,

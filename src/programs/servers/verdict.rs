@@ -17,7 +17,8 @@ use crate::harness::verdict::{Outcome, Skip, Stop, Verdict, Violation, unavailab
 /// The history of a run, as `seedbed judge` reads it. Its times are microseconds.
 pub fn history(cluster: &Cluster, run: &Run) -> History {
     let mut events: Vec<(Timestamp, Option<usize>, Value)> = Vec::new();
-    for (index, call) in run.calls.iter().enumerate() {
+    let calls = run.calls.iter().enumerate();
+    for (index, call) in calls.filter(|(_, call)| !is_closing_write(cluster, call)) {
         let mut event = call.request.clone();
         (event["process"], event["type"]) = (call.process.into(), "invoke".into());
         events.push((call.invoked, Some(index), event.clone()));
@@ -52,6 +53,12 @@ pub fn history(cluster: &Cluster, run: &Run) -> History {
         format!("{event}\n")
     });
     History { text: lines.collect(), calls }
+}
+
+/// Whether `call` is the write that follows all final reads. No read can see it, so it is no part
+/// of the history, where it would make those reads seem early.
+fn is_closing_write(cluster: &Cluster, call: &Call) -> bool {
+    call.is_final_write() && matches!(cluster.nodes[call.client].role, Role::Client)
 }
 
 /// The judges that a cluster's file names.

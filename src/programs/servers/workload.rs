@@ -57,6 +57,11 @@ pub enum FinalCall {
     Request(Value),
     /// The client enqueues a value that is new in each attempt.
     Enqueue,
+    /// The client makes the request of [`Workload::final_write`] with this key, and a value that is
+    /// new in each attempt. The round ends when any client is served, as others may be at replicas.
+    Write {
+        key: Value,
+    },
     /// The client dequeues until the queue is empty.
     DequeueAll,
     Acquire,
@@ -161,12 +166,14 @@ impl Workload {
     pub fn final_rounds(&self, made: &[&Value], settings: &Settings) -> Vec<Round> {
         let each = |calls| Round { callers: Callers::All, calls };
         let whole = self.final_read().map(FinalCall::Request);
+        let write = |key: &Value| each(vec![FinalCall::Write { key: key.clone() }]);
         match self.kind {
             Kind::Strings | Kind::Registers => {
                 let keys = made.iter().filter(|it| it["f"] != "read").map(|it| &it["key"]);
                 let read =
                     |key| FinalCall::Request(json!({ "f": "read", "key": key, "final": true }));
-                vec![each(distinct(keys, json!("k0")).into_iter().map(read).collect())]
+                let keys = distinct(keys, json!("k0"));
+                vec![each(keys.iter().map(read).collect()), write(&keys[0])]
             }
             Kind::Transactions(_) => {
                 let steps = made.iter().flat_map(|it| it["value"].as_array()).flatten();
@@ -175,9 +182,10 @@ impl Workload {
                     let steps = Vec::from_iter(keys.iter().map(|key| json!(["r", key, null])));
                     FinalCall::Request(json!({ "f": "txn", "value": steps, "final": true }))
                 };
-                vec![each(keys.chunks(settings.max_txn_length.get().into()).map(read).collect())]
+                let reads = keys.chunks(settings.max_txn_length.get().into()).map(read);
+                vec![each(reads.collect()), write(&keys[0])]
             }
-            Kind::Set | Kind::Counter => vec![each(Vec::from_iter(whole))],
+            Kind::Set | Kind::Counter => vec![each(Vec::from_iter(whole)), write(&Value::Null)],
             Kind::UniqueIds => {
                 vec![each(vec![FinalCall::Request(json!({ "f": "generate", "final": true }))])]
             }
@@ -190,6 +198,22 @@ impl Workload {
                 vec![each(vec![FinalCall::Release]), Round { callers: Callers::InTurn, calls }]
             }
         }
+    }
+
+    /// The request that follows all final reads, and shows that the cluster still accepts a write.
+    pub fn final_write(&self, key: &Value, value: u64) -> Value {
+        let mut request = match self.kind {
+            Kind::Strings => json!({ "f": "write", "key": key, "value": value.to_string() }),
+            Kind::Registers => json!({ "f": "write", "key": key, "value": value }),
+            Kind::Transactions(objects) => {
+                let step = if matches!(objects, Objects::ListAppend) { "append" } else { "w" };
+                json!({ "f": "txn", "value": [[step, key, value]] })
+            }
+            Kind::Counter => json!({ "f": "add", "value": 1 }),
+            _ => json!({ "f": "add", "value": value }),
+        };
+        request["final"] = true.into();
+        request
     }
 
     /// The endless sequence of a seed's calls. The holder of a lock is filled in when its call is

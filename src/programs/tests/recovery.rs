@@ -8,6 +8,7 @@ use crate::common::Folder;
 pub fn all() -> Vec<Trial> {
     trials![
         a_server_that_falls_silent_is_a_violation_for_each_object,
+        a_server_that_only_serves_reads_is_a_violation,
         a_cluster_that_does_not_recover_is_saved_and_shrunk,
         a_client_with_its_own_history_must_be_served,
         every_written_key_is_read_again,
@@ -32,6 +33,18 @@ fn a_server_that_falls_silent_is_a_violation_for_each_object() {
     let folder = with_file(&store_with("kv", "hangs"));
     let allowed = report(&folder, "--seeds 0 --set may-stay-unavailable=true", 3);
     assert_eq!(allowed["verdict"], "vacuous");
+}
+
+fn a_server_that_only_serves_reads_is_a_violation() {
+    for object in ["kv", "register", "set", "counter", "list-append", "rw-register"] {
+        let folder = with_file(&store_with(object, "read-only"));
+        let failed = report(&folder, "--seeds 0 --repeat 1 --max-steps 0", 1);
+        assert_eq!(failed["violation"]["property"], SERVES_CALLS, "{object}");
+    }
+    // One client that can write is enough.
+    let replica =
+        "[[client]]\nnames = ['c0']\ncommand = './self cluster-node reader s1'\n[[client]]";
+    report(&with_file(&store("kv").replace("[[client]]", replica)), "--seeds 0..2", 0);
 }
 
 fn a_cluster_that_does_not_recover_is_saved_and_shrunk() {

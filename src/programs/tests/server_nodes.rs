@@ -20,6 +20,11 @@ pub fn main(arguments: &[String]) {
         ["cache", host, falls_back] => cache(host, falls_back == "yes"),
         ["client", host] => client(host, 0),
         ["client", host, padding] => client(host, padding.parse().unwrap()),
+        ["reader", host] => io::stdin().lines().for_each(|line| {
+            let call: Value = serde_json::from_str(&line.unwrap()).unwrap();
+            let read = (call["f"] == "read").then(|| completion(host, &call));
+            println!("{}", read.unwrap_or(json!({ "type": "fail" })));
+        }),
         ["send", host, name] => drop(request(host, &json!({ "f": name }), 300).unwrap()),
         ["recorder", host, first] => recorder(host, first.parse().unwrap()),
         ["unix", path] => drop(std::os::unix::net::UnixListener::bind(path).unwrap()),
@@ -114,6 +119,7 @@ fn serve(bug: &str, mut answer: impl FnMut(&Value) -> Option<Value>) {
 /// It logs each call, and replays its log after a restart. `bug` may be one of these:
 ///
 /// - `hangs`: it answers 12 calls, and no more.
+/// - `read-only`: after 12 calls, it answers only reads.
 /// - `starts-late`: after a restart, it answers nothing for a minute.
 /// - `forgets`: it drops its lowest key when it has more than 8.
 /// - `needs-init`: it answers nothing before the call `init`.
@@ -131,7 +137,10 @@ fn store(object: &str, syncs: bool, bug: &str) {
     let (start, mut calls, mut has_init) = (Instant::now(), 0, bug != "needs-init");
     serve(bug, |call| {
         (calls, has_init) = (calls + 1, has_init || call["f"] == "init");
-        if !has_init || bug == "hangs" && calls > 12 || is_late && start.elapsed().as_secs() < 60 {
+        let mut steps = call["value"].as_array().into_iter().flatten();
+        let reads = call["f"] == "read" || call["f"] == "txn" && steps.all(|step| step[0] == "r");
+        let is_stuck = calls > 12 && (bug == "hangs" || bug == "read-only" && !reads);
+        if !has_init || is_stuck || is_late && start.elapsed().as_secs() < 60 {
             return None;
         }
         // The first line end sets the call apart from one that was torn.

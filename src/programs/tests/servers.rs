@@ -12,36 +12,47 @@ struct Example {
     name: &'static str,
     /// The property that the file violates as it is.
     violates: &'static str,
-    /// The setting with which it passes under the same faults.
+    /// The options with which it passes.
     mend: Option<&'static str>,
 }
 
-const ALL: [Example; 7] = [
-    Example { name: "memcached", violates: "linearizable", mend: Some("retries=1000") },
+/// The examples that every run of CI tests briefly.
+const QUICK: [Example; 6] = [
+    Example { name: "memcached", violates: "linearizable", mend: Some("--set retries=1000") },
     Example { name: "redis-sentinel", violates: "eventual", mend: None },
-    Example { name: "redis-aof", violates: "eventual", mend: Some("fsync=always") },
-    Example { name: "redis-lock", violates: "linearizable", mend: Some("expiry=0") },
-    Example { name: "etcd", violates: "linearizable", mend: Some("reads=linearizable") },
-    Example { name: "etcd-lock", violates: "eventual", mend: Some("lock=fenced") },
-    Example { name: "zookeeper", violates: "linearizable", mend: Some("reads=quorum") },
+    Example { name: "redis-aof", violates: "eventual", mend: Some("--set fsync=always") },
+    Example { name: "redis-lock", violates: "linearizable", mend: Some("--set expiry=0") },
+    Example { name: "etcd", violates: "linearizable", mend: Some("--set reads=linearizable") },
+    Example { name: "etcd-lock", violates: "eventual", mend: Some("--set lock=fenced") },
+];
+
+/// The examples that are tested only at night.
+const SLOW: [Example; 3] = [
+    Example { name: "nats", violates: "eventual", mend: Some("--nemesis crash") },
+    Example { name: "redis-cluster", violates: "eventual", mend: Some("--set wait=1") },
+    Example { name: "zookeeper", violates: "linearizable", mend: Some("--set reads=quorum") },
+];
+
+/// The slowest examples, which have a nightly part of their own.
+const DATABASES: [Example; 2] = [
+    Example { name: "postgres", violates: "linearizable", mend: Some("--set commit=remote_apply") },
+    Example { name: "mongodb", violates: "eventual", mend: Some("--set w=majority") },
 ];
 
 pub fn all() -> Vec<Trial> {
     let mut trials =
         trials![the_start_works, nightly_the_page_on_real_servers_shows_what_is_printed];
-    for example in ALL {
-        let trial = |prefix: &str, test: fn(Example)| {
-            Trial::test(format!("{prefix}_{}", example.name.replace('-', "_")), move || {
-                test(example);
-                Ok(())
-            })
-        };
-        trials.push(trial("nightly_many_seeds_of", Example::test_thoroughly));
-        // Its runs take several times as long as those of any other.
-        if example.name != "zookeeper" {
-            trials.push(trial("real_servers_of", Example::test_briefly));
-        }
+    let trial = |prefix: &str, example: Example, test: fn(Example)| {
+        Trial::test(format!("{prefix}_{}", example.name.replace('-', "_")), move || {
+            test(example);
+            Ok(())
+        })
+    };
+    trials.extend(QUICK.map(|example| trial("real_servers_of", example, Example::test_briefly)));
+    for example in QUICK.into_iter().chain(SLOW) {
+        trials.push(trial("nightly_many_seeds_of", example, Example::test_thoroughly));
     }
+    trials.extend(DATABASES.map(|it| trial("nightly_database", it, Example::test_thoroughly)));
     trials.into_iter().map(|trial| trial.with_ignored_flag(true)).collect()
 }
 
@@ -60,7 +71,7 @@ impl Example {
         let notes = &serde_json::from_str::<Value>(&replay).unwrap()["notes"];
         assert_eq!(notes.as_array().map(Vec::len), Some(0), "{notes}");
         if let Some(mend) = self.mend {
-            self.report(&folder, &format!("--set {mend} {passing}"), 0);
+            self.report(&folder, &format!("{mend} {passing}"), 0);
         }
         failed
     }

@@ -105,7 +105,8 @@ fn a_fault_may_be_a_clean_stop() {
         let script = format!("trap \"{handler}\" TERM; {server} & wait; exit 9");
         with_file(&(store_after(&script, "") + "[[fault]]\nname = 'stop'\nsignal = 'SIGTERM'"))
     };
-    with_handler("exit 0").expect("test c.toml --seeds 0 --full", 0, "s1 restarts");
+    let printed = with_handler("exit 0").expect("test c.toml --seeds 0 --full", 0, "s1 restarts");
+    assert!(!printed.contains("has exited"), "{printed}");
     with_handler("rm log; exit 0").expect("test c.toml --seeds 0..5", 1, "linearizable");
     with_handler("exit 7").expect("test c.toml --seeds 0 --max-steps 0", 1, "exits with status 7");
 }

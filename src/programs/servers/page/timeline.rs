@@ -204,7 +204,7 @@ pub fn svg(cluster: &Cluster, trace: &Trace, period: Range<Time>) -> String {
                 let end = run.end_of_fault(index).map_or(run.end, |end| end.time);
                 timeline.draw_fault(fault, &(begin..end));
             }
-            Event::Exit { node, how } if timeline.period.contains(&begin) => {
+            Event::Exit { node, how, .. } if timeline.period.contains(&begin) => {
                 let Some(top) = timeline.y(Some(*node)) else { continue };
                 let class = if run.failed_node == Some(*node) { "core" } else { "failed" };
                 timeline.rectangle(class, &(begin..begin), [top, LANE], how);

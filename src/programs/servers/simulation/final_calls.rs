@@ -10,6 +10,7 @@ use crate::harness::time::{SECOND, Time};
 use crate::harness::verdict::Outcome;
 use crate::servers::recovery::FINAL_CALL_TIMEOUT;
 use crate::servers::revision::Revision;
+use crate::servers::run::Call;
 use crate::servers::workload::{Callers, FinalCall};
 
 /// The time after which a final call that is not served is made again.
@@ -95,6 +96,10 @@ impl Simulation<'_> {
             && let Some(Round { mut clients, count, calls }) = self.final_calls.rounds.pop_front()
         {
             clients.retain(|client| !self.final_calls.given_up.contains(client));
+            // A final write would hide that no write of the load has succeeded.
+            if matches!(calls[..], [FinalCall::Write { .. }]) && !self.has_written() {
+                continue;
+            }
             for client in clients.into_iter().take(count) {
                 let timeout = self
                     .schedule(self.now + FINAL_CALL_TIMEOUT, Pending::FinalCallTimeout { client });
@@ -108,19 +113,28 @@ impl Simulation<'_> {
         }
     }
 
+    /// Whether a call of the same function as the final write has succeeded.
+    fn has_written(&self) -> bool {
+        let writes = |call: &&Call| matches!(call.function(), "write" | "add" | "txn");
+        self.run.calls.iter().filter(writes).any(|call| !call.is_final() && call.has_succeeded())
+    }
+
     /// Lets `client` make its current final call, or ends its turn if none is left.
     pub(super) fn make_final_call(&mut self, client: usize) {
         let may_hold_lock = self.client(client).may_hold_lock;
         let Some(turn) = self.final_calls.turns.get_mut(&client) else { return };
         turn.calls.pop_front_if(|call| matches!(call, FinalCall::Release) && !may_hold_lock);
         let name = self.cluster.name_of(client);
+        let fresh = || {
+            let planned = self.plan.calls.iter().filter_map(|it| it.request["value"].as_u64());
+            planned.max().unwrap_or(0).saturating_add(1 + self.run.calls.len() as u64)
+        };
         let request = match turn.calls.front() {
             Some(FinalCall::Request(request)) => request.clone(),
-            Some(FinalCall::Enqueue) => {
-                let planned = self.plan.calls.iter().filter_map(|it| it.request["value"].as_u64());
-                let value =
-                    planned.max().unwrap_or(0).saturating_add(1 + self.run.calls.len() as u64);
-                json!({ "f": "enqueue", "value": value, "final": true })
+            Some(FinalCall::Enqueue) => json!({ "f": "enqueue", "value": fresh(), "final": true }),
+            Some(FinalCall::Write { key }) => {
+                let workload = self.test.workload.as_ref().expect("a workload has the rounds");
+                workload.final_write(key, fresh())
             }
             Some(FinalCall::DequeueAll) => json!({ "f": "dequeue", "final": true }),
             Some(FinalCall::Acquire) => json!({ "f": "acquire", "value": name, "final": true }),
@@ -176,6 +190,9 @@ impl Simulation<'_> {
                     .queue
                     .schedule(self.now + FINAL_CALL_TIMEOUT, Pending::FinalCallTimeout { client });
             }
+            if matches!(served, Some(FinalCall::Write { .. })) {
+                self.final_calls.turns.values_mut().for_each(|other| other.calls.clear());
+            }
         }
         self.schedule(time, Pending::FinalCallRetry { client });
         self.now
@@ -183,7 +200,10 @@ impl Simulation<'_> {
 
     /// Ends the final calls of `client`, because one has not been served in time.
     pub(super) fn give_up_final_calls(&mut self, client: usize) {
-        self.final_calls.turns.remove(&client);
+        if self.final_calls.turns.remove(&client).is_some_and(|turn| turn.calls.is_empty()) {
+            // Another client's write has ended the round.
+            return self.begin_rounds();
+        }
         self.final_calls.given_up.insert(client);
         self.client(client).backlog.clear();
         self.run.unserved.extend(self.run.calls.iter().rposition(|call| call.client == client));

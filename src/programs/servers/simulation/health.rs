@@ -97,10 +97,12 @@ impl Simulation<'_> {
         if matches!(definition.role, Role::Tasks) && !failure.is_supervisor_limit() {
             return self.end_task(node, Some(failure));
         }
-        self.record(Event::Exit { node, how: how.clone() });
+        let is_requested =
+            is_clean(failure) && self.machines[node].may_stop_until >= Some(self.now);
+        self.record(Event::Exit { node, how: how.clone(), is_requested });
         if failure.is_supervisor_limit() {
             return Err(self.incomplete(node, &how));
-        } else if is_clean(failure) && self.machines[node].may_stop_until >= Some(self.now) {
+        } else if is_requested {
             self.note_stop(node);
             return Ok(());
         }

@@ -73,7 +73,7 @@ impl Simulation<'_> {
                 self.fail_if_unsupported(node, &how)?;
                 return Err(self.unusable(node, &how));
             }
-            _ => self.record(Event::Exit { node, how }),
+            _ => self.record(Event::Exit { node, how, is_requested: false }),
         }
         self.start_next_task(node)
     }
