@@ -25,6 +25,8 @@ jobs:
     container: rust:1.95-bookworm
     steps:
       - uses: actions/checkout@v4
+      - if: matrix.part == 'databases'
+        uses: mamba-org/setup-micromamba@v2
       - run: .ci/nightly ${{ matrix.part }}
       - uses: actions/upload-artifact@v4
         if: always()

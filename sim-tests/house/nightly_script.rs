@@ -12,9 +12,10 @@ use tempfile::TempDir;
 const SEEDBED: &str = "target/debug/seedbed";
 
 /// What the replacements of the programs do, after they have recorded their arguments.
-const PROGRAMS: [(&str, &str); 4] = [
+const PROGRAMS: [(&str, &str); 5] = [
     ("cargo", "echo 'test result: ok. 10 passed; 0 failed'"),
     ("apt-get", ""),
+    ("micromamba", ""),
     ("sudo", ""),
     (SEEDBED, "cp -r computed/. \"$3\""),
 ];
@@ -101,8 +102,14 @@ fn folder_of(target: &Value) -> PathBuf {
 #[test]
 fn each_slow_test_is_in_one_part() {
     let night = Checkout::new().run(&[]);
-    let selections =
-        night.commands.iter().filter_map(|it| it.strip_suffix(" -- --ignored nightly"));
+    let selections = night.commands.iter().filter_map(|command| {
+        let Some((programs, skipped)) = command.split_once(" -- --ignored nightly --skip ") else {
+            return command.strip_suffix(" -- --ignored nightly");
+        };
+        let rest = format!("{programs} -- --ignored {skipped}");
+        assert!(night.commands.contains(&rest), "no part runs `{rest}`");
+        Some(programs)
+    });
     let words = selections.flat_map(|command| command.split(' '));
     let mut selected = Vec::from_iter(words.filter_map(|word| word.strip_prefix("--test=")));
     selected.sort_unstable();

@@ -1,7 +1,6 @@
 //! Runs one program either as the node of a cluster, or on Linux itself.
 
 use std::net::Ipv4Addr;
-use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
@@ -28,8 +27,25 @@ pub fn in_new_folder<T>(work: impl FnOnce(&Path) -> T) -> T {
     work(&folder)
 }
 
+/// Lets `launch` run without privilege, so that no test can change the host, and the same tests are
+/// skipped for each user. `folder` is the one from [`in_new_folder`].
+fn drop_privilege(launch: &mut Launch, folder: &Path) {
+    if !nix::unistd::geteuid().is_root() {
+        return;
+    }
+    for path in folder.ancestors().take(2) {
+        std::os::unix::fs::chown(path, Some(NOBODY), Some(NOBODY)).unwrap();
+    }
+    let program = std::mem::replace(&mut launch.program, "/usr/bin/setpriv".into());
+    let options =
+        [format!("--reuid={NOBODY}"), format!("--regid={NOBODY}"), "--clear-groups".into()];
+    launch.arguments.splice(..0, options.into_iter().chain([program.display().to_string()]));
+}
+
 /// The standard output of a launch on a machine as a cluster has it, whose own folder is `folder`.
 pub fn run_as_node(tracer: &Tracer, mut launch: Launch, folder: &Path) -> Vec<String> {
+    let name = launch.arguments.iter().skip(2).find(|it| *it != "run").cloned();
+    drop_privilege(&mut launch, folder);
     let root = folder.parent().unwrap();
     std::fs::create_dir(root.join("shm")).unwrap();
     std::fs::write(root.join("hosts"), "127.0.0.1 localhost\n10.0.0.1 node\n").unwrap();
@@ -61,25 +77,16 @@ pub fn run_as_node(tracer: &Tracer, mut launch: Launch, folder: &Path) -> Vec<St
     let has_failed = failure != Some(Failure::Exited(0)) || log.contains("Traceback");
     if has_failed {
         let last = lines[lines.len().saturating_sub(12)..].join("\n");
-        println!(
-            "{:?} ends with {failure:?}:\n{last}\n{log}",
-            launch.arguments.iter().skip(2).find(|it| *it != "run")
-        );
+        println!("{name:?} ends with {failure:?}:\n{last}\n{log}");
     }
     lines
 }
 
-/// The standard output of a launch on Linux itself, with `folder` for temporary files. It never
-/// runs as root, so that no test can change the host.
-pub fn run_on_linux(launch: Launch, folder: &Path) -> Vec<String> {
+/// The standard output of a launch on Linux itself, with `folder` for temporary files.
+pub fn run_on_linux(mut launch: Launch, folder: &Path) -> Vec<String> {
+    drop_privilege(&mut launch, folder);
     let mut command = Command::new("timeout");
     command.args(["--kill-after=5", "240"]).arg(&launch.program).args(&launch.arguments);
-    if nix::unistd::geteuid().is_root() {
-        for path in folder.ancestors().take(2) {
-            std::os::unix::fs::chown(path, Some(NOBODY), Some(NOBODY)).unwrap();
-        }
-        command.uid(NOBODY).gid(NOBODY);
-    }
     command.current_dir(&launch.folder).env_clear().envs(launch.environment);
     let output =
         command.env("TMPDIR", folder).env("PYTHONDONTWRITEBYTECODE", "1").output().unwrap();

@@ -128,9 +128,8 @@ impl Suite {
     }
 }
 
-/// Asserts that `suite` has exactly its expected differences. Returns the number of tests that pass
-/// as a node, and the number of those that pass only on Linux.
-fn compare(suite: &Suite) -> [usize; 2] {
+/// The tests of `suite` that pass as a node, and those that pass only on Linux.
+fn compare(suite: &Suite) -> [BTreeSet<String>; 2] {
     let mut tests = suite.tests();
     let as_node = |tracer: &Tracer| {
         suite.passing(&tests, &|launch, folder| run_as_node(tracer, launch, folder))
@@ -148,16 +147,27 @@ fn compare(suite: &Suite) -> [usize; 2] {
         passed.len(),
         differences.len()
     );
-
-    let expected = BTreeSet::from_iter(entries(include_str!("suites/differences.txt")));
-    let new = Vec::from_iter(differences.iter().filter(|it| !expected.contains(it.as_str())));
-    let gone = Vec::from_iter(expected.iter().filter(|test| passed.contains(**test)));
-    assert!(new.is_empty() && gone.is_empty(), "new differences: {new:#?}\nno longer: {gone:#?}");
-    [passed.len(), differences.len()]
+    [passed, differences]
 }
 
-fn compare_python(modules: &[&'static str]) -> Vec<[usize; 2]> {
-    modules.iter().map(|module| compare(&Suite::Python { module })).collect()
+/// Asserts that `suites` have exactly their expected differences, and that 98.5 % of the tests that
+/// pass on Linux pass as a node.
+fn check(suites: impl Iterator<Item = Suite>) {
+    let [mut passed, mut differences] = [BTreeSet::new(), BTreeSet::new()];
+    let mut expected = BTreeSet::new();
+    for suite in suites {
+        let [as_node, only_on_linux] = compare(&suite);
+        passed.extend(as_node);
+        differences.extend(only_on_linux);
+        let is_own = |test: &&str| test.split('.').next() == Some(suite.name());
+        expected.extend(
+            entries(include_str!("suites/differences.txt")).filter(is_own).map(str::to_owned),
+        );
+    }
+    println!("{} tests pass as a node, and {} more on Linux", passed.len(), differences.len());
+    let [new, gone] = [&differences - &expected, &expected - &differences];
+    assert!(new.is_empty() && gone.is_empty(), "new differences: {new:#?}\nno longer: {gone:#?}");
+    assert!(passed.len() * 1000 >= (passed.len() + differences.len()) * 985);
 }
 
 /// The modules of CPython that take a few seconds each.
@@ -174,16 +184,13 @@ const QUICK: [&str; 7] = [
 #[test]
 #[ignore = "needs cpython"]
 fn the_quick_suites_of_cpython_pass_as_on_linux() {
-    compare_python(&QUICK);
+    check(QUICK.into_iter().map(|module| Suite::Python { module }));
 }
 
 #[test]
 #[ignore = "nightly"]
 fn nightly_nearly_all_tests_that_pass_on_linux_pass_as_a_node() {
     let slow = ["test_asyncio", "test_signal", "test_socket", "test_subprocess", "test_threading"];
-    let mut counts = compare_python(&[&QUICK[..], &slow].concat());
-    counts.extend(["net", "os", "time"].map(|package| compare(&Suite::go(package))));
-    let [passed, differences] = [0, 1].map(|at| counts.iter().map(|it| it[at]).sum::<usize>());
-    println!("{passed} tests pass as a node, and {differences} more on Linux");
-    assert!(passed * 1000 >= (passed + differences) * 985);
+    let python = QUICK.into_iter().chain(slow).map(|module| Suite::Python { module });
+    check(python.chain(["net", "os", "time"].into_iter().map(Suite::go)));
 }

@@ -26,7 +26,7 @@ def load(module: str) -> dict[str, unittest.TestCase]:
     return {case.id().removeprefix("test."): case for case in cases(suite)}
 
 
-class Result(unittest.TextTestResult):
+class Result(unittest.TestResult):
     def startTest(self, test: unittest.TestCase) -> None:
         # The limit on CPU time counts from the last wait, and must end the test that exceeds it.
         time.sleep(0.001)
@@ -47,7 +47,9 @@ def main(command: str, names: list[str]) -> None:
     known: dict[str, unittest.TestCase] = {}
     for module in dict.fromkeys(name.rsplit(".", 2)[0] for name in names):
         known |= load(module)
-    unittest.TextTestRunner(resultclass=Result).run(unittest.TestSuite(known[it] for it in names))
+    result = unittest.TestSuite(known[it] for it in names).run(Result())
+    for test, traceback in result.errors + result.failures:
+        print(test.id(), traceback, file=sys.stderr)
 
 
 if __name__ == "__main__":
