@@ -48,6 +48,7 @@ pub fn watch() {
         // A run notices the interrupt only between two steps, and a step may take seconds.
         thread::sleep(GRACE);
         scratch::abandon(|| {
+            seedbed_supervisor::local::abandon_ipc_objects();
             warn(format_args!("seedbed: interrupted, and ended without a result"));
             std::process::exit(NO_VERDICT.into())
         });

@@ -386,12 +386,17 @@ impl Cluster {
         of_nodes.chain(of_tasks).filter(|(_, command)| !command.is_empty())
     }
 
-    /// The cluster file, and the files beside it that a command names.
+    /// The cluster file, and the files beside it that it names.
     pub fn named_files(&self) -> Vec<PathBuf> {
-        let words = self.commands().flat_map(|(_, command)| command);
-        let words = words.flat_map(|word| word.split([' ', '=', ';', '\'', '"', '\n']));
-        let names = words.filter_map(|it| it.strip_prefix(CLUSTER_FOLDER).or(it.strip_prefix('.')));
-        let paths = names.map(|name| self.source.folder().join(name.trim_start_matches('/')));
+        let values =
+            self.nodes.iter().flat_map(|it| it.environment.values().chain(it.files.values()));
+        let texts = self.commands().flat_map(|(_, command)| command).chain(values);
+        let words = texts.flat_map(|text| text.split([' ', '=', ';', '\'', '"', '\n']));
+        let names = words.filter_map(|word| match word.strip_prefix(CLUSTER_FOLDER) {
+            Some(name) => Some(name.trim_start_matches('/')),
+            None => word.starts_with('.').then_some(word),
+        });
+        let paths = names.map(|name| self.source.folder().join(name));
         paths.chain([self.source.path.clone()]).filter(|path| path.is_file()).collect()
     }
 

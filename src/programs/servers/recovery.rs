@@ -2,7 +2,7 @@
 
 use super::cluster::{Cluster, Role};
 use super::run::{Call, Run};
-use crate::harness::time::{self, SECOND, Time};
+use crate::harness::time::{self, MILLISECOND, SECOND, Time};
 use crate::harness::verdict::{Outcome, Violation};
 
 /// The name of the property.
@@ -10,6 +10,10 @@ pub const SERVES_CALLS: &str = "the cluster serves calls when it has no fault";
 
 /// The time for which a client repeats a final call that is not served.
 pub const FINAL_CALL_TIMEOUT: Time = 30 * SECOND;
+
+/// The time from the start of the clients to the load. A client with its own history is so much
+/// early.
+pub const CLIENT_STARTUP: Time = 200 * MILLISECOND;
 
 /// The least time for which the last calls of a client with its own history must have failed.
 const FAILING_MIN: Time = SECOND;
@@ -41,7 +45,7 @@ fn last_own_failure(cluster: &Cluster, run: &Run, client: usize) -> Option<usize
         Some(_) if last.outcome() == Outcome::Failed && may_be_refused(last) => return None,
         Some(end) => end.timestamp.time,
     };
-    let is_late_final = last.is_final() && last.invoked.time >= calm + allowed;
+    let is_late_final = last.is_final() && last.invoked.time + CLIENT_STARTUP >= calm + allowed;
     (is_late_final || until >= since.max(calm) + allowed.max(FAILING_MIN)).then_some(index)
 }
 

@@ -121,6 +121,12 @@ pub struct Run {
     /// The servers that no successful call has reached after their last restart.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unreached: Vec<usize>,
+    /// The servers that still run at the end, although a fault has sent them a signal to stop.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unstopped: Vec<usize>,
+    /// The machine of a fault of the user whose `undo` has not succeeded by the end.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub not_undone: Option<usize>,
     /// The servers that no other node could reach when they were ready, each with the loopback
     /// address at which it listened.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -177,14 +183,13 @@ impl Call {
         self.request["final"] == true
     }
 
-    /// Whether this is a final call that writes, adds or appends.
-    pub fn is_final_write(&self) -> bool {
+    /// Whether this call writes, adds or appends.
+    pub fn writes(&self) -> bool {
         let mut steps = self.request["value"].as_array().into_iter().flatten();
-        let writes = match self.function() {
+        match self.function() {
             "txn" => steps.any(|step| step[0] != "r"),
             function => matches!(function, "write" | "add"),
-        };
-        self.is_final() && writes
+        }
     }
 
     pub fn last_time(&self) -> Time {
@@ -240,6 +245,8 @@ impl Run {
             .chain(self.calls.iter().map(|call| call.client))
             .chain(self.logs.iter().map(|line| line.node))
             .chain(self.failed_node)
+            .chain(self.not_undone)
+            .chain(self.unstopped.iter().copied())
             .chain(
                 self.unreached
                     .iter()

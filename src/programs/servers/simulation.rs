@@ -28,9 +28,10 @@ use super::cluster::Cluster;
 use super::faults::Fault;
 use super::host::{self, Commands};
 use super::plan::{Plan, PlannedCall};
-use super::recovery::{self, Outage};
+use super::recovery::{self, CLIENT_STARTUP, Outage};
 use super::revision::Revision;
 use super::run::{Event, Run, TimedEvent, Timestamp};
+use super::tasks::TaskId;
 use crate::harness::outside::Outside;
 use crate::harness::queue::{Due, EventQueue};
 use crate::harness::scratch;
@@ -43,9 +44,8 @@ use contacts::Contacts;
 use final_calls::FinalCalls;
 use links::Links;
 use machines::Machine;
+use tasks::Purpose;
 
-/// The time from the start of the clients to their first call.
-const CLIENT_STARTUP: Time = 200 * MILLISECOND;
 /// The time after the recovery in which open calls may still end, and clients with their own
 /// history must exit.
 const LAST_CALLS: Time = 10 * SECOND;
@@ -108,6 +108,10 @@ enum Pending {
     TaskTimeout {
         node: usize,
     },
+    /// The `undo` of a fault, which has failed, runs again.
+    UndoRetry {
+        task: TaskId,
+    },
     /// A client makes its current final call again.
     FinalCallRetry {
         client: usize,
@@ -139,6 +143,8 @@ struct Simulation<'a> {
     /// The faults that are present, in the order in which they began, each with its index in the
     /// plan. An aimed fault has its target.
     faults: Vec<(usize, Fault)>,
+    /// The `undo` of each fault whose `command` has succeeded, until that `undo` has too.
+    owed_undos: BTreeSet<TaskId>,
     /// The server that was the last to log that it is the leader, unless it has stopped since.
     logged_leader: Option<usize>,
     /// The time from the end of the load to the final calls.
@@ -233,6 +239,7 @@ impl<'a> Simulation<'a> {
             contacts: Contacts::default(),
             outside: OutsideFiles::new(folder),
             faults: Vec::new(),
+            owed_undos: BTreeSet::new(),
             logged_leader: None,
             recovery: test.cluster.recovery,
             final_calls: FinalCalls::default(),
@@ -284,6 +291,7 @@ impl<'a> Simulation<'a> {
             Pending::FaultEnds { index } => self.end_fault(index)?,
             Pending::Continue { client } => self.make_next_call(client),
             Pending::TaskTimeout { node } => self.end_task(node, None)?,
+            Pending::UndoRetry { task } => self.queue_task(task, Purpose::UndoFault)?,
             Pending::FinalCallRetry { client } => self.make_final_call(client),
             Pending::FinalCallTimeout { client } => self.give_up_final_calls(client),
             Pending::EndOfLoad => self.end_load(),
@@ -351,6 +359,7 @@ impl<'a> Simulation<'a> {
         let is_checked = self.test.revision >= Revision::Recovery
             && !self.cluster.may_stay_unavailable
             && !self.plan.is_cut
+            && self.owed_undos.is_empty()
             && !self.faults.iter().any(|(_, fault)| fault.kills());
         let outages = match is_checked {
             true => recovery::outages(self.cluster, &self.run, &|client| self.is_excused(client)),
@@ -370,6 +379,10 @@ impl<'a> Simulation<'a> {
         }
         if self.test.revision >= Revision::Recovery {
             self.run.unreached = self.unreached_servers();
+            let servers = self.cluster.servers();
+            self.run.unstopped = servers.filter(|it| self.machines[*it].is_asked_to_stop).collect();
+            let owed = self.owed_undos.first().filter(|_| !self.plan.is_cut);
+            self.run.not_undone = owed.map(|task| self.cluster.tasks.all[task.0].node);
         }
         for node in 0..self.machines.len() {
             self.flush_log(node);

@@ -7,7 +7,7 @@ use seedbed_support::plural::counted;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::cluster::Cluster;
+use super::cluster::{Cluster, Role};
 use super::host::{self, Commands};
 use super::run::Event;
 use super::{Test, Trace};
@@ -34,7 +34,7 @@ pub struct Subject {
     has_leader: bool,
 }
 
-/// The runs in which something has happened to one server.
+/// The runs in which something has happened to one node.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 struct Occurrences {
     runs: u64,
@@ -42,26 +42,25 @@ struct Occurrences {
     seed: u64,
 }
 
-/// The occurrences of something, by the name of the server.
+/// The occurrences of something, by the name of the node.
 #[derive(Default, Serialize, Deserialize)]
-struct ByServer(BTreeMap<String, Occurrences>);
+struct ByNode(BTreeMap<String, Occurrences>);
 
-impl ByServer {
-    /// The occurrences at the servers `nodes` in the run of `seed`.
-    fn of_run(cluster: &Cluster, nodes: impl Iterator<Item = usize>, seed: u64) -> ByServer {
-        let servers = nodes.filter(|node| cluster.servers().contains(node));
-        ByServer(
-            servers.map(|it| (cluster.name_of(it).into(), Occurrences { runs: 1, seed })).collect(),
+impl ByNode {
+    /// The occurrences at `nodes` in the run of `seed`.
+    fn of_run(cluster: &Cluster, nodes: impl Iterator<Item = usize>, seed: u64) -> ByNode {
+        ByNode(
+            nodes.map(|it| (cluster.name_of(it).into(), Occurrences { runs: 1, seed })).collect(),
         )
     }
 
-    fn add(&mut self, next: ByServer) {
+    fn add(&mut self, next: ByNode) {
         for (name, more) in next.0 {
             self.0.entry(name).and_modify(|sum| add(&mut sum.runs, more.runs)).or_insert(more);
         }
     }
 
-    /// One note for each server, which begins with what `clause` says about it.
+    /// One note for each node, which begins with what `clause` says about it.
     fn notes(&self, clause: fn(&str) -> String) -> impl Iterator<Item = String> {
         self.0.iter().map(move |(name, Occurrences { runs, seed })| {
             format!("{} in {}, first for seed {seed}", clause(name), counted(*runs, "run"))
@@ -82,10 +81,16 @@ pub struct Statistics {
     packets: u64,
     /// The servers that have exited by themselves.
     #[serde(default)]
-    exited: ByServer,
+    exited: ByNode,
     /// The servers that no successful call has reached after their last restart.
     #[serde(default)]
-    unreached: ByServer,
+    unreached: ByNode,
+    /// The servers that have not exited after a signal to stop.
+    #[serde(default)]
+    unstopped: ByNode,
+    /// The faults of the user whose command has failed, and the search for the leader if it has.
+    #[serde(default)]
+    failed_tasks: ByNode,
     /// The number of faults for which the leader was found.
     #[serde(default)]
     aimed: u64,
@@ -104,6 +109,8 @@ impl totals::Statistics for Statistics {
         add(&mut self.runs_with_recovery, next.runs_with_recovery);
         self.exited.add(next.exited);
         self.unreached.add(next.unreached);
+        self.unstopped.add(next.unstopped);
+        self.failed_tasks.add(next.failed_tasks);
     }
 }
 
@@ -129,14 +136,22 @@ impl Summarize for Test {
     fn totals(&self, _: &Commands, Trace { plan, run, verdict, .. }: &Trace) -> Totals<Statistics> {
         let unanswered = run.calls.iter().filter(|call| call.end.is_none()).count() as u64;
         let events = || run.events.iter().map(|timed| &timed.event);
-        let exits = events()
-            .filter(|it| matches!(it, Event::Exit { is_requested: false, .. }))
-            .flat_map(Event::nodes);
+        let exits = || {
+            events()
+                .filter(|it| matches!(it, Event::Exit { is_requested: false, .. }))
+                .flat_map(Event::nodes)
+        };
+        let of_run = |nodes: &mut dyn Iterator<Item = usize>| {
+            ByNode::of_run(&self.cluster, nodes, plan.seed)
+        };
+        let role = |node: &usize| &self.cluster.nodes[*node].role;
         let statistics = Statistics {
             unanswered,
             packets: run.packets,
-            exited: ByServer::of_run(&self.cluster, exits, plan.seed),
-            unreached: ByServer::of_run(&self.cluster, run.unreached.iter().copied(), plan.seed),
+            exited: of_run(&mut exits().filter(|it| matches!(role(it), Role::Server(_)))),
+            failed_tasks: of_run(&mut exits().filter(|it| matches!(role(it), Role::Tasks))),
+            unreached: of_run(&mut run.unreached.iter().copied()),
+            unstopped: of_run(&mut run.unstopped.iter().copied()),
             aimed: events().filter(|event| matches!(event, Event::Leader { .. })).count() as u64,
             runs_with_recovery: 1,
             ..Statistics::default()
@@ -226,6 +241,10 @@ impl Summarize for Test {
                 format!("no successful call has reached {name} after its last restart")
             }),
         );
+        notes.extend(
+            counts.unstopped.notes(|name| format!("{name} has not exited after a signal to stop")),
+        );
+        notes.extend(counts.failed_tasks.notes(|name| format!("a command of `{name}` has failed")));
         let is_all_synced = totals.has_tested(Nemesis::PowerLoss) && counts.unsynced == 0;
         notes.extend(totals.notes_on_disks(is_all_synced));
         notes
@@ -265,6 +284,8 @@ impl Summarize for Test {
             "aimed_at_leader": totals.statistics.aimed,
             "exited": totals.statistics.exited,
             "unreached": totals.statistics.unreached,
+            "unstopped": totals.statistics.unstopped,
+            "failed_commands": totals.statistics.failed_tasks,
             "packets": totals.statistics.packets,
         });
     }

@@ -26,7 +26,7 @@ pub struct Task {
 }
 
 /// The index of a task in [`Tasks::all`].
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TaskId(pub usize);
 
 /// How the leader is found.

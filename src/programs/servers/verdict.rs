@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use super::Test;
 use super::cluster::{Cluster, Role};
+use super::faults::Fault;
 use super::revision::Revision;
 use super::run::{Call, Event, Run, TimedEvent, Timestamp};
 use crate::harness::judges::{History, Judges};
@@ -58,7 +59,7 @@ pub fn history(cluster: &Cluster, run: &Run) -> History {
 /// Whether `call` is the write that follows all final reads. No read can see it, so it is no part
 /// of the history, where it would make those reads seem early.
 fn is_closing_write(cluster: &Cluster, call: &Call) -> bool {
-    call.is_final_write() && matches!(cluster.nodes[call.client].role, Role::Client)
+    call.is_final() && call.writes() && matches!(cluster.nodes[call.client].role, Role::Client)
 }
 
 /// The judges that a cluster's file names.
@@ -151,11 +152,19 @@ fn missing_end(test: &Test, run: &Run) -> Option<Verdict> {
         let reason = format!("{} does not exit in time", test.cluster.name_of(client));
         return Some(Verdict::vacuous(Skip::FinalReadFails, reason));
     }
+    if let Some(machine) = run.not_undone {
+        let reason =
+            format!("the `undo` of `{}` never exits with 0", test.cluster.name_of(machine));
+        return Some(Verdict::vacuous(Skip::FinalReadFails, reason));
+    }
     let is_read =
         |call: &Call| call.is_final() && !matches!(call.function(), "enqueue" | "release");
     let has_final_read = run.calls.iter().any(|call| is_read(call) && call.has_succeeded());
     let kind = Skip::NoFinalReadSucceeds;
-    (test.has_final_phase() && !has_final_read).then(|| Verdict::vacuous(kind, kind.to_string()))
+    // A shrunk run may end before its final calls, which only some objects need for a verdict.
+    let is_due = test.workload.as_ref().is_some_and(|workload| workload.final_read().is_some())
+        || run.events.iter().any(|timed| timed.event == Event::FinalPhase);
+    (is_due && !has_final_read).then(|| Verdict::vacuous(kind, kind.to_string()))
 }
 
 /// The verdict *vacuous* if a run that violates nothing has not tested enough for a pass.
@@ -163,8 +172,11 @@ fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
     if let Some(vacuous) = missing_end(test, run) {
         return Some(vacuous);
     }
-    let is_node_fault =
-        |it: &TimedEvent| matches!(&it.event, Event::FaultBegins(fault) if fault.links().is_none());
+    let is_node_fault = |it: &TimedEvent| match &it.event {
+        Event::FaultBegins(Fault::Command { .. }) => run.hits.contains(&it.timestamp.position),
+        Event::FaultBegins(fault) => fault.links().is_none(),
+        _ => false,
+    };
     if run.events.iter().any(is_node_fault) && run.tested_faults().is_empty() {
         return Some(Verdict::vacuous(Skip::FaultNeverHappens, "no call succeeds after a fault"));
     }

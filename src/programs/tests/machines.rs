@@ -55,14 +55,19 @@ fn each_node_has_its_own_tmp() {
     let host = tempfile::tempdir_in("/tmp").unwrap();
     let shared = host.path().display();
     std::fs::write(host.path().join("given"), "by the host").unwrap();
+    for name in ["a", "b"] {
+        std::fs::create_dir(host.path().join(name)).unwrap();
+    }
+    std::os::unix::fs::symlink("a", host.path().join("link")).unwrap();
     let script = format!(
-        "cd {shared}; grep -q host given && mkdir mine && echo {{name}} >given || exit 1; cd"
+        "set -e; ln -s {shared}/b own; mkdir own/mine; cd {shared}; mkdir link/mine mine; \
+         test -d a/mine -a -d b/mine; grep -q host given; echo {{name}} >given; cd"
     );
     let folder = with_file(&store_after(&script, "").replace("[\"s1\"]", "['s1', 's2']"));
     let printed = folder.expect("test c.toml --seeds 0..2", 0, "no violation");
     assert!(!printed.contains("outside"), "{printed}");
     assert_eq!(std::fs::read_to_string(host.path().join("given")).unwrap(), "by the host");
-    assert!(!host.path().join("mine").exists());
+    assert!(["mine", "a/mine", "b/mine"].iter().all(|name| !host.path().join(name).exists()));
 }
 
 fn other_writes_outside_the_folders_are_named() {

@@ -12,6 +12,9 @@ pub fn all() -> Vec<Trial> {
         a_cluster_that_does_not_recover_is_saved_and_shrunk,
         a_client_with_its_own_history_must_be_served,
         every_written_key_is_read_again,
+        final_calls_repeat_although_calls_were_left_out,
+        a_failed_dequeue_is_no_sign_of_an_empty_queue,
+        unserved_clients_do_not_excuse_each_other,
         a_client_that_is_never_served_is_no_violation,
         a_pass_names_the_servers_that_it_says_little_about,
     ]
@@ -75,6 +78,34 @@ fn every_written_key_is_read_again() {
         let failed = report(&with_file(&store_with(object, "forgets")), &options, 1);
         assert_ne!(failed["violation"]["property"], SERVES_CALLS, "{object}");
     }
+}
+
+fn final_calls_repeat_although_calls_were_left_out() {
+    for object in ["queue", "set"] {
+        let options = "--seeds 0..3 --nemesis power-loss --rate 400 --time-limit 1 --repeat 2";
+        report(&with_file(&store(object)), options, 0);
+    }
+}
+
+fn a_failed_dequeue_is_no_sign_of_an_empty_queue() {
+    let with_limit = |calls: u32| {
+        let client = format!("pessimist s1 {calls}");
+        with_file(&store("queue").replace("client s1", &client))
+    };
+    report(&with_limit(u32::MAX), "--seeds 0", 0);
+    let failed = report(&with_limit(1), "--seeds 0 --max-steps 0", 1);
+    assert_eq!(failed["violation"]["property"], SERVES_CALLS);
+}
+
+/// Both clients have talked to a server that is gone, and neither can write any more.
+fn unserved_clients_do_not_excuse_each_other() {
+    let client =
+        "sh -c '{here}/self cluster-node send s2 init; exec {here}/self cluster-node client s1'";
+    let text = store_with("kv", "read-only").replace("./self cluster-node client s1", client);
+    let gone = "names = ['s2']\ncommand = 'timeout 1 {here}/self cluster-node store kv yes'\n\
+                ready.port = 7000\non-exit = 'stay-down'";
+    let failed = report(&with_file(&format!("{text}[[server]]\n{gone}")), "--max-steps 0", 1);
+    assert_eq!(failed["violation"]["property"], SERVES_CALLS);
 }
 
 fn a_client_that_is_never_served_is_no_violation() {

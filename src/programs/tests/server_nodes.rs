@@ -25,6 +25,7 @@ pub fn main(arguments: &[String]) {
             let read = (call["f"] == "read").then(|| completion(host, &call));
             println!("{}", read.unwrap_or(json!({ "type": "fail" })));
         }),
+        ["pessimist", host, limit] => pessimist(host, limit.parse().unwrap()),
         ["send", host, name] => drop(request(host, &json!({ "f": name }), 300).unwrap()),
         ["recorder", host, first] => recorder(host, first.parse().unwrap()),
         ["unix", path] => drop(std::os::unix::net::UnixListener::bind(path).unwrap()),
@@ -116,7 +117,8 @@ fn serve(bug: &str, mut answer: impl FnMut(&Value) -> Option<Value>) {
     }
 }
 
-/// It logs each call, and replays its log after a restart. `bug` may be one of these:
+/// It logs each call, and replays its log after a restart. The call `hang` silences it until the
+/// call `init`. `bug` may be one of these:
 ///
 /// - `hangs`: it answers 12 calls, and no more.
 /// - `read-only`: after 12 calls, it answers only reads.
@@ -137,10 +139,13 @@ fn store(object: &str, syncs: bool, bug: &str) {
     let (start, mut calls, mut has_init) = (Instant::now(), 0, bug != "needs-init");
     serve(bug, |call| {
         (calls, has_init) = (calls + 1, has_init || call["f"] == "init");
+        has_init &= call["f"] != "hang";
         let mut steps = call["value"].as_array().into_iter().flatten();
         let reads = call["f"] == "read" || call["f"] == "txn" && steps.all(|step| step[0] == "r");
         let is_stuck = calls > 12 && (bug == "hangs" || bug == "read-only" && !reads);
-        if !has_init || is_stuck || is_late && start.elapsed().as_secs() < 60 {
+        if call["f"] == "hang" {
+            return Some(Value::Null);
+        } else if !has_init || is_stuck || is_late && start.elapsed().as_secs() < 60 {
             return None;
         }
         // The first line end sets the call apart from one that was torn.
@@ -194,6 +199,18 @@ fn client(host: &str, padding: usize) {
             call["padding"] = " ".repeat(padding).into();
         }
         println!("{}", completion(host, &call));
+    }
+}
+
+/// A client for which an empty queue is a failure, and so is each final `dequeue` beyond `limit`.
+fn pessimist(host: &str, mut limit: u32) {
+    for line in io::stdin().lines() {
+        let call: Value = serde_json::from_str(&line.unwrap()).unwrap();
+        let is_counted = call["f"] == "dequeue" && call["final"] == true;
+        let result = (!is_counted || limit > 0).then(|| completion(host, &call));
+        limit = limit.saturating_sub(is_counted.into());
+        let result = result.filter(|result| !result["value"].is_null());
+        println!("{}", result.unwrap_or(json!({ "type": "fail" })));
     }
 }
 

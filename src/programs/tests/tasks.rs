@@ -2,7 +2,6 @@
 //! for the leader, and the user's faults.
 
 use libtest_mimic::Trial;
-use serde_json::Value;
 
 use crate::clusters::{report, store, with_file};
 use crate::common::Folder;
@@ -95,8 +94,17 @@ fn a_fault_may_be_a_command() {
         folder.expect("replay bug.json --confirm-command", 0, "maintenance");
         report(&folder, "--seeds 0 --nemesis crash", 0);
     }
+    let flaky = "sh -c \"test -e tried || ! touch tried\"";
+    with_fault("true", flaky).expect(
+        "test c.toml --seeds 0",
+        0,
+        "`maintenance` has failed in 1 run",
+    );
+    let stuck = with_fault(&send("hang"), "false");
+    stuck.expect("test c.toml --seeds 0", 3, "the `undo` of `maintenance` never exits with 0");
+    with_fault(&send("hang"), "true").expect("test c.toml --max-steps 0", 1, "serves calls");
     let never = report(&with_fault("false", "true"), "--seeds 0..2", 3);
-    assert_eq!(never["kind"], Value::from("fault-never-happens"), "{never}");
+    assert!(never["reason"].as_str().unwrap().contains("none exits with 0"), "{never}");
 }
 
 fn a_fault_may_be_a_clean_stop() {
@@ -108,5 +116,6 @@ fn a_fault_may_be_a_clean_stop() {
     let printed = with_handler("exit 0").expect("test c.toml --seeds 0 --full", 0, "s1 restarts");
     assert!(!printed.contains("has exited"), "{printed}");
     with_handler("rm log; exit 0").expect("test c.toml --seeds 0..5", 1, "linearizable");
+    with_handler("sleep 99").expect("test c.toml --seeds 0", 0, "s1 has not exited after a signal");
     with_handler("exit 7").expect("test c.toml --seeds 0 --max-steps 0", 1, "exits with status 7");
 }

@@ -10,6 +10,7 @@ use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::sync::{Mutex, PoisonError};
 
 pub(crate) use inodes::{Inodes, Times};
 
@@ -54,13 +55,37 @@ pub(crate) struct IpcObject {
     pub id: i32,
     /// The id that Linux has given the object.
     pub real_id: i32,
-    /// The function that removes the object with a given kind and real id.
-    pub remove: fn(IpcKind, i32),
+}
+
+/// The function that removes the object with a given kind and real id.
+type RemoveIpc = fn(IpcKind, i32);
+
+/// The objects of all machines, which would outlive this process.
+static IPC_OBJECTS: Mutex<Vec<(IpcKind, i32, RemoveIpc)>> = Mutex::new(Vec::new());
+
+/// Removes the objects that `is_due` selects by their kind and real id.
+fn remove_ipc_objects(is_due: &dyn Fn(IpcKind, i32) -> bool) {
+    let mut all = IPC_OBJECTS.lock().unwrap_or_else(PoisonError::into_inner);
+    let due = all.extract_if(.., |(kind, id, _)| is_due(*kind, *id));
+    due.for_each(|(kind, id, remove)| remove(kind, id));
+}
+
+/// Removes the shared memory, the semaphores and the message queues of all machines. This is for a
+/// process that exits without dropping its namespaces.
+pub fn abandon_ipc_objects() {
+    remove_ipc_objects(&|_, _| true);
+}
+
+impl IpcObject {
+    pub fn new(kind: IpcKind, key: i32, id: i32, real_id: i32, remove: RemoveIpc) -> Self {
+        IPC_OBJECTS.lock().unwrap_or_else(PoisonError::into_inner).push((kind, real_id, remove));
+        Self { kind, key, id, real_id }
+    }
 }
 
 impl Drop for IpcObject {
     fn drop(&mut self) {
-        (self.remove)(self.kind, self.real_id);
+        remove_ipc_objects(&|kind, id| (kind, id) == (self.kind, self.real_id));
     }
 }
 

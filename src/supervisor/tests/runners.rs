@@ -1,6 +1,8 @@
 //! Runs one program either as the node of a cluster, or on Linux itself.
 
+use std::fs::Permissions;
 use std::net::Ipv4Addr;
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
@@ -48,6 +50,7 @@ pub fn run_as_node(tracer: &Tracer, mut launch: Launch, folder: &Path) -> Vec<St
     drop_privilege(&mut launch, folder);
     let root = folder.parent().unwrap();
     std::fs::create_dir(root.join("shm")).unwrap();
+    std::fs::set_permissions(root.join("shm"), Permissions::from_mode(0o1777)).unwrap();
     std::fs::write(root.join("hosts"), "127.0.0.1 localhost\n10.0.0.1 node\n").unwrap();
     let mounts = [("/node", "node"), ("/dev/shm", "shm"), ("/etc/hosts", "hosts")];
     let mounts = mounts.map(|(point, name)| Mount::new(point, root.join(name))).into();

@@ -69,7 +69,8 @@ impl Simulation<'_> {
         };
         let calm = self.run.origin + self.plan.duration;
         let mut late = self.run.calls.iter().rev().take_while(|call| call.invoked.time >= calm);
+        let is_served = |other| other != client && !self.final_calls.has_given_up(other);
         self.cluster.servers().any(is_gone)
-            && late.any(|call| call.client != client && call.has_succeeded())
+            && late.any(|call| is_served(call.client) && call.has_succeeded())
     }
 }

@@ -52,6 +52,10 @@ impl FinalCalls {
     pub fn are_done(&self) -> bool {
         self.turns.is_empty()
     }
+
+    pub fn has_given_up(&self, client: usize) -> bool {
+        self.given_up.contains(&client)
+    }
 }
 
 impl Simulation<'_> {
@@ -96,8 +100,7 @@ impl Simulation<'_> {
             && let Some(Round { mut clients, count, calls }) = self.final_calls.rounds.pop_front()
         {
             clients.retain(|client| !self.final_calls.given_up.contains(client));
-            // A final write would hide that no write of the load has succeeded.
-            if matches!(calls[..], [FinalCall::Write { .. }]) && !self.has_written() {
+            if matches!(calls[..], [FinalCall::Write { .. }]) && !self.may_write_last() {
                 continue;
             }
             for client in clients.into_iter().take(count) {
@@ -113,10 +116,23 @@ impl Simulation<'_> {
         }
     }
 
-    /// Whether a call of the same function as the final write has succeeded.
-    fn has_written(&self) -> bool {
-        let writes = |call: &&Call| matches!(call.function(), "write" | "add" | "txn");
-        self.run.calls.iter().filter(writes).any(|call| !call.is_final() && call.has_succeeded())
+    /// Whether a final write is due. It would hide that no write of the load has succeeded, and a
+    /// client with its own history might read it.
+    fn may_write_last(&self) -> bool {
+        let has_written = |call: &Call| call.writes() && !call.is_final() && call.has_succeeded();
+        self.run.calls.iter().any(has_written)
+            && self.plan.clients.iter().all(|it| self.is_driven(*it))
+    }
+
+    /// Whether the final dequeues may have reached the values of the final enqueues.
+    fn may_have_dequeued_all(&self) -> bool {
+        let finals =
+            |f| self.run.calls.iter().filter(move |it| it.is_final() && it.function() == f);
+        let is_last = |call: &Call| {
+            let value = call.end.as_ref().map(|end| &end.response["value"]);
+            finals("enqueue").any(|enqueue| Some(&enqueue.request["value"]) == value)
+        };
+        finals("dequeue").any(|call| call.outcome() == Outcome::Unknown || is_last(call))
     }
 
     /// Lets `client` make its current final call, or ends its turn if none is left.
@@ -126,8 +142,9 @@ impl Simulation<'_> {
         turn.calls.pop_front_if(|call| matches!(call, FinalCall::Release) && !may_hold_lock);
         let name = self.cluster.name_of(client);
         let fresh = || {
-            let planned = self.plan.calls.iter().filter_map(|it| it.request["value"].as_u64());
-            planned.max().unwrap_or(0).saturating_add(1 + self.run.calls.len() as u64)
+            // The plan of a replay lacks the calls that were left out, so only the run counts.
+            let used = self.run.calls.iter().filter_map(|it| it.request["value"].as_u64());
+            used.max().unwrap_or(0).saturating_add(1 + self.run.calls.len() as u64)
         };
         let request = match turn.calls.front() {
             Some(FinalCall::Request(request)) => request.clone(),
@@ -160,13 +177,14 @@ impl Simulation<'_> {
             return self.now + RETRY_DELAY;
         }
         let enqueues = || self.run.calls.iter().filter(|it| it.function() == "enqueue").count();
+        let may_be_empty = outcome == Outcome::Failed && self.may_have_dequeued_all();
         let Some(turn) = self.final_calls.turns.get_mut(&client) else { return self.now };
         let (is_served, is_last) = match turn.calls.front() {
             Some(FinalCall::Release) => {
                 (outcome == Outcome::Ok || turn.failures + 1 == RELEASE_ATTEMPTS, true)
             }
             // Some clients report an empty queue as a failure.
-            Some(FinalCall::DequeueAll) if outcome == Outcome::Failed => (turn.dequeued > 0, true),
+            Some(FinalCall::DequeueAll) if outcome == Outcome::Failed => (may_be_empty, true),
             Some(FinalCall::DequeueAll) => {
                 let has_value =
                     call.end.as_ref().is_some_and(|end| !end.response["value"].is_null());
@@ -207,6 +225,8 @@ impl Simulation<'_> {
         self.final_calls.given_up.insert(client);
         self.client(client).backlog.clear();
         self.run.unserved.extend(self.run.calls.iter().rposition(|call| call.client == client));
+        // A late answer to an open read might show the final write.
+        self.kill(client);
         self.begin_rounds();
     }
 

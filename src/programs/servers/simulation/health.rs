@@ -94,6 +94,7 @@ impl Simulation<'_> {
 
     pub(super) fn note_exit(&mut self, node: usize, failure: &Failure) -> Progress {
         let (definition, how) = (&self.cluster.nodes[node], failure.to_string());
+        self.machines[node].is_asked_to_stop = false;
         if matches!(definition.role, Role::Tasks) && !failure.is_supervisor_limit() {
             return self.end_task(node, Some(failure));
         }

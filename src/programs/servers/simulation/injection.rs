@@ -69,13 +69,16 @@ impl Simulation<'_> {
         machine.may_stop_until = Some(self.run.origin + self.plan.duration);
         if let Some((signal, process)) = fault.signal.as_ref().zip(machine.process.as_mut()) {
             process.signal(signal);
+            machine.is_asked_to_stop |= ["SIGINT", "SIGQUIT", "SIGTERM"].contains(&signal.as_str());
             self.run.hits.insert(position);
             self.wake_by(node, self.now);
         }
-        fault
-            .begin
-            .get(node)
-            .map_or(Ok(()), |it| self.queue_task(*it, Purpose::BeginFault { position }))
+        let undo = fault.undo.get(node).copied();
+        let Some(task) = fault.begin.get(node) else {
+            self.owed_undos.extend(undo);
+            return Ok(());
+        };
+        self.queue_task(*task, Purpose::BeginFault { position, undo })
     }
 
     /// Ends the fault with the index `index` in the plan, if it has begun.
@@ -104,13 +107,14 @@ impl Simulation<'_> {
     /// start.
     fn end_user_fault(&mut self, index: usize, node: usize) -> Progress {
         let grace = self.cluster.nodes[node].server().map_or(0, |server| server.timeout);
+        let undo = self.cluster.tasks.faults[index].undo.get(node);
         let machine = &mut self.machines[node];
         machine.may_stop_until = Some(self.now + grace);
         if std::mem::take(&mut machine.is_stopped) {
-            machine.may_stop_until = None;
+            // A member that was removed may stop again until it has been added.
+            machine.may_stop_until.take_if(|_| undo.is_none());
             self.start(node)?;
         }
-        let undo = self.cluster.tasks.faults[index].undo.get(node);
         undo.map_or(Ok(()), |task| self.queue_task(*task, Purpose::UndoFault))
     }
 

@@ -65,6 +65,8 @@ pub struct Machine {
     pub is_stopped: bool,
     /// The tasks that the machine is to run, of which the first one is running.
     pub jobs: VecDeque<Job>,
+    /// Whether a fault has sent the running process a signal to stop.
+    pub is_asked_to_stop: bool,
     /// Whether the node has exited for good.
     pub has_left: bool,
     /// Whether the server has been ready at any time in the run.
@@ -132,6 +134,7 @@ impl Machine {
             may_stop_until: None,
             is_stopped: false,
             jobs: VecDeque::new(),
+            is_asked_to_stop: false,
             has_left: false,
             has_been_ready: false,
             has_logged_readiness: false,
@@ -242,7 +245,7 @@ impl Simulation<'_> {
 
     /// Kills a node's processes. The node's machine closes their sockets, if it still has power.
     pub(super) fn kill(&mut self, node: usize) {
-        self.machines[node].process = None;
+        (self.machines[node].process, self.machines[node].is_asked_to_stop) = (None, false);
         let (wake, timeout) =
             (self.machines[node].wake.take(), self.machines[node].ready_timeout.take());
         self.queue.cancel(wake);

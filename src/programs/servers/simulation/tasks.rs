@@ -3,10 +3,13 @@
 use seedbed_supervisor::Failure;
 
 use super::{Due, Pending, Progress, Simulation};
-use crate::harness::time;
+use crate::harness::time::{self, SECOND, Time};
 use crate::servers::faults::Aimed;
 use crate::servers::run::Event;
 use crate::servers::tasks::TaskId;
+
+/// The time after which an `undo` that has failed runs again.
+const UNDO_RETRY_DELAY: Time = SECOND;
 
 /// Why a task runs.
 #[derive(Clone, Copy)]
@@ -18,9 +21,11 @@ pub enum Purpose {
         index: usize,
         fault: Aimed,
     },
-    /// The task begins the fault whose event has the timestamp with this `position`.
+    /// The task begins the fault whose event has the timestamp with this `position`, and which
+    /// `undo` ends.
     BeginFault {
         position: u64,
+        undo: Option<TaskId>,
     },
     UndoFault,
 }
@@ -65,10 +70,26 @@ impl Simulation<'_> {
             (Some(Failure::Exited(0)), Purpose::FindLeader { index, fault }) => {
                 self.aim(index, fault, self.server_named_in(&job.last_line))?;
             }
-            (Some(Failure::Exited(0)), Purpose::BeginFault { position }) => {
+            (Some(Failure::Exited(0)), Purpose::BeginFault { position, undo }) => {
                 self.run.hits.insert(position);
+                self.owed_undos.extend(undo);
             }
-            (Some(Failure::Exited(0)), Purpose::UndoFault) => {}
+            (Some(Failure::Exited(0)), Purpose::UndoFault) => {
+                self.owed_undos.remove(&job.task);
+            }
+            (_, Purpose::UndoFault) => {
+                self.record(Event::Exit {
+                    node,
+                    how: format!("is to be undone, but that {how}"),
+                    is_requested: false,
+                });
+                if self.owed_undos.contains(&job.task) {
+                    self.schedule(
+                        self.now + UNDO_RETRY_DELAY,
+                        Pending::UndoRetry { task: job.task },
+                    );
+                }
+            }
             (_, Purpose::BeforeLoad) => {
                 self.fail_if_unsupported(node, &how)?;
                 return Err(self.unusable(node, &how));

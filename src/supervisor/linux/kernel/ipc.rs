@@ -55,7 +55,7 @@ impl Kernel {
                 ipc.created += 1;
                 let id = if self.private_files().is_some() { ipc.created } else { real_id };
                 let remove = sys::remove_ipc_object;
-                ipc.objects.push(IpcObject { kind, key, id, real_id, remove });
+                ipc.objects.push(IpcObject::new(kind, key, id, real_id, remove));
                 Ok(Action::Executed(id.into()))
             }
         }

@@ -75,8 +75,11 @@ impl Kernel {
     ) -> Result<Option<PathBuf>> {
         let is_target = matches!(call.number(), SYS_symlink | SYS_symlinkat) && index == 0;
         if is_target {
-            let real = (path.is_absolute() && !is_generated(path))
-                .then(|| self.namespace().readable(path));
+            let has_parents = path.components().any(|it| it == Component::ParentDir);
+            let private = self.private_files().filter(|_| !has_parents);
+            let real = private.and_then(|it| it.locate(path, Access::Remove)).or_else(|| {
+                (path.is_absolute() && !is_generated(path)).then(|| self.namespace().readable(path))
+            });
             return Ok(real.filter(|real| real != path));
         }
         self.translate(call, start_of(call, index), path, access_of(call, index)?)

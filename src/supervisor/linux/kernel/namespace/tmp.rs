@@ -2,7 +2,9 @@
 //!
 //! The machine reads a file of the host in place. Before it changes one, the file is copied to the
 //! machine's directory. A listing of `/tmp` itself has only the machine's own entries, since the
-//! host's come and go.
+//! host's come and go. The target of a symbolic link is copied with all that is in it.
+//!
+//! `fchmod` and `fchown` still change a host's file that was opened only for reading.
 
 use std::ffi::OsString;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
@@ -67,7 +69,13 @@ impl PrivateFiles {
         }
         let (metadata, own) = (shown.symlink_metadata()?, self.own(shown));
         if metadata.is_symlink() {
-            symlink(shown.canonicalize().or_else(|_| shown.read_link())?, &own)?;
+            // Linux follows the link, which must not lead it to the host's files.
+            let target = shown.canonicalize().or_else(|_| shown.read_link())?;
+            symlink(
+                if target.starts_with(TMP) { self.own(&target) } else { target.clone() },
+                &own,
+            )?;
+            self.locate(&target, Access::Remove);
         } else if metadata.is_dir() {
             fs::create_dir(&own)?;
             fs::set_permissions(&own, fs::Permissions::from_mode(metadata.mode() | 0o700))?;
