@@ -230,6 +230,21 @@ impl Run {
         self.events.iter().rfind(is_end).map(|end| end.timestamp.time)
     }
 
+    /// The sentences on what may have kept the calls of this run from succeeding.
+    pub fn obstacles(&self, cluster: &Cluster) -> Vec<String> {
+        let on_loopback = self.on_loopback.iter().map(|(node, address)| {
+            format!(
+                "{} listens only on {address}, which no other node can reach",
+                cluster.name_of(*node)
+            )
+        });
+        let refused = self.refused.iter().map(|(node, calls)| {
+            let calls = Vec::from_iter(calls.iter().map(|name| format!("`{name}`"))).join(", ");
+            format!("The supervisor has refused {} calls of {calls}", cluster.name_of(*node))
+        });
+        on_loopback.chain(refused).collect()
+    }
+
     pub fn log_of(&self, node: usize) -> Vec<&LogLine> {
         self.logs.iter().filter(|line| line.node == node).collect()
     }

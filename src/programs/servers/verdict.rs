@@ -97,27 +97,12 @@ pub fn of(test: &Test, run: &Run, stop: Option<Stop>) -> Result<Verdict, String>
             Verdict::Vacuous { reason, kind } if kind != Skip::FaultNeverHappens => {
                 Verdict::vacuous(
                     kind,
-                    [vec![reason], obstacles(&test.cluster, run)].concat().join(". "),
+                    [vec![reason], run.obstacles(&test.cluster)].concat().join(". "),
                 )
             }
             verdict => verdict,
         }),
     }
-}
-
-/// The sentences on what may have kept the calls of a run from succeeding.
-fn obstacles(cluster: &Cluster, run: &Run) -> Vec<String> {
-    let on_loopback = run.on_loopback.iter().map(|(node, address)| {
-        format!(
-            "{} listens only on {address}, which no other node can reach",
-            cluster.name_of(*node)
-        )
-    });
-    let refused = run.refused.iter().map(|(node, calls)| {
-        let calls = Vec::from_iter(calls.iter().map(|name| format!("`{name}`"))).join(", ");
-        format!("The supervisor has refused {} calls of {calls}", cluster.name_of(*node))
-    });
-    on_loopback.chain(refused).collect()
 }
 
 /// The verdict on the calls of a run that has not ended early.

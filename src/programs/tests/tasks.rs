@@ -45,6 +45,10 @@ fn a_step_runs_between_the_start_and_the_load() {
     assert_eq!(passed["statistics"]["calls"]["write"]["info"], 0, "{passed}");
     with_step("true").expect("test c.toml --seeds 0", 3, "no call succeeds");
     with_step("false").expect("test c.toml --seeds 0", 2, "exits with status 1");
+    with_step("true && false").expect("test c.toml", 2, "gets no shell");
+    let hidden = store("kv").replace("{syncs}\"", "{syncs} loopback\"");
+    let hidden = with_file(&format!("{hidden}[before-load]\ncommand = 'false'"));
+    hidden.expect("test c.toml", 2, "s1 listens only on 127.0.0.1:7000");
     with_step("sleep 9").expect("test c.toml --seeds 0", 2, "does not exit within 5 s");
 }
 

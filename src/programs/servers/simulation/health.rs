@@ -28,6 +28,17 @@ fn is_clean(exit: &Failure) -> bool {
     matches!(exit, Failure::Exited(0 | 129 | 130 | 143) | Failure::Killed(1 | 2 | 9 | 15))
 }
 
+/// The sentence that follows the `failure` of a server that has never been ready.
+fn advice_on_start(failure: &Failure) -> &'static str {
+    match failure {
+        Failure::CpuLimit(_) | Failure::MemoryLimit(_) => {
+            ". `--cpu-limit` and `--memory` set the limits"
+        }
+        Failure::Exited(0) => ". A server must stay in the foreground",
+        _ => "",
+    }
+}
+
 impl Simulation<'_> {
     /// Schedules the timeout by which a server must be ready, unless one is pending.
     pub(super) fn await_readiness(&mut self, node: usize) {
@@ -84,7 +95,15 @@ impl Simulation<'_> {
     pub(super) fn check_readiness(&mut self, node: usize) -> Progress {
         let timeout = self.cluster.nodes[node].server().map_or(0, |server| server.timeout);
         let missing = self.missing_readiness(node).unwrap_or_else(|| "stay up".to_owned());
-        let description = format!("does not {missing} within {} s", time::in_seconds(timeout));
+        let mut description = format!("does not {missing} within {} s", time::in_seconds(timeout));
+        let interface = self.machines[node].interface.as_ref();
+        let addresses = interface.map(|it| it.served_addresses()).unwrap_or_default();
+        let port = self.cluster.nodes[node].server().and_then(|server| server.port);
+        if let Some(other) = addresses.first()
+            && port.is_some_and(|port| addresses.iter().all(|it| it.port() != port))
+        {
+            description += &format!(", but at port {}", other.port());
+        }
         self.fail_if_unsupported(node, &description)?;
         Err(match self.phase {
             Phase::Startup => self.unusable(node, &format!("never gets ready: it {description}")),
@@ -128,13 +147,7 @@ impl Simulation<'_> {
                 self.fail_if_unsupported(node, &how)?;
                 return Err(match definition.role {
                     Role::Server(_) if !has_been_ready => {
-                        let has_limit =
-                            matches!(failure, Failure::CpuLimit(_) | Failure::MemoryLimit(_));
-                        let advice = if has_limit {
-                            ". `--cpu-limit` and `--memory` set the limits"
-                        } else {
-                            ""
-                        };
+                        let advice = advice_on_start(failure);
                         self.unusable(node, &format!("never gets ready: it {how}{advice}"))
                     }
                     Role::Server(_) if failure.is_resource_limit() => {

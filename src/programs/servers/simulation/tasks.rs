@@ -92,7 +92,9 @@ impl Simulation<'_> {
             }
             (_, Purpose::BeforeLoad) => {
                 self.fail_if_unsupported(node, &how)?;
-                return Err(self.unusable(node, &how));
+                self.note_servers_on_loopback();
+                let sentences = [vec![how], self.run.obstacles(self.cluster)].concat();
+                return Err(self.unusable(node, &sentences.join(". ")));
             }
             _ => self.record(Event::Exit { node, how, is_requested: false }),
         }
