@@ -72,7 +72,7 @@ pub enum Role {
     Client,
     /// A client that chooses its own calls, and prints their invocations and responses.
     ClientWithHistory,
-    /// A machine that runs [`Tasks`] on demand, and has no command of its own.
+    /// A machine that runs tasks on demand, and has no command of its own.
     Tasks,
 }
 
