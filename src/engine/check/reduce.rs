@@ -354,9 +354,11 @@ fn keeps_dead(instance: &Instance) -> Option<&'static str> {
 
 /// Whether only a search that keeps dead messages finds the right counterexample to a property. The
 /// path to quiescence leads beyond the levels that are proven, and a cycle must repeat all that is
-/// in flight.
+/// in flight. The search for a stuck call expands subsumed states, for which nothing is proven.
 pub(super) fn needs_every_message(instance: &Instance, property: &str) -> bool {
-    judges_rest(instance) || instance.liveness().any(|(_, name, _)| name == property)
+    judges_rest(instance)
+        || instance.liveness().any(|(_, name, _)| name == property)
+        || property == CALLS_RETURN && instance.settings().subsumption == Some(true)
 }
 
 pub(super) fn judges_rest(instance: &Instance) -> bool {

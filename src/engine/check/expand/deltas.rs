@@ -213,3 +213,49 @@ impl Deltas {
         tables.intern_local(node, value, inbox)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Barrier;
+
+    use super::*;
+
+    /// Threads add more deltas than there is room for, and those of two threads have equal tags.
+    #[test]
+    fn the_first_deltas_are_unknown_or_right_while_threads_add_them() {
+        const THREADS: u32 = 4;
+        let deltas_of = |thread: u32| [0, 1, 2].map(|n| DeltaId::from_word(thread * 128 + n));
+        let result_of = |delta: DeltaId| LocalId::from_word(3 * delta.word());
+        let all_deltas = || (0..THREADS).flat_map(deltas_of);
+        let states = Vec::from_iter((0..50_000).map(|_| First::default()));
+        let barrier = Barrier::new(THREADS as usize);
+        let add_and_read = |thread: u32| {
+            barrier.wait();
+            for first in &states {
+                for delta in deltas_of(thread) {
+                    let is_added = first.add(delta, result_of(delta));
+                    assert_eq!(first.get(delta), is_added.then(|| result_of(delta)));
+                    assert!(is_added || first.is_full());
+                }
+                for delta in all_deltas() {
+                    assert!(first.guess(delta).is_none_or(|after| after == result_of(delta)));
+                }
+            }
+        };
+        std::thread::scope(|scope| {
+            for thread in 0..THREADS {
+                scope.spawn(move || add_and_read(thread));
+            }
+        });
+        for first in &states {
+            let known = Vec::from_iter(all_deltas().filter(|delta| first.get(*delta).is_some()));
+            assert_eq!(known.len(), first.entries.len());
+            // A delta that shares its tag with no other one is always guessed.
+            let tags = Vec::from_iter(known.iter().map(|delta| tag(*delta)));
+            for delta in known {
+                let is_alone = tags.iter().filter(|it| **it == tag(delta)).count() == 1;
+                assert!(!is_alone || first.guess(delta) == Some(result_of(delta)));
+            }
+        }
+    }
+}

@@ -148,7 +148,7 @@ pub enum Command {
     /// Model-checks and simulates every scenario, also under each kind of fault alone, and writes
     /// reports
     Run(Run),
-    /// Merges the shards of `simulate`, `run` or a cluster into the report of a single command.
+    /// Merges the shards of `simulate`, `run` or `test` into the report of a single command.
     ///
     /// It prints and writes what the single command would have, and has that command's exit status.
     /// It refuses overlaps, gaps, and shards of other commands or programs.
@@ -158,7 +158,7 @@ pub enum Command {
     /// `merge` says so on standard error, and repeats its work. If the program no longer has one of
     /// its scenarios, `merge` reports the old results, but gives no verdict on them.
     ///
-    /// The shards of a cluster come from `seedbed test cluster.toml --shard I/N`. For those,
+    /// The shards of a program or a cluster come from `seedbed test --shard I/N`. For those,
     /// `merge` runs nothing, and names the trace that a failing shard has saved.
     Merge(Merge),
     /// Lists the known bugs of real systems that scenarios reproduce, and how each is found

@@ -113,8 +113,8 @@ pub struct Shrink {
     /// A trace file, or the broken variants, such as `abd/*`; all of them if none is given
     #[arg(value_name = "TRACE|SCENARIO")]
     pub what: Vec<String>,
-    /// The file for the shrunk trace (default: FILE.min.json, or FILE itself if it is in a folder
-    /// `regressions`), or the folder for the corpus and its table (default: reports)
+    /// The file for the shrunk trace (default: FILE.min.json, or FILE itself for a scenario's trace
+    /// in a folder `regressions`), or the folder for the corpus and its table (default: reports)
     #[arg(long)]
     pub out: Option<PathBuf>,
     /// Writes the shrunk trace to this file, as a page that steps through its diagram and states
