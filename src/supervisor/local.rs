@@ -95,6 +95,11 @@ impl LocalProcess {
         self.0.signal(name);
     }
 
+    /// Ends the program as a power loss does, so that its mutexes in mapped files stay locked.
+    pub fn lose_power(mut self) {
+        self.0.lose_power();
+    }
+
     /// Adds a pending preemption. At most eight are pending, and a further one replaces the oldest.
     pub fn preempt(&mut self, preemption: Preemption) {
         self.0.preempt(preemption);

@@ -23,7 +23,7 @@ struct Record {
     written: BTreeMap<PathBuf, Option<Identity>>,
     /// The files that the run has created or emptied, wherever they are.
     own: BTreeSet<Identity>,
-    /// The other regular files that the run has read.
+    /// The other files that the run has read, or that have been in the way of a new one.
     read: BTreeSet<Identity>,
 }
 
@@ -68,7 +68,7 @@ impl OutsideFiles {
         self.0.borrow_mut().own.insert(file);
     }
 
-    /// Notes that the regular file `file` is read.
+    /// Notes that `file` is read, or is in the way of a new one.
     pub(crate) fn note_read(&self, file: Identity) {
         let record = &mut *self.0.borrow_mut();
         if !record.own.contains(&file) {

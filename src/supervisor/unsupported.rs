@@ -41,6 +41,8 @@ impl Supervisor {
 
     pub fn signal(&mut self, _name: &str) {}
 
+    pub fn lose_power(&mut self) {}
+
     pub fn preempt(&mut self, _: Preemption) {}
 
     pub fn step(&mut self, _now: u64, _: Option<&mut Coverage>) -> Output {

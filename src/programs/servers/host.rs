@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 #[cfg(unix)]
-use std::os::unix::fs::symlink;
+use std::os::unix::fs::{MetadataExt, PermissionsExt, lchown, symlink};
 #[cfg(windows)]
 use std::os::windows::fs::symlink_file as symlink;
 use std::path::{Path, PathBuf};
@@ -119,7 +119,8 @@ fn copy_folder(from: &Path, to: &Path, runs: [&Path; 2]) -> io::Result<()> {
         if kind.is_dir() {
             copy_folder(&entry.path(), &copy, runs)?;
         } else if kind.is_file() {
-            fs::copy(entry.path(), copy)?;
+            fs::copy(entry.path(), &copy)?;
+            copy_owner(&entry.path(), &copy)?;
         } else if kind.is_symlink() {
             let target = entry.path().read_link()?;
             symlink(
@@ -128,7 +129,23 @@ fn copy_folder(from: &Path, to: &Path, runs: [&Path; 2]) -> io::Result<()> {
             )?;
         }
     }
-    fs::set_permissions(to, from.metadata()?.permissions())
+    copy_owner(from, to)
+}
+
+/// Gives `to` the owner and the mode of `from`, which a setup that runs as root may have changed.
+fn copy_owner(from: &Path, to: &Path) -> io::Result<()> {
+    let metadata = from.metadata()?;
+    #[cfg(unix)]
+    lchown(to, Some(metadata.uid()), Some(metadata.gid()))?;
+    fs::set_permissions(to, metadata.permissions())
+}
+
+/// Gives `path` and all that is below it the modes that the umask 022 leaves.
+#[cfg(unix)]
+fn set_usual_modes(path: &Path) -> io::Result<()> {
+    let mode = if path.is_dir() { 0o755 } else { 0o644 };
+    fs::set_permissions(path, PermissionsExt::from_mode(mode))?;
+    path.read_dir().into_iter().flatten().try_for_each(|entry| set_usual_modes(&entry?.path()))
 }
 
 /// Creates the folder of a node within the folder `run`, from what its setup has `prepared` if it
@@ -140,14 +157,11 @@ pub fn prepare(
     revision: Revision,
 ) -> io::Result<(PathBuf, Namespace)> {
     let (root, folder) = (run.join(&node.name), own_folder(run, node));
+    let prepared = prepared.filter(|_| node.setup.is_some()).map(|it| it.folder.path());
     fs::create_dir_all(&folder)?;
-    if let Some(prepared) = prepared.filter(|_| node.setup.is_some()).map(|it| it.folder.path()) {
-        copy_folder(&own_folder(prepared, node), &folder, [prepared, run])?;
-    } else {
-        for (path, text) in &node.files {
-            fs::create_dir_all(folder.join(path).parent().unwrap_or(&folder))?;
-            fs::write(folder.join(path), text)?;
-        }
+    for (path, text) in node.files.iter().filter(|_| prepared.is_none()) {
+        fs::create_dir_all(folder.join(path).parent().unwrap_or(&folder))?;
+        fs::write(folder.join(path), text)?;
     }
     let is_private = revision >= Revision::Recovery;
     let parent = if is_private { root.join("seedbed") } else { root.clone() };
@@ -168,15 +182,29 @@ pub fn prepare(
         fs::write(root.join(name), text)?;
         mounts.push(Mount::new(Path::new("/etc").join(name), root.join(name)));
     }
+    #[cfg(unix)]
+    if is_private {
+        // The host's umask must not reach a node, which may change its user.
+        fs::set_permissions(run, PermissionsExt::from_mode(0o711))?;
+        set_usual_modes(&root)?;
+        fs::set_permissions(root.join(SHARED_MEMORY), PermissionsExt::from_mode(0o1777))?;
+    }
+    if let Some(prepared) = prepared {
+        copy_folder(&own_folder(prepared, node), &folder, [prepared, run])?;
+    }
     let namespace = Namespace::new(&node.name, mounts);
     Ok((folder, if is_private { namespace.with_private_files(&root)? } else { namespace }))
 }
 
-/// Empties the shared memory of the node with `folder` and `namespace`, as a power loss does.
-pub fn clear_memory(folder: &Path, namespace: &Namespace) -> io::Result<()> {
-    namespace.clear_ipc();
-    scratch::remove(&folder.with_file_name(SHARED_MEMORY));
-    fs::create_dir(folder.with_file_name(SHARED_MEMORY))
+/// Empties the shared memory of the node with `folder`, as a power loss does.
+pub fn clear_memory(folder: &Path) -> io::Result<()> {
+    for entry in folder.with_file_name(SHARED_MEMORY).read_dir()? {
+        let path = entry?.path();
+        if fs::remove_file(&path).is_err() {
+            scratch::remove(&path);
+        }
+    }
+    Ok(())
 }
 
 /// Whether a path that is relative to a node's folder leads into its `/dev/shm`, `/proc` or `/sys`,

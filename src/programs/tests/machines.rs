@@ -11,6 +11,9 @@ pub fn all() -> Vec<Trial> {
         the_monotonic_clock_starts_again_after_a_power_loss,
         a_large_write_arrives_in_pieces,
         each_node_has_its_own_tmp,
+        no_descriptor_changes_a_file_in_the_hosts_tmp,
+        a_node_sees_the_usual_modes_and_no_sorted_folder,
+        a_file_that_a_power_loss_brings_back_has_its_metadata,
         other_writes_outside_the_folders_are_named,
         what_an_earlier_run_has_left_gives_no_violation,
         a_failure_names_the_last_denials_and_no_earlier_one,
@@ -70,6 +73,48 @@ fn each_node_has_its_own_tmp() {
     assert!(["mine", "a/mine", "b/mine"].iter().all(|name| !host.path().join(name).exists()));
 }
 
+fn no_descriptor_changes_a_file_in_the_hosts_tmp() {
+    let host = tempfile::NamedTempFile::new_in("/tmp").unwrap();
+    let state = || host.path().metadata().map(|it| (it.permissions(), it.modified().ok())).unwrap();
+    let (before, change) = (state(), "{here}/self cluster-node change-attributes");
+    let script = format!(
+        "! {change} <{} && : >/tmp/own && {change} </tmp/own || exit",
+        host.path().display()
+    );
+    with_file(&store_after(&script, "")).expect("test c.toml --seeds 0", 0, "no violation");
+    assert_eq!(state(), before);
+}
+
+fn a_node_sees_the_usual_modes_and_no_sorted_folder() {
+    let script = "set -e; test \"$(stat -c %a /dev/shm /etc/hosts /proc/meminfo | xargs)\" = \
+                  '1777 644 644'; mkdir d; (cd d; touch $(seq 20)); test \"$(ls -U d)\" != \
+                  \"$(seq 20)\"; cmp /etc/mtab /proc/mounts";
+    let folder = with_file(&store_after(script, ""));
+    let test = folder.command("test c.toml --seeds 0");
+    let mut command = std::process::Command::new("sh");
+    command
+        .args(["-c", "umask 077; exec \"$@\"", "sh"])
+        .arg(test.get_program())
+        .args(test.get_args());
+    command.envs(test.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    let output = command.current_dir(folder.path("")).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+}
+
+/// The server removes a file without a sync, and compares it with its old state if it is
+/// back.
+fn a_file_that_a_power_loss_brings_back_has_its_metadata() {
+    let script = "set -e; state() ( stat -c '%i %u %y' d/f ); mkdir -p d; touch /dev/shm/x; \
+                  if test -e d/f; then echo back; test \"$(state)\" = \"$(cat state)\"; \
+                  else echo >d/f; chown 1 d/f || :; state >state; sync; fi; rm d/f";
+    let folder = with_file(&store_after(script, ""));
+    let is_back = |seed| {
+        let test = format!("test c.toml --seeds {seed} --full --nemesis power-loss --rate 100");
+        folder.expect(&test, 0, "no violation").contains("s1 | back")
+    };
+    assert!((0..10).any(is_back));
+}
+
 fn other_writes_outside_the_folders_are_named() {
     let folder = with_file(&store_after("echo >{here}/pid", ""));
     let printed = folder.expect("test c.toml --seeds 0", 0, "outside the nodes' folders");
@@ -81,6 +126,11 @@ fn what_an_earlier_run_has_left_gives_no_violation() {
     let folder = with_file(&store_after("ln -s {here}/kept log", ""));
     let test = "test c.toml --seeds 0..9 --repeat 1 --jobs 1";
     folder.expect(test, 3, "/kept, which an earlier run has left");
+
+    // The store is killed if the lock of the run before is there.
+    let locks = "mkdir {here}/lock || (sleep 1; kill $$) &";
+    let folder = with_file(&store_after(locks, ""));
+    folder.expect(test, 3, "/lock, which an earlier run has left");
 
     let folder = Folder::new();
     let mark = folder.path("mark").display().to_string();

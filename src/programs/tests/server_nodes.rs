@@ -1,10 +1,12 @@
 //! The programs of the clusters in tests: a server for every object, a cache, and their clients.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::fs::File;
+use std::fs::{File, Permissions};
 use std::io::{self, BufRead, BufReader, ErrorKind, Write};
 use std::net::{TcpListener, TcpStream, ToSocketAddrs};
-use std::time::{Duration, Instant};
+use std::os::fd::AsFd;
+use std::os::unix::fs::PermissionsExt;
+use std::time::{Duration, Instant, SystemTime};
 
 use nix::sys::socket::{AddressFamily, SockFlag, SockProtocol, SockType, socket};
 use nix::time::{ClockId, clock_gettime};
@@ -33,11 +35,19 @@ pub fn main(arguments: &[String]) {
         ["needs-raw-socket"] => io::stdin().lines().for_each(|_| {
             println!("{}", json!({ "type": "fail", "error": raw_socket().unwrap_err().desc() }));
         }),
+        ["change-attributes"] => change_attributes(),
         ["uptime"] => {
             println!("up {}.0", clock_gettime(ClockId::CLOCK_MONOTONIC).unwrap().tv_sec())
         }
         _ => panic!("there is no program {arguments:?}"),
     }
+}
+
+/// Changes the mode and the time of its standard input, and fails unless it can do either.
+fn change_attributes() {
+    let file = File::from(io::stdin().as_fd().try_clone_to_owned().unwrap());
+    let mode = file.set_permissions(Permissions::from_mode(0o400));
+    mode.or(file.set_modified(SystemTime::UNIX_EPOCH)).unwrap();
 }
 
 fn raw_socket() -> nix::Result<std::os::fd::OwnedFd> {

@@ -9,7 +9,7 @@ use super::contents::{self, Edit, Undo};
 use super::inode::{Identity, Inode, Inodes};
 use super::names::{self, DirectoryOperation, Place};
 use super::outcome::{self, CrashOutcome};
-use super::report::PowerLoss;
+use super::report::{PowerLoss, Revived};
 
 /// The most operations in the log. Beyond this limit, the oldest ones are written back.
 const OPERATIONS_MAX: usize = 4096;
@@ -202,7 +202,7 @@ impl Log {
 
     /// Draws a crash outcome for each unsynced operation from `seed`, and rewrites `directory` by
     /// them. The log is empty afterwards.
-    pub fn lose_power(&mut self, directory: &Path, seed: u64) -> io::Result<PowerLoss> {
+    pub fn lose_power(&mut self, directory: &Path, seed: u64) -> io::Result<(PowerLoss, Revived)> {
         let sizes = self.files.values().flat_map(|file| &file.edits).map(|it| it.operation.size());
         assert_eq!(self.bytes, sizes.sum::<u64>(), "the size of the edits is wrong");
         let empty = Log { is_journaled: self.is_journaled, ..Log::default() };
@@ -231,7 +231,7 @@ impl Log {
         let directory_operations = directory_operations
             .iter()
             .map(|it| (&it.operation, matches!(outcome(it.serial), CrashOutcome::Kept)));
-        names::rewrite(directory, &Vec::from_iter(directory_operations))?;
+        let revived = names::rewrite(directory, &Vec::from_iter(directory_operations))?;
 
         let mut loss = PowerLoss::default();
         for outcome in &outcomes {
@@ -241,6 +241,6 @@ impl Log {
                 CrashOutcome::Torn { .. } => loss.torn += 1,
             }
         }
-        Ok(loss)
+        Ok((loss, revived))
     }
 }

@@ -74,7 +74,7 @@ impl Disk {
     /// Simulates a power loss, in which `seed` decides whether each unsynced operation is kept,
     /// dropped or torn. No process may be using the disk.
     pub fn lose_power(&self, seed: u64) -> io::Result<PowerLoss> {
-        self.recorder().lose_power(seed)
+        self.recorder().lose_power(seed).map(|(loss, _)| loss)
     }
 
     /// The writes of programs that a power loss can't undo, in ascending order.

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io;
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::fs::{MetadataExt, lchown, symlink};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
@@ -17,6 +17,7 @@ use nix::sys::stat::{Mode, SFlag, mknod};
 
 use super::contents;
 use super::inode::{Identity, Inode};
+use super::report::Revived;
 
 const STAGING_DIRECTORY: &str = ".seedbed-power-loss";
 
@@ -167,12 +168,14 @@ fn revive(file: &Inode, path: &Path) -> io::Result<()> {
         let follow = AtFlags::AT_SYMLINK_FOLLOW;
         return Ok(nix::unistd::linkat(AT_FDCWD, &file.path(), AT_FDCWD, path, follow)?);
     } else if metadata.is_symlink() {
-        return std::os::unix::fs::symlink(file.link_target()?, path);
+        symlink(file.link_target()?, path)?;
+        return lchown(path, Some(metadata.uid()), Some(metadata.gid()));
     } else if metadata.is_file() {
         contents::copy(&file.open(false)?, &File::create_new(path)?)?;
     } else {
         mknod(path, SFlag::from_bits_truncate(metadata.mode()), Mode::empty(), metadata.rdev())?;
     }
+    lchown(path, Some(metadata.uid()), Some(metadata.gid()))?;
     fs::set_permissions(path, metadata.permissions())
 }
 
@@ -189,9 +192,9 @@ fn move_if_found(from: &Path, to: &Path) -> io::Result<()> {
 pub(super) fn rewrite(
     directory: &Path,
     directory_operations: &[(&DirectoryOperation, bool)],
-) -> io::Result<()> {
+) -> io::Result<Revived> {
     if directory_operations.iter().all(|(_, is_kept)| *is_kept) {
-        return Ok(());
+        return Ok(Revived::new());
     }
     let mut outcome = Outcome::default();
     directory_operations.iter().for_each(|(change, is_kept)| outcome.add(change, *is_kept));
@@ -213,5 +216,6 @@ pub(super) fn rewrite(
         let directory = revived.get(&place.directory.identity).unwrap_or(&place.directory);
         move_if_found(&staged(link), &directory.path().join(&place.name))?;
     }
-    fs::remove_dir_all(staging)
+    fs::remove_dir_all(staging)?;
+    Ok(revived.into_iter().map(|(old, new)| (old, new.identity)).collect())
 }

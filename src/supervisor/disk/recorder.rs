@@ -13,7 +13,7 @@ use super::contents::{Edit, Undo};
 use super::inode::{Identity, Inode};
 use super::log::{BYTES_MAX, Log, Scope, Serial};
 use super::names::{DirectoryOperation, Place};
-use super::report::{PowerLoss, Uncovered};
+use super::report::{PowerLoss, Revived, Uncovered};
 
 /// The directories whose contents are on no disk.
 const VOLATILE: [&str; 3] = ["/dev", "/proc", "/sys"];
@@ -83,9 +83,9 @@ impl Recorder {
         self.uncovered.iter().cloned().collect()
     }
 
-    pub fn lose_power(&mut self, seed: u64) -> io::Result<PowerLoss> {
+    pub fn lose_power(&mut self, seed: u64) -> io::Result<(PowerLoss, Revived)> {
         self.syncs.clear();
-        let Some(directory) = &self.directory else { return Ok(PowerLoss::default()) };
+        let Some(directory) = &self.directory else { return Ok(Default::default()) };
         self.log.lose_power(directory, seed)
     }
 

@@ -1,13 +1,18 @@
 //! What a disk tells its user.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::{fmt, mem};
 
 use serde::{Deserialize, Serialize};
 
+use crate::identity::Identity;
+
 /// The most files that are listed for each variant of `Uncovered`.
 const UNCOVERED_MAX: usize = 8;
+
+/// The removed files that a power loss has brought back, each with its identity from then on.
+pub(crate) type Revived = BTreeMap<Identity, Identity>;
 
 /// The number of unsynced operations that a power loss has kept, dropped and torn.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

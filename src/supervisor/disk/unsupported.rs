@@ -3,7 +3,7 @@
 use std::io;
 use std::path::PathBuf;
 
-use super::report::{PowerLoss, Uncovered};
+use super::report::{PowerLoss, Revived, Uncovered};
 
 /// A stand-in for a disk's recorder, which records nothing.
 pub(crate) struct Recorder;
@@ -17,8 +17,8 @@ impl Recorder {
 
     pub fn journal_names(&mut self) {}
 
-    pub fn lose_power(&mut self, _: u64) -> io::Result<PowerLoss> {
-        Ok(PowerLoss::default())
+    pub fn lose_power(&mut self, _: u64) -> io::Result<(PowerLoss, Revived)> {
+        Ok(Default::default())
     }
 
     pub fn uncovered(&self) -> Vec<Uncovered> {

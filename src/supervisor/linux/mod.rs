@@ -112,6 +112,12 @@ impl Supervisor {
         }
     }
 
+    pub fn lose_power(&mut self) {
+        if let Ok(kernel) = &mut self.kernel {
+            kernel.has_lost_power = true;
+        }
+    }
+
     pub fn preempt(&mut self, preemption: Preemption) {
         if let Ok(kernel) = &mut self.kernel {
             kernel.arm_preemption(preemption);

@@ -6,7 +6,7 @@
 //! bytes is an instruction if decoding reaches it from the start of a function in `.eh_frame`. Code
 //! that has no such entry, as Go's and that of a just-in-time compiler, stays as it is.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
@@ -15,6 +15,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use elf::ElfStream;
 use elf::abi::{PF_X, PT_GNU_EH_FRAME, PT_LOAD};
 use elf::endian::LittleEndian;
+use elf::section::SectionHeader;
 use elf::segment::ProgramHeader;
 use iced_x86::{Code, Decoder, DecoderOptions};
 use nix::libc::user_regs_struct;
@@ -89,6 +90,24 @@ impl Image {
         Some(entries.iter().map(|entry| entry.each_ref().map(address)).collect())
     }
 
+    /// What [`Image::functions`] has, from the `section` `.eh_frame` itself. A statically linked
+    /// program has no table of it.
+    fn described_functions(&self, section: &SectionHeader) -> Option<Vec<[u64; 2]>> {
+        let bytes = self.read(section.sh_addr, section.sh_size)?;
+        let word = |at: usize| Some(i32::from_le_bytes(*bytes.get(at..)?.first_chunk()?));
+        let (mut functions, mut at) = (Vec::new(), 0);
+        while let Some(length @ 1..) = word(at) {
+            // An entry without a reference has what several descriptions share.
+            if word(at + 4)? != 0 {
+                let description = section.sh_addr.wrapping_add(at as u64);
+                let start = description.wrapping_add_signed(8 + i64::from(word(at + 8)?));
+                functions.push([start, description]);
+            }
+            at += 4 + length as usize;
+        }
+        Some(BTreeSet::from_iter(functions).into_iter().collect())
+    }
+
     /// The start of the function that contains `address`, if one of `functions` does.
     fn start_of_function(&self, functions: &[[u64; 2]], address: u64) -> Option<u64> {
         let index = functions.partition_point(|[start, _]| *start <= address).checked_sub(1)?;
@@ -101,10 +120,12 @@ impl Image {
 
 fn search(path: &Path) -> Option<Vec<Patch>> {
     let file = File::open(path).ok()?;
-    let headers = ElfStream::<LittleEndian, _>::open_stream(&file).ok()?;
+    let mut headers = ElfStream::<LittleEndian, _>::open_stream(&file).ok()?;
     let (entry, segments) = (headers.ehdr.e_entry, headers.segments().clone());
+    let frames = headers.section_header_by_name(".eh_frame").ok().flatten().copied();
     let image = Image { file, segments };
-    let (functions, mut patches) = (image.functions()?, Vec::new());
+    let functions = image.functions().or_else(|| image.described_functions(&frames?))?;
+    let mut patches = Vec::new();
     for segment in image.segments.iter().filter(|it| it.p_type == PT_LOAD && it.p_flags & PF_X != 0)
     {
         let code = image.read(segment.p_vaddr, segment.p_filesz)?;

@@ -72,6 +72,13 @@ impl Inodes {
         self.records.insert(file, Record { number: None, times: Some(Times::all(now)) });
     }
 
+    /// Notes that the new file `copy` takes the place of `original`, with its number and its times.
+    /// Those are `times` unless the machine has changed the original.
+    pub fn inherit(&mut self, copy: Identity, original: Identity, times: Times) {
+        let record = self.records.get(&original).copied().unwrap_or_default();
+        self.records.insert(copy, Record { times: record.times.or(Some(times)), ..record });
+    }
+
     /// Notes that the contents of `file` change at the time `now`.
     pub fn touch(&mut self, file: Identity, now: Time) {
         let before = self.times(file).unwrap_or(Times::OLD);

@@ -14,6 +14,8 @@ use std::sync::{Mutex, PoisonError};
 
 pub(crate) use inodes::{Inodes, Times};
 
+use crate::disk::{Disk, PowerLoss};
+
 /// The directory in which a machine with private files sees the host's files and its own.
 pub(crate) const TMP: &str = "/tmp";
 
@@ -153,11 +155,14 @@ impl Namespace {
         let mut mounts = self.mounts.to_vec();
         for name in ["tmp", "proc", "sys"] {
             std::fs::create_dir_all(directory.join(name))?;
+            // A program may change its user.
+            #[cfg(unix)]
+            std::fs::set_permissions(
+                directory.join(name),
+                PermissionsExt::from_mode(if name == "tmp" { 0o1777 } else { 0o755 }),
+            )?;
             mounts.push(Mount::new(Path::new("/").join(name), directory.join(name)));
         }
-        // A program may change its user.
-        #[cfg(unix)]
-        std::fs::set_permissions(directory.join("tmp"), PermissionsExt::from_mode(0o1777))?;
         let (copied, inodes, socket_names) = Default::default();
         let directory = directory.to_owned();
         self.private = Some(Rc::new(PrivateFiles { directory, copied, inodes, socket_names }));
@@ -166,15 +171,21 @@ impl Namespace {
         Ok(self)
     }
 
-    /// Looks at which private files exist. Call this before and after anything other than a program
-    /// changes them, such as a power loss.
-    pub fn take_inventory(&self) {
+    /// Looks at which private files exist, after something other than a program has changed them.
+    fn take_inventory(&self) {
         self.private.iter().for_each(|it| it.inodes.borrow_mut().take_inventory(&it.directory));
     }
 
-    /// Removes all objects of System V's IPC, as a reboot does.
-    pub fn clear_ipc(&self) {
+    /// Simulates a power loss of the machine that has `disk`, as [`Disk::lose_power`] does. That
+    /// also removes all objects of System V's IPC. A file that comes back has its old metadata.
+    pub fn lose_power(&self, disk: &Disk, seed: u64) -> io::Result<PowerLoss> {
         self.ipc.take();
+        let (loss, revived) = disk.recorder().lose_power(seed)?;
+        for (private, (old, new)) in self.private.iter().cycle().zip(revived) {
+            private.inodes.borrow_mut().inherit(new, old, Times::OLD);
+        }
+        self.take_inventory();
+        Ok(loss)
     }
 
     /// The real paths of the executables that have run, and of the files that were opened under a

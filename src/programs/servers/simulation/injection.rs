@@ -1,5 +1,6 @@
 //! What the beginning and the end of a fault do to a node.
 
+use seedbed_supervisor::local::LocalProcess;
 use seedbed_support::digest::digest_of;
 
 use super::tasks::Purpose;
@@ -48,16 +49,15 @@ impl Simulation<'_> {
 
     fn lose_power(&mut self, node: usize) -> Progress {
         (self.machines[node].interface, self.machines[node].boot) = (None, None);
+        self.machines[node].process.take().into_iter().for_each(LocalProcess::lose_power);
         self.kill(node);
         let seed = digest_of(&(self.plan.seed, node as u64, self.machines[node].starts));
         let machine = &self.machines[node];
-        machine.namespace.take_inventory();
-        let loss = host::clear_memory(&machine.folder, &machine.namespace)
-            .and_then(|()| machine.disk.lose_power(seed))
+        let loss = host::clear_memory(&machine.folder)
+            .and_then(|()| machine.namespace.lose_power(&machine.disk, seed))
             .map_err(|why| {
                 Stop::Unusable(format!("the files of a node can't be rewritten: {why}"))
             })?;
-        machine.namespace.take_inventory();
         self.record(Event::DiskChanges { node, loss });
         Ok(())
     }

@@ -60,6 +60,9 @@ fn changes_of(call: &Syscall) -> Result<Vec<Change>> {
             let path = followed(call, path(call, named)?);
             Ok(Vec::from_iter(match flags & O_TMPFILE == O_TMPFILE || !path.exists() {
                 true => Some(Change { path, before: None, effect: Effect::CreatesOpen }),
+                false if flags & O_EXCL != 0 => {
+                    Some(Change { before: Identity::at(&path), path, effect: Effect::CreatesOpen })
+                }
                 false if flags & O_TRUNC != 0 => of_file(path, true),
                 false => None,
             }))
@@ -80,16 +83,30 @@ fn changes_of(call: &Syscall) -> Result<Vec<Change>> {
 }
 
 impl Kernel {
-    /// Notes a `call` of this `kind` that writes an open file. For a call that changes files by
-    /// their paths, it returns the changes, which `complete_changes` takes after the call.
+    /// Notes a `call` of this `kind` that writes or maps an open file. For a call that changes
+    /// files by their paths, it returns the changes, which `complete_changes` takes after the call.
     pub(super) fn begin_changes(&self, call: &Syscall, kind: Option<DiskCall>) -> Vec<Change> {
         let has_use = self.devices.outside.is_some() || self.private_files().is_some();
+        let descriptors = &self.processes[&call.process].descriptors;
+        let descriptor = |index: usize| descriptors.get(call.arguments()[index] as i32).ok();
         match kind.filter(|_| has_use && self.rules >= Rules::V4) {
             Some(DiskCall::ByPath) => return changes_of(call).unwrap_or_default(),
             // A synchronous write is handled again when its wait has ended.
             Some(DiskCall::Write) if call.deadline.is_none() => {
-                let file = written_file(call, &self.processes[&call.process].descriptors);
+                let file = written_file(call, descriptors);
                 file.inspect(|file| self.note_write(file));
+                let source = descriptor(0).filter(|_| call.number() == SYS_copy_file_range);
+                source.inspect(|file| self.note_read(file));
+            }
+            Some(DiskCall::Mapping) if call.number() == SYS_mmap => {
+                let is_shared =
+                    call.arguments()[3] as i32 & (MAP_SHARED | MAP_ANONYMOUS) == MAP_SHARED;
+                if let Some(file) = descriptor(4).filter(|it| is_shared && it.kind() == S_IFREG) {
+                    self.note_read(&file);
+                    if file.flags().is_ok_and(|flags| flags.bits() & O_ACCMODE == O_RDWR) {
+                        self.note_write(&file);
+                    }
+                }
             }
             _ => {}
         }
@@ -117,6 +134,13 @@ impl Kernel {
                 Effect::Truncates { .. } => before.into_iter().for_each(|file| self.touch(file)),
                 _ => self.note_entry(real.as_deref(), fresh),
             }
+        }
+    }
+
+    /// Notes that `changes` have failed because their files exist, as a lock file may.
+    pub(super) fn note_existence(&self, changes: &[Change]) {
+        for (outside, change) in self.devices.outside.iter().cycle().zip(changes) {
+            change.before.inspect(|file| outside.note_read(*file));
         }
     }
 

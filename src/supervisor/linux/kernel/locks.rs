@@ -18,6 +18,7 @@ use nix::{Result, libc};
 use super::Kernel;
 use super::descriptors::File;
 use super::thread::{Action, Event, Syscall, Wait};
+use crate::Rules;
 use crate::linux::clock::Deadline;
 use crate::linux::tracee::checked;
 use crate::time::{MILLISECOND, Time};
@@ -71,6 +72,16 @@ impl NamedPath {
 }
 
 impl Kernel {
+    /// Handles the commands of `fcntl` that are trapped. Linux knows no virtual id, and would send
+    /// `SIGIO` at a real time, so `F_SETOWN` does nothing.
+    pub(super) fn fcntl(&mut self, call: &mut Syscall) -> Result<Action> {
+        match call.arguments()[1] as i32 {
+            libc::F_SETOWN if self.rules < Rules::V4 => Ok(Action::Pass),
+            libc::F_SETOWN => self.file(call).map(|_| Action::Return(0)),
+            _ => self.lock(call),
+        }
+    }
+
     pub(super) fn retry_later(&self) -> Action {
         self.retry_by(self.clock.after(Some(RETRY_INTERVAL)))
     }

@@ -153,6 +153,8 @@ pub(super) struct Kernel {
     /// The names of the calls that were in `refusal` at some point of this step.
     refused_calls: BTreeSet<&'static str>,
     denials: Denials,
+    /// Whether the program ends by a power loss, at which Linux cleans nothing up.
+    pub has_lost_power: bool,
     failure: Option<Failure>,
 }
 
@@ -180,6 +182,9 @@ impl Drop for Kernel {
     /// Releases the robust futexes of all threads, which a mapped file may keep for a later
     /// program.
     fn drop(&mut self) {
+        if self.has_lost_power {
+            return;
+        }
         for process in Vec::from_iter(self.processes.keys().copied()) {
             self.release_robust_futexes(process, None);
         }
@@ -265,6 +270,7 @@ impl Kernel {
             refusal: None,
             refused_calls: BTreeSet::new(),
             denials: Denials::default(),
+            has_lost_power: false,
             failure: None,
         };
         kernel.children.shared_state.clock_path.get_or_init(|| kernel.shared.path());

@@ -5,6 +5,7 @@
 
 import ctypes
 import errno
+import fcntl
 import mmap
 import os
 import select
@@ -277,6 +278,13 @@ def a_file_has_the_time_of_its_last_write() -> None:
         time.sleep(0.05)
         file.write(b"x")
     assert os.stat("stamp").st_mtime > created
+
+
+@fact
+def a_process_may_own_a_socket() -> None:
+    """nginx does this for the channel to each worker."""
+    channel, _ = socket.socketpair()
+    fcntl.fcntl(channel, fcntl.F_SETOWN, os.getpid())
 
 
 @fact

@@ -11,6 +11,7 @@ for name in "qwertyuiop":
         file.write(name)
 print("order", os.listdir("."))
 print("metadata", [(os.stat(name), os.stat(name).st_mtime_ns) for name in ("q", "p", ".")])
+print("made by Linux", os.stat(os.memfd_create("a")), os.stat("/proc/self/cmdline").st_mtime_ns)
 print("free space", os.statvfs("."))
 print("umask", os.umask(0))
 print("pread", os.pread(os.open("/dev/urandom", os.O_RDONLY), 8, 0))

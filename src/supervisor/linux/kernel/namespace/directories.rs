@@ -57,11 +57,12 @@ fn kind_of(kind: FileType) -> u8 {
     kinds.into_iter().find(|(is_it, _)| *is_it).map_or(libc::DT_UNKNOWN, |(_, kind)| kind)
 }
 
-/// The offset of a directory after the entry `name`. Numbers, as in `/proc`, keep their order.
-fn offset_after(name: &OsStr) -> i64 {
+/// The offset of a directory after the entry `name`. Numbers keep their order only in a directory
+/// that `is_generated`, as those of `/proc` are.
+fn offset_after(name: &OsStr, is_generated: bool) -> i64 {
     // This is FNV-1a.
     let mix = |hash: u32, byte: &u8| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193);
-    let number = name.to_str().and_then(|name| name.parse().ok());
+    let number = name.to_str().filter(|_| is_generated).and_then(|name| name.parse().ok());
     match name.as_bytes() {
         b"." => 1,
         b".." => 2,
@@ -121,7 +122,10 @@ impl Kernel {
             return Err(Errno::ENOENT);
         }
         let entries = self.entries(&directory)?.into_iter();
-        let mut entries = Vec::from_iter(entries.map(|(name, it)| (offset_after(&name), name, it)));
+        let real = std::fs::read_link(path_of(&directory.fd)).unwrap_or_default();
+        let is_generated = is_generated(&self.shown_path(&real));
+        let entries = entries.map(|(name, it)| (offset_after(&name, is_generated), name, it));
+        let mut entries = Vec::from_iter(entries);
         entries.retain(|(offset, ..)| *offset > start);
         entries.sort_by_key(|(offset, ..)| *offset);
         let (mut bytes, mut reached) = (Vec::new(), start);

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::os::unix::fs::symlink;
+use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -167,6 +167,10 @@ impl Kernel {
                 symlink(target, real)?;
             }
             Node::Directory | Node::Real(_) => {}
+        }
+        if is_new && !matches!(node, Node::Link(_) | Node::Real(_)) {
+            let mode = if matches!(node, Node::Directory) { 0o755 } else { 0o644 };
+            fs::set_permissions(real, PermissionsExt::from_mode(mode))?;
         }
         if is_new || matches!(node, Node::Link(_)) {
             self.note_entry(None, Identity::at(real));

@@ -6,6 +6,7 @@
 
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 use nix::Result;
 use nix::libc::*;
@@ -26,6 +27,10 @@ const BLOCK: u64 = 4096;
 /// The bytes of the file system, of which half are free.
 const DISK_SIZE: u64 = 256 << 30;
 const INODES: u64 = 1 << 24;
+
+/// The device of the host's `/proc`.
+static PROC_DEVICE: LazyLock<Option<u64>> =
+    LazyLock::new(|| Identity::at("/proc".as_ref()).map(|it| it.0));
 
 /// The time in a file's `timespec` or `timeval`, whose fraction counts `unit`s. It may be negative.
 fn time_of(time: Timespec, unit: Time) -> Time {
@@ -76,6 +81,9 @@ impl Kernel {
         [links, size]: [u64; 2],
         mtime: Timespec,
     ) -> Status {
+        // Linux has made these files at the real time.
+        let is_recent = links == 0 || Some(file.0) == *PROC_DEVICE;
+        let mtime = if is_recent { timespec(Times::OLD.modified) } else { mtime };
         // A directory with one link has an unknown number of subdirectories, as on Btrfs.
         let [links, size] =
             if mode & S_IFMT == S_IFDIR { [links.min(1), BLOCK] } else { [links, size] };
@@ -161,7 +169,10 @@ impl Kernel {
             (_, [start, name, times, flags, ..]) => ((start, name), times, flags as i32),
         };
         let file = match named {
-            (fd, 0) => PathBuf::from(format!("/proc/{}/fd/{}", call.tracee.0, fd as i32)),
+            (fd, 0) => {
+                self.protect_host_file(call)?;
+                PathBuf::from(format!("/proc/{}/fd/{}", call.tracee.0, fd as i32))
+            }
             named => path(call, named)?,
         };
         let follows = flags & AT_SYMLINK_NOFOLLOW == 0;

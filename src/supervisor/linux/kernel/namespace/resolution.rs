@@ -15,6 +15,7 @@ use super::{is_generated, joined};
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::path_requests::{Access, own_link};
 use crate::linux::kernel::thread::Syscall;
+use crate::namespace::TMP;
 
 /// The descriptor of the directory where the path in the argument `index` of `call` starts.
 fn start_of(call: &Syscall, index: usize) -> i32 {
@@ -142,6 +143,15 @@ impl Kernel {
         if is_generated(shown) {
             return self.generate(call, shown);
         }
+        let holds =
+            matches!(call.number(), SYS_open | SYS_openat | SYS_openat2 | SYS_inotify_add_watch);
+        if holds && shown == "/etc/mtab" {
+            // Linux would follow this link to the host's `/proc`.
+            return self.generate(call, "/proc/mounts".as_ref());
+        }
+        let is_directory = || shown.is_dir() && shown.canonicalize().is_ok_and(|it| it == shown);
+        let is_copied = holds && shown.starts_with(TMP) && is_directory();
+        let access = if is_copied { Access::Change } else { access };
         let in_tmp = self.private_files().and_then(|private| private.locate(shown, access));
         Ok(in_tmp.or_else(|| self.namespace().resolve(shown)).unwrap_or(shown.to_owned()))
     }

@@ -2,20 +2,28 @@
 //!
 //! The machine reads a file of the host in place. Before it changes one, the file is copied to the
 //! machine's directory. A listing of `/tmp` itself has only the machine's own entries, since the
-//! host's come and go. The target of a symbolic link is copied with all that is in it.
+//! host's come and go. A directory is copied, empty, as soon as it is opened or watched, so that
+//! `fsync`, `flock` and `inotify` act on the machine's own. The target of a symbolic link is copied
+//! with all that is in it.
 //!
-//! `fchmod` and `fchown` still change a host's file that was opened only for reading.
+//! A file that was opened only for reading stays the host's, so `fchmod` and the like fail on it.
+#![allow(non_upper_case_globals, reason = "libc names system calls so")]
 
 use std::ffi::OsString;
-use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
+use std::os::unix::fs::{MetadataExt, PermissionsExt, lchown, symlink};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
+
+use nix::errno::Errno;
+use nix::libc::{SYS_fchmodat2, SYS_fchownat};
 
 use super::joined;
 use super::metadata::times_of_host_file;
 use crate::identity::Identity;
 use crate::linux::abi::Timespec;
-use crate::linux::kernel::path_requests::Access;
+use crate::linux::kernel::Kernel;
+use crate::linux::kernel::path_requests::{Access, own_link};
+use crate::linux::kernel::thread::{Action, Syscall};
 use crate::namespace::{PrivateFiles, TMP};
 
 impl PrivateFiles {
@@ -82,11 +90,13 @@ impl PrivateFiles {
         } else {
             fs::copy(shown, &own)?;
         }
+        // Only root may give a file away.
+        let _ = lchown(&own, Some(metadata.uid()), Some(metadata.gid()));
         self.copied.borrow_mut().insert(shown.to_owned());
         let modified = Timespec { seconds: metadata.mtime(), fraction: metadata.mtime_nsec() };
         let times = times_of_host_file(metadata.mode(), modified);
         let (copy, mut inodes) = (Identity::of(&own.symlink_metadata()?), self.inodes.borrow_mut());
-        inodes.create(copy, times.modified);
+        inodes.inherit(copy, Identity::of(&metadata), times);
         Ok(())
     }
 
@@ -100,5 +110,30 @@ impl PrivateFiles {
             self.copy_up(&shown.join(name))?;
         }
         own.read_dir()?.try_for_each(|entry| self.copy_up_contents(&shown.join(entry?.file_name())))
+    }
+}
+
+impl Kernel {
+    /// Handles the calls that change the mode, the owner or an extended attribute of an open file.
+    pub(in crate::linux::kernel) fn set_attribute(
+        &mut self,
+        call: &mut Syscall,
+    ) -> nix::Result<Action> {
+        let has_path = matches!(call.number(), SYS_fchownat | SYS_fchmodat2)
+            && !call.tracee.read_path(call.arguments()[1])?.is_empty();
+        if !has_path {
+            self.protect_host_file(call)?;
+        }
+        Ok(Action::Pass)
+    }
+
+    /// Fails if the first argument of `call` is a descriptor of a file in the host's `/tmp`.
+    pub(super) fn protect_host_file(&self, call: &Syscall) -> nix::Result<()> {
+        match own_link(call.tracee, format!("fd/{}", call.arguments()[0] as i32).as_ref()) {
+            Ok(real) if real.starts_with(TMP) && self.shown_path(&real) == real => {
+                Err(Errno::EROFS)
+            }
+            _ => Ok(()),
+        }
     }
 }

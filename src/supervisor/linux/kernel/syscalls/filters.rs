@@ -55,9 +55,14 @@ pub(super) const OPENAT_MAY_WAIT: Filter = Filter::AnyOf(&[has_none(2, NEVER_WAI
 pub(super) const OPEN_CHANGES: Filter = Filter::AnyOf(&[has(1, O_CREAT), has(1, O_TRUNC)]);
 /// An `openat` that may create or truncate its file.
 pub(super) const OPENAT_CHANGES: Filter = Filter::AnyOf(&[has(2, O_CREAT), has(2, O_TRUNC)]);
-/// An `fcntl` that takes or releases a lock.
-pub(super) const LOCK_COMMANDS: Filter =
-    Filter::AnyOf(&[is(1, F_SETLK), is(1, F_SETLKW), is(1, F_OFD_SETLK), is(1, F_OFD_SETLKW)]);
+/// An `fcntl` that takes or releases a lock, or names the receiver of `SIGIO`.
+pub(super) const LOCKS_OR_SETS_OWNER: Filter = Filter::AnyOf(&[
+    is(1, F_SETLK),
+    is(1, F_SETLKW),
+    is(1, F_OFD_SETLK),
+    is(1, F_OFD_SETLKW),
+    is(1, F_SETOWN),
+]);
 /// An `epoll_pwait` that may wait.
 pub(super) const HAS_TIMEOUT: Filter = Filter::ForServers(Condition::IsNotZero { argument: 3 });
 /// A `newfstatat` without `AT_EMPTY_PATH`. The C library makes the call with that flag for `fstat`.

@@ -94,7 +94,9 @@ pub(super) fn trapped(rules: Rules, devices: &Devices) -> BTreeMap<i64, Vec<Secc
     let notes_changes = rules >= Rules::V4 && (has_private_files || devices.outside.is_some());
     for row in TABLE {
         let (treatment, filter) = row.under(rules);
-        let is_change = |(_, call): &(Filter, DiskCall)| call.changes_files();
+        let is_change = |(_, call): &(Filter, DiskCall)| {
+            call.changes_files() || row.number == nix::libc::SYS_mmap
+        };
         let filters = [
             (!matches!(treatment, Treatment::Passed)).then_some(filter),
             devices.interface.as_ref().and(row.network).map(|(filter, _)| filter),
@@ -142,8 +144,12 @@ impl Kernel {
             }
             action => action,
         };
-        if let Action::Executed(result @ 0..) = action {
-            self.complete_changes(call, changes, result);
+        match action {
+            Action::Executed(result @ 0..) => self.complete_changes(call, changes, result),
+            Action::Executed(error) if error == -(Errno::EEXIST as i64) => {
+                self.note_existence(&changes);
+            }
+            _ => {}
         }
         Ok(action)
     }
