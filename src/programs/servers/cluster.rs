@@ -250,7 +250,8 @@ impl Member<'_> {
         }
         let Some(group) = self.group else { return Ok(node) };
         node.command = values.fill_all(&group.command.words()?)?;
-        node.setup = group.setup.as_ref().map(|it| values.fill_all(&it.words()?)).transpose()?;
+        node.setup =
+            group.setup.as_ref().map(|it| values.fill_all(&it.words_of_task()?)).transpose()?;
         for (name, text) in &group.files {
             let path = PathBuf::from(values.fill(name)?);
             if name.is_empty() || !path.components().all(|it| matches!(it, Component::Normal(_))) {

@@ -167,6 +167,18 @@ impl Command {
         };
         if words.is_empty() { Err("the command is empty") } else { Ok(words) }
     }
+
+    /// The words of a command that is to exit. Fails if its line seems to be written for a shell.
+    pub fn words_of_task(&self) -> Result<Vec<String>, String> {
+        let words = self.words()?;
+        let is_operator = |word: &&String| ["&&", "||", "|", ">", ">>"].contains(&word.as_str());
+        match words.iter().find(is_operator).filter(|_| matches!(self, Command::Line(_))) {
+            Some(it) => {
+                Err(format!("a command gets no shell, which `{it}` needs: write `sh -c '…'`"))
+            }
+            None => Ok(words),
+        }
+    }
 }
 
 impl File {
@@ -176,11 +188,23 @@ impl File {
         toml::from_str(&text).map_err(|error| match error.span().filter(|span| span.end > 0) {
             Some(span) => {
                 let line = 1 + text.bytes().take(span.start).filter(|byte| *byte == b'\n').count();
-                format!("line {line}: {}", error.message().trim_end())
+                let advice = brackets(text.lines().nth(line - 1).unwrap_or_default());
+                format!("line {line}: {}", advice.as_deref().unwrap_or(error.message().trim_end()))
             }
             None => error.message().trim_end().to_owned(),
         })
     }
+}
+
+/// What is wrong with `line`, if it is the header of a table with the wrong number of brackets.
+fn brackets(line: &str) -> Option<String> {
+    let header = line.split('#').next()?.replace([' ', '\t'], "");
+    let lists = ["[[server]]", "[[client]]", "[[fault]]"];
+    let single =
+        ["[options]", "[parameters]", "[environment]", "[faults]", "[before-load]", "[leader]"];
+    let name = |header: &str| header.trim_matches(['[', ']']).to_owned();
+    let right = lists.into_iter().chain(single).find(|it| name(it) == name(&header))?;
+    (header != right).then(|| format!("write `{right}`, not `{header}`"))
 }
 
 /// A TOML value as a command line would have it. The items of a list are separated by commas.

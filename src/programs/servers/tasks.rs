@@ -108,11 +108,7 @@ impl Reader<'_> {
         let node = self.hosts.iter().position(|host| host.name == machine);
         let node = node.expect("each task has its machine");
         self.hosts[node].introduce(self.values);
-        let is_line = matches!(command, Command::Line(_));
-        let command = self.values.fill_all(&command.words()?)?;
-        if is_line && command.iter().any(|word| word == "&&") {
-            return Err("a command gets no shell, which `&&` needs: write `sh -c '…'`".to_owned());
-        }
+        let command = self.values.fill_all(&command.words_of_task()?)?;
         let timeout = duration("timeout", timeout.unwrap_or(TIMEOUT_SECONDS))?;
         self.all.push(Task { node, command, timeout });
         Ok(TaskId(self.all.len() - 1))

@@ -42,6 +42,8 @@ fn a_wrong_file_is_refused() {
         ("[options]", "[faults]\nspared = []\n[options]", "`[faults]` has no key `spared`"),
         ("[options]", "[faults]\nspared-links = ['s1-c3']\n[options]", "there is no node `c3`"),
         ("[options]", "[options", "line 4"),
+        ("[options]", "[[options]]", "line 4: write `[options]`, not `[[options]]`"),
+        ("[[client]]", "[fault]\nname = 'a'\n[[client]]", "write `[[fault]]`, not `[fault]`"),
         ("\"kv\"", "\"stack\"", "there is no workload for `stack`"),
         ("recovery", "model = 'linearisable'\nrecovery", "did you mean `linearizable`?"),
         ("recovery", "operations = ['read']\nrecovery", "`operations` lacks `write`"),
