@@ -1,5 +1,7 @@
 //! The property that a cluster serves its clients once its faults have ended.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::cluster::{Cluster, Role};
 use super::run::{Call, Run};
 use crate::harness::time::{self, MILLISECOND, SECOND, Time};
@@ -27,22 +29,51 @@ pub struct Outage {
     pub was_served: bool,
 }
 
-/// The index of the last call of `client`, which has its own history, if its last calls show that
-/// it is no longer served. That takes a final call after the recovery, or failures for as long as
-/// the recovery lasts. Without a fault, there is nothing to recover from.
-fn last_own_failure(cluster: &Cluster, run: &Run, client: usize) -> Option<usize> {
-    let own = || run.calls.iter().enumerate().filter(|(_, call)| call.client == client);
+/// The groups of calls of `clients`, which have their own history, that must each be served in the
+/// end: the calls of each client, its final reads of each key, and the calls of each operation that
+/// has ever succeeded. A call is given by its index.
+fn groups_of_own_calls(run: &Run, clients: &[usize]) -> Vec<Vec<usize>> {
+    let mut groups = BTreeMap::<_, Vec<usize>>::new();
+    let own = || run.calls.iter().enumerate().filter(|(_, call)| clients.contains(&call.client));
+    let served =
+        BTreeSet::from_iter(own().filter(|it| it.1.has_succeeded()).map(|it| it.1.function()));
+    for (index, call) in own() {
+        let key = (call.is_final() && call.is_read()).then(|| call.request["key"].to_string());
+        let of_call = [
+            Some(Group::Client(call.client)),
+            key.map(|key| Group::FinalReads(call.client, key)),
+            served.get(call.function()).map(|name| Group::Operation(name)),
+        ];
+        of_call.into_iter().flatten().for_each(|it| groups.entry(it).or_default().push(index));
+    }
+    groups.into_values().collect()
+}
+
+/// What the calls of a group have in common.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Group<'a> {
+    Client(usize),
+    /// The client, and the key as JSON.
+    FinalReads(usize, String),
+    Operation(&'a str),
+}
+
+/// The index of the last call of a `group`, if its last calls show that it is no longer served.
+/// That takes a final call after the recovery, or failures for as long as the recovery lasts.
+/// Without a fault, there is nothing to recover from.
+fn last_own_failure(cluster: &Cluster, run: &Run, group: &[usize]) -> Option<usize> {
+    let own = || group.iter().map(|index| (*index, &run.calls[*index]));
     let served = own().rfind(|(_, call)| call.outcome() == Outcome::Ok).map(|(index, _)| index);
-    let mut failures = own().filter(|(index, _)| Some(*index) > served);
+    let (calm, allowed) = run.end_of_faults().map_or((0, 0), |end| (end, cluster.recovery));
+    // After a fault, a client without timeouts may wait on a connection that is gone.
+    let counts = |call: &Call| call.end.is_some() || calm == 0;
+    let mut failures = own().filter(|(index, call)| Some(*index) > served && counts(call));
     let (index, last) = failures.clone().next_back()?;
     let since = failures.next()?.1.invoked.time;
-    let (calm, allowed) = run.end_of_faults().map_or((0, 0), |end| (end, cluster.recovery));
     let until = match &last.end {
-        // After a fault, a client without timeouts may wait on a connection that is gone.
-        None if calm > 0 => return None,
         None => run.end,
         // A correct server may refuse such a call.
-        Some(_) if last.outcome() == Outcome::Failed && may_be_refused(last) => return None,
+        Some(_) if last.outcome() == Outcome::Failed && may_be_refused(run, last) => return None,
         Some(end) => end.timestamp.time,
     };
     let is_late_final = last.is_final() && last.invoked.time + CLIENT_STARTUP >= calm + allowed;
@@ -50,8 +81,14 @@ fn last_own_failure(cluster: &Cluster, run: &Run, client: usize) -> Option<usize
 }
 
 /// Whether `call` may fail because of the state of its object, or of a conflict.
-fn may_be_refused(call: &Call) -> bool {
+fn may_be_refused(run: &Run, call: &Call) -> bool {
     let plain = ["read", "get", "write", "put", "add", "append", "enqueue", "drain", "generate"];
+    if call.is_final() && call.function() == "dequeue" {
+        // Some clients report an empty queue as a failure.
+        let of = |name| run.calls.iter().filter(move |it| it.function() == name);
+        let taken = of("dequeue").filter(|it| it.outcome() != Outcome::Failed).count();
+        return taken >= of("enqueue").filter(|it| it.has_succeeded()).count();
+    }
     !call.is_final() && !plain.contains(&call.function())
 }
 
@@ -60,7 +97,8 @@ fn may_be_refused(call: &Call) -> bool {
 pub fn outages(cluster: &Cluster, run: &Run, is_excused: &dyn Fn(usize) -> bool) -> Vec<Outage> {
     let has_history = |it: &usize| matches!(cluster.nodes[*it].role, Role::ClientWithHistory);
     let of_own = cluster.clients().filter(|client| has_history(client) && !is_excused(*client));
-    let of_own = of_own.filter_map(|client| last_own_failure(cluster, run, client));
+    let groups = groups_of_own_calls(run, &Vec::from_iter(of_own));
+    let of_own = groups.iter().filter_map(|group| last_own_failure(cluster, run, group));
     let outage = |index: usize| {
         let last = &run.calls[index];
         let is_like = |call: &Call| call.function() == last.function() || has_history(&call.client);
@@ -74,19 +112,32 @@ pub fn outages(cluster: &Cluster, run: &Run, is_excused: &dyn Fn(usize) -> bool)
 pub fn violation(cluster: &Cluster, run: &Run, outage: &Outage) -> Violation {
     let last = &run.calls[outage.call];
     let (client, operation) = (cluster.name_of(last.client), last.function());
-    let own = run.calls.iter().filter(|call| call.client == last.client);
-    let served = own.filter(|call| call.has_succeeded()).map(Call::last_time).max();
-    let since = served
-        .map_or("No call of".to_owned(), |time| format!("After {}, no call of", time::shown(time)));
+    let is_own_success = |call: &&Call| call.client == last.client && call.has_succeeded();
     let faults = match run.end_of_faults() {
+        _ if let Some(machine) = run.not_undone => {
+            format!("The `undo` of `{}` no longer exits with 0", cluster.name_of(machine))
+        }
         Some(end) => format!("All faults have ended at {}", time::shown(end)),
         None => "The run has no fault".to_owned(),
     };
+    let closing = &run.calls[run.closing_calls(cluster)..];
+    let mut latest = closing.iter().rev().filter(is_own_success);
+    let is_stale = !last.writes() && latest.next().is_some_and(|call| !call.writes());
+    let failure = if let Some(write) = latest.find(|call| is_stale && call.writes()) {
+        let time = time::shown(write.last_time());
+        format!("The final write of {client} succeeds at {time}, but no later read shows it")
+    } else if run.calls[outage.call..].iter().any(|call| is_own_success(&call)) {
+        let begin = time::shown(last.invoked.time);
+        format!("The `{operation}` of {client} at {begin} fails, and no later one like it succeeds")
+    } else {
+        let served = run.calls.iter().filter(is_own_success).map(Call::last_time).max();
+        let since = served.map_or("No".to_owned(), |it| format!("After {}, no", time::shown(it)));
+        let begin = time::shown(last.invoked.time);
+        format!("{since} call of {client} succeeds, and its last `{operation}` begins at {begin}")
+    };
     let reason = format!(
-        "{faults}. {since} {client} succeeds, and its last `{operation}` begins at {}. If the \
-         cluster only needs longer, raise `recovery`. If it need not recover, set \
-         `may-stay-unavailable`.",
-        time::shown(last.invoked.time)
+        "{faults}. {failure}. If the cluster only needs longer, raise `recovery`. If it need not \
+         recover, set `may-stay-unavailable`."
     );
     Violation::new(SERVES_CALLS, reason, Some(outage.call))
 }

@@ -7,7 +7,7 @@ use seedbed_supervisor::disk::{PowerLoss, Uncovered};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::cluster::Cluster;
+use super::cluster::{Cluster, Role};
 use super::faults::Fault;
 use super::traffic::Traffic;
 use crate::harness::time::Time;
@@ -127,6 +127,9 @@ pub struct Run {
     /// The machine of a fault of the user whose `undo` has not succeeded by the end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_undone: Option<usize>,
+    /// The time at which an `undo` has last succeeded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_undo: Option<Time>,
     /// The servers that no other node could reach when they were ready, each with the loopback
     /// address at which it listened.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -175,6 +178,11 @@ impl Call {
         })
     }
 
+    /// The value that the call has returned, if it has succeeded.
+    pub fn result(&self) -> Option<&Value> {
+        self.end.as_ref().filter(|_| self.has_succeeded()).map(|end| &end.response["value"])
+    }
+
     pub fn is_read(&self) -> bool {
         matches!(self.function(), "read" | "get")
     }
@@ -215,6 +223,14 @@ impl Run {
         tested.collect()
     }
 
+    /// The index from which the calls are closing calls: the writes that follow all final reads,
+    /// and the reads that are to show such a write.
+    pub fn closing_calls(&self, cluster: &Cluster) -> usize {
+        let is_driven = |call: &Call| matches!(cluster.nodes[call.client].role, Role::Client);
+        let is_closing = |call: &Call| call.is_final() && call.writes() && is_driven(call);
+        self.calls.iter().position(is_closing).unwrap_or(self.calls.len())
+    }
+
     /// When the fault ends that begins with the event at `index`; `None` if it never ends, or if
     /// that event begins no fault.
     pub fn end_of_fault(&self, index: usize) -> Option<Timestamp> {
@@ -224,10 +240,10 @@ impl Run {
         self.events[index..].iter().find(is_end).map(|end| end.timestamp)
     }
 
-    /// The time at which the last fault has ended, if any has.
+    /// The time at which the last fault has ended or been undone, if any has.
     pub fn end_of_faults(&self) -> Option<Time> {
         let is_end = |timed: &&TimedEvent| matches!(timed.event, Event::FaultEnds(_));
-        self.events.iter().rfind(is_end).map(|end| end.timestamp.time)
+        self.events.iter().rfind(is_end).map(|end| end.timestamp.time).max(self.last_undo)
     }
 
     /// The sentences on what may have kept the calls of this run from succeeding.

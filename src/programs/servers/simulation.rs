@@ -44,11 +44,17 @@ use contacts::Contacts;
 use final_calls::FinalCalls;
 use links::Links;
 use machines::Machine;
-use tasks::Purpose;
+use tasks::Undos;
 
 /// The time after the recovery in which open calls may still end, and clients with their own
 /// history must exit.
 const LAST_CALLS: Time = 10 * SECOND;
+
+/// The time after the load for which the recovery waits for an `undo` that fails.
+const UNDO_WAIT: Time = 30 * SECOND;
+
+/// The time after which a run looks again whether what it waits for has ended.
+const POLL_INTERVAL: Time = 100 * MILLISECOND;
 
 /// The result of handling an event: the run goes on, or it ends early.
 type Progress = Result<(), Stop>;
@@ -120,6 +126,9 @@ enum Pending {
     FinalCallTimeout {
         client: usize,
     },
+    /// The next round of final calls begins, if the clients with their own history have exited.
+    FinalRound,
+    /// The load is over, and the recovery begins if the commands of the user's faults have ended.
     EndOfLoad,
     FinalPhase,
     /// The time for the last calls is over. This event only advances the clock.
@@ -143,8 +152,7 @@ struct Simulation<'a> {
     /// The faults that are present, in the order in which they began, each with its index in the
     /// plan. An aimed fault has its target.
     faults: Vec<(usize, Fault)>,
-    /// The `undo` of each fault whose `command` has succeeded, until that `undo` has too.
-    owed_undos: BTreeSet<TaskId>,
+    undos: Undos,
     /// The server that was the last to log that it is the leader, unless it has stopped since.
     logged_leader: Option<usize>,
     /// The time from the end of the load to the final calls.
@@ -239,7 +247,7 @@ impl<'a> Simulation<'a> {
             contacts: Contacts::default(),
             outside: OutsideFiles::new(folder),
             faults: Vec::new(),
-            owed_undos: BTreeSet::new(),
+            undos: Undos::default(),
             logged_leader: None,
             recovery: test.cluster.recovery,
             final_calls: FinalCalls::default(),
@@ -291,10 +299,12 @@ impl<'a> Simulation<'a> {
             Pending::FaultEnds { index } => self.end_fault(index)?,
             Pending::Continue { client } => self.make_next_call(client),
             Pending::TaskTimeout { node } => self.end_task(node, None)?,
-            Pending::UndoRetry { task } => self.queue_task(task, Purpose::UndoFault)?,
+            Pending::UndoRetry { task } => self.retry_undo(task)?,
             Pending::FinalCallRetry { client } => self.make_final_call(client),
             Pending::FinalCallTimeout { client } => self.give_up_final_calls(client),
-            Pending::EndOfLoad => self.end_load(),
+            Pending::FinalRound => self.begin_rounds(),
+            Pending::EndOfLoad if self.plan.is_cut => self.queue.clear(),
+            Pending::EndOfLoad => self.begin_recovery(),
             Pending::FinalPhase => {
                 self.record(Event::FinalPhase);
                 self.end_by(self.now + LAST_CALLS);
@@ -328,13 +338,16 @@ impl<'a> Simulation<'a> {
         self.schedule(origin + plan.duration, Pending::EndOfLoad);
     }
 
-    fn end_load(&mut self) {
-        if self.plan.is_cut {
-            return self.queue.clear();
+    /// Begins the recovery as soon as no command of a fault is running, and no `undo` is needed.
+    fn begin_recovery(&mut self) {
+        let is_patient = self.now < self.run.origin + self.plan.duration + UNDO_WAIT;
+        self.phase = Phase::Recovery;
+        if self.has_running_commands() || is_patient && self.undos.owed(false).next().is_some() {
+            self.schedule(self.now + POLL_INTERVAL, Pending::EndOfLoad);
+            return;
         }
         let recovered = self.now + self.recovery;
         if self.test.has_final_phase() {
-            self.phase = Phase::Recovery;
             self.schedule(recovered, Pending::FinalPhase);
         } else {
             self.end_by(recovered + LAST_CALLS);
@@ -354,17 +367,27 @@ impl<'a> Simulation<'a> {
     }
 
     /// The clients that are not served at the end of the run, if that may be a violation. Fails if
-    /// a refused system call may be the cause.
+    /// a refused system call may be the cause, or an `undo` that has never worked.
     fn outages(&mut self) -> Result<Vec<Outage>, Stop> {
         let is_checked = self.test.revision >= Revision::Recovery
             && !self.cluster.may_stay_unavailable
             && !self.plan.is_cut
-            && self.owed_undos.is_empty()
             && !self.faults.iter().any(|(_, fault)| fault.kills());
         let outages = match is_checked {
             true => recovery::outages(self.cluster, &self.run, &|client| self.is_excused(client)),
             false => Vec::new(),
         };
+        let owed = self.undos.owed(!outages.is_empty()).filter(|_| !self.plan.is_cut);
+        let machines = Vec::from_iter(owed.map(|undo| self.cluster.tasks.all[undo.0].node));
+        self.run.not_undone = machines.first().copied();
+        if let Some(machine) = machines.iter().find(|it| !self.undos.has_worked_on(**it))
+            && !outages.is_empty()
+        {
+            return Err(Stop::Incomplete(format!(
+                "the `undo` of `{}` never exits with 0, and the cluster does not serve its calls",
+                self.cluster.name_of(*machine)
+            )));
+        }
         for node in (0..self.machines.len()).filter(|_| outages.iter().any(|it| it.was_served)) {
             self.fail_if_unsupported(node, "may be why calls are not served")?;
         }
@@ -381,8 +404,6 @@ impl<'a> Simulation<'a> {
             self.run.unreached = self.unreached_servers();
             let servers = self.cluster.servers();
             self.run.unstopped = servers.filter(|it| self.machines[*it].is_asked_to_stop).collect();
-            let owed = self.owed_undos.first().filter(|_| !self.plan.is_cut);
-            self.run.not_undone = owed.map(|task| self.cluster.tasks.all[task.0].node);
         }
         for node in 0..self.machines.len() {
             self.flush_log(node);

@@ -82,6 +82,9 @@ pub struct Statistics {
     /// The servers that have exited by themselves.
     #[serde(default)]
     exited: ByNode,
+    /// The servers that have exited cleanly during a fault of the user.
+    #[serde(default)]
+    stopped: ByNode,
     /// The servers that no successful call has reached after their last restart.
     #[serde(default)]
     unreached: ByNode,
@@ -108,6 +111,7 @@ impl totals::Statistics for Statistics {
         add(&mut self.aimed, next.aimed);
         add(&mut self.runs_with_recovery, next.runs_with_recovery);
         self.exited.add(next.exited);
+        self.stopped.add(next.stopped);
         self.unreached.add(next.unreached);
         self.unstopped.add(next.unstopped);
         self.failed_tasks.add(next.failed_tasks);
@@ -141,6 +145,7 @@ impl Summarize for Test {
                 .filter(|it| matches!(it, Event::Exit { is_requested: false, .. }))
                 .flat_map(Event::nodes)
         };
+        let is_stop = |event: &&Event| matches!(event, Event::Exit { is_requested: true, .. });
         let of_run = |nodes: &mut dyn Iterator<Item = usize>| {
             ByNode::of_run(&self.cluster, nodes, plan.seed)
         };
@@ -150,6 +155,7 @@ impl Summarize for Test {
             packets: run.packets,
             exited: of_run(&mut exits().filter(|it| matches!(role(it), Role::Server(_)))),
             failed_tasks: of_run(&mut exits().filter(|it| matches!(role(it), Role::Tasks))),
+            stopped: of_run(&mut events().filter(is_stop).flat_map(Event::nodes)),
             unreached: of_run(&mut run.unreached.iter().copied()),
             unstopped: of_run(&mut run.unstopped.iter().copied()),
             aimed: events().filter(|event| matches!(event, Event::Leader { .. })).count() as u64,
@@ -236,6 +242,7 @@ impl Summarize for Test {
             ));
         }
         notes.extend(counts.exited.notes(|name| format!("{name} has exited")));
+        notes.extend(counts.stopped.notes(|name| format!("{name} has stopped for a `[[fault]]`")));
         notes.extend(
             counts.unreached.notes(|name| {
                 format!("no successful call has reached {name} after its last restart")
@@ -283,6 +290,7 @@ impl Summarize for Test {
             "undone_operations": totals.statistics.undone,
             "aimed_at_leader": totals.statistics.aimed,
             "exited": totals.statistics.exited,
+            "stopped": totals.statistics.stopped,
             "unreached": totals.statistics.unreached,
             "unstopped": totals.statistics.unstopped,
             "failed_commands": totals.statistics.failed_tasks,

@@ -15,11 +15,11 @@ use crate::harness::judges::{History, Judges};
 use crate::harness::text::excerpt;
 use crate::harness::verdict::{Outcome, Skip, Stop, Verdict, Violation, unavailability};
 
-/// The history of a run, as `seedbed judge` reads it. Its times are microseconds.
+/// The history of a run, as `seedbed judge` reads it. Its times are microseconds. It lacks the
+/// closing calls, since a write after the final reads would make those reads seem early.
 pub fn history(cluster: &Cluster, run: &Run) -> History {
     let mut events: Vec<(Timestamp, Option<usize>, Value)> = Vec::new();
-    let calls = run.calls.iter().enumerate();
-    for (index, call) in calls.filter(|(_, call)| !is_closing_write(cluster, call)) {
+    for (index, call) in run.calls[..run.closing_calls(cluster)].iter().enumerate() {
         let mut event = call.request.clone();
         (event["process"], event["type"]) = (call.process.into(), "invoke".into());
         events.push((call.invoked, Some(index), event.clone()));
@@ -54,12 +54,6 @@ pub fn history(cluster: &Cluster, run: &Run) -> History {
         format!("{event}\n")
     });
     History { text: lines.collect(), calls }
-}
-
-/// Whether `call` is the write that follows all final reads. No read can see it, so it is no part
-/// of the history, where it would make those reads seem early.
-fn is_closing_write(cluster: &Cluster, call: &Call) -> bool {
-    call.is_final() && call.writes() && matches!(cluster.nodes[call.client].role, Role::Client)
 }
 
 /// The judges that a cluster's file names.

@@ -62,6 +62,10 @@ pub enum FinalCall {
     Write {
         key: Value,
     },
+    /// The client whose `Write` was served reads this key until it sees a final write.
+    ReadBack {
+        key: Value,
+    },
     /// The client dequeues until the queue is empty.
     DequeueAll,
     Acquire,
@@ -170,20 +174,24 @@ impl Workload {
         match self.kind {
             Kind::Strings | Kind::Registers => {
                 let keys = made.iter().filter(|it| it["f"] != "read").map(|it| &it["key"]);
-                let read =
-                    |key| FinalCall::Request(json!({ "f": "read", "key": key, "final": true }));
+                let read = |key| FinalCall::Request(self.final_read_of(key));
                 let keys = distinct(keys, json!("k0"));
-                vec![each(keys.iter().map(read).collect()), write(&keys[0])]
+                let is_unused = |key: &Value| made.iter().all(|it| it["key"] != *key);
+                let new = (1_u64..).map(|it| json!(format!("k{it}"))).find(is_unused);
+                let new = new.expect("the load is finite");
+                vec![each(keys.iter().map(read).collect()), write(&keys[0]), write(&new)]
             }
             Kind::Transactions(_) => {
                 let steps = made.iter().flat_map(|it| it["value"].as_array()).flatten();
+                let new = steps.clone().filter_map(|step| step[1].as_u64()).max();
+                let new = json!(new.map_or(1, |last| last.saturating_add(1)));
                 let keys = distinct(steps.filter(|step| step[0] != "r").map(|it| &it[1]), json!(0));
                 let read = |keys: &[Value]| {
                     let steps = Vec::from_iter(keys.iter().map(|key| json!(["r", key, null])));
                     FinalCall::Request(json!({ "f": "txn", "value": steps, "final": true }))
                 };
                 let reads = keys.chunks(settings.max_txn_length.get().into()).map(read);
-                vec![each(reads.collect()), write(&keys[0])]
+                vec![each(reads.collect()), write(&keys[0]), write(&new)]
             }
             Kind::Set | Kind::Counter => vec![each(Vec::from_iter(whole)), write(&Value::Null)],
             Kind::UniqueIds => {
@@ -214,6 +222,30 @@ impl Workload {
         };
         request["final"] = true.into();
         request
+    }
+
+    /// The final request that reads `key`, or the whole of a set or a counter.
+    pub fn final_read_of(&self, key: &Value) -> Value {
+        match self.kind {
+            Kind::Strings | Kind::Registers => json!({ "f": "read", "key": key, "final": true }),
+            Kind::Transactions(_) => {
+                json!({ "f": "txn", "value": [["r", key, null]], "final": true })
+            }
+            _ => json!({ "f": "read", "final": true }),
+        }
+    }
+
+    /// Whether the `result` of a read shows a final write whose request has the value `written`.
+    /// `earlier` is the result of the client's last read before that write.
+    pub fn shows_write(&self, result: &Value, written: &Value, earlier: &Value) -> bool {
+        let has = |read: &Value, value: &Value| {
+            read == value || read.as_array().is_some_and(|items| items.contains(value))
+        };
+        match self.kind {
+            Kind::Counter => result.as_f64() > earlier.as_f64(),
+            Kind::Transactions(_) => has(&result[0][2], &written[0][2]),
+            _ => has(result, written),
+        }
     }
 
     /// The endless sequence of a seed's calls. The holder of a lock is filled in when its call is

@@ -1,6 +1,7 @@
 //! A cluster must serve its clients when its faults have ended.
 
 use libtest_mimic::Trial;
+use serde_json::{Value, json};
 
 use crate::clusters::{OBJECTS, report, store, with_file, with_script};
 use crate::common::Folder;
@@ -9,8 +10,12 @@ pub fn all() -> Vec<Trial> {
     trials![
         a_server_that_falls_silent_is_a_violation_for_each_object,
         a_server_that_only_serves_reads_is_a_violation,
+        the_final_write_is_read_back,
         a_cluster_that_does_not_recover_is_saved_and_shrunk,
         a_client_with_its_own_history_must_be_served,
+        one_call_that_succeeds_hides_no_other_failure_of_an_own_history,
+        an_own_history_may_report_an_empty_queue_as_a_failure,
+        the_final_write_waits_for_clients_with_their_own_history,
         every_written_key_is_read_again,
         final_calls_repeat_although_calls_were_left_out,
         a_failed_dequeue_is_no_sign_of_an_empty_queue,
@@ -44,10 +49,22 @@ fn a_server_that_only_serves_reads_is_a_violation() {
         let failed = report(&folder, "--seeds 0 --repeat 1 --max-steps 0", 1);
         assert_eq!(failed["violation"]["property"], SERVES_CALLS, "{object}");
     }
+    for object in ["kv", "list-append"] {
+        let folder = with_file(&store_with(object, "full"));
+        folder.expect("test c.toml --seeds 0 --repeat 1 --max-steps 0", 1, SERVES_CALLS);
+    }
     // One client that can write is enough.
     let replica =
         "[[client]]\nnames = ['c0']\ncommand = './self cluster-node reader s1'\n[[client]]";
     report(&with_file(&store("kv").replace("[[client]]", replica)), "--seeds 0..2", 0);
+}
+
+fn the_final_write_is_read_back() {
+    for object in ["kv", "register", "set", "counter", "list-append", "rw-register"] {
+        let folder = with_file(&store_with(object, "drops-last"));
+        let test = "test c.toml --seeds 0 --repeat 1 --max-steps 0";
+        assert!(folder.expect(test, 1, SERVES_CALLS).contains("no later read shows"), "{object}");
+    }
 }
 
 fn a_cluster_that_does_not_recover_is_saved_and_shrunk() {
@@ -66,6 +83,59 @@ fn a_client_with_its_own_history_must_be_served() {
     let own = "recorder s1 {number}\"\nown-history = true";
     let folder = with_file(&store_with("kv", "hangs").replace("client s1\"", own));
     let failed = report(&folder, "--seeds 0 --max-steps 0", 1);
+    assert_eq!(failed["violation"]["property"], SERVES_CALLS);
+}
+
+/// A store of `object` with `bug`, the tables `clients`, and a client with its own history. That
+/// prints each of `calls` with its completion, a second apart.
+fn with_history(object: &str, bug: &str, clients: &str, calls: &[(Value, Value)]) -> Folder {
+    let text = store_with(object, bug);
+    let own = "[[client]]\nnames = ['own']\ncommand = 'sh {here}/own.sh'\nown-history = true";
+    let folder =
+        with_file(&format!("{}{own}\n{clients}", text.split_once("[[client]]").unwrap().0));
+    let lines = calls.iter().cloned().map(|(mut call, mut end)| {
+        (call["type"], call["process"], end["process"]) = ("invoke".into(), 0.into(), 0.into());
+        format!("echo '{call}'; sleep 0.01; echo '{end}'; sleep 1\n")
+    });
+    folder.write("own.sh", &lines.collect::<String>());
+    folder
+}
+
+fn one_call_that_succeeds_hides_no_other_failure_of_an_own_history() {
+    let (ok, fail) = (json!({ "type": "ok", "value": "1" }), json!({ "type": "fail" }));
+    let write =
+        |key: &str, end: &Value| (json!({ "f": "write", "key": key, "value": "1" }), end.clone());
+    let read =
+        |key: &str, end: &Value| (json!({ "f": "read", "key": key, "final": true }), end.clone());
+    for (more, status) in [
+        (vec![read("a", &fail), read("a", &ok), read("b", &ok)], 0),
+        (vec![read("a", &fail), read("b", &ok)], 1),
+        (vec![write("a", &fail), write("a", &fail), write("a", &fail), read("a", &ok)], 1),
+    ] {
+        let calls = [vec![write("a", &ok), write("b", &ok)], more].concat();
+        let found =
+            report(&with_history("kv", "none", "", &calls), "--seeds 0 --max-steps 0", status);
+        assert!(status == 0 || found["violation"]["property"] == SERVES_CALLS, "{found}");
+    }
+}
+
+fn an_own_history_may_report_an_empty_queue_as_a_failure() {
+    let (ok, fail) = (json!({ "type": "ok", "value": 1 }), json!({ "type": "fail" }));
+    let (enqueue, dequeue) =
+        (json!({ "f": "enqueue", "value": 1 }), json!({ "f": "dequeue", "final": true }));
+    let calls = [(enqueue, ok.clone()), (dequeue.clone(), ok), (dequeue, fail)];
+    report(&with_history("queue", "none", "", &calls), "--seeds 0", 0);
+    let stuck = with_history("queue", "none", "", &[calls[0].clone(), calls[2].clone()]);
+    stuck.expect("test c.toml --seeds 0 --max-steps 0", 1, SERVES_CALLS);
+}
+
+fn the_final_write_waits_for_clients_with_their_own_history() {
+    let driven = "[[client]]\nnames = ['c1']\ncommand = './self cluster-node client s1'";
+    let reads =
+        vec![(json!({ "f": "read", "key": "other" }), json!({ "type": "ok", "value": null })); 5];
+    report(&with_history("kv", "none", driven, &reads), "--seeds 0", 0);
+    let failed =
+        report(&with_history("kv", "read-only", driven, &reads), "--seeds 0 --max-steps 0", 1);
     assert_eq!(failed["violation"]["property"], SERVES_CALLS);
 }
 

@@ -132,6 +132,8 @@ fn serve(bug: &str, mut answer: impl FnMut(&Value) -> Option<Value>) {
 ///
 /// - `hangs`: it answers 12 calls, and no more.
 /// - `read-only`: after 12 calls, it answers only reads.
+/// - `drops-last`: it acknowledges a final write, and ignores it.
+/// - `full`: it does not answer a final write of a new key.
 /// - `starts-late`: after a restart, it answers nothing for a minute.
 /// - `forgets`: it drops its lowest key when it has more than 8.
 /// - `needs-init`: it answers nothing before the call `init`.
@@ -153,10 +155,16 @@ fn store(object: &str, syncs: bool, bug: &str) {
         let mut steps = call["value"].as_array().into_iter().flatten();
         let reads = call["f"] == "read" || call["f"] == "txn" && steps.all(|step| step[0] == "r");
         let is_stuck = calls > 12 && (bug == "hangs" || bug == "read-only" && !reads);
+        let key = if call["f"] == "txn" { &call["value"][0][1] } else { &call["key"] };
+        let is_new =
+            call["final"] == true && !reads && !state.values.contains_key(&key.to_string());
+        let is_stuck = is_stuck || bug == "full" && is_new;
         if call["f"] == "hang" {
             return Some(Value::Null);
         } else if !has_init || is_stuck || is_late && start.elapsed().as_secs() < 60 {
             return None;
+        } else if bug == "drops-last" && call["final"] == true && !reads {
+            return Some(call["value"].clone());
         }
         // The first line end sets the call apart from one that was torn.
         log.write_all(format!("\n{call}\n").as_bytes()).unwrap();
@@ -212,15 +220,18 @@ fn client(host: &str, padding: usize) {
     }
 }
 
-/// A client for which an empty queue is a failure, and so is each final `dequeue` beyond `limit`.
-fn pessimist(host: &str, mut limit: u32) {
+/// A client for which an empty queue is a failure. Of the final dequeues beyond `limit`, the first
+/// has an unknown outcome, and the others fail.
+fn pessimist(host: &str, limit: u32) {
+    let mut left = i64::from(limit);
     for line in io::stdin().lines() {
         let call: Value = serde_json::from_str(&line.unwrap()).unwrap();
         let is_counted = call["f"] == "dequeue" && call["final"] == true;
-        let result = (!is_counted || limit > 0).then(|| completion(host, &call));
-        limit = limit.saturating_sub(is_counted.into());
+        let result = (!is_counted || left > 0).then(|| completion(host, &call));
+        left -= i64::from(is_counted);
         let result = result.filter(|result| !result["value"].is_null());
-        println!("{}", result.unwrap_or(json!({ "type": "fail" })));
+        let kind = if is_counted && left == -1 { "info" } else { "fail" };
+        println!("{}", result.unwrap_or(json!({ "type": kind })));
     }
 }
 

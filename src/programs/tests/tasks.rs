@@ -3,7 +3,7 @@
 
 use libtest_mimic::Trial;
 
-use crate::clusters::{report, store, with_file};
+use crate::clusters::{report, store, with_file, with_script};
 use crate::common::Folder;
 
 pub fn all() -> Vec<Trial> {
@@ -12,6 +12,9 @@ pub fn all() -> Vec<Trial> {
         a_step_runs_between_the_start_and_the_load,
         faults_are_aimed_at_the_leader,
         a_fault_may_be_a_command,
+        an_undo_that_fails_hides_no_outage,
+        the_recovery_waits_for_the_commands_of_faults,
+        a_removed_member_may_stop_until_it_is_added,
         a_fault_may_be_a_clean_stop,
     ]
 }
@@ -34,6 +37,8 @@ fn a_setup_runs_once_and_each_run_starts_from_its_folder() {
     let folder = with_file(&store_after(needs, &setup("echo no space; exit 4")));
     let message = "the setup of s1 exits with status 4. Its log ends:\n  no space";
     folder.expect("test c.toml --seeds 0", 2, message);
+    let folder = with_file(&store_after(needs, "setup = 'mkdir a && touch b'"));
+    folder.expect("test c.toml", 2, "gets no shell");
 }
 
 fn a_step_runs_between_the_start_and_the_load() {
@@ -83,12 +88,18 @@ fn faults_are_aimed_at_the_leader() {
     unknown.expect("test c.toml --seeds 0 --nemesis crash", 3, "leader");
 }
 
+/// A store with the fault `maintenance`.
+fn with_fault(command: &str, undo: &str) -> Folder {
+    let fault = format!("name = 'maintenance'\ncommand = '{command}'\nundo = '{undo}'");
+    with_file(&format!("{}[[fault]]\n{fault}", store("kv")))
+}
+
+/// The command that makes `call` at the target of a fault.
+fn send(call: &str) -> String {
+    format!("{{here}}/self cluster-node send {{target}} {call}")
+}
+
 fn a_fault_may_be_a_command() {
-    let with_fault = |command: &str, undo: &str| {
-        let fault = format!("name = 'maintenance'\ncommand = '{command}'\nundo = '{undo}'");
-        with_file(&format!("{}[[fault]]\n{fault}", store("kv")))
-    };
-    let send = |call: &str| format!("./self cluster-node send {{target}} {call}");
     let passed = report(&with_fault(&send("init"), "true"), "--seeds 0..2", 0);
     assert!(passed["statistics"]["faults"]["command"].as_u64() > Some(0), "{passed}");
     for (command, undo) in [(&*send("clear"), "true"), ("true", &*send("clear"))] {
@@ -109,6 +120,37 @@ fn a_fault_may_be_a_command() {
     with_fault(&send("hang"), "true").expect("test c.toml --max-steps 0", 1, "serves calls");
     let never = report(&with_fault("false", "true"), "--seeds 0..2", 3);
     assert!(never["reason"].as_str().unwrap().contains("none exits with 0"), "{never}");
+}
+
+fn an_undo_that_fails_hides_no_outage() {
+    let once = format!("sh -c \"test ! -e done && touch done && {}\"", send("init"));
+    let test = "test c.toml --seeds 0 --max-steps 0";
+    with_fault(&send("hang"), &once).expect(test, 1, "`maintenance` no longer exits with 0");
+    let never = report(&with_fault(&send("hang"), "false"), "--seeds 0..2", 3);
+    assert_eq!(never["verdict"], "incomplete", "{never}");
+}
+
+fn the_recovery_waits_for_the_commands_of_faults() {
+    let slow = |call: &str| format!("sh -c \"sleep 45; {}\"", send(call));
+    report(&with_fault(&slow("hang"), &send("init")), "--seeds 0", 0);
+    report(&with_fault(&send("hang"), &slow("init")), "--seeds 0", 0);
+    // A command may fail after its effect.
+    let fails = format!("sh -c \"{}; false\"", send("hang"));
+    let flaky = format!("sh -c \"if rm tried; then {}; else ! touch tried; fi\"", send("init"));
+    with_fault(&fails, &flaky).expect("test c.toml --seeds 0", 3, "none exits with 0");
+}
+
+/// The server s2 exits for as long as s1 does not answer.
+fn a_removed_member_may_stop_until_it_is_added() {
+    let ask = |call: &str| format!("{{here}}/self cluster-node send s1 {call}");
+    let member = format!("echo up; while {}; do sleep 0.1; done", ask("read"));
+    let fault = format!(
+        "ready.log = 'up'\nafter = ['s1']\n[faults]\nspared-nodes = ['s1']\n[[fault]]\n\
+         name = 'leave'\ncommand = '{}'\nundo = 'sh -c \"sleep 4; {}\"'",
+        ask("hang"),
+        ask("init")
+    );
+    with_script(&member, &fault).expect("test c.toml --seeds 0", 0, "s2 has stopped for a");
 }
 
 fn a_fault_may_be_a_clean_stop() {

@@ -3,9 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use serde_json::json;
+use serde_json::{Value, json};
 
-use super::{Due, Pending, Progress, Simulation};
+use super::{Due, POLL_INTERVAL, Pending, Phase, Progress, Simulation};
 use crate::harness::time::{SECOND, Time};
 use crate::harness::verdict::Outcome;
 use crate::servers::recovery::FINAL_CALL_TIMEOUT;
@@ -50,7 +50,7 @@ pub struct FinalCalls {
 
 impl FinalCalls {
     pub fn are_done(&self) -> bool {
-        self.turns.is_empty()
+        self.turns.is_empty() && self.rounds.is_empty()
     }
 
     pub fn has_given_up(&self, client: usize) -> bool {
@@ -95,12 +95,19 @@ impl Simulation<'_> {
     }
 
     /// Begins the next round that has anything to do, if the current round has ended.
-    fn begin_rounds(&mut self) {
+    pub(super) fn begin_rounds(&mut self) {
         while self.final_calls.turns.is_empty()
             && let Some(Round { mut clients, count, calls }) = self.final_calls.rounds.pop_front()
         {
             clients.retain(|client| !self.final_calls.given_up.contains(client));
             if matches!(calls[..], [FinalCall::Write { .. }]) && !self.may_write_last() {
+                let has_time =
+                    matches!(self.phase, Phase::Ending { deadline } if self.now < deadline);
+                if has_time && self.is_any_history_recorded() {
+                    self.final_calls.rounds.push_front(Round { clients, count, calls });
+                    self.schedule(self.now + POLL_INTERVAL, Pending::FinalRound);
+                    return;
+                }
                 continue;
             }
             for client in clients.into_iter().take(count) {
@@ -120,19 +127,35 @@ impl Simulation<'_> {
     /// client with its own history might read it.
     fn may_write_last(&self) -> bool {
         let has_written = |call: &Call| call.writes() && !call.is_final() && call.has_succeeded();
-        self.run.calls.iter().any(has_written)
-            && self.plan.clients.iter().all(|it| self.is_driven(*it))
+        self.run.calls.iter().any(has_written) && !self.is_any_history_recorded()
     }
 
-    /// Whether the final dequeues may have reached the values of the final enqueues.
-    fn may_have_dequeued_all(&self) -> bool {
+    /// Whether a client with its own history is still running.
+    fn is_any_history_recorded(&self) -> bool {
+        let is_running = |node: &usize| self.machines[*node].process.is_some();
+        self.plan.clients.iter().any(|it| !self.is_driven(*it) && is_running(it))
+    }
+
+    /// Whether the final dequeues have reached the value of a final enqueue.
+    fn has_dequeued_all(&self) -> bool {
         let finals =
             |f| self.run.calls.iter().filter(move |it| it.is_final() && it.function() == f);
         let is_last = |call: &Call| {
             let value = call.end.as_ref().map(|end| &end.response["value"]);
             finals("enqueue").any(|enqueue| Some(&enqueue.request["value"]) == value)
         };
-        finals("dequeue").any(|call| call.outcome() == Outcome::Unknown || is_last(call))
+        finals("dequeue").any(is_last)
+    }
+
+    /// Whether `read` has succeeded, and shows the final write of any client.
+    fn shows_final_write(&self, read: &Call) -> bool {
+        let (earlier, closing) = self.run.calls.split_at(self.run.closing_calls(self.cluster));
+        let earlier = earlier.iter().rev().filter(|call| call.client == read.client);
+        let earlier = earlier.filter_map(Call::result).next().unwrap_or(&Value::Null);
+        self.test.workload.as_ref().zip(read.result()).is_some_and(|(workload, result)| {
+            let mut writes = closing.iter().filter(|call| call.writes());
+            writes.any(|write| workload.shows_write(result, &write.request["value"], earlier))
+        })
     }
 
     /// Lets `client` make its current final call, or ends its turn if none is left.
@@ -141,6 +164,7 @@ impl Simulation<'_> {
         let Some(turn) = self.final_calls.turns.get_mut(&client) else { return };
         turn.calls.pop_front_if(|call| matches!(call, FinalCall::Release) && !may_hold_lock);
         let name = self.cluster.name_of(client);
+        let workload = self.test.workload.as_ref().expect("only a workload has rounds");
         let fresh = || {
             // The plan of a replay lacks the calls that were left out, so only the run counts.
             let used = self.run.calls.iter().filter_map(|it| it.request["value"].as_u64());
@@ -149,10 +173,8 @@ impl Simulation<'_> {
         let request = match turn.calls.front() {
             Some(FinalCall::Request(request)) => request.clone(),
             Some(FinalCall::Enqueue) => json!({ "f": "enqueue", "value": fresh(), "final": true }),
-            Some(FinalCall::Write { key }) => {
-                let workload = self.test.workload.as_ref().expect("a workload has the rounds");
-                workload.final_write(key, fresh())
-            }
+            Some(FinalCall::Write { key }) => workload.final_write(key, fresh()),
+            Some(FinalCall::ReadBack { key }) => workload.final_read_of(key),
             Some(FinalCall::DequeueAll) => json!({ "f": "dequeue", "final": true }),
             Some(FinalCall::Acquire) => json!({ "f": "acquire", "value": name, "final": true }),
             Some(FinalCall::Release) => json!({ "f": "release", "value": name, "final": true }),
@@ -177,7 +199,11 @@ impl Simulation<'_> {
             return self.now + RETRY_DELAY;
         }
         let enqueues = || self.run.calls.iter().filter(|it| it.function() == "enqueue").count();
-        let may_be_empty = outcome == Outcome::Failed && self.may_have_dequeued_all();
+        let may_be_empty = outcome != Outcome::Ok && self.has_dequeued_all();
+        let current = self.final_calls.turns.get(&client).and_then(|turn| turn.calls.front());
+        let is_draining = matches!(current, Some(FinalCall::DequeueAll));
+        let is_stale =
+            matches!(current, Some(FinalCall::ReadBack { .. })) && !self.shows_final_write(call);
         let Some(turn) = self.final_calls.turns.get_mut(&client) else { return self.now };
         let (is_served, is_last) = match turn.calls.front() {
             Some(FinalCall::Release) => {
@@ -191,7 +217,7 @@ impl Simulation<'_> {
                 turn.dequeued += usize::from(outcome == Outcome::Ok);
                 (outcome == Outcome::Ok, !has_value || turn.dequeued > enqueues())
             }
-            _ => (call.has_succeeded(), true),
+            _ => (call.has_succeeded() && !is_stale, true),
         };
         turn.failures = if is_served { 0 } else { turn.failures + 1 };
         let mut time = self.now + RETRY_DELAY;
@@ -199,17 +225,24 @@ impl Simulation<'_> {
         if outcome == Outcome::Unknown && matches!(turn.calls.front(), Some(FinalCall::Acquire)) {
             turn.calls.push_front(FinalCall::Release);
             turn.failures = 0;
+        } else if outcome == Outcome::Unknown && is_draining && !may_be_empty {
+            // That dequeue may have taken the value which marks the end of the queue.
+            turn.calls.push_front(FinalCall::Enqueue);
         } else if is_served {
             let served = turn.calls.pop_front_if(|_| is_last);
             time = self.now;
-            if !matches!(served, Some(FinalCall::Release)) {
+            if !matches!(served, Some(FinalCall::Release | FinalCall::Enqueue)) {
                 self.queue.cancel(Some(turn.timeout));
                 turn.timeout = self
                     .queue
                     .schedule(self.now + FINAL_CALL_TIMEOUT, Pending::FinalCallTimeout { client });
             }
-            if matches!(served, Some(FinalCall::Write { .. })) {
-                self.final_calls.turns.values_mut().for_each(|other| other.calls.clear());
+            if let Some(FinalCall::Write { key }) = served {
+                for (caller, turn) in &mut self.final_calls.turns {
+                    let read =
+                        (*caller == client).then(|| FinalCall::ReadBack { key: key.clone() });
+                    turn.calls = read.into_iter().collect();
+                }
             }
         }
         self.schedule(time, Pending::FinalCallRetry { client });

@@ -28,7 +28,7 @@ fn is_clean(exit: &Failure) -> bool {
     matches!(exit, Failure::Exited(0 | 129 | 130 | 143) | Failure::Killed(1 | 2 | 9 | 15))
 }
 
-/// The sentence that follows the `failure` of a server that has never been ready.
+/// The sentence that follows the `failure` of a server in its first start.
 fn advice_on_start(failure: &Failure) -> &'static str {
     match failure {
         Failure::CpuLimit(_) | Failure::MemoryLimit(_) => {
@@ -117,8 +117,8 @@ impl Simulation<'_> {
         if matches!(definition.role, Role::Tasks) && !failure.is_supervisor_limit() {
             return self.end_task(node, Some(failure));
         }
-        let is_requested =
-            is_clean(failure) && self.machines[node].may_stop_until >= Some(self.now);
+        let may_stop = self.machines[node].may_stop_until >= Some(self.now);
+        let is_requested = is_clean(failure) && (may_stop || self.is_owed_undo(node));
         self.record(Event::Exit { node, how: how.clone(), is_requested });
         if failure.is_supervisor_limit() {
             return Err(self.incomplete(node, &how));
@@ -153,6 +153,9 @@ impl Simulation<'_> {
                     Role::Server(_) if failure.is_resource_limit() => {
                         self.violation(WITHIN_LIMITS, node, &how)
                     }
+                    Role::Server(_) if self.machines[node].starts == 1 => {
+                        self.violation(STAYS_UP, node, &(how + advice_on_start(failure)))
+                    }
                     Role::Server(_) => self.violation(STAYS_UP, node, &how),
                     _ => self.unusable(node, &format!("is a client, and {how}")),
                 });
@@ -162,7 +165,7 @@ impl Simulation<'_> {
     }
 
     /// Handles the exit of a server that a fault of the user has stopped. The server starts again
-    /// when the fault ends, or soon if it has.
+    /// when the fault ends, or soon if it has. It stays down if no `undo` has succeeded by the end.
     fn note_stop(&mut self, node: usize) {
         let timeout = self.machines[node].ready_timeout.take();
         self.queue.cancel(timeout);
@@ -171,7 +174,9 @@ impl Simulation<'_> {
             .iter()
             .any(|(_, it)| matches!(*it, Fault::Command { node: hit, .. } if hit == node));
         (self.machines[node].is_stopped, self.machines[node].may_stop_until) = (is_present, None);
-        if !is_present {
+        if matches!(self.phase, Phase::Ending { .. }) && self.is_owed_undo(node) {
+            self.machines[node].has_left = true;
+        } else if !is_present {
             self.await_readiness(node);
             self.schedule(self.now + RESTART_DELAY, Pending::Start { node });
         }

@@ -5,7 +5,7 @@ use seedbed_support::digest::digest_of;
 
 use super::tasks::Purpose;
 use super::{Progress, Simulation, Stop};
-use crate::harness::time::{MILLISECOND, NANOSECONDS};
+use crate::harness::time::{MILLISECOND, NANOSECONDS, Time};
 use crate::servers::faults::{Aimed, Fault};
 use crate::servers::host;
 use crate::servers::run::Event;
@@ -34,14 +34,18 @@ impl Simulation<'_> {
         self.begin_fault(index, fault)
     }
 
+    /// Begins a fault, unless it is one of the user whose last command is still running.
     fn begin_fault(&mut self, index: usize, fault: Fault) -> Progress {
+        if matches!(fault, Fault::Command { index, .. } if self.is_busy_with(index)) {
+            return Ok(());
+        }
         self.faults.push((index, fault.clone()));
         self.record(Event::FaultBegins(fault.clone()));
         match fault {
             Fault::Crash(node) => self.kill(node),
             Fault::PowerLoss(node) => self.lose_power(node)?,
             Fault::ClockSkew { node, .. } | Fault::ClockJump { node, .. } => self.set_clock(node),
-            Fault::Command { index, node } => self.begin_user_fault(index, node)?,
+            Fault::Command { index: kind, node } => self.begin_user_fault(index, kind, node)?,
             _ => {}
         }
         Ok(())
@@ -62,11 +66,12 @@ impl Simulation<'_> {
         Ok(())
     }
 
-    /// Begins the fault with the index `index` in the cluster file at the server `node`.
-    fn begin_user_fault(&mut self, index: usize, node: usize) -> Progress {
-        let (fault, position) = (&self.cluster.tasks.faults[index], self.positions);
+    /// Begins the fault with the index `index` in the plan, and `kind` in the cluster file, at the
+    /// server `node`.
+    fn begin_user_fault(&mut self, index: usize, kind: usize, node: usize) -> Progress {
+        let (fault, position) = (&self.cluster.tasks.faults[kind], self.positions);
         let machine = &mut self.machines[node];
-        machine.may_stop_until = Some(self.run.origin + self.plan.duration);
+        machine.may_stop_until = Some(Time::MAX);
         if let Some((signal, process)) = fault.signal.as_ref().zip(machine.process.as_mut()) {
             process.signal(signal);
             machine.is_asked_to_stop |= ["SIGINT", "SIGQUIT", "SIGTERM"].contains(&signal.as_str());
@@ -75,14 +80,18 @@ impl Simulation<'_> {
         }
         let undo = fault.undo.get(node).copied();
         let Some(task) = fault.begin.get(node) else {
-            self.owed_undos.extend(undo);
+            undo.into_iter().for_each(|undo| self.undos.owe(undo, true));
             return Ok(());
         };
-        self.queue_task(*task, Purpose::BeginFault { position, undo })
+        self.queue_task(*task, Purpose::BeginFault { index, position, undo })
     }
 
-    /// Ends the fault with the index `index` in the plan, if it has begun.
+    /// Ends the fault with the index `index` in the plan, if it has begun. A fault of the user
+    /// lasts at least until its command has exited.
     pub(super) fn end_fault(&mut self, index: usize) -> Progress {
+        if self.defer_end_of_fault(index) {
+            return Ok(());
+        }
         // An aimed fault is planned with an end, but may hit a server that never restarts.
         let is_aimed = matches!(self.plan.faults[index].fault, Fault::AtLeader(_));
         let is_endless = |fault: &Fault| {
@@ -115,7 +124,7 @@ impl Simulation<'_> {
             machine.may_stop_until.take_if(|_| undo.is_none());
             self.start(node)?;
         }
-        undo.map_or(Ok(()), |task| self.queue_task(*task, Purpose::UndoFault))
+        undo.map_or(Ok(()), |task| self.queue_task(*task, Purpose::UndoFault { is_retry: false }))
     }
 
     /// Sets a node's clock offset to the sum of its present skews and jumps. Also wakes the node,

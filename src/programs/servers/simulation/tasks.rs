@@ -1,5 +1,7 @@
 //! Runs the tasks of a cluster on their machines, one at a time on each.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use seedbed_supervisor::Failure;
 
 use super::{Due, Pending, Progress, Simulation};
@@ -21,13 +23,16 @@ pub enum Purpose {
         index: usize,
         fault: Aimed,
     },
-    /// The task begins the fault whose event has the timestamp with this `position`, and which
-    /// `undo` ends.
+    /// The task begins the fault with the index `index` in the plan, whose event has the timestamp
+    /// with this `position`, and which `undo` ends.
     BeginFault {
+        index: usize,
         position: u64,
         undo: Option<TaskId>,
     },
-    UndoFault,
+    UndoFault {
+        is_retry: bool,
+    },
 }
 
 /// A task that runs, or waits for its machine.
@@ -36,15 +41,62 @@ pub struct Job {
     purpose: Purpose,
     /// The scheduled event by which the task must have exited; `None` while it waits.
     timeout: Option<Due>,
+    /// Whether the time of the fault that the task begins is over already.
+    is_late: bool,
     /// The last line that the task has printed on its standard output.
     pub last_line: String,
+}
+
+impl Job {
+    fn is_first_attempt(&self) -> bool {
+        !matches!(self.purpose, Purpose::UndoFault { is_retry: true })
+    }
+}
+
+/// The `undo` commands of the user's faults that are yet to succeed.
+#[derive(Default)]
+pub struct Undos {
+    /// Each such `undo`, and whether it is surely needed. A command that has failed may still have
+    /// had its effect, or else its `undo` may never succeed.
+    owed: BTreeMap<TaskId, bool>,
+    /// The machines on which an `undo` has succeeded.
+    proven: BTreeSet<usize>,
+}
+
+impl Undos {
+    pub fn owe(&mut self, undo: TaskId, is_needed: bool) {
+        *self.owed.entry(undo).or_default() |= is_needed;
+    }
+
+    /// Notes that `undo` has succeeded on `machine`.
+    fn settle(&mut self, undo: TaskId, machine: usize) {
+        self.owed.remove(&undo);
+        self.proven.insert(machine);
+    }
+
+    fn is_owed(&self, undo: TaskId) -> bool {
+        self.owed.contains_key(&undo)
+    }
+
+    /// The owed `undo` commands that are surely needed, and the others too if `are_all_counted`.
+    pub fn owed(&self, are_all_counted: bool) -> impl Iterator<Item = TaskId> {
+        let is_counted = move |(undo, is_needed): (&TaskId, &bool)| {
+            (are_all_counted || *is_needed).then_some(*undo)
+        };
+        self.owed.iter().filter_map(is_counted)
+    }
+
+    /// Whether an `undo` has ever succeeded on `machine`, so that its command can't be plain wrong.
+    pub fn has_worked_on(&self, machine: usize) -> bool {
+        self.proven.contains(&machine)
+    }
 }
 
 impl Simulation<'_> {
     /// Runs `task` as soon as its machine is free.
     pub(super) fn queue_task(&mut self, task: TaskId, purpose: Purpose) -> Progress {
         let node = self.cluster.tasks.all[task.0].node;
-        let job = Job { task, purpose, timeout: None, last_line: String::new() };
+        let job = Job { task, purpose, timeout: None, is_late: false, last_line: String::new() };
         self.machines[node].jobs.push_back(job);
         self.start_next_task(node)
     }
@@ -70,20 +122,17 @@ impl Simulation<'_> {
             (Some(Failure::Exited(0)), Purpose::FindLeader { index, fault }) => {
                 self.aim(index, fault, self.server_named_in(&job.last_line))?;
             }
-            (Some(Failure::Exited(0)), Purpose::BeginFault { position, undo }) => {
+            (Some(Failure::Exited(0)), Purpose::BeginFault { position, .. }) => {
                 self.run.hits.insert(position);
-                self.owed_undos.extend(undo);
             }
-            (Some(Failure::Exited(0)), Purpose::UndoFault) => {
-                self.owed_undos.remove(&job.task);
+            (Some(Failure::Exited(0)), Purpose::UndoFault { .. }) => {
+                self.undos.settle(job.task, node);
+                self.run.last_undo = Some(self.now);
             }
-            (_, Purpose::UndoFault) => {
-                self.record(Event::Exit {
-                    node,
-                    how: format!("is to be undone, but that {how}"),
-                    is_requested: false,
-                });
-                if self.owed_undos.contains(&job.task) {
+            (_, Purpose::UndoFault { .. }) => {
+                let how = format!("is to be undone, but that {how}");
+                self.record(Event::Exit { node, how, is_requested: false });
+                if self.undos.is_owed(job.task) {
                     self.schedule(
                         self.now + UNDO_RETRY_DELAY,
                         Pending::UndoRetry { task: job.task },
@@ -98,7 +147,57 @@ impl Simulation<'_> {
             }
             _ => self.record(Event::Exit { node, how, is_requested: false }),
         }
+        if let Purpose::BeginFault { index, undo, .. } = job.purpose {
+            let has_succeeded = exit == Some(&Failure::Exited(0));
+            undo.into_iter().for_each(|undo| self.undos.owe(undo, has_succeeded));
+            if job.is_late {
+                self.end_fault(index)?;
+            }
+        }
         self.start_next_task(node)
+    }
+
+    /// Runs the `undo` `task` again, unless it has succeeded or been queued meanwhile.
+    pub(super) fn retry_undo(&mut self, task: TaskId) -> Progress {
+        let jobs = &self.machines[self.cluster.tasks.all[task.0].node].jobs;
+        match self.undos.is_owed(task) && jobs.iter().all(|job| job.task != task) {
+            true => self.queue_task(task, Purpose::UndoFault { is_retry: true }),
+            false => Ok(()),
+        }
+    }
+
+    /// Whether the fault with the index `kind` in the cluster file has a command that has not
+    /// ended.
+    pub(super) fn is_busy_with(&self, kind: usize) -> bool {
+        let fault = &self.cluster.tasks.faults[kind];
+        let task = fault.begin.iter().chain(&fault.undo).next();
+        task.is_some_and(|task| {
+            self.machines[self.cluster.tasks.all[task.0].node]
+                .jobs
+                .iter()
+                .any(Job::is_first_attempt)
+        })
+    }
+
+    /// Whether any fault of the user has a command that has not ended.
+    pub(super) fn has_running_commands(&self) -> bool {
+        (0..self.cluster.tasks.faults.len()).any(|kind| self.is_busy_with(kind))
+    }
+
+    /// Lets the fault with the index `index` in the plan end with its command, if that has not
+    /// exited yet. Returns whether it has not.
+    pub(super) fn defer_end_of_fault(&mut self, index: usize) -> bool {
+        let mut jobs = self.machines.iter_mut().flat_map(|machine| &mut machine.jobs);
+        let job = jobs.find(
+            |job| matches!(job.purpose, Purpose::BeginFault { index: it, .. } if it == index),
+        );
+        job.map(|job| job.is_late = true).is_some()
+    }
+
+    /// Whether a fault of the user at `server` is yet to be undone.
+    pub(super) fn is_owed_undo(&self, server: usize) -> bool {
+        let mut undos = self.cluster.tasks.faults.iter().filter_map(|fault| fault.undo.get(server));
+        undos.any(|undo| self.undos.is_owed(*undo))
     }
 
     /// The first server whose name or address is a word of `line`.
