@@ -32,7 +32,8 @@ const INHERITED: [&str; 12] = [
 const FIXED: [(&str, &str); 3] =
     [("LANG", "C.UTF-8"), ("PYTHONDONTWRITEBYTECODE", "1"), ("TZ", "UTC")];
 
-/// The files of a command, as they were found on this machine.
+/// The command of a program's nodes, with absolute paths so that it runs from any folder, and with
+/// the digests of its files.
 pub struct Program {
     /// The SHA-256 of the executable, of the files that arguments name, and of the other arguments.
     pub digest: String,

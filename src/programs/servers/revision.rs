@@ -7,8 +7,9 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Revision {
-    /// Only sets, counters and unordered queues get a final call, and a run is vacuous if that
-    /// fails. All machines share the host's `/tmp` and one monotonic clock.
+    /// The rules of older traces. Only sets, counters and unordered queues get a final call, and a
+    /// failed one makes the run vacuous. All machines share the host's `/tmp` and one monotonic
+    /// clock.
     #[default]
     First,
     /// A cluster must serve the final calls of any object. Each machine has private files, its own

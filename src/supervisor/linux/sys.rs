@@ -23,7 +23,8 @@ use crate::namespace::IpcKind;
 use crate::time::{MICROSECOND, Time};
 
 pub(super) const PAGE: usize = 4096;
-/// The time that a system call or a reading of a clock takes.
+/// The virtual time that a system call takes. The nth reading of a clock since then takes n ticks,
+/// up to [`Word::TickMax`].
 pub(super) const TICK: Time = MICROSECOND;
 
 /// The number of clock readings after which the vDSO makes a system call, so that a polling thread

@@ -57,8 +57,8 @@ pub(in crate::linux::kernel) struct Sockets {
     /// An epoll set of the proxies' far ends. A far end hangs up when the program has closed its
     /// near end.
     far_ends: Epoll,
-    /// An epoll set of the proxies' near ends. If the tracer itself has hung up a proxy, the set
-    /// reports its near end until the program closes that.
+    /// An epoll set of the proxies' near ends, which the program holds. It shows when the program
+    /// closes a proxy that the tracer has hung up: the set reports the near end until then.
     near_ends: Epoll,
     /// The sockets for which a thread has waited. Each stays here until it loses its last other
     /// reference.
