@@ -100,7 +100,7 @@ pub struct Cluster {
     pub models: Vec<String>,
     /// The operations that clients make during the load; `None` for all of the object's.
     pub operations: Option<Vec<String>>,
-    /// The time from the end of the load to the final reads.
+    /// The time from the end of the load and of all faults to the final reads.
     pub recovery: Time,
     /// Whether a run in which the final calls are not served is vacuous, and no violation.
     pub may_stay_unavailable: bool,

@@ -19,7 +19,7 @@ pub struct File {
     pub model: Option<String>,
     /// The operations that clients make during the load; `None` for all of the object's.
     pub operations: Option<Vec<String>>,
-    /// The seconds from the end of the load to the final reads.
+    /// The seconds from the end of the load and of all faults to the final calls.
     pub recovery: Option<f64>,
     /// Whether a run in which the final calls are not served is vacuous, and no violation.
     #[serde(default)]
@@ -142,7 +142,7 @@ pub enum Command {
 pub struct Ready {
     /// A port at which the server listens.
     pub port: Option<u16>,
-    /// A text that the server has logged.
+    /// A text that a line of the server's log must contain. Only its first start must log it.
     pub log: Option<String>,
     /// The seconds that the server may take to get ready.
     pub timeout: Option<f64>,
@@ -173,9 +173,10 @@ impl Command {
         let words = self.words()?;
         let is_operator = |word: &&String| ["&&", "||", "|", ">", ">>"].contains(&word.as_str());
         match words.iter().find(is_operator).filter(|_| matches!(self, Command::Line(_))) {
-            Some(it) => {
-                Err(format!("a command gets no shell, which `{it}` needs: write `sh -c '…'`"))
-            }
+            Some(it) => Err(format!(
+                "a command gets no shell, which `{it}` needs: write `sh -c '…'`. For a plain \
+                 argument, write a list of words"
+            )),
             None => Ok(words),
         }
     }

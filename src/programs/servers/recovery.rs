@@ -29,14 +29,27 @@ pub struct Outage {
     pub was_served: bool,
 }
 
-/// The groups of calls of `clients`, which have their own history, that must each be served in the
-/// end: the calls of each client, its final reads of each key, and the calls of each operation that
-/// has ever succeeded. A call is given by its index.
-fn groups_of_own_calls(run: &Run, clients: &[usize]) -> Vec<Vec<usize>> {
+/// The operations that a correct server never refuses.
+const PLAIN_OPERATIONS: [&str; 9] =
+    ["read", "get", "write", "put", "add", "append", "enqueue", "drain", "generate"];
+
+/// Calls of clients with their own history, of which the last ones must be served.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Group<'a> {
+    /// All calls of this client.
+    Client(usize),
+    /// The final reads of this client, of the key with this JSON.
+    FinalReads(usize, String),
+    /// All clients' calls of a plain operation that has succeeded at some time.
+    Operation(&'a str),
+}
+
+/// The indices of the calls in each group of `clients`, which have their own history.
+fn groups_of_own_calls<'a>(run: &'a Run, clients: &[usize]) -> BTreeMap<Group<'a>, Vec<usize>> {
     let mut groups = BTreeMap::<_, Vec<usize>>::new();
     let own = || run.calls.iter().enumerate().filter(|(_, call)| clients.contains(&call.client));
-    let served =
-        BTreeSet::from_iter(own().filter(|it| it.1.has_succeeded()).map(|it| it.1.function()));
+    let served = own().filter(|(_, call)| call.has_succeeded()).map(|(_, call)| call.function());
+    let served = BTreeSet::from_iter(served.filter(|name| PLAIN_OPERATIONS.contains(name)));
     for (index, call) in own() {
         let key = (call.is_final() && call.is_read()).then(|| call.request["key"].to_string());
         let of_call = [
@@ -46,23 +59,18 @@ fn groups_of_own_calls(run: &Run, clients: &[usize]) -> Vec<Vec<usize>> {
         ];
         of_call.into_iter().flatten().for_each(|it| groups.entry(it).or_default().push(index));
     }
-    groups.into_values().collect()
+    groups
 }
 
-/// What the calls of a group have in common.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum Group<'a> {
-    Client(usize),
-    /// The client, and the key as JSON.
-    FinalReads(usize, String),
-    Operation(&'a str),
-}
-
-/// The index of the last call of a `group`, if its last calls show that it is no longer served.
-/// That takes a final call after the recovery, or failures for as long as the recovery lasts.
-/// Without a fault, there is nothing to recover from.
-fn last_own_failure(cluster: &Cluster, run: &Run, group: &[usize]) -> Option<usize> {
-    let own = || group.iter().map(|index| (*index, &run.calls[*index]));
+/// The index of the last of the `calls` of a `group`, if the last ones show that it is no longer
+/// served. That takes a final call after the recovery, or failures for as long as the recovery
+/// lasts. Without a fault, there is nothing to recover from.
+fn last_own_failure(
+    cluster: &Cluster,
+    run: &Run,
+    (group, calls): (&Group<'_>, &Vec<usize>),
+) -> Option<usize> {
+    let own = || calls.iter().map(|index| (*index, &run.calls[*index]));
     let served = own().rfind(|(_, call)| call.outcome() == Outcome::Ok).map(|(index, _)| index);
     let (calm, allowed) = run.end_of_faults().map_or((0, 0), |end| (end, cluster.recovery));
     // After a fault, a client without timeouts may wait on a connection that is gone.
@@ -71,6 +79,8 @@ fn last_own_failure(cluster: &Cluster, run: &Run, group: &[usize]) -> Option<usi
     let (index, last) = failures.clone().next_back()?;
     let since = failures.next()?.1.invoked.time;
     let until = match &last.end {
+        // One slow call does not show that its operation fails for good.
+        _ if matches!(group, Group::Operation(_)) => last.invoked.time,
         None => run.end,
         // A correct server may refuse such a call.
         Some(_) if last.outcome() == Outcome::Failed && may_be_refused(run, last) => return None,
@@ -82,14 +92,16 @@ fn last_own_failure(cluster: &Cluster, run: &Run, group: &[usize]) -> Option<usi
 
 /// Whether `call` may fail because of the state of its object, or of a conflict.
 fn may_be_refused(run: &Run, call: &Call) -> bool {
-    let plain = ["read", "get", "write", "put", "add", "append", "enqueue", "drain", "generate"];
     if call.is_final() && call.function() == "dequeue" {
         // Some clients report an empty queue as a failure.
         let of = |name| run.calls.iter().filter(move |it| it.function() == name);
-        let taken = of("dequeue").filter(|it| it.outcome() != Outcome::Failed).count();
+        let may_take = |it: &&Call| {
+            it.outcome() == Outcome::Unknown || it.result().is_some_and(|value| !value.is_null())
+        };
+        let taken = of("dequeue").filter(may_take).count();
         return taken >= of("enqueue").filter(|it| it.has_succeeded()).count();
     }
-    !call.is_final() && !plain.contains(&call.function())
+    !call.is_final() && !PLAIN_OPERATIONS.contains(&call.function())
 }
 
 /// The clients that are not served at the end of a run. `is_excused` says whether a client's server

@@ -155,7 +155,7 @@ struct Simulation<'a> {
     undos: Undos,
     /// The server that was the last to log that it is the leader, unless it has stopped since.
     logged_leader: Option<usize>,
-    /// The time from the end of the load to the final calls.
+    /// The time from the end of the load and of all faults to the final calls.
     recovery: Time,
     final_calls: FinalCalls,
     phase: Phase,
@@ -340,7 +340,7 @@ impl<'a> Simulation<'a> {
 
     /// Begins the recovery as soon as no command of a fault is running, and no `undo` is needed.
     fn begin_recovery(&mut self) {
-        let is_patient = self.now < self.run.origin + self.plan.duration + UNDO_WAIT;
+        let is_patient = self.now < self.undo_deadline();
         self.phase = Phase::Recovery;
         if self.has_running_commands() || is_patient && self.undos.owed(false).next().is_some() {
             self.schedule(self.now + POLL_INTERVAL, Pending::EndOfLoad);
@@ -357,6 +357,17 @@ impl<'a> Simulation<'a> {
     fn end_by(&mut self, deadline: Time) {
         self.phase = Phase::Ending { deadline };
         self.schedule(deadline, Pending::Deadline);
+    }
+
+    /// The time up to which an `undo` that fails is repeated in any case.
+    fn undo_deadline(&self) -> Time {
+        self.run.origin + self.plan.duration + UNDO_WAIT
+    }
+
+    /// Whether both the recovery and the wait for an `undo` are over.
+    fn are_undos_given_up(&self) -> bool {
+        matches!(self.phase, Phase::Ending { deadline } if self.now + LAST_CALLS >= deadline)
+            && self.now >= self.undo_deadline()
     }
 
     fn has_ended(&self) -> bool {

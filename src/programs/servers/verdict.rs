@@ -132,8 +132,10 @@ fn missing_end(test: &Test, run: &Run) -> Option<Verdict> {
         return Some(Verdict::vacuous(Skip::FinalReadFails, reason));
     }
     if let Some(machine) = run.not_undone {
-        let reason =
-            format!("the `undo` of `{}` never exits with 0", test.cluster.name_of(machine));
+        let reason = format!(
+            "the `undo` of `{}` does not exit with 0 in time",
+            test.cluster.name_of(machine)
+        );
         return Some(Verdict::vacuous(Skip::FinalReadFails, reason));
     }
     let is_read =
@@ -160,12 +162,18 @@ fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
         return Some(Verdict::vacuous(Skip::FaultNeverHappens, "no call succeeds after a fault"));
     }
     let successes = || run.calls.iter().filter(|call| call.has_succeeded());
-    let readers = BTreeSet::from_iter(successes().filter(|it| it.is_final()).map(|it| it.client));
+    // A client that has read one key may have failed to read another.
+    let subject =
+        |call: &Call| (call.client, call.is_read().then(|| call.request["key"].to_string()));
+    let served = BTreeSet::from_iter(successes().filter(|it| it.is_final()).map(subject));
+    let readers = BTreeSet::from_iter(served.iter().map(|(client, _)| *client));
     let is_unserved = |call: &&Call| {
         let has_history = matches!(test.cluster.nodes[call.client].role, Role::ClientWithHistory);
-        (has_history || test.revision == Revision::First)
-            && call.is_final()
-            && !readers.contains(&call.client)
+        let is_served = match test.revision {
+            Revision::Recovery if call.is_read() => served.contains(&subject(call)),
+            _ => readers.contains(&call.client),
+        };
+        (has_history || test.revision == Revision::First) && call.is_final() && !is_served
     };
     let given_up = run.unserved.first().map(|call| &run.calls[*call]);
     if let Some(call) = given_up.or_else(|| run.calls.iter().find(is_unserved)) {

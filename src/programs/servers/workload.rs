@@ -238,11 +238,14 @@ impl Workload {
     /// Whether the `result` of a read shows a final write whose request has the value `written`.
     /// `earlier` is the result of the client's last read before that write.
     pub fn shows_write(&self, result: &Value, written: &Value, earlier: &Value) -> bool {
+        // A client may print a number as text, or the reverse.
+        let number = |value: &Value| value.as_f64().or_else(|| value.as_str()?.trim().parse().ok());
         let has = |read: &Value, value: &Value| {
-            read == value || read.as_array().is_some_and(|items| items.contains(value))
+            let items = read.as_array().map_or(std::slice::from_ref(read), Vec::as_slice);
+            items.iter().any(|item| number(item) == number(value))
         };
         match self.kind {
-            Kind::Counter => result.as_f64() > earlier.as_f64(),
+            Kind::Counter => number(result) > number(earlier),
             Kind::Transactions(_) => has(&result[0][2], &written[0][2]),
             _ => has(result, written),
         }

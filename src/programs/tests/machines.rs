@@ -128,7 +128,7 @@ fn what_an_earlier_run_has_left_gives_no_violation() {
     folder.expect(test, 3, "/kept, which an earlier run has left");
 
     // The store is killed if the lock of the run before is there.
-    let locks = "mkdir {here}/lock || (sleep 1; kill $$) &";
+    let locks = "ln -s pid {here}/lock || (sleep 1; kill $$) &";
     let folder = with_file(&store_after(locks, ""));
     folder.expect(test, 3, "/lock, which an earlier run has left");
 

@@ -11,6 +11,7 @@ pub fn all() -> Vec<Trial> {
         a_server_that_falls_silent_is_a_violation_for_each_object,
         a_server_that_only_serves_reads_is_a_violation,
         the_final_write_is_read_back,
+        a_number_may_be_read_back_as_text,
         a_cluster_that_does_not_recover_is_saved_and_shrunk,
         a_client_with_its_own_history_must_be_served,
         one_call_that_succeeds_hides_no_other_failure_of_an_own_history,
@@ -67,6 +68,13 @@ fn the_final_write_is_read_back() {
     }
 }
 
+fn a_number_may_be_read_back_as_text() {
+    let quote = r#"sed -u -E "s/(.value.:)([0-9]+)/\1\"\2\"/""#;
+    let client = format!("['sh', '-c', '{{here}}/self cluster-node client s1 | {quote}']");
+    let text = store("counter").replace("\"./self cluster-node client s1\"", &client);
+    report(&with_file(&text), "--seeds 0", 0);
+}
+
 fn a_cluster_that_does_not_recover_is_saved_and_shrunk() {
     let folder = with_file(&store_with("kv", "starts-late"));
     let test = "--seeds 0 --nemesis crash --repeat 1";
@@ -109,6 +117,7 @@ fn one_call_that_succeeds_hides_no_other_failure_of_an_own_history() {
         |key: &str, end: &Value| (json!({ "f": "read", "key": key, "final": true }), end.clone());
     for (more, status) in [
         (vec![read("a", &fail), read("a", &ok), read("b", &ok)], 0),
+        (vec![write("a", &fail), read("a", &ok)], 0),
         (vec![read("a", &fail), read("b", &ok)], 1),
         (vec![write("a", &fail), write("a", &fail), write("a", &fail), read("a", &ok)], 1),
     ] {

@@ -117,6 +117,8 @@ fn a_fault_may_be_a_command() {
     );
     let stuck = with_fault(&send("hang"), "false");
     stuck.expect("test c.toml --seeds 0", 3, "the `undo` of `maintenance` never exits with 0");
+    let idle = with_fault("true", "false");
+    idle.expect("test c.toml --seeds 0", 3, "`maintenance` does not exit with 0 in time");
     with_fault(&send("hang"), "true").expect("test c.toml --max-steps 0", 1, "serves calls");
     let never = report(&with_fault("false", "true"), "--seeds 0..2", 3);
     assert!(never["reason"].as_str().unwrap().contains("none exits with 0"), "{never}");

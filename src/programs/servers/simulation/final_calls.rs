@@ -198,7 +198,10 @@ impl Simulation<'_> {
             self.client(client).backlog.push_back(request);
             return self.now + RETRY_DELAY;
         }
-        let enqueues = || self.run.calls.iter().filter(|it| it.function() == "enqueue").count();
+        // The enqueues that follow a final dequeue don't count, or a drain might never end.
+        let is_earlier = |call: &&Call| !call.is_final() || call.function() != "dequeue";
+        let earlier = self.run.calls.iter().take_while(is_earlier);
+        let enqueues = || earlier.clone().filter(|it| it.function() == "enqueue").count();
         let may_be_empty = outcome != Outcome::Ok && self.has_dequeued_all();
         let current = self.final_calls.turns.get(&client).and_then(|turn| turn.calls.front());
         let is_draining = matches!(current, Some(FinalCall::DequeueAll));

@@ -23,9 +23,9 @@ const SUPERVISOR_LIMIT: &str = "That may be a limit of the supervisor";
 const RESTART_DELAY: Time = SECOND;
 
 /// Whether a server has exited as one does that is asked to stop: with 0, or by SIGHUP, SIGINT,
-/// SIGKILL or SIGTERM. A shell and the JVM exit with 128 plus the number of the signal.
+/// SIGKILL or SIGTERM. A shell and the JVM then exit with 128 plus the number of the signal.
 fn is_clean(exit: &Failure) -> bool {
-    matches!(exit, Failure::Exited(0 | 129 | 130 | 143) | Failure::Killed(1 | 2 | 9 | 15))
+    matches!(exit, Failure::Exited(0 | 129 | 130 | 137 | 143) | Failure::Killed(1 | 2 | 9 | 15))
 }
 
 /// The sentence that follows the `failure` of a server in its first start.
@@ -91,8 +91,16 @@ impl Simulation<'_> {
         }
     }
 
-    /// Ends the run, because the time is over in which the server `node` had to get ready.
+    /// Ends the run, because the time is over in which the server `node` had to get ready. A server
+    /// that awaits an `undo` gets more time, or none if the `undo` has been given up.
     pub(super) fn check_readiness(&mut self, node: usize) -> Progress {
+        if self.awaits_undo(node) {
+            self.machines[node].ready_timeout = None;
+            if !self.are_undos_given_up() {
+                self.await_readiness(node);
+            }
+            return Ok(());
+        }
         let timeout = self.cluster.nodes[node].server().map_or(0, |server| server.timeout);
         let missing = self.missing_readiness(node).unwrap_or_else(|| "stay up".to_owned());
         let mut description = format!("does not {missing} within {} s", time::in_seconds(timeout));
@@ -118,7 +126,7 @@ impl Simulation<'_> {
             return self.end_task(node, Some(failure));
         }
         let may_stop = self.machines[node].may_stop_until >= Some(self.now);
-        let is_requested = is_clean(failure) && (may_stop || self.is_owed_undo(node));
+        let is_requested = is_clean(failure) && (may_stop || self.machines[node].is_removed);
         self.record(Event::Exit { node, how: how.clone(), is_requested });
         if failure.is_supervisor_limit() {
             return Err(self.incomplete(node, &how));
@@ -174,7 +182,13 @@ impl Simulation<'_> {
             .iter()
             .any(|(_, it)| matches!(*it, Fault::Command { node: hit, .. } if hit == node));
         (self.machines[node].is_stopped, self.machines[node].may_stop_until) = (is_present, None);
-        if matches!(self.phase, Phase::Ending { .. }) && self.is_owed_undo(node) {
+        let has_undo = |(_, fault): &(usize, Fault)| {
+            matches!(*fault, Fault::Command { index, node: hit }
+                if hit == node && !self.cluster.tasks.faults[index].undo.is_empty())
+        };
+        self.machines[node].is_removed |=
+            self.faults.iter().any(has_undo) || self.awaits_undo(node);
+        if self.are_undos_given_up() && self.machines[node].is_removed {
             self.machines[node].has_left = true;
         } else if !is_present {
             self.await_readiness(node);

@@ -65,7 +65,11 @@ pub struct Machine {
     pub is_stopped: bool,
     /// The tasks that the machine is to run, of which the first one is running.
     pub jobs: VecDeque<Job>,
-    /// Whether a fault has sent the running process a signal to stop.
+    /// Whether the server has stopped for a fault of the user that is yet to be undone. Such a
+    /// server may stop again at each start.
+    pub is_removed: bool,
+    /// Whether a fault of the user has sent the running process SIGINT, SIGQUIT or SIGTERM. A
+    /// report names the server if that process still runs at the end.
     pub is_asked_to_stop: bool,
     /// Whether the node has exited for good.
     pub has_left: bool,
@@ -134,6 +138,7 @@ impl Machine {
             may_stop_until: None,
             is_stopped: false,
             jobs: VecDeque::new(),
+            is_removed: false,
             is_asked_to_stop: false,
             has_left: false,
             has_been_ready: false,

@@ -125,10 +125,8 @@ impl Simulation<'_> {
             (Some(Failure::Exited(0)), Purpose::BeginFault { position, .. }) => {
                 self.run.hits.insert(position);
             }
-            (Some(Failure::Exited(0)), Purpose::UndoFault { .. }) => {
-                self.undos.settle(job.task, node);
-                self.run.last_undo = Some(self.now);
-            }
+            (_, Purpose::UndoFault { .. }) if self.are_undos_given_up() => {}
+            (Some(Failure::Exited(0)), Purpose::UndoFault { .. }) => self.note_undo(job.task, node),
             (_, Purpose::UndoFault { .. }) => {
                 let how = format!("is to be undone, but that {how}");
                 self.record(Event::Exit { node, how, is_requested: false });
@@ -157,10 +155,28 @@ impl Simulation<'_> {
         self.start_next_task(node)
     }
 
-    /// Runs the `undo` `task` again, unless it has succeeded or been queued meanwhile.
+    /// Notes that the `undo` `task` has succeeded on `machine`. A server that has stopped for its
+    /// fault may be stopping once more.
+    fn note_undo(&mut self, task: TaskId, machine: usize) {
+        self.undos.settle(task, machine);
+        self.run.last_undo = Some(self.now);
+        let mut faults = self.cluster.tasks.faults.iter();
+        let target = faults.find_map(|fault| fault.undo.iter().position(|undo| *undo == task));
+        if let Some(target) = target
+            && std::mem::take(&mut self.machines[target].is_removed)
+        {
+            let grace = self.cluster.nodes[target].server().map_or(0, |server| server.timeout);
+            let until = &mut self.machines[target].may_stop_until;
+            *until = (*until).max(Some(self.now + grace));
+        }
+    }
+
+    /// Runs the `undo` `task` again, unless it has succeeded or been queued meanwhile, or is
+    /// given up.
     pub(super) fn retry_undo(&mut self, task: TaskId) -> Progress {
         let jobs = &self.machines[self.cluster.tasks.all[task.0].node].jobs;
-        match self.undos.is_owed(task) && jobs.iter().all(|job| job.task != task) {
+        let is_due = self.undos.is_owed(task) && !self.are_undos_given_up();
+        match is_due && jobs.iter().all(|job| job.task != task) {
             true => self.queue_task(task, Purpose::UndoFault { is_retry: true }),
             false => Ok(()),
         }
@@ -194,10 +210,10 @@ impl Simulation<'_> {
         job.map(|job| job.is_late = true).is_some()
     }
 
-    /// Whether a fault of the user at `server` is yet to be undone.
-    pub(super) fn is_owed_undo(&self, server: usize) -> bool {
+    /// Whether `server` surely needs the `undo` of a fault, which is yet to succeed.
+    pub(super) fn awaits_undo(&self, server: usize) -> bool {
         let mut undos = self.cluster.tasks.faults.iter().filter_map(|fault| fault.undo.get(server));
-        undos.any(|undo| self.undos.is_owed(*undo))
+        undos.any(|undo| self.undos.owed(false).any(|owed| owed == *undo))
     }
 
     /// The first server whose name or address is a word of `line`.

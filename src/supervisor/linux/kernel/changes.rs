@@ -103,7 +103,7 @@ impl Kernel {
                     call.arguments()[3] as i32 & (MAP_SHARED | MAP_ANONYMOUS) == MAP_SHARED;
                 if let Some(file) = descriptor(4).filter(|it| is_shared && it.kind() == S_IFREG) {
                     self.note_read(&file);
-                    if file.flags().is_ok_and(|flags| flags.bits() & O_ACCMODE == O_RDWR) {
+                    if call.arguments()[2] as i32 & PROT_WRITE != 0 {
                         self.note_write(&file);
                     }
                 }
@@ -137,10 +137,14 @@ impl Kernel {
         }
     }
 
-    /// Notes that `changes` have failed because their files exist, as a lock file may.
+    /// Notes that `changes` have failed because their files exist, as a lock file may. A directory
+    /// does not count, since most programs go on whether they have made it or found it.
     pub(super) fn note_existence(&self, changes: &[Change]) {
         for (outside, change) in self.devices.outside.iter().cycle().zip(changes) {
-            change.before.inspect(|file| outside.note_read(*file));
+            change
+                .before
+                .filter(|_| !change.path.is_dir())
+                .inspect(|file| outside.note_read(*file));
         }
     }
 
