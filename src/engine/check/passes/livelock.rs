@@ -19,8 +19,8 @@ use crate::world::{Cause, Finding, Instance, Kind, Limit, MissingFinalCalls};
 use super::common::Search;
 use super::{fifo, horizon};
 
-/// The search for a livelock may take `GROWTH_MAX` times the transitions of the first search, which
-/// may have been reduced, and at least `TRANSITIONS_MIN`. Its space may be infinite.
+/// The search for a livelock may take `GROWTH_MAX` times the transitions that the first search
+/// represents, and at least `TRANSITIONS_MIN`. Its space may be infinite.
 const GROWTH_MAX: usize = 8;
 const TRANSITIONS_MIN: usize = 500_000;
 
@@ -42,7 +42,9 @@ pub(in crate::check) fn decided(
     // A client that retries for ever then ends the search at once.
     let watched = instance.with_retries(Retries::Watched);
     let space = Space::for_livelock(watched.as_ref().unwrap_or(instance), livelock);
-    let own_limit = TRANSITIONS_MIN.max(first.transitions.saturating_mul(GROWTH_MAX));
+    let represented = first.reduction.as_ref().map_or(0, |reduction| reduction.transitions);
+    let transitions = first.transitions.max(represented);
+    let own_limit = TRANSITIONS_MIN.max(transitions.saturating_mul(GROWTH_MAX));
     let states_max = Some(options.states_max.map_or(own_limit, |limit| limit.min(own_limit)));
     let mut second = search(&space, CheckOptions { reduce: Reduce::None, states_max, ..options });
     let is_cut_short = second.verdict.stop() == Some(&Stop::MaxStates(own_limit));
