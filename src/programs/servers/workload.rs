@@ -158,7 +158,7 @@ impl Workload {
     /// The one call that reads the whole object after the recovery, if the object has such a call.
     pub fn final_read(&self) -> Option<Value> {
         match self.kind {
-            Kind::Set | Kind::Counter => Some(json!({ "f": "read", "final": true })),
+            Kind::Set | Kind::Counter => Some(self.final_read_of(&Value::Null)),
             Kind::Queue if self.all.contains(&"drain") => {
                 Some(json!({ "f": "drain", "final": true }))
             }

@@ -181,8 +181,10 @@ impl Namespace {
     pub fn lose_power(&self, disk: &Disk, seed: u64) -> io::Result<PowerLoss> {
         self.ipc.take();
         let (loss, revived) = disk.recorder().lose_power(seed)?;
-        for (private, (old, new)) in self.private.iter().cycle().zip(revived) {
-            private.inodes.borrow_mut().inherit(new, old, Times::OLD);
+        if let Some(private) = &self.private {
+            for (old, new) in revived {
+                private.inodes.borrow_mut().inherit(new, old, Times::OLD);
+            }
         }
         self.take_inventory();
         Ok(loss)

@@ -140,12 +140,9 @@ impl Kernel {
     /// Notes that `changes` have failed because their files exist, as a lock file may. A directory
     /// does not count, since most programs go on whether they have made it or found it.
     pub(super) fn note_existence(&self, changes: &[Change]) {
-        for (outside, change) in self.devices.outside.iter().cycle().zip(changes) {
-            change
-                .before
-                .filter(|_| !change.path.is_dir())
-                .inspect(|file| outside.note_read(*file));
-        }
+        let Some(outside) = &self.devices.outside else { return };
+        let files = changes.iter().filter(|change| !change.path.is_dir());
+        files.filter_map(|change| change.before).for_each(|file| outside.note_read(file));
     }
 
     /// Notes that the directory entry at the real path `real` has changed, and that the file
