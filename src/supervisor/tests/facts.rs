@@ -30,10 +30,17 @@ fn each_fact_holds_on_linux_and_as_a_node() {
     let on_linux = |name| in_new_folder(|folder| run_on_linux(python(FACTS, name, folder), folder));
     let names = on_linux("list");
     assert!(!names.is_empty());
+    let mut failures = Vec::new();
     for name in &names {
-        assert_eq!(on_linux(name), ["holds"], "{name}, on Linux");
-        assert_eq!(as_node(FACTS, name, 0), ["holds"], "{name}");
+        for (place, output) in
+            [("on Linux", on_linux(name)), ("as a node", as_node(FACTS, name, 0))]
+        {
+            if output != ["holds"] {
+                failures.push(format!("{name}, {place}"));
+            }
+        }
     }
+    assert!(failures.is_empty(), "these facts don't hold: {failures:#?}");
 }
 
 #[test]

@@ -93,5 +93,8 @@ pub fn run_on_linux(mut launch: Launch, folder: &Path) -> Vec<String> {
     command.current_dir(&launch.folder).env_clear().envs(launch.environment);
     let output =
         command.env("TMPDIR", folder).env("PYTHONDONTWRITEBYTECODE", "1").output().unwrap();
+    if !output.status.success() {
+        println!("on Linux: {}\n{}", output.status, String::from_utf8_lossy(&output.stderr));
+    }
     String::from_utf8_lossy(&output.stdout).lines().map(str::to_owned).collect()
 }

@@ -196,7 +196,9 @@ def setsid_makes_a_session() -> None:
         os.setsid()
         os._exit(os.getsid(0) != os.getpid())
 
-    assert os.waitpid(spawn(lead), 0)[1] == 0 and os.getsid(0) != 0
+    # The first session has the id 0 on a host whose first process has never called `setsid`.
+    session = os.getsid(0)
+    assert os.waitpid(spawn(lead), 0)[1] == 0 and os.getsid(0) == session
 
 
 @fact
