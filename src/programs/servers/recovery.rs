@@ -33,6 +33,9 @@ pub struct Outage {
 const PLAIN_OPERATIONS: [&str; 9] =
     ["read", "get", "write", "put", "add", "append", "enqueue", "drain", "generate"];
 
+/// The operations that a correct server may refuse, but answers without waiting for other clients.
+const CONDITIONAL_OPERATIONS: [&str; 4] = ["cas", "txn", "incr", "delete"];
+
 /// Calls of clients with their own history, of which the last ones must be served.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Group<'a> {
@@ -40,7 +43,7 @@ enum Group<'a> {
     Client(usize),
     /// The final reads of this client, of the key with this JSON.
     FinalReads(usize, String),
-    /// All clients' calls of a plain operation that has succeeded at some time.
+    /// All clients' calls of a plain or conditional operation that has succeeded at some time.
     Operation(&'a str),
 }
 
@@ -49,15 +52,15 @@ fn groups_of_own_calls<'a>(run: &'a Run, clients: &[usize]) -> BTreeMap<Group<'a
     let mut groups = BTreeMap::<_, Vec<usize>>::new();
     let own = || run.calls.iter().enumerate().filter(|(_, call)| clients.contains(&call.client));
     let served = own().filter(|(_, call)| call.has_succeeded()).map(|(_, call)| call.function());
-    let served = BTreeSet::from_iter(served.filter(|name| PLAIN_OPERATIONS.contains(name)));
+    let is_prompt =
+        |name: &&str| PLAIN_OPERATIONS.contains(name) || CONDITIONAL_OPERATIONS.contains(name);
+    let served = BTreeSet::from_iter(served.filter(is_prompt));
     for (index, call) in own() {
-        let key = (call.is_final() && call.is_read()).then(|| call.request["key"].to_string());
-        let of_call = [
-            Some(Group::Client(call.client)),
-            key.map(|key| Group::FinalReads(call.client, key)),
-            served.get(call.function()).map(|name| Group::Operation(name)),
-        ];
-        of_call.into_iter().flatten().for_each(|it| groups.entry(it).or_default().push(index));
+        let keys = call.keys_of_read().into_iter().filter(|_| call.is_final());
+        let of_call = (keys.map(|key| Group::FinalReads(call.client, key)))
+            .chain([Group::Client(call.client)])
+            .chain(served.get(call.function()).map(|name| Group::Operation(name)));
+        of_call.for_each(|group| groups.entry(group).or_default().push(index));
     }
     groups
 }
@@ -79,11 +82,11 @@ fn last_own_failure(
     let (index, last) = failures.clone().next_back()?;
     let since = failures.next()?.1.invoked.time;
     let until = match &last.end {
+        // A correct server may refuse such a call.
+        Some(_) if last.outcome() == Outcome::Failed && may_be_refused(run, last) => return None,
         // One slow call does not show that its operation fails for good.
         _ if matches!(group, Group::Operation(_)) => last.invoked.time,
         None => run.end,
-        // A correct server may refuse such a call.
-        Some(_) if last.outcome() == Outcome::Failed && may_be_refused(run, last) => return None,
         Some(end) => end.timestamp.time,
     };
     let is_late_final = last.is_final() && last.invoked.time + CLIENT_STARTUP >= calm + allowed;

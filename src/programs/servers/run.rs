@@ -187,6 +187,15 @@ impl Call {
         matches!(self.function(), "read" | "get")
     }
 
+    /// The JSON of each key that the call reads, if it only reads. A call without a key has `null`.
+    pub fn keys_of_read(&self) -> Vec<String> {
+        if self.function() == "txn" && !self.writes() {
+            let steps = self.request["value"].as_array().into_iter().flatten();
+            return steps.map(|step| step[1].to_string()).collect();
+        }
+        Vec::from_iter(self.is_read().then(|| self.request["key"].to_string()))
+    }
+
     pub fn is_final(&self) -> bool {
         self.request["final"] == true
     }

@@ -305,6 +305,13 @@ impl<'a> Simulation<'a> {
             Pending::FinalRound => self.begin_rounds(),
             Pending::EndOfLoad if self.plan.is_cut => self.queue.clear(),
             Pending::EndOfLoad => self.begin_recovery(),
+            // An `undo` that has succeeded meanwhile begins the recovery anew.
+            Pending::FinalPhase
+                if let Some(recovered) = self.run.last_undo.map(|it| it + self.recovery)
+                    && recovered > self.now =>
+            {
+                self.schedule(recovered, Pending::FinalPhase);
+            }
             Pending::FinalPhase => {
                 self.record(Event::FinalPhase);
                 self.end_by(self.now + LAST_CALLS);

@@ -163,16 +163,17 @@ fn missing_evidence(test: &Test, run: &Run) -> Option<Verdict> {
     }
     let successes = || run.calls.iter().filter(|call| call.has_succeeded());
     // A client that has read one key may have failed to read another.
-    let subject =
-        |call: &Call| (call.client, call.is_read().then(|| call.request["key"].to_string()));
-    let served = BTreeSet::from_iter(successes().filter(|it| it.is_final()).map(subject));
-    let readers = BTreeSet::from_iter(served.iter().map(|(client, _)| *client));
+    let subjects = |call: &Call| {
+        let client = call.client;
+        call.keys_of_read().into_iter().map(move |key| (client, key))
+    };
+    let finals = || successes().filter(|call| call.is_final());
+    let served = BTreeSet::from_iter(finals().flat_map(subjects));
+    let readers = BTreeSet::from_iter(finals().map(|call| call.client));
     let is_unserved = |call: &&Call| {
         let has_history = matches!(test.cluster.nodes[call.client].role, Role::ClientWithHistory);
-        let is_served = match test.revision {
-            Revision::Recovery if call.is_read() => served.contains(&subject(call)),
-            _ => readers.contains(&call.client),
-        };
+        let is_served = readers.contains(&call.client)
+            && (test.revision == Revision::First || subjects(call).all(|it| served.contains(&it)));
         (has_history || test.revision == Revision::First) && call.is_final() && !is_served
     };
     let given_up = run.unserved.first().map(|call| &run.calls[*call]);

@@ -15,6 +15,8 @@ pub fn all() -> Vec<Trial> {
         a_cluster_that_does_not_recover_is_saved_and_shrunk,
         a_client_with_its_own_history_must_be_served,
         one_call_that_succeeds_hides_no_other_failure_of_an_own_history,
+        an_own_history_must_read_each_key_in_a_transaction,
+        the_cas_of_an_own_history_may_fail_but_not_hang,
         an_own_history_may_report_an_empty_queue_as_a_failure,
         the_final_write_waits_for_clients_with_their_own_history,
         every_written_key_is_read_again,
@@ -125,6 +127,33 @@ fn one_call_that_succeeds_hides_no_other_failure_of_an_own_history() {
         let found =
             report(&with_history("kv", "none", "", &calls), "--seeds 0 --max-steps 0", status);
         assert!(status == 0 || found["violation"]["property"] == SERVES_CALLS, "{found}");
+    }
+}
+
+fn an_own_history_must_read_each_key_in_a_transaction() {
+    let append = |key: u8| {
+        let steps = json!([["append", key, 1]]);
+        (json!({ "f": "txn", "value": steps }), json!({ "type": "ok", "value": steps }))
+    };
+    let read = |key: u8, outcome: &str| {
+        let call = json!({ "f": "txn", "value": [["r", key, null]], "final": true });
+        (call, json!({ "type": outcome, "value": [["r", key, [1]]] }))
+    };
+    for (outcome, status) in [("ok", 0), ("fail", 1)] {
+        let calls = [append(1), append(2), read(1, outcome), read(2, "ok")];
+        report(&with_history("list-append", "none", "", &calls), "--seeds 0 --max-steps 0", status);
+    }
+}
+
+fn the_cas_of_an_own_history_may_fail_but_not_hang() {
+    let ok = json!({ "type": "ok" });
+    let write = (json!({ "f": "write", "key": "a", "value": "1" }), ok.clone());
+    let cas = |old: &str, end: Value| (json!({ "f": "cas", "key": "a", "value": [old, "2"] }), end);
+    let read = (json!({ "f": "read", "key": "a" }), json!({ "type": "ok", "value": "2" }));
+    for (outcome, status) in [("fail", 0), ("info", 1)] {
+        let later = vec![cas("3", json!({ "type": outcome })); 3];
+        let calls = [vec![write.clone(), cas("1", ok.clone())], later, vec![read.clone()]].concat();
+        report(&with_history("kv", "none", "", &calls), "--seeds 0 --max-steps 0", status);
     }
 }
 

@@ -14,6 +14,7 @@ pub fn all() -> Vec<Trial> {
         a_fault_may_be_a_command,
         an_undo_that_fails_hides_no_outage,
         the_recovery_waits_for_the_commands_of_faults,
+        the_recovery_follows_a_late_undo,
         a_removed_member_may_stop_until_it_is_added,
         a_fault_may_be_a_clean_stop,
     ]
@@ -140,6 +141,18 @@ fn the_recovery_waits_for_the_commands_of_faults() {
     let fails = format!("sh -c \"{}; false\"", send("hang"));
     let flaky = format!("sh -c \"if rm tried; then {}; else ! touch tried; fi\"", send("init"));
     with_fault(&fails, &flaky).expect("test c.toml --seeds 0", 3, "none exits with 0");
+}
+
+/// The `undo` succeeds at its 40th attempt, when the recovery has begun without it.
+fn the_recovery_follows_a_late_undo() {
+    let late = "sh -c \"echo >>tries; test $(wc -l <tries) -ge 40\"";
+    let folder = with_fault("true", late);
+    report(&folder, "--seeds 0 --set recovery=20 --nemesis-interval 100 --save run.json", 0);
+    let run = &folder.json("run.json")["trace"]["run"];
+    let mut events = run["events"].as_array().unwrap().iter();
+    let final_phase = events.find(|it| it["event"] == "final-phase").unwrap();
+    let recovered = run["last_undo"].as_u64().unwrap() + 20_000_000;
+    assert_eq!(final_phase["moment"]["time"], recovered);
 }
 
 /// The server s2 exits for as long as s1 does not answer.

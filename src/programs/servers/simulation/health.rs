@@ -92,7 +92,7 @@ impl Simulation<'_> {
     }
 
     /// Ends the run, because the time is over in which the server `node` had to get ready. A server
-    /// that awaits an `undo` gets more time, or none if the `undo` has been given up.
+    /// that awaits an `undo` gets more time, and need not get ready once the `undo` is given up.
     pub(super) fn check_readiness(&mut self, node: usize) -> Progress {
         if self.awaits_undo(node) {
             self.machines[node].ready_timeout = None;
@@ -126,7 +126,7 @@ impl Simulation<'_> {
             return self.end_task(node, Some(failure));
         }
         let may_stop = self.machines[node].may_stop_until >= Some(self.now);
-        let is_requested = is_clean(failure) && (may_stop || self.machines[node].is_removed);
+        let is_requested = is_clean(failure) && (may_stop || self.awaits_undo(node));
         self.record(Event::Exit { node, how: how.clone(), is_requested });
         if failure.is_supervisor_limit() {
             return Err(self.incomplete(node, &how));
@@ -182,13 +182,8 @@ impl Simulation<'_> {
             .iter()
             .any(|(_, it)| matches!(*it, Fault::Command { node: hit, .. } if hit == node));
         (self.machines[node].is_stopped, self.machines[node].may_stop_until) = (is_present, None);
-        let has_undo = |(_, fault): &(usize, Fault)| {
-            matches!(*fault, Fault::Command { index, node: hit }
-                if hit == node && !self.cluster.tasks.faults[index].undo.is_empty())
-        };
-        self.machines[node].is_removed |=
-            self.faults.iter().any(has_undo) || self.awaits_undo(node);
-        if self.are_undos_given_up() && self.machines[node].is_removed {
+        self.require_undos(node);
+        if self.are_undos_given_up() && self.awaits_undo(node) {
             self.machines[node].has_left = true;
         } else if !is_present {
             self.await_readiness(node);

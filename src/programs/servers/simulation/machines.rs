@@ -65,9 +65,6 @@ pub struct Machine {
     pub is_stopped: bool,
     /// The tasks that the machine is to run, of which the first one is running.
     pub jobs: VecDeque<Job>,
-    /// Whether the server has stopped for a fault of the user that is yet to be undone. Such a
-    /// server may stop again at each start.
-    pub is_removed: bool,
     /// Whether a fault of the user has sent the running process SIGINT, SIGQUIT or SIGTERM. A
     /// report names the server if that process still runs at the end.
     pub is_asked_to_stop: bool,
@@ -138,7 +135,6 @@ impl Machine {
             may_stop_until: None,
             is_stopped: false,
             jobs: VecDeque::new(),
-            is_removed: false,
             is_asked_to_stop: false,
             has_left: false,
             has_been_ready: false,
@@ -183,7 +179,7 @@ impl Simulation<'_> {
         self.schedule(self.now + delay, Pending::Start { node });
     }
 
-    fn has(&self, fault: &Fault) -> bool {
+    pub(super) fn has(&self, fault: &Fault) -> bool {
         self.faults.iter().any(|(_, present)| present == fault)
     }
 

@@ -6,7 +6,7 @@ use seedbed_supervisor::Failure;
 
 use super::{Due, Pending, Progress, Simulation};
 use crate::harness::time::{self, SECOND, Time};
-use crate::servers::faults::Aimed;
+use crate::servers::faults::{Aimed, Fault};
 use crate::servers::run::Event;
 use crate::servers::tasks::TaskId;
 
@@ -155,19 +155,33 @@ impl Simulation<'_> {
         self.start_next_task(node)
     }
 
-    /// Notes that the `undo` `task` has succeeded on `machine`. A server that has stopped for its
-    /// fault may be stopping once more.
+    /// Notes that the `undo` `task` has succeeded on `machine`. Its server may be stopping once
+    /// more, and gets its whole time to become ready.
     fn note_undo(&mut self, task: TaskId, machine: usize) {
         self.undos.settle(task, machine);
         self.run.last_undo = Some(self.now);
         let mut faults = self.cluster.tasks.faults.iter();
         let target = faults.find_map(|fault| fault.undo.iter().position(|undo| *undo == task));
-        if let Some(target) = target
-            && std::mem::take(&mut self.machines[target].is_removed)
-        {
-            let grace = self.cluster.nodes[target].server().map_or(0, |server| server.timeout);
-            let until = &mut self.machines[target].may_stop_until;
-            *until = (*until).max(Some(self.now + grace));
+        let Some(target) = target else { return };
+        let grace = self.cluster.nodes[target].server().map_or(0, |server| server.timeout);
+        let until = &mut self.machines[target].may_stop_until;
+        *until = (*until).max(Some(self.now + grace));
+        if let timeout @ Some(_) = self.machines[target].ready_timeout.take() {
+            self.queue.cancel(timeout);
+            self.await_readiness(target);
+        }
+    }
+
+    /// Notes that `server` has stopped for a fault of the user. So the command of each fault that
+    /// is present there, or not undone yet, has had its effect, even if it has failed.
+    pub(super) fn require_undos(&mut self, server: usize) {
+        for (index, fault) in self.cluster.tasks.faults.iter().enumerate() {
+            let is_present = self.has(&Fault::Command { index, node: server });
+            if let Some(&undo) = fault.undo.get(server)
+                && (is_present || self.undos.is_owed(undo))
+            {
+                self.undos.owe(undo, true);
+            }
         }
     }
 
