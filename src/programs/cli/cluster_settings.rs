@@ -7,6 +7,7 @@ use super::options::is_given;
 use crate::harness::settings::{Nemesis, Settings};
 use crate::servers::cluster::Source;
 use crate::servers::file::{self, File};
+use crate::servers::overrides;
 
 /// The options of `test` that the table `[options]` of a cluster file may set.
 const OPTIONS: [&str; 12] = [
@@ -53,8 +54,8 @@ pub fn of(source: &Source, matches: &ArgMatches) -> Result<Settings, String> {
     let File { options: defaults, fault: commands, .. } =
         File::parse(&source.text).map_err(|reason| source.error(reason))?;
     if let Some(key) = defaults.keys().find(|key| !OPTIONS.contains(&key.as_str())) {
-        let hint = hint(key, "keys", OPTIONS);
-        return Err(source.error(format!("`[options]` has no key `{key}`; {hint}")));
+        let unknown = || format!("`[options]` has no key `{key}`; {}", hint(key, "keys", OPTIONS));
+        return Err(source.error(overrides::misplaced(key, "[options]").unwrap_or_else(unknown)));
     }
     let arguments = OPTIONS.iter().filter_map(|option| {
         let value = given(option).or_else(|| defaults.get(*option).map(file::plain))?;

@@ -155,7 +155,11 @@ fn members(file: &File) -> Result<Vec<Member<'_>>, String> {
     places.extend(tasks::machine_names(file).map(|name| (None, 0, name, false)));
     let mut all: Vec<Member<'_>> = Vec::new();
     for (group, index, name, is_server) in places {
-        validate_name(name)?;
+        let of_fault = |reason| match group {
+            Some(_) => reason,
+            None => format!("{reason} (each `[[fault]]` has a machine with its name)"),
+        };
+        validate_name(name).map_err(of_fault)?;
         if all.len() == NODES_MAX {
             return Err(format!("a cluster has at most {NODES_MAX} servers and clients"));
         }
@@ -167,7 +171,7 @@ fn members(file: &File) -> Result<Vec<Member<'_>>, String> {
         let address =
             given.flatten().copied().or_else(|| usual.find(is_free)).expect("there are few nodes");
         if all.iter().any(|other| other.name.eq_ignore_ascii_case(name)) {
-            return Err(format!("two nodes have the name `{name}`"));
+            return Err(of_fault(format!("two nodes have the name `{name}`")));
         } else if let Some(other) = all.iter().find(|other| other.address == address) {
             return Err(format!("{} and {name} both have the address {address}", other.name));
         } else if address.is_loopback() || address.is_unspecified() || address.is_multicast() {
@@ -351,7 +355,8 @@ impl Cluster {
         let hosts = Vec::from_iter(members.iter().map(Member::host));
         let tasks = Tasks::of(&file, &hosts, servers, &mut values)?;
         if let Some(name) = file.parameters.keys().find(|name| !values.is_used(name)) {
-            return Err(format!("the parameter `{name}` is not used: write `{{{name}}}`"));
+            let unused = || format!("the parameter `{name}` is not used: write `{{{name}}}`");
+            return Err(overrides::misplaced(name, "[parameters]").unwrap_or_else(unused));
         }
         let faulty = members.iter().filter(|member| member.group.is_some()).count();
         Ok(Cluster {

@@ -44,7 +44,7 @@ mod faults;
 pub mod file;
 mod host;
 mod listing;
-mod overrides;
+pub mod overrides;
 pub mod page;
 mod plan;
 mod recovery;

@@ -8,6 +8,11 @@ use super::targets;
 /// The top-level keys of a cluster file that `--set` may change.
 const KEYS: [&str; 5] = ["file-system", "may-stay-unavailable", "model", "operations", "recovery"];
 
+/// The message for a top-level `key` that a file has in `table`; `None` for any other key.
+pub fn misplaced(key: &str, table: &str) -> Option<String> {
+    KEYS.contains(&key).then(|| format!("`{key}` belongs above all tables, and not in `{table}`"))
+}
+
 /// The items of a list such as `a,b` or `["a", "b"]`.
 fn items(list: &str) -> Vec<String> {
     let items = list.trim_matches(['[', ']']).split(',').map(|it| it.trim_matches([' ', '"']));

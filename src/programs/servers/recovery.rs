@@ -138,7 +138,9 @@ pub fn violation(cluster: &Cluster, run: &Run, outage: &Outage) -> Violation {
     let closing = &run.calls[run.closing_calls(cluster)..];
     let mut latest = closing.iter().rev().filter(is_own_success);
     let is_stale = !last.writes() && latest.next().is_some_and(|call| !call.writes());
+    let mut advice = " If it need not recover, set `may-stay-unavailable`.";
     let failure = if let Some(write) = latest.find(|call| is_stale && call.writes()) {
+        advice = " Otherwise it has lost that write.";
         let time = time::shown(write.last_time());
         format!("The final write of {client} succeeds at {time}, but no later read shows it")
     } else if run.calls[outage.call..].iter().any(|call| is_own_success(&call)) {
@@ -150,9 +152,7 @@ pub fn violation(cluster: &Cluster, run: &Run, outage: &Outage) -> Violation {
         let begin = time::shown(last.invoked.time);
         format!("{since} call of {client} succeeds, and its last `{operation}` begins at {begin}")
     };
-    let reason = format!(
-        "{faults}. {failure}. If the cluster only needs longer, raise `recovery`. If it need not \
-         recover, set `may-stay-unavailable`."
-    );
+    let reason =
+        format!("{faults}. {failure}. If the cluster only needs longer, raise `recovery`.{advice}");
     Violation::new(SERVES_CALLS, reason, Some(outage.call))
 }

@@ -240,6 +240,24 @@ impl Run {
         self.calls.iter().position(is_closing).unwrap_or(self.calls.len())
     }
 
+    /// The number of calls that have got no answer: they are open at the end of the run, or their
+    /// client was restarted for the final calls.
+    pub fn unanswered(&self) -> usize {
+        let final_phase = self.events.iter().find(|timed| timed.event == Event::FinalPhase);
+        let is_abandoned = |call: &Call| {
+            call.outcome() == Outcome::Unknown
+                && !call.is_final()
+                && final_phase.is_some_and(|phase| phase.timestamp.time == call.last_time())
+        };
+        self.calls.iter().filter(|call| call.end.is_none() || is_abandoned(call)).count()
+    }
+
+    /// Whether a write of `client` has succeeded, but none of its last ten.
+    pub fn has_stopped_writing(&self, client: usize) -> bool {
+        let writes = self.calls.iter().filter(|call| call.client == client && call.writes());
+        writes.rev().position(Call::has_succeeded).is_some_and(|failures| failures >= 10)
+    }
+
     /// When the fault ends that begins with the event at `index`; `None` if it never ends, or if
     /// that event begins no fault.
     pub fn end_of_fault(&self, index: usize) -> Option<Timestamp> {

@@ -71,7 +71,7 @@ impl ByNode {
 /// The counts of a range of seeds that only the test of a cluster has.
 #[derive(Default, Serialize, Deserialize)]
 pub struct Statistics {
-    /// The number of calls that were still open when their runs ended.
+    /// The number of calls that have got no answer.
     unanswered: u64,
     /// The number of unsynced operations that power losses have found, in the runs with a verdict.
     unsynced: u64,
@@ -91,6 +91,9 @@ pub struct Statistics {
     /// The servers that have not exited after a signal to stop.
     #[serde(default)]
     unstopped: ByNode,
+    /// The clients whose last writes have all failed.
+    #[serde(default)]
+    unable_to_write: ByNode,
     /// The faults of the user whose command has failed, and the search for the leader if it has.
     #[serde(default)]
     failed_tasks: ByNode,
@@ -114,6 +117,7 @@ impl totals::Statistics for Statistics {
         self.stopped.add(next.stopped);
         self.unreached.add(next.unreached);
         self.unstopped.add(next.unstopped);
+        self.unable_to_write.add(next.unable_to_write);
         self.failed_tasks.add(next.failed_tasks);
     }
 }
@@ -138,7 +142,6 @@ impl Summarize for Test {
     }
 
     fn totals(&self, _: &Commands, Trace { plan, run, verdict, .. }: &Trace) -> Totals<Statistics> {
-        let unanswered = run.calls.iter().filter(|call| call.end.is_none()).count() as u64;
         let events = || run.events.iter().map(|timed| &timed.event);
         let exits = || {
             events()
@@ -151,7 +154,10 @@ impl Summarize for Test {
         };
         let role = |node: &usize| &self.cluster.nodes[*node].role;
         let statistics = Statistics {
-            unanswered,
+            unanswered: run.unanswered() as u64,
+            unable_to_write: of_run(
+                &mut self.cluster.clients().filter(|client| run.has_stopped_writing(*client)),
+            ),
             packets: run.packets,
             exited: of_run(&mut exits().filter(|it| matches!(role(it), Role::Server(_)))),
             failed_tasks: of_run(&mut exits().filter(|it| matches!(role(it), Role::Tasks))),
@@ -251,6 +257,9 @@ impl Summarize for Test {
         notes.extend(
             counts.unstopped.notes(|name| format!("{name} has not exited after a signal to stop")),
         );
+        notes.extend(
+            counts.unable_to_write.notes(|name| format!("the last writes of {name} all fail")),
+        );
         notes.extend(counts.failed_tasks.notes(|name| format!("a command of `{name}` has failed")));
         let is_all_synced = totals.has_tested(Nemesis::PowerLoss) && counts.unsynced == 0;
         notes.extend(totals.notes_on_disks(is_all_synced));
@@ -293,6 +302,7 @@ impl Summarize for Test {
             "stopped": totals.statistics.stopped,
             "unreached": totals.statistics.unreached,
             "unstopped": totals.statistics.unstopped,
+            "unable_to_write": totals.statistics.unable_to_write,
             "failed_commands": totals.statistics.failed_tasks,
             "packets": totals.statistics.packets,
         });

@@ -150,6 +150,11 @@ impl Workload {
         self.kind == Kind::Lock
     }
 
+    /// Whether a read shows each earlier write, and not only the last one.
+    pub fn keeps_all_writes(&self) -> bool {
+        matches!(self.kind, Kind::Set | Kind::Transactions(Objects::ListAppend))
+    }
+
     /// How many clients make the final read. A drain is a loop, so two would not be atomic.
     pub fn final_readers(&self) -> usize {
         if self.kind == Kind::Queue { 1 } else { usize::MAX }

@@ -11,6 +11,7 @@ pub fn all() -> Vec<Trial> {
         a_server_that_falls_silent_is_a_violation_for_each_object,
         a_server_that_only_serves_reads_is_a_violation,
         the_final_write_is_read_back,
+        the_element_of_another_client_does_not_replace_a_final_add,
         a_number_may_be_read_back_as_text,
         a_cluster_that_does_not_recover_is_saved_and_shrunk,
         a_client_with_its_own_history_must_be_served,
@@ -24,6 +25,7 @@ pub fn all() -> Vec<Trial> {
         a_failed_dequeue_is_no_sign_of_an_empty_queue,
         unserved_clients_do_not_excuse_each_other,
         a_client_that_is_never_served_is_no_violation,
+        a_pass_names_the_clients_that_hang_or_cannot_write,
         a_pass_names_the_servers_that_it_says_little_about,
     ]
 }
@@ -68,6 +70,35 @@ fn the_final_write_is_read_back() {
         let test = "test c.toml --seeds 0 --repeat 1 --max-steps 0";
         assert!(folder.expect(test, 1, SERVES_CALLS).contains("no later read shows"), "{object}");
     }
+}
+
+/// The store of the slower client, c1, works. c2 claims that its final `add` has succeeded.
+fn the_element_of_another_client_does_not_replace_a_final_add() {
+    let script = r#"
+        while read -r call; do
+            case $1$call in
+                c1*add*final*) echo "$call" | $0.real | (sleep 1; cat) ;;
+                c2*add*final*) sleep 0.5; echo '{"type": "ok"}' ;;
+                *) echo "$call" | $0.real ;;
+            esac
+        done"#;
+    let client = "sh {here}/client {name}";
+    let folder = with_file(&store("set").replace("./self cluster-node client s1", client));
+    folder.write("client", &script.replace("$0.real", "${0%client}self cluster-node client s1"));
+    folder.expect("test c.toml --seeds 0 --rate 5 --repeat 1 --max-steps 0", 1, "has lost that");
+}
+
+fn a_pass_names_the_clients_that_hang_or_cannot_write() {
+    let first_start = "test -e started || (touch started; sleep 99); exec {here}/self";
+    let client = format!("sh -c '{first_start} cluster-node client s1'");
+    let stuck = format!("{}[[client]]\nnames = ['c3']\ncommand = \"{client}\"", store("kv"));
+    with_file(&stuck).expect("test c.toml --seeds 0", 0, "1 call never ended");
+
+    let write = |outcome| (json!({ "f": "write", "value": "1" }), json!({ "type": outcome }));
+    let read = (json!({ "f": "read" }), json!({ "type": "ok", "value": "1" }));
+    let calls = [vec![write("ok")], vec![write("fail"); 10], vec![read]].concat();
+    let test = "test c.toml --seeds 0 --time-limit 5 --set may-stay-unavailable=true";
+    with_history("register", "none", "", &calls).expect(test, 0, "last writes of own all fail");
 }
 
 fn a_number_may_be_read_back_as_text() {

@@ -147,13 +147,15 @@ impl Simulation<'_> {
         finals("dequeue").any(is_last)
     }
 
-    /// Whether `read` has succeeded, and shows the final write of any client.
+    /// Whether `read` has succeeded, and shows the final write of its client. That of another
+    /// client counts too, if it may have replaced that write.
     fn shows_final_write(&self, read: &Call) -> bool {
         let (earlier, closing) = self.run.calls.split_at(self.run.closing_calls(self.cluster));
         let earlier = earlier.iter().rev().filter(|call| call.client == read.client);
         let earlier = earlier.filter_map(Call::result).next().unwrap_or(&Value::Null);
         self.test.workload.as_ref().zip(read.result()).is_some_and(|(workload, result)| {
-            let mut writes = closing.iter().filter(|call| call.writes());
+            let counts = |call: &Call| call.client == read.client || !workload.keeps_all_writes();
+            let mut writes = closing.iter().filter(|call| call.writes() && counts(call));
             writes.any(|write| workload.shows_write(result, &write.request["value"], earlier))
         })
     }
