@@ -10,8 +10,9 @@ mod replay;
 #[cfg(feature = "cli")]
 pub(crate) use files::portable;
 pub use files::{FOLDER, file_name, files};
-pub(crate) use files::{contents, default_folder, free_path, stem_with_digest};
+pub(crate) use files::{contents, free_path, stem_with_digest};
 pub(crate) use replay::{Gap, Outcome, replay};
+pub(crate) use seedbed_libtest::package::default_corpus as default_folder;
 
 use std::path::Path;
 

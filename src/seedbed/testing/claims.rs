@@ -11,6 +11,10 @@
 
 use std::path::{Path, PathBuf};
 
+use seedbed_libtest::commands::{quoted, quoted_path};
+use seedbed_libtest::listed_tests;
+use seedbed_libtest::manifest::{self, Manifest};
+use seedbed_libtest::package::{self, is_locked};
 use seedbed_support::text::without_bom;
 
 use crate::report::regressions;
@@ -19,12 +23,9 @@ use crate::trace::file::{Owner, TestId};
 use crate::trace::{BadTrace, Trace};
 
 use super::assignment::is_same_file;
-use super::commands::{quoted, quoted_path};
-use super::manifest::{self, Manifest};
-use super::package::{self, is_locked};
 use super::sources::{self, Declaration};
 use super::test_scenarios::{TestScenarios, has_settings_of};
-use super::{listed_tests, requested, test_state};
+use super::{requested, test_state};
 
 /// The most scenarios for which a message has a command.
 const SUGGESTIONS_MAX: usize = 4;

@@ -2,13 +2,14 @@
 
 use std::path::Path;
 
+use seedbed_libtest::commands::quoted_path;
+
 use crate::report::regressions::{self, Gap, Outcome};
 use crate::run::clockless::WITHOUT_CLOCKS;
 use crate::scenario::{AnyScenario, named};
 use crate::trace::Trace;
 use crate::trace::adapted::ChangedCall;
 
-use super::commands::quoted_path;
 use super::report::{Report, Source};
 use super::test_scenarios::{TestScenarios, has_settings_of};
 use super::test_state;

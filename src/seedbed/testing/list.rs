@@ -7,6 +7,9 @@ use std::panic::Location;
 use std::path::Path;
 use std::time::Instant;
 
+use seedbed_libtest::commands::{self, quoted_path};
+use seedbed_libtest::{annotation, junit};
+
 use crate::process::replace_file;
 use crate::report::regressions;
 use crate::run::Description;
@@ -14,12 +17,11 @@ use crate::scenario::{AnyScenario, named};
 use crate::trace::{Trace, svg};
 
 use super::claims::Claim;
-use super::commands::{self, quoted_path};
 use super::kept::{self, Evidence};
 use super::report::{Report, Verdict};
 use super::summary::{self, Replayed, Summary};
 use super::test_scenarios::TestScenarios;
-use super::{Suite, TestCase, annotation, engines, junit, test_state};
+use super::{Suite, TestCase, engines, test_state};
 
 /// The checker and the simulator of a test.
 pub(super) trait Engines {
@@ -44,7 +46,7 @@ pub(super) fn test(suite: &Suite, engines: &dyn Engines, scenarios: &[AnyScenari
     List::new(suite, engines, scenarios).each(&mut |name, run| {
         let id = junit::begin(&name);
         let (case, found) = timed(name, run);
-        junit::end(id, &case);
+        junit::end(id, &case.clone().for_junit());
         if let Some(text) = &case.failure {
             annotation::announce(&case.name, text, place);
             failures.push(text.clone());

@@ -24,24 +24,17 @@
 //! the next run starts a new one. A test that was killed appears as an error. A relative path
 //! begins at the root of the workspace, so its packages share one file.
 
-mod annotation;
 mod assignment;
-mod cargo_options;
 mod claims;
-mod commands;
 mod conditions;
 mod directed;
 mod engines;
-mod junit;
+mod formats;
 mod kept;
 mod list;
-mod listed_tests;
-mod manifest;
 mod options;
-mod package;
 mod report;
 mod requested;
-mod run_of;
 pub mod script;
 mod single;
 mod sources;
@@ -49,19 +42,19 @@ mod summary;
 mod test_scenarios;
 mod test_state;
 
-pub use annotation::annotations;
 pub use directed::{Impossible, Reached};
-pub use junit::junit;
+pub use formats::{annotations, junit};
 pub use options::TestOptions;
 pub use report::{Report, Verdict};
 
 use std::ops::Range;
 use std::path::PathBuf;
 
+use seedbed_libtest::commands;
+use seedbed_libtest::package::Package;
+
 use crate::report::regressions;
 use crate::scenario::{AnyScenario, catalogue};
-
-use package::Package;
 
 /// The options for testing a list of scenarios. [`test()`] uses the defaults, and
 /// [`TestOptions`] has further ones.

@@ -9,6 +9,8 @@ use std::fmt::{self, Write};
 use std::panic::Location;
 use std::path::{Path, PathBuf};
 
+use seedbed_libtest::commands::{TestCommand, quoted_path};
+use seedbed_libtest::{annotation, junit};
 use seedbed_support::output::unwritable;
 use seedbed_support::plural::counted;
 
@@ -24,11 +26,10 @@ use crate::trace::{Trace, TraceFile};
 use crate::world::verify::Violation;
 use crate::world::{Expect, Settings};
 
-use super::commands::{TestCommand, quoted_path};
 use super::requested::{self, Keep};
 use super::summary::{self, Replayed, Summary};
 use super::test_scenarios::TestScenarios;
-use super::{TestCase, annotation, junit, test_state};
+use super::{TestCase, test_state};
 
 /// Small limits, because a test may run without optimisation. `seedbed shrink` tries more.
 const SHRINKING: ShrinkOptions = ShrinkOptions { steps_max: 20_000, states_max: 100_000 };
@@ -278,7 +279,7 @@ impl Report {
             format!("{why}{shown}")
         });
         if let Some((id, case)) = &self.case {
-            junit::end(*id, &TestCase { failure: failure.clone(), ..case.clone() });
+            junit::end(*id, &TestCase { failure: failure.clone(), ..case.clone() }.for_junit());
         }
         match failure {
             None => {

@@ -1,62 +1,16 @@
-//! What environment variables ask of a test: other seeds, a replay, or to keep a trace.
+//! What environment variables ask of a scenario's test, such as another scheduler.
 
-use std::ops::Range;
-use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::simulate::seeds::{ENDLESS, parse_open_seeds};
-use crate::simulate::{Campaign, Scheduler, WorldSize, parse_duration};
+pub(super) use seedbed_libtest::variables::{Keep, keep, replay, seeds};
+use seedbed_libtest::variables::{budget, variable};
 
-/// The value of a variable, if it is set and not empty.
-///
-/// # Panics
-/// If the value is malformed.
-fn variable<T>(name: &str, parse: impl Fn(&str) -> Result<T, String>) -> Option<T> {
-    let text = std::env::var(name).ok().filter(|text| !text.is_empty())?;
-    Some(parse(&text).unwrap_or_else(|wrong| panic!("{name}={text}: {wrong}")))
-}
-
-/// What `SEEDBED_KEEP` asks for.
-#[derive(PartialEq)]
-pub(super) enum Keep {
-    Nothing,
-    /// The trace of each failure.
-    Failures,
-    /// This trace, as one of the test that runs.
-    File(PathBuf),
-}
-
-pub(super) fn keep() -> Keep {
-    let value = std::env::var_os("SEEDBED_KEEP").unwrap_or_default();
-    match value.to_string_lossy().trim().to_lowercase().as_str() {
-        "" | "0" | "false" | "no" => Keep::Nothing,
-        "1" | "true" | "yes" => Keep::Failures,
-        _ => Keep::File(value.into()),
-    }
-}
+use crate::simulate::seeds::ENDLESS;
+use crate::simulate::{Campaign, Scheduler, WorldSize};
 
 /// The scenario of `SEEDBED_SCENARIO=NAME`.
 pub(super) fn scenario() -> Option<String> {
     variable("SEEDBED_SCENARIO", |name| Ok(name.to_owned()))
-}
-
-/// The file of `SEEDBED_REPLAY=FILE`.
-pub(super) fn replay() -> Option<PathBuf> {
-    std::env::var_os("SEEDBED_REPLAY").filter(|path| !path.is_empty()).map(PathBuf::from)
-}
-
-/// The seeds of `SEEDBED_SEED=7` or `SEEDBED_SEEDS=0..20000`.
-///
-/// # Panics
-/// If these are no seeds, or nothing limits them.
-pub(super) fn seeds() -> Option<Range<u64>> {
-    let parse = |text: &str| match parse_open_seeds(text)? {
-        seeds if seeds.end == ENDLESS && variable("SEEDBED_FOR", parse_duration).is_none() => {
-            Err("a range without an end needs a budget of time: set SEEDBED_FOR".to_owned())
-        }
-        seeds => Ok(seeds),
-    };
-    ["SEEDBED_SEED", "SEEDBED_SEEDS"].into_iter().find_map(|name| variable(name, parse))
 }
 
 /// A test's campaign with the changes that the environment asks for.
@@ -64,7 +18,7 @@ pub(super) fn seeds() -> Option<Range<u64>> {
 /// # Panics
 /// If a variable is malformed.
 pub(super) fn campaign(mut own: Campaign) -> Campaign {
-    if let Some(budget) = variable("SEEDBED_FOR", parse_duration) {
+    if let Some(budget) = budget() {
         match own.budget {
             Some(_) => own.budget = Some(budget),
             None => own = with_budget(own, budget),

@@ -4,6 +4,9 @@ use std::ops::Range;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use seedbed_libtest::junit;
+use seedbed_libtest::package::Package;
+
 use crate::check::Search;
 use crate::protocol::Protocol;
 use crate::report::regressions;
@@ -14,11 +17,10 @@ use crate::world::Expect;
 
 use super::claims::Claim;
 use super::kept::{self, Evidence};
-use super::package::Package;
 use super::report::Report;
 use super::summary::Replayed;
 use super::test_scenarios::TestScenarios;
-use super::{TestCase, engines, junit, test_state};
+use super::{TestCase, engines, test_state};
 
 /// A check that generates more states is incomplete.
 const STATES_MAX: usize = 50_000_000;

@@ -9,12 +9,12 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use proc_macro2::{Delimiter, Group, TokenStream, TokenTree};
+use seedbed_libtest::cargo_options::CargoOptions;
+use seedbed_libtest::manifest::{Manifest, is_named};
 
 use crate::trace::file::TestId;
 
-use super::cargo_options::CargoOptions;
 use super::conditions;
-use super::manifest::{Manifest, is_named};
 
 /// What the attributes of a test and of its modules say about when it runs.
 #[derive(Clone, Debug, Default, PartialEq)]

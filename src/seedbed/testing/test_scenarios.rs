@@ -2,13 +2,14 @@
 
 use std::path::{Path, PathBuf};
 
+use seedbed_libtest::commands::{TestCommand, quoted_path};
+use seedbed_libtest::package::{self, Package};
+
 use crate::scenario::AnyScenario;
 use crate::trace::Trace;
 use crate::trace::file::{Owner, TestId};
 use crate::world::Expect;
 
-use super::commands::{TestCommand, quoted_path};
-use super::package::{self, Package};
 use super::test_state;
 
 /// The scenarios that a test runs together: a list, or a single one.
@@ -29,7 +30,7 @@ impl<'a> TestScenarios<'a> {
     /// The scenarios of a list.
     pub fn list(scenarios: &'a [AnyScenario], corpus: &Path) -> Self {
         let package = Package::current();
-        let (test, position) = (package.test_id(), test_state::position_of(scenarios));
+        let (test, position) = (running_test(&package), test_state::position_of(scenarios));
         let (corpus, corpora) = (package.corpus(corpus), package.corpora(corpus));
         TestScenarios { scenarios, package, corpus, corpora, is_list: true, test, position }
     }
@@ -82,7 +83,8 @@ impl<'a> TestScenarios<'a> {
 
     /// The command that runs the test again.
     pub fn command(&self) -> TestCommand {
-        TestCommand { package: self.package.clone(), test: self.test.clone(), is_exact: false }
+        let test = self.test.as_ref().map(|id| id.name.clone());
+        TestCommand { package: self.package.clone(), test, is_exact: false }
     }
 
     /// The command that assigns a trace to the running test.
@@ -105,4 +107,11 @@ pub(super) fn has_settings_of(scenario: &AnyScenario, file: &Trace) -> bool {
     file.test.as_ref().is_some_and(|owner| {
         owner.small == scenario.small_settings() && owner.large == scenario.large_settings()
     })
+}
+
+/// The test of `package` that this thread runs, if it runs one. Every documentation test is a
+/// `main`.
+fn running_test(package: &Package) -> Option<TestId> {
+    let name = if package::is_doctest() { "main".to_owned() } else { package::test_name()? };
+    Some(TestId { name, package: package.name.clone(), target: package::target_name() })
 }

@@ -15,11 +15,6 @@ pub const FOLDER: &str = "regressions";
 /// The longest part of a file's name that comes from other names, in bytes. File systems allow 255.
 const STEM_MAX: usize = 160;
 
-/// The folder of the corpus, below the folder of a package.
-pub(crate) fn default_folder() -> PathBuf {
-    Path::new("reports").join(FOLDER)
-}
-
 /// The trace files of a folder and its subfolders, sorted; none if the folder does not exist.
 ///
 /// A folder that can't be listed is in the result, so that reading it as a trace reports the error.

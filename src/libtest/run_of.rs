@@ -19,7 +19,7 @@ struct Process {
 }
 
 /// The name of this run: no other run has it, on no machine.
-pub(super) fn name() -> String {
+pub fn name() -> String {
     if let Ok(run) = std::env::var("NEXTEST_RUN_ID") {
         return run;
     }
@@ -29,7 +29,7 @@ pub(super) fn name() -> String {
 }
 
 /// The command line of the `cargo` that has started this run; empty if there is none.
-pub(super) fn cargo_arguments() -> Vec<String> {
+pub fn cargo_arguments() -> Vec<String> {
     cargo_in(&lineage()).map(|cargo| cargo.arguments.clone()).unwrap_or_default()
 }
 

@@ -11,13 +11,12 @@ use std::sync::{LazyLock, Mutex, PoisonError};
 use std::time::SystemTime;
 
 use same_file::Handle;
+use seedbed_support::markup;
+use seedbed_support::output::replace_file;
 use seedbed_support::sorting::CompactSort;
 
-use crate::judge::report::markup;
-use crate::process::replace_file;
-
 use super::package::{Package, target_name, test_name};
-use super::{TestCase, run_of};
+use super::run_of;
 
 /// The test cases of this process, in the order in which they began.
 static OWN: Mutex<Vec<Entry>> = Mutex::new(Vec::new());
@@ -31,6 +30,15 @@ static PROCESS: LazyLock<String> = LazyLock::new(|| {
     format!("{} {}", std::process::id(), now.as_nanos())
 });
 
+/// The name and the result of a test case.
+#[derive(Clone)]
+pub struct TestCase {
+    pub name: String,
+    /// The failure message, or `None` if the test case has passed.
+    pub failure: Option<String>,
+    pub seconds: f64,
+}
+
 /// A test case of this process.
 struct Entry {
     id: u64,
@@ -41,7 +49,7 @@ struct Entry {
 }
 
 /// A test case begins. Returns its number.
-pub(super) fn begin(name: &str) -> u64 {
+pub fn begin(name: &str) -> u64 {
     static NEXT: AtomicU64 = AtomicU64::new(0);
     let id = NEXT.fetch_add(1, Ordering::Relaxed);
     let case = TestCase { name: name.to_owned(), failure: None, seconds: 0.0 };
@@ -52,7 +60,7 @@ pub(super) fn begin(name: &str) -> u64 {
 }
 
 /// A test case has this result. It may have had another before: the last one counts.
-pub(super) fn end(id: u64, result: &TestCase) {
+pub fn end(id: u64, result: &TestCase) {
     change(|own| {
         own.retain(|entry| entry.id != id);
         own.push(Entry {
@@ -65,7 +73,7 @@ pub(super) fn end(id: u64, result: &TestCase) {
 }
 
 /// Removes a test case that has ended, until an assertion decides its result.
-pub(super) fn leave_open(id: u64) {
+pub fn leave_open(id: u64) {
     change(|own| own.retain(|entry| entry.id != id));
 }
 
@@ -240,7 +248,7 @@ fn escaped(text: &str) -> String {
 }
 
 /// Formats test cases as a standalone JUnit XML document.
-pub fn junit(cases: &[TestCase]) -> String {
+pub fn standalone(cases: &[TestCase]) -> String {
     let failed = cases.iter().filter(|case| case.failure.is_some()).count();
     format!(
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"seedbed\" tests=\"{}\" \

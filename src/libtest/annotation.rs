@@ -2,17 +2,8 @@
 
 use std::panic::Location;
 
-use super::TestCase;
-
-/// Formats the failed test cases as GitHub Actions workflow commands, one per line.
-pub fn annotations(cases: &[TestCase]) -> String {
-    let failed = cases.iter().filter_map(|case| Some((&case.name, case.failure.as_ref()?)));
-    failed.map(|(name, text)| command(&[("title", name)], text)).collect()
-}
-
 /// Prints an annotation for a failure at a source location, if the test runs in GitHub Actions.
-#[expect(clippy::print_stdout, reason = "a test's output is captured with this macro alone")]
-pub(super) fn announce(name: &str, text: &str, place: &Location<'_>) {
+pub fn announce(name: &str, text: &str, place: &Location<'_>) {
     if std::env::var_os("GITHUB_ACTIONS").is_some() {
         let line = place.line().to_string();
         let properties = [("file", place.file()), ("line", &line), ("title", name)];
@@ -21,8 +12,8 @@ pub(super) fn announce(name: &str, text: &str, place: &Location<'_>) {
     }
 }
 
-/// An error with these properties and this message.
-fn command(properties: &[(&str, &str)], message: &str) -> String {
+/// The workflow command for an error with these properties and this message.
+pub fn command(properties: &[(&str, &str)], message: &str) -> String {
     let data = |text: &str| text.replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A");
     let value = |text: &str| data(text).replace(':', "%3A").replace(',', "%2C");
     let properties = properties.iter().map(|(name, text)| format!("{name}={}", value(text)));
@@ -60,14 +51,5 @@ mod tests {
                 assert_eq!((properties, text.as_str()), expected);
             }
         }
-    }
-
-    #[test]
-    fn only_failures_are_announced() {
-        let passed = TestCase { name: "a/b check".to_owned(), failure: None, seconds: 0.5 };
-        let failure = Some("a/c: 1 < 2 & \"so\"\n  trace: x, 100%".to_owned());
-        let failed = TestCase { name: "a/c simulate".to_owned(), failure, seconds: 0.25 };
-        let expected = "::error title=a/c simulate::a/c: 1 < 2 & \"so\"%0A  trace: x, 100%25\n";
-        assert_eq!(annotations(&[passed, failed]), expected);
     }
 }

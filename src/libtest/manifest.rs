@@ -9,11 +9,11 @@ use seedbed_support::text::without_bom;
 const MEMBER_DEPTH_MAX: usize = 3;
 
 /// The text of a `Cargo.toml`.
-pub(super) struct Manifest(String);
+pub struct Manifest(String);
 
 /// One table: its header without the brackets, and its lines.
 #[derive(Clone, Copy)]
-pub(super) struct Table<'a> {
+pub struct Table<'a> {
     header: &'a str,
     body: &'a str,
 }
@@ -94,12 +94,12 @@ impl<'a> Table<'a> {
 }
 
 /// Whether a name in a manifest or of a file is that of a test program, which has no hyphens.
-pub(super) fn is_named(name: &str, target: &str) -> bool {
+pub fn is_named(name: &str, target: &str) -> bool {
     name.replace('-', "_") == target
 }
 
 /// The folder of the package with this name, in or below the root of a workspace.
-pub(super) fn folder_of_package(root: &Path, name: &str) -> Option<PathBuf> {
+pub fn folder_of_package(root: &Path, name: &str) -> Option<PathBuf> {
     let mut level = vec![root.to_owned()];
     for _ in 0..=MEMBER_DEPTH_MAX {
         if let Some(found) = level.iter().find(|it| Manifest::of(it).package_name() == Some(name)) {

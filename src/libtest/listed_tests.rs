@@ -11,7 +11,7 @@ use super::package::{self, Package};
 const IS_LISTING: &str = "SEEDBED_IS_LISTING";
 
 /// Whether the running program has a test; `None` if it can't be asked.
-pub(super) fn contains(package: &Package, test: &str) -> Option<bool> {
+pub fn contains(package: &Package, test: &str) -> Option<bool> {
     static TESTS: OnceLock<Option<Vec<String>>> = OnceLock::new();
     let tests = TESTS.get_or_init(|| list(package)).as_ref()?;
     Some(tests.iter().any(|name| name == test))

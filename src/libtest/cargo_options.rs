@@ -16,7 +16,7 @@ const FLAGS: [&str; 7] = [
 ];
 
 #[derive(Debug, Default)]
-pub(super) struct CargoOptions {
+pub struct CargoOptions {
     /// All but the features, as words of a command.
     others: Vec<String>,
     /// The features of this package. Cargo refuses those of others after `-p`.

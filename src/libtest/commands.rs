@@ -6,8 +6,6 @@
 use std::fmt;
 use std::path::Path;
 
-use crate::trace::file::TestId;
-
 use super::cargo_options::CargoOptions;
 use super::listed_tests;
 use super::manifest::Manifest;
@@ -16,10 +14,10 @@ use super::package::{self, Package};
 /// The command that runs a test again. It is put together when it is displayed, because that asks
 /// other processes.
 #[derive(Clone, Debug, Default)]
-pub(super) struct TestCommand {
+pub struct TestCommand {
     pub package: Package,
-    /// `None` if the thread has no name, or is the main thread of a program.
-    pub test: Option<TestId>,
+    /// The name of the test; `None` if the thread has no name, or is the main thread of a program.
+    pub test: Option<String>,
     /// Whether the command must not run other tests whose names contain the name of `test`.
     pub is_exact: bool,
 }
@@ -32,7 +30,7 @@ impl fmt::Display for TestCommand {
             return f.write_str(&Vec::from_iter(words).join(" "));
         }
         // A thread that a test has spawned may have a name, too, but no test has that name.
-        let is_test = |it: &&TestId| listed_tests::contains(package, &it.name) != Some(false);
+        let is_test = |name: &&String| listed_tests::contains(package, name) != Some(false);
         let own =
             Vec::from_iter(std::env::args_os().skip(1).map(|it| it.to_string_lossy().into_owned()));
         let (mut words, for_libtest) = match test.as_ref().filter(is_test) {
@@ -42,7 +40,7 @@ impl fmt::Display for TestCommand {
                     own.iter().any(|it| it == "--ignored" || it == "--include-ignored");
                 let flags =
                     [runs_ignored.then_some("--include-ignored"), is_exact.then_some("--exact")];
-                (vec![test.name.clone()], flags.into_iter().flatten().map(str::to_owned).collect())
+                (vec![test.clone()], flags.into_iter().flatten().map(str::to_owned).collect())
             }
             None => (Vec::new(), own),
         };
@@ -59,7 +57,7 @@ impl fmt::Display for TestCommand {
 
 /// The command that runs the package's binary. If there is no `src/main.rs` and only one example,
 /// it runs the example.
-pub(super) fn run_command(package: &Package) -> String {
+pub fn run_command(package: &Package) -> String {
     let features = if requires_cli(package) { " --features cli" } else { "" };
     let run = format!("cargo run{}{features}", selection(package));
     match only_example(package) {
@@ -71,7 +69,7 @@ pub(super) fn run_command(package: &Package) -> String {
 }
 
 /// Whether the package has a program for [`run_command`].
-pub(super) fn has_program(package: &Package) -> bool {
+pub fn has_program(package: &Package) -> bool {
     ["src/main.rs", "src/bin"].iter().any(|path| package.folder.join(path).exists())
         || Manifest::of(&package.folder).has_table("bin")
         || only_example(package).is_some()
@@ -96,13 +94,13 @@ fn requires_cli(package: &Package) -> bool {
 }
 
 /// A text as one word of a shell command.
-pub(super) fn quoted(text: &str) -> String {
+pub fn quoted(text: &str) -> String {
     let word = shlex::Quoter::new().allow_nul(true).quote(text);
     word.expect("only a null character is refused").into_owned()
 }
 
 /// A path as one word of a shell command.
-pub(super) fn quoted_path(path: &Path) -> String {
+pub fn quoted_path(path: &Path) -> String {
     quoted(&path.to_string_lossy())
 }
 

@@ -8,17 +8,14 @@ use std::path::{Path, PathBuf};
 
 use seedbed_support::output::FAILURES;
 
-use crate::report::regressions;
-use crate::trace::file::TestId;
-
 use super::manifest::Manifest;
 
 /// The name of every program that rustdoc builds from examples.
-pub(super) const DOCTEST: &str = "rust_out";
+pub const DOCTEST: &str = "rust_out";
 
 /// The package of this test program.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Package {
+pub struct Package {
     /// Empty if cargo has not started the program.
     pub name: String,
     pub folder: PathBuf,
@@ -65,7 +62,7 @@ impl Package {
     /// unless the test has changed into a directory that has one.
     pub fn corpus(&self, path: &Path) -> PathBuf {
         let has_left = self.folder != self.working_directory;
-        if has_left && path == regressions::default_folder() && !path.exists() {
+        if has_left && path == default_corpus() && !path.exists() {
             return self.folder.join(path);
         }
         self.for_user(path)
@@ -74,7 +71,7 @@ impl Package {
     /// The folders whose traces a test replays. With the default, these are also the one of its
     /// package, and the one in the root of its workspace.
     pub fn corpora(&self, path: &Path) -> Vec<PathBuf> {
-        let (default, mut folders) = (regressions::default_folder(), vec![self.corpus(path)]);
+        let (default, mut folders) = (default_corpus(), vec![self.corpus(path)]);
         if path == default || path == self.folder.join(&default) {
             for folder in [self.folder.as_path(), self.root()].map(|it| it.join(&default)) {
                 if !folders.iter().any(|known| self.working_directory.join(known) == folder) {
@@ -101,34 +98,33 @@ impl Package {
     pub fn failures(&self) -> PathBuf {
         self.in_root(Path::new(FAILURES))
     }
+}
 
-    /// The test that this thread runs, if it runs one. Every documentation test is a `main`.
-    pub fn test_id(&self) -> Option<TestId> {
-        let name = if is_doctest() { "main".to_owned() } else { test_name()? };
-        Some(TestId { name, package: self.name.clone(), target: target_name() })
-    }
+/// The folder of the regression traces, below the folder of a package.
+pub fn default_corpus() -> PathBuf {
+    Path::new("reports").join("regressions")
 }
 
 /// Whether cargo has built this program for `cargo test`.
-pub(super) fn is_test_program() -> bool {
+pub fn is_test_program() -> bool {
     let program = std::env::current_exe().unwrap_or_default();
     is_doctest() || program.parent().is_some_and(|folder| folder.ends_with("deps"))
 }
 
 /// Whether rustdoc has built this program from the examples in the documentation.
-pub(super) fn is_doctest() -> bool {
+pub fn is_doctest() -> bool {
     target_name() == DOCTEST
 }
 
 /// The path of the `#[test]` function that this thread runs. libtest names the thread after it.
-pub(super) fn test_name() -> Option<String> {
+pub fn test_name() -> Option<String> {
     let is_path = |name: &&str| name.chars().all(|it| it.is_alphanumeric() || "_:#".contains(it));
     let thread = std::thread::current();
     thread.name().filter(|name| *name != "main").filter(is_path).map(str::to_owned)
 }
 
 /// The name of the test program, without the hash at its end.
-pub(super) fn target_name() -> String {
+pub fn target_name() -> String {
     let path = std::env::current_exe().unwrap_or_default();
     let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
     match name.rsplit_once('-') {
@@ -138,7 +134,7 @@ pub(super) fn target_name() -> String {
 }
 
 /// Whether the lock file of a workspace has a package.
-pub(super) fn is_locked(root: &Path, package: &str) -> bool {
+pub fn is_locked(root: &Path, package: &str) -> bool {
     let lock = std::fs::read_to_string(root.join("Cargo.lock")).unwrap_or_default();
     lock.contains(&format!("\nname = \"{package}\""))
 }
